@@ -59,6 +59,13 @@ export const CLIENT_IDS_LENGTH: number = 64 * 1024;
 export const SNAPSHOT_NODES_PER_EVENT: number = 1000;
 /** The pause between two such slices: a snapshot takes at most a share of the processor. */
 export const SNAPSHOT_SLICE_PAUSE: number = 2;
+/**
+ * A snapshot is synced after this many bytes. One stretch may be syncing while the next is produced, so at most twice
+ * this is queued, and a sync of the log never waits behind a whole snapshot.
+ */
+export const SNAPSHOT_STRETCH_BYTES: number = 4 * 1024 * 1024;
+/** The leader copies its index of pending changes after so many were applied, unless it is larger than that. */
+const PENDING_RENEWAL_RECORDS = 8192;
 /** One read of a log. */
 export const LOG_CHUNK_BYTES: number = 1024 * 1024;
 /** One read of a snapshot: a few thousand nodes, some milliseconds of work. */
@@ -98,7 +105,31 @@ const STALE_TREE_KEPT_BYTES = 8 * 1024 * 1024;
 export const ELECTION_BACKOFF_MIN: number = 5;
 export const ELECTION_BACKOFF_MAX: number = 1000;
 
-/** The limits that {@link Sizes} can lower. By default each is the constant of the same name. */
+/** A threshold that a server can cross: one of {@link Limits}, or a setting. */
+export type Threshold =
+  | Exclude<keyof Limits, "crossed">
+  | "snapCount"
+  | "snapSizeLimit"
+  | "txnLogSizeLimit"
+  | "preAllocSize"
+  | "maxBatchSize"
+  | "globalOutstandingLimit"
+  | "requestThrottleLimit"
+  | "throttledOpWaitTime"
+  | "largeRequestMaxBytes"
+  | "juteMaxBuffer"
+  | "maxCnxns"
+  | "maxClientCnxns"
+  | "sessionlessCnxnTimeout"
+  | "connectionThrottle"
+  | "containerMaxPerMinute"
+  | "snapshotSizeFactor"
+  | "learnerQueueBytes"
+  | "maxConcurrentSyncs"
+  | "maxTimeToWaitForEpoch"
+  | "leaderServes";
+
+/** The limits that the simulator can lower. By default each is the constant of the same name. */
 export interface Limits {
   readonly turnWork: number;
   readonly replyBatchBytes: number;
@@ -118,6 +149,15 @@ export interface Limits {
   readonly watchesRemovedAtOnce: number;
   readonly childListCachedFrom: number;
   readonly committedTxns: number;
+  readonly learnerBatchBytes: number;
+  readonly backlogMaxBytes: number;
+  readonly replyQueueMaxBytes: number;
+  readonly childListsBytes: number;
+  readonly multiReadReplyMaxBytes: number;
+  readonly snapshotStretchBytes: number;
+  readonly pendingRenewalRecords: number;
+  /** The simulator's record of which thresholds a run has reached. It must not affect the server. */
+  readonly crossed?: (threshold: Threshold) => void;
 }
 
 export function limitsOf(config: {
@@ -145,6 +185,13 @@ export function limitsOf(config: {
     watchesRemovedAtOnce: snapshotNodes ?? WATCHES_REMOVED_AT_ONCE,
     childListCachedFrom: snapshotNodes ?? CHILD_LIST_CACHED_FROM,
     committedTxns: committedTxns ?? Math.max(COMMITTED_TXNS_MIN, config.commitLogCount),
+    learnerBatchBytes: LEARNER_BATCH_BYTES,
+    backlogMaxBytes: ((queueBytes ?? SEND_QUEUE_HIGH_BYTES) * BACKLOG_MAX_BYTES) / SEND_QUEUE_HIGH_BYTES,
+    replyQueueMaxBytes: REPLY_QUEUE_MAX_BYTES,
+    childListsBytes: CHILD_LISTS_BYTES,
+    multiReadReplyMaxBytes: MULTI_READ_REPLY_MAX_BYTES,
+    snapshotStretchBytes: SNAPSHOT_STRETCH_BYTES,
+    pendingRenewalRecords: PENDING_RENEWAL_RECORDS,
     ...config.limits,
   };
 }

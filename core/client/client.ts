@@ -99,7 +99,11 @@ export class Client implements Actor {
     this.#config = config;
     this.#root = new Chroot(config.chroot);
     this.#sink = sink;
-    this.#watching = new Watching(this.#root, (listener, event) => sink.watchFired(listener, event));
+    this.#watching = new Watching(
+      this.#root,
+      (listener, event) => sink.watchFired(listener, event),
+      config.watchBatchCharacters,
+    );
     this.#reply = { reader: this.#reader, root: this.#root, owned: false };
     this.#backoff = new Backoff(prng.fork("delays"), config.reconnectDelayMax);
     this.#hosts = new HostList(config.servers, prng.fork("hosts"));

@@ -49,6 +49,8 @@ export interface ClientConfig {
   readonly credentials: readonly Credentials[];
   /** The SASL login to run on every connection. */
   readonly saslMechanism?: SaslInitiator | undefined;
+  /** @internal The path characters in one SetWatches packet. Only the simulator lowers it. */
+  readonly watchBatchCharacters?: number | undefined;
 }
 
 /** The defaults of {@link ClientOptions}. */

@@ -48,6 +48,7 @@ export function requireWatcherType(type: WatcherType, path: string): void {
 }
 
 export class WatchRegistry {
+  readonly #batchCharacters: number;
   readonly #lists: Readonly<Record<WatchKind, Map<string, Listeners>>> = {
     data: new Map(),
     exist: new Map(),
@@ -55,6 +56,10 @@ export class WatchRegistry {
     persistent: new Map(),
     persistentRecursive: new Map(),
   };
+
+  constructor(batchCharacters: number = BATCH_CHARACTERS_MAX) {
+    this.#batchCharacters = batchCharacters;
+  }
 
   add(kind: WatchKind, path: string, listener: WatchListener): void {
     const list = this.#lists[kind];
@@ -186,7 +191,7 @@ export class WatchRegistry {
     let batch: SetWatchesBatch | undefined;
     let characters = 0;
     const add = (kind: WatchKind, path: string): void => {
-      if (batch === undefined || characters + path.length > BATCH_CHARACTERS_MAX) {
+      if (batch === undefined || characters + path.length > this.#batchCharacters) {
         batch = { data: [], exist: [], child: [], persistent: [], persistentRecursive: [] };
         batches.push(batch);
         characters = 0;

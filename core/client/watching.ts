@@ -44,13 +44,14 @@ const REMOVED = {
 export class Watching {
   /** The state that events carry. The client keeps it current. */
   state: ClientState = "connecting";
-  readonly #registry: WatchRegistry = new WatchRegistry();
+  readonly #registry: WatchRegistry;
   /** RemoveWatches requests in flight, with the kinds of persistent watch that each removes. */
   readonly #removals: Set<{ readonly serverPath: string; readonly kinds: readonly WatchKind[] }> = new Set();
   readonly #root: Chroot;
   readonly #fireWatch: FireWatch;
 
-  constructor(root: Chroot, fireWatch: FireWatch) {
+  constructor(root: Chroot, fireWatch: FireWatch, batchCharacters?: number) {
+    this.#registry = new WatchRegistry(batchCharacters);
     this.#root = root;
     this.#fireWatch = fireWatch;
   }

@@ -1,7 +1,7 @@
 /** The encoded child lists of large nodes, so that many clients can list one cheaply (Java: ResponseCache). */
 import type { Zxid } from "../base/zxid.ts";
 import type { Writer } from "../jute/writer.ts";
-import { CHILD_LISTS_BYTES } from "../limits.ts";
+import type { Limits } from "../limits.ts";
 import type { DataTree, NodeRef } from "../tree/data-tree.ts";
 
 /** Valid while all three fields match the node. `count` is needed because pzxid stalls once cversion wraps. */
@@ -14,31 +14,32 @@ interface ChildList {
 
 export class ChildLists {
   readonly #tree: DataTree;
-  readonly #childrenMin: number;
+  readonly #limits: Limits;
   /** The least recently used first. */
   readonly #lists = new Map<NodeRef, ChildList>();
   #bytes = 0;
 
-  constructor(tree: DataTree, childrenMin: number) {
+  constructor(tree: DataTree, limits: Limits) {
     this.#tree = tree;
-    this.#childrenMin = childrenMin;
+    this.#limits = limits;
   }
 
   /** Writes the names of the node's children, from the cache if possible. */
   write(w: Writer, node: NodeRef): void {
     const tree = this.#tree;
     const count = tree.childCount(node);
-    if (count < this.#childrenMin) return tree.writeChildren(w, node);
+    if (count < this.#limits.childListCachedFrom) return tree.writeChildren(w, node);
     const czxid = tree.czxid(node);
     const pzxid = tree.pzxid(node);
     const kept = this.#take(node);
     if (kept?.czxid === czxid && kept.pzxid === pzxid && kept.count === count) {
+      this.#limits.crossed?.("childListCachedFrom");
       w.raw(kept.bytes);
       return this.#keep(node, kept);
     }
     const start = w.length;
     tree.writeChildren(w, node);
-    if (w.length - start > CHILD_LISTS_BYTES) return;
+    if (w.length - start > this.#limits.childListsBytes) return;
     this.#keep(node, { czxid, pzxid, count, bytes: w.bytes.slice(start, w.length) });
   }
 
@@ -53,7 +54,8 @@ export class ChildLists {
     this.#lists.set(node, list);
     this.#bytes += list.bytes.length;
     for (const oldest of this.#lists.keys()) {
-      if (this.#bytes <= CHILD_LISTS_BYTES) return;
+      if (this.#bytes <= this.#limits.childListsBytes) return;
+      this.#limits.crossed?.("childListsBytes");
       this.#take(oldest);
     }
   }

@@ -61,8 +61,10 @@ export class LogAndSync implements TxnSink {
     if (this.#state.bugs.ackBeforeSync) this.#next.onLogged(cx, request);
     else this.#queue.push(request);
     this.#considerSnapshot(cx);
-    if (this.#unsynced >= this.#state.config.maxBatchSize) this.#sync(cx);
-    else if (this.#flushAt === Infinity) this.#flushAt = cx.now + this.#state.config.flushDelay;
+    if (this.#unsynced >= this.#state.config.maxBatchSize) {
+      this.#state.limits.crossed?.("maxBatchSize");
+      this.#sync(cx);
+    } else if (this.#flushAt === Infinity) this.#flushAt = cx.now + this.#state.config.flushDelay;
   }
 
   /** Passes `request` on once everything logged before it is durable: at once when it is. */
@@ -136,6 +138,7 @@ export class LogAndSync implements TxnSink {
       this.#log.txnsSinceRoll > this.#snapshotAfterTxns ||
       (this.#snapshotAfterBytes > 0 && this.#log.bytesSinceRoll > this.#snapshotAfterBytes);
     if (!due) return;
+    this.#state.limits.crossed?.(this.#log.txnsSinceRoll > this.#snapshotAfterTxns ? "snapCount" : "snapSizeLimit");
     this.#drawSnapshotThresholds();
     this.#log.roll();
     this.#next.onSnapshotDue(cx);

@@ -4,6 +4,7 @@
  *
  * Invariant: `#records[#head..]` is in zxid order, and `#newest` maps each path in it to its last record there.
  */
+import type { Limits } from "../limits.ts";
 import type { Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { Acl } from "../protocol/data.ts";
@@ -12,8 +13,6 @@ import { NO_NODE } from "../tree/data-tree.ts";
 import type { AdHash } from "../tree/digest.ts";
 import { countsInDigest, nodeDigest } from "../tree/digest.ts";
 import type { Totals } from "./stats.ts";
-
-const RENEWAL_RECORDS = 8192;
 
 /** A node as it will be after the txn `zxid`. `exists` false records a delete. */
 export interface ChangeRecord {
@@ -58,8 +57,10 @@ export class PendingChanges {
   /** The tree digest once everything pending is applied. */
   digest: AdHash;
   readonly #totals: Totals;
+  readonly #limits: Limits;
 
-  constructor(tree: DataTree, digestEnabled: boolean, totals: Totals) {
+  constructor(tree: DataTree, digestEnabled: boolean, totals: Totals, limits: Limits) {
+    this.#limits = limits;
     this.#totals = totals;
     this.#tree = tree;
     this.#digestEnabled = digestEnabled;
@@ -173,7 +174,7 @@ export class PendingChanges {
       record.previous = undefined;
     }
     if (this.#closing.size > 0) this.#forgetClosed(zxid);
-    if (this.#appliedSinceRenewal > RENEWAL_RECORDS) this.#renewIndex();
+    if (this.#appliedSinceRenewal > this.#limits.pendingRenewalRecords) this.#renewIndex();
     if (this.#head === records.length) {
       records.length = 0;
       this.#head = 0;
@@ -213,7 +214,8 @@ export class PendingChanges {
    */
   #renewIndex(): void {
     this.#appliedSinceRenewal = 0;
-    if (this.#newest.size <= RENEWAL_RECORDS) this.#newest = new Map(this.#newest);
+    this.#limits.crossed?.("pendingRenewalRecords");
+    if (this.#newest.size <= this.#limits.pendingRenewalRecords) this.#newest = new Map(this.#newest);
   }
 
   #forgetClosed(applied: Zxid): void {

@@ -80,7 +80,7 @@ export class PrepareStage {
   constructor(state: ServerState, next: TxnSink) {
     this.#state = state;
     this.#next = next;
-    this.pending = new PendingChanges(state.tree, state.config.digestEnabled, state.stats.totals);
+    this.pending = new PendingChanges(state.tree, state.config.digestEnabled, state.stats.totals, state.limits);
     this.#changes = new ChangeRecorder(this.pending, state.config);
     this.lastZxid = state.tree.lastProcessedZxid;
   }

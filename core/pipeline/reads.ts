@@ -8,7 +8,6 @@ import { ZXID_ZERO, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { Reader } from "../jute/reader.ts";
 import type { Writer } from "../jute/writer.ts";
-import { MULTI_READ_REPLY_MAX_BYTES } from "../limits.ts";
 import { Code } from "../protocol/codes.ts";
 import { Perms, writeAclVector, writeStringVector, STAT_BYTES } from "../protocol/data.ts";
 import { Xids } from "../protocol/headers.ts";
@@ -62,7 +61,7 @@ export class Reads {
   constructor(state: ServerState, replies: Replies) {
     this.#state = state;
     this.#replies = replies;
-    this.#childLists = new ChildLists(state.tree, state.limits.childListCachedFrom);
+    this.#childLists = new ChildLists(state.tree, state.limits);
     this.#namespaces = new NamespaceCounter(state.stats.reads, state.tree);
   }
 
@@ -209,11 +208,14 @@ export class Reads {
   #multiRead(w: Writer, origin: Origin, body: Reader): number {
     const ops = readMultiReadRequest(body);
     if (ops === undefined) return Code.MARSHALLINGERROR;
-    const { tree, bugs } = this.#state;
+    const { tree, bugs, limits } = this.#state;
     const start = w.length;
     for (const { type, request } of ops) {
       // A few bytes can ask for a megabyte, thousands of times in one frame.
-      if (w.length - start > MULTI_READ_REPLY_MAX_BYTES) return Code.MARSHALLINGERROR;
+      if (w.length - start > limits.multiReadReplyMaxBytes) {
+        limits.crossed?.("multiReadReplyMaxBytes");
+        return Code.MARSHALLINGERROR;
+      }
       if (request.path === null) return Code.MARSHALLINGERROR;
       const node = tree.find(request.path);
       const mayRead = node !== NO_NODE && (bugs.multiReadNotChecked || this.#allowed(origin, node, Perms.READ));

@@ -48,6 +48,7 @@ export class Throttle {
     const { requestThrottleLimit: limit, requestThrottleStallTime: stall } = this.#state.config;
     while (this.#queue.length > 0) {
       if (this.#state.stats.inProcess >= limit) {
+        this.#state.limits.crossed?.("requestThrottleLimit");
         this.#stalledUntil = cx.now + stall;
         return;
       }
@@ -62,6 +63,7 @@ export class Throttle {
     const waited = cx.now - request.receivedAt;
     if (throttledOpWaitTime > 0 && waited > throttledOpWaitTime && !isExempt(request.type)) {
       this.#state.stats.count("throttled_ops");
+      this.#state.limits.crossed?.("throttledOpWaitTime");
       return this.#next.refuse(cx, request, Code.THROTTLEDOP);
     }
     this.#next.admit(cx, request);

@@ -48,6 +48,7 @@ export class Reaper {
         return;
       }
       this.#allowedAt = this.#nextAt += pause;
+      if (this.#candidates.length > 0 && this.#nextAt > cx.now) this.#state.limits.crossed?.("containerMaxPerMinute");
       this.#submit(cx, path);
     }
   }
@@ -75,6 +76,7 @@ export class Reaper {
       }
       if (this.#isNodeExpired(next.value, cx.wall)) this.#candidates.push(tree.path(next.value));
     }
+    limits.crossed?.("itemsPerTurn");
   }
 
   #isNodeExpired(node: NodeRef, wall: Millis): boolean {

@@ -75,6 +75,7 @@ export class RoleState {
         cx.facts.log("info", "session expired", { session: formatSession(session) });
         if (!bugs.expiredNotClosed) this.closeSession(cx, session);
       }
+      if (sessions.earliest() <= cx.now) limits.crossed?.("expiriesPerTurn");
     }
     this.#reaper?.onDeadline(cx);
   }

@@ -126,6 +126,7 @@ export class LogReplay {
       const reader = new TxnLogReader(this.#log.zxid, this.#lengthMax, this.#limits.logChunkBytes);
       this.#reader = reader;
       this.#repeats = false;
+      if (this.#log.size > this.#limits.logChunkBytes) this.#limits.crossed?.("logChunkBytes");
       do {
         progress(io.cx, { file: this.#name(), transactions: this.txnsReplayed });
         yield* explain(`${this.#name()} cannot be read`, reader.readMore(io, this.#log.file));
@@ -223,7 +224,10 @@ export class LogReplay {
     // The txn is too long to send, so a learner that lacks it gets a snapshot.
     if (end - start > this.#lengthMax) this.#committed.clear();
     else this.#committed.push({ zxid, payload: bytes.subarray(start, end) });
-    if (this.#committed.length > this.#limits.committedTxns) this.#committed.shift();
+    if (this.#committed.length > this.#limits.committedTxns) {
+      this.#limits.crossed?.("committedTxns");
+      this.#committed.shift();
+    }
   }
 
   /** Skips txns that were already replayed, as from a copy of a log. Java applies them again, on top of later ones. */

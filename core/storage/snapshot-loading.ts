@@ -94,6 +94,7 @@ function* readWhole(
     const step = reader.feed(bytes, endOfFile || bytes.length < chunk || reads.length === 0);
     if (step === "failed") throw new StorageError(reader.failure);
     if (step === "loaded") return { kind: "loaded", tree, reader };
+    limits.crossed?.(compression === "none" ? "snapshotChunkBytes" : "compressedChunkBytes");
     progress(io.cx, { file: name, percent: Math.floor((100 * (offset - chunk)) / size), nodes: reader.nodeCount });
   }
 }

@@ -6,6 +6,7 @@
  * The file gets its final name when it is complete and synced, so no crash leaves half a snapshot under that name, even
  * if one of the same zxid is replaced. `bugs` switches on deliberate bugs, for tests.
  */
+import { SNAPSHOT_STRETCH_BYTES } from "../limits.ts";
 import type { Context, DiskOp, FileName, Millis } from "../actor.ts";
 import { adler32 } from "../base/checksums.ts";
 import type { SessionId } from "../base/ids.ts";
@@ -28,13 +29,10 @@ import { encoderFor } from "./snapshot-codecs.ts";
 import type { SnapshotEncoder } from "./snapshot-codecs.ts";
 import type { SnapshotDigest } from "./snapshot-reader.ts";
 
-export type SnapshotConfig = Pick<ServerConfig, "snapshotCompression" | "digestEnabled" | "serializeLastProcessedZxid">;
-
-/**
- * The file is synced after this many bytes. One stretch may be syncing while the next is produced, so at most twice
- * this is queued, and a sync of the log never waits behind a whole snapshot.
- */
-const STRETCH_BYTES: number = 4 * 1024 * 1024;
+export type SnapshotConfig = Pick<
+  ServerConfig,
+  "snapshotCompression" | "digestEnabled" | "serializeLastProcessedZxid" | "limits"
+>;
 
 /** For a fuzzy tree from a leader: the last txn whose effects it may hold, and the digest after that txn. */
 export type FuzzyEnd = Pick<SnapshotDigest, "zxid" | "high" | "low"> | "unknown";
@@ -134,7 +132,10 @@ export class SnapshotWriter {
       if (pause !== undefined) yield* io.sleep(pause);
       this.#produce(nodes);
       if (this.#encode(io.cx)) break;
-      if (this.#stretch < STRETCH_BYTES) continue;
+      const { limits } = this.#config;
+      limits?.crossed?.("snapshotNodesPerEvent");
+      if (this.#stretch < (limits?.snapshotStretchBytes ?? SNAPSHOT_STRETCH_BYTES)) continue;
+      limits?.crossed?.("snapshotStretchBytes");
       if (syncing !== undefined) yield* io.must(syncing);
       syncing = io.track(io.cx.sync(this.#temporary));
       this.#stretch = 0;

@@ -22,7 +22,7 @@ import { makeMark, markName } from "./history-marks.ts";
 
 export type TxnLogConfig = Pick<
   ServerConfig,
-  "preAllocSize" | "txnLogSizeLimit" | "fsyncWarningThreshold" | "description"
+  "preAllocSize" | "txnLogSizeLimit" | "fsyncWarningThreshold" | "description" | "limits"
 >;
 
 /**
@@ -245,6 +245,7 @@ export class TxnLog {
     if (step > 0 && this.#position + PADDING_MARGIN >= this.#padded) {
       if (this.#position > this.#padded) this.#padded = Math.floor((this.#position + step) / step) * step;
       else this.#padded += step;
+      if (this.#padded > step) this.#config.limits?.crossed?.("preAllocSize");
       cx.reserve(file, this.#padded);
     }
     cx.append(file, frames, 0, length);
@@ -291,7 +292,10 @@ export class TxnLog {
     this.#durableZxid = this.#syncingZxid;
     cx.facts.durable(this.#durableZxid);
     const limit = this.#config.txnLogSizeLimit;
-    if (limit > 0 && this.#position > limit) this.#rolled = true;
+    if (limit > 0 && this.#position > limit) {
+      this.#rolled = true;
+      this.#config.limits?.crossed?.("txnLogSizeLimit");
+    }
     // A sync that reaches into the next file goes on with that one.
     if (this.#durableZxid !== this.#syncTarget) this.#syncNext(cx);
     return "durable";

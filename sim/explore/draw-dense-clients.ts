@@ -96,7 +96,7 @@ function drawTimeout(prng: Prng, base: Scenario): Millis {
 }
 
 function asLibraryClient(prng: Prng, raw: ClientPlan): ClientPlan {
-  const plan = onLibrary(raw);
+  const plan = { ...onLibrary(raw), ...(prng.chance(1, 3) && { watchBatch: 1 + prng.below(30) }) };
   if (prng.chance(1, 2)) return plan;
   return { ...plan, chroot: CHROOT, steps: plan.steps.filter((step) => isPossibleUnder(CHROOT, step)) };
 }

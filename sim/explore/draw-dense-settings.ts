@@ -2,10 +2,13 @@
 import type { Prng } from "../../core/base/prng.ts";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import { pick } from "../base/random.ts";
-import type { ScenarioLimits } from "../scenario/limits.ts";
+import type { LimitName, ScenarioLimits } from "../scenario/limits.ts";
 import { LIMIT_MINIMA, LIMIT_NAMES, QUEUE_LIMITS } from "../scenario/limits.ts";
 import type { NetworkProfile } from "../world/network/network.ts";
 import { FAST_NETWORK } from "../world/network/network.ts";
+
+/** A server closes a connection or fails a request at these, so they are low less often. */
+const CLOSING_LIMITS: readonly LimitName[] = ["backlogMaxBytes", "replyQueueMaxBytes", "multiReadReplyMaxBytes"];
 
 /** `fixed`: the settings that the campaign has chosen. */
 export function drawDenseConfig(prng: Prng, fixed: Partial<ServerConfig> = {}): Partial<ServerConfig> {
@@ -34,8 +37,9 @@ export function drawDenseConfig(prng: Prng, fixed: Partial<ServerConfig> = {}): 
       ...(oneIn(2) && { throttledOpWaitTime: upTo(10) }),
     }),
     ...(oneIn(10) && { largeRequestThreshold: 40 + upTo(40), largeRequestMaxBytes: 100 + upTo(600) }),
-    ...(oneIn(12) && { maxClientCnxns: 1 }),
-    ...(oneIn(20) && { sessionlessCnxnTimeout: 2 * tickTime }),
+    ...(oneIn(8) && { juteMaxBuffer: 1200 + upTo(500) }),
+    ...(oneIn(10) && { maxClientCnxns: 1 }),
+    ...(oneIn(6) && { sessionlessCnxnTimeout: tickTime }),
     ...(oneIn(4) && { serializeLastProcessedZxid: false }),
     ...(oneIn(8) && { digestEnabled: false }),
     ...(oneIn(10) && { closeSessionTxnEnabled: false }),
@@ -80,6 +84,7 @@ export function drawDenseEnsemble(prng: Prng, { reconfigEnabled }: Partial<Serve
 export function drawLimits(prng: Prng, config: Partial<ServerConfig>, { window }: NetworkProfile): ScenarioLimits {
   const lowered = LIMIT_NAMES.filter((name) => {
     if (QUEUE_LIMITS.includes(name)) return window < FAST_NETWORK.window && prng.chance(2, 3);
+    if (CLOSING_LIMITS.includes(name)) return prng.chance(1, 4);
     if (name === "committedTxns") return config.commitLogCount === undefined && prng.chance(3, 4);
     // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
     const slicesSnapshots = ["snapshotNodesPerEvent", "catchUpBytesPerEvent"].includes(name);

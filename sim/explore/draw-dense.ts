@@ -56,8 +56,14 @@ export function drawDense(seed: number, nth: number, options: DrawOptions = {}):
   const prng = new Prng(seed).fork(`dense ${nth}`);
   const oneIn = (of: number): boolean => prng.chance(1, of);
   const voters = options.servers ?? pick(prng, [3, 3, 3, 3, 3, 3, 2, 4, 5, 5]);
-  const config = drawDenseConfig(prng.fork("config"), options.config);
-  const ensemble = { ...drawDenseEnsemble(prng.fork("ensemble"), config), ...options.ensemble };
+  // With three voters, the clients find room at other servers.
+  const maxCnxns = voters > 2 && oneIn(12) && { maxCnxns: 2 };
+  const config = drawDenseConfig(prng.fork("config"), { ...maxCnxns, ...options.config });
+  const leaderServes = voters > 2 &&
+    !maxCnxns &&
+    config.reconfigEnabled !== true &&
+    oneIn(12) && { leaderServes: false };
+  const ensemble = { ...drawDenseEnsemble(prng.fork("ensemble"), config), ...leaderServes, ...options.ensemble };
   const tick = tickOf(config);
   const observers = oneIn(3) ? pick(prng, [1, 1, 2]) : 0;
   const until = WARM_UP + Math.max(300 + prng.below(900), 8 * tick);

@@ -132,12 +132,13 @@ export function exploreSeed(
     const violation =
       (seed % REPEAT_EVERY === 0 ? findNondeterminism(scenario, runScenario(scenario, options), options) : undefined) ??
       last.violation;
-    const runs = reports.map(({ hash, events, lasted, premises, marks, waived }) => ({
+    const runs = reports.map(({ hash, events, lasted, premises, marks, crossed, waived }) => ({
       hash,
       events,
       lasted,
       premises,
       marks,
+      ...(crossed && { crossed }),
       ...(waived && { waived }),
     }));
     return { seed, runs, hash: last.hash, violation, coverage, triggered, ...(violation && { scenario }) };

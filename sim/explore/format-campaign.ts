@@ -6,6 +6,7 @@
 import { formatFault } from "../faults/table.ts";
 import { invariantOf, labelOf } from "../checkers/invariants.ts";
 import { PROCEDURE_PREMISE } from "../scenario/procedure.ts";
+import { CROSSINGS } from "../run/crossings.ts";
 import { formatMark, MARKS, STANDALONE_MARKS } from "../run/marks.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf } from "../scenario/scenario.ts";
@@ -47,6 +48,7 @@ export function formatCampaign(report: CampaignReport): string[] {
       ? [
           `protocol branches covered: ${expected.length - missing.length} of ${expected.length}`,
           ...(missing.length === 0 ? [] : [`not covered: ${missing.map(formatMark).join(", ")}`]),
+          ...formatCrossed(search?.crossed),
           ...formatCoverage(search?.faultPoints ?? {}),
           ...(search === undefined || search.triggers === 0
             ? []
@@ -58,6 +60,16 @@ export function formatCampaign(report: CampaignReport): string[] {
       : []),
     failures.length === 0 ? formatPass(report) : `violated: ${failures.map(formatFailureCount).join("; ")}`,
     `hash ${hash}`,
+  ];
+}
+
+/** Standalone servers and older releases record none. */
+function formatCrossed(crossed: Readonly<Record<string, number>> | undefined): string[] {
+  if (crossed === undefined) return [];
+  const missing = CROSSINGS.filter((name) => crossed[name] === undefined);
+  return [
+    `thresholds and modes crossed: ${CROSSINGS.length - missing.length} of ${CROSSINGS.length}`,
+    ...(missing.length === 0 ? [] : [`never crossed: ${missing.join(", ")}`]),
   ];
 }
 

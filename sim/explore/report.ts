@@ -48,6 +48,8 @@ export interface SearchSums {
   /** For each invariant, the number of runs in which it was violated under a waiver. */
   readonly excused: Record<string, number>;
   readonly faultPoints: Coverage;
+  /** For each threshold and mode, the runs that crossed it. Absent in reports of older releases. */
+  crossed?: Record<string, number>;
 }
 
 export interface CampaignReport {
@@ -111,6 +113,7 @@ const REPORT = v.strictObject({
       struck: whole,
       excused: tallies,
       faultPoints: v.record(v.string(), tallies),
+      crossed: v.exactOptional(tallies),
     }),
   ),
   failures: v.array(

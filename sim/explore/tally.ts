@@ -77,12 +77,16 @@ export class Tally {
     return { ...failure, times: all.times };
   }
 
-  #addRun(seed: number, { hash, events, lasted, premises, marks, waived }: Outcome["runs"][number]): void {
+  #addRun(
+    seed: number,
+    { hash, events, lasted, premises, marks, crossed = [], waived }: Outcome["runs"][number],
+  ): void {
     this.#hash = addHash(this.#hash, digestOf(seed, hash));
     this.#events += events;
     this.#simulated += lasted;
     for (const [name, times] of premises) this.#premises.set(name, (this.#premises.get(name) ?? 0) + times);
     for (const [mark, times] of marks) this.#marks.set(mark, (this.#marks.get(mark) ?? 0) + times);
+    for (const name of crossed) countCrossed(this.#search, name, 1);
     const givesUp = waived?.givesUp ?? [];
     for (const name of new Set(givesUp.map(({ what }) => what))) this.#waivers[name] = (this.#waivers[name] ?? 0) + 1;
     for (const id of new Set(givesUp.flatMap(({ excused = [] }) => excused.map(({ invariant }) => invariant))))
@@ -115,8 +119,14 @@ export function addSearch(...parts: readonly (SearchSums | undefined)[]): Search
     for (const key of ["runs", "triggers", "struck"] as const) sum[key] += part[key];
     for (const [id, runs] of Object.entries(part.excused)) sum.excused[id] = (sum.excused[id] ?? 0) + runs;
     addCoverage(sum.faultPoints, part.faultPoints);
+    for (const [name, runs] of Object.entries(part.crossed ?? {})) countCrossed(sum, name, runs);
   }
   return sum;
+}
+
+function countCrossed(sums: SearchSums, name: string, runs: number): void {
+  sums.crossed ??= {};
+  sums.crossed[name] = (sums.crossed[name] ?? 0) + runs;
 }
 
 /** The key by which failures are grouped: the invariant and the message, without numbers. */

@@ -26,6 +26,8 @@ export interface PendingEvent {
   readonly path: string;
   /** The zxid of the change; -1 for a missed change that setWatches reports. */
   readonly zxid: number;
+  /** Only a new credential allows it, which the server may have received after the change. */
+  readonly isOptional?: true;
 }
 
 export function formatEvent({
@@ -52,10 +54,21 @@ export class WatchModel {
   #watches: readonly Watch[] = [];
   readonly pending: PendingEvent[] = [];
   users: readonly string[] = [];
+  /** With the users that were added since the last reply that has a zxid. */
+  #newUsers: readonly string[] = [];
   readonly #rules: Pick<Rules, "skipAcl">;
 
   constructor(rules: Pick<Rules, "skipAcl">) {
     this.#rules = rules;
+  }
+
+  /** The reply to an auth packet has no zxid, so it is unknown which changes came before it. */
+  onAuthenticated(users: readonly string[]): void {
+    this.#newUsers = users;
+  }
+  /** Any other reply. Its request may have been sent before an auth packet that overtook it. */
+  onReply(users: readonly string[] = this.users): void {
+    this.users = this.#newUsers = users.length > this.#newUsers.length ? users : this.#newUsers;
   }
 
   #add(table: Table, path: string, mode: Mode = "standard"): void {
@@ -116,6 +129,8 @@ export class WatchModel {
     if (!hit) return false;
     this.#consume(table, path);
     if (mayDo(acl, Perms.READ, this.users, this.#rules)) this.pending.push({ type, path, zxid });
+    else if (mayDo(acl, Perms.READ, this.#newUsers, this.#rules))
+      this.pending.push({ type, path, zxid, isOptional: true });
     return true;
   }
   #consume(table: Table, path: string): void {

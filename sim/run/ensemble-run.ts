@@ -32,6 +32,7 @@ import { ClientHistory } from "../workload/history.ts";
 import type { ScenarioClient } from "../workload/scenario-client.ts";
 import { startClients } from "./start-clients.ts";
 import { Ensemble } from "../ensemble/ensemble.ts";
+import { Crossings } from "./crossings.ts";
 import { Marks } from "./marks.ts";
 import { Operator } from "./operator.ts";
 import type { Report, RunOptions, Violation } from "./report.ts";
@@ -71,6 +72,7 @@ export class EnsembleRun {
   readonly voters: Voters;
   /** The time allowed for electing a leader that all servers follow. */
   readonly recoveryLimit: Millis;
+  readonly #crossings: Crossings;
   readonly #deadSessions: DeadSessions;
   readonly #phases: readonly PhaseName[];
   violation: Violation | undefined;
@@ -108,9 +110,10 @@ export class EnsembleRun {
     this.states = new WholeState(this.checkers, (host) => this.databaseOf(host), report);
     this.health = new Health(() => this.ensemble.world.now, aftereffectsOf(scenario));
     this.#deadSessions = new DeadSessions(scenario, () => this.ensemble.world, report);
+    this.#crossings = new Crossings(scenario);
     this.ensemble = new Ensemble({
       ...scenario,
-      ...featureSettings(scenario, this.probes.audit),
+      ...featureSettings(scenario, this.probes.audit, this.#crossings.onThreshold),
       servers: scenario.voters,
       listeners: [
         this.waivers,
@@ -124,6 +127,7 @@ export class EnsembleRun {
         epochQuorums(() => voters.current, truth, report),
         voters,
         this.marks,
+        this.#crossings,
         this.setAside,
         this.epochs,
         this.terms,
@@ -165,6 +169,7 @@ export class EnsembleRun {
       lasted: this.now,
       premises: this.premises,
       marks: this.marks.seen,
+      crossed: this.#crossings.list(this.history),
       waived: { givesUp: this.waivers.givesUp },
       conformance: this.probes.conformance,
     };

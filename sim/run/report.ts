@@ -45,6 +45,8 @@ export interface Report {
   readonly premises: ReadonlyMap<string, number>;
   /** The protocol branches that the run reached, and how often. */
   readonly marks: ReadonlyMap<Mark, number>;
+  /** The thresholds that the run crossed, and the modes that it was in. Only runs of an ensemble record them. */
+  readonly crossed?: readonly string[];
   /** The guarantees that were not checked, because faults that took effect can break them. */
   readonly waived?: Waivers;
   /** The scripted protocol tests that ran. */

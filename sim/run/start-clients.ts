@@ -24,7 +24,7 @@ export function startClients(
   const servers = new Map(ensemble.names.map((name) => [name, clientAddressOf(name)]));
   const names = clientsOf(scenario);
   return scenario.clients.map((plan, i) => {
-    const { steps, plays, pipeline, sessionTimeout, readOnly = false, library, chroot, dialect } = plan;
+    const { steps, plays, pipeline, sessionTimeout, readOnly = false, library, chroot, watchBatch, dialect } = plan;
     const name = names[i]!;
     const options = {
       name,
@@ -39,7 +39,7 @@ export function startClients(
     };
     const client =
       library === true
-        ? new LibraryClient(options, chroot)
+        ? new LibraryClient({ ...options, chroot, watchBatch })
         : new SimClient({ ...options, readOnly, dialect, timeouts: sessionTimeoutsOf(scenario) });
     world.addHost({ name, boot: () => client }).start();
     return client;

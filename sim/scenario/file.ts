@@ -102,6 +102,7 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
         readOnly: v.exactOptional(flag),
         library: v.exactOptional(flag),
         chroot: v.exactOptional(v.pipe(text, v.regex(/^(\/[\w-]+)+$/, 'expected a path such as "/app"'))),
+        watchBatch: v.exactOptional(count),
         dialect: v.exactOptional(dialectSchema),
       }),
     ),

@@ -4,10 +4,10 @@ import type { Limits } from "../../core/limits.ts";
 import type { Schema } from "../base/schema.ts";
 import { count, exactly } from "../base/schema.ts";
 
-export type LimitName = { [Name in keyof Limits]: Limits[Name] extends number ? Name : never }[keyof Limits];
+export type LimitName = Exclude<keyof Limits, "crossed">;
 export type ScenarioLimits = Readonly<Partial<Record<LimitName, number>>>;
 
-/** The least value of each that a scenario may set. A limit of bytes must hold a file's header or a packet's. */
+/** The least value of each that a scenario may set. */
 export const LIMIT_MINIMA: Readonly<Record<LimitName, number>> = {
   turnWork: 128,
   replyBatchBytes: 32,
@@ -27,6 +27,13 @@ export const LIMIT_MINIMA: Readonly<Record<LimitName, number>> = {
   watchesRemovedAtOnce: 1,
   childListCachedFrom: 1,
   committedTxns: 1,
+  learnerBatchBytes: 32,
+  backlogMaxBytes: 2,
+  replyQueueMaxBytes: 16,
+  childListsBytes: 4,
+  multiReadReplyMaxBytes: 8,
+  snapshotStretchBytes: 32,
+  pendingRenewalRecords: 1,
 };
 export const LIMIT_NAMES: readonly LimitName[] = Object.keys(LIMIT_MINIMA) as LimitName[];
 /** The limits of send queues. The network's window is lowered to the least of them. */

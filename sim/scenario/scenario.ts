@@ -31,6 +31,8 @@ export interface ClientPlan {
   readonly library?: boolean;
   /** With `library`: its chroot. Steps name full paths. Before a step outside it, the client starts over without one. */
   readonly chroot?: string;
+  /** With `library`: the most path characters in one of its setWatches requests. Default: 131,072. */
+  readonly watchBatch?: number;
   /** Without `library`: how its handshake and its re-registration of watches differ from the usual ones. */
   readonly dialect?: Dialect;
 }

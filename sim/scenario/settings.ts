@@ -101,4 +101,5 @@ export const SERVER_SETTINGS: SettingsKind<ServerConfig> = settings(DEFAULT_SERV
 export const ENSEMBLE_SETTINGS: SettingsKind<EnsembleConfig> = settings(DEFAULT_ENSEMBLE_CONFIG, {
   ...FAST_ELECTION,
   recoverFromBestCopy: false,
+  leaderServes: true,
 });

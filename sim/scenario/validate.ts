@@ -45,11 +45,15 @@ export function* problemsOf(scenario: Scenario): Iterable<string> {
       yield `faults.${i}.when.logs: clients of scenarios log nothing; processes of vivarium/testing do`;
   }
   const last = calmAt + DONE_WITHIN;
-  for (const [i, { steps, plays, library = false, readOnly = false, chroot, dialect }] of clients.entries()) {
+  for (const [
+    i,
+    { steps, plays, library = false, readOnly = false, chroot, watchBatch, dialect },
+  ] of clients.entries()) {
     if (steps.length > 0 && plays !== undefined) yield `clients.${i}: expected either steps or a recipe that it plays`;
     if (library && readOnly) yield `clients.${i}: "library" cannot be combined with "readOnly"`;
     if (library && dialect !== undefined) yield `clients.${i}: "library" cannot be combined with "dialect"`;
-    if (!library && chroot !== undefined) yield `clients.${i}: "chroot" needs "library"`;
+    if (!library && (chroot ?? watchBatch) !== undefined)
+      yield `clients.${i}: "chroot" and "watchBatch" need "library"`;
     if (readOnly && dialect?.omitsReadOnly === true)
       yield `clients.${i}: "readOnly" cannot be combined with "omitsReadOnly"`;
     for (const [k, step] of steps.entries()) {

@@ -58,8 +58,8 @@ export function* defaultClients({ scenario }: Failure): Iterable<Scenario> {
     yield { ...scenario, clients: clients.with(i, { ...client, sessionTimeout }) };
     const { readOnly, ...writer } = client;
     if (readOnly !== undefined) yield { ...scenario, clients: clients.with(i, writer) };
-    const { dialect = {}, chroot, ...plain } = client;
-    if (chroot !== undefined || client.dialect !== undefined) yield { ...scenario, clients: clients.with(i, plain) };
+    const { dialect = {}, chroot, watchBatch, ...plain } = client;
+    if ((chroot ?? watchBatch ?? client.dialect) !== undefined) yield { ...scenario, clients: clients.with(i, plain) };
     for (const fewer of withoutEach(dialect))
       yield { ...scenario, clients: clients.with(i, { ...plain, dialect: fewer }) };
     const { library, ...raw } = plain;

@@ -97,6 +97,7 @@ export const CLIENT_MODES = [
   "new session from zxid 0",
   "setWatches",
   "watches in several packets",
+  "library's watches in several packets",
   "watches since zxid 0",
   "watches since an event",
   "event under a chroot",

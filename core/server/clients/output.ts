@@ -8,7 +8,7 @@ import { Buckets } from "../../base/buckets.ts";
 import { formatSession } from "../../base/ids.ts";
 import { RoundRobin } from "../../base/round-robin.ts";
 import type { Limits } from "../../limits.ts";
-import { BACKLOG_MAX_BYTES, BACKLOG_UNREAD_MAX, EVENT_WORK, SEND_QUEUE_HIGH_BYTES } from "../../limits.ts";
+import { BACKLOG_UNREAD_MAX, EVENT_WORK } from "../../limits.ts";
 import { Backlog } from "../../pipeline/backlog.ts";
 import type { Replies } from "../../pipeline/replies.ts";
 import type { ClientLink } from "./connection.ts";
@@ -19,7 +19,7 @@ export class ClientOutput {
   readonly #turns: RoundRobin<ClientLink>;
   readonly #queueBytes: number;
   readonly #batchBytes: number;
-  readonly #backlogMax: number;
+  readonly #limits: Limits;
   /** When each closing connection is aborted unless its client reads. An open one has its session's timeout instead. */
   readonly #unread = new Buckets<ClientLink>(1000);
   /** Connections whose backlog has grown in this turn. */
@@ -32,7 +32,7 @@ export class ClientOutput {
     this.#turns = new RoundRobin(limits.turnWork);
     this.#queueBytes = limits.sendQueueHighBytes;
     this.#batchBytes = limits.replyBatchBytes;
-    this.#backlogMax = (this.#queueBytes * BACKLOG_MAX_BYTES) / SEND_QUEUE_HIGH_BYTES;
+    this.#limits = limits;
     this.#onSent = onSent;
   }
 
@@ -112,7 +112,9 @@ export class ClientOutput {
   onDeadline(cx: Context): void {
     for (const link of this.#grown) {
       link.backlog!.endBurst();
-      if (link.backlog!.arrears > this.#backlogMax) this.#giveUp(cx, link, "it reads too slowly");
+      if (link.backlog!.arrears <= this.#limits.backlogMaxBytes) continue;
+      this.#limits.crossed?.("backlogMaxBytes");
+      this.#giveUp(cx, link, "it reads too slowly");
     }
     this.#grown.clear();
     for (const link of this.#unread.takeExpired(cx.now)) this.#giveUp(cx, link, "it does not read");

@@ -183,9 +183,11 @@ export class ClientPort implements ConnectionControl {
     const host = hostOf(from);
     const fromHost = this.#byHost.get(host) ?? 0;
     if (config.maxClientCnxns > 0 && fromHost >= config.maxClientCnxns) {
+      this.#limits.crossed?.("maxClientCnxns");
       return this.#refuse(cx, conn, { remote: from, maxClientCnxns: config.maxClientCnxns });
     }
     if (config.maxCnxns > 0 && this.#links.size >= config.maxCnxns) {
+      this.#limits.crossed?.("maxCnxns");
       return this.#refuse(cx, conn, { remote: from, maxCnxns: config.maxCnxns });
     }
     this.#byHost.set(host, fromHost + 1);
@@ -208,6 +210,7 @@ export class ClientPort implements ConnectionControl {
     link.frames.keep();
     this.applyBackpressure(cx, link);
     if (link.holds !== 0 && link.frames.buffered > this.#limits.heldInputBytes) {
+      this.#limits.crossed?.("heldInputBytes");
       this.#pause(cx, link);
     }
   }
@@ -258,6 +261,7 @@ export class ClientPort implements ConnectionControl {
     this.#turns.forget(link);
     this.#output.forget(link);
     this.#state?.watches.removeWatcher(link, this.#limits.watchesRemovedAtOnce);
+    if (this.#state?.watches.hasLeftovers === true) this.#limits.crossed?.("watchesRemovedAtOnce");
     this.#requests.forget(link);
   }
 
@@ -279,6 +283,7 @@ export class ClientPort implements ConnectionControl {
     this.#timeouts.onDeadline(cx);
     for (const link of this.#timeouts.idle.takeExpired(cx.now, this.#limits.expiriesPerTurn)) {
       this.#stats.count("sessionless_connections_expired");
+      if (link.phase !== "open") this.#limits.crossed?.("sessionlessCnxnTimeout");
       this.close(cx, link);
     }
     for (const link of this.#leases.takeExpired(cx, this.#links)) this.close(cx, link);
@@ -316,6 +321,7 @@ export class ClientPort implements ConnectionControl {
       const status = link.frames.next();
       if (status === "partial") break;
       if (status === "malformed") {
+        this.#limits.crossed?.("juteMaxBuffer");
         cx.facts.log("warn", "closed a connection: bad frame length", {
           remote: link.remote,
           length: link.frames.peekInt(),
@@ -326,6 +332,7 @@ export class ClientPort implements ConnectionControl {
       const { bytes, start, end } = link.frames;
       const mayWait = !this.#turns.hasRoom && link.phase === "open";
       if (mayWait && !this.#requests.hasTurn(link, this.#reader.reset(bytes, start, end), end - start)) {
+        this.#limits.crossed?.("turnWork");
         link.frames.at = start - LENGTH_BYTES;
         break;
       }
@@ -334,7 +341,10 @@ export class ClientPort implements ConnectionControl {
       this.#reader.reset(bytes, start, end);
       if (link.phase === "greeting") this.#sessions.onConnectRequest(cx, link, this.#reader);
       else this.#requests.onRequest(cx, link, this.#reader, end - start);
-      if (this.#replies.size >= this.#limits.replyBatchBytes) this.flush(cx, link);
+      if (this.#replies.size >= this.#limits.replyBatchBytes) {
+        this.#limits.crossed?.("replyBatchBytes");
+        this.flush(cx, link);
+      }
     }
     // A throttled client, or one in the middle of a long request, is alive too.
     if (link.phase === "open" && link.frames.buffered > 0) this.touch(cx, link);
@@ -362,7 +372,9 @@ export class ClientPort implements ConnectionControl {
 
   /** Stops parsing while the send queue is full. Replies too small to fill a batch count as well. */
   applyBackpressure(cx: Context, link: ClientLink): void {
-    if (this.#output.isFull(cx, link)) link.holds |= Hold.drain;
+    if (!this.#output.isFull(cx, link)) return;
+    this.#limits.crossed?.("sendQueueHighBytes");
+    link.holds |= Hold.drain;
   }
 
   /** True when the connection began with a four-letter word, or may yet turn out to. */

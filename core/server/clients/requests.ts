@@ -9,7 +9,7 @@ import { ByteArena } from "../../base/arena.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
 import { Reader } from "../../jute/reader.ts";
-import { REPLY_QUEUE_MAX_BYTES, REQUEST_WORK } from "../../limits.ts";
+import { REQUEST_WORK } from "../../limits.ts";
 import type { Reads } from "../../pipeline/reads.ts";
 import type { Replies } from "../../pipeline/replies.ts";
 import { Request } from "../../pipeline/request.ts";
@@ -135,6 +135,7 @@ export class ClientRequests implements ThrottleSink {
     if (!this.#auth.enforce(cx, link, xid)) return;
     if (!this.#admitLarge(size)) {
       this.#stats.count("large_requests_rejected");
+      this.#state.limits.crossed?.("largeRequestMaxBytes");
       return this.#connections.close(cx, link);
     }
     if (!READS.has(type) && !WRITES.has(type) && type !== OpCode.sync && type !== OpCode.closeSession) {
@@ -286,7 +287,8 @@ export class ClientRequests implements ThrottleSink {
         // A read with a write behind it cannot wait: it must be answered before that write, and must not see it.
         if (link.inFlight === 0) {
           if (!this.#mayReply(link, next)) return this.#releaseParked(link);
-        } else if ((link.holds & Hold.drain) !== 0 && unsent(cx, link) > REPLY_QUEUE_MAX_BYTES) {
+        } else if ((link.holds & Hold.drain) !== 0 && unsent(cx, link) > this.#state.limits.replyQueueMaxBytes) {
+          this.#state.limits.crossed?.("replyQueueMaxBytes");
           return this.#closeUnread(cx, link);
         }
         link.parkedBytes -= next.replyBytes;
@@ -367,6 +369,8 @@ export class ClientRequests implements ThrottleSink {
   /** globalOutstandingLimit: stop reading a connection that has requests in process. */
   #limitOutstanding(link: ClientLink): void {
     if (!this.#isOverLimit(link)) return;
+    const { limits } = this.#state;
+    limits.crossed?.(link.parkedBytes > limits.parkedReplyBytes ? "parkedReplyBytes" : "globalOutstandingLimit");
     link.holds |= Hold.outstanding;
     this.#heldBack.add(link);
   }

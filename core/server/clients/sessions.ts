@@ -92,6 +92,7 @@ export class ClientSessions {
     const config = this.#config;
     if (!this.#throttle.admit(this.#admissionOf(request), cx.now)) {
       this.#stats.count("connection_rejected");
+      config.limits?.crossed?.("connectionThrottle");
       return this.#connections.close(cx, link);
     }
     this.#stats.count("connection_request_count");
@@ -110,7 +111,10 @@ export class ClientSessions {
   }
 
   #mayBeServed(cx: Context, link: ClientLink, request: ConnectRequest): boolean {
-    if (this.#config.ensemble?.leaderServes === false && this.#server.mode === "leader") return false;
+    if (this.#config.ensemble?.leaderServes === false && this.#server.mode === "leader") {
+      this.#config.limits?.crossed?.("leaderServes");
+      return false;
+    }
     if (this.#readOnly && !request.readOnly) {
       cx.facts.log("info", "refused a client that wants to write: this server is read-only", { remote: link.remote });
       return false;

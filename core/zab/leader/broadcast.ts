@@ -143,6 +143,7 @@ export class Broadcast implements TxnSink, LogSink {
     }
     this.#backlogSince += length;
     if (this.#backlogBefore + this.#backlogSince <= this.#host.ensemble.learnerQueueBytes) return;
+    this.#host.state.limits.crossed?.("learnerQueueBytes");
     this.#ending ??= { kind: "leave", reason: "the leader's own disk is too far behind" };
   }
 

@@ -174,9 +174,10 @@ export class CatchUp {
       (io) => tail.open(io),
       (then, sizes) => {
         if (this.#followsSnapshot) tail.skipFirstPass();
-        if (!this.#announced && this.#prefersSnapshot(sizes))
+        if (!this.#announced && this.#prefersSnapshot(sizes)) {
+          this.#host.state.limits.crossed?.("snapshotSizeFactor");
           this.#beginSnapshot(then, "a snapshot is smaller than the log");
-        else this.#readBatch(then, tail);
+        } else this.#readBatch(then, tail);
       },
     );
   }
@@ -191,6 +192,7 @@ export class CatchUp {
     this.#send(cx);
     // If too much is queued, `onDrained` continues.
     if (this.#state === "busy" && cx.queued(this.#link.conn) <= this.#queueBytes) this.#turnAt = cx.now;
+    else if (this.#state === "busy") this.#host.state.limits.crossed?.("catchUpQueueBytes");
   }
 
   #sendFromDisk(cx: Context): void {
@@ -225,7 +227,7 @@ export class CatchUp {
       return;
     }
     for (let index = log.indexAfter(this.#sent); index < log.length; index++) {
-      if (this.#w.length >= this.#batchBytes) return;
+      if (this.#w.length >= this.#batchBytes) return this.#host.state.limits.crossed?.("catchUpBytesPerEvent");
       this.#write(log.zxidAt(index), log.payloadAt(index));
     }
     this.#state = "done";

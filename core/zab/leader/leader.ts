@@ -145,6 +145,7 @@ export class Leader implements Role, LearnerEvents {
     if (this.#phase !== "discovering" || maxTimeToWaitForEpoch < 0) return;
     if (cx.now - this.#began <= maxTimeToWaitForEpoch) return;
     this.#host.state.stats.count("quit_leading_due_to_disloyal_voter");
+    this.#host.state.limits.crossed?.("maxTimeToWaitForEpoch");
     this.#end("voters look for a leader again");
   }
 

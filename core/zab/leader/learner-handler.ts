@@ -62,7 +62,7 @@ export class Learners {
   constructor(host: RoleHost, leader: LearnerEvents) {
     this.#host = host;
     this.#leader = leader;
-    this.table = new LearnerTable(host.ensemble.learnerQueueBytes);
+    this.table = new LearnerTable(host.ensemble.learnerQueueBytes, host.state.limits);
   }
 
   // Steps that the leader triggers
@@ -90,7 +90,10 @@ export class Learners {
     link.state = "catching-up";
     link.catchUp = new CatchUp(this.#host, this.table, link, (then) => this.#afterCatchUp(then, link));
     link.catchUp.start(cx);
-    if (link.observer && this.#exceedsSyncLimit(link.catchUp)) return this.drop(cx, link, "too many concurrent syncs");
+    if (link.observer && this.#exceedsSyncLimit(link.catchUp)) {
+      this.#host.state.limits.crossed?.("maxConcurrentSyncs");
+      return this.drop(cx, link, "too many concurrent syncs");
+    }
     this.#afterCatchUp(cx, link);
   }
 

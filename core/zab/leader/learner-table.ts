@@ -7,12 +7,14 @@
 import type { ConnId, Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { Writer } from "../../jute/writer.ts";
+import type { Limits } from "../../limits.ts";
 import { LEARNER_BATCH_BYTES } from "../../limits.ts";
 import { PacketType, writeActivate, writePacket } from "../../protocol/quorum-packets.ts";
 import type { LearnerLink } from "./learner-link.ts";
 
 export class LearnerTable {
   readonly #queueMax: number;
+  readonly #limits: Limits;
   readonly #byConn = new Map<ConnId, LearnerLink>();
   /** The same, in order of arrival. */
   #links: readonly LearnerLink[] = [];
@@ -25,7 +27,8 @@ export class LearnerTable {
   #overrun: LearnerLink[] = [];
 
   /** At most `queueMax` bytes may be queued for a learner (`EnsembleConfig.learnerQueueBytes`). */
-  constructor(queueMax: number) {
+  constructor(queueMax: number, limits: Limits) {
+    this.#limits = limits;
     this.#queueMax = queueMax;
   }
 
@@ -83,14 +86,14 @@ export class LearnerTable {
   propose(cx: Context, zxid: Zxid, payload: Uint8Array, start: number, end: number): void {
     if (this.#followersLive === 0) return;
     writePacket(this.#forFollowers, PacketType.proposal, zxid, payload, start, end);
-    if (this.#forFollowers.length > LEARNER_BATCH_BYTES) this.sendShared(cx);
+    if (this.#forFollowers.length > this.#limits.learnerBatchBytes) this.sendShared(cx);
   }
 
   commit(cx: Context, zxid: Zxid, payload: Uint8Array): void {
     if (this.#followersLive > 0) writePacket(this.#forFollowers, PacketType.commit, zxid, null);
     if (this.#observersLive === 0) return;
     writePacket(this.#forObservers, PacketType.inform, zxid, payload);
-    if (this.#forObservers.length > LEARNER_BATCH_BYTES) this.sendShared(cx);
+    if (this.#forObservers.length > this.#limits.learnerBatchBytes) this.sendShared(cx);
   }
 
   /** The commit of a reconfig: `designated` leads from now on. */
@@ -157,9 +160,12 @@ export class LearnerTable {
   /** Checks the queue length only once per batch, because `cx.queued` is not free. */
   #count(cx: Context, link: LearnerLink, length: number): void {
     link.sentSinceCheck += length;
-    if (link.sentSinceCheck < LEARNER_BATCH_BYTES) return;
+    if (link.sentSinceCheck < this.#limits.learnerBatchBytes) return;
+    this.#limits.crossed?.("learnerBatchBytes");
     link.sentSinceCheck = 0;
-    if (cx.queued(link.conn) > this.#queueMax) this.#overrun.push(link);
+    if (cx.queued(link.conn) <= this.#queueMax) return;
+    this.#limits.crossed?.("learnerQueueBytes");
+    this.#overrun.push(link);
   }
 }
 

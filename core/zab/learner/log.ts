@@ -139,7 +139,10 @@ export class LearnerLog implements LogSink {
     stats.proposalLatency.addElapsed(cx.wall - request.time);
     this.#logAndSync.logTxn(cx, request, payload, payload.length);
     this.#backlog += payload.length;
-    if (this.#backlog > this.#host.state.limits.learnerBacklogBytes) this.#link.pause(cx, Pause.backlog);
+    if (this.#backlog > this.#host.state.limits.learnerBacklogBytes) {
+      this.#host.state.limits.crossed?.("learnerBacklogBytes");
+      this.#link.pause(cx, Pause.backlog);
+    }
     if (this.#sendsAcks && this.#bugs.ackProposalBeforeSync) this.#link.ack(request.zxid);
   }
 

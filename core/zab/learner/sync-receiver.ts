@@ -163,6 +163,7 @@ export class SyncReceiver {
     const bytes = state.tree.approximateDataSize + NODE_BYTES * state.tree.nodeCount;
     // A damaged history could not be read again.
     if (repair.isNeeded || bytes <= state.limits.staleTreeKeptBytes) return;
+    state.limits.crossed?.("staleTreeKeptBytes");
     const standIn = emptyTree(config);
     standIn.lastProcessedZxid = state.tree.lastProcessedZxid;
     this.#host.replaceDatabase(cx, databaseOf(standIn, new Map()));

@@ -91,13 +91,15 @@ export class ReadsAndWatches {
   #onReply(cursor: ClientCursor, { call, at }: ReceivedPacket & { readonly kind: "reply" }): void {
     this.#checkNoneMissed(cursor, call.zxid, `the reply to xid ${call.xid}`, at);
     const { watches } = cursor;
-    watches.users = call.users;
+    if (call.request.op === "addAuth") watches.onAuthenticated(call.users);
+    else watches.onReply(call.users);
     if (isWrite(call.request)) return;
     this.#checkRead(cursor, call);
     const { request, err } = call;
     const set = watchOf(call);
     if (set !== undefined) watches.add(set);
-    if (!hasClass(request, "watch")) return;
+    // A throttled request was not executed.
+    if (!hasClass(request, "watch") || err === Code.THROTTLEDOP) return;
     switch (request.op) {
       case "addWatch":
         return;
@@ -151,6 +153,7 @@ export class ReadsAndWatches {
 
   #onRearmed(cursor: ClientCursor, { at, zxid, watches }: ReceivedPacket & { readonly kind: "rearmed" }): void {
     this.#checkNoneMissed(cursor, zxid, "the setWatches reply", at);
+    cursor.watches.onReply();
     cursor.watches.rearm(watches, this.#model);
     this.#count("W5", cursor.watches.pending.length);
     for (const event of cursor.early) this.#matchEvent(cursor, event);
@@ -181,6 +184,8 @@ export class ReadsAndWatches {
   }
 
   #checkNoneMissed(cursor: ClientCursor, zxid: number, received: string, at: Micros): void {
+    const { pending } = cursor.watches;
+    while (pending[0]?.isOptional === true && pending[0].zxid <= zxid) pending.shift();
     const { client, watches } = cursor;
     const [first] = watches.pending;
     if (first === undefined || first.zxid > zxid) return;

@@ -19,6 +19,11 @@ import { isPossibleUnder } from "./chroot.ts";
 import { credentialsFor, LibrarySession } from "./session.ts";
 import type { Caller, Traffic } from "./traffic.ts";
 
+export interface LibraryClientOptions extends ScenarioClientOptions {
+  readonly chroot?: string | undefined;
+  readonly watchBatch?: number | undefined;
+}
+
 const REOPEN_DELAY_MAX: Millis = 30;
 /** The library's default suits timeouts of 30 s; those of scenarios are a second or so. */
 const RECONNECT_DELAYS_PER_TIMEOUT = 8;
@@ -36,7 +41,7 @@ export class LibraryClient implements ScenarioClient {
   answered = 0;
   eventsReceived = 0;
   expired = 0;
-  readonly #options: ScenarioClientOptions;
+  readonly #options: LibraryClientOptions;
   readonly #caller: Caller;
   #program: Program;
   #session: LibrarySession | undefined;
@@ -53,8 +58,8 @@ export class LibraryClient implements ScenarioClient {
   /** Empty for none. */
   #chroot: string;
 
-  constructor(options: ScenarioClientOptions, chroot = "") {
-    this.#chroot = chroot;
+  constructor(options: LibraryClientOptions) {
+    this.#chroot = options.chroot ?? "";
     const { name, history } = options;
     this.#options = options;
     this.#program = options.program;
@@ -190,6 +195,7 @@ export class LibraryClient implements ScenarioClient {
     const config: ClientConfig = {
       ...DEFAULT_CLIENT_CONFIG,
       servers: [...servers.values()],
+      watchBatchCharacters: this.#options.watchBatch,
       chroot: this.#chroot || "/",
       sessionTimeout,
       connectTimeout: Infinity,

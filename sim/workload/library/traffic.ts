@@ -87,6 +87,7 @@ export class Traffic implements ClientPackets {
       }
       case OpCode.setWatches:
       case OpCode.setWatches2: {
+        if (this.#inFlight.some((one) => "watches" in one)) history.modes.add("library's watches in several packets");
         const keepAlive = history.keepAlive("setWatches", connection.session, server);
         return void this.#inFlight.push({ watches: readRearmed(type, r), keepAlive });
       }

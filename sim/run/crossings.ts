@@ -1,0 +1,140 @@
+/**
+ * Records which thresholds a run has crossed, and in which modes it has been. A setting alone counts for nothing: a server
+ * reports a threshold when it gets there, and a mode is recognized from what servers did and clients received.
+ */
+import type { Threshold } from "../../core/limits.ts";
+import { Code } from "../../core/protocol/codes.ts";
+import type { FactListener } from "../faults/simulator.ts";
+import type { LimitName } from "../scenario/limits.ts";
+import { LIMIT_NAMES } from "../scenario/limits.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import type { Call, ClientHistory } from "../workload/history.ts";
+import { CLIENT_MODES } from "../workload/history.ts";
+import type { DiskRequest } from "../world/disk/disk.ts";
+import type { FactName } from "../world/host/facts.ts";
+import { ROLE_CODES } from "../world/host/facts.ts";
+
+const SETTINGS: Readonly<Record<Exclude<Threshold, LimitName>, true>> = {
+  snapCount: true,
+  snapSizeLimit: true,
+  txnLogSizeLimit: true,
+  preAllocSize: true,
+  maxBatchSize: true,
+  globalOutstandingLimit: true,
+  requestThrottleLimit: true,
+  throttledOpWaitTime: true,
+  largeRequestMaxBytes: true,
+  juteMaxBuffer: true,
+  maxCnxns: true,
+  maxClientCnxns: true,
+  sessionlessCnxnTimeout: true,
+  connectionThrottle: true,
+  containerMaxPerMinute: true,
+  snapshotSizeFactor: true,
+  learnerQueueBytes: true,
+  maxConcurrentSyncs: true,
+  maxTimeToWaitForEpoch: true,
+  leaderServes: true,
+};
+
+type Table<Row> = readonly (readonly [mode: string, row: Row])[];
+type Shows = (call: Call, scenario: Scenario) => boolean;
+
+function fails(code: number): Shows {
+  return ({ err }) => err === code;
+}
+function succeeds(op: Call["request"]["op"]): Shows {
+  return ({ request, err }) => request.op === op && err === Code.OK;
+}
+function creates({ request, err }: Call, mode: string): boolean {
+  return err === Code.OK && request.op === "create" && request.mode === mode;
+}
+
+/** Modes that one answered request shows. */
+const REPLY_MODES: Table<Shows> = [
+  ["ACL refuses", fails(Code.NOAUTH)],
+  ["quota refuses", fails(Code.QUOTAEXCEEDED)],
+  ["local session refuses an ephemeral", fails(Code.EPHEMERALONLOCALSESSION)],
+  [
+    "local session upgraded",
+    (call, { ensemble }) => ensemble.localSessionsEnabled === true && creates(call, "ephemeral"),
+  ],
+  ["ephemeral sequential node", (call) => creates(call, "ephemeralSequential")],
+  ["watch removed", succeeds("removeWatches")],
+  ["persistent watch", succeeds("addWatch")],
+  ["session closed", succeeds("closeSession")],
+  ["sync", succeeds("sync")],
+];
+
+/** Modes in which a server recovers a history that is not empty. */
+const RECOVERY_MODES: Table<(scenario: Scenario) => boolean> = [
+  ["recovery without digests", ({ config }) => config.digestEnabled === false],
+  ["recovery without closeSession's paths", ({ config }) => config.closeSessionTxnEnabled === false],
+  ["recovery without a snapshot's last zxid", ({ config }) => config.serializeLastProcessedZxid === false],
+  ["recovery from two directories", ({ oneVolume }) => !oneVolume],
+];
+
+/** Modes in which a server serves in a role. */
+const ROLE_MODES: Table<(role: number, scenario: Scenario) => boolean> = [
+  ["observer without a log", (role, { ensemble }) => role === ROLE_CODES.observing && ensemble.observerLogs === false],
+  ["weighted quorum", (role, { weights }) => role === ROLE_CODES.leading && weights !== undefined],
+  ["quorum with SASL", (role, { quorumSasl }) => role === ROLE_CODES.following && quorumSasl === true],
+];
+
+/** Modes that the end of a file's name shows when it is read. */
+const FILE_MODES: Table<string> = [
+  ["gz snapshot read", ".gz"],
+  ["snappy snapshot read", ".snappy"],
+];
+
+/** Modes that a part of a server's log message shows, or of its reason. */
+const LOG_MODES: Table<string> = [
+  ["syncLimit", "the leader was silent for"],
+  ["initLimit", "no quorum acknowledged this leader's history in time"],
+  ["forced SNAP", "forceSnapshotSync is set"],
+  ["local session expired", "local session expired"],
+];
+
+/** All thresholds and modes, in the order of printing. These are keys in stored reports. */
+export const CROSSINGS: readonly string[] = [
+  ...LIMIT_NAMES,
+  ...Object.keys(SETTINGS),
+  ...[...LOG_MODES, ...FILE_MODES, ...ROLE_MODES, ...RECOVERY_MODES, ...REPLY_MODES].map(([mode]) => mode),
+  ...CLIENT_MODES,
+];
+
+export class Crossings implements FactListener {
+  readonly hears: readonly FactName[] = ["recovered", "role"];
+  readonly #scenario: Scenario;
+  readonly #seen = new Set<string>();
+
+  constructor(scenario: Scenario) {
+    this.#scenario = scenario;
+  }
+
+  readonly onThreshold = (threshold: Threshold): void => void this.#seen.add(threshold);
+
+  fact(_host: string, name: FactName, zxidOrRole: number | bigint, epoch: number): void {
+    if (name === "recovered" && zxidOrRole > 0) this.#add(RECOVERY_MODES, (isOn) => isOn(this.#scenario));
+    if (name === "role" && epoch > 0) this.#add(ROLE_MODES, (isOn) => isOn(Number(zxidOrRole), this.#scenario));
+  }
+
+  did(_host: string, { verb, name }: DiskRequest): void {
+    if (verb === "readAt") this.#add(FILE_MODES, (end) => name.endsWith(end));
+  }
+
+  log(_host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
+    const reason = fields?.["why"] ?? fields?.["reason"];
+    this.#add(LOG_MODES, (part) => (typeof reason === "string" ? reason : message).includes(part));
+  }
+
+  /** Everything that the run has crossed. Call it at the end. */
+  list({ calls, modes }: Pick<ClientHistory, "calls" | "modes">): readonly string[] {
+    this.#add(REPLY_MODES, (shows) => calls.some((call) => call.answered !== Infinity && shows(call, this.#scenario)));
+    return [...this.#seen, ...modes];
+  }
+
+  #add<Row>(table: Table<Row>, isShown: (row: Row) => boolean): void {
+    for (const [mode, row] of table) if (isShown(row)) this.#seen.add(mode);
+  }
+}
