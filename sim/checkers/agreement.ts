@@ -49,6 +49,9 @@ export class Agreement implements Checker {
     this.#firstCounter = firstCounter;
   }
 
+  /** Says in which node the tree of one of these servers is wrong; empty if that is not known. */
+  explainDigests: (...hosts: string[]) => string = () => "";
+
   /** The zxids that name a restored tree, and the server that stored each. */
   readonly restores: Map<number, string> = new Map();
 
@@ -169,7 +172,7 @@ export class Agreement implements Checker {
     this.premises++;
     if (known.digest === digest) return;
     const found = `after ${formatZxid(zxid)} ${host} has the digest ${digest.toString(16)}`;
-    this.#report("D6", `${found}, ${known.by} ${known.digest.toString(16)}`);
+    this.#report("D6", `${found}, ${known.by} ${known.digest.toString(16)}${this.explainDigests(host, known.by)}`);
   }
 
   #onRecovered(host: string, zxid: number, digest: number): void {

@@ -9,6 +9,7 @@ import type { FactListener } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
 import type { Fault } from "../faults/table.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
+import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 
 const DISK_ERRORS =
@@ -20,10 +21,13 @@ export class Fallbacks implements FactListener {
   readonly hears: readonly FactName[] = [];
   readonly #disks: DiskTruth;
   readonly #report: ReportViolation;
+  readonly #explainDigest: (host: string) => string;
   readonly #diskFailed = new Set<string>();
   #garbled = false;
 
-  constructor(disks: DiskTruth, report: ReportViolation) {
+  /** `explainDigest`: a clause with the node in which a server's tree is wrong, or nothing. */
+  constructor(disks: DiskTruth, report: ReportViolation, explainDigest: (host: string) => string = () => "") {
+    this.#explainDigest = explainDigest;
     this.#disks = disks;
     this.#report = report;
   }
@@ -43,7 +47,10 @@ export class Fallbacks implements FactListener {
     const reason = fields["reason"] ?? fields["why"] ?? fields["failure"];
     const text = typeof reason === "string" ? `${message}: ${reason}` : message;
     if (this.#garbled || this.#diskFailed.has(host) || this.#disks.mayBeDamaged(host)) return;
-    if (DISK_ERRORS.test(text) || PEER_ERRORS.test(text))
-      this.#report("L4", `${host} reports "${text}", which no fault explains`);
+    if (!DISK_ERRORS.test(text) && !PEER_ERRORS.test(text)) return;
+    const isDigest = /digest|predicted/.test(text);
+    const where = isDigest && typeof fields["zxid"] === "number" ? ` at ${formatZxid(fields["zxid"])}` : "";
+    const node = isDigest ? this.#explainDigest(host) : "";
+    this.#report("L4", `${host} reports "${text}"${where}, which no fault explains${node}`);
   }
 }

@@ -24,6 +24,9 @@ export interface ServerDatabase {
   readonly sessions: SessionTracker;
 }
 
+/** Under a waiver every later txn may have a wrong digest, and each explanation builds a model. */
+const EXPLAINED_MAX = 10;
+
 /** Register it after the checkers, whose record of the history it reads. */
 export class WholeState implements FactListener {
   readonly hears: readonly FactName[] = ["recovered", "acknowledged", "role"];
@@ -33,6 +36,7 @@ export class WholeState implements FactListener {
   readonly #checkers: EnsembleCheckers;
   readonly #databaseOf: (host: string) => ServerDatabase | undefined;
   readonly #report: ReportViolation;
+  #explained = 0;
   readonly #backups = new Map<number, number>();
   /** Servers that are synchronizing and have not acknowledged NEWLEADER yet. */
   readonly #synchronizing = new Set<string>();
@@ -62,6 +66,17 @@ export class WholeState implements FactListener {
   log(_host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
     if (message === RESTORE_STORED) this.#backups.set(Number(fields["zxid"]), Number(fields["backup"]));
   }
+
+  /** A clause to append to a digest mismatch, with the first node in which one of `hosts` differs from the model. */
+  readonly explainDigests = (...hosts: string[]): string => {
+    if (this.isOff || ++this.#explained > EXPLAINED_MAX) return "";
+    for (const host of hosts) {
+      const tree = this.#checkers.agreement.mayBeFuzzy(host) ? undefined : this.#databaseOf(host)?.tree;
+      const difference = tree && this.#modelAt(tree.lastProcessedZxid)?.difference(tree, CONFIG_PATH);
+      if (difference !== undefined) return `: on ${host}, ${difference}`;
+    }
+    return "";
+  };
 
   #compare(host: string, event: string): void {
     const database = this.isOff ? undefined : this.#databaseOf(host);

@@ -18,6 +18,7 @@ import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import { typeOf, writeBody } from "../workload/encode.ts";
 import type { Request } from "../workload/steps.ts";
 import { formatAct } from "../workload/steps.ts";
+import { eventName } from "../workload/watches.ts";
 import { ProbeFailure, expectBytes, expectEqual } from "./expect.ts";
 import type { ProbeHost } from "./host.ts";
 import type { Field } from "./jute.ts";
@@ -136,7 +137,7 @@ export class ProbeConnection {
   expectEvent(type: number, path: string): void {
     const r = this.frame(`the event for ${path}`);
     const { xid, err } = readReplyHeader(r);
-    expectBytes(`the event for ${path}`, jute(xid, err, restOf(r)), jute(-1, 0, type, 3, path));
+    expectBytes(`the event for ${path}`, jute(xid, err, restOf(r)), jute(-1, 0, type, 3, path), decodeEvent);
   }
 
   /** Sends a request whose body is given field by field. Returns the reply's body. */
@@ -169,4 +170,12 @@ export class ProbeConnection {
     if (length > this.unread) throw new ProbeFailure(`${what}: no reply, and the connection is ${this.state}`);
     return new Reader(this.input.bytes, this.#consumed, (this.#consumed += length));
   }
+}
+
+function decodeEvent(bytes: Uint8Array): string {
+  const r = new Reader(bytes);
+  const [xid, err] = [r.int(), r.int()];
+  if (xid !== -1) return `the reply ${codeName(err)} to xid ${xid}`;
+  const [type, state] = [r.int(), r.int()];
+  return `${eventName(type)} ${r.string()} in state ${state}`;
 }

@@ -13,9 +13,37 @@ export function expectBetween(what: string, found: number, least: number, most: 
   if (!(least <= found && found <= most)) throw new ProbeFailure(`${what}: got ${found}, expected ${least} to ${most}`);
 }
 
-export function expectBytes(what: string, found: Uint8Array, expected: Uint8Array): void {
-  if (found.length === expected.length && found.every((byte, i) => byte === expected[i])) return;
-  expectEqual(what, found.join(" "), expected.join(" "));
+/** `decode` describes the bytes in the protocol's terms, and may throw. The bytes are shown if that tells no difference. */
+export function expectBytes(
+  what: string,
+  found: Uint8Array,
+  expected: Uint8Array,
+  decode: (bytes: Uint8Array) => string | undefined = () => undefined,
+): void {
+  let at = 0;
+  while (at < found.length && found[at] === expected[at]) at++;
+  if (at === found.length && at === expected.length) return;
+  const [got, wanted] = [found, expected].map((bytes) => {
+    try {
+      return decode(bytes);
+    } catch {
+      return undefined;
+    }
+  });
+  if (got !== undefined && wanted !== undefined) expectEqual(what, got, wanted);
+  const subject = wanted === undefined ? what : `${what} (${formatValue(wanted)})`;
+  throw new ProbeFailure(`${subject}, from byte ${at}: got ${excerpt(found, at)}, expected ${excerpt(expected, at)}`);
+}
+
+const BYTES_SHOWN = 16;
+
+/** Text as text, and anything else in hexadecimal. */
+function excerpt(bytes: Uint8Array, from: number): string {
+  const part = [...bytes.subarray(from, from + BYTES_SHOWN)];
+  if (part.length === 0) return "the end";
+  const isText = part.length > 1 && part.every((byte) => byte === 0x0a || (byte >= 0x20 && byte < 0x7f));
+  const hex = part.map((byte) => byte.toString(16).padStart(2, "0")).join(" ");
+  return `${isText ? JSON.stringify(String.fromCharCode(...part)) : hex}${bytes.length > from + BYTES_SHOWN ? " …" : ""}`;
 }
 
 /** In `template`, `#` stands for any number. */

@@ -108,6 +108,7 @@ export class EnsembleRun {
     this.snapshots = new SnapshotPace(scenario.config, report);
     this.files = new Files(scenario.config, () => this.ensemble.world, truth, report);
     this.states = new WholeState(this.checkers, (host) => this.databaseOf(host), report);
+    this.checkers.agreement.explainDigests = this.states.explainDigests;
     this.health = new Health(() => this.ensemble.world.now, aftereffectsOf(scenario));
     this.#deadSessions = new DeadSessions(scenario, () => this.ensemble.world, report);
     this.#crossings = new Crossings(scenario);
@@ -123,7 +124,7 @@ export class EnsembleRun {
         this.states,
         this.health,
         this.#deadSessions,
-        new Fallbacks(truth, report),
+        new Fallbacks(truth, report, this.states.explainDigests),
         epochQuorums(() => voters.current, truth, report),
         voters,
         this.marks,

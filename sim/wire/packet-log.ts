@@ -129,7 +129,7 @@ class ElectionDecoder implements Decoder {
   }
 }
 
-function formatNotification({ state, leader, zxid, round, peerEpoch }: Notification): string {
+export function formatNotification({ state, leader, zxid, round, peerEpoch }: Notification): string {
   const vote = leader < 0 ? "nobody" : `${leader} with epoch ${peerEpoch}, zxid ${formatZxid(zxid)}`;
   return `${STATES.get(state)} votes in round ${round} for ${vote}`;
 }

@@ -12,17 +12,18 @@ import { nameOf } from "../../base/names.ts";
 import { pick } from "../../base/random.ts";
 import { DELIVERY } from "../connection.ts";
 import type { Field } from "../jute.ts";
-import { OPEN_ACL, jute, formatFields } from "../jute.ts";
+import { OPEN_ACL, jute } from "../jute.ts";
 import {
-  MALFORMED_PACKETS,
-  EXTENSIONS,
-  VIVARIUM_MARK,
   configText,
   expectPacket,
+  EXTENSIONS,
+  formatSent,
   greet,
   listenAs,
+  MALFORMED_PACKETS,
   packet,
   sendVote,
+  VIVARIUM_MARK,
 } from "./peer-wire.ts";
 import type { Testbed } from "./testbed.ts";
 import { INIT_TIME, SYNC_TIME } from "./testbed.ts";
@@ -104,6 +105,6 @@ function lead(bed: Testbed, phase: number, chosen?: (epoch: number) => Uint8Arra
       : []),
   ];
   const mistake = chosen?.(epoch) ?? pick(prng, wrong);
-  learner.sendBytes(mistake).expectClosed(`the packet ${formatFields(mistake)} in phase ${phase}`, DELIVERY);
+  learner.sendBytes(mistake).expectClosed(`the packet ${formatSent(mistake)} in phase ${phase}`, DELIVERY);
   bed.expectWarning("leaving the role");
 }

@@ -13,8 +13,8 @@ import type { ProbeConnection } from "../connection.ts";
 import { DELIVERY } from "../connection.ts";
 import { expectBetween, expectEqual } from "../expect.ts";
 import type { Field } from "../jute.ts";
-import { jute, formatFields } from "../jute.ts";
-import { MALFORMED_PACKETS, VIVARIUM_MARK, configText, expectPacket, packet } from "./peer-wire.ts";
+import { jute } from "../jute.ts";
+import { MALFORMED_PACKETS, VIVARIUM_MARK, configText, expectPacket, formatSent, packet } from "./peer-wire.ts";
 import type { Testbed } from "./testbed.ts";
 import { SETTLING, SYNC_TIME, TICK } from "./testbed.ts";
 
@@ -53,7 +53,7 @@ export function probeAsLearner(bed: Testbed): void {
     info(valid, -1),
     info(valid, packZxid(2_000_000, 0)),
   ])
-    open(wrong).expectClosed(`the first packet ${formatFields(wrong)}`, DELIVERY);
+    open(wrong).expectClosed(`the first packet ${formatSent(wrong)}`, DELIVERY);
   const introduce = (first: Uint8Array): ProbeConnection => {
     const learner = open(first);
     expectPacket(learner, packet(T.leaderInfo, begin, 0x10000));
@@ -132,5 +132,5 @@ function misbehave(bed: Testbed, learner: ProbeConnection, observes: boolean, wr
     packet(T.request, -1, [1n, 0, OpCode.createSession, -1]),
   ]);
   learner.sendBytes(mistake);
-  bed.expectClosedWithin(`it drops a learner after ${formatFields(mistake)}`, 0, 0, learner);
+  bed.expectClosedWithin(`it drops a learner after ${formatSent(mistake)}`, 0, 0, learner);
 }

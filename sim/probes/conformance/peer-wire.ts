@@ -1,13 +1,16 @@
 /** Builds and checks election and quorum packets, for tests that act as a server. `bed` controls the other servers. */
+import type { Zxid } from "../../../core/base/zxid.ts";
 import { Reader } from "../../../core/jute/reader.ts";
-import { PeerState } from "../../../core/protocol/election-messages.ts";
+import { PeerState, readNotification } from "../../../core/protocol/election-messages.ts";
 import { PacketType, packetName } from "../../../core/protocol/quorum-packets.ts";
+import { formatNotification } from "../../wire/packet-log.ts";
+import { formatPacket } from "../../wire/quorum-packet-format.ts";
 import { PORTS } from "../../wire/tap.ts";
 import { nameOf } from "../../base/names.ts";
 import { address } from "../../world/world.ts";
 import type { ProbeConnection } from "../connection.ts";
 import { DELIVERY } from "../connection.ts";
-import { expectBytes, expectEqual } from "../expect.ts";
+import { expectBytes } from "../expect.ts";
 import type { Field } from "../jute.ts";
 import { jute, restOf, sized } from "../jute.ts";
 import type { Candidate, Testbed } from "./testbed.ts";
@@ -34,7 +37,10 @@ export function sendVote(bed: Testbed, voter: ProbeConnection, vote: Ballot): vo
 export function expectVote(bed: Testbed, voter: ProbeConnection, what: string, vote: Ballot): void {
   const expected = jute(ballot(vote), 2, configText(bed), VIVARIUM_MARK);
   // What the sender knows of the members follows VIVARIUM_MARK, and is not compared.
-  expectBytes(what, restOf(voter.frame(what)).subarray(0, expected.length), expected);
+  expectBytes(what, restOf(voter.frame(what)).subarray(0, expected.length), expected, (bytes) => {
+    const notification = readNotification(bytes, 0, bytes.length);
+    return notification && formatNotification(notification);
+  });
 }
 
 export function greet(bed: Testbed, id: number): ProbeConnection {
@@ -63,8 +69,26 @@ export function expectPacket(peer: ProbeConnection, expected: Uint8Array): void 
     peer.read(name, 16);
     type = peer.read(name, 4).int();
   }
-  expectEqual("the next packet", packetName(type), name);
-  expectBytes(name, restOf(peer.read(name, expected.length - 4)), expected.subarray(4));
+  const head = restOf(peer.read(name, 12)).slice();
+  const length = new Reader(head, 8).int();
+  // The data, and the length of the list of identities.
+  const found = jute(type, head, restOf(peer.read(name, Math.max(0, length) + 4)));
+  expectBytes("the next packet", found, expected, decodePacket);
+}
+
+function decodePacket(bytes: Uint8Array): string {
+  const r = new Reader(bytes);
+  const type = r.int();
+  return formatPacket(type, Number(r.int64()) as Zxid, r.buffer()).line ?? packetName(type);
+}
+
+/** A packet that a probe sends, which may be malformed. */
+export function formatSent(bytes: Uint8Array): string {
+  const r = new Reader(bytes);
+  const [type, zxid, length] = [r.int(), r.int64(), r.int()];
+  const fields = Array.from(restOf(r), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  const shown = zxid < 0n ? zxid : `${(zxid >> 32n).toString(16)}:${(zxid & 0xffff_ffffn).toString(16)}`;
+  return `${packetName(type)} (zxid ${shown}, length ${length}, then ${fields.replace(/.{8}(?=.)/g, "$& ") || "nothing"})`;
 }
 
 export const MALFORMED_PACKETS: readonly Uint8Array[] = [
