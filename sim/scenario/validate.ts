@@ -7,9 +7,13 @@ import { hostsOf } from "../faults/table.ts";
 import { hostsOfWhen } from "../faults/when.ts";
 import { whyNotInLibrary } from "../workload/library/operations.ts";
 
+/** Each client is a simulated host; the limit is that of `observers`. */
+const CLIENTS_MAX = 10_000;
+
 /** Problems that the schema cannot find, because they involve several fields. All faults heal at `calmAt`. */
 export function* problemsOf(scenario: Scenario): Iterable<string> {
   const { clients, faults, calmAt } = scenario;
+  if (clients.length > CLIENTS_MAX) yield `clients: expected ${CLIENTS_MAX} clients at most, not ${clients.length}`;
   const servers = serversOf(scenario);
   if (scenario.standalone === true && servers.length > 1) yield 'standalone: expected "voters": 1 and no observers';
   if (scenario.procedure !== undefined) yield* problemsOfProcedure(scenario, scenario.procedure);

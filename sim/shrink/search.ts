@@ -172,8 +172,9 @@ export class Search {
    */
   #isReliable(failure: Failure): boolean {
     if (failure.size.steps + failure.size.faults > SMALL) return true;
-    this.#reliability ??= this.failingSeeds(this.#best, COMPARED, RELIABLE);
-    const reliability = this.failingSeeds(failure, COMPARED, RELIABLE, this.#reliability);
+    const { runs } = this.#options;
+    this.#reliability ??= this.failingSeeds(this.#best, Math.min(COMPARED, runs - this.#runs), RELIABLE);
+    const reliability = this.failingSeeds(failure, Math.min(COMPARED, runs - this.#runs), RELIABLE, this.#reliability);
     if (reliability < this.#reliability) return false;
     this.#reliability = reliability;
     return true;

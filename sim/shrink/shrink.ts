@@ -14,7 +14,10 @@ import { rounderInstants, sooner, untilFailure } from "./sooner.ts";
 export interface ShrinkOptions {
   /** The planted bugs that the scenario fails with. */
   readonly mutants?: ReadonlySet<MutantName>;
-  /** The maximum number of runs. With only this limit, the result is deterministic. Default 10000. */
+  /**
+   * The maximum number of trial runs, not counting the 20 that measure `seeds`. With only this limit, the result is
+   * deterministic. Default 10000.
+   */
   readonly runs?: number;
   /** Called before every run; return false to stop, for example at a deadline. */
   readonly goOn?: () => boolean;
@@ -53,6 +56,7 @@ export function shrink(scenario: Scenario, options: ShrinkOptions = {}): Shrunk 
   const { runs = RUNS, goOn = () => true, onFound = () => {}, ...rest } = options;
   const search = Search.from(scenario, { ...rest, runs, goOn, onFound });
   if (search === undefined) return undefined;
+  const found = search.best;
   removeLargeParts(search);
   repeatWhileShrinking(search, () => reduce(search, 0));
   repeatWhileShrinking(search, () => {
@@ -60,7 +64,8 @@ export function shrink(scenario: Scenario, options: ShrinkOptions = {}): Shrunk 
     repeatWhileShrinking(search, () => simplify(search, SEEDS_TO_SIMPLIFY));
     search.descend((failure) => varied(failure, VARIATIONS));
   });
-  search.rewrite(inOrder(search.best));
+  // The description was that of the larger scenario.
+  search.rewrite({ ...inOrder(search.best), ...(search.best !== found && { about: "" }) });
   const done = !search.over;
   return { ...search.best, runs: search.runs, done, seeds: search.failingSeeds(search.best, SEEDS) };
 }
