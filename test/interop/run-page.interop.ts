@@ -246,3 +246,44 @@ test("run viewer: HTML in names, data, logs and the URL is shown as text, not in
   expect(await page.evaluate("window.ran")).toBeUndefined();
   expect(problems.splice(0)).toEqual([expect.stringContaining("Content Security Policy")]);
 });
+
+/** The texts of the diagram's last frame, with their positions. */
+async function paintedTexts(file: string, width: number): Promise<{ text: string; x: number; y: number; w: number }[]> {
+  await page.setViewportSize({ width, height: 820 });
+  await page.addInitScript(`
+    const { fillText, fillRect } = CanvasRenderingContext2D.prototype;
+    CanvasRenderingContext2D.prototype.fillRect = function (x, y, w, h) {
+      if (x === 0 && y === 0 && w > 200 && h > 100) window.texts = [];
+      fillRect.call(this, x, y, w, h);
+    };
+    CanvasRenderingContext2D.prototype.fillText = function (text, x, y) {
+      window.texts?.push({ text, x, y, w: this.measureText(text).width });
+      fillText.call(this, text, x, y);
+    };`);
+  await open(file);
+  await eventually(() => page.evaluate("window.texts?.length")).toBeGreaterThan(0);
+  return page.evaluate("window.texts");
+}
+
+test("run page: on a phone, the numbered causes fit the width and do not cover each other", async () => {
+  const texts = await paintedTexts("4643.html", 390);
+  const boxes = texts.flatMap(({ text, x, y }, i) =>
+    /^\d$/.test(text) ? [{ left: x, right: texts[i + 1]!.x + texts[i + 1]!.w, y }] : [],
+  );
+  expect(boxes.length).toBeGreaterThan(2);
+  for (const one of boxes) {
+    expect(one.right).toBeLessThanOrEqual(390);
+    const covering = boxes.filter(
+      ({ left, right, y }) => Math.abs(y - one.y) < 20 && left < one.right && one.left < right,
+    );
+    expect(covering).toEqual([one]);
+  }
+});
+
+test("run page: the labels of the time axis differ from each other", async () => {
+  const labels = (await paintedTexts("4643.html", 1360))
+    .map(({ text }) => text)
+    .filter((text) => /^[\d.]+ s$/.test(text));
+  expect(labels.length).toBeGreaterThan(4);
+  expect(new Set(labels).size).toBe(labels.length);
+});

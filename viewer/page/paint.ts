@@ -221,7 +221,7 @@ export class Frame {
     const [x1, y1, x2, y2] = this.#box(shape);
     g.font = `600 12px ${FONT}`;
     const room = this.#width - x1 - 48;
-    const text = this.#fit(item.label, room < 150 ? 460 : Math.min(460, room));
+    const text = this.#fit(item.label, Math.min(460, room < 150 ? this.#width - GUTTER - 38 : room));
     const width = g.measureText(text).width + 32;
     const isPoint = item.end === undefined;
     const anchor = item.kind === "fault" ? y1 + 11 : (y1 + y2) / 2;
@@ -230,6 +230,8 @@ export class Frame {
       isPoint || item.kind === "fault" || left < x1 || x2 - x1 < 12 || x2 - x1 > width + 20
         ? [0, 22, -22, 44, -44]
         : [19, 41, -19, 0, -41];
+    // On a narrow screen the places nearby may all be taken.
+    for (let dy = 22; dy < this.#height; dy += 11) offsets.push(dy, -dy);
     const boxes = offsets.map((dy): Box => [left, anchor + dy - 10, left + width, anchor + dy + 10]);
     const box = boxes.find((one) => one[1] >= RULER && one[3] <= this.#height && this.#reserve(one)) ?? boxes[0]!;
     this.#callouts.push([box, item]);
@@ -300,12 +302,18 @@ export class Frame {
       this.#rect(color, 1, x, top + 4, width, RULER - 4);
       this.#text(text, x + 6, top + 15, "back");
     }
-    const digits = axis.time(until) - axis.time(from) < 50_000 ? 6 : 3;
+    const ticks: [x: number, time: number][] = [];
     for (let x = GUTTER; x < this.#width - 70; x += 120) {
       const time = axis.time(from + ((x - GUTTER) / (this.#width - GUTTER)) * (until - from));
-      if (time < 0 || !this.#reserve([x, 0, x + 70, 1])) continue;
+      if (time >= 0 && this.#reserve([x, 0, x + 70, 1])) ticks.push([x, time]);
+    }
+    // The axis is not linear, so neighbours may be microseconds apart although the span has seconds.
+    const labelsWith = (digits: number): string[] => ticks.map(([, time]) => formatTime(time, recording, digits));
+    const labels = labelsWith([3, 4, 5].find((digits) => new Set(labelsWith(digits)).size === ticks.length) ?? 6);
+    for (const [i, [x]] of ticks.entries()) {
+      if (labels[i] === labels[i - 1]) continue;
       this.#rect("idle", 1, x, top + 10, 1, RULER - 10);
-      this.#text(formatTime(time, recording, digits), x + 4, top + 15, "muted");
+      this.#text(labels[i]!, x + 4, top + 15, "muted");
     }
   }
 
