@@ -10,11 +10,13 @@ import { RETRIES_ARE_BOUNDED } from "../properties.ts";
 interface Poller {
   readonly client: Adapter;
   /** Reads a node every 20 ms, whatever happens to the connection. Never ends. */
-  readonly poll: (zk: Session, path: string) => Promise<void>;
+  readonly poll: (zk: Pick<Session, "get">, path: string) => Promise<void>;
 }
 
 const LASTS = 4000;
 const READS_MAX = 250;
+/** A client may reject calls while it is disconnected. One retry every 10 ms stays far below this. */
+const CALLS_MAX = 2000;
 
 export const retryStorm: Mode = mode({
   number: 25,
@@ -37,7 +39,14 @@ export const retryStorm: Mode = mode({
       "ann",
       async (env) => {
         const session = await client.connect(env, anyServer(world));
-        await poll(session, "/polled");
+        let calls = 0;
+        const get: Session["get"] = (...args) => {
+          if (++calls <= CALLS_MAX) return session.get(...args);
+          world.reportViolation(RETRIES_ARE_BOUNDED, `${calls} calls so far, instead of one every 20 ms`);
+          // Calls that fail at once multiply without any time passing, so the run ends only if they stop.
+          return new Promise(() => {});
+        };
+        await poll({ get }, "/polled");
       },
       { daemon: true },
     );
@@ -46,7 +55,7 @@ export const retryStorm: Mode = mode({
 });
 
 /** The bug: a connection loss starts a second polling loop, and the first one continues. */
-async function pollAndRetry(zk: Session, path: string): Promise<void> {
+async function pollAndRetry(zk: Pick<Session, "get">, path: string): Promise<void> {
   for (;;) {
     try {
       await zk.get(path);
@@ -58,7 +67,7 @@ async function pollAndRetry(zk: Session, path: string): Promise<void> {
   }
 }
 
-async function pollOneByOne(zk: Session, path: string): Promise<void> {
+async function pollOneByOne(zk: Pick<Session, "get">, path: string): Promise<void> {
   for (;;) {
     await retrying(() => zk.get(path));
     await pause();
