@@ -11,7 +11,7 @@ import { writeFailure } from "../../sim/explore/failure-file.ts";
 import { invariantOf } from "../../sim/checkers/invariants.ts";
 import { formatTimeline } from "../../sim/timeline/timeline.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
-import { recordScenario } from "../../viewer/record/scenario.ts";
+import { recordScenario, withCauses } from "../../viewer/record/scenario.ts";
 import { writePage } from "../options/page.ts";
 import { quoted } from "../options/usage.ts";
 import { VERSION } from "../../real/version.ts";
@@ -62,7 +62,7 @@ export function reportFailure(
     const shrunk = shrinks ? await shrinkInThread({ scenario: found, mutants, seconds }) : undefined;
     const scenario = shrunk?.scenario ?? found;
     const timeline = timelineOf(scenario, { mutants });
-    if (options.timeline) print(`${formatTimeline(timeline)}\n`);
+    if (options.timeline) print(`${formatTimeline(withCauses(timeline, scenario, mutants))}\n`);
     if (shrunk !== undefined) {
       print(describeShrinking(found, shrunk));
       if (!shrunk.done) print('"vivarium shrink FILE" continues the search.');

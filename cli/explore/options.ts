@@ -3,7 +3,8 @@ import { availableParallelism } from "node:os";
 import type { Command } from "commander";
 import { InvalidArgumentError, Option } from "commander";
 import type { MutantName } from "../../core/mutants.ts";
-import { MUTANT_NAMES } from "../../core/mutants.ts";
+import { sentence } from "../../sim/base/text.ts";
+import { isMutant, suggestMutants } from "../options/mutants.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import type { Seeds } from "../../sim/explore/report.ts";
 import type { Settings } from "../../sim/explore/settings.ts";
@@ -85,7 +86,7 @@ export function addOptions(command: Command): Command {
     .addOption(
       new Option(
         "--set <settings>",
-        "comma-separated server settings, e.g. reconfigEnabled=true,tickTime=500; an unknown name lists them",
+        "comma-separated server settings, e.g. reconfigEnabled=true,tickTime=500; --mutant help lists them",
       ).argParser(settings),
     )
     .addOption(plannerOption())
@@ -179,7 +180,6 @@ export function settings(text: string): Settings {
 }
 
 function mutant(text: string): MutantName {
-  const known = MUTANT_NAMES.find((name) => name === text);
-  if (known !== undefined) return known;
-  throw new InvalidArgumentError(`There are ${MUTANT_NAMES.join(", ")}.`);
+  if (isMutant(text)) return text;
+  throw new InvalidArgumentError(sentence(suggestMutants(text)));
 }

@@ -58,12 +58,21 @@ export class ProgressLine {
       `${bar(done)}${Math.floor(done * 100)}%`,
       plural(tally.failures, "failure"),
       `${plural(tally.count, "seed")}, ${perSecond(tally.count, before.count)}/s`,
-      ...(done > before.done ? [`${grouped(left)} s left`] : []),
+      ...(done > before.done ? [`${formatSpan(left)} left`] : []),
       `${tally.marks} branches`,
       `${perSecond(tally.simulated / 1000, before.simulated / 1000)} simulated s/s`,
       `${perSecond(tally.events, before.events)} events/s`,
     ].join(" · ");
   }
+}
+
+/** "45 s", "12 min 5 s", "7 h 11 min". */
+export function formatSpan(seconds: number): string {
+  const whole = Math.round(seconds);
+  if (whole < 60) return `${whole} s`;
+  if (whole < 3600) return `${Math.floor(whole / 60)} min ${whole % 60} s`;
+  const minutes = Math.round(whole / 60);
+  return `${grouped(Math.floor(minutes / 60))} h ${minutes % 60} min`;
 }
 
 function bar(done: number): string {

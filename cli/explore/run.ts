@@ -7,6 +7,7 @@ import { formatCampaign } from "../../sim/explore/format-campaign.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { Campaign } from "./campaign.ts";
 import type { CampaignDirectory } from "./directory.ts";
+import { formatPlantedBugs } from "../../sim/timeline/planted-bugs.ts";
 import { reportFailure } from "./failures.ts";
 import type { ExploreOptions } from "./options.ts";
 import { ProgressLine } from "./progress.ts";
@@ -52,6 +53,8 @@ export class Exploration {
 
   /** Returns the exit code. Throws a {@link StartError} when the report could not be written in the end. */
   async run(): Promise<number> {
+    const { mutant } = this.#choices;
+    if (mutant !== undefined) printLines([...formatPlantedBugs(new Set([mutant])), ""]);
     const saving = setInterval(() => this.#save(), SAVE_MS);
     const signals = Object.keys(SIGNALS) as (keyof typeof SIGNALS)[];
     for (const signal of signals) process.on(signal, this.#onSignal);

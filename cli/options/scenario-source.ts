@@ -4,7 +4,6 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import type { MutantName } from "../../core/mutants.ts";
-import { MUTANT_NAMES } from "../../core/mutants.ts";
 import { decodeText } from "../../net/config/read-file.ts";
 import { SCENARIOS, findScenario } from "../../scenarios/catalogue.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
@@ -20,6 +19,7 @@ import { plain } from "../../sim/base/schema.ts";
 import { VERSION } from "../../real/version.ts";
 import { readPage } from "../../viewer/html.ts";
 import { importUserModule, MODULE_FILE } from "./user-module.ts";
+import { isMutant, suggestMutants } from "./mutants.ts";
 import { nearest } from "./nearest.ts";
 import { quoted, UsageError } from "./usage.ts";
 
@@ -116,11 +116,8 @@ export function mutantsFrom(
   if (names === false) return new Set();
   if (names.length === 0) return new Set(recorded?.mutants);
   const mutants = names.map((name) => {
-    const known = MUTANT_NAMES.find((mutant) => mutant === name);
-    if (known !== undefined) return known;
-    const near = nearest(name, MUTANT_NAMES);
-    const names = near.length === 0 ? `there are ${MUTANT_NAMES.join(", ")}` : `is it ${near.join(", or ")}?`;
-    throw new UsageError(`unknown planted bug ${name}; ${names}`);
+    if (isMutant(name)) return name;
+    throw new UsageError(`unknown planted bug ${name}; ${suggestMutants(name)}`);
   });
   return new Set(mutants);
 }

@@ -20,7 +20,7 @@ import { writeScenario } from "../../sim/scenario/file.ts";
 import type { TranscriptSource } from "../../sim/timeline/transcript.ts";
 import { Transcript } from "../../sim/timeline/transcript.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
-import { formatLine, formatTimeline } from "../../sim/timeline/timeline.ts";
+import { formatCauses, formatLine, formatTimeline } from "../../sim/timeline/timeline.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
 import type { ClientHistory } from "../../sim/workload/history.ts";
 import { plannerOption, servers, settings, standaloneOption } from "../explore/options.ts";
@@ -30,7 +30,7 @@ import { mutantsFrom, scenarioFrom } from "../options/scenario-source.ts";
 import { UsageError } from "../options/usage.ts";
 import { VERSION } from "../../real/version.ts";
 import { compareWithRecord, findFailingSeed, writeFailure } from "../../sim/explore/failure-file.ts";
-import { recordScenario } from "../../viewer/record/scenario.ts";
+import { recordScenario, withCauses } from "../../viewer/record/scenario.ts";
 import { whole } from "../options/integer.ts";
 import type { PageOptions } from "../options/page.ts";
 import { writePage } from "../options/page.ts";
@@ -188,7 +188,12 @@ async function simulate(
     },
   });
   if (options.history !== undefined) save(options.history, historyAs(options.history, clientHistory!));
-  await printRun(timeline, transcript || packets ? recorded.lines : undefined, options, print);
+  await printRun(
+    withCauses(timeline, scenario, mutants),
+    transcript || packets ? recorded.lines : undefined,
+    options,
+    print,
+  );
   const passed = timeline.report.violation === undefined;
   const notes = failure === undefined ? [] : compareWithRecord(failure, scenario, mutants, timeline.report, VERSION);
   // Version 1 recorded a failure only in its description.
@@ -257,12 +262,12 @@ async function printRun(
   const [from, until] = spanOf(options);
   const timeline = { ...fullTimeline, lines: fullTimeline.lines.filter(({ at }) => at >= from && at <= until) };
   const stops = transcriptLines ?? timeline.lines.map((line) => ({ at: line.at, text: formatLine(line) }));
+  const ending = [...formatCauses(timeline.causes), ...timeline.verdict];
   if (options.step === true) {
     print(timeline.opening.join("\n"));
     await walk(stops, (at) => timeline.standingsAt(at).lines(), process.stdin, process.stdout);
-    print(`\n${timeline.verdict.join("\n")}`);
-  } else if (transcriptLines !== undefined)
-    print([...stops.map(({ text }) => text), "", ...timeline.verdict].join("\n"));
+    print(`\n${ending.join("\n")}`);
+  } else if (transcriptLines !== undefined) print([...stops.map(({ text }) => text), "", ...ending].join("\n"));
   else print(formatTimeline(timeline));
 }
 

@@ -22,6 +22,7 @@ import { faultKinds, plannerOption, servers, settings, standaloneOption } from "
 import type { Terminal } from "../replay/command.ts";
 import { oneMore, TERMINAL } from "../replay/command.ts";
 import { argumentOrSeed, seedOption } from "../options/seed.ts";
+import { withCauses } from "../../viewer/record/scenario.ts";
 import { mutantsFrom, scenarioFrom } from "../options/scenario-source.ts";
 import { quoted, UsageError } from "../options/usage.ts";
 import { VERSION } from "../../real/version.ts";
@@ -121,7 +122,7 @@ function saveAndPrint(
   const test = path.join(out, `${fileNameOf(scenario.name)}.test.ts`);
   const run = timelineOf(scenario, { mutants });
   const written = writeFailure(scenario, mutants, run.report, VERSION);
-  const timelineText = formatTimeline(run);
+  const timelineText = formatTimeline(withCauses(run, scenario, mutants));
   try {
     replace(file, written);
     replace(test, writeTest(scenario, violation, { mutants: [...mutants], seeds }));

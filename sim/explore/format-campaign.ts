@@ -11,7 +11,7 @@ import { formatMark, MARKS, STANDALONE_MARKS } from "../run/marks.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf } from "../scenario/scenario.ts";
 import { formatCoverage } from "../search/coverage.ts";
-import { grouped, plural } from "../base/text.ts";
+import { byName, grouped, plural } from "../base/text.ts";
 import type { Choices } from "./explore-seed.ts";
 import { formatJunit } from "./junit.ts";
 import type { CampaignReport, Failure } from "./report.ts";
@@ -58,7 +58,7 @@ export function formatCampaign(report: CampaignReport): string[] {
           ...idle.map((name) => `never exercised: ${[name, meaningOf(name)].filter(Boolean).join(": ")}`),
         ]
       : []),
-    failures.length === 0 ? formatPass(report) : `violated: ${failures.map(formatFailureCount).join("; ")}`,
+    ...(failures.length === 0 ? formatPass(report) : [`violated: ${failures.map(formatFailureCount).join("; ")}`]),
     `hash ${hash}`,
   ];
 }
@@ -74,13 +74,20 @@ function formatCrossed(crossed: Readonly<Record<string, number>> | undefined): s
 }
 
 /** The `uptime` waiver lets a server exit, and suspends no invariant. */
-function formatPass({ waivers = {}, search }: CampaignReport): string {
-  if (Object.keys(waivers).every((name) => name === "uptime")) return "All invariants held";
+function formatPass({ waivers = {}, search }: CampaignReport): string[] {
+  if (Object.keys(waivers).every((name) => name === "uptime")) return ["All invariants held"];
   const excused = Object.entries(search?.excused ?? {})
     .map(([id, runs]) => `${labelOf(id)} in ${plural(runs, "run")}`)
     .sort();
-  const rest = excused.length === 0 ? "" : `; violated under a waiver: ${excused.join(", ")}`;
-  return `No violation of an invariant that was not waived${rest}`;
+  const verdict = "No violation of an invariant that was not waived";
+  if (excused.length === 0) return [verdict];
+  const faults = Object.keys(waivers)
+    .filter((name) => name !== "uptime")
+    .map((name) => WAIVER_NAMES[name as Waiver["what"]] ?? name);
+  return [
+    `Injected faults that Zab does not tolerate (${faults.sort(byName).join(", ")}) excuse ${excused.join(", ")}`,
+    verdict,
+  ];
 }
 
 /** A checker of several invariants is named by all their ids. */

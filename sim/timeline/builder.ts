@@ -13,17 +13,17 @@ import type { Exit } from "../world/host/types.ts";
 import type { RunEvent } from "./event-log.ts";
 import type { Operations } from "./operations.ts";
 import type { Line, Listing, Weight } from "./interval.ts";
-import { Interval } from "./interval.ts";
+import { Interval, TOGETHER } from "./interval.ts";
 import { byName, list, plural } from "../base/text.ts";
 
 interface Sync {
   readonly at: Micros;
   readonly how: number;
   readonly zxid: number;
-  /** Its last zxid before. */
-  readonly last: number;
-  /** The number of txns that it received. */
-  gained: number;
+  /** The last zxid that it reported, formatted. */
+  readonly reported: string;
+  /** The txns that it received. */
+  readonly gained: number[];
 }
 
 interface Server {
@@ -109,7 +109,7 @@ export class TimelineBuilder {
       case "told":
         return interval.watchFired(event.connection, event.event);
       case "fact":
-        return this.#onFact(at, event.host, event.name, event.a, event.b);
+        return this.#onFact(event);
     }
   }
 
@@ -140,7 +140,7 @@ export class TimelineBuilder {
     this.#interval.add(at, `${host} stops following ${leader}: ${reason}`);
   }
 
-  #onFact(at: Micros, host: string, name: FactName, a: number, b: number): void {
+  #onFact({ at, host, name, a, b, reported }: RunEvent & { readonly kind: "fact" }): void {
     const server = this.#server(host);
     switch (name) {
       case "recovered":
@@ -152,7 +152,8 @@ export class TimelineBuilder {
         server.elected = { at, leader: server.chosen };
         return;
       case "synced":
-        server.sync = { at, how: a, zxid: b, last: server.last, gained: 0 };
+        server.sync = { at, how: a, zxid: b, reported: reported ?? formatZxid(server.last), gained: [] };
+        if (a !== SYNC_CODES.diff) server.last = b;
         return;
       case "established":
         return this.#onEstablished(at, host, a, b);
@@ -163,7 +164,7 @@ export class TimelineBuilder {
       case "logged":
         server.pending.push(a);
         server.last = a;
-        if (server.sync !== undefined) server.sync.gained++;
+        server.sync?.gained.push(a);
         return;
       case "durable":
         for (const zxid of server.pending) if (zxid <= a) this.#onTxn(at, host, name, zxid);
@@ -212,6 +213,7 @@ export class TimelineBuilder {
     server.elected = undefined;
     server.sync = undefined;
     const verb = role === ROLE_CODES.observing ? "observes" : "follows";
+    if (this.#newEpoch !== undefined && at - this.#newEpoch.at > TOGETHER) this.#addNewEpoch();
     if (this.#newEpoch === undefined) return this.#interval.add(at, `${host} ${verb} ${server.leader}${first}`);
     if (first === "" && verb === "follows") this.#newEpoch.followers.push(host);
     else this.#newEpoch.more.push(`${host} ${verb}${first}`);
@@ -269,16 +271,20 @@ function newServer(): Server {
   return { pending: [], last: 0, elected: undefined, chosen: "", sync: undefined, leader: "" };
 }
 
-function formatSyncing({ how, zxid, last }: Sync): string {
-  if (how === SYNC_CODES.diff && zxid === last) return "receives an empty DIFF";
+function formatSyncing({ how, zxid, reported, gained }: Sync): string {
   if (how === SYNC_CODES.trunc) return `receives TRUNC to ${formatZxid(zxid)}`;
   if (how === SYNC_CODES.snap) return `receives SNAP at ${formatZxid(zxid)}`;
-  return `receives a DIFF after ${formatZxid(last)}`;
+  // Later txns are proposals that the leader has not committed yet.
+  const txns = gained.filter((one) => one <= zxid);
+  const ends = new Set([...txns.slice(0, 1), ...txns.slice(-1)].map(formatZxid));
+  const announced = formatZxid(zxid) === reported ? "an empty DIFF" : `a DIFF up to ${formatZxid(zxid)}`;
+  return `reports last zxid ${reported} and receives ${ends.size > 0 ? `a DIFF with ${[...ends].join(" to ")}` : announced}`;
 }
 
 function formatSynced(sync: Sync | undefined): string {
   if (sync === undefined) return "";
-  const { how, zxid, gained } = sync;
+  const { how, zxid } = sync;
+  const gained = sync.gained.length;
   const txns = gained === 0 ? "" : plural(gained, "transaction");
   if (how === SYNC_CODES.diff) return gained === 0 ? "" : ` after a DIFF of ${txns}`;
   const and = gained === 0 ? "" : ` and ${txns}`;

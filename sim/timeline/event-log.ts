@@ -12,10 +12,19 @@ import type { FactName } from "../world/host/facts.ts";
 import type { Fault } from "../faults/table.ts";
 import type { Exit } from "../world/host/types.ts";
 import type { Call, ClientHistory, Connection, ReceivedEvent } from "../workload/history.ts";
+import { listenForReportedZxids } from "./reported-zxids.ts";
 import { OPERATOR } from "../base/names.ts";
 
 export type RunEvent = { readonly at: Micros } & (
-  | { readonly kind: "fact"; readonly host: string; readonly name: FactName; readonly a: number; readonly b: number }
+  | {
+      readonly kind: "fact";
+      readonly host: string;
+      readonly name: FactName;
+      readonly a: number;
+      readonly b: number;
+      /** With `synced` in a simulation: the last zxid that the learner reported, formatted. */
+      readonly reported?: string | undefined;
+    }
   /** `scheduled`: the same fault before its roles were resolved. */
   | { readonly kind: "fault"; readonly fault: Fault; readonly scheduled: Fault }
   | { readonly kind: "ended"; readonly host: string; readonly exit: Exit }
@@ -46,15 +55,21 @@ const LEFT_OUT: ReadonlySet<FactName> = new Set<FactName>(["applied", "sessionOp
 
 export class EventLog implements FactListener {
   readonly #servers: RunEvent[] = [];
+  readonly #reported = new Map<string, string>();
   #world: Pick<Simulator, "now"> | undefined;
   #history: ClientEvents | undefined;
   #disks: Disks | undefined;
 
   /** Pass it to the run as its `attach` option, with this log among the listeners. */
-  readonly attach = (world: Pick<Simulator, "now">, history: ClientEvents, truth: Disks): void => {
+  readonly attach = (
+    world: Pick<Simulator, "now"> & Partial<Pick<Simulator, "network">>,
+    history: ClientEvents,
+    truth: Disks,
+  ): void => {
     this.#world = world;
     this.#history = history;
     this.#disks = truth;
+    if (world.network) listenForReportedZxids(world.network, (learner, zxid) => this.#reported.set(learner, zxid));
   };
 
   get history(): ClientEvents {
@@ -98,7 +113,9 @@ export class EventLog implements FactListener {
   }
 
   fact(host: string, name: FactName, a: number | bigint, b: number): void {
-    if (!LEFT_OUT.has(name)) this.#servers.push({ at: this.#now, kind: "fact", host, name, a: Number(a), b });
+    if (LEFT_OUT.has(name)) return;
+    const reported = name === "synced" && { reported: this.#reported.get(host) };
+    this.#servers.push({ at: this.#now, kind: "fact", host, name, a: Number(a), b, ...reported });
   }
   said(host: string, text: string): void {
     this.#servers.push({ at: this.#now, kind: "said", host, text });

@@ -11,7 +11,7 @@ import type { Operation } from "./operations.ts";
 import { eventName } from "../workload/watches.ts";
 import { answerOf } from "./operations.ts";
 import { errorOf } from "../workload/history.ts";
-import { byName, list, plural } from "../base/text.ts";
+import { byName, grouped, list, plural } from "../base/text.ts";
 
 /** What a shortened timeline keeps: `key` always, `turn` (a milestone) if there is room, `minor` last. */
 export type Weight = "key" | "turn" | "minor";
@@ -20,7 +20,12 @@ export interface Line {
   /** Sentences, the last without its full stop. */
   readonly text: string;
   readonly weight: Weight;
+  /** The time of its last event, if that is much later than `at`. */
+  readonly until?: Micros;
 }
+
+/** Events that are at most this far apart may share a line and its time. */
+export const TOGETHER: Micros = 50_000;
 
 /** Which operations are listed where there are too many to list all. */
 export interface Listing {
@@ -49,7 +54,7 @@ export class Interval {
   readonly #parts: Map<Operation, Part> = new Map();
   readonly #lines: Line[] = [];
   readonly #events: Line[] = [];
-  readonly #arrivals: Arrivals = new Arrivals();
+  readonly #arrivals: Arrivals[] = [];
   readonly #listedMax: number;
 
   /** Above `listedMax` requests, they are counted instead of listed. */
@@ -72,7 +77,9 @@ export class Interval {
     return part;
   }
   connected(connection: Connection, resumed: boolean): void {
-    this.#arrivals.add(connection, resumed);
+    const { began } = connection;
+    if (began - (this.#arrivals.at(-1)?.at ?? -Infinity) > TOGETHER) this.#arrivals.push(new Arrivals(began));
+    this.#arrivals.at(-1)!.add(connection, resumed);
   }
   watchFired({ client }: Connection, { at, type, path }: ReceivedEvent): void {
     const text = `${client} receives ${eventName(type)} ${path}`;
@@ -90,7 +97,7 @@ export class Interval {
     const counted = others.filter((part) => !listed.includes(part));
     const lines = [
       ...this.#lines,
-      ...this.#arrivals.lines(),
+      ...this.#arrivals.flatMap((arrivals) => arrivals.lines()),
       ...keys.map((part) => lineOf(part, "key")),
       ...(isShort ? [...shown, ...this.#events] : [...collapsedLines(listed), ...count(counted, this.#events)]),
     ];
@@ -101,11 +108,14 @@ export class Interval {
 class Arrivals {
   readonly #began: Map<string, Set<string>> = new Map();
   readonly #reconnected: Map<string, Set<string>> = new Map();
-  #at: Micros = Infinity;
+  readonly at: Micros;
 
-  add({ client, server, began }: Connection, resumed: boolean): void {
+  constructor(at: Micros) {
+    this.at = at;
+  }
+
+  add({ client, server }: Connection, resumed: boolean): void {
     const to = resumed ? this.#reconnected : this.#began;
-    this.#at = Math.min(this.#at, began);
     const clients = to.get(server) ?? new Set<string>();
     to.set(server, clients.add(client));
   }
@@ -113,7 +123,7 @@ class Arrivals {
     const began = formatArrivals(this.#began, CONNECT);
     const reconnected = formatArrivals(this.#reconnected, RECONNECT);
     const text = [began, reconnected].filter((part) => part !== "").join("; ");
-    return text === "" ? [] : [{ at: this.#at, text, weight: "minor" }];
+    return text === "" ? [] : [{ at: this.at, text, weight: "minor" }];
   }
 }
 
@@ -135,7 +145,13 @@ function formatArrivals(to: ReadonlyMap<string, ReadonlySet<string>>, [one, more
 
 /** Summarizes the requests and events that are not listed. */
 function count(parts: readonly Part[], events: readonly Line[]): Line[] {
-  const calls = parts.filter(({ operation }) => operation.call !== undefined);
+  const calls = parts.filter(({ asked }) => asked);
+  // These requests were counted before the last milestone.
+  const replies = parts.filter(({ asked, answered }) => answered && !asked);
+  const received = [
+    ...(replies.length > 0 ? [replies.length === 1 ? "1 reply" : `${grouped(replies.length)} replies`] : []),
+    ...(events.length > 0 ? [plural(events.length, "watch event")] : []),
+  ];
   const writes = calls.filter(({ operation }) => operation.writes);
   const zxids = writes.map(({ operation }) => operation.zxid).filter((zxid) => zxid > 0);
   const span =
@@ -147,10 +163,15 @@ function count(parts: readonly Part[], events: readonly Line[]): Line[] {
   ];
   const clauses = [
     ...(requests.length > 0 ? [`make ${list(requests)}`] : []),
-    ...(events.length > 0 ? [`receive ${plural(events.length, "watch event")}`] : []),
+    ...(received.length > 0 ? [`receive ${list(received)}`] : []),
   ];
-  const at = least([...calls, ...events].map((each) => each.at));
-  return clauses.length === 0 ? [] : [{ at, text: `clients ${clauses.join(", and ")}`, weight: "minor" }];
+  const times = [...calls, ...replies, ...events].map((each) => each.at);
+  const last = times.reduce((a, b) => Math.max(a, b), 0);
+  return clauses.length === 0 ? [] : [spanning(least(times), last, `clients ${clauses.join(", and ")}`, "minor")];
+}
+
+function spanning(at: Micros, until: Micros, text: string, weight: Weight): Line {
+  return { at, text, weight, ...(until - at > TOGETHER && { until }) };
 }
 
 /** `Math.min(...values)` would overflow the stack on a long run. */
@@ -175,7 +196,11 @@ function collapsedLines(parts: readonly Part[]): Line[] {
     const failure = failureOf(part);
     const [first = part, ...more] = failures.get(failure) ?? [];
     if (part !== first) return [];
-    return [more.length === 0 ? lineOf(part) : lineOf(part, "minor", `${failure}, ${more.length + 1} times`)];
+    return [
+      more.length === 0
+        ? lineOf(part)
+        : spanning(part.at, more.at(-1)!.at, `${failure}, ${more.length + 1} times`, "minor"),
+    ];
   });
 }
 
@@ -184,8 +209,8 @@ function failureOf({ operation: { call, what }, asked, answered }: Part): string
   return asked && answered && call !== undefined && errorOf(call) !== undefined ? `${what}: ${answerOf(call)}` : "";
 }
 
-function lineOf(part: Part, weight: Weight = "minor", text: string = format(part)): Line {
-  return { at: part.at, text, weight };
+function lineOf(part: Part, weight: Weight = "minor"): Line {
+  return spanning(part.at, part.answered ? part.operation.call!.answered : part.at, format(part), weight);
 }
 
 function format(part: Part): string {

@@ -92,6 +92,10 @@ export class Operations {
     }
   }
 
+  /** Every txn, in order of zxid. */
+  get txns(): Operation[] {
+    return [...this.#byZxid.values()].sort((one, other) => one.zxid - other.zxid);
+  }
   ofCall(call: Call): Operation {
     return this.#byCall.get(call)!;
   }

@@ -14,7 +14,7 @@ const LISTED_MAX = 3;
 export function formatPassed(end: string, waivers: Waivers, stalled: boolean): string[] {
   const ids = INVARIANTS.map(({ id }) => id);
   const waived = ids.filter((id) => !mustHold(waivers, id));
-  if (waived.length === 0 && !stalled) return [`All invariants held: ${end}.`];
+  if (waived.length === 0 && !stalled) return [`All invariants held: ${end}.`, ...formatWaivers(waivers)];
   const waivedViolations = [...new Set(waivers.givesUp.flatMap(({ excused = [] }) => excused))];
   // Violations of the whole ensemble come before those of one server's disk.
   waivedViolations.sort((a, b) => Number(PER_SERVER.has(a.invariant)) - Number(PER_SERVER.has(b.invariant)));
@@ -22,6 +22,8 @@ export function formatPassed(end: string, waivers: Waivers, stalled: boolean): s
   const checked = ids.filter((id) => !waived.includes(id));
   const unchecked = checked.length < waived.length ? `every invariant except ${list(checked)}` : list(waived);
   return [
+    // The reason comes first, so that a waived violation does not read as a bug.
+    ...formatWaivers(waivers),
     `Passed only with waivers: ${end}.`,
     ...waivedViolations
       .slice(0, LISTED_MAX)
@@ -32,8 +34,10 @@ export function formatPassed(end: string, waivers: Waivers, stalled: boolean): s
   ];
 }
 
-export function formatWaivers({ givesUp }: Waivers): string[] {
-  const reasons = [...new Set(givesUp.map(({ because }) => because))];
+/** The waivers that excused a violation come first. */
+function formatWaivers({ givesUp }: Waivers): string[] {
+  const used = givesUp.filter(({ excused = [] }) => excused.length > 0);
+  const reasons = [...new Set([...used, ...givesUp].map(({ because }) => because))];
   if (reasons.length === 0) return [];
   const more = reasons.length > LISTED_MAX ? [`${reasons.length - LISTED_MAX} more`] : [];
   return [`These faults relax some checks: ${[...reasons.slice(0, LISTED_MAX), ...more].join("; ")}.`];

@@ -8,11 +8,13 @@ import { clientsOf, serversOf } from "../scenario/scenario.ts";
 import type { Report, RunOptions, Violation } from "../run/report.ts";
 import { abridge } from "./abridge.ts";
 import type { EventLog, RunEvent } from "./event-log.ts";
+import type { Operation } from "./operations.ts";
+import { formatPlantedBugs } from "./planted-bugs.ts";
 import { Operations } from "./operations.ts";
 import type { Line, Weight } from "./interval.ts";
 import { ServerStates } from "./server-states.ts";
 import { TimelineBuilder } from "./builder.ts";
-import { formatWaivers, formatPassed } from "./passed.ts";
+import { formatPassed } from "./passed.ts";
 import { Subjects, formatVerdict } from "./verdict.ts";
 import { plural, seconds, sentence, wrap } from "../base/text.ts";
 import type { Act } from "../workload/steps.ts";
@@ -39,7 +41,9 @@ export interface Timeline {
   readonly opening: readonly string[];
   /** The events, each with its time in microseconds. */
   readonly lines: readonly Line[];
-  /** The violation and its causes, or what was checked. */
+  /** The events that led to the violation, in the order in which the run page numbers them. */
+  readonly causes?: readonly Pick<Line, "at" | "text">[];
+  /** The violation and the history of its txns, or what was checked. */
   readonly verdict: readonly string[];
   /** Names that keep their letter case at the start of a line. */
   readonly names?: readonly string[];
@@ -62,27 +66,32 @@ export interface Ending {
   readonly stalled?: boolean;
   /** The number of faults for the heading. Default: those of the scenario. */
   readonly struck?: number;
+  /** Picks, from all txns, more that are always listed. */
+  readonly keyTxns?: (txns: readonly Operation[]) => readonly Operation[];
 }
 
 /** Builds the timeline of a recorded run, simulated or real. */
 export function buildTimeline(
   scenario: Scenario,
   log: EventLog,
-  { violation, end, missed = [], conformance = [], stalled = false, struck = scenario.faults.length }: Ending,
+  ending: Ending,
   options: Pick<TimelineOptions, "full" | "toldMax" | "mutants" | "budget" | "weightOf">,
 ): Omit<Timeline, "report"> {
+  const { violation, end, missed = [], conformance = [], stalled = false, struck = scenario.faults.length } = ending;
   const { full = false, toldMax = full ? Infinity : LISTED_MAX, mutants, budget = waiversFor(scenario) } = options;
   const isFinalCheck =
     full || violation !== undefined ? undefined : finalChecksOf(scenario, conformance[0]?.at ?? Infinity);
   const events = log.events().filter((event) => isFinalCheck?.(event) !== true);
   const operations = new Operations(log.history, log.truth.payloads, log.reusedZxids());
-  const subjects = violation === undefined ? undefined : new Subjects(violation, operations);
+  const subjects = violation === undefined ? undefined : new Subjects(violation, operations, log.history.calls);
+  const keys = new Set(ending.keyTxns?.(operations.txns));
   const servers = serversOf(scenario);
   const steps: ReadonlySet<Act> = new Set(scenario.clients.flatMap((client) => client.steps));
   const builder = new TimelineBuilder(
     operations,
     {
-      isKey: (operation) => subjects?.isKey(operation) === true || "expect" in (operation.call?.request ?? {}),
+      isKey: (operation) =>
+        keys.has(operation) || subjects?.isKey(operation) === true || "expect" in (operation.call?.request ?? {}),
       isStep: ({ call }) => call !== undefined && steps.has(call.request),
       weightOf: (event) => options.weightOf?.(event) ?? "turn",
     },
@@ -101,7 +110,6 @@ export function buildTimeline(
             ...formatProbes(scenario, conformance),
             ...formatMissed(missed),
             ...formatUnsent(steps, log),
-            ...formatWaivers(budget),
           ]
         : formatVerdict(violation!, subjects, events, log, servers),
     standingsAt,
@@ -110,17 +118,36 @@ export function buildTimeline(
 
 /** Formats a timeline as text, wrapped at `width` columns (default 110). */
 export function formatTimeline(
-  { opening, lines, verdict, names }: Omit<Timeline, "report">,
+  { opening, lines, causes, verdict, names }: Omit<Timeline, "report">,
   width: number = WIDTH,
 ): string {
   const shown = lines.map((line) => formatLine(line, width, names));
   const plain = (text: string): string[] => wrap(text, width);
-  return [...opening.flatMap(plain), "", ...shown, "", ...verdict.flatMap(plain)].join("\n");
+  return [...opening.flatMap(plain), "", ...shown, "", ...formatCauses(causes, width), ...verdict.flatMap(plain)].join(
+    "\n",
+  );
 }
 
-export function formatLine({ at, text }: Line, width: number = WIDTH, names?: readonly string[]): string {
-  const when = `${seconds(at).padStart(8)}  `;
-  return when + wrap(sentence(text, names), width - when.length).join(`\n${" ".repeat(when.length)}`);
+/** A numbered list and an empty line; nothing without causes. */
+export function formatCauses(causes: Timeline["causes"] = [], width: number = WIDTH): string[] {
+  if (causes.length === 0) return [];
+  const items = causes.map(({ at, text }, i) =>
+    hanging(`${`${i + 1}.`.padStart(4)} ${seconds(at).padStart(7)}  `, sentence(text), width),
+  );
+  return ["Causes:", ...items, ""];
+}
+
+export function formatLine(line: Line, width: number = WIDTH, names?: readonly string[]): string {
+  return hanging(`${seconds(line.at).padStart(8)}  `, sentence(clauseOf(line), names), width);
+}
+
+/** A line's text, with the time of its end. */
+export function clauseOf({ text, until }: Line): string {
+  return until === undefined ? text : `${text} (until ${seconds(until)})`;
+}
+
+function hanging(head: string, text: string, width: number): string {
+  return head + wrap(text, width - head.length).join(`\n${" ".repeat(head.length)}`);
 }
 
 function formatOpening(scenario: Scenario, faults: number, mutants: ReadonlySet<MutantName> | undefined): string[] {
@@ -128,7 +155,7 @@ function formatOpening(scenario: Scenario, faults: number, mutants: ReadonlySet<
   const who = [plural(voters, "server"), ...(observers > 0 ? [plural(observers, "observer")] : [])].join(" and ");
   const bugs = mutants === undefined || mutants.size === 0 ? "" : `, planted bug ${[...mutants].join(", ")}`;
   const counts = `${who}, ${plural(Math.max(1, clientsOf(scenario).length), "client")}, ${plural(faults, "fault")}${bugs}`;
-  return [`${name}: ${counts}.`, ...(about === "" ? [] : [about])];
+  return [`${name}: ${counts}.`, ...(about === "" ? [] : [about]), ...formatPlantedBugs(mutants)];
 }
 
 /**

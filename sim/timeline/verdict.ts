@@ -8,6 +8,8 @@ import { MICROS_PER_MILLI } from "../base/time.ts";
 import { invariantOf, labelOf } from "../checkers/invariants.ts";
 import type { Violation } from "../run/report.ts";
 import type { EventLog, RunEvent } from "./event-log.ts";
+import type { Call } from "../workload/history.ts";
+import { namedCalls } from "./named-calls.ts";
 import type { Operation, Operations } from "./operations.ts";
 import { list, seconds, sentence } from "../base/text.ts";
 
@@ -18,28 +20,31 @@ const SESSION = /\b\d+\.\d+\b/g;
 const TXNS_MAX = 4;
 const EXPIRIES_MAX = 4;
 
-/** The transactions and clients that a violation names. */
+/** The transactions, requests and clients that a violation names. */
 export class Subjects {
   readonly operations: readonly Operation[];
   readonly #clients: ReadonlySet<string>;
+  readonly #calls: ReadonlySet<Call>;
   readonly #at: number;
   readonly #expiries = new Map<string, Set<Operation>>();
 
-  constructor({ what, at }: Violation, operations: Operations) {
+  constructor({ what, at }: Violation, operations: Operations, calls: readonly Call[]) {
     this.#at = at;
     const zxids = Array.from(what.matchAll(ZXID), ([, epoch, counter]) => zxidOf(epoch!, counter!));
-    this.operations = [...new Set(zxids)].flatMap((zxid) => operations.ofZxid(zxid) ?? []).slice(0, TXNS_MAX);
+    this.operations = [...new Set(zxids)].flatMap((zxid) => operations.ofZxid(zxid) ?? []);
     const clients = new Set(what.match(WORD)?.filter((word) => operations.clients.has(word)));
     for (const session of what.match(SESSION) ?? []) {
       const owner = operations.ownerOf(session);
       if (owner !== undefined) clients.add(owner);
     }
     this.#clients = clients;
+    const sent = calls.filter(({ asked }) => asked < (at + 1) * MICROS_PER_MILLI);
+    this.#calls = namedCalls(what, clients, sent);
   }
 
-  /** Always listed: these transactions, the reply at the time of the violation, and the clients' first session expiries. */
+  /** Always listed: these transactions and requests, the reply at the time of the violation, and the clients' first session expiries. */
   readonly isKey = (operation: Operation): boolean => {
-    if (this.operations.includes(operation)) return true;
+    if (this.operations.includes(operation) || (operation.call && this.#calls.has(operation.call))) return true;
     if (operation.ends !== "") {
       if (!this.#clients.has(operation.ends)) return false;
       // A client in a crash loop has an expiry for every start, so the number is limited.
@@ -76,7 +81,7 @@ export function formatVerdict(
     holds === undefined
       ? [sentence(`${invariant}: ${what}`, [invariant])]
       : [`${labelOf(invariant)} is violated: ${sentence(what)}`, `Invariant: ${holds}`];
-  for (const operation of subjects.operations) {
+  for (const operation of subjects.operations.slice(0, TXNS_MAX)) {
     const holders = servers.filter((server) => truth.holds(server, operation.zxid));
     const disks = holders.length === 0 ? "It is not durable on any server." : `It is now durable on ${list(holders)}.`;
     lines.push(`${formatZxid(operation.zxid)}: ${operation.what}. ${historyOf(operation, events)}${disks}`);

@@ -3,7 +3,7 @@
  * and a `related` item is only highlighted. Each host has one lane. The heuristic starts from the hosts, transactions
  * and watches that the violation names, and adds what last happened to them.
  */
-import type { Item, RecordedViolation } from "../recording.ts";
+import type { Item, RecordedViolation, Recording } from "../recording.ts";
 
 const FAULTS_MAX = 3;
 const TXNS_MAX = 3;
@@ -11,6 +11,16 @@ const TXNS_MAX = 3;
 /** The lanes whose names occur in a text as whole words. */
 export function lanesIn(text: string, lanes: readonly string[]): string[] {
   return lanes.filter((lane) => new RegExp(`(?<!\\w)${lane.replace(/\W/g, "\\$&")}(?!\\w)`).test(text));
+}
+
+/** The numbered causes, each as a clause that names its host. */
+export function causesOf({ items }: Recording): { readonly at: number; readonly text: string }[] {
+  return items
+    .filter(({ cause }) => cause === "step")
+    .map(({ at, kind, lane, to, label }) => {
+      if (to !== undefined) return { at, text: `${lane} sends ${to} ${label}` };
+      return { at, text: kind === "fault" ? label : `${lane}${kind === "watch" ? ":" : ""} ${label}` };
+    });
 }
 
 /** `items` are in order of time. `named` are the violation's lanes. */

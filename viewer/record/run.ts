@@ -11,6 +11,7 @@ import type { EventLog } from "../../sim/timeline/event-log.ts";
 import { answerOf, Operations } from "../../sim/timeline/operations.ts";
 import { errorOf } from "../../sim/workload/history.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
+import { clauseOf } from "../../sim/timeline/timeline.ts";
 import { formatAct } from "../../sim/workload/steps.ts";
 import type { Item, Recording, StateChange } from "../recording.ts";
 import { lanesIn, markCauses } from "./causes.ts";
@@ -57,7 +58,7 @@ export function recordRun({ servers, clients, standalone = false, log, timeline,
     lanes,
     items,
     states,
-    timeline: timeline.lines.map(({ at, text }) => ({ at, text })),
+    timeline: timeline.lines.map((line) => ({ at: line.at, text: clauseOf(line) })),
     verdict: [...timeline.verdict.slice(violation ? 1 : 0), ...timeline.opening.slice(1)],
   };
   if (violation === undefined) return recording;

@@ -5,8 +5,20 @@ import { Probe } from "./probe.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
 import { writeScenario } from "../../sim/scenario/file.ts";
+import type { Timeline } from "../../sim/timeline/timeline.ts";
+import { causesOf } from "./causes.ts";
 import { recordRun } from "./run.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
+
+/** A longer run is not repeated for its causes, because a recording holds every packet. */
+const EVENTS_MAX = 1_000_000;
+
+/** Adds to the timeline of a failed scenario the causes that its page numbers. */
+export function withCauses(timeline: Timeline, scenario: Scenario, mutants: Mutants): Timeline {
+  const { violation, events } = timeline.report;
+  if (violation === undefined || events > EVENTS_MAX) return timeline;
+  return { ...timeline, causes: causesOf(recordScenario(scenario, mutants).recording) };
+}
 
 /** Simulates a scenario, with the planted bugs in `mutants`, and returns the data for the run's HTML page. */
 export function recordScenario(scenario: Scenario, mutants: Mutants): Required<PageData> {

@@ -40,7 +40,9 @@ export const crash: RealFaultKind<Crash> = {
   real: "SIGKILL",
   hostsOf: ({ host }) => [host],
   inject(world, fault) {
-    const { host, power, seed, down } = fault;
+    const { host, power, down } = fault;
+    // A fault that was written in code has not passed the schema, which fills in the seed.
+    const { seed = 0 }: Partial<Crash> = fault;
     restart(world.host(host), power, seed, down);
     const { again, ...once } = fault;
     // The events are counted from the restart.

@@ -41,7 +41,7 @@ test("explore: worker threads give the same result as the main thread", async ()
   ]);
   expect(threads.code).toBe(0);
   expect(threads.out).toMatch(/^6 seeds from 1 to 6 in .*: \d+ runs, [\d,]+ simulated seconds, [\d,]+ events\n/);
-  expect(threads.out).toMatch(/^(All invariants held|No violation of an invariant that was not waived;.*)$/m);
+  expect(threads.out).toMatch(/^(All invariants held|No violation of an invariant that was not waived)$/m);
   expect(hashOf(threads)).toMatch(/./);
   expect(hashOf(main)).toBe(hashOf(threads));
 });

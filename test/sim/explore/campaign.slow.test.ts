@@ -63,9 +63,10 @@ test("a campaign's summary gives its fault coverage, and does not claim that unc
   expect(summary.join("\n")).toMatch(/^fault points: tried [1-9]\d* of [\d,]+ pairs.*\n {2}not tried: .+ at ".+"$/m);
   expect(summary).toContain("All invariants held");
   const search = { ...report.search!, excused: { D1: 2 } };
-  expect(formatCampaign({ ...report, search, waivers: { durability: 3 } }).at(-2)).toMatch(
-    /^No violation of an invariant that was not waived; violated under a waiver: D1 .* in 2 runs$/,
-  );
+  expect(formatCampaign({ ...report, search, waivers: { durability: 3 } }).slice(-3, -1)).toEqual([
+    expect.stringMatching(/^Injected faults that Zab does not tolerate \(lost commits\) excuse D1 .* in 2 runs$/),
+    "No violation of an invariant that was not waived",
+  ]);
 });
 
 test("merge: refuses reports of different campaigns, with the reason", () => {

@@ -132,8 +132,9 @@ describe("invariants that are waived because a fault destroys data", () => {
   test("the run's verdict says which data was lost and which invariants were not checked", () => {
     const { report, verdict } = run(twoDisksLost);
     expect(report.violation).toBeUndefined();
-    expect(verdict[0]).toMatch(/^Passed only with waivers: /);
-    expect(verdict[1]).toMatch(/^D1 \(committed writes survive\) was violated and waived: .* 1:3 /);
+    expect(verdict[0]).toContain("loses its disk");
+    expect(verdict[1]).toMatch(/^Passed only with waivers: /);
+    expect(verdict[2]).toMatch(/^D1 \(committed writes survive\) was violated and waived: .* 1:3 /);
     expect(verdict.join()).toContain("once the faults took effect: every invariant except D9 and L2.");
   });
 
