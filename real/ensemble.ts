@@ -10,6 +10,7 @@ import type { Launch } from "./servers/server-process.ts";
 import { ServerProcess } from "./servers/server-process.ts";
 import { monotonicMicros } from "./servers/messages.ts";
 import { RealWorld } from "./world.ts";
+import { SERVER_ROLES, serversInRole } from "../sim/faults/roles.ts";
 
 /** How long the proxy retries a connection to a server that is still starting. */
 const START_RETRY_MS = 2000;
@@ -75,6 +76,13 @@ export class RealEnsemble {
     await expect("no initial leader", () => struck.size > 0 || events.allFollowLeader);
     this.began = monotonicMicros();
     this.serves = true;
+  }
+
+  /** The servers that have the role `name` now. Any other name stands for itself. */
+  hostsOf(name: string): readonly string[] {
+    const { names, events } = this;
+    if (!SERVER_ROLES.includes(name)) return [name];
+    return serversInRole(name, names, events.leader, (server) => events.roleOf(server).role === "following");
   }
 
   /** Opens a proxy port to each server for this client. `fixed`: ports to use instead of free ones. */

@@ -106,15 +106,16 @@ export class RunCoverage {
     return fault;
   }
 
-  struck(fault: Fault, network: Tappable): void {
+  /** `scheduled`: the same fault before its roles were resolved. */
+  struck(fault: Fault, network: Tappable, scheduled: Fault = fault): void {
     if (this.#uncounted.has(fault)) return;
     const isHit =
       fault.kind !== "cut" ||
       [...network.standing()].some(({ host, peer }) => host.name === fault.from && peer?.host.name === fault.to);
-    for (const goal of this.#armed.get(fault) ?? []) goal[isHit ? "reached" : "missed"] = true;
+    for (const goal of this.#armed.get(scheduled) ?? []) goal[isHit ? "reached" : "missed"] = true;
     if (!isHit || fault.kind === "heal") return;
     this.faults.push(fault.kind);
-    this.hits.add(fault);
+    this.hits.add(fault).add(scheduled);
   }
 
   sessionOpened(requested: Millis, granted: Millis, { config, sessionTimeout, faults }: RunPlan): void {

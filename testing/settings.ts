@@ -9,6 +9,10 @@ export interface Settings {
   readonly runs: number | undefined;
   /** A saved run. */
   readonly replay: string | undefined;
+  /** A failure's timeline leaves nothing out. */
+  readonly fullTimeline: boolean;
+  /** The repetition of a failed run stops in the debugger just before the violation. */
+  readonly breaks: boolean;
   readonly real: RealKind | undefined;
   /** Factor for the timeouts of real servers. */
   readonly slower: number | undefined;
@@ -29,10 +33,18 @@ export function readSettings(env: Readonly<Record<string, string | undefined>>):
     seed: seedOf(env["VIVARIUM_SEED"]),
     runs: wholeNumber(env, "VIVARIUM_RUNS", 1),
     replay: env["VIVARIUM_REPLAY"] || undefined,
+    fullTimeline: isSet(env, "VIVARIUM_TIMELINE", "full"),
+    breaks: isSet(env, "VIVARIUM_BREAK", "1"),
     real: realKind(env["VIVARIUM_REAL"] ?? ""),
     slower: wholeNumber(env, "VIVARIUM_SLOWER", 1),
     shard: shardOf(env["VIVARIUM_SHARD"] || "1/1"),
   };
+}
+
+function isSet(env: Readonly<Record<string, string | undefined>>, name: string, value: string): boolean {
+  const text = env[name] || "0";
+  if (text === value || text === "0") return text === value;
+  throw new RangeError(`${name} is ${text}: expected ${value}`);
 }
 
 function seedOf(text: string | undefined): number | undefined {

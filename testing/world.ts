@@ -20,6 +20,9 @@ import type { PlannedFault } from "./faults.ts";
 import { scaled } from "./faults.ts";
 import type { FinalCheck } from "./final-checks.ts";
 import { validateFault, validateProcess } from "./options.ts";
+import { TreeReads } from "./report/tree-reads.ts";
+import { SERVER_ROLES } from "../sim/faults/roles.ts";
+import { hostsOfWhen } from "../sim/faults/when.ts";
 import { describeHang } from "./report/hang.ts";
 import type { RunPlan } from "./run.ts";
 import { callers } from "./runtime/platform.ts";
@@ -65,7 +68,7 @@ interface PropertyCheck {
 
 /**
  * One run, as the test body sees it: starts processes, injects faults and inspects the ensemble. Durations are in
- * virtual milliseconds. Hosts are named `server1`, `server2`, … and by their process; an unknown name fails the test.
+ * virtual milliseconds. Hosts are named `server1`, `server2`, … and by their process, and a fault may name a role such as `leader`; an unknown name fails the test.
  */
 export class World implements ProcessControl {
   /** The seed of this run. */
@@ -78,6 +81,8 @@ export class World implements ProcessControl {
   readonly coverage: RunCoverage = new RunCoverage();
   /** @internal */
   readonly calls: CallTriggers = new CallTriggers(this);
+  /** @internal */
+  readonly treeReads: TreeReads = new TreeReads();
   readonly #streams = new Map<string, () => number>();
   readonly #processes: Map<string, Supervisor> = new Map();
   /** Hosts that the test has named. They may start later. */
@@ -109,8 +114,8 @@ export class World implements ProcessControl {
     };
     backend.onChange = () => this.#runChecks(this.#treeChecks);
     runtime.onPoint = (actor, passed) => actor.name !== TEST && this.calls.reached(actor.name, passed);
-    backend.onFault = (fault) => {
-      this.coverage.struck(fault, backend.network);
+    backend.onFault = (fault, scheduled = fault) => {
+      this.coverage.struck(fault, backend.network, scheduled);
       if (fault.kind === "pause") this.#processes.get(fault.host)?.process.actor?.notePause();
       if (fault.kind === "stop" && this.coverage.generated.has(fault)) this.#processes.get(fault.host)?.redeploy();
     };
@@ -201,7 +206,7 @@ export class World implements ProcessControl {
   /** Injects a fault now; docs/faults.md lists the kinds. Throws a TypeError for an unknown kind or no duration. */
   strike(fault: Fault): void {
     validateFault(fault);
-    for (const name of hostsOf({ when: { at: this.now }, fault })) this.#namedHosts.add(name);
+    this.#noteHosts({ when: { at: this.now }, fault });
     this.backend.strike(fault);
   }
   /** Injects a fault when its trigger fires. The test fails if that never happens, unless it is `optional`. */
@@ -280,6 +285,7 @@ export class World implements ProcessControl {
   tree(below: string = "/"): ReadonlyMap<string, NodeSeen> {
     // An invalid path would look like an empty subtree.
     requirePath(below);
+    if (this.#violation === undefined) this.treeReads.add(below, this.now);
     return this.backend.tree(below);
   }
   /** The sessions that the servers hold open, of one process (all its starts) or of all. */
@@ -425,7 +431,7 @@ export class World implements ProcessControl {
     if (isGenerated) this.coverage.generated.add(fault);
     // A named host must exist by the end of the run. Generated `passes` triggers are exempt, because after shrinking
     // has removed other faults, their process may never start.
-    if (!isGenerated || !("passes" in when)) for (const name of hostsOf({ when, fault })) this.#namedHosts.add(name);
+    if (!isGenerated || !("passes" in when)) this.#noteHosts({ when, fault });
     if ("logs" in when) this.#logTriggers.arm(when, fault);
     else if ("passes" in when) this.calls.arm(when, fault);
     else this.backend.arm(when, fault);
@@ -442,6 +448,12 @@ export class World implements ProcessControl {
     this.backend.runtime.over = true;
     for (const { process } of this.#processes.values()) process.actor?.dispose();
     this.#directories.remove();
+  }
+
+  /** A fault may name a role such as `leader`, but its trigger may not. */
+  #noteHosts(scheduled: ScheduledFault): void {
+    const hosts = hostsOf(scheduled).filter((name) => !SERVER_ROLES.includes(name));
+    for (const name of [...hosts, ...hostsOfWhen(scheduled.when)]) this.#namedHosts.add(name);
   }
 
   #runChecks(checks: readonly PropertyCheck[]): void {

@@ -1,4 +1,6 @@
 /** Schedules (`arm`) and injects (`strike`) faults on a real ensemble, and records the injected ones (`struck`). */
+import { isDeepStrictEqual } from "node:util";
+import { cutAtAnyServer } from "../any-server.ts";
 import type { Millis } from "../../core/actor.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { When } from "../../sim/faults/when.ts";
@@ -115,9 +117,24 @@ export class Injector {
 
   #trigger(planned: Planned): void {
     if (!this.#armed.has(planned)) return;
-    if (this.strike(planned.fault, planned.when).length > 0) this.#armed.delete(planned);
+    const { when, fault } = planned;
+    const hasStruck = (one: ControlFault | undefined): boolean =>
+      one !== undefined && this.strike(one, when).length > 0;
+    if (hasStruck(fault) || hasStruck(this.#atAnyServer(planned))) this.#armed.delete(planned);
     // An election may be under way, or the client may be reconnecting.
     else this.ensemble.world.on({ at: RETRY_MS }, () => this.#trigger(planned));
+  }
+
+  /** A cut at a client's reply, for a client that has picked another server than the schedule names. */
+  #atAnyServer({ when, fault }: Planned): ControlFault | undefined {
+    const client = "client" in when ? when.client : "says" in when ? when.to : undefined;
+    if (fault.kind !== "cut" || client === undefined || !this.clients.has(client)) return undefined;
+    const { names } = this.ensemble;
+    // A schedule with one cut for each server already covers them all.
+    const twins = [...this.armed, ...this.struck].filter(
+      (one) => one.fault.kind === "cut" && isDeepStrictEqual(one.when, when),
+    );
+    return twins.length > 1 ? undefined : cutAtAnyServer(fault, client, names);
   }
 
   #expire({ id, client }: Session): void {
@@ -150,21 +167,7 @@ export class Injector {
   }
 
   #resolve(name: string): readonly string[] {
-    const { names, events } = this.ensemble;
-    const { leader } = events;
-    switch (name) {
-      case "servers":
-        return names;
-      case "leader":
-        return names.filter((server) => server === leader);
-      case "followers":
-        return leader === undefined ? [] : names.filter((server) => server !== leader);
-      case "follower":
-        return names.filter((server) => events.roleOf(server).role === "following").slice(0, 1);
-      case HOLDER:
-        return this.holder === undefined ? [] : [this.holder];
-      default:
-        return [name];
-    }
+    if (name !== HOLDER) return this.ensemble.hostsOf(name);
+    return this.holder === undefined ? [] : [this.holder];
   }
 }

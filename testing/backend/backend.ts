@@ -51,8 +51,8 @@ export interface ServerWatch {
 }
 
 export interface Backend {
-  /** Called just before a fault takes effect. */
-  onFault: (fault: Fault) => void;
+  /** Called just before a fault takes effect. `scheduled` may have roles where `fault` has hosts. */
+  onFault: (fault: Fault, scheduled?: Fault) => void;
   /** Sessions that have timed out. Real servers do not report them. */
   readonly expiries: number;
   hasSession(id: bigint): boolean;

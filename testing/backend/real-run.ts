@@ -3,6 +3,8 @@ import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { EventLog } from "../../sim/timeline/event-log.ts";
 import type { Coverage, RunCoverage } from "../coverage.ts";
 import { headlineOf, isPrecondition } from "../violation.ts";
+import { cutAtAnyServer } from "../../real/any-server.ts";
+import type { PlannedFault } from "../faults.ts";
 import { CLIENT_FAULTS } from "../faults.ts";
 import type { RealOptions } from "./real.ts";
 import { RealBackend } from "./real.ts";
@@ -12,6 +14,7 @@ import { catchUncaught } from "../runtime/uncaught.ts";
 import type { Body, Outcome, RunPlan } from "../run.ts";
 import { runIn, withServerSettings } from "../run.ts";
 import { SimulationError } from "../report/simulation-error.ts";
+import { readSettings } from "../settings.ts";
 import { World } from "../world.ts";
 
 export interface RealRuns extends RealOptions {
@@ -40,7 +43,9 @@ export async function simulateForReal(
       const body = await bodyFor(seed);
       const backend = new RealBackend(withServerSettings({ ...plan, seed }), options);
       try {
-        coverage.add(await runForReal(name, { ...plan, seed, faults: realFaults(plan.faults) }, body, backend));
+        coverage.add(
+          await runForReal(name, { ...plan, seed, faults: realFaults(plan, backend.servers) }, body, backend),
+        );
       } finally {
         for (const one of backend.leftOut) leftOut.add(one);
         await backend.end();
@@ -53,6 +58,8 @@ export async function simulateForReal(
 
 async function runForReal(name: string, plan: RunPlan, body: Body, backend: RealBackend): Promise<RunCoverage> {
   const world = new World(plan, backend);
+  if (readSettings(process.env).breaks)
+    world.coverage.notes.add("VIVARIUM_BREAK needs simulated servers, whose runs repeat exactly.");
   const logged: LogLine[] = [];
   world.onLog((process, text) => logged.push({ at: backend.now, process, text }));
   const release = catchUncaught();
@@ -99,9 +106,18 @@ function formatRealRun(
   return [formatRun(name, world, eventLog, outcome, `${outcome.lasted} ms with real servers`), page].join("\n\n");
 }
 
-/** Restricts generated faults to the kinds that exist for real processes. */
-function realFaults(faults: RunPlan["faults"]): RunPlan["faults"] {
+/** Restricts generated faults to the kinds that exist for real processes, and lets a cut follow its process. */
+function realFaults({ faults, drawn = false }: RunPlan, servers: readonly string[]): RunPlan["faults"] {
   const kinds = faults ?? CLIENT_FAULTS;
   const isReal = (kind: unknown): boolean => FAULT_KINDS.some((one) => one.kind === kind && one.real !== undefined);
-  return typeof kinds[0] === "string" ? (kinds as readonly string[]).filter(isReal) : faults;
+  if (typeof kinds[0] === "string") return (kinds as readonly string[]).filter(isReal);
+  return (kinds as readonly PlannedFault[]).map((planned) => {
+    const { when, fault } = planned;
+    if (fault.kind !== "cut") return planned;
+    // A cut that the test wrote keeps its server, unless a call of the process triggers it.
+    const caller = "passes" in when ? when.process : "client" in when ? when.client : undefined;
+    const process = caller ?? (drawn && !servers.includes(fault.from) ? fault.from : undefined);
+    const widened = process === undefined ? undefined : cutAtAnyServer(fault, process, servers);
+    return widened === undefined ? planned : { ...planned, fault: widened };
+  });
 }

@@ -17,6 +17,7 @@ import type { Micros } from "../../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import { formatFault } from "../../sim/faults/table.ts";
+import { namesRole, resolveRoles } from "../../sim/faults/roles.ts";
 import type { When } from "../../sim/faults/when.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import { ClientHistory } from "../../sim/workload/history.ts";
@@ -65,7 +66,7 @@ export class RealBackend implements Backend {
   /** The worst event loop lag, which can cause spurious server timeouts. */
   lateness: Millis = 0;
   readonly #traffic: TrafficLog = new TrafficLog(this.history);
-  onFault: (fault: Fault) => void = () => {};
+  onFault: Backend["onFault"] = () => {};
   readonly expiries = 0;
   readonly #services: RealServices;
   readonly #actors = new Map<string, ProcessActor>();
@@ -104,9 +105,15 @@ export class RealBackend implements Backend {
     // too.
     const { world } = this.ensemble;
     const strike = world.strike.bind(world);
-    world.strike = (fault) => {
-      this.onFault(fault);
-      strike(fault);
+    world.strike = (scheduled) => {
+      const resolved = resolveRoles(scheduled, (name) =>
+        this.#actors.has(name) ? [name] : this.ensemble.hostsOf(name),
+      );
+      if (resolved.length === 0) world.after(POLL_MS, () => world.strike(scheduled));
+      for (const fault of namesRole(scheduled) ? resolved : [scheduled]) {
+        this.onFault(fault, scheduled);
+        strike(fault);
+      }
       for (const actor of this.#actors.values()) if (!actor.host.runs(actor)) actor.dispose();
     };
     this.#kind = kind;

@@ -55,7 +55,7 @@ export interface BackendOptions {
 export class SimulatedBackend implements Backend {
   readonly runtime: Runtime;
   onChange: () => void = () => {};
-  onFault: (fault: Fault) => void = () => {};
+  onFault: Backend["onFault"] = () => {};
   readonly #sessions = new SessionLog();
   readonly #actors = new Map<string, ProcessActor>();
   readonly #ensemble: Ensemble;
@@ -79,7 +79,7 @@ export class SimulatedBackend implements Backend {
     });
     this.runtime = new Runtime(new Addresses(this.servers, names));
     this.simulator.hear(this.#trees);
-    this.#sessions.struck = (fault) => this.onFault(fault);
+    this.#sessions.struck = (fault, scheduled) => this.onFault(fault, scheduled);
     this.simulator.hear(this.#sessions);
   }
 

@@ -4,10 +4,12 @@
  */
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { RunCoverage } from "../coverage.ts";
-import type { Body, Outcome, RunPlan } from "../run.ts";
+import type { Body, Outcome, RunObserver, RunPlan } from "../run.ts";
 import { runOnce } from "../run.ts";
 import { findFakeTimers } from "../runtime/real-work.ts";
 import type { RunningTest } from "../settings.ts";
+import { readSettings } from "../settings.ts";
+import { breakpointFor } from "./breakpoint.ts";
 import { headlineOf, isPrecondition } from "../violation.ts";
 import { muted } from "./console-output.ts";
 import { Recorder } from "./recorder.ts";
@@ -34,7 +36,12 @@ export interface FailedTest {
 export async function replay(name: string, plan: RunPlan & SavedRun, body: Body): Promise<RunCoverage> {
   const recorder = new Recorder(true);
   const latencies = isOfOtherBuild(plan) ? await findLatencySeed(plan, body) : undefined;
-  const outcome = await runOnce({ ...plan, latencies }, body, recorder);
+  const outcome = await runOnce(
+    { ...plan, latencies },
+    body,
+    recorder,
+    ...(await debugging({ ...plan, latencies }, body)),
+  );
   const { violation, coverage } = outcome;
   if (latencies !== undefined)
     coverage.notes.add(
@@ -48,6 +55,10 @@ export async function replay(name: string, plan: RunPlan & SavedRun, body: Body)
   if (violation !== undefined) throw new SimulationError(text, violation, plan.seed, undefined);
   console.log(text);
   return coverage;
+}
+
+async function debugging(plan: RunPlan, body: Body): Promise<RunObserver[]> {
+  return readSettings(process.env).breaks ? [await breakpointFor(plan, body)] : [];
 }
 
 /** Finds a latency seed with which the saved run fails again. Undefined if it fails without one, or with none tried. */
@@ -67,7 +78,7 @@ export async function explain(
   { name, test, notes, values, foundWith }: FailedTest,
 ): Promise<SimulationError> {
   const recorder = new Recorder();
-  const again = await runOnce(plan, body, recorder, selfCheck(true));
+  const again = await runOnce(plan, body, recorder, selfCheck(true), ...(await debugging(plan, body)));
   const { seed } = plan;
   const isSame = again.violation?.property === failed.violation!.property;
   const violation = isSame ? again.violation! : failed.violation!;

@@ -24,6 +24,7 @@ import { recordRun } from "../../viewer/record/run.ts";
 import type { RunObserver, Outcome } from "../run.ts";
 import { LIVENESS, wordingOf } from "../violation.ts";
 import { captureOutput } from "./console-output.ts";
+import { readSettings } from "../settings.ts";
 import { TEST } from "../supervisor.ts";
 import type { SimulatedBackend } from "../backend/simulated.ts";
 import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
@@ -107,7 +108,7 @@ type Ending = Pick<Outcome, "violation" | "faults">;
 
 /** `end` summarizes the size of the run. */
 export function formatRun(name: string, world: World, eventLog: EventLog, outcome: Ending, end: string): string {
-  return formatTimeline(runOf(name, world, eventLog, outcome, end).timeline);
+  return formatTimeline(runOf(name, world, eventLog, outcome, end, readSettings(process.env).fullTimeline).timeline);
 }
 
 /** Writes the run page and returns a line about it. It never throws, since that would hide the failure itself. */
@@ -154,7 +155,7 @@ function runOf(
     if (event === firstError || (event.kind === "fault" && hits.has(event.scheduled))) return "key";
     return event.kind === "said" && event.text.startsWith(PRINTS) ? "minor" : undefined;
   };
-  const ending = { violation: worded, end, missed, struck: struck.length };
+  const ending = { violation: worded, end, missed, struck: struck.length, keyTxns: world.treeReads.writesAmong };
   const timeline = {
     ...buildTimeline(described, eventLog, ending, full ? { full } : { toldMax: FULL_REQUESTS_MAX, weightOf }),
     names: [...world.clients, TEST],

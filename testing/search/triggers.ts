@@ -5,6 +5,7 @@
  */
 import type { Millis } from "../../core/actor.ts";
 import type { Fault } from "../../sim/faults/table.ts";
+import { SERVER_ROLES, serversInRole } from "../../sim/faults/roles.ts";
 import type { CallPoint } from "../../sim/faults/when.ts";
 import type { Passed } from "../runtime/points.ts";
 import { kindOfText } from "../runtime/points.ts";
@@ -60,9 +61,16 @@ export class CallTriggers {
     else strike();
     return due.some((fault) =>
       fault.kind === "cut"
-        ? fault.from === process && fault.to === passed.peer
+        ? fault.from === process && this.#standsFor(fault.to, passed.peer)
         : fault.kind === "crash" && fault.host === process,
     );
+  }
+
+  /** Whether `name` is the host `peer`, or a role that it has. */
+  #standsFor(name: string, peer: string | undefined): boolean {
+    const { servers, leader, clients } = this.#world;
+    if (!SERVER_ROLES.includes(name) || clients.includes(name)) return name === peer;
+    return serversInRole(name, servers, leader, (server) => server !== leader).some((server) => server === peer);
   }
 
   #due(process: string, passed: Passed): readonly Fault[] {

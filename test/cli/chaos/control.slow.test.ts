@@ -89,6 +89,13 @@ test.each([
   expect(await other.exists(`${parent}/lost`)).toBeTruthy();
 });
 
+test("control API: a cut at a reply drops it although the client uses another server than the cut names", async () => {
+  const zk = await session(control.hosts.split(",")[0]);
+  const when = { says: "create /elsewhere", to: "client1", nth: 1 };
+  await api("/arm", { when, fault: { kind: "cut", from: "client1", to: "server2", how: "reset" } });
+  await expect(zk.create("/elsewhere")).rejects.toThrow(/CONNECTIONLOSS/);
+});
+
 test("control API: /expire ends one session, and leaves another with the same connect string alive", async () => {
   const [zk, other] = [await session(control.hosts, 3000), await session()];
   await zk.create("/ephemeral", "", { mode: "ephemeral" });

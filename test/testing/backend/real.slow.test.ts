@@ -32,6 +32,17 @@ test("real servers: HTTP between processes works, and partitions and crashes aff
     await expect(fetch("http://api/")).rejects.toThrow("fetch failed");
   }));
 
+test.each(["server1", "leader"])("real servers: a cut to %s at a reply loses it, whichever server sends it", (to) => {
+  const when = { process: "ann", passes: "reply to create /job", nth: 1 };
+  const faults = [{ when, fault: { kind: "cut", from: "ann", to, how: "reset" } } as const];
+  return simulate({ real: "vivarium", servers: 2, faults }, (world) => {
+    world.process("ann", async ({ connect }) => {
+      const zk = await connect({ hosts: to === "leader" ? world.leader! : "server2" });
+      await expect(zk.create("/job")).rejects.toMatchObject({ code: "CONNECTIONLOSS" });
+    });
+  });
+});
+
 test("real servers: a violation is reported with a timeline", async () => {
   const failed = simulate({ name: "naive", real: "vivarium", faults: [] }, (world) => {
     const lock = exclusive(world, "the lock");

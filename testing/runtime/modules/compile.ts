@@ -114,7 +114,7 @@ function transform(file: string, source: string, format: "cjs" | "esm"): string 
     charset: "utf8",
     legalComments: "none",
     sourcemap: true,
-    sourcesContent: false,
+    sourcesContent: !/[/\\]node_modules[/\\]/.test(file),
   });
   sourceMaps.set(file, map);
   return code.replace(DYNAMIC_IMPORT, (match) => (match === "import(" ? `${HOOKS}.import(` : match));
@@ -124,8 +124,18 @@ function transform(file: string, source: string, format: "cjs" | "esm"): string 
 function toFunction(file: string, parameters: string, body: string): Callback {
   // oxlint-disable-next-line no-eval
   return (0, eval)(
-    `(function (${parameters}) {${body}\n})\n//# sourceURL=${file.replace(/\s/g, encodeURIComponent)}`,
+    `(function (${parameters}) {${body}\n})\n//# sourceURL=${file.replace(/\s/g, encodeURIComponent)}${inlineMap(file)}`,
   ) as Callback;
+}
+
+/** The comment from which a debugger reads the source map. Empty for a file that runs unchanged. */
+function inlineMap(file: string): string {
+  const map = sourceMaps.get(file);
+  if (map === undefined) return "";
+  const { mappings, sources, ...rest } = JSON.parse(map) as { mappings: string; sources: string[] };
+  // Converted code starts on line 2.
+  const shifted = { ...rest, sources: sources.map(() => pathToFileURL(file).href), mappings: `;${mappings}` };
+  return `\n//# sourceMappingURL=data:application/json;base64,${Buffer.from(JSON.stringify(shifted)).toString("base64")}`;
 }
 
 function isDeclaredEsm(file: string): boolean {
