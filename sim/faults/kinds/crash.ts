@@ -42,7 +42,7 @@ export const crash: RealFaultKind<Crash> = {
   inject(world, fault) {
     const { host, power, down } = fault;
     // A fault that was written in code has not passed the schema, which fills in the seed.
-    const { seed = 0 }: Partial<Crash> = fault;
+    const seed = (fault as Partial<Crash>).seed ?? 0;
     restart(world.host(host), power, seed, down);
     const { again, ...once } = fault;
     // The events are counted from the restart.

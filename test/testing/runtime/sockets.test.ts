@@ -46,7 +46,10 @@ const SCRIPTS: Record<string, () => Promise<unknown>> = {
     const events = eventsOf(accepted);
     await event(accepted, "end");
     const results = new Set<unknown>([accepted.readyState]);
-    while (!accepted.destroyed) results.add(await write(accepted).finally(() => new Promise(setImmediate)));
+    while (!accepted.destroyed) {
+      results.add(await write(accepted));
+      await new Promise(setImmediate);
+    }
     return [[...results], await events];
   },
   "a write after the peer's FIN has ended the socket": async () => {
@@ -58,7 +61,7 @@ const SCRIPTS: Record<string, () => Promise<unknown>> = {
     const [client, accepted] = await pair({ allowHalfOpen: true });
     accepted.resume().on("end", () => accepted.end("reply"));
     const state = client.end("request").readyState;
-    return Promise.all([state, event(client, "data").then(String), eventsOf(client), eventsOf(accepted)]);
+    return [state, await Promise.all([event(client, "data").then(String), eventsOf(client), eventsOf(accepted)])];
   },
   resetAndDestroy: async () => {
     const [client, accepted] = await pair();
