@@ -8,6 +8,7 @@ import { serversOf } from "../scenario/scenario.ts";
 import type { Dialect } from "../workload/dialect.ts";
 import { isPossibleUnder } from "../workload/library/chroot.ts";
 import type { ModeName, MultiStep, Step } from "../workload/steps.ts";
+import type { Focus } from "./dense-focuses.ts";
 import { onLibrary } from "./draw-library-clients.ts";
 import type { RequestMix } from "./draw-steps.ts";
 import { drawSteps, REQUEST_KINDS, SEQUENCE_KINDS } from "./draw-steps.ts";
@@ -30,8 +31,9 @@ export function drawDenseClients(
   prng: Prng,
   base: Scenario,
   periods: readonly (readonly [from: Millis, until: Millis])[],
+  focus: Focus,
 ): ClientPlan[] {
-  const mix = drawMix(prng, base);
+  const mix = { ...drawMix(prng, base, focus.acts ?? []), ...focus.mix };
   const count = 2 + prng.below(3);
   const drawMoment = (): Millis => {
     const [from, until] = pick(prng, periods);
@@ -40,7 +42,7 @@ export function drawDenseClients(
   // Half of the bursts are at moments that all clients share, so that their requests race.
   const bursts = Math.ceil((30 + prng.below(50)) / count);
   const shared = Array.from({ length: bursts }, drawMoment);
-  return Array.from({ length: count }, () => {
+  return Array.from({ length: count }, (_, i) => {
     const moments = Array.from({ length: bursts }, () => (prng.chance(1, 2) ? pick(prng, shared) : drawMoment()))
       .flatMap((moment) => {
         const spread = pick(prng, [1, 3, 12]);
@@ -48,12 +50,22 @@ export function drawDenseClients(
       })
       .sort((a, b) => a - b);
     const steps = drawSteps(prng, mix, moments, serversOf(base)).map(keepingDirectoriesUsable);
+    if (i === 0 && focus.extraNodes)
+      steps.splice(steps.findLastIndex(({ at }) => at === 0) + 1, 0, createMany(focus.extraNodes));
     const plan = { sessionTimeout: drawTimeout(prng, base), pipeline: pick(prng, [1, 3, 8, 20]), steps };
     return prng.chance(1, 3) ? asLibraryClient(prng, plan) : asRawClient(prng, plan, base);
   });
 }
 
-function drawMix(prng: Prng, { config }: Scenario): RequestMix {
+function createMany(length: number): Step {
+  return {
+    at: 0,
+    op: "multi",
+    ops: Array.from({ length }, (_, i) => ({ op: "create", path: `/d0/more${i}`, data: 20 })),
+  };
+}
+
+function drawMix(prng: Prng, { config }: Scenario, frequent: readonly Kind[]): RequestMix {
   const often = (): boolean => prng.chance(2, 3);
   const optional: ModeName[] = ["ephemeral", "ephemeral", "persistentSequential", "ephemeralSequential", "container"];
   if (config.extendedTypesEnabled === true) optional.push("persistentWithTtl", "persistentSequentialWithTtl");
@@ -63,6 +75,9 @@ function drawMix(prng: Prng, { config }: Scenario): RequestMix {
     acts.push(...Array<Kind>(times).fill(kind));
   }
   if (config.reconfigEnabled === true) acts.push(...Array<Kind>(2 + prng.below(5)).fill("reconfig"));
+  for (const kind of frequent)
+    if (kind !== "reconfig" || config.reconfigEnabled === true)
+      acts.push(...Array<Kind>(DISRUPTIVE.has(kind) ? 3 : 6).fill(kind));
   const quota = prng.chance(1, 5);
   return {
     // A full quota refuses most writes to the first directory.

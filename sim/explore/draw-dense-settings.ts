@@ -14,7 +14,7 @@ const CLOSING_LIMITS: readonly LimitName[] = ["backlogMaxBytes", "replyQueueMaxB
 export function drawDenseConfig(prng: Prng, fixed: Partial<ServerConfig> = {}): Partial<ServerConfig> {
   const oneIn = (of: number): boolean => prng.chance(1, of);
   const upTo = (most: number): number => 1 + prng.below(most);
-  const { tickTime = pick(prng, [25, 40, 60]), reconfigEnabled = oneIn(4) } = fixed;
+  const { tickTime = pick(prng, [25, 40, 60]), reconfigEnabled = oneIn(5) } = fixed;
   return {
     tickTime,
     minSessionTimeout: 4 * tickTime,
@@ -45,7 +45,7 @@ export function drawDenseConfig(prng: Prng, fixed: Partial<ServerConfig> = {}): 
     ...(oneIn(10) && { closeSessionTxnEnabled: false }),
     ...(oneIn(2) && { extendedTypesEnabled: true }),
     ...(oneIn(2) && { enforceQuota: true }),
-    ...(oneIn(10) && { readOnlyModeEnabled: true }),
+    ...(oneIn(40) && { readOnlyModeEnabled: true }),
     // Only a superuser may reconfigure, unless ACLs are skipped.
     ...(reconfigEnabled && { reconfigEnabled, skipAcl: true }),
     containerCheckInterval: 10 + upTo(150),
@@ -71,7 +71,7 @@ export function drawDenseEnsemble(prng: Prng, { reconfigEnabled }: Partial<Serve
     ...(oneIn(12) && { forceSnapshotSync: true }),
     ...(oneIn(4) && { localSessionsEnabled: true, localSessionsUpgradingEnabled: !oneIn(5) }),
     // The zxid counter rolls over, which forces a new epoch (ZOOKEEPER-1277).
-    ...(oneIn(12) && { initialCounter: 0xffff_ffff - 10 - prng.below(60) }),
+    ...(oneIn(20) && { initialCounter: 0xffff_ffff - 10 - prng.below(60) }),
     snapshotSizeFactor: pick(prng, [-1, 0.33, 100, 100]),
     ...(oneIn(3) && { observerLogs: false }),
     ...(oneIn(6) && { maxConcurrentSnapSyncs: 1, maxConcurrentDiffSyncs: 1 }),
@@ -80,15 +80,11 @@ export function drawDenseEnsemble(prng: Prng, { reconfigEnabled }: Partial<Serve
   };
 }
 
-/** Each limit is low in half of the runs, independently: one low limit can keep a run from reaching another. */
-export function drawLimits(prng: Prng, config: Partial<ServerConfig>, { window }: NetworkProfile): ScenarioLimits {
+/** Each limit is low in about half of the runs, independently: one low limit can keep a run from reaching another. */
+export function drawLimits(prng: Prng, { window }: NetworkProfile, hasSmallQueues: boolean): ScenarioLimits {
   const lowered = LIMIT_NAMES.filter((name) => {
-    if (QUEUE_LIMITS.includes(name)) return window < FAST_NETWORK.window && prng.chance(2, 3);
-    if (CLOSING_LIMITS.includes(name)) return prng.chance(1, 4);
-    if (name === "committedTxns") return config.commitLogCount === undefined && prng.chance(3, 4);
-    // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
-    const slicesSnapshots = ["snapshotNodesPerEvent", "catchUpBytesPerEvent"].includes(name);
-    return slicesSnapshots ? config.closeSessionTxnEnabled !== false && prng.chance(2, 3) : prng.chance(1, 2);
+    if (QUEUE_LIMITS.includes(name)) return window < FAST_NETWORK.window && (hasSmallQueues || prng.chance(2, 3));
+    return prng.chance(1, CLOSING_LIMITS.includes(name) ? 4 : 2);
   });
   return Object.fromEntries(
     lowered.map((name) => {

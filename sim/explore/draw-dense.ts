@@ -9,12 +9,16 @@ import { crashAt, faultAt, isolate } from "../faults/records.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import { tickOf } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
-import { scenario, serversOf } from "../scenario/scenario.ts";
+import { clientsOf, scenario, serversOf } from "../scenario/scenario.ts";
 import type { Pace } from "../search/dense-planner.ts";
 import type { DiskProfile } from "../world/disk/disk.ts";
 import { FAST_DISK } from "../world/disk/disk.ts";
 import type { NetworkProfile } from "../world/network/network.ts";
 import { FAST_NETWORK } from "../world/network/network.ts";
+import type { LimitName } from "../scenario/limits.ts";
+import { isPossibleUnder } from "../workload/library/chroot.ts";
+import type { Focus, Targets } from "./dense-focuses.ts";
+import { FOCUSES } from "./dense-focuses.ts";
 import { drawDenseClients } from "./draw-dense-clients.ts";
 import { drawDenseConfig, drawDenseEnsemble, drawLimits } from "./draw-dense-settings.ts";
 import { withRestores } from "./draw-features.ts";
@@ -30,6 +34,9 @@ export interface DenseRun {
 const WARM_UP: Millis = 40;
 /** How long a server looks for a leader before it serves read-only. */
 const READ_ONLY_AFTER: Millis = 2000;
+/** About half the number of focuses, so that neighbouring seeds do not repeat each other's. */
+const FOCUS_STRIDE = 8;
+const SLICING_LIMITS: readonly LimitName[] = ["snapshotNodesPerEvent", "catchUpBytesPerEvent"];
 const DISKS: readonly DiskProfile[] = [
   FAST_DISK,
   { ...FAST_DISK, sync: [50, 3000] },
@@ -54,63 +61,105 @@ const FAILING_OPERATIONS = [
 /** The `nth` dense run of a seed. */
 export function drawDense(seed: number, nth: number, options: DrawOptions = {}): DenseRun {
   const prng = new Prng(seed).fork(`dense ${nth}`);
-  const oneIn = (of: number): boolean => prng.chance(1, of);
-  const voters = options.servers ?? pick(prng, [3, 3, 3, 3, 3, 3, 2, 4, 5, 5]);
-  // With three voters, the clients find room at other servers.
-  const maxCnxns = voters > 2 && oneIn(12) && { maxCnxns: 2 };
-  const config = drawDenseConfig(prng.fork("config"), { ...maxCnxns, ...options.config });
-  const leaderServes = voters > 2 &&
-    !maxCnxns &&
-    config.reconfigEnabled !== true &&
-    oneIn(12) && { leaderServes: false };
-  const ensemble = { ...drawDenseEnsemble(prng.fork("ensemble"), config), ...leaderServes, ...options.ensemble };
-  const tick = tickOf(config);
-  const observers = oneIn(3) ? pick(prng, [1, 1, 2]) : 0;
-  const until = WARM_UP + Math.max(300 + prng.below(900), 8 * tick);
+  const names = Object.keys(FOCUSES);
+  const name = names[(Math.abs(seed) + FOCUS_STRIDE * nth) % names.length]!;
+  const focus = FOCUSES[name]!(prng.fork("focus"));
+  const settings = drawSettings(prng, focus, options);
+  const tick = tickOf(settings.config);
+  const until = WARM_UP + Math.max(200 + prng.below(700), 8 * tick);
   // Clients and faults pause while a server waits for read-only mode.
-  const lateStart = until + READ_ONLY_AFTER + ensemble.syncLimit! * tick;
-  const isLong = config.readOnlyModeEnabled === true;
-  const calmAt = isLong ? lateStart + 300 : until + 20;
-  const network = drawNetwork(prng, config.closeSessionTxnEnabled !== false);
+  const lateStart = until + READ_ONLY_AFTER + settings.ensemble.syncLimit! * tick;
+  const isLong = settings.config.readOnlyModeEnabled === true;
   const base = scenario({
     name: `seed-${seed}`,
-    about: "A dense run: busy clients, low thresholds and many faults.",
+    about: `A dense run with the focus "${name}".`,
     seed: prng.next(),
+    ...settings,
+    calmAt: isLong ? lateStart + 300 : until + 20,
+    phases: prng.chance(1, 10) ? ["quorum", "service", "watches", "expiry"] : ["quorum"],
+  });
+  const periods = [[WARM_UP, until] as const, ...(isLong ? [[lateStart, base.calmAt - 20] as const] : [])];
+  const busy = withFocus(
+    { ...base, clients: drawDenseClients(prng.fork("clients"), base, periods, focus) },
+    focus,
+    prng,
+  );
+  const faults = [...busy.faults, ...drawFaults(prng.fork("faults"), base, until)].filter(
+    ({ when, fault }) => (options.only?.includes(fault.kind) ?? true) && (!("at" in when) || when.at < base.calmAt),
+  );
+  return {
+    scenario: withRestores({ ...busy, faults }, prng.fork("restores")),
+    pace: { faults: pick(prng, [2, 6, 10, 14, 20]), from: prng.chance(1, 6) ? 0 : WARM_UP, until: base.calmAt },
+  };
+}
+
+/** The campaign's options prevail over the focus, and the focus over what is drawn. */
+function drawSettings(
+  prng: Prng,
+  focus: Focus,
+  options: DrawOptions,
+): Partial<Scenario> & Pick<Scenario, "config" | "ensemble"> {
+  const oneIn = (of: number): boolean => prng.chance(1, of);
+  const voters = options.servers ?? focus.voters ?? pick(prng, [3, 3, 3, 3, 3, 3, 3, 2, 4, 5]);
+  const observers = focus.observers ?? (oneIn(4) ? 1 : 0);
+  // With three voters, the clients find room at other servers.
+  const maxCnxns = voters > 2 && oneIn(10) && { maxCnxns: 2 };
+  const config = drawDenseConfig(prng.fork("config"), { ...maxCnxns, ...focus.config, ...options.config });
+  const isStatic = config.reconfigEnabled !== true;
+  const leaderServes = voters > 2 && !maxCnxns && isStatic && oneIn(10) && { leaderServes: false };
+  const drawn = drawDenseEnsemble(prng.fork("ensemble"), config);
+  // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
+  const mayBeFuzzy = config.closeSessionTxnEnabled !== false;
+  const network = drawNetwork(prng, mayBeFuzzy && (focus.isNarrow ?? oneIn(2)));
+  const limits = { ...drawLimits(prng.fork("limits"), network, focus.isNarrow === true), ...focus.limits };
+  const unwanted = [
+    ...(mayBeFuzzy ? [] : SLICING_LIMITS),
+    ...(config.commitLogCount === undefined ? [] : ["committedTxns"]),
+  ];
+  const { connectionTokens = oneIn(20) ? 1 + prng.below(3) : undefined } = focus;
+  return {
     voters,
     observers,
     config,
-    ensemble,
-    limits: drawLimits(prng.fork("limits"), config, network),
+    ensemble: { ...drawn, ...leaderServes, ...focus.ensemble, ...options.ensemble },
+    limits: Object.fromEntries(Object.entries(limits).filter(([name]) => !unwanted.includes(name))),
     oneVolume: oneIn(2),
     network,
     disk: pick(prng, DISKS),
     clocks: oneIn(4) ? serversOf({ voters, observers }).map(() => drawClock(prng)) : [],
-    ...(oneIn(8) &&
-      config.reconfigEnabled !== true && { weights: Array.from({ length: voters }, () => 1 + prng.below(3)) }),
-    ...(oneIn(40) && { quorumSasl: true }),
-    ...(oneIn(16) && { connectionTokens: 1 + prng.below(3) }),
-    calmAt,
-    phases: oneIn(8) ? ["quorum", "service", "watches", "expiry"] : ["quorum"],
-  });
-  const periods = [[WARM_UP, until] as const, ...(isLong ? [[lateStart, calmAt - 20] as const] : [])];
-  const clients = drawDenseClients(prng.fork("clients"), base, periods);
-  const faults = drawFaults(prng.fork("faults"), base, until).filter(
-    ({ fault }) => options.only?.includes(fault.kind) ?? true,
-  );
-  return {
-    scenario: withRestores({ ...base, clients, faults }, prng.fork("restores")),
-    pace: { faults: pick(prng, [4, 8, 12, 16, 24]), from: oneIn(6) ? 0 : WARM_UP, until: calmAt },
+    ...(oneIn(8) && isStatic && { weights: Array.from({ length: voters }, () => 1 + prng.below(3)) }),
+    ...(oneIn(30) && { quorumSasl: true }),
+    ...(connectionTokens !== undefined && { connectionTokens }),
   };
 }
 
+/** Adds the faults and the steps of a focus, at a few moments when clients are busy. */
+function withFocus(base: Scenario, { faults, together }: Focus, prng: Prng): Scenario {
+  const servers = serversOf(base);
+  const times = base.clients.flatMap(({ steps }) => steps.flatMap(({ at }) => (at > 0 ? [at] : [])));
+  const moments = Array.from({ length: 2 + prng.below(3) }, (): Targets => ({
+    servers,
+    observers: servers.slice(base.voters),
+    clients: clientsOf(base),
+    tick: tickOf(base.config),
+    at: pick(prng, times),
+  }));
+  const added = moments.flatMap((targets) => (together?.(targets) ?? []).map((act) => ({ ...act, at: targets.at })));
+  const clients = base.clients.map((client) => {
+    const own = added.filter((step) => isPossibleUnder(client.chroot ?? "", step));
+    return { ...client, steps: [...own, ...client.steps].sort((a, b) => a.at - b.at) };
+  });
+  return { ...base, clients, faults: moments.flatMap((targets) => faults?.(targets) ?? []) };
+}
+
 /** A small window makes a sender wait, and so spreads a snapshot or a DIFF over many events. */
-function drawNetwork(prng: Prng, mayBeNarrow: boolean): NetworkProfile {
-  const isSlow = prng.chance(1, 3);
+function drawNetwork(prng: Prng, isNarrow: boolean): NetworkProfile {
+  const isSlow = prng.chance(1, isNarrow ? 8 : 2);
   const window = (isSlow ? 1000 : 128) + prng.below(pick(prng, [100, 100, 1000]));
   return {
     ...FAST_NETWORK,
     ...(isSlow && { latency: [50, 2000] }),
-    ...(mayBeNarrow && prng.chance(2, 3) && { window }),
+    ...(isNarrow && { window }),
     segmentation: isSlow || prng.chance(1, 2) ? "whole" : "some",
     connectTimeout: [20_000, 100_000],
   };
@@ -124,7 +173,7 @@ function drawFaults(prng: Prng, base: Scenario, until: Millis): ScheduledFault[]
   const faults: ScheduledFault[] = [];
   // A server joins late, or falls behind while the others commit.
   if (prng.chance(1, 6)) faults.push(crashAt(0, pick(prng, servers), { down: prng.below(until) }));
-  if (prng.chance(1, 2)) faults.push(...some(2, (host, at) => crashAt(at, host, { down: 30 + prng.below(200) })));
+  if (prng.chance(1, 4)) faults.push(...some(2, (host, at) => crashAt(at, host, { down: 30 + prng.below(200) })));
   if (prng.chance(1, 4))
     faults.push(
       ...some(4, (host, at) => {
@@ -134,8 +183,11 @@ function drawFaults(prng: Prng, base: Scenario, until: Millis): ScheduledFault[]
     );
   if (prng.chance(1, 10))
     faults.push(...some(2, (host, at) => faultAt(at, { kind: "stepWall", host, by: prng.below(4000) - 2000 })));
-  if (base.config.readOnlyModeEnabled === true && servers.length > 1)
-    faults.push(faultAt(until - 100, isolate(pick(prng, servers), servers, base.calmAt - until - prng.below(100))));
+  if (base.config.readOnlyModeEnabled === true && servers.length > 1) {
+    const alone = prng.chance(1, 2) ? servers : [pick(prng, servers)];
+    for (const host of alone)
+      faults.push(faultAt(until - 100, isolate(host, servers, base.calmAt - until - prng.below(100))));
+  }
   // The last restart shows what the disks hold.
   if (prng.chance(1, 3)) faults.push(crashAt(base.calmAt - 1, "servers", { power: "nothing", down: 1 }));
   return faults;

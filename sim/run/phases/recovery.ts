@@ -44,7 +44,9 @@ export function converge(run: EnsembleRun): void {
     run.report("L1", `${observing} is a voter of the committed configuration, but only observes`);
   run.expect("L1", "servers do not converge", run.recoveryLimit, () => {
     const zxids = run.ensemble.names.map((name) => run.databaseOf(name)?.tree.shownZxid);
+    // A learner in the middle of a TRUNC may still show the leader's zxid, with a tree that is not its own.
     return (
+      run.ensemble.united() &&
       zxids.every((zxid) => zxid !== undefined && zxid === zxids[0]) &&
       run.clients.every((client, i) => (i === 0 && run.has("expiry")) || client.settled)
     );

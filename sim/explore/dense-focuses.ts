@@ -1,0 +1,187 @@
+/**
+ * Each dense run has one focus: settings, requests and faults that together reach a state which they seldom reach when
+ * drawn apart. Everything else is drawn as in any dense run. Seeds take the focuses in turn.
+ */
+import type { Millis } from "../../core/actor.ts";
+import type { Prng } from "../../core/base/prng.ts";
+import { pick } from "../base/random.ts";
+import { crashAt, faultAt } from "../faults/records.ts";
+import type { ScheduledFault } from "../faults/table.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import type { Act } from "../workload/steps.ts";
+import type { RequestMix } from "./draw-steps.ts";
+
+/** What a focus may aim its faults at. */
+export interface Targets {
+  readonly servers: readonly string[];
+  readonly observers: readonly string[];
+  readonly clients: readonly string[];
+  readonly tick: Millis;
+  /** A time at which a client sends requests. */
+  readonly at: Millis;
+}
+
+export interface Focus extends Partial<
+  Pick<Scenario, "voters" | "observers" | "config" | "ensemble" | "limits" | "connectionTokens">
+> {
+  /** The network has a window of a few hundred bytes, and the send queues are as small. */
+  readonly isNarrow?: true;
+  /** Each of these kinds of request is frequent. */
+  readonly acts?: RequestMix["acts"];
+  readonly mix?: Partial<Pick<RequestMix, "dataMax" | "quota" | "directories">>;
+  /** So many more nodes are created first, which makes a snapshot last. */
+  readonly extraNodes?: number;
+  /** Called for each of a few moments of the run. */
+  readonly faults?: (targets: Targets) => readonly ScheduledFault[];
+  /** What all clients do at each of these moments. */
+  readonly together?: (targets: Targets) => readonly Act[];
+}
+
+export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
+  "fuzzy snapshots": (prng) => ({
+    config: { snapCount: 4 + prng.below(20), closeSessionTxnEnabled: true },
+    limits: { snapshotNodesPerEvent: 1 + prng.below(2) },
+    extraNodes: prng.below(12),
+    acts: ["replace", "family", "setACL", "visit"],
+    faults: ({ servers, at }) => [crashAt(at + prng.below(30), pick(prng, servers), { down: 1 + prng.below(10) })],
+  }),
+  "uncommitted proposals": (prng) => ({
+    limits: { committedTxns: 500 },
+    faults: ({ at }) => [
+      faultAt(at, { kind: "block", from: "leader", to: "followers", lasts: 16 }),
+      crashAt(at + 4 + prng.below(10), "leader", { down: 20 + prng.below(80) }),
+    ],
+  }),
+  "slow clients": (prng) => ({
+    isNarrow: true,
+    limits: {
+      backlogMaxBytes: 2 + prng.below(100),
+      replyQueueMaxBytes: 100 + prng.below(300),
+      multiReadReplyMaxBytes: 60,
+    },
+    acts: ["readBack", "otherRead"],
+    together: () => [
+      { op: "addWatch", path: "/d0", recursive: true },
+      { op: "setData", path: "/d0", data: 900 },
+      ...Array.from({ length: 1 + prng.below(3) }, (): Act[] => [
+        { op: "getData", path: "/d0" },
+        { op: "create", path: "/d0/s", mode: "ephemeralSequential" },
+      ]).flat(),
+    ],
+    faults: ({ clients, tick, at }) => [
+      faultAt(at + prng.below(3), { kind: "block", from: "servers", to: pick(prng, clients), lasts: 3 * tick }),
+    ],
+  }),
+  reconfiguration: (prng) => ({
+    voters: 3 + prng.below(3),
+    observers: prng.below(3),
+    config: { reconfigEnabled: true },
+    acts: ["reconfig"],
+    faults: (targets) => fallBehind(prng, targets),
+  }),
+  "session moves": (prng) => ({
+    acts: ["moveOn", "watchAndMove", "multi"],
+    faults: ({ at }) => [
+      faultAt(at, { kind: "slow", from: "follower", to: "leader", by: 20 + prng.below(30), lasts: 60 }),
+    ],
+  }),
+  "DIFF from disk": (prng) => ({
+    ensemble: { snapshotSizeFactor: 100, forceSnapshotSync: false },
+    limits: { committedTxns: 1 + prng.below(4), logChunkBytes: 200 + prng.below(2000) },
+    isNarrow: true,
+    acts: ["setData", "create"],
+    faults: (targets) => fallBehind(prng, targets),
+  }),
+  "session expiry": (prng) => ({
+    limits: { expiriesPerTurn: 1 },
+    acts: ["abandon"],
+    together: () => [
+      { op: "create", path: "/d0/e", mode: "ephemeralSequential" },
+      ...(prng.chance(1, 2) ? [{ op: "abandon" } as const] : []),
+    ],
+    faults: ({ clients, tick, at }) => [
+      faultAt(at + 3, { kind: "pause", host: pick(prng, clients), lasts: 3 * tick + prng.below(4 * tick) }),
+    ],
+  }),
+  "SNAP under writes": (prng) => ({
+    config: { closeSessionTxnEnabled: true },
+    ensemble: { snapshotSizeFactor: -1 },
+    limits: { committedTxns: 1 + prng.below(8), catchUpBytesPerEvent: 100 },
+    isNarrow: true,
+    extraNodes: 5 + prng.below(15),
+    acts: ["replace", "family"],
+    faults: (targets) => fallBehind(prng, targets),
+  }),
+  "torn logs": (prng) => ({
+    mix: { dataMax: 3000 },
+    acts: ["setData", "multi"],
+    faults: ({ servers }) => {
+      const host = pick(prng, servers);
+      const power = pick(prng, ["prefix", "prefix", "sectors", "mixed"] as const);
+      return [
+        crashAt({ host, disk: "append", name: "/log.", nth: 2 + prng.below(60) }, host, {
+          power,
+          seed: prng.next(),
+          down: 5,
+        }),
+      ];
+    },
+  }),
+  "local sessions": (prng) => ({
+    ensemble: { localSessionsEnabled: true, localSessionsUpgradingEnabled: !prng.chance(1, 6) },
+    acts: ["visit", "multi"],
+  }),
+  observers: (prng) => ({
+    observers: 2,
+    ensemble: { maxConcurrentSnapSyncs: 1, maxConcurrentDiffSyncs: 1 },
+    isNarrow: true,
+    faults: ({ observers, at }) => {
+      const down = 10 + prng.below(60);
+      return observers.map((host) => crashAt(at, host, { down }));
+    },
+  }),
+  "admission of clients": (prng) => ({
+    config: { maxClientCnxns: 1, juteMaxBuffer: 1200 },
+    connectionTokens: 1,
+    mix: { dataMax: 3000 },
+    together: ({ servers }) => [{ op: "reconnect", to: servers[0]! }],
+    faults: ({ clients, at }) => [faultAt(at, { kind: "cut", from: pick(prng, clients), to: "servers", how: "half" })],
+  }),
+  "slow learners": (prng) => ({
+    ensemble: { learnerQueueBytes: 500 + prng.below(1000), syncLimit: 4 },
+    limits: { learnerBatchBytes: 64, learnerBacklogBytes: 200 },
+    isNarrow: true,
+    faults: ({ tick, at }) => [
+      faultAt(at, { kind: "block", from: "leader", to: "follower", lasts: 3 * tick }),
+      faultAt(at + 3 * tick, { kind: "slowDisk", host: "leader", by: 2 * tick, lasts: 10 }),
+    ],
+  }),
+  "zxid rollover": (prng) => ({ ensemble: { initialCounter: 0xffff_ffff - 4 - prng.below(20) } }),
+  "cached reads and quotas": (prng) => ({
+    config: { enforceQuota: true, extendedTypesEnabled: true },
+    limits: { childListCachedFrom: 1, childListsBytes: 20 + prng.below(30) },
+    mix: { quota: true, directories: 2 },
+    acts: ["read", "readBack", "family", "emptied"],
+    together: () => ["/d0", "/d1", "/"].map((path) => ({ op: "getChildren", path })),
+  }),
+  "read-only mode": () => ({ config: { readOnlyModeEnabled: true } }),
+  "contested elections": (prng) => ({
+    voters: pick(prng, [3, 4, 5]),
+    ensemble: { maxTimeToWaitForEpoch: 15 + prng.below(10) },
+    faults: ({ servers, tick, at }) => [
+      crashAt(at, "leader", { down: 1 + prng.below(3 * tick) }),
+      faultAt(at, { kind: "slowDisk", host: pick(prng, servers), by: prng.below(tick), lasts: tick }),
+      faultAt(at, { kind: "block", from: pick(prng, servers), to: "servers", lasts: 1 + prng.below(3 * tick) }),
+    ],
+  }),
+};
+
+/** A server is away while the others commit, and its synchronization is slow. */
+function fallBehind(prng: Prng, { servers, at }: Targets): ScheduledFault[] {
+  const host = pick(prng, servers);
+  const from = Math.max(0, at - 30 - prng.below(100));
+  return [
+    crashAt(from, host, { down: Math.max(1, at - from - 10) }),
+    faultAt(at, { kind: "slow", from: "leader", to: host, by: 1 + prng.below(3), lasts: 60 }),
+  ];
+}
