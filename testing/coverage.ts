@@ -9,6 +9,10 @@ import { formatFault } from "../sim/faults/table.ts";
 import type { Tappable } from "../sim/wire/tap.ts";
 import type { Coverage as PointCoverage } from "../sim/search/coverage.ts";
 import type { RunPlan } from "./run.ts";
+import type { KnownFinding } from "./known.ts";
+import type { Search } from "./search/search.ts";
+import { Timing } from "./timing.ts";
+import { Contacts } from "./unconnected.ts";
 
 /** What `simulate` resolves with. Counts are totals over all runs. */
 export interface Summary {
@@ -35,7 +39,9 @@ export interface Summary {
     /** The first 20, from the least tried kinds. */
     readonly untried: readonly string[];
   };
-  /** Signs that the test checks less than it seems to. With `strict`, they fail it. */
+  /** For each entry of the option `known`, the number of runs that it ended. */
+  readonly known: Readonly<Record<string, number>>;
+  /** Signs that the test checks less than it seems to. With `strict`, those that no sound test gets fail it. */
   readonly warnings: readonly string[];
   /** A hash of every event and byte of all runs. Equal hashes mean identical runs. */
   readonly hash: number;
@@ -43,7 +49,7 @@ export interface Summary {
 
 /** Something that should happen in at least one run. */
 export interface Goal {
-  readonly kind: "fault" | "optional fault" | "sometimes" | "property";
+  readonly kind: "fault" | "optional fault" | "sometimes" | "property" | "start";
   readonly name: string;
   /** The message if it never happens. */
   readonly unmet: string;
@@ -57,6 +63,12 @@ export class RunCoverage {
   readonly faults: string[] = [];
   /** Unexpected conditions, shown as warnings or in the failure report. */
   readonly notes: Set<string> = new Set();
+  /** Warnings that a sound test may get too, by a key that is the same for similar ones. */
+  readonly advisories: Map<string, string> = new Map();
+  contacts: Contacts | undefined;
+  /** The entry of the option `known` that ended the run. */
+  known: string | undefined;
+  readonly timing: Timing = new Timing();
   expiries = 0;
   restarts = 0;
   hash = 0;
@@ -70,9 +82,19 @@ export class RunCoverage {
   readonly #armed = new Map<Fault, Goal[]>();
   readonly #cuts = new Map<string, Goal[]>();
   readonly #uncounted = new Set<Fault>();
+  readonly #copies = new Map<Fault, Fault>();
 
   get hasFaults(): boolean {
     return this.faults.length + this.expiries > 0;
+  }
+
+  /** Each use of a fault that the test wrote gets a copy, so that it is tracked on its own. */
+  copyOf(fault: Fault): Fault {
+    this.#copies.set(fault, { ...fault });
+    return this.#copies.get(fault)!;
+  }
+  hasStruck(fault: Fault): boolean {
+    return fault.kind === "heal" || this.hits.has(this.#copies.get(fault) ?? fault);
   }
 
   /** `key` identifies the goal across runs. */
@@ -138,6 +160,8 @@ export class RunCoverage {
 /** The session timeout that default durations are chosen for. */
 export const DEFAULT_SESSION: Millis = 2000;
 
+const ADVISORIES_MAX = 10;
+
 export class Coverage {
   readonly #goals = new Map<string, { readonly goal: Goal; runs: number; misses: number }>();
   readonly #notes = new Set<string>();
@@ -151,11 +175,23 @@ export class Coverage {
   };
   #hasGeneratedFaults = false;
   #points: Readonly<PointCoverage> = {};
+  readonly #advisories = new Map<string, string>();
+  readonly #contacts = new Contacts();
+  readonly #known: Map<string, number>;
+
+  constructor(known: readonly KnownFinding[] = []) {
+    this.#known = new Map(known.map((pattern) => [String(pattern), 0]));
+  }
 
   /** Adds the fault-point coverage and the warnings of the search over all runs. */
-  addSearch(points: Readonly<PointCoverage>, warnings: readonly string[]): void {
-    this.#points = points;
+  addSearch({ coverage, warnings, advisories }: Search): void {
+    this.#points = coverage;
     for (const warning of warnings) this.#notes.add(warning);
+    for (const text of advisories) this.#advisories.set(text, text);
+    for (const [pattern, runs] of this.#known) {
+      if (runs === 0)
+        this.#advisories.set(pattern, `No run had the known finding ${pattern}. If it is fixed, remove it from known.`);
+    }
   }
 
   add(run: RunCoverage): void {
@@ -167,6 +203,10 @@ export class Coverage {
     totals.hash = Number(BigInt.asUintN(53, BigInt(totals.hash) * 31n + BigInt(run.hash)));
     for (const kind of run.faults) totals.faultsByKind[kind] = (totals.faultsByKind[kind] ?? 0) + 1;
     for (const note of run.notes) this.#notes.add(note);
+    for (const [key, text] of run.advisories)
+      if (!this.#advisories.has(key) && this.#advisories.size < ADVISORIES_MAX) this.#advisories.set(key, text);
+    if (run.contacts !== undefined) this.#contacts.add(run.contacts);
+    if (run.known !== undefined) this.#known.set(run.known, this.#known.get(run.known)! + 1);
     this.#hasGeneratedFaults ||= run.hasGeneratedFaults;
     for (const [key, goal] of run.goals) {
       const entry = this.#goals.get(key) ?? { goal, runs: 0, misses: 0 };
@@ -187,10 +227,14 @@ export class Coverage {
     return [...this.#notes];
   }
 
-  get summary(): Summary {
+  /** The warnings that fail a `strict` test. */
+  get strictWarnings(): string[] {
     const totals = this.#totals;
     const entries = [...this.#goals.values()];
-    const warnings = [...this.#notes, ...this.unmet("fault", "sometimes", "property").map(({ unmet }) => `${unmet}.`)];
+    const warnings = [
+      ...this.#notes,
+      ...this.unmet("start", "fault", "sometimes", "property").map(({ unmet }) => `${unmet}.`),
+    ];
     for (const { goal, misses } of entries) {
       if (misses > 0 && goal.kind === "fault")
         warnings.push(
@@ -201,8 +245,24 @@ export class Coverage {
       warnings.push(
         "No generated fault struck: the runs ended first. Await all work, or mark services with daemon: true.",
       );
+    if (totals.runs > 0 && [...this.#known.values()].reduce((sum, runs) => sum + runs, 0) === totals.runs)
+      warnings.push("Every run ended with a known finding, so nothing after it was tested.");
+    const unconnected = this.#contacts.warning;
+    // A test with faults of its own may keep its processes from connecting on purpose.
+    if (unconnected?.hasTried === true && this.#hasGeneratedFaults) warnings.unshift(unconnected.text);
+    return warnings;
+  }
+
+  get summary(): Summary {
+    const entries = [...this.#goals.values()];
+    const unconnected = this.#contacts.warning;
+    const isWorthSaying = unconnected !== undefined && (unconnected.hasTried || this.#hasGeneratedFaults);
+    const warnings = [
+      ...new Set([...this.strictWarnings, ...(isWorthSaying ? [unconnected.text] : []), ...this.#advisories.values()]),
+    ];
     return {
-      ...totals,
+      ...this.#totals,
+      known: Object.fromEntries(this.#known),
       armed: entries
         .filter(({ goal }) => goal.kind.endsWith("fault"))
         .map(({ goal, runs }) => ({ fault: goal.name, runs })),

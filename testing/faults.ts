@@ -94,6 +94,8 @@ export interface FaultScope {
   readonly clients: readonly string[];
   readonly from: Millis;
   readonly to: Millis;
+  /** An everyday event begins within this time. Default: until `to`. */
+  readonly busyFor?: Millis;
   /** Kinds to draw from. */
   readonly only?: readonly string[] | undefined;
 }

@@ -15,6 +15,7 @@ export type { ConnectOptions, Environment } from "./environment.ts";
 export { exclusive } from "./exclusive.ts";
 export type { Exclusive, ExclusiveOptions } from "./exclusive.ts";
 export { CLIENT_FAULTS } from "./faults.ts";
+export type { KnownFinding } from "./known.ts";
 export { always, converges, eventually, linearizable, never, noOrphans, sometimes } from "./properties.ts";
 export type { EventuallyOptions } from "./properties.ts";
 export { simulate } from "./simulate.ts";

@@ -1,4 +1,5 @@
 /** Validates the test kit's arguments. In JavaScript, a misspelled option could make a test pass without testing anything. */
+import { types } from "node:util";
 import * as v from "valibot";
 import { KINDS_BY_NAME } from "./search/point-faults.ts";
 import type { Millis } from "../core/actor.ts";
@@ -7,6 +8,7 @@ import { FAULT_KINDS, faultSchema, scheduledFaultSchema } from "../sim/faults/ta
 import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../sim/scenario/settings.ts";
 import type { Schema } from "../sim/base/schema.ts";
 import { count, exactly, lasting, natural, oneOf, plain, read, text } from "../sim/base/schema.ts";
+import type { PlannedFault } from "./faults.ts";
 import { scaled } from "./faults.ts";
 import type { ProcessOptions } from "./simulated-process.ts";
 import { findFakeTimers } from "./runtime/real-work.ts";
@@ -17,10 +19,18 @@ const FAULT_AT_CALL: Schema<ScheduledFault> = exactly({
   when: exactly({ process: text, nth: count, passes: text }),
   fault: faultSchema,
 });
-/** A scheduled fault. Its trigger may also be `passes`: the nth time that a process makes a given call. */
-export const plannedFaultSchema: Schema<ScheduledFault> = v.lazy((input) =>
-  "passes" in Object(Object(input).when) ? FAULT_AT_CALL : scheduledFaultSchema,
-);
+/** A scheduled fault, which may be `optional`. Its trigger may also be `passes`: the nth time that a process makes a given call. */
+export const plannedFaultSchema: Schema<PlannedFault> = v.lazy((input): Schema<PlannedFault> => {
+  const { when, optional } = Object(input);
+  const schema = "passes" in Object(when) ? FAULT_AT_CALL : scheduledFaultSchema;
+  if (typeof optional !== "boolean") return schema;
+  return v.pipe(
+    v.unknown(),
+    v.transform((entry) => Object.fromEntries(Object.entries(Object(entry)).filter(([key]) => key !== "optional"))),
+    schema,
+    v.transform((entry) => ({ ...(entry as ScheduledFault), optional })),
+  );
+});
 const schedule = v.array(plannedFaultSchema, "expected kinds of fault, or a list of { when, fault }");
 const OPTIONS = exactly({
   name: v.exactOptional(text),
@@ -43,6 +53,14 @@ const OPTIONS = exactly({
   servers: v.exactOptional(count),
   config: v.exactOptional(SERVER_SETTINGS.schema),
   ensemble: v.exactOptional(ENSEMBLE_SETTINGS.schema),
+  regressions: v.exactOptional(v.array(v.string("expected a path or URL"), "expected a list of saved runs")),
+  known: v.exactOptional(
+    v.array(
+      v.pipe(v.string("expected text or a regular expression"), v.nonEmpty("empty text would match every finding")),
+      "expected a list of texts or regular expressions",
+    ),
+  ),
+  allowAddons: v.exactOptional(v.array(text, "expected a list of package names")),
   names: v.exactOptional(v.record(v.string(), text, "expected names and servers")),
 } satisfies Record<keyof SimulateOptions, unknown>);
 
@@ -53,7 +71,7 @@ export function validateOptions(options: SimulateOptions, body: unknown, faultPe
   const fake = findFakeTimers();
   if (fake !== undefined) throw refuse(fake);
   const json = JSON.stringify({ ...options, values: undefined }, (key, value) =>
-    key === "optional" && typeof value === "boolean" ? undefined : plain(key, value),
+    types.isRegExp(value) ? String(value) : plain(key, value),
   );
   const parsed = read(OPTIONS, JSON.parse(json), refuse);
   if (parsed.exhaustive === true && parsed.faults !== undefined && typeof parsed.faults[0] !== "string")

@@ -13,6 +13,9 @@ import { TEST } from "./supervisor.ts";
 import type { PlannedFault } from "./faults.ts";
 import { scaled } from "./faults.ts";
 import { checkHistories, outlastAbandonedSessions, runFinalChecks } from "./final-checks.ts";
+import type { KnownFinding } from "./known.ts";
+import { matchKnown } from "./known.ts";
+import { Contacts } from "./unconnected.ts";
 import type { RunSearch } from "./search/schedule.ts";
 import { armSchedule, isDrawn } from "./search/schedule.ts";
 import { catchUncaught } from "./runtime/uncaught.ts";
@@ -27,18 +30,26 @@ export interface RunPlan extends BackendOptions {
   readonly faults?: readonly PlannedFault[] | readonly string[] | undefined;
   /** The schedule in `faults` was generated in an earlier run, and becomes active at the same moment as in that run. */
   readonly drawn?: boolean;
-  /** How long faults are injected before they heal. Default 3000. */
+  /** How long faults are injected before they heal. Default: as long as the code under test works, from 3000 on. */
   readonly faultPeriod?: Millis;
+  /** The period that the search has chosen in place of the default. */
+  readonly learnedPeriod?: Millis | undefined;
   /** @deprecated Use `faultPeriod`. */
   readonly troubleFor?: Millis;
   /** How long after the fault period all processes must have finished. Default 30000. */
   readonly doneWithin?: Millis;
   /** The longest session that the servers grant. Generated faults and default time limits scale with it. Default 2000. */
   readonly sessionTimeout?: Millis;
+  /** Findings that end their run without failing the test: text in the first line of the report, or a pattern for it. */
+  readonly known?: readonly KnownFinding[];
+  /** Native addons that processes may call although they can open sockets, by package name. */
+  readonly allowAddons?: readonly string[];
   /** Daemons do not prolong the run. Used by `vivarium torture` and by saved runs of format 1. */
   readonly jobsOnly?: boolean;
   /** Keeps the servers' default, long interval for removing empty containers. For saved runs of formats 1 and 2. */
   readonly keepsContainers?: boolean;
+  /** Faults that strike after the fault period do not prolong it again. For saved runs of formats 1 to 3. */
+  readonly prolongsOnce?: boolean;
   readonly search?: RunSearch | undefined;
 }
 
@@ -69,6 +80,8 @@ const RECOVERY: Millis = 1000;
 const DONE_WITHIN: Millis = 30_000;
 /** With generated faults, empty containers and expired TTL nodes are removed at one of these intervals, by seed. */
 const CONTAINER_CHECKS: readonly Millis[] = [100, 500, 1100];
+/** The fault period is prolonged for a fault, and once more for those in its recovery. */
+const PROLONGATIONS = 2;
 /** How long the body may prepare without faults before it starts a process. */
 const SETUP_MAX: Millis = 1000;
 
@@ -100,7 +113,7 @@ export async function runOnce(plan: RunPlan, body: Body, ...observers: readonly 
 export async function runIn(world: World, plan: RunPlan, body: Body): Promise<Omit<Outcome, "hash" | "events">> {
   const {
     drawn = isDrawn(plan.faults),
-    faultPeriod = plan.troubleFor ?? world.scaled(FAULT_PERIOD),
+    faultPeriod = plan.troubleFor ?? plan.learnedPeriod ?? world.scaled(FAULT_PERIOD),
     doneWithin = world.scaled(DONE_WITHIN),
   } = plan;
   const { coverage } = world;
@@ -109,11 +122,14 @@ export async function runIn(world: World, plan: RunPlan, body: Body): Promise<Om
   const hasServices = (): boolean => plan.jobsOnly !== true && world.supervisors.some(({ isService }) => isService);
   // Random schedules are drawn for the processes that the body starts first.
   await world.pass(drawn ? SETUP_MAX : 1, () => world.clients.length > 0 || isDone());
+  const { timing } = coverage;
+  [timing.from, timing.lastStart] = [world.now, 0];
   const faults = armSchedule(world, drawn, world.now + faultPeriod);
   const isIdle = (): boolean => isDone() && (faultPeriod === Infinity || !hasServices());
   const isQuiet = (await world.pass(faultPeriod, isIdle)) || (await letFaultsEnd(world, isIdle));
   const targets = world.clients;
   if (!isQuiet) {
+    timing.noteTimers(world);
     world.heal();
     if (!(await world.pass(doneWithin, isDone))) {
       const { busy } = world;
@@ -121,18 +137,22 @@ export async function runIn(world: World, plan: RunPlan, body: Body): Promise<Om
       world.reportViolation(LIVENESS, `${busy.join(", ")} ${verb} not finished ${doneWithin} ms after the last fault`);
     }
   }
+  timing.noteEnd(world, world.scaled(FAULT_PERIOD));
   // The final checks come before the recovery period, which would otherwise add to their time limits.
   await runFinalChecks(world);
   if (plan.jobsOnly !== true && (hasServices() || world.finalChecks.length > 0)) await outlastAbandonedSessions(world);
   if (world.violation === undefined && hasServices()) await recover(world, doneWithin);
   if (world.violation === undefined) world.requireHosts();
+  timing.noteTimers(world);
   coverage.expiries += world.backend.expiries;
-  const late = world.clients.find((name) => !targets.includes(name));
-  if (coverage.hasGeneratedFaults && late !== undefined)
-    coverage.notes.add(
-      `${late} started after the fault period, so no fault struck it. Start it sooner, or raise faultPeriod.`,
-    );
-  return { violation: world.violation, faults, drawn, lasted: world.now, coverage };
+  for (const name of coverage.hasGeneratedFaults ? world.clients : []) {
+    const unmet = `${name} started after the fault period, so no fault struck it. Start it sooner, or raise faultPeriod`;
+    coverage.goal("start", name, unmet).reached = targets.includes(name);
+  }
+  coverage.contacts = Contacts.of(world);
+  coverage.known = world.violation && matchKnown(plan.known ?? [], world.violation);
+  const violation = coverage.known === undefined ? world.violation : undefined;
+  return { violation, faults, drawn, lasted: world.now, coverage };
 }
 
 /**
@@ -143,8 +163,10 @@ async function letFaultsEnd(world: World, isIdle: () => boolean): Promise<boolea
   // A test that sets the period, or whose body is still running, may count on the time of the healing.
   const mayProlong =
     (world.plan.faultPeriod ?? world.plan.troubleFor) === undefined && !world.unfinished.includes(TEST);
-  const left = world.calls.placedUntil - world.now;
-  if (mayProlong && left > 0 && (await world.pass(left, isIdle))) return true;
+  for (let times = world.plan.prolongsOnce === true ? 1 : PROLONGATIONS; mayProlong && times > 0; times--) {
+    const left = world.calls.placedUntil - world.now;
+    if (left > 0 && (await world.pass(left, isIdle))) return true;
+  }
   while (world.supervisors.some(({ isRedeploying }) => isRedeploying))
     if (await world.pass(RECOVERY / 10, isIdle)) return true;
   return false;

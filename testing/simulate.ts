@@ -9,35 +9,45 @@ import type { Millis } from "../core/actor.ts";
 import "./register.ts";
 import type { Summary } from "./coverage.ts";
 import { Coverage } from "./coverage.ts";
-import { GENERATED } from "./faults.ts";
+import { GENERATED, scaled } from "./faults.ts";
 import { validateOptions } from "./options.ts";
 import { plural } from "../sim/base/text.ts";
-import { muted } from "./report/console-output.ts";
+import type { Regression } from "./regressions.ts";
+import { bodyOf, describeUnstruck, faultsToSave, planOf, readRegressions, runRegression } from "./regressions.ts";
 import { runChecks, selfCheck } from "./report/self-check.ts";
 import { FileHistory } from "./runtime/file-history.ts";
 import { simulateVitestTimers } from "./runtime/vitest-timers.ts";
 import { isDrawn } from "./search/schedule.ts";
-import type { NextRun } from "./search/search.ts";
 import { Search } from "./search/search.ts";
+import type { ValueSource } from "./search/values.ts";
+import { bodyWith, runSeed } from "./search/values.ts";
 import { explain, replay } from "./report/explain.ts";
-import { decodeValues, encodeValues, readRun } from "./report/saved-run.ts";
+import { encodeValues, readRun } from "./report/saved-run.ts";
 import { shrinkFaults } from "./report/shrink.ts";
 import { SimulationError } from "./report/simulation-error.ts";
-import type { Body, Outcome, RunPlan } from "./run.ts";
-import { runOnce, FAULT_PERIOD } from "./run.ts";
+import type { Body, RunObserver, RunPlan } from "./run.ts";
+import { FAULT_PERIOD } from "./run.ts";
 import { keepDate } from "./runtime/globals.ts";
 import { callers } from "./runtime/platform.ts";
 import { running } from "./runtime/runtime.ts";
 import { toSeed } from "./seeds.ts";
 import type { RealKind, Settings } from "./settings.ts";
 import { currentTest, readSettings } from "./settings.ts";
-import { isPrecondition } from "./violation.ts";
 import type { World } from "./world.ts";
 
 /** Options of {@link simulate}. Durations are in virtual milliseconds, except `shrinkFor`. */
 export interface SimulateOptions<Values = unknown> extends Omit<
   RunPlan,
-  "seed" | "latencies" | "listeners" | "drawn" | "jobsOnly" | "keepsContainers" | "earlierTcp" | "search"
+  | "seed"
+  | "latencies"
+  | "listeners"
+  | "drawn"
+  | "jobsOnly"
+  | "keepsContainers"
+  | "earlierTcp"
+  | "prolongsOnce"
+  | "learnedPeriod"
+  | "search"
 > {
   /** Default: the test's name in vitest or jest. */
   readonly name?: string;
@@ -49,19 +59,14 @@ export interface SimulateOptions<Values = unknown> extends Omit<
   readonly real?: RealKind;
   /** Real milliseconds to spend on shrinking the faults of a failure. Default 1500. */
   readonly shrinkFor?: Millis;
-  /** Warnings fail the test. */
+  /** Saved runs to run first, by path from the working directory or URL. Each must pass, and its faults must strike. */
+  readonly regressions?: readonly (string | URL)[];
+  /** Warnings fail the test, except those that a sound test may get too. */
   readonly strict?: boolean;
   /** Tries every single fault at every point of one seed, in at most `runs` runs (then by default 10000). */
   readonly exhaustive?: boolean;
   /** Generated data. It is passed to the body, saved with a failure, and restored on replay. */
   readonly values?: Values;
-}
-
-/** Where the body's values come from. */
-export interface ValueSource<Values> {
-  /** Runs one seed. After a failure, resolves with the smallest values that still fail. */
-  search(seed: number, run: (values: Values) => Promise<Outcome>): Promise<{ values: Values; outcome: Outcome }>;
-  describe(values: Values): string;
 }
 
 const RUNS = 100;
@@ -112,6 +117,7 @@ export async function runTest<Values>(
     real,
     strict,
     values: given,
+    regressions: files = [],
     ...plan
   } = options;
   if (typeof plan.faults?.[0] === "string")
@@ -120,69 +126,48 @@ export async function runTest<Values>(
   const from = settings.seed ?? toSeed(first);
   const requested = options.runs === 1 ? undefined : settings.runs;
   const kind = settings.real ?? real;
-  const coverage = new Coverage();
-  const bodyWith = (values: Values): Body => {
-    // A body that consumes its values must not change them for shrinking and replay.
-    const isPlain = typeof values === "object" && encodeValues(values) !== undefined;
-    return (world) => body(world, isPlain ? structuredClone(values) : values);
-  };
-  const fileHistory = new FileHistory();
-  /** Runs a seed. With generated values, a failure is repeated to shrink them. */
-  const runSeed = async (next: NextRun, hasSlowChecks = false): Promise<{ values: Values; outcome: Outcome }> => {
-    let failed: Outcome | undefined;
-    const run = async (values: Values): Promise<Outcome> => {
-      // Reuse the faults of the failed run, because the search would choose others each time.
-      const placed = failed && isPlaced(next) && { seed: next.seed, faults: failed.faults, drawn: true };
-      const observers =
-        failed !== undefined ? [muted()] : [runChecks(fileHistory), ...(hasSlowChecks ? [selfCheck()] : [])];
-      const again = failed === undefined ? next : placed || { ...next, search: undefined };
-      const outcome = await runOnce({ ...plan, ...again }, bodyWith(values), ...observers);
-      if (isPrecondition(outcome.violation?.error)) throw outcome.violation!.error;
-      if (outcome.violation !== undefined) failed ??= outcome;
-      return outcome;
-    };
-    return source?.search(next.seed, run) ?? { values: given!, outcome: await run(given!) };
-  };
+  const coverage = new Coverage(plan.known);
+  const subject = { body, source, given };
+  const regressions = readRegressions(files);
 
-  let saved = settings.replay === undefined ? undefined : readRun(settings.replay);
-  // Format 1 had no test names under jest.
-  const isUnnamed =
-    test?.runner === "jest" && saved?.version === undefined && saved?.test === (options.name ?? "simulation");
-  if (saved !== undefined && saved.test !== name && !isUnnamed) {
-    console.warn(`${settings.replay} is a run of "${saved.test}". This is "${name}": not replaying it.`);
-    saved = undefined;
-  }
-  if (saved !== undefined || kind !== undefined) {
-    const format = saved === undefined ? Infinity : (saved.version ?? 1);
-    const fixed = {
-      ...plan,
-      seed: from,
-      ...saved,
-      jobsOnly: format === 1,
-      keepsContainers: format < 3,
-      earlierTcp: format < 4,
-    };
-    const found = saved?.foundWith && { faults: saved.foundWith, drawn: true };
-    // Values that could not be saved are generated and shrunk again from the seed.
-    const bodyFor = async (seed: number): Promise<Body> =>
-      bodyWith(
-        saved?.values === undefined
-          ? source === undefined
-            ? given!
-            : (await runSeed({ seed, keepsContainers: fixed.keepsContainers, earlierTcp: fixed.earlierTcp, ...found }))
-                .values
-          : (decodeValues(saved.values) as Values),
-      );
-    if (kind === undefined) coverage.add(await replay(name, { ...fixed, ...saved! }, await bodyFor(fixed.seed)));
-    else {
-      const { simulateForReal } = await import("./backend/real-run.ts");
+  const replayed = savedRunToReplay(
+    settings.replay,
+    name,
+    test?.runner === "jest" ? (options.name ?? "simulation") : name,
+  );
+  if (kind !== undefined) {
+    const { simulateForReal } = await import("./backend/real-run.ts");
+    for (const saved of replayed === undefined
+      ? [...regressions.map((one) => one.saved), undefined]
+      : [replayed.saved]) {
+      const fixed = saved === undefined ? { ...plan, seed: from } : planOf(plan, saved);
       const seeds = seedsOfShard(fixed.seed, requested ?? 1, settings.shard);
+      const bodyFor = (seed: number): Promise<Body> => bodyOf({ ...plan, seed }, subject, saved);
       await simulateForReal(name, fixed, bodyFor, { kind, seeds, coverage, slower: settings.slower ?? 1 });
-      warn(name, coverage.summary.warnings);
     }
+    warn(name, coverage.summary.warnings);
     return coverage.summary;
   }
+  if (replayed !== undefined) {
+    const { saved } = replayed;
+    // A replay is asked for to see the failure, also a known one.
+    const plain = { ...plan, known: [], seed: saved.seed };
+    const run = await replay(name, planOf(plain, saved), await bodyOf(plain, subject, saved));
+    const what = describeUnstruck(replayed, run);
+    if (what !== undefined) {
+      const property = "no warnings";
+      if (strict === true)
+        throw new SimulationError(`${property}: ${what}.`, { property, what, at: 0 }, saved.seed, undefined);
+      run.notes.add(`${what}.`);
+      warn(name, [`${what}.`]);
+    }
+    coverage.add(run);
+    return coverage.summary;
+  }
+  for (const regression of regressions) coverage.add(await runRegression(name, plan, subject, regression));
 
+  const fileHistory = new FileHistory();
+  const period = plan.faultPeriod ?? plan.troubleFor;
   const isGenerated = isDrawn(plan.faults);
   const search = new Search({
     first: from + settings.shard.nth - 1,
@@ -191,20 +176,29 @@ export async function runTest<Values>(
     isGenerated,
     isExhaustive: exhaustive,
     needsEverySeed: !isGenerated && options.runs !== undefined,
+    period: period ?? scaled(FAULT_PERIOD, plan),
+    isPeriodSet: period !== undefined,
   });
   const plans = search.runs();
   for (let nth = 1, next = plans.next(); next.done !== true; nth++) {
-    const { seed } = next.value;
+    const { seed, learnedPeriod } = next.value;
     // The checks are slow, and a fast-check property calls `simulate` for each of its examples.
     const hasSlowChecks = isExample ? !watched.has(name) : nth <= WATCHED_FIRST || nth % WATCHED_EVERY === 0;
     if (isExample) watched.add(name);
-    const { values, outcome } = await runSeed(next.value, hasSlowChecks);
+    const observers = (): RunObserver[] => [runChecks(fileHistory), ...(hasSlowChecks ? [selfCheck()] : [])];
+    const planned = { ...plan, ...next.value };
+    const { values, outcome, foundWith } = await runSeed(planned, subject, observers);
     coverage.add(outcome.coverage);
     if (outcome.violation === undefined) {
       next = plans.next(outcome);
       continue;
     }
-    const small = await shrinkFaults({ ...plan, seed }, bodyWith(values), outcome, performance.now() + shrinkFor);
+    const small = await shrinkFaults(
+      { ...plan, seed, learnedPeriod },
+      bodyWith(subject, values),
+      outcome,
+      performance.now() + shrinkFor,
+    );
     const hasValues = source !== undefined || values !== undefined;
     const encoded = hasValues ? encodeValues(values) : undefined;
     const shrunkFrom = `${plural(small.tries, "more run")} shrank ${plural(outcome.faults.length, "scheduled fault")} to ${small.faults.length}`;
@@ -220,12 +214,16 @@ export async function runTest<Values>(
     }
     // With concurrent tests, the runner's current test may be another one.
     const origin = options.name === undefined ? test : test && { ...test, name: undefined };
-    const shrunk = { ...plan, seed, faults: small.faults, drawn: small.drawn };
-    const foundWith =
-      source !== undefined && encoded === undefined && isPlaced(next.value) ? outcome.faults : undefined;
-    throw await explain(shrunk, bodyWith(values), small, { name, test: origin, notes, values: encoded, foundWith });
+    const shrunk = { ...plan, seed, learnedPeriod, faults: small.faults, drawn: small.drawn };
+    const unshrunk = source !== undefined && encoded === undefined ? foundWith : undefined;
+    throw await explain(
+      shrunk,
+      bodyWith(subject, values),
+      { ...small, faults: faultsToSave(small) },
+      { name, test: origin, notes, values: encoded, foundWith: unshrunk },
+    );
   }
-  coverage.addSearch(search.coverage, search.warnings);
+  coverage.addSearch(search);
 
   const { summary } = coverage;
   const fail = (property: string, what: string): Error => {
@@ -238,20 +236,25 @@ export async function runTest<Values>(
     );
   };
   // With fewer runs than the test asks for, a rare state may be missed by chance.
-  if (summary.runs >= runs || search.isComplete) {
+  if (summary.runs - regressions.length >= runs || search.isComplete) {
     const [unmet] = isExample ? coverage.unmet("sometimes") : coverage.unmet("fault", "sometimes");
     if (unmet?.kind === "fault") throw fail("every armed fault strikes", unmet.unmet);
     if (unmet !== undefined) throw fail(unmet.name, unmet.unmet);
-    if (strict === true && summary.warnings.length > 0) throw fail("no warnings", summary.warnings[0]!);
+    const [warning] = coverage.strictWarnings;
+    if (strict === true && warning !== undefined) throw fail("no warnings", warning);
   }
   if (strict === true && coverage.notes.length > 0) throw fail("no warnings", coverage.notes[0]!);
   warn(name, isExample ? coverage.notes : summary.warnings);
   return summary;
 }
 
-/** True if the seed alone does not determine the run's faults. */
-function isPlaced({ search, faults }: NextRun): boolean {
-  return search === undefined ? faults !== undefined : search.draws !== "random";
+/** `formerName`: format 1 had no test names under jest. */
+function savedRunToReplay(file: string | undefined, name: string, formerName: string): Regression | undefined {
+  if (file === undefined) return undefined;
+  const saved = readRun(file);
+  if (saved.test === name || (saved.version === undefined && saved.test === formerName)) return { file, saved };
+  console.warn(`${file} is a run of "${saved.test}". This is "${name}": not replaying it.`);
+  return undefined;
 }
 
 /** Prints each warning once for a test. */

@@ -10,6 +10,7 @@ import type { Environment } from "./environment.ts";
 import { environmentOf } from "./environment.ts";
 import { mapStack } from "./runtime/modules/compile.ts";
 import { modulesOf, resolveEntry } from "./runtime/modules/registry.ts";
+import { kindOfText } from "./runtime/points.ts";
 import { ProcessActor } from "./runtime/process-actor.ts";
 import { variablesOf } from "./runtime/process.ts";
 import type { Main, SimulatedProcess } from "./simulated-process.ts";
@@ -244,6 +245,12 @@ export class Supervisor {
       this.lastFailedAt = world.now;
       this.#shortestFailedStart = Math.min(this.#shortestFailedStart, world.now - this.#startedAt);
       process.failure = describeError(error);
+      if (!world.coverage.hasFaults) {
+        world.coverage.advisories.set(
+          `${this.role} ${kindOfText(process.failure)}`,
+          `${actor.name} died without any fault, and restartAfter hid it: ${process.failure}`,
+        );
+      }
       world.log(actor.name, `throws ${process.failure}`);
       return this.#exit(actor, restartAfter);
     }

@@ -105,6 +105,7 @@ export class World implements ProcessControl {
     const { runtime } = backend;
     runtime.onError = (actor, error) => this.#processes.get(actor.name)!.threw(actor, error);
     runtime.onLog = this.log;
+    runtime.allowedAddons = plan.allowAddons ?? [];
     runtime.onWarning = (text) => this.coverage.notes.add(text);
     runtime.onStop = ({ name }) => this.#processes.get(name)!.stop();
     runtime.onSignal = (pid, signal) => {
@@ -113,7 +114,8 @@ export class World implements ProcessControl {
       return target !== undefined;
     };
     backend.onChange = () => this.#runChecks(this.#treeChecks);
-    runtime.onPoint = (actor, passed) => actor.name !== TEST && this.calls.reached(actor.name, passed);
+    runtime.onPoint = (actor, passed) =>
+      (actor.name !== TEST || passed.call !== undefined) && this.calls.reached(actor.name, passed);
     backend.onFault = (fault, scheduled = fault) => {
       this.coverage.struck(fault, backend.network, scheduled);
       if (fault.kind === "pause") this.#processes.get(fault.host)?.process.actor?.notePause();
@@ -154,6 +156,7 @@ export class World implements ProcessControl {
     const process = new SimulatedProcess<T>(name, options, this);
     const supervisor = new Supervisor(this, process as SimulatedProcess, main);
     this.#processes.set(name, supervisor);
+    this.coverage.timing.processStarted(this.now);
     this.backend.runtime.names.addProcess(name);
     this.backend.addProcess(name, supervisor.boot);
     return process;
@@ -188,7 +191,9 @@ export class World implements ProcessControl {
       : this.#environment!.sleep(delay);
   }
   /** Polls `condition` until it holds. Rejects with an AssertionError after `within` (default 30 s). */
-  async until(condition: () => boolean, within: Millis = this.scaled(30_000)): Promise<void> {
+  async until(condition: () => boolean, within?: Millis): Promise<void> {
+    if (within !== undefined) this.coverage.timing.bodyWaitsUntil(this.now + within);
+    within ??= this.scaled(30_000) + (this.plan.learnedPeriod ?? 0);
     const end = this.now + within;
     for (let value = valueOrFalseIfNoTree(condition); !value; value = valueOrFalseIfNoTree(condition)) {
       if (this.now >= end)
@@ -439,7 +444,7 @@ export class World implements ProcessControl {
   /** Arms a fault that must strike in some run. `site` identifies it across runs. */
   scheduleTracked({ when, fault, optional = false }: PlannedFault, site: string): void {
     validateFault(fault);
-    const scheduled = { when, fault: { ...fault } };
+    const scheduled = { when, fault: this.coverage.copyOf(fault) };
     this.coverage.arm(scheduled, site, optional);
     this.schedule(scheduled);
   }

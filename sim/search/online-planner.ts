@@ -45,8 +45,11 @@ export class OnlinePlanner {
     return (point, state) => void this.#count(point, state, passed);
   }
 
-  /** For a run with faults. Some runs place further faults during the recovery from the first. */
-  aim(): Chooser {
+  /**
+   * For a run with faults. Some runs place further faults during the recovery from the first. `mayFollow` says which
+   * faults may come after the run's first.
+   */
+  aim(mayFollow: (first: string, next: string) => boolean = () => true): Chooser {
     const passed = new Map<Pair, number>();
     const targets = this.#chooseTargets();
     const [first] = targets.keys();
@@ -56,8 +59,11 @@ export class OnlinePlanner {
     let missed = first;
     if (missed !== undefined) missed.attempts += MISS;
     let recoveryFaults = this.#prng.chance(1, 3) ? RECOVERY_FAULTS_MAX : 0;
+    let firstFault: string | undefined;
     return (point, state) => {
-      const pairs = this.#count(point, state, passed);
+      const pairs = this.#count(point, state, passed).filter(
+        ({ fault }) => firstFault === undefined || mayFollow(firstFault, fault),
+      );
       if (state === "closed") return undefined;
       let due = pairs.find(
         (pair) => state !== "recovering" && passed.get(pair)! >= (targets.get(pair) ?? Infinity) && mayInject(pair),
@@ -73,6 +79,7 @@ export class OnlinePlanner {
       if (missed !== undefined) missed.attempts -= MISS;
       missed = undefined;
       targets.delete(due);
+      firstFault ??= due.fault;
       this.countTried(due.kind, due.fault);
       return due.fault;
     };

@@ -17,16 +17,16 @@ export interface ReportedBug {
   readonly body: (world: World, isFixed: boolean) => unknown;
 }
 
-const JOB = { restartAfter: 100 };
-const DAEMON = { restartAfter: 100, daemon: true };
+export const JOB = { restartAfter: 100 };
+export const DAEMON = { restartAfter: 100, daemon: true };
 
-function ignore(code: Parameters<typeof isZooKeeperError>[1]) {
+export function ignore(code: Parameters<typeof isZooKeeperError>[1]) {
   return (error: unknown): undefined => {
     if (!isZooKeeperError(error, code)) throw error;
   };
 }
 
-async function retry<T>(call: () => Promise<T>): Promise<T> {
+export async function retry<T>(call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await call();
@@ -37,7 +37,7 @@ async function retry<T>(call: () => Promise<T>): Promise<T> {
 }
 
 /** Calls `read` with a watcher, and again after each event, until it returns true. Rejects when the session expires. */
-async function until(zk: ZooKeeper, read: (watch: () => void) => Promise<boolean>): Promise<void> {
+export async function until(zk: ZooKeeper, read: (watch: () => void) => Promise<boolean>): Promise<void> {
   for (;;) {
     let wake = (): void => {};
     const woken = new Promise<void>((resolve) => (wake = resolve));
@@ -48,13 +48,13 @@ async function until(zk: ZooKeeper, read: (watch: () => void) => Promise<boolean
   }
 }
 
-async function connectOrExit({ connect }: Environment): Promise<ZooKeeper> {
+export async function connectOrExit({ connect }: Environment): Promise<ZooKeeper> {
   const zk = await connect();
   zk.onState((state) => state === "expired" && process.exit(1));
   return zk;
 }
 
-async function prepare(world: World, nodes: Record<string, string>): Promise<void> {
+export async function prepare(world: World, nodes: Record<string, string>): Promise<void> {
   const zk = await world.connect();
   for (const [path, data] of Object.entries(nodes)) await zk.create(path, data);
   await zk.close();

@@ -62,7 +62,7 @@ async function debugging(plan: RunPlan, body: Body): Promise<RunObserver[]> {
 }
 
 /** Finds a latency seed with which the saved run fails again. Undefined if it fails without one, or with none tried. */
-async function findLatencySeed(plan: RunPlan & SavedRun, body: Body): Promise<number | undefined> {
+export async function findLatencySeed(plan: RunPlan & SavedRun, body: Body): Promise<number | undefined> {
   if ((await runOnce(plan, body, muted())).violation !== undefined) return undefined;
   for (let latencies = 1; latencies <= LATENCY_SEEDS; latencies++) {
     const { violation } = await runOnce({ ...plan, latencies }, body, muted());
@@ -99,6 +99,7 @@ export async function explain(
       property: violation.property,
       seed,
       drawn,
+      ...(plan.learnedPeriod !== undefined && { learnedPeriod: plan.learnedPeriod }),
       ...(values !== undefined && { values }),
       ...(foundWith !== undefined && { foundWith }),
       faults,

@@ -10,6 +10,7 @@ import { VERSION } from "../../real/version.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import { parseJson } from "../../sim/base/json.ts";
 import { plannedFaultSchema } from "../options.ts";
+import type { PlannedFault } from "../faults.ts";
 import type { Outcome } from "../run.ts";
 import { exactly, millis, plain, read, text, whole } from "../../sim/base/schema.ts";
 import { execute } from "../../sim/run/execute.ts";
@@ -27,7 +28,10 @@ export interface SavedRun {
   readonly seed: number;
   /** The faults were generated, so their triggers become active only when the first process starts. */
   readonly drawn?: boolean;
-  readonly faults: readonly ScheduledFault[];
+  /** The fault period that the search chose in place of the default. */
+  readonly learnedPeriod?: number | undefined;
+  /** Those that did not strike in the recorded run are `optional`. */
+  readonly faults: readonly PlannedFault[];
   /**
    * The faults before shrinking. Saved if the seed alone does not determine them and the test's generated values could
    * not be saved, since a replay must then generate and shrink the values again.
@@ -48,6 +52,7 @@ const SCHEMA = exactly({
   seed: whole,
   drawn: v.exactOptional(v.boolean()),
   foundWith: v.exactOptional(v.array(plannedFaultSchema)),
+  learnedPeriod: v.exactOptional(millis),
   faults: v.array(plannedFaultSchema),
 });
 

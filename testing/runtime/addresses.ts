@@ -4,6 +4,7 @@
  */
 import { isIP } from "node:net";
 import type { Address } from "../../core/actor.ts";
+import { running } from "./runtime.ts";
 
 export const LOOPBACK = "127.0.0.1";
 const HOSTS_PER_SUBNET = 254;
@@ -12,7 +13,16 @@ export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || /^127(\.\d+){3}$/.test(host);
 }
 
+/** The running code is that of a process, and not the test's body. */
+function isUnderTest(): boolean {
+  return running()?.variables !== undefined;
+}
+
 export class Addresses {
+  /** The names that processes under test have looked up in vain. */
+  readonly unknownNames: Set<string> = new Set();
+  /** The addresses that they have dialed, other than each other's. */
+  readonly dialed: Set<string> = new Set();
   readonly #servers: readonly string[];
   readonly #ips = new Map<string, string>();
   readonly #hosts = new Map<string, string>();
@@ -44,7 +54,9 @@ export class Addresses {
   /** The DNS answer; undefined for ENOTFOUND. */
   ipOf(name: string): string | undefined {
     if (name === "localhost") return LOOPBACK;
-    return this.#ips.get(this.#aliases.get(name) ?? name) ?? (isIP(name) === 0 ? undefined : name);
+    const ip = this.#ips.get(this.#aliases.get(name) ?? name) ?? (isIP(name) === 0 ? undefined : name);
+    if (ip === undefined && isUnderTest()) this.unknownNames.add(name);
+    return ip;
   }
   /** The host behind a name or IP address. Loopback is the first server, where development setups expect ZooKeeper. */
   hostOf(nameOrIp: string): string | undefined {
@@ -56,6 +68,7 @@ export class Addresses {
   addressOf(address: Address): Address {
     const colon = address.lastIndexOf(":");
     const host = this.hostOf(address.slice(0, colon));
+    if (isUnderTest() && !this.isProcess(host ?? "")) this.dialed.add(address);
     return host === undefined ? address : (`${host}${address.slice(colon)}` as Address);
   }
 

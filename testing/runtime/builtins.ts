@@ -11,6 +11,7 @@ import type { AnyFunction, Simulated } from "./patch.ts";
 import { patch, put } from "./patch.ts";
 import { running } from "./runtime.ts";
 import { LOOPBACK } from "./addresses.ts";
+import { installAddonGuard } from "./addons.ts";
 import { installEscapes } from "./escapes.ts";
 import { installFetch } from "./fetch.ts";
 import { installHttp } from "./http.ts";
@@ -34,6 +35,7 @@ export function installBuiltins(): void {
   if (installed) return;
   installed = true;
   installEscapes();
+  installAddonGuard();
   installNet();
   installServer();
   installHttp();

@@ -7,9 +7,10 @@
  * `request`: a ZooKeeper request has been sent. `written`, `read`: the reply to a write or a read arrives. `event`: a
  * watch event arrives. `idle`: the client pings. `send`: the process is about to write to another process. `arrival`:
  * that process's answer arrives. `step`: the process is about to use a file, or logs a line. `truncated`: `writeFile`
- * has emptied its file.
+ * has emptied its file. `connected`: a server has accepted its session. `close`: it closes its session.
  */
-export type PointType = "request" | "written" | "read" | "event" | "idle" | "send" | "arrival" | "step" | "truncated";
+export type PointType =
+  "connected" | "close" | "request" | "written" | "read" | "event" | "idle" | "send" | "arrival" | "step" | "truncated";
 
 export interface Passed {
   readonly type: PointType;
@@ -17,6 +18,14 @@ export interface Passed {
   readonly text: string;
   /** The host at the other end. */
   readonly peer?: string;
+  /** The node of a ZooKeeper request, reply or watch event. */
+  readonly call?: {
+    readonly path: string;
+    readonly isWrite: boolean;
+    readonly isMulti?: boolean;
+    /** The reply says that an ephemeral node was created. */
+    readonly isEphemeral?: boolean;
+  };
 }
 
 /** Returns true if a fault that strikes there loses the data that has just arrived. */

@@ -30,6 +30,8 @@ const READINGS_MAX = 3_000_000;
 
 /** After so many I/O operations in a row each takes a millisecond, so that a polling loop lets time pass. */
 const IO_STREAK_MAX = 1000;
+/** The longest timer that only polls, as `world.until` does. */
+const POLL_MAX: Millis = 5;
 const FIRST_EPHEMERAL_PORT = 49_152;
 let nextId = 1;
 
@@ -77,6 +79,8 @@ export class ProcessActor implements Actor {
   /** The last error that went to its `uncaughtException` or `unhandledRejection` listener. */
   handledError: unknown;
   exitCode: number | undefined;
+  /** When, on its own clock, a timer last fired that kept it running and was no mere poll. */
+  wokeAt: Millis = -Infinity;
   /** The process was killed at a synchronous call, which has thrown. Its code may still run `catch` blocks. */
   isInterrupted = false;
   readonly files: Files = new Files(this);
@@ -170,6 +174,9 @@ export class ProcessActor implements Actor {
     const timers = [...this.#timers.values()].filter(({ ref }) => ref).map(({ delay }) => `a timer of ${delay} ms`);
     return [...clients, ...handles, ...timers];
   }
+  get timers(): Iterable<Timer> {
+    return this.#timers.values();
+  }
   /** A Node process would exit now. */
   get idle(): boolean {
     for (const { ref } of this.handles) if (ref) return false;
@@ -207,6 +214,9 @@ export class ProcessActor implements Actor {
     this.warn(
       `A process reads ${left}, which an earlier run wrote, at ${userLine()}. Keep its files in world.directory(name), which is empty in each run.`,
     );
+  }
+  allowsAddon(name: string): boolean {
+    return this.#runtime.allowedAddons.includes(name);
   }
   noteWrite(): void {
     this.#runtime.writes++;
@@ -375,6 +385,7 @@ export class ProcessActor implements Actor {
         // The callback before may have cleared it.
         if (!this.#timers.has(timer.id)) return;
         if (timer.every === undefined) this.#timers.delete(timer.id);
+        if (timer.ref && timer.delay > POLL_MAX) this.wokeAt = this.now;
         timer.callback();
       });
     }

@@ -85,6 +85,8 @@ export class Runtime {
   onOutput: (process: string, text: string) => boolean = () => false;
   /** The files that the test's earlier runs wrote. */
   fileHistory: FileHistory | undefined;
+  /** The option `allowAddons`. */
+  allowedAddons: readonly string[] = [];
   /** A callback of the test is running, such as a condition. */
   isObserving = false;
   /** Open HTTP/2 sessions. */

@@ -26,6 +26,9 @@ const READS: ReadonlySet<number> = new Set([
   OpCode.removeWatches,
 ]);
 
+/** Of `ephemeral` and `ephemeral_sequential`. */
+const EPHEMERAL_FLAGS = [1, 3];
+
 interface Connection {
   readonly decoder: ClientDecoder;
   /** A fault has lost some of its data, so none after that may arrive. */
@@ -59,22 +62,35 @@ export class ZooKeeperCalls {
   #open(conn: ConnId, peer: string): Connection {
     /** The fault point to report when each awaited reply arrives, by xid. */
     const replies = new Map<number, Passed>();
+    const ephemerals = new Set<number>();
     const arrives = (point: Passed | undefined): void => {
       if (point !== undefined) connection.isLost ||= this.#onPoint(point);
     };
     const decoder = new ClientDecoder({
+      connectResponse: ({ timeOut }) => arrives(timeOut > 0 ? { type: "connected", text: "session", peer } : undefined),
       request: ({ xid, type }, body) => {
         if (type === OpCode.ping) return void this.#onPoint({ type: "idle", text: "ping", peer });
+        if (type === OpCode.closeSession) return void this.#onPoint({ type: "close", text: "close", peer });
         if (!WRITES.has(type) && !READS.has(type)) return;
-        const text = describeCall(type, body);
-        replies.set(xid, { type: WRITES.has(type) ? "written" : "read", text: `reply to ${text}`, peer });
-        this.#onPoint({ type: "request", text, peer });
+        const { text, path } = describeCall(type, body);
+        if ((CREATES as number[]).includes(type) && isEphemeralCreate(body)) ephemerals.add(xid);
+        const call = { path, isWrite: WRITES.has(type), isMulti: type === OpCode.multi || type === OpCode.multiRead };
+        replies.set(xid, { type: call.isWrite ? "written" : "read", text: `reply to ${text}`, peer, call });
+        this.#onPoint({ type: "request", text, peer, call });
       },
-      reply({ xid }) {
-        arrives(replies.get(xid));
+      reply({ xid, err }) {
+        const point = replies.get(xid);
+        const isEphemeral = ephemerals.delete(xid) && err === 0;
+        arrives(isEphemeral ? { ...point!, call: { ...point!.call!, isEphemeral } } : point);
         replies.delete(xid);
       },
-      notification: ({ type, path }) => arrives({ type: "event", text: `event ${eventName(type)} ${path}`, peer }),
+      notification: ({ type, path }) =>
+        arrives({
+          type: "event",
+          text: `event ${eventName(type)} ${path}`,
+          peer,
+          call: { path: path ?? "", isWrite: false },
+        }),
     });
     const connection = { decoder, isLost: false };
     this.#connections.set(conn, connection);
@@ -82,12 +98,27 @@ export class ZooKeeperCalls {
   }
 }
 
+/** `reader` is past the path of a create request. */
+function isEphemeralCreate(reader: Reader): boolean {
+  reader.buffer();
+  for (let entries = reader.int(); entries > 0 && !reader.failed; entries--) {
+    reader.int();
+    reader.string();
+    reader.string();
+  }
+  return EPHEMERAL_FLAGS.includes(reader.int());
+}
+
 /** A multi is named after its first operation. */
-function describeCall(type: number, reader: Reader): string {
+function describeCall(type: number, reader: Reader): { readonly text: string; readonly path: string } {
   const name = (op: number): string => ((CREATES as number[]).includes(op) ? "create" : opName(op).replace(/2$/, ""));
-  if (type !== OpCode.multi && type !== OpCode.multiRead) return `${name(type)} ${reader.string() ?? ""}`;
+  const withPath = (words: string, path = reader.string() ?? ""): { text: string; path: string } => ({
+    text: `${words} ${path}`,
+    path,
+  });
+  if (type !== OpCode.multi && type !== OpCode.multiRead) return withPath(name(type));
   const first = reader.int();
   const isEmpty = reader.boolean();
   reader.int();
-  return isEmpty ? "multi" : `multi ${name(first)} ${reader.string() ?? ""}`;
+  return isEmpty ? { text: "multi", path: "" } : withPath(`multi ${name(first)}`);
 }

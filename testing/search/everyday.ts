@@ -31,9 +31,13 @@ export function drawEveryday(prng: Prng, nth: number, scope: FaultScope): Schedu
   return allowed[nth % allowed.length]![1](prng, scope);
 }
 
-function stopInTurn(prng: Prng, hosts: readonly string[], { from, to }: FaultScope): ScheduledFault[] {
+function stopInTurn(
+  prng: Prng,
+  hosts: readonly string[],
+  { from, to, busyFor = Infinity }: FaultScope,
+): ScheduledFault[] {
   const gap = Math.floor((to - from) / (hosts.length + 1));
-  const start = from + 1 + prng.below(gap + 1);
+  const start = from + 1 + prng.below(Math.min(gap, Math.floor(busyFor / 2)) + 1);
   const first = prng.below(hosts.length);
   return hosts.map((_, i) => ({
     when: { at: start + i * gap },
@@ -42,7 +46,11 @@ function stopInTurn(prng: Prng, hosts: readonly string[], { from, to }: FaultSco
 }
 
 /** An outage for at least five sixths of the fault period, which by default is longer than any session timeout. */
-function outage(prng: Prng, { from, to }: FaultScope, faults: (lasts: Millis) => Fault[]): ScheduledFault[] {
-  const at = from + 1 + prng.below(Math.ceil((to - from) / 6) + 1);
+function outage(
+  prng: Prng,
+  { from, to, busyFor = Infinity }: FaultScope,
+  faults: (lasts: Millis) => Fault[],
+): ScheduledFault[] {
+  const at = from + 1 + prng.below(Math.min(Math.ceil((to - from) / 6), Math.floor(busyFor / 2)) + 1);
   return faults(Math.max(1, to - at)).map((fault) => ({ when: { at }, fault }));
 }

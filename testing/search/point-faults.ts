@@ -1,9 +1,4 @@
-/**
- * The faults that can be injected at a fault point: a place in a process under test, which has one of these types.
- * `request`: it sends a ZooKeeper request. `written`, `read`: the reply to a write or a read arrives. `event`: a watch
- * event arrives. `idle`: it pings. `send`, `arrival`: it writes to another process, or gets the answer. `step`: it uses
- * a file or logs a line. `truncated`: `writeFile` has emptied a file.
- */
+/** The faults and delays that can be injected at a fault point: a place in a process under test (see `PointType`). */
 import { isolate } from "../../sim/faults/records.ts";
 import type { Millis } from "../../core/actor.ts";
 import type { Fault } from "../../sim/faults/table.ts";
@@ -29,7 +24,8 @@ interface PointFault {
   /** How likely the fault is chosen at each type of point. It does not apply to types that are not listed. */
   readonly weights: Readonly<Partial<Record<PointType, number>>>;
   readonly applies?: (site: Site) => boolean;
-  readonly records: (site: Site) => Fault[];
+  /** `lasts`: the duration, if the search has chosen one. */
+  readonly records: (site: Site, lasts: Millis | undefined) => Fault[];
 }
 
 /** How long a crashed process stays down: so briefly that its old session is still open after the restart. */
@@ -47,14 +43,14 @@ const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
   crash: {
     kinds: ["crash"],
     weights: { written: 3, read: 1, idle: 2, send: 2, arrival: 2, step: 3, truncated: 1 },
-    records: ({ process }) => [{ kind: "crash", host: process, seed: 0, down: RESTART }],
+    records: ({ process }, down = RESTART) => [{ kind: "crash", host: process, seed: 0, down }],
   },
   pause: {
     kinds: ["pause"],
     weights: { request: 1, written: 2, read: 2, event: 1, idle: 2, send: 4, arrival: 1, step: 2 },
     records: (site) => [{ kind: "pause", host: site.process, lasts: pastExpiry(site) }],
   },
-  "lost-request": { kinds: ["cut"], weights: { request: 2 }, records: (site) => [cut(site)] },
+  "lost-request": { kinds: ["cut"], weights: { request: 3 }, records: (site) => [cut(site)] },
   "lost-reply": { kinds: ["cut"], weights: { written: 4, read: 2, arrival: 4 }, records: (site) => [cut(site)] },
   disconnect: {
     kinds: ["cut", "partition"],
@@ -88,22 +84,62 @@ const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
 };
 const ROWS = Object.entries(POINT_FAULTS);
 
+/** The ways to delay a process at a point. While only its messages are late, its timers go on. */
+const DELAYS: Readonly<Record<string, PointFault>> = {
+  "late-request": {
+    kinds: ["slow"],
+    weights: { connected: 1, written: 1, read: 1, event: 1 },
+    records: ({ process, peer }, by) => [{ kind: "slow", from: process, to: peer!, by: by!, lasts: by! }],
+  },
+  "late-reply": {
+    kinds: ["slow"],
+    weights: { request: 1, send: 1 },
+    applies: ({ process, peer }) => process !== peer,
+    records: ({ process, peer }, by) => [{ kind: "slow", from: peer!, to: process, by: by!, lasts: by! }],
+  },
+  "short-pause": {
+    kinds: ["pause"],
+    weights: { connected: 1, written: 1, read: 1, event: 1, send: 1, arrival: 1, step: 1 },
+    records: ({ process }, lasts) => [{ kind: "pause", host: process, lasts: lasts! }],
+  },
+};
+const DELAY_ROWS = Object.entries(DELAYS);
+
 /** The names that the `faults` option takes besides kinds, and the kinds that each stands for. */
 export const KINDS_BY_NAME: ReadonlyMap<string, readonly string[]> = new Map([
   ...ROWS.map(([name, { kinds }]) => [name, kinds] as const),
   ["latency", ["slow"]],
+  ["delay", ["pause", "slow"]],
 ]);
 
 /** The names of the faults that apply at `site`, each repeated as often as its weight. */
 export function faultNamesAt(site: Site, allowed: readonly string[]): string[] {
+  return namesAt(ROWS, site, allowed);
+}
+
+export function delayNamesAt(site: Site, allowed: readonly string[]): string[] {
+  return namesAt(DELAY_ROWS, site, allowed);
+}
+
+function namesAt(rows: typeof ROWS, site: Site, allowed: readonly string[]): string[] {
   const names: string[] = [];
-  for (const [name, { kinds, weights, applies }] of ROWS) {
+  for (const [name, { kinds, weights, applies }] of rows) {
+    if (weights[site.type] === undefined) continue;
     if (!kinds.every((kind) => allowed.includes(kind)) || applies?.(site) === false) continue;
-    for (let i = weights[site.type] ?? 0; i > 0; i--) names.push(name);
+    for (let i = weights[site.type]!; i > 0; i--) names.push(name);
   }
   return names;
 }
 
-export function faultsAt(site: Site, name: string): Fault[] {
-  return POINT_FAULTS[name]!.records(site);
+/** A client gives up its connection after two thirds of its session without a reply. */
+export function longestDelayAt({ session }: { readonly session: Millis }): Millis {
+  return Math.max(1, Math.floor(session * 0.6));
+}
+
+export function keepsSession(fault: string): boolean {
+  return ["lost-request", "lost-reply", "disconnect", "lagging-server"].includes(fault);
+}
+
+export function faultsAt(site: Site, name: string, lasts?: Millis): Fault[] {
+  return (POINT_FAULTS[name] ?? DELAYS[name])!.records(site, lasts);
 }

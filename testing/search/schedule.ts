@@ -9,17 +9,39 @@ import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { CallPoint } from "../../sim/faults/when.ts";
 import type { RunState } from "../../sim/search/online-planner.ts";
 import type { FaultPoint } from "../../sim/search/planner.ts";
+import { DEFAULT_SESSION } from "../coverage.ts";
 import type { PlannedFault, FaultScope } from "../faults.ts";
 import { CLIENT_FAULTS, drawClientFaults, drawOutage, drawServiceFaults, GENERATED, scaledFault } from "../faults.ts";
 import type { Passed } from "../runtime/points.ts";
+import { TEST } from "../supervisor.ts";
 import type { World } from "../world.ts";
 import { drawEveryday } from "./everyday.ts";
 import type { Site } from "./point-faults.ts";
-import { faultNamesAt, faultsAt } from "./point-faults.ts";
+import { delayNamesAt, faultNamesAt, faultsAt } from "./point-faults.ts";
 
-export interface ProcessPoint extends FaultPoint {
-  /** The schedule that injects the named fault at this point. */
-  readonly scheduleOf: (fault: string) => ScheduledFault[];
+/** Times count from the start of the fault period. */
+export interface ProcessPoint extends FaultPoint, Pick<Passed, "type"> {
+  readonly process: string;
+  readonly call: Passed["call"];
+  readonly at: Millis;
+  /** The session timeout of the process, or the one to expect. */
+  readonly session: Millis;
+  /** The process has created an ephemeral node, or may have in a multi. */
+  readonly hasEphemeral: boolean;
+  /** The names of the ways to delay the process here. */
+  readonly delays: readonly string[];
+  /** By when the sessions that the faults of this run end will have expired. */
+  readonly expiries: () => Millis[];
+  /** The schedule that injects the named fault or delay at this point. */
+  readonly scheduleOf: (fault: string, lasts?: Millis) => ScheduledFault[];
+}
+
+/** The part of the fault period that a schedule is generated for. */
+export interface Span {
+  readonly offset: Millis;
+  readonly length: Millis;
+  /** Faults begin within this time, after which the processes may have finished. */
+  readonly busyFor: Millis;
 }
 
 /** How the search wants the faults of one run to be chosen. */
@@ -28,8 +50,14 @@ export interface RunSearch {
   readonly draws: "random" | "nothing" | number;
   /** Also offer the points inside `writeFile`. Sampling skips them, as many tests' stubs overwrite files in place. */
   readonly isExhaustive?: boolean;
-  readonly choose: (point: ProcessPoint, state: RunState) => string | undefined;
+  /** Default: the whole fault period. */
+  readonly span?: Span | undefined;
+  /** Returns the faults to inject at the point. */
+  readonly choose: (point: ProcessPoint, state: RunState) => readonly ScheduledFault[];
 }
+
+/** Servers expire sessions at their next tick. */
+const EXPIRY_ROUNDING: Millis = 100;
 
 export function isDrawn(faults: readonly (PlannedFault | string)[] = CLIENT_FAULTS): boolean {
   return typeof faults[0] === "string";
@@ -55,9 +83,14 @@ export function armSchedule(world: World, drawn: boolean, healAt: Millis): reado
   const scope: FaultScope = { servers: world.servers, clients: world.clients, from: world.now, to: healAt, only };
   const draws = plan.search?.draws ?? "random";
   if (plan.search !== undefined) injectAtPoints(world, plan.search, scope, schedule);
-  if (typeof draws === "number") add(drawEveryday(backend.fork("everyday"), draws, scope));
+  const { offset = 0, length = healAt - world.now, busyFor = length } = plan.search?.span ?? {};
+  const from = world.now + offset;
+  if (typeof draws === "number")
+    add(drawEveryday(backend.fork("everyday"), draws, { ...scope, from, to: from + length, busyFor }));
   if (draws !== "nothing" && schedule.length === 0)
-    drawRandom(world, scope, (faults) => add(faults.map((one) => scaledFault(one, plan))));
+    drawRandom(world, { ...scope, from, to: from + busyFor }, (faults) =>
+      add(faults.map((one) => scaledFault(one, plan))),
+    );
   return schedule;
 }
 
@@ -71,7 +104,12 @@ function drawRandom(world: World, scope: FaultScope, add: (faults: readonly Sche
   const notListening = new Set(scope.clients);
   backend.runtime.onListen = ({ name }) => {
     if (notListening.delete(name))
-      add(drawServiceFaults(backend.fork(`faults of ${name}`), name, { ...scope, from: world.now + 1 }));
+      add(
+        drawServiceFaults(backend.fork(`faults of ${name}`), name, {
+          ...scope,
+          from: Math.max(scope.from, world.now + 1),
+        }),
+      );
   };
 }
 
@@ -81,23 +119,41 @@ function injectAtPoints(
   scope: FaultScope,
   schedule: ScheduledFault[],
 ): void {
-  const { only = CLIENT_FAULTS, to: healAt } = scope;
+  const { only = CLIENT_FAULTS, from, to: healAt } = scope;
+  /** When each process last had a fault that ends its session. */
+  const cutOffAt = new Map<string, Millis>();
+  const owners = new Set<string>();
+  const expiries = (): Millis[] =>
+    Array.from(cutOffAt, ([name, at]) => at + (world.supervisorOf(name).longestSession ?? 0) + EXPIRY_ROUNDING);
   world.calls.placeWith((when, passed) => {
-    const isAfterFaultPeriod = world.now >= healAt || world.healedAt !== Infinity;
+    // While a fault outlasts the period, its recovery can get further ones.
+    const isAfterFaultPeriod = world.now >= Math.max(healAt, world.calls.placedUntil) || world.healedAt !== Infinity;
     const { hasFaults } = world.coverage;
     // Skip the points after the fault period of a run that had faults: there are many, and a run without faults passes
     // most of them too.
     if ((isAfterFaultPeriod && hasFaults) || (passed.type === "truncated" && !isExhaustive)) return [];
     const site = siteOf(world, when, passed);
+    // The test's body gets no faults, but its calls can race with those of a process.
+    const allowed = when.process === TEST ? [] : only;
+    if (passed.call?.isEphemeral === true || (passed.type === "written" && passed.call!.isMulti === true))
+      owners.add(when.process);
     const point: ProcessPoint = {
       kind: `${world.supervisorOf(when.process).role}: ${when.passes}`,
-      faults: faultNamesAt(site, only),
-      scheduleOf: (name) => faultsAt(site, name).map((fault) => ({ when, fault })),
+      faults: faultNamesAt(site, allowed),
+      type: passed.type,
+      process: when.process,
+      call: passed.call,
+      at: world.now - from,
+      session: site.session ?? (site.longestSession || world.scaled(DEFAULT_SESSION)),
+      delays: delayNamesAt(site, allowed),
+      hasEphemeral: owners.has(when.process),
+      expiries,
+      scheduleOf: (name, lasts) => faultsAt(site, name, lasts).map((fault) => ({ when, fault })),
     };
     const recovery = world.now < world.calls.placedUntil ? "recovering" : "recovered";
-    const name = choose(point, isAfterFaultPeriod ? "closed" : hasFaults ? recovery : "fresh");
-    if (name === undefined) return [];
-    const placed = point.scheduleOf(name);
+    const placed = choose(point, isAfterFaultPeriod ? "closed" : hasFaults ? recovery : "fresh");
+    if (placed.some(({ fault }) => fault.kind === "crash" || ("lasts" in fault && fault.lasts > point.session)))
+      cutOffAt.set(point.process, point.at);
     schedule.push(...placed);
     return placed.map(({ fault }) => fault);
   });

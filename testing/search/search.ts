@@ -1,17 +1,28 @@
 /**
  * Chooses the faults for each run of a test: a random schedule, a routine ("everyday") event such as a rolling restart,
- * or faults at fault points, which are places in a process such as a ZooKeeper request or a file write. The last run
- * repeats the first, to check that the test is deterministic.
+ * or faults and delays at fault points, which are places in a process such as a ZooKeeper request or a file write. A
+ * probe is a run without faults, from which the search learns. The last run repeats the first, to check that the test
+ * is deterministic.
  */
+import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { Coverage } from "../../sim/search/coverage.ts";
+import type { RunState } from "../../sim/search/online-planner.ts";
 import { OnlinePlanner } from "../../sim/search/online-planner.ts";
 import type { Outcome, RunPlan } from "../run.ts";
+import { TEST } from "../supervisor.ts";
+import type { Delayer } from "./delays.ts";
+import { Delays } from "./delays.ts";
+import { Horizon } from "./horizon.ts";
+import { keepsSession } from "./point-faults.ts";
+import type { Race } from "./races.ts";
+import { findRaces, RaceQueue } from "./races.ts";
 import type { ProcessPoint, RunSearch } from "./schedule.ts";
 
 /** What distinguishes a run from the others of its test. */
-export type NextRun = Pick<RunPlan, "seed" | "search" | "faults" | "drawn" | "keepsContainers" | "earlierTcp">;
+export type NextRun = Pick<RunPlan, "seed" | "search" | "faults" | "drawn" | "learnedPeriod">;
+type Runs<Result = void> = Generator<NextRun, Result, Outcome>;
 
 export interface SearchOptions {
   /** The first seed, the distance between two, and their number. */
@@ -22,28 +33,67 @@ export interface SearchOptions {
   readonly isExhaustive: boolean;
   /** The test may depend on getting each of its seeds, so none is replaced by a repetition. */
   readonly needsEverySeed: boolean;
+  /** The default fault period, or the one that the test has set. */
+  readonly period: Millis;
+  readonly isPeriodSet: boolean;
+}
+
+/** A run without faults, with the points at which a fault can strike and the kinds that it passed only later. */
+interface Probed {
+  readonly seed: number;
+  readonly points: readonly ProcessPoint[];
+  readonly races: readonly Race[];
+  readonly lateKinds: number;
 }
 
 /** A test with fewer runs than this gets only random schedules, each decided by its seed alone. */
 const PLANNED_FROM = 10;
-/** The runs use these strategies round-robin. The first `points` run injects nothing and only records the points. */
-const STRATEGIES = ["random", "points", "points", "everyday", "points", "random", "points", "points"] as const;
+/** The runs use these strategies round-robin. One that does not apply to the test gives its run to `points`. */
+// prettier-ignore
+const STRATEGIES = [
+  "random", "points", "points", "everyday", "race", "points", "race", "points",
+  "points", "race", "delays", "everyday", "points", "restart", "race", "points",
+  "random", "points", "race", "everyday", "points", "delays", "points", "race",
+  "random", "points", "race", "points", "points", "restart", "delays", "points",
+] as const;
+/** What the code does may depend on the seed, so the probe is repeated. */
+const PROBE_EVERY = 2 * STRATEGIES.length;
 const ADVICE =
   "The code under test depends on something outside the seed, such as module state that outlives a run, so a failure may not replay. Start each process from a module to get fresh state.";
 
 export class Search {
   readonly warnings: string[] = [];
+  /** Warnings that a sound test may get too. */
+  readonly advisories: string[] = [];
   readonly #options: SearchOptions;
+  readonly #prng: Prng;
   readonly #planner: OnlinePlanner;
+  readonly #delays: Delays;
+  readonly #races: RaceQueue;
+  readonly #horizon: Horizon;
+  #probed: Probed = { seed: 0, points: [], races: [], lateKinds: 0 };
+  #everydayEvents = 0;
   #isComplete = false;
+  #hasSeenWork = false;
 
   constructor(options: SearchOptions) {
-    this.#options = options;
-    this.#planner = new OnlinePlanner(new Prng(options.first).fork("planner"));
+    const { first, period, isPeriodSet, isExhaustive, count } = (this.#options = options);
+    this.#prng = new Prng(first).fork("search");
+    this.#planner = new OnlinePlanner(new Prng(first).fork("planner"));
+    this.#delays = new Delays(new Prng(first).fork("delays"));
+    this.#races = new RaceQueue(new Prng(first).fork("races"));
+    this.#horizon = new Horizon(period, !isPeriodSet && (isExhaustive || count >= PLANNED_FROM));
   }
 
   get coverage(): Readonly<Coverage> {
-    return this.#planner.coverage;
+    const [faults, delays] = [this.#planner.coverage, this.#delays.coverage];
+    const kinds = new Set([...Object.keys(faults), ...Object.keys(delays)]);
+    // A delay is sampled at any point, but owed only where it is known to change the order of calls.
+    const tried = (kind: string): object | undefined => (delays[kind]?.["delay"] === 0 ? undefined : delays[kind]);
+    const racing = new Set(this.#probed.races.map(({ point }) => point.kind));
+    return Object.fromEntries(
+      Array.from(kinds, (kind) => [kind, { ...faults[kind], ...(racing.has(kind) && { delay: 0 }), ...tried(kind) }]),
+    );
   }
   /** An exhaustive search has ended before its limit of runs. */
   get isComplete(): boolean {
@@ -51,57 +101,152 @@ export class Search {
   }
 
   /** Yields each run, and takes its outcome. */
-  runs(): Generator<NextRun, void, Outcome> {
-    return this.#options.isExhaustive ? this.#exhaustive() : this.#sample();
+  *runs(): Runs {
+    const { isExhaustive, isGenerated } = this.#options;
+    yield* isExhaustive ? this.#exhaustive() : this.#sample();
+    if (!isGenerated) return;
+    const { lateWork, lateTimer } = this.#horizon;
+    if (lateWork !== undefined && !isExhaustive) this.advisories.push(lateWork);
+    // If the processes did nothing else, the timer holds all that there was to test.
+    if (lateTimer !== undefined) (this.#hasSeenWork ? this.advisories : this.warnings).push(lateTimer);
   }
 
-  *#sample(): Generator<NextRun, void, Outcome> {
+  *#sample(): Runs {
     const { first, step, count, isGenerated, needsEverySeed } = this.#options;
     const repeats = count >= PLANNED_FROM && !needsEverySeed;
     let firstHash: number | undefined;
-    for (let i = 0; i < (repeats ? count - 1 : count); i++) {
-      const { hash } = yield { seed: first + i * step, ...(isGenerated && { search: this.#searchForRun(i) }) };
+    for (let nth = 0; nth < (repeats ? count - 1 : count); nth++) {
+      const seed = first + nth * step;
+      const strategy = count < PLANNED_FROM ? "random" : STRATEGIES[nth % STRATEGIES.length]!;
+      const mayProbe = isGenerated && count >= PLANNED_FROM && nth > 0 && strategy !== "everyday";
+      if (mayProbe && (this.#horizon.needsProbe || nth % PROBE_EVERY === 1)) {
+        yield* this.#probe(seed);
+        this.#races.fill(this.#probed.races);
+        continue;
+      }
+      const { hash, coverage } = yield { seed, ...this.#lasting(), ...(isGenerated && this.#plan(strategy)) };
+      if (isGenerated) this.#horizon.learn(coverage.timing);
       firstHash ??= hash;
     }
     if (repeats && (yield { seed: first }).hash !== firstHash)
       this.warnings.push(`Seed ${first} behaved differently when repeated. ${ADVICE}`);
   }
 
-  #searchForRun(nth: number): RunSearch {
-    const planner = this.#planner;
-    const strategy = this.#options.count < PLANNED_FROM ? "random" : STRATEGIES[nth % STRATEGIES.length]!;
-    if (strategy === "random") return { draws: "random", choose: planner.observe() };
-    if (strategy === "everyday") return { draws: Math.floor(nth / STRATEGIES.length), choose: planner.observe() };
-    return { draws: "nothing", choose: nth === 1 ? planner.observe() : planner.aim() };
+  #plan(strategy: (typeof STRATEGIES)[number]): Partial<NextRun> {
+    const [planner, delays, prng] = [this.#planner, this.#delays, this.#prng];
+    const atPoints = (choose: RunSearch["choose"]): Partial<NextRun> => ({ search: { draws: "nothing", choose } });
+    if (strategy === "random" || strategy === "everyday") {
+      const draws = strategy === "random" ? strategy : this.#everydayEvents++;
+      const choose = this.#chooser(planner.observe(), delays.observe());
+      return { search: { draws, span: this.#horizon.drawSpan(prng), choose } };
+    }
+    const race = strategy === "race" ? this.#races.take() : undefined;
+    if (race !== undefined) {
+      delays.countTried(race.point.kind);
+      // With the probe's seed, the run is the same up to the delay.
+      return { seed: this.#probed.seed, faults: race.schedule(), drawn: true };
+    }
+    if (delays.hasPoints && (strategy === "delays" || (strategy === "race" && prng.chance(1, 3))))
+      return atPoints(this.#chooser(planner.observe(), delays.scattered()));
+    const restart = strategy === "restart" ? this.#restart() : undefined;
+    if (restart !== undefined) return atPoints(restart);
+    // A fault that ends a session may repair what a lost connection has broken.
+    const aim = planner.aim(
+      prng.chance(3, 4) ? (first, next) => !keepsSession(first) || keepsSession(next) : undefined,
+    );
+    return atPoints(this.#chooser(aim, prng.chance(1, 3) ? delays.afterFaults() : delays.observe()));
   }
 
-  *#exhaustive(): Generator<NextRun, void, Outcome> {
-    const { first: seed, count } = this.#options;
-    if (count === 0) return;
+  /** Crashes a process that owns an ephemeral node, restarts it late, and delays its calls or another process's. */
+  #restart(): RunSearch["choose"] | undefined {
+    const prng = this.#prng;
+    const last = this.#probed.points.findLast(({ faults, hasEphemeral }) => hasEphemeral && faults.includes("crash"));
+    if (last === undefined || !this.#delays.hasPoints) return undefined;
+    const after = prng.below(last.at + 1) >> prng.below(2);
     const observe = this.#planner.observe();
-    const placements: { readonly kind: string; readonly fault: string; readonly faults: ScheduledFault[] }[] = [];
-    let late = 0;
-    const choose: RunSearch["choose"] = (point: ProcessPoint, state) => {
-      const isKnown = point.kind in this.coverage;
-      if (state === "closed") late += isKnown ? 0 : 1;
-      else
-        for (const fault of new Set(point.faults))
-          placements.push({ ...point, fault, faults: point.scheduleOf(fault) });
-      return observe(point, state);
+    let victim: string | undefined;
+    const crash = (point: ProcessPoint, state: RunState): string | undefined => {
+      observe(point, state);
+      if (state !== "fresh" || point.at < after || !point.hasEphemeral || !point.faults.includes("crash"))
+        return undefined;
+      this.#planner.countTried(point.kind, "crash");
+      victim = point.process;
+      return "crash";
     };
-    yield { seed, search: { draws: "nothing", isExhaustive: true, choose } };
+    const isVictimSlow = prng.chance(3, 4);
+    const delay = this.#delays.afterFaults((process) => (process === victim) === isVictimSlow);
+    return this.#chooser(crash, delay, true);
+  }
+
+  *#probe(seed: number): Runs {
+    const { period, sees } = this.#horizon.probe();
+    const observe = this.#chooser(this.#planner.observe(), this.#delays.observe());
+    const points: ProcessPoint[] = [];
+    const [kinds, late] = [new Set<string>(), new Set<string>()];
+    const choose: RunSearch["choose"] = (point, state) => {
+      const isOpen = sees(point) && state !== "closed";
+      if (isOpen) points.push(point);
+      if (isOpen) kinds.add(point.kind);
+      else if (!kinds.has(point.kind) && point.faults.length > 0) late.add(point.kind);
+      return observe(point, isOpen ? state : "closed");
+    };
+    const { isExhaustive } = this.#options;
+    const { coverage } = yield { seed, ...this.#lasting(period), search: { draws: "nothing", isExhaustive, choose } };
+    this.#horizon.learn(coverage.timing);
+    this.#probed = { seed, points, races: findRaces(points), lateKinds: late.size };
+  }
+
+  #lasting(period: Millis = this.#horizon.period): Pick<NextRun, "learnedPeriod"> {
+    return period === this.#options.period ? {} : { learnedPeriod: period };
+  }
+
+  #chooser(
+    chooseFault: (point: ProcessPoint, state: RunState) => string | undefined,
+    chooseDelay: Delayer,
+    restartsLate: boolean = false,
+  ): RunSearch["choose"] {
+    const prng = this.#prng;
+    return (point, state) => {
+      this.#hasSeenWork ||= point.process !== TEST && !["idle", "connected", "close"].includes(point.type);
+      const fault = chooseFault(point, state);
+      if (fault === undefined) return chooseDelay(point, state);
+      if (fault !== "crash" || !(restartsLate || prng.chance(1, 4))) return point.scheduleOf(fault);
+      // Shortly before the old session expires, which can then happen between two calls of the new one.
+      return point.scheduleOf(fault, Math.floor((point.session * (55 + prng.below(25))) / 100));
+    };
+  }
+
+  *#exhaustive(): Runs {
+    const { first: seed, count } = this.#options;
+    let probes = 0;
+    for (; probes < count && this.#horizon.needsProbe; probes++) yield* this.#probe(seed);
+    if (probes === 0) return;
+    const { points, races, lateKinds } = this.#probed;
+    const placements: { readonly faults: ScheduledFault[]; readonly onTried: () => void }[] = points.flatMap((point) =>
+      Array.from(new Set(point.faults), (fault) => ({
+        faults: point.scheduleOf(fault),
+        onTried: () => this.#planner.countTried(point.kind, fault),
+      })),
+    );
+    // A limit that was chosen to cover the faults may leave out the races, which come last.
+    const coversFaults = placements.length < count;
+    for (const { point, schedule } of races)
+      placements.push({ faults: schedule(), onTried: () => this.#delays.countTried(point.kind) });
     let missed = 0;
-    for (const { kind, fault, faults } of placements.slice(0, count - 1)) {
-      const { coverage } = yield { seed, faults, drawn: true };
-      if (coverage.placed > 0) this.#planner.countTried(kind, fault);
+    for (const { faults, onTried } of placements.slice(0, count - probes)) {
+      const { coverage } = yield { seed, faults, drawn: true, ...this.#lasting() };
+      if (coverage.placed > 0) onTried();
       else missed++;
     }
-    this.#isComplete = placements.length < count;
+    const needed = placements.length + probes;
+    this.#isComplete = needed <= count && !this.#horizon.needsProbe;
     const warn = (text: string): void => void this.warnings.push(text);
     if (missed > 0) warn(`Seed ${seed} missed ${missed} of its points when repeated. ${ADVICE}`);
-    if (late > 0)
-      warn(`${late} kinds of point come only after the fault period and were not tried. Raise faultPeriod.`);
-    if (!this.#isComplete)
-      warn(`The exhaustive search stopped after ${count} runs. It needs runs: ${placements.length + 1}.`);
+    if (lateKinds > 0)
+      warn(`${lateKinds} kinds of point come only after the fault period and were not tried. Raise faultPeriod.`);
+    if (this.#isComplete) return;
+    (coversFaults ? this.advisories : this.warnings).push(
+      `The exhaustive search stopped after ${count} runs. It needs runs: ${needed}.`,
+    );
   }
 }

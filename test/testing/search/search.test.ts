@@ -126,14 +126,15 @@ test("some generated run takes all servers down for longer than a session timeou
 });
 
 test("a process that starts late still gets faults, and one that starts after all faults gets a warning", async () => {
-  const startAt = (time: number) =>
-    simulate({ ...DEFAULTS, runs: 20, faults: ["cut"], strict: true }, async (world) => {
+  const startAt = (time: number, options = {}) =>
+    simulate({ ...DEFAULTS, ...options, runs: 20, faults: ["cut"], strict: true }, async (world) => {
       world.process("ann", () => {});
       await world.sleep(time);
       world.process("bob", async ({ connect }) => (await connect()).create("/a"));
     });
   expect(await messageOf(startAt(1500))).toMatch(/^bob fails: .*CONNECTIONLOSS/);
-  expect(await messageOf(startAt(3500))).toContain("bob started after the fault period");
+  expect(await messageOf(startAt(3500))).toMatch(/^bob fails: .*CONNECTIONLOSS/);
+  expect(await messageOf(startAt(3500, { faultPeriod: 3000 }))).toContain("bob started after the fault period");
 });
 
 /** Saves in two steps, so that a crash between them loses the total. */

@@ -1,0 +1,126 @@
+/** From a finding to a regression test: the options `regressions` and `known`, and replays whose faults miss. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { pathToFileURL } from "node:url";
+import * as fc from "fast-check";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
+import { forAll } from "../../testing/fast-check.ts";
+import type { SimulationError, World } from "../../testing/index.ts";
+import { never, simulate } from "../../testing/index.ts";
+import { failureOf, ONCE } from "./failure.ts";
+import { ignore, retry } from "./reported-bugs.ts";
+
+const SEARCH = { name: "jobs", servers: 1, faults: ["cut"], runs: 20 };
+const folder = mkdtempSync(path.join(tmpdir(), "vivarium-regressions-"));
+const file = path.join(folder, "job-twice.json");
+const messageOf = async (run: Promise<unknown>) => (await failureOf(run)).message;
+
+/** Queues a job with a retry, which is safe only if the node has a fixed name. */
+const queue =
+  (mode: "persistent" | "persistent_sequential", node = "/job") =>
+  (world: World) => {
+    world.process("ann", async ({ connect }) => {
+      const zk = await connect();
+      await retry(() => zk.create(node, null, { mode })).catch(ignore("NODEEXISTS"));
+    });
+    never(world, "a job twice", () => world.tree("/").size > 1);
+  };
+const buggy = queue("persistent_sequential");
+
+beforeAll(async () => {
+  const found = (await simulate({ ...SEARCH, exhaustive: true }, buggy).catch((error) => error)) as SimulationError;
+  writeFileSync(file, readFileSync(found.file!));
+  await failureOf(Promise.reject(found));
+});
+afterAll(() => rmSync(folder, { recursive: true }));
+beforeEach(() => void vi.spyOn(console, "warn").mockReturnValue());
+afterEach(() => {
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+});
+
+test("regressions: a saved run runs first, and fails with its timeline while the bug is there", async () => {
+  const error = await simulate({ ...ONCE, servers: 1, regressions: [file] }, buggy).catch((thrown) => thrown);
+  expect(error).toMatchObject({ file, violation: { property: "a job twice" } });
+  expect(error.message).toMatch(/Found by the saved run.*ann creates \/job.*identical to the recorded one/s);
+});
+
+test("regressions: a saved run passes after the fix, and the search follows it", async () => {
+  const options = { ...ONCE, servers: 1, strict: true, regressions: [pathToFileURL(file)] };
+  expect(await simulate(options, queue("persistent"))).toMatchObject({ runs: 2, faultsByKind: { cut: 1 } });
+});
+
+test("regressions: a fault that no longer strikes fails the test, unless the file marks it optional", async () => {
+  const run = (saved: string) => simulate({ ...ONCE, servers: 1, regressions: [saved] }, queue("persistent", "/task"));
+  await expect(run(file)).rejects.toThrow(/no longer tests what it found: .*create \/job.* did not strike/);
+  const marked = path.join(folder, "marked.json");
+  writeFileSync(marked, readFileSync(file, "utf8").replace('{"when"', '{"optional":true,"when"'));
+  expect(await run(marked)).toMatchObject({ runs: 2, faults: 0 });
+});
+
+test("regressions: a missing file and a wrong type are refused", async () => {
+  await expect(simulate({ regressions: ["gone.json"] }, buggy)).rejects.toThrow(/cannot read the saved run.*gone.json/);
+  await expect(simulate({ regressions: file as never }, buggy)).rejects.toThrow("expected a list of saved runs");
+});
+
+test("replay: a fault that no longer strikes gives a warning, which fails a strict test", async () => {
+  vi.spyOn(console, "log").mockReturnValue();
+  vi.stubEnv("VIVARIUM_REPLAY", file);
+  expect((await simulate(SEARCH, queue("persistent"))).warnings).toEqual([]);
+  expect((await simulate(SEARCH, queue("persistent", "/task"))).warnings.join()).toContain("did not strike");
+  expect(console.warn).toHaveBeenCalledWith(expect.stringContaining("did not strike"));
+  await expect(simulate({ ...SEARCH, strict: true }, queue("persistent", "/task"))).rejects.toThrow("did not strike");
+});
+
+test("saved run: a fault that did not strike in the failure is saved as optional", async () => {
+  const faults = [{ when: { at: 2000 }, fault: { kind: "stop", host: "server1" } }] as const;
+  const found = await simulate({ ...ONCE, faults }, (world) => world.reportViolation("p", "x")).catch((error) => error);
+  expect(JSON.parse(readFileSync(found.file, "utf8")).faults).toEqual([{ ...faults[0], optional: true }]);
+  await failureOf(Promise.reject(found));
+});
+
+test("known: the search counts a known finding, and goes on to the next bug", async () => {
+  const { known } = await simulate({ ...SEARCH, strict: true, known: ["a job twice"], regressions: [file] }, buggy);
+  expect(known["a job twice"]).toBeGreaterThan(1);
+  const next = simulate({ ...SEARCH, shrinkFor: 0, known: [/^a job tw/g] }, (world) => {
+    buggy(world);
+    if (world.seed > 15) world.reportViolation("another", "bug");
+  });
+  expect(await messageOf(next)).toMatch(/^another: bug/);
+});
+
+test("known: warnings name an entry that never matches, and a search that it always ends", async () => {
+  const unused = await simulate({ ...ONCE, strict: true, known: ["gone"] }, queue("persistent"));
+  expect(unused.warnings).toEqual(["No run had the known finding gone. If it is fixed, remove it from known."]);
+  const always = simulate({ ...ONCE, strict: true, known: ["p: x"] }, (world) => world.reportViolation("p", "x"));
+  expect(await messageOf(always)).toContain("Every run ended with a known finding");
+  await expect(simulate({ known: [""] }, buggy)).rejects.toThrow("empty text would match every finding");
+});
+
+test.each([
+  ["plain values", (size: number) => size],
+  [
+    "values that are generated again",
+    (size: number) => ({ valueOf: () => size, [fc.toStringMethod]: () => `${size}` }),
+  ],
+])("forAll: %s shrink although the fault counts requests, and replay", async (_, wrap) => {
+  const sizes = fc.array(fc.nat(9).map<unknown>(wrap), { maxLength: 12, size: "max" });
+  const run = () =>
+    forAll({ ...SEARCH, runs: 100, shrinkFor: 0 }, sizes, (world, jobs) => {
+      world.process("ann", async ({ connect }) => {
+        const zk = await connect();
+        for (const [i, size] of jobs.entries()) {
+          const send = () => zk.create("/job-", `${i}`, { mode: "persistent_sequential" });
+          await (Number(size) >= 6 ? retry(send) : send().catch(ignore("CONNECTIONLOSS")));
+        }
+      });
+      const data = () => Array.from(world.tree("/").values(), (node) => node.data);
+      never(world, "a job twice", () => new Set(data()).size < data().length);
+    });
+  const found = (await run().catch((error: unknown) => error)) as SimulationError;
+  expect(found.message).toContain("Values: [6]\n");
+  vi.stubEnv("VIVARIUM_REPLAY", found.file);
+  expect(await messageOf(run())).toContain("The run is identical to the recorded one");
+  await failureOf(Promise.reject(found));
+});

@@ -1,0 +1,96 @@
+/** Runs saved runs again: the one in `VIVARIUM_REPLAY`, and those that a test names in its option `regressions`. */
+import path from "node:path";
+import { fileURLToPath } from "node:url";
+import { formatFault } from "../sim/faults/table.ts";
+import type { RunCoverage } from "./coverage.ts";
+import type { PlannedFault } from "./faults.ts";
+import { muted } from "./report/console-output.ts";
+import { findLatencySeed, replay } from "./report/explain.ts";
+import type { SavedRun } from "./report/saved-run.ts";
+import { decodeValues, isOfOtherBuild, readRun } from "./report/saved-run.ts";
+import { SimulationError } from "./report/simulation-error.ts";
+import type { Body, Outcome, RunPlan } from "./run.ts";
+import { runOnce } from "./run.ts";
+import type { Subject } from "./search/values.ts";
+import { bodyWith, runSeed } from "./search/values.ts";
+import { headlineOf } from "./violation.ts";
+
+export interface Regression {
+  readonly file: string;
+  readonly saved: SavedRun;
+}
+
+/** Throws an error that names a file that is missing or invalid. */
+export function readRegressions(files: readonly (string | URL)[]): Regression[] {
+  return files.map((name) => {
+    const file = String(name).startsWith("file:") ? path.relative("", fileURLToPath(name)) : String(name);
+    return { file, saved: readRun(file) };
+  });
+}
+
+/** The test's plan with the seed and faults of a saved run, in the simulated world of its format. */
+export function planOf(plan: Omit<RunPlan, "seed">, saved: SavedRun): RunPlan & SavedRun {
+  return { ...plan, ...saved, ...worldOf(saved) };
+}
+
+function worldOf({ version = 1, learnedPeriod }: SavedRun): Omit<RunPlan, "seed" | "faults" | "drawn"> {
+  const isBefore4 = version < 4;
+  return {
+    learnedPeriod,
+    jobsOnly: version === 1,
+    keepsContainers: version < 3,
+    earlierTcp: isBefore4,
+    prolongsOnce: isBefore4,
+  };
+}
+
+/** The body with the values of `saved`. Those that could not be saved are generated and shrunk again from the seed. */
+export async function bodyOf<Values>(plan: RunPlan, subject: Subject<Values>, saved?: SavedRun): Promise<Body> {
+  if (saved?.values !== undefined) return bodyWith(subject, decodeValues(saved.values) as Values);
+  if (subject.source === undefined) return bodyWith(subject, subject.given!);
+  const found = saved?.foundWith && { faults: saved.foundWith, drawn: true };
+  const original = { ...plan, ...(saved && worldOf(saved)), jobsOnly: false, ...found };
+  const movesFaults = saved === undefined || (saved.version ?? 1) >= 4;
+  return bodyWith(subject, (await runSeed(original, subject, () => [muted()], movesFaults)).values);
+}
+
+/** The faults of a failed run as they are saved: one that did not strike need not strike in a replay. */
+export function faultsToSave({ faults, coverage }: Outcome): PlannedFault[] {
+  return faults.map((entry) => (coverage.hasStruck(entry.fault) ? entry : { ...entry, optional: true }));
+}
+
+/** Describes the saved faults that did not strike in a replay. Undefined if there are none. */
+export function describeUnstruck({ file, saved }: Regression, coverage: RunCoverage): string | undefined {
+  const missed = saved.faults.filter(({ fault, optional }) => optional !== true && !coverage.hasStruck(fault));
+  if (missed.length === 0) return undefined;
+  const names = missed.map((fault) => `"${formatFault(fault)}"`).join(" and ");
+  return `${file} no longer tests what it found: ${names} did not strike. In the file, name the call and the server that the code uses now, or add "optional": true to the fault`;
+}
+
+/** Prints nothing if the run passes. Throws if it fails, or if one of its faults no longer strikes. */
+export async function runRegression<Values>(
+  name: string,
+  plan: Omit<RunPlan, "seed">,
+  subject: Subject<Values>,
+  regression: Regression,
+): Promise<RunCoverage> {
+  const { file, saved } = regression;
+  const fixed = planOf(plan, saved);
+  const body = await bodyOf({ ...plan, seed: saved.seed }, subject, saved);
+  const { violation, coverage } = await runOnce(fixed, body, muted());
+  const fails =
+    violation !== undefined || (isOfOtherBuild(saved) && (await findLatencySeed(fixed, body)) !== undefined);
+  if (fails) {
+    await replay(name, fixed, body).catch((error: unknown) => {
+      if (!(error instanceof SimulationError)) throw error;
+      const message = `${headlineOf(error.violation)}\n\nFound by the saved run ${file}.\n\n${error.message}`;
+      throw new SimulationError(message, error.violation, saved.seed, file);
+    });
+  }
+  // Code with state outside the seed may pass when repeated.
+  if (violation !== undefined) throw new SimulationError(headlineOf(violation), violation, saved.seed, file);
+  const what = coverage.known === undefined ? describeUnstruck(regression, coverage) : undefined;
+  if (what === undefined) return coverage;
+  const property = "every saved fault strikes";
+  throw new SimulationError(`${property}: ${what}.`, { property, what, at: 0 }, saved.seed, file);
+}

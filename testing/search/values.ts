@@ -1,0 +1,148 @@
+/**
+ * Runs one seed with the test's values. After a failure, generated values are shrunk. A fault that waits for the nth
+ * request then moves along, or the requests before it could never be removed.
+ */
+import type { ScheduledFault } from "../../sim/faults/table.ts";
+import { hostsOf } from "../../sim/faults/table.ts";
+import type { When } from "../../sim/faults/when.ts";
+import { muted } from "../report/console-output.ts";
+import { encodeValues } from "../report/saved-run.ts";
+import { isSameFailure } from "../report/shrink.ts";
+import type { Body, Outcome, RunObserver, RunPlan } from "../run.ts";
+import { runOnce } from "../run.ts";
+import { isPrecondition } from "../violation.ts";
+import type { World } from "../world.ts";
+
+/** Where the body's values come from. */
+export interface ValueSource<Values> {
+  /** Runs one seed. After a failure, resolves with the smallest values that still fail. */
+  search(seed: number, run: (values: Values) => Promise<Outcome>): Promise<{ values: Values; outcome: Outcome }>;
+  describe(values: Values): string;
+}
+
+/** A test's body, with its generated or given values. */
+export interface Subject<Values> {
+  readonly body: (world: World, values: Values) => unknown;
+  readonly source: ValueSource<Values> | undefined;
+  readonly given: Values | undefined;
+}
+
+/** What the processes did in a run without faults. */
+interface Calls {
+  readonly hosts: readonly string[];
+  /** How often the trigger's event occurred. */
+  count(when: When): number;
+}
+
+export function bodyWith<Values>({ body }: Subject<Values>, values: Values): Body {
+  // A body that consumes its values must not change them for shrinking and replay.
+  const isPlain = typeof values === "object" && encodeValues(values) !== undefined;
+  return (world) => body(world, isPlain ? structuredClone(values) : values);
+}
+
+/** True if the seed alone does not determine the run's faults. */
+function isPlaced({ search, faults, drawn }: RunPlan): boolean {
+  if (search === undefined) return faults !== undefined && drawn === true;
+  return search.draws !== "random" || search.span !== undefined;
+}
+
+/**
+ * `observers` watch the runs up to the first failure. `movesFaults` is false for saved runs of formats 1 to 3.
+ * `foundWith`: the faults of the first failure, if the seed alone does not determine them.
+ */
+export async function runSeed<Values>(
+  plan: RunPlan,
+  subject: Subject<Values>,
+  observers: () => readonly RunObserver[],
+  movesFaults: boolean = true,
+): Promise<{ values: Values; outcome: Outcome; foundWith: readonly ScheduledFault[] | undefined }> {
+  const again: RunPlan = { ...plan, search: undefined };
+  /** The smallest failure so far. */
+  let best: { readonly values: Values; readonly outcome: Outcome; calls?: Calls } | undefined;
+  /** Faults to reuse, because the search would choose others each time. */
+  let fixed: readonly ScheduledFault[] | undefined;
+  let foundWith: typeof fixed;
+
+  const runWith = (values: Values, faults: typeof fixed, ...more: RunObserver[]): Promise<Outcome> =>
+    runOnce({ ...again, ...(faults && { faults, drawn: true }) }, bodyWith(subject, values), muted(), ...more);
+  const callsOf = async (values: Values): Promise<Calls> => {
+    const counter = new CallCounter();
+    await runWith(values, [], counter);
+    return counter;
+  };
+  const runSmaller = async (values: Values, failed: NonNullable<typeof best>): Promise<Outcome> => {
+    // A reused fault may name a process that smaller values do not start.
+    const hasHosts = fixed?.some((one) => !("passes" in one.when)) === true && movesFaults;
+    let calls = hasHosts ? await callsOf(values) : undefined;
+    const outcome = await runWith(values, calls === undefined ? fixed : ofHosts(fixed!, calls));
+    const { faults, drawn } = failed.outcome;
+    if (outcome.violation !== undefined || !movesFaults || !drawn || !faults.some(({ when }) => nthOf(when) > 1))
+      return outcome;
+    calls ??= await callsOf(values);
+    const moved = move(ofHosts(faults, calls), (failed.calls ??= await callsOf(failed.values)), calls);
+    if (moved === undefined) return outcome;
+    const second = await runWith(values, moved);
+    if (!isSameFailure(second, failed.outcome)) return outcome;
+    fixed = moved;
+    return second;
+  };
+  const run = async (values: Values): Promise<Outcome> => {
+    const outcome = await (best === undefined
+      ? runOnce(plan, bodyWith(subject, values), ...observers())
+      : runSmaller(values, best));
+    if (isPrecondition(outcome.violation?.error)) throw outcome.violation!.error;
+    if (outcome.violation === undefined) return outcome;
+    if (best === undefined && isPlaced(plan)) fixed = foundWith = outcome.faults;
+    if (best === undefined || isSameFailure(outcome, best.outcome)) best = { values, outcome };
+    return outcome;
+  };
+  const { source, given } = subject;
+  const result = await (source?.search(plan.seed, run) ?? { values: given!, outcome: await run(given!) });
+  return { ...result, foundWith };
+}
+
+function nthOf(when: When): number {
+  return "nth" in when ? when.nth : 0;
+}
+
+function ofHosts(faults: readonly ScheduledFault[], { hosts }: Calls): ScheduledFault[] {
+  return faults.filter((fault) => hostsOf(fault).every((host) => hosts.includes(host)));
+}
+
+/** Keeps each trigger as far from the last event of its kind as it was. Undefined if none moves. */
+function move(faults: readonly ScheduledFault[], before: Calls, after: Calls): ScheduledFault[] | undefined {
+  const moved = faults.map(({ when, fault }) => {
+    const fewer = Math.min(before.count(when) - after.count(when), nthOf(when) - 1);
+    return { when: fewer > 0 ? { ...when, nth: nthOf(when) - fewer } : when, fault };
+  });
+  return moved.some(({ when }, i) => when !== faults[i]!.when) ? moved : undefined;
+}
+
+class CallCounter implements RunObserver, Calls {
+  readonly #points: { readonly process: string; readonly passes: string; readonly isWrite: boolean }[] = [];
+  readonly #lines: { readonly process: string; readonly text: string }[] = [];
+  #world: World | undefined;
+
+  get hosts(): readonly string[] {
+    return [...this.#world!.servers, ...this.#world!.clients];
+  }
+
+  attach(world: World): void {
+    this.#world = world;
+    world.onLog((process, text) => this.#lines.push({ process, text }));
+    world.calls.placeWith(({ process, passes }, { type }) => {
+      this.#points.push({ process, passes, isWrite: type === "written" });
+      return [];
+    });
+  }
+
+  count(when: When): number {
+    if ("logs" in when)
+      return this.#lines.filter(({ process, text }) => process === when.process && text.startsWith(when.logs)).length;
+    return this.#points.filter(({ process, passes, isWrite }) => {
+      if ("passes" in when) return process === when.process && passes === when.passes;
+      if ("says" in when) return process === (when.from ?? process) && passes.startsWith(when.says);
+      return "client" in when && process === when.client && isWrite;
+    }).length;
+  }
+}

@@ -1,0 +1,63 @@
+/** Measures how one run uses time: how long its jobs work, and which timers its processes wait for. */
+import type { Millis } from "../core/actor.ts";
+import type { Fault } from "../sim/faults/table.ts";
+import { TEST } from "./supervisor.ts";
+import type { World } from "./world.ts";
+
+export interface PendingTimer {
+  /** The role of the process that set it. */
+  readonly role: string;
+  readonly delay: Millis;
+  /** The process is a service, so the run does not wait for the timer. */
+  readonly isOfService: boolean;
+}
+
+/** Times count from the start of the fault period. */
+export class Timing {
+  /** When the body and all jobs had finished. With services, not before the end of the fault period. */
+  workedFor: Millis = 0;
+  /** When the last process was first started. */
+  lastStart: Millis = 0;
+  hasServices = false;
+  /** The periodic timers, and those that keep a process running, at the healing and at the end of the run. */
+  readonly timers: PendingTimer[] = [];
+  /** The test may expect faults to have healed after the default period, so a longer one could fail it wrongly. */
+  countsOnHealing = false;
+  /** The world's time at the start of the fault period. */
+  from: Millis = 0;
+  #lastDeadline: Millis = 0;
+
+  processStarted(now: Millis): void {
+    this.lastStart = now - this.from;
+  }
+  /** The body waits for a condition with a time limit of its own choice. */
+  bodyWaitsUntil(deadline: Millis): void {
+    this.#lastDeadline = Math.max(this.#lastDeadline, deadline);
+  }
+
+  noteTimers(world: World): void {
+    for (const { process, role, isService } of world.supervisors) {
+      if (role === TEST || !process.actor!.alive || (process.ended && !isService)) continue;
+      for (const { delay, ref, every } of process.actor!.timers)
+        if (ref || every !== undefined) this.timers.push({ role, delay, isOfService: isService });
+    }
+  }
+
+  /** Called when the body and all jobs have finished. */
+  noteEnd(world: World, defaultPeriod: Millis): void {
+    this.workedFor = world.now - this.from;
+    this.hasServices = world.supervisors.some(({ isService }) => isService);
+    const { wokeAt, now } = world.testActor;
+    const waitedUntil = Math.max(this.#lastDeadline, world.now - (now - wokeAt)) - this.from;
+    const { hits, generated } = world.coverage;
+    const lastsUntilHealed = (fault: Fault): boolean =>
+      "lasts" in fault
+        ? fault.lasts > defaultPeriod
+        : "down" in fault && fault.down > defaultPeriod && !world.clients.includes(fault.host);
+    // A body that sleeps only to start a process later checks nothing at a set time.
+    this.countsOnHealing =
+      waitedUntil > Math.max(defaultPeriod - 1, this.lastStart + 1) ||
+      world.healedAt - this.from < defaultPeriod ||
+      [...hits].some((fault) => !generated.has(fault) && lastsUntilHealed(fault));
+  }
+}

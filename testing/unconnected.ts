@@ -1,0 +1,59 @@
+/** Notices a test in which no process ever gets a ZooKeeper session, and says what they tried. */
+import { TEST } from "./supervisor.ts";
+import type { World } from "./world.ts";
+
+const LISTED_MAX = 3;
+
+/** What the processes of one run, or of all runs, have reached. */
+export class Contacts {
+  #hasProcesses = false;
+  #hasSession = false;
+  #hasClient = false;
+  #hasPeers = false;
+  readonly #unknownNames = new Set<string>();
+  readonly #dialed = new Set<string>();
+
+  static of(world: World): Contacts {
+    const contacts = new Contacts();
+    const { unknownNames, dialed } = world.backend.runtime.names;
+    for (const { process, sessions } of world.supervisors) {
+      if (process.name === TEST) continue;
+      contacts.#hasProcesses = true;
+      contacts.#hasSession ||= sessions.size > 0;
+      contacts.#hasClient ||= process.actor!.clients.size > 0;
+      contacts.#hasPeers ||= process.actor!.hasPeers;
+    }
+    for (const name of unknownNames) contacts.#unknownNames.add(name);
+    for (const address of dialed) contacts.#dialed.add(address);
+    return contacts;
+  }
+
+  add(run: Contacts): void {
+    this.#hasProcesses ||= run.#hasProcesses;
+    this.#hasSession ||= run.#hasSession;
+    this.#hasClient ||= run.#hasClient;
+    this.#hasPeers ||= run.#hasPeers;
+    for (const name of run.#unknownNames) this.#unknownNames.add(name);
+    for (const address of run.#dialed) this.#dialed.add(address);
+  }
+
+  /**
+   * `hasTried`: a process tried to connect, and the test is not one of services that only talk to each other. Undefined
+   * if a process got a session, or none was meant to.
+   */
+  get warning(): { readonly text: string; readonly hasTried: boolean } | undefined {
+    const isForZooKeeper = this.#hasClient || [...this.#dialed].some((address) => address.endsWith(":2181"));
+    const hasFailed = this.#unknownNames.size + this.#dialed.size > 0;
+    if (!this.#hasProcesses || this.#hasSession || (this.#hasPeers && !isForZooKeeper && !hasFailed)) return undefined;
+    const list = (names: Set<string>): string => [...names].slice(0, LISTED_MAX).join(", ");
+    const [unknown] = this.#unknownNames;
+    const why =
+      unknown !== undefined
+        ? `The simulation has no host ${list(this.#unknownNames)} (ENOTFOUND). If ZooKeeper is there, pass names: { "${unknown}": "server1" } to simulate.`
+        : hasFailed
+          ? `They tried ${list(this.#dialed)}; the servers are at world.connectString.`
+          : "None tried to connect.";
+    const hasTried = hasFailed && (isForZooKeeper || !this.#hasPeers);
+    return { text: `No process got a ZooKeeper session in any run. ${why}`, hasTried };
+  }
+}
