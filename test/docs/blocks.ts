@@ -9,6 +9,8 @@ export interface Block {
   readonly varies: RegExp | undefined;
   /** Whether a comment `<!-- not run: REASON -->` stands above the fence. */
   readonly notRun: boolean;
+  /** From a comment `<!-- file: NAME -->` above the fence: the block is that file, for the page's later commands. */
+  readonly file: string | undefined;
 }
 
 export function blocksOf(page: string): Block[] {
@@ -16,17 +18,19 @@ export function blocksOf(page: string): Block[] {
   const lines = page.split("\n");
   let varies: RegExp | undefined;
   let notRun = false;
+  let file: string | undefined;
   for (let i = 0; i < lines.length; i++) {
     notRun ||= /^<!-- not run: .+ -->$/.test(lines[i]!);
+    file ??= /^<!-- file: (\S+) -->$/.exec(lines[i]!)?.[1];
     const comment = /^<!-- varies: (.*) -->$/.exec(lines[i]!);
     if (comment !== null) varies = new RegExp(comment[1]!, "g");
     const fence = /^```(\S*)$/.exec(lines[i]!);
     if (fence === null) continue;
     const start = ++i;
     while (i < lines.length && lines[i] !== "```") i++;
-    blocks.push({ language: fence[1]!, text: lines.slice(start, i).join("\n"), line: start + 1, varies, notRun });
+    blocks.push({ language: fence[1]!, text: lines.slice(start, i).join("\n"), line: start + 1, varies, notRun, file });
     notRun = false;
-    varies = undefined;
+    varies = file = undefined;
   }
   return blocks;
 }

@@ -64,6 +64,10 @@ for (const page of PAGES) {
 }
 
 async function check(block: Block, next: Block | undefined): Promise<void> {
+  if (block.file !== undefined) {
+    install("fast-check");
+    return writeFileSync(path.join(place, block.file), `${block.text}\n`);
+  }
   switch (block.language) {
     case "sh":
       for (const line of block.text.split("\n")) await checkCommands(line.replace(/\s*#.*/, ""));
@@ -118,9 +122,7 @@ async function checkScript(block: Block, next: Block | undefined): Promise<void>
 
 /** A test that is shown to fail: vitest reports the text of the next block. */
 async function checkFailingTest(block: Block, next: Block): Promise<void> {
-  mkdirSync(path.join(place, "node_modules"));
-  symlinkSync(ROOT, path.join(place, "node_modules/vivarium"));
-  symlinkSync(path.join(ROOT, "node_modules/vitest"), path.join(place, "node_modules/vitest"));
+  install("vitest");
   writeFileSync(path.join(place, "lock.test.js"), block.text);
   // As in an installed package, vitest leaves Vivarium's modules to Node.
   writeFileSync(
@@ -130,6 +132,13 @@ async function checkFailingTest(block: Block, next: Block): Promise<void> {
   const { code, output } = await shell(`"${process.execPath}" node_modules/vitest/vitest.mjs run --no-color`);
   expect(normal(output, next.varies)).toContain(normal(next.text, next.varies));
   expect(code).toBe(1);
+}
+
+/** Makes the page's directory a project with Vivarium and one more package. */
+function install(name: string): void {
+  if (mkdirSync(path.join(place, "node_modules"), { recursive: true }) === undefined) return;
+  symlinkSync(ROOT, path.join(place, "node_modules/vivarium"));
+  symlinkSync(path.join(ROOT, "node_modules", name), path.join(place, "node_modules", name));
 }
 
 /** It must parse without a warning, and becomes the page's zoo.cfg. */
