@@ -97,11 +97,12 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   disk: "operation times in microseconds, and capacity in bytes",
   clocks: "per server: `drift` (parts per million), `monotonicOrigin`, `wallOrigin`, `timerSlack`",
   clients:
-    "`client1`, …, 10000 at most: each with `sessionTimeout`, `pipeline` (most requests in flight), `steps` or `plays` (a recipe), `readOnly` (accepts read-only servers) and `library` ([uses the client library](#library-clients))",
+    "`client1`, …, 10000 at most: each with `sessionTimeout`, `pipeline` (most requests in flight), `steps` or `plays` (a recipe), `readOnly` (accepts read-only servers), a [`dialect`](#dialects), or `library` ([uses the client library](#library-clients)) with `chroot` and `watchBatch`",
   faults: "the schedule: each entry has `when` and `fault`",
   calmAt: "the time in milliseconds at which all faults heal",
   sizes:
     "small internal sizes: `bytes` of turns, batches, file reads and the TCP window, `nodes` per slice, committed `txns` in memory",
+  limits: "single internal limits of the servers, which prevail over `sizes`; an unknown name lists them",
   weights: "the weight of each voter",
   quorumSasl: "true: servers authenticate each other with DIGEST-MD5",
   connectionTokens: "turns the connection throttle on, with this many tokens",

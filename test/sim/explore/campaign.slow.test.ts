@@ -11,7 +11,11 @@ import { readSettings, writeSettings } from "../../../sim/explore/settings.ts";
 import { Tally } from "../../../sim/explore/tally.ts";
 import { formatCampaign, writeJunit } from "../../../sim/explore/format-campaign.ts";
 import type { RunOptions } from "../../../sim/index.ts";
-import { drawScenario, runScenario } from "../../../sim/index.ts";
+import { drawScenario, readScenario, runScenario, writeScenario } from "../../../sim/index.ts";
+import { FOCUSES } from "../../../sim/explore/dense-focuses.ts";
+import { drawDense } from "../../../sim/explore/draw-dense.ts";
+import { SeedSearch } from "../../../sim/explore/search-seed.ts";
+import { CROSSINGS } from "../../../sim/run/crossings.ts";
 import { MARKS, LOG_MARKS } from "../../../sim/run/marks.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
 
@@ -23,6 +27,12 @@ function shard(number: number, of: number, choices: Choices = {}): CampaignRepor
   const tally = new Tally(newReport(choices, number, of));
   for (let seed = number; seed <= SEEDS; seed += of) tally.add(OUTCOMES[seed - 1]!);
   return tally.report(1, true);
+}
+function denseRun(seed: number): SeedSearch {
+  const dense = drawDense(seed, 0);
+  const search = new SeedSearch(dense.scenario, { from: 0, events: 1 });
+  search.runDense(dense);
+  return search;
 }
 const named = (report: CampaignReport, name = "one"): { name: string; report: CampaignReport } => ({ name, report });
 
@@ -67,6 +77,48 @@ test("a campaign's summary gives its fault coverage, and does not claim that unc
     expect.stringMatching(/^Injected faults that Zab does not tolerate \(lost commits\) excuse D1 .* in 2 runs$/),
     "No violation of an invariant that was not waived",
   ]);
+});
+
+test("a campaign's summary names the thresholds and modes that no run crossed", () => {
+  const report = shard(1, 1);
+  const { snapCount: runs, ...rest } = report.search!.crossed!;
+  expect(runs).toBe(OUTCOMES.flatMap((one) => one.runs).filter(({ crossed }) => crossed?.includes("snapCount")).length);
+  const summary = formatCampaign({ ...report, search: { ...report.search!, crossed: rest } }).join("\n");
+  expect(summary).toMatch(/^thresholds and modes crossed: \d+ of \d+\nnever crossed: .*\bsnapCount\b/m);
+});
+
+test("the dense runs of the first hundred seeds cross every threshold and mode, and violate nothing", () => {
+  const { crossed } = shard(1, 1).search!;
+  const missing = new Set(CROSSINGS.filter((name) => crossed![name] === undefined));
+  for (let seed = SEEDS + 1; seed <= 100 && missing.size > 0; seed++) {
+    const search = denseRun(seed);
+    expect(search.reports[0]!.violation, `seed ${seed}`).toBeUndefined();
+    for (const name of search.reports[0]!.crossed!) missing.delete(name);
+  }
+  expect([...missing]).toEqual([]);
+});
+
+test("a dense run's faults are saved with their triggers, and its file gives the same run", () => {
+  for (const seed of [1, 2, 3]) {
+    const { scenario, reports } = denseRun(seed);
+    expect(scenario.faults.length).toBeGreaterThan(drawDense(seed, 0).scenario.faults.length);
+    expect(runScenario(readScenario(writeScenario(scenario))).hash).toBe(reports[0]!.hash);
+  }
+});
+
+test("dense scenarios are valid files, and obey a campaign's options", () => {
+  for (let seed = 1; seed <= Object.keys(FOCUSES).length; seed++) {
+    const { scenario } = drawDense(seed, 0);
+    expect(readScenario(writeScenario(scenario))).toEqual(scenario);
+    const chosen = drawDense(seed, 0, {
+      servers: 5,
+      only: ["pause"],
+      config: { snapCount: 77 },
+      ensemble: { syncLimit: 9 },
+    });
+    expect(chosen.scenario).toMatchObject({ voters: 5, config: { snapCount: 77 }, ensemble: { syncLimit: 9 } });
+    expect(chosen.scenario.faults.filter(({ fault }) => fault.kind !== "pause")).toEqual([]);
+  }
 });
 
 test("merge: refuses reports of different campaigns, with the reason", () => {

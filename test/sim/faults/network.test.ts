@@ -113,3 +113,18 @@ test("a partition into overlapping pairs forms a ring, in which each host reache
   world.run({ until: 50 });
   expect(reached.toSorted()).toEqual(["ab", "ae", "ba", "bc", "cb", "cd", "dc", "de", "ea", "ed"]);
 });
+
+test.each([
+  ["reset", "reset"],
+  ["close", "peer"],
+] as const)(
+  "cutFrame with %s delivers all but the last bytes in flight, and then ends the connection",
+  (how, cause) => {
+    const { world, log } = pair([]);
+    world.at(35, () => world.host("server").run((cx) => cx.send(FIRST, new Uint8Array(100))));
+    world.run({ when: () => [...world.network.standing()].some(({ outgoing }) => outgoing.tail === 100) });
+    world.strike({ kind: "cutFrame", from: "server", to: "client", lost: 3, how });
+    world.run({ until: 39 });
+    expect(after(log, 35)).toEqual(["client got 97", `client closed 1 ${cause}`, "server closed 1 reset"]);
+  },
+);

@@ -1,0 +1,88 @@
+/** Runs of a correct ensemble in which a checker could mistake a passing state for a violation. */
+import { expect, test } from "vitest";
+import { findScenario } from "../../../scenarios/catalogue.ts";
+import { clientAt } from "../../../scenarios/client-at.ts";
+import { crashAt, faultAt } from "../../../sim/faults/records.ts";
+import type { Scenario, Step } from "../../../sim/index.ts";
+import { FAST_DISK, runScenario, scenario } from "../../../sim/index.ts";
+import { runWithHistory } from "../../support/simulated.ts";
+import { Code } from "../../../core/protocol/codes.ts";
+
+test("D6: the final comparison waits for a learner that is in the middle of a TRUNC", () => {
+  // server1 truncates a txn that the leader commits meanwhile, so both show the same zxid while server1 has no tree.
+  const report = runScenario(
+    scenario({
+      limits: { staleTreeKeptBytes: 32 },
+      disk: { ...FAST_DISK, read: [30_000, 30_000] },
+      clients: [
+        clientAt("server3", [
+          { at: 500, op: "create", path: "/a" },
+          { at: 992, op: "create", path: "/b" },
+        ]),
+      ],
+      faults: [
+        faultAt(990, { kind: "slowDisk", host: "server1", by: 10, lasts: 9 }),
+        faultAt(990, { kind: "slowDisk", host: "server2", by: 220, lasts: 9 }),
+        faultAt(999, { kind: "cut", from: "server3", to: "server1", how: "half" }),
+      ],
+      calmAt: 1000,
+      phases: [],
+    }),
+  );
+  expect(report.violation).toBeUndefined();
+  expect(report.marks.has("TRUNC")).toBe(true);
+  expect(report.crossed).toContain("staleTreeKeptBytes");
+});
+
+/** A learner gets a SNAP under steady writes, and is killed after this operation of its disk. */
+function killedAfterSnap(disk: "rename" | "sync", name: string): Scenario {
+  const faults = [
+    crashAt(60, "server1", { down: 90 }),
+    faultAt(150, { kind: "slow", from: "server3", to: "server1", by: 4, lasts: 150 }),
+    crashAt({ host: "server1", disk, name, nth: 3 }, "server1", { down: 5 }),
+  ];
+  return { ...findScenario("killed-after-a-fuzzy-snap")!.scenario, faults, calmAt: 420 };
+}
+
+test("L4: a learner that restarts on a received snapshot reports no mismatch, unless it forgot that it is fuzzy", () => {
+  const withLog = killedAfterSnap("sync", "/log.");
+  expect(runScenario(killedAfterSnap("rename", "snapshot.")).violation).toBeUndefined();
+  expect(runScenario(withLog).violation).toBeUndefined();
+  expect(runScenario(withLog, { mutants: new Set(["snap-fuzziness-unrecorded"]) }).violation?.invariant).toBe("L4");
+});
+
+test("W10: an auth packet that overtakes a write entitles the client to that write's event", () => {
+  const steps: Step[] = [
+    { at: 100, op: "addWatch", path: "/", recursive: true },
+    { at: 200, op: "create", path: "/first" },
+    { at: 200, op: "create", path: "/a", acl: "alice" },
+    { at: 200, op: "addAuth", user: "alice" },
+  ];
+  const { violation, history } = runWithHistory(scenario({ clients: [{ steps }], calmAt: 300, phases: [] }));
+  expect(violation).toBeUndefined();
+  expect(history.connections[0]!.heard).toContainEqual(expect.objectContaining({ kind: "event", path: "/a" }));
+});
+
+test("W5 and W7: a throttled setWatches or removeWatches changes no watch", () => {
+  const writes = Array.from({ length: 3 }, (_, i): Step => ({ at: 200, op: "create", path: `/n${i}` }));
+  const removal: Step = { at: 200, op: "removeWatches", path: "/a", type: "any" };
+  const watch: Step = { at: 100, op: "exists", path: "/a", watch: true };
+  const { violation, history } = runWithHistory(
+    scenario({
+      config: { requestThrottleLimit: 1, throttledOpWaitTime: 1, flushDelay: 40 },
+      clients: [
+        clientAt("server3", [watch, ...writes, removal]),
+        clientAt("server3", [
+          watch,
+          { at: 201, op: "reconnect", to: "server3" },
+          { at: 400, op: "create", path: "/a" },
+        ]),
+      ],
+      calmAt: 500,
+      phases: [],
+    }),
+  );
+  expect(violation).toBeUndefined();
+  expect(history.calls.find(({ request }) => request.op === "removeWatches")?.err).toBe(Code.THROTTLEDOP);
+  expect(history.keepAlives.filter(({ kind }) => kind === "setWatches").length).toBeGreaterThan(1);
+});
