@@ -172,9 +172,10 @@ export class Search {
    */
   #isReliable(failure: Failure): boolean {
     if (failure.size.steps + failure.size.faults > SMALL) return true;
-    const { runs } = this.#options;
-    this.#reliability ??= this.failingSeeds(this.#best, Math.min(COMPARED, runs - this.#runs), RELIABLE);
-    const reliability = this.failingSeeds(failure, Math.min(COMPARED, runs - this.#runs), RELIABLE, this.#reliability);
+    // The last runs of the limit cannot pay for a comparison, and go to further reductions.
+    if (this.#options.runs - this.#runs < (this.#reliability === undefined ? 2 : 1) * COMPARED) return true;
+    this.#reliability ??= this.failingSeeds(this.#best, COMPARED, RELIABLE);
+    const reliability = this.failingSeeds(failure, COMPARED, RELIABLE, this.#reliability);
     if (reliability < this.#reliability) return false;
     this.#reliability = reliability;
     return true;

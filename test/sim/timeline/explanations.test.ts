@@ -111,7 +111,8 @@ test("probes: a wrong packet is reported decoded, and other bytes from their fir
   );
 });
 
-test.each([5, 25, 40])("shrink: keeps to a limit of %i runs, and drops the larger scenario's description", (runs) => {
+test("shrink: keeps to its limit of runs, and drops the larger scenario's description", () => {
+  const runs = 5;
   const shrunk = shrink(POWER_LOSS, { mutants: planted("epoch-before-log"), runs })!;
   expect(shrunk.runs).toBeLessThanOrEqual(runs);
   expect(shrunk.scenario.about).toBe("");
