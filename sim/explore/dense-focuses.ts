@@ -85,6 +85,16 @@ export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
       faultAt(at, { kind: "slow", from: "follower", to: "leader", by: 20 + prng.below(30), lasts: 60 }),
     ],
   }),
+  // A client gives up on a resume that still reaches the leader, after it has resumed elsewhere.
+  "abandoned resumes": (prng) => ({
+    ensemble: { syncLimit: 6 },
+    acts: ["multi", "setData", "readBack"],
+    together: ({ servers }) => [{ op: "reconnect", to: servers[0]! }],
+    faults: ({ servers, clients, at }) => [
+      faultAt(at, { kind: "slow", from: servers[0]!, to: "leader", by: 60 + prng.below(40), lasts: 35 }),
+      ...clients.map((from) => faultAt(at + 35, { kind: "cut", from, to: servers[0]!, how: "reset" })),
+    ],
+  }),
   "DIFF from disk": (prng) => ({
     ensemble: { snapshotSizeFactor: 100, forceSnapshotSync: false },
     limits: { committedTxns: 1 + prng.below(4), logChunkBytes: 200 + prng.below(2000) },
@@ -93,15 +103,24 @@ export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
     faults: (targets) => fallBehind(prng, targets),
   }),
   "session expiry": (prng) => ({
+    // A learner stays connected while the touches and writes that it forwards come too late.
+    ensemble: { syncLimit: 12 },
     limits: { expiriesPerTurn: 1 },
     acts: ["abandon"],
     together: () => [
       { op: "create", path: "/d0/e", mode: "ephemeralSequential" },
       ...(prng.chance(1, 2) ? [{ op: "abandon" } as const] : []),
     ],
-    faults: ({ clients, tick, at }) => [
-      faultAt(at + 3, { kind: "pause", host: pick(prng, clients), lasts: 3 * tick + prng.below(4 * tick) }),
-    ],
+    faults: ({ clients, tick, at }) => {
+      const lasts = 4 * tick + prng.below(5 * tick);
+      const pause = { kind: "pause", host: pick(prng, clients), lasts } as const;
+      return [
+        faultAt(
+          at,
+          prng.chance(1, 2) ? pause : { kind: "slow", from: "follower", to: "leader", by: lasts, lasts: tick },
+        ),
+      ];
+    },
   }),
   "SNAP under writes": (prng) => ({
     config: { closeSessionTxnEnabled: true },

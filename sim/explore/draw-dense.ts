@@ -6,7 +6,7 @@ import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import { pick } from "../base/random.ts";
 import { crashAt, faultAt, isolate } from "../faults/records.ts";
-import type { ScheduledFault } from "../faults/table.ts";
+import type { Fault, ScheduledFault } from "../faults/table.ts";
 import { tickOf } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf, scenario, serversOf } from "../scenario/scenario.ts";
@@ -35,7 +35,7 @@ const WARM_UP: Millis = 40;
 /** How long a server looks for a leader before it serves read-only. */
 const READ_ONLY_AFTER: Millis = 2000;
 /** About half the number of focuses, so that neighbouring seeds do not repeat each other's. */
-const FOCUS_STRIDE = 8;
+const FOCUS_STRIDE = 9;
 const SLICING_LIMITS: readonly LimitName[] = ["snapshotNodesPerEvent", "catchUpBytesPerEvent"];
 const DISKS: readonly DiskProfile[] = [
   FAST_DISK,
@@ -171,22 +171,39 @@ function drawFaults(prng: Prng, base: Scenario, until: Millis): ScheduledFault[]
   const some = (most: number, draw: (host: string, at: Millis) => ScheduledFault): ScheduledFault[] =>
     Array.from({ length: 1 + prng.below(most) }, () => draw(pick(prng, servers), prng.below(until)));
   const faults: ScheduledFault[] = [];
+  // One link or disk lags throughout, by less than any timeout. That widens every race that it takes part in.
+  const [host, lasts, by] = [pick(prng, servers), base.calmAt, 1 + prng.below(Math.ceil(tickOf(base.config) / 4))];
+  const lags: Fault[] = [
+    { kind: "slow", from: "servers", to: host, by, lasts },
+    { kind: "slow", from: host, to: "servers", by, lasts },
+    { kind: "slowDisk", host, by: Math.ceil(by / 4), lasts },
+  ];
+  if (prng.chance(1, 2)) faults.push(faultAt(WARM_UP, pick(prng, lags)));
   // A server joins late, or falls behind while the others commit.
   if (prng.chance(1, 6)) faults.push(crashAt(0, pick(prng, servers), { down: prng.below(until) }));
-  if (prng.chance(1, 4)) faults.push(...some(2, (host, at) => crashAt(at, host, { down: 30 + prng.below(200) })));
+  if (prng.chance(1, 4)) faults.push(...some(2, (target, at) => crashAt(at, target, { down: 30 + prng.below(200) })));
   if (prng.chance(1, 4))
     faults.push(
-      ...some(4, (host, at) => {
+      ...some(4, (target, at) => {
         const [verb, name] = pick(prng, FAILING_OPERATIONS);
-        return faultAt(at, { kind: "diskError", host, verb, name, error: prng.chance(1, 3) ? "full" : "io", times: 1 });
+        return faultAt(at, {
+          kind: "diskError",
+          host: target,
+          verb,
+          name,
+          error: prng.chance(1, 3) ? "full" : "io",
+          times: 1,
+        });
       }),
     );
   if (prng.chance(1, 10))
-    faults.push(...some(2, (host, at) => faultAt(at, { kind: "stepWall", host, by: prng.below(4000) - 2000 })));
+    faults.push(
+      ...some(2, (target, at) => faultAt(at, { kind: "stepWall", host: target, by: prng.below(4000) - 2000 })),
+    );
   if (base.config.readOnlyModeEnabled === true && servers.length > 1) {
     const alone = prng.chance(1, 2) ? servers : [pick(prng, servers)];
-    for (const host of alone)
-      faults.push(faultAt(until - 100, isolate(host, servers, base.calmAt - until - prng.below(100))));
+    for (const one of alone)
+      faults.push(faultAt(until - 100, isolate(one, servers, base.calmAt - until - prng.below(100))));
   }
   // The last restart shows what the disks hold.
   if (prng.chance(1, 3)) faults.push(crashAt(base.calmAt - 1, "servers", { power: "nothing", down: 1 }));
