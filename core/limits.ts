@@ -45,7 +45,7 @@ const WATCHES_REMOVED_AT_ONCE = 100;
 export const ITEMS_PAUSE: number = 1;
 /** The child list of a node with so many children is cached, up to a total size. */
 const CHILD_LIST_CACHED_FROM = 500;
-export const CHILD_LISTS_BYTES: number = 32 * 1024 * 1024;
+const CHILD_LISTS_BYTES = 32 * 1024 * 1024;
 /** A multiRead whose results come to more than this is answered with an error instead. */
 export const MULTI_READ_REPLY_MAX_BYTES: number = 16 * 1024 * 1024;
 /** When this much unparsed input waits on a throttled connection, its socket is paused. */

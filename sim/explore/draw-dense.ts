@@ -5,6 +5,7 @@
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import { pick } from "../base/random.ts";
+import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import { crashAt, faultAt, isolate } from "../faults/records.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
 import { tickOf } from "../scenario/bounds.ts";
@@ -104,7 +105,9 @@ function drawSettings(
   const observers = focus.observers ?? (oneIn(4) ? 1 : 0);
   // With three voters, the clients find room at other servers.
   const maxCnxns = voters > 2 && oneIn(10) && { maxCnxns: 2 };
-  const config = drawDenseConfig(prng.fork("config"), { ...maxCnxns, ...focus.config, ...options.config });
+  // A campaign's own settings, such as a low initLimit, may not work with the shortest ticks.
+  const tick = (options.config ?? options.ensemble) && { tickTime: FAST_ENSEMBLE.tickTime };
+  const config = drawDenseConfig(prng.fork("config"), { ...tick, ...maxCnxns, ...focus.config, ...options.config });
   const isStatic = config.reconfigEnabled !== true;
   const leaderServes = voters > 2 && !maxCnxns && isStatic && oneIn(10) && { leaderServes: false };
   const drawn = drawDenseEnsemble(prng.fork("ensemble"), config);

@@ -170,13 +170,13 @@ export function changeSince({ build, choices, failures }: CampaignReport): strin
   return undefined;
 }
 
-/** The first seed has a random schedule, and the second a small scenario with derived runs. */
+/** The first seed has a random schedule, and the second a small scenario with derived and dense runs. */
 export const FINGERPRINT_SEEDS: readonly number[] = [1, 3];
 let cachedFingerprint: string | undefined;
 
 /** A hash of a few runs, which changes with the build's protocol, generators, planner or latencies. */
 export function fingerprint(): string {
-  cachedFingerprint ??= FINGERPRINT_SEEDS.flatMap((seed) => exploreSeed(seed, {}).runs)
+  cachedFingerprint ??= FINGERPRINT_SEEDS.flatMap((seed, i) => exploreSeed(seed, { planner: i > 0 }).runs)
     .reduce((sum, { hash }) => BigInt.asUintN(64, sum + BigInt(hash)), 0n)
     .toString(16);
   return cachedFingerprint;
