@@ -245,7 +245,8 @@ export class Coverage {
       warnings.push(
         "No generated fault struck: the runs ended first. Await all work, or mark services with daemon: true.",
       );
-    if (totals.runs > 0 && [...this.#known.values()].reduce((sum, runs) => sum + runs, 0) === totals.runs)
+    // A single run may be one example of a fast-check property.
+    if (totals.runs > 1 && [...this.#known.values()].reduce((sum, runs) => sum + runs, 0) === totals.runs)
       warnings.push("Every run ended with a known finding, so nothing after it was tested.");
     const unconnected = this.#contacts.warning;
     // A test with faults of its own may keep its processes from connecting on purpose.

@@ -135,11 +135,12 @@ export async function runTest<Values>(
     name,
     test?.runner === "jest" ? (options.name ?? "simulation") : name,
   );
+  // A replay is asked for to see the failure, also a known one.
+  if (replayed !== undefined) plan.known = [];
   if (kind !== undefined) {
     const { simulateForReal } = await import("./backend/real-run.ts");
-    for (const saved of replayed === undefined
-      ? [...regressions.map((one) => one.saved), undefined]
-      : [replayed.saved]) {
+    const savedRuns = replayed === undefined ? [...regressions.map((one) => one.saved), undefined] : [replayed.saved];
+    for (const saved of savedRuns) {
       const fixed = saved === undefined ? { ...plan, seed: from } : planOf(plan, saved);
       const seeds = seedsOfShard(fixed.seed, requested ?? 1, settings.shard);
       const bodyFor = (seed: number): Promise<Body> => bodyOf({ ...plan, seed }, subject, saved);
@@ -150,9 +151,7 @@ export async function runTest<Values>(
   }
   if (replayed !== undefined) {
     const { saved } = replayed;
-    // A replay is asked for to see the failure, also a known one.
-    const plain = { ...plan, known: [], seed: saved.seed };
-    const run = await replay(name, planOf(plain, saved), await bodyOf(plain, subject, saved));
+    const run = await replay(name, planOf(plan, saved), await bodyOf({ ...plan, seed: saved.seed }, subject, saved));
     const what = describeUnstruck(replayed, run);
     if (what !== undefined) {
       const property = "no warnings";
@@ -186,8 +185,7 @@ export async function runTest<Values>(
     const hasSlowChecks = isExample ? !watched.has(name) : nth <= WATCHED_FIRST || nth % WATCHED_EVERY === 0;
     if (isExample) watched.add(name);
     const observers = (): RunObserver[] => [runChecks(fileHistory), ...(hasSlowChecks ? [selfCheck()] : [])];
-    const planned = { ...plan, ...next.value };
-    const { values, outcome, foundWith } = await runSeed(planned, subject, observers);
+    const { values, outcome, foundWith } = await runSeed({ ...plan, ...next.value }, subject, observers);
     coverage.add(outcome.coverage);
     if (outcome.violation === undefined) {
       next = plans.next(outcome);

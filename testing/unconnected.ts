@@ -1,4 +1,5 @@
 /** Notices a test in which no process ever gets a ZooKeeper session, and says what they tried. */
+import { clientAddressOf } from "../sim/ensemble/ensemble.ts";
 import { TEST } from "./supervisor.ts";
 import type { World } from "./world.ts";
 
@@ -10,12 +11,17 @@ export class Contacts {
   #hasSession = false;
   #hasClient = false;
   #hasPeers = false;
+  #hasDialedServer = false;
   readonly #unknownNames = new Set<string>();
   readonly #dialed = new Set<string>();
 
   static of(world: World): Contacts {
     const contacts = new Contacts();
-    const { unknownNames, dialed } = world.backend.runtime.names;
+    const { names } = world.backend.runtime;
+    const { unknownNames, dialed } = names;
+    contacts.#hasDialedServer = [...dialed].some((address) =>
+      world.servers.some((server) => names.addressOf(address) === clientAddressOf(server)),
+    );
     for (const { process, sessions } of world.supervisors) {
       if (process.name === TEST) continue;
       contacts.#hasProcesses = true;
@@ -33,12 +39,13 @@ export class Contacts {
     this.#hasSession ||= run.#hasSession;
     this.#hasClient ||= run.#hasClient;
     this.#hasPeers ||= run.#hasPeers;
+    this.#hasDialedServer ||= run.#hasDialedServer;
     for (const name of run.#unknownNames) this.#unknownNames.add(name);
     for (const address of run.#dialed) this.#dialed.add(address);
   }
 
   /**
-   * `hasTried`: a process tried to connect, and the test is not one of services that only talk to each other. Undefined
+   * `hasTried`: a process tried to connect where no server is, and the test is not one of services that only talk to each other. Undefined
    * if a process got a session, or none was meant to.
    */
   get warning(): { readonly text: string; readonly hasTried: boolean } | undefined {
@@ -51,9 +58,9 @@ export class Contacts {
       unknown !== undefined
         ? `The simulation has no host ${list(this.#unknownNames)} (ENOTFOUND). If ZooKeeper is there, pass names: { "${unknown}": "server1" } to simulate.`
         : hasFailed
-          ? `They tried ${list(this.#dialed)}; the servers are at world.connectString.`
+          ? `They tried ${list(this.#dialed)}${this.#hasDialedServer ? "" : "; the servers are at world.connectString"}.`
           : "None tried to connect.";
-    const hasTried = hasFailed && (isForZooKeeper || !this.#hasPeers);
+    const hasTried = hasFailed && !this.#hasDialedServer && (isForZooKeeper || !this.#hasPeers);
     return { text: `No process got a ZooKeeper session in any run. ${why}`, hasTried };
   }
 }

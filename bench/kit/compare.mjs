@@ -1,12 +1,12 @@
 // node bench/kit/compare.mjs OTHER_CHECKOUT
-// CPU time of one lock test in this build and in another, run alternately.
+// CPU time of one lock test with the default options in this build and in another, run alternately.
 import { execFileSync } from "node:child_process";
 import path from "node:path";
 
 const TEST = `
   import { Mutex } from "vivarium/recipes";
   import { exclusive, simulate } from "vivarium/testing";
-  await simulate({ runs: 200 }, (world) => {
+  await simulate({}, (world) => {
     const section = exclusive(world, "the lock");
     const main = async ({ connect, sleep }) => {
       const zk = await connect({ sessionTimeout: 1000 });

@@ -93,7 +93,9 @@ test("known: the search counts a known finding, and goes on to the next bug", as
 test("known: warnings name an entry that never matches, and a search that it always ends", async () => {
   const unused = await simulate({ ...ONCE, strict: true, known: ["gone"] }, queue("persistent"));
   expect(unused.warnings).toEqual(["No run had the known finding gone. If it is fixed, remove it from known."]);
-  const always = simulate({ ...ONCE, strict: true, known: ["p: x"] }, (world) => world.reportViolation("p", "x"));
+  const always = simulate({ ...ONCE, runs: 2, strict: true, known: ["p: x"] }, (world) =>
+    world.reportViolation("p", "x"),
+  );
   expect(await messageOf(always)).toContain("Every run ended with a known finding");
   await expect(simulate({ known: [""] }, buggy)).rejects.toThrow("empty text would match every finding");
 });

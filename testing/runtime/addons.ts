@@ -67,7 +67,10 @@ function guarded(value: unknown, check: () => void, seen: Map<unknown, unknown>)
       ? value
       : new Proxy(value, {
           apply: (...args) => (check(), Reflect.apply(...args) as unknown),
-          construct: (...args) => (check(), Reflect.construct(...args) as object),
+          construct: (...args) => (
+            check(),
+            withGuardedMethods(Reflect.construct(...args) as object, value.prototype, seen)
+          ),
         });
   seen.set(value, result);
   for (const [key, { value: member }] of Object.entries(Object.getOwnPropertyDescriptors(value))) {
@@ -76,6 +79,15 @@ function guarded(value: unknown, check: () => void, seen: Map<unknown, unknown>)
     if (replacement !== member) Reflect.defineProperty(value as object, key, { value: replacement });
   }
   return result;
+}
+
+/** The methods of a Node-API class cannot be replaced in its prototype, so each instance gets the guarded ones. */
+function withGuardedMethods(instance: object, prototype: object | undefined, seen: Map<unknown, unknown>): object {
+  for (const [key, { value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype ?? {}))) {
+    if (key !== "constructor" && typeof value === "function" && seen.has(value) && Reflect.get(instance, key) === value)
+      Reflect.defineProperty(instance, key, { value: seen.get(value), configurable: true, writable: true });
+  }
+  return instance;
 }
 
 /** The package that the file is in, or else the file's own name. */

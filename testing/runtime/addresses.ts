@@ -22,7 +22,7 @@ export class Addresses {
   /** The names that processes under test have looked up in vain. */
   readonly unknownNames: Set<string> = new Set();
   /** The addresses that they have dialed, other than each other's. */
-  readonly dialed: Set<string> = new Set();
+  readonly dialed: Set<Address> = new Set();
   readonly #servers: readonly string[];
   readonly #ips = new Map<string, string>();
   readonly #hosts = new Map<string, string>();

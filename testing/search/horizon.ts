@@ -121,6 +121,11 @@ export class Horizon {
     return `Faults end after ${this.#period} ms, before a timer of ${delay} ms in ${role} fires. Shorten the timer in the test. ${this.#advice(delay).replace("To", "Or, to")}`;
   }
 
+  /** A job's timer fires before the run ends, but a service's may not. */
+  get isLateTimerOfService(): boolean {
+    return this.#longest?.isOfService === true;
+  }
+
   #advice(time: Millis): string {
     const period = Math.ceil((time + this.#margin) / 1000) * 1000;
     return `To reach it, set faultPeriod: ${period}, and let the body expect no recovery before then.`;

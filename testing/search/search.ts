@@ -105,10 +105,11 @@ export class Search {
     const { isExhaustive, isGenerated } = this.#options;
     yield* isExhaustive ? this.#exhaustive() : this.#sample();
     if (!isGenerated) return;
-    const { lateWork, lateTimer } = this.#horizon;
+    const { lateWork, lateTimer, isLateTimerOfService } = this.#horizon;
     if (lateWork !== undefined && !isExhaustive) this.advisories.push(lateWork);
     // If the processes did nothing else, the timer holds all that there was to test.
-    if (lateTimer !== undefined) (this.#hasSeenWork ? this.advisories : this.warnings).push(lateTimer);
+    if (lateTimer !== undefined)
+      (isLateTimerOfService && !this.#hasSeenWork ? this.warnings : this.advisories).push(lateTimer);
   }
 
   *#sample(): Runs {

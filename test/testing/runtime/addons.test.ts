@@ -36,6 +36,8 @@ function loadAddon(name: string, binary: Buffer) {
       calls.push("init");
     }
   }
+  // As Node-API defines methods.
+  if (name !== "zookeeper") Object.freeze(Client.prototype);
   const real = require.extensions[".node"];
   require.extensions[".node"] = (module) => (module.exports = { Client, open: () => calls.push("open") });
   try {
