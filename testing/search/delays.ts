@@ -1,5 +1,5 @@
 /**
- * Places random short delays at fault points, for the races that a run without faults does not show (see races.ts):
+ * Places random short delays at fault points, for the races that no run shows (see races.ts):
  * those that need several delays, a timer, or the recovery from a fault.
  */
 import type { Millis } from "../../core/actor.ts";

@@ -116,7 +116,7 @@ export class Horizon {
   }
   /** A warning about a timer that fires only after the faults, or never. */
   get lateTimer(): string | undefined {
-    if (this.#longest === undefined || this.#longest.delay < this.#period) return undefined;
+    if (this.#longest === undefined || this.#longest.delay <= this.#period) return undefined;
     const { role, delay } = this.#longest;
     return `Faults end after ${this.#period} ms, before a timer of ${delay} ms in ${role} fires. Shorten the timer in the test. ${this.#advice(delay).replace("To", "Or, to")}`;
   }

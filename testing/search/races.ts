@@ -1,5 +1,5 @@
 /**
- * Finds the races in a run without faults. In a race, another process uses a node soon after a process has made two
+ * Finds the races in a run. In a race, another process uses a node soon after a process has made two
  * calls. A delay between the two calls then puts the other process's call between them.
  */
 import type { Millis } from "../../core/actor.ts";
@@ -11,7 +11,7 @@ import type { ProcessPoint } from "./schedule.ts";
 export interface Race {
   /** The reply or event after which the process is delayed. */
   readonly point: ProcessPoint;
-  /** The kinds of that point and of the other process's call. Races of one group are alike. */
+  /** The kinds of the calls that make the race. Races of one group are alike. */
   readonly group: string;
   readonly weight: number;
   /** The delay that ends just after the other call. */
@@ -27,6 +27,8 @@ const LOOK_AHEAD_MAX = 400;
 interface Gap {
   readonly point: ProcessPoint;
   readonly next: ProcessPoint;
+  /** The kind of the point of the process's previous gap. It tells apart lines of code that make the same calls. */
+  readonly after: string;
   endedAt: number;
 }
 
@@ -34,7 +36,7 @@ interface Gap {
 export function findRaces(points: readonly ProcessPoint[]): Race[] {
   /** By the other call, the process and the kind of its point. Of a loop's passes, only the last before that call is kept. */
   const races = new Map<string, Race>();
-  for (const { point, next, endedAt } of gapsOf(points)) {
+  for (const { point, next, after, endedAt } of gapsOf(points)) {
     // A pause would make `exclusive` ignore the process for a while. But a much later request would miss a slow link.
     const isPrompt = next.at - point.at < SETTLED && point.delays.includes("late-request");
     const delay = isPrompt || !point.delays.includes("short-pause") ? "late-request" : "short-pause";
@@ -44,7 +46,7 @@ export function findRaces(points: readonly ProcessPoint[]): Race[] {
       const weight = other.process !== point.process && endsCall(other) ? weightOf(point, next, other) : 0;
       if (weight === 0) continue;
       const key = `${endedAt + i} ${point.process} ${point.kind}`;
-      const group = `${point.kind} ${next.kind} ${other.kind}`;
+      const group = `${after} ${point.kind} ${next.kind} ${other.kind}`;
       races.delete(key);
       races.set(key, { point, group, weight, schedule: () => point.scheduleOf(delay, length) });
     }
@@ -59,6 +61,7 @@ function endsCall({ type }: ProcessPoint): boolean {
 function gapsOf(points: readonly ProcessPoint[]): Gap[] {
   const gaps: Gap[] = [];
   const latest = new Map<string, ProcessPoint>();
+  const previous = new Map<string, string>();
   const unanswered = new Map<string, Gap>();
   for (const [i, point] of points.entries()) {
     const { process, type, call, delays } = point;
@@ -66,7 +69,8 @@ function gapsOf(points: readonly ProcessPoint[]): Gap[] {
     if (endsCall(point)) unanswered.delete(process);
     if (type === "request" || type === "close") {
       if (!latest.has(process)) continue;
-      gaps.push({ point: latest.get(process)!, next: point, endedAt: i });
+      gaps.push({ point: latest.get(process)!, next: point, after: previous.get(process) ?? "", endedAt: i });
+      previous.set(process, latest.get(process)!.kind);
       if (type === "request") unanswered.set(process, gaps.at(-1)!);
       latest.delete(process);
     } else if ((call !== undefined || type === "connected") && delays.length > 0) latest.set(process, point);
@@ -94,35 +98,50 @@ function conflict(a: ProcessPoint, b: ProcessPoint): boolean {
   return x.path.startsWith(y.path) || y.path.startsWith(x.path);
 }
 
+/** A race, with the seed and the faults of the run that it was found in. */
+export interface QueuedRace extends Race {
+  readonly seed: number;
+  readonly faults: readonly ScheduledFault[];
+}
+
+/** Of a race that needs other faults first, as a share of its weight. */
+const AFTER_FAULTS = 3 / 8;
+/** A race in which the order of two calls only changes is not worth other faults. */
+const AFTER_FAULTS_FROM = 4;
+
 /** Hands out each race once, from the group that was tried least for its weight. */
 export class RaceQueue {
   readonly #prng: Prng;
-  /** Kept when a new run's races replace the old ones. */
-  readonly #attempts = new Map<string, number>();
-  #groups: Race[][] = [];
+  readonly #groups = new Map<string, { races: QueuedRace[]; attempts: number }>();
 
   constructor(prng: Prng) {
     this.#prng = prng;
   }
 
-  fill(races: readonly Race[]): void {
-    const groups = new Map<string, Race[]>();
+  /** The races of a run without faults replace those of their groups. A run with faults adds only new groups. */
+  add(races: readonly Race[], seed: number, faults: readonly ScheduledFault[] = []): void {
+    const filled = new Set<string>();
     for (const race of races) {
-      if (!groups.has(race.group)) groups.set(race.group, []);
-      groups.get(race.group)!.push(race);
+      const known = this.#groups.get(race.group);
+      if (!filled.has(race.group)) {
+        if (faults.length > 0 && (known !== undefined || race.weight < AFTER_FAULTS_FROM)) continue;
+        this.#groups.set(race.group, { races: [], attempts: known?.attempts ?? 0 });
+        filled.add(race.group);
+      }
+      const weight = race.weight * (faults.length > 0 ? AFTER_FAULTS : 1);
+      this.#groups.get(race.group)!.races.push({ ...race, weight, seed, faults });
     }
-    this.#groups = [...groups.values()];
   }
 
-  take(): Race | undefined {
-    const groups = this.#groups.filter(({ length }) => length > 0);
+  take(): QueuedRace | undefined {
+    const groups = [...this.#groups.values()].filter(({ races }) => races.length > 0);
     if (groups.length === 0) return undefined;
-    const attemptsOf = ([race]: readonly Race[]): number => this.#attempts.get(race!.group) ?? 0;
-    const ranks = groups.map((group) => (attemptsOf(group) + 0.5 + this.#prng.below(100) / 1000) / group[0]!.weight);
+    const ranks = groups.map(
+      ({ races, attempts }) => (attempts + 0.5 + this.#prng.below(100) / 1000) / races[0]!.weight,
+    );
     const group = groups[ranks.indexOf(Math.min(...ranks))]!;
-    const attempts = attemptsOf(group);
-    this.#attempts.set(group[0]!.group, attempts + 1);
+    const { races } = group;
     // After the last race, no later call repairs the damage. The first tests the start-up.
-    return group.splice([group.length - 1, 0][attempts] ?? this.#prng.below(group.length), 1)[0];
+    return races.splice([races.length - 1, 0][group.attempts++] ?? this.#prng.below(races.length), 1)[0];
   }
 }

@@ -22,6 +22,8 @@ import { delayNamesAt, faultNamesAt, faultsAt } from "./point-faults.ts";
 /** Times count from the start of the fault period. */
 export interface ProcessPoint extends FaultPoint, Pick<Passed, "type"> {
   readonly process: string;
+  /** The trigger that identifies the point in a run with the same seed and faults. */
+  readonly when: CallPoint;
   readonly call: Passed["call"];
   readonly at: Millis;
   /** The session timeout of the process, or the one to expect. */
@@ -142,6 +144,7 @@ function injectAtPoints(
       faults: faultNamesAt(site, allowed),
       type: passed.type,
       process: when.process,
+      when,
       call: passed.call,
       at: world.now - from,
       session: site.session ?? (site.longestSession || world.scaled(DEFAULT_SESSION)),

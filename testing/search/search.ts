@@ -7,6 +7,7 @@
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
+import type { CallPoint } from "../../sim/faults/when.ts";
 import type { Coverage } from "../../sim/search/coverage.ts";
 import type { RunState } from "../../sim/search/online-planner.ts";
 import { OnlinePlanner } from "../../sim/search/online-planner.ts";
@@ -40,7 +41,6 @@ export interface SearchOptions {
 
 /** A run without faults, with the points at which a fault can strike and the kinds that it passed only later. */
 interface Probed {
-  readonly seed: number;
   readonly points: readonly ProcessPoint[];
   readonly races: readonly Race[];
   readonly lateKinds: number;
@@ -71,7 +71,9 @@ export class Search {
   readonly #delays: Delays;
   readonly #races: RaceQueue;
   readonly #horizon: Horizon;
-  #probed: Probed = { seed: 0, points: [], races: [], lateKinds: 0 };
+  #probed: Probed = { points: [], races: [], lateKinds: 0 };
+  /** The points of the current run at which a fault could strike. */
+  readonly #passed: ProcessPoint[] = [];
   #everydayEvents = 0;
   #isComplete = false;
   #hasSeenWork = false;
@@ -122,11 +124,15 @@ export class Search {
       const mayProbe = isGenerated && count >= PLANNED_FROM && nth > 0 && strategy !== "everyday";
       if (mayProbe && (this.#horizon.needsProbe || nth % PROBE_EVERY === 1)) {
         yield* this.#probe(seed);
-        this.#races.fill(this.#probed.races);
+        this.#races.add(this.#probed.races, seed);
         continue;
       }
-      const { hash, coverage } = yield { seed, ...this.#lasting(), ...(isGenerated && this.#plan(strategy)) };
+      const run = { seed, ...this.#lasting(), ...(isGenerated && this.#plan(strategy)) };
+      const { hash, coverage, faults } = yield run;
       if (isGenerated) this.#horizon.learn(coverage.timing);
+      // Some code is reached only after a fault or a delay, and has races of its own.
+      const points = this.#passed.splice(0);
+      if (run.search?.draws === "nothing" && faults.length > 0) this.#races.add(findRaces(points), run.seed, faults);
       firstHash ??= hash;
     }
     if (repeats && (yield { seed: first }).hash !== firstHash)
@@ -144,8 +150,14 @@ export class Search {
     const race = strategy === "race" ? this.#races.take() : undefined;
     if (race !== undefined) {
       delays.countTried(race.point.kind);
-      // With the probe's seed, the run is the same up to the delay.
-      return { seed: this.#probed.seed, faults: race.schedule(), drawn: true };
+      const faults = [...race.faults, ...race.schedule()];
+      const observe = this.#chooser(planner.observe(), delays.observe());
+      const choose: RunSearch["choose"] = (point, state) => {
+        observe(point, state);
+        return faults.filter(({ when }) => isSamePoint(when as CallPoint, point.when));
+      };
+      // With the same seed and faults, the run is the same up to the delay.
+      return { seed: race.seed, ...atPoints(choose) };
     }
     if (delays.hasPoints && (strategy === "delays" || (strategy === "race" && prng.chance(1, 3))))
       return atPoints(this.#chooser(planner.observe(), delays.scattered()));
@@ -182,11 +194,9 @@ export class Search {
   *#probe(seed: number): Runs {
     const { period, sees } = this.#horizon.probe();
     const observe = this.#chooser(this.#planner.observe(), this.#delays.observe());
-    const points: ProcessPoint[] = [];
     const [kinds, late] = [new Set<string>(), new Set<string>()];
     const choose: RunSearch["choose"] = (point, state) => {
       const isOpen = sees(point) && state !== "closed";
-      if (isOpen) points.push(point);
       if (isOpen) kinds.add(point.kind);
       else if (!kinds.has(point.kind) && point.faults.length > 0) late.add(point.kind);
       return observe(point, isOpen ? state : "closed");
@@ -194,7 +204,8 @@ export class Search {
     const { isExhaustive } = this.#options;
     const { coverage } = yield { seed, ...this.#lasting(period), search: { draws: "nothing", isExhaustive, choose } };
     this.#horizon.learn(coverage.timing);
-    this.#probed = { seed, points, races: findRaces(points), lateKinds: late.size };
+    const points = this.#passed.splice(0);
+    this.#probed = { points, races: findRaces(points), lateKinds: late.size };
   }
 
   #lasting(period: Millis = this.#horizon.period): Pick<NextRun, "learnedPeriod"> {
@@ -209,6 +220,7 @@ export class Search {
     const prng = this.#prng;
     return (point, state) => {
       this.#hasSeenWork ||= point.process !== TEST && !["idle", "connected", "close"].includes(point.type);
+      if (state !== "closed") this.#passed.push(point);
       const fault = chooseFault(point, state);
       if (fault === undefined) return chooseDelay(point, state);
       if (fault !== "crash" || !(restartsLate || prng.chance(1, 4))) return point.scheduleOf(fault);
@@ -250,4 +262,8 @@ export class Search {
       `The exhaustive search stopped after ${count} runs. It needs runs: ${needed}.`,
     );
   }
+}
+
+function isSamePoint(a: CallPoint, b: CallPoint): boolean {
+  return a.nth === b.nth && a.process === b.process && a.passes === b.passes;
 }

@@ -152,6 +152,23 @@ export const TIMING_BUGS: readonly ReportedBug[] = [
     },
   },
   {
+    name: "the loser of a race to create a node then updates it without a version",
+    violates: "no member is dropped",
+    body(world, isFixed) {
+      const join = async (zk: ZooKeeper, { name }: Environment) => {
+        const node = await zk.getData("/members").catch(ignore("NONODE"));
+        if (node === undefined && (await zk.create("/members", name).catch(ignore("NODEEXISTS")))) return;
+        // Only a process that has found no node and then failed to create it reads twice.
+        const seen = node ?? (await zk.sync("/members").then(() => zk.getData("/members")));
+        const version = isFixed || node !== undefined ? seen.stat.version : -1;
+        if (!textOf(seen).includes(name)) await zk.setData("/members", `${textOf(seen)} ${name}`, { version });
+      };
+      for (const [i, name] of ["ann", "bob", "cy"].entries()) job(world, name, 400 * i, join);
+      const count = () => world.tree("/members").get("/members")!.data!.split(" ").length;
+      eventually(world, "no member is dropped", () => count() === 3, 1000);
+    },
+  },
+  {
     name: "an attempt that has timed out still creates its node, which blocks the lock",
     violates: LIVENESS,
     body(world, isFixed) {
