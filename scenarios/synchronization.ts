@@ -295,6 +295,37 @@ export const SYNCHRONIZATION: readonly NamedScenario[] = [
     never: ["repaired from a leader"],
     mutant: "snap-fuzziness-unrecorded",
   },
+  {
+    scenario: scenario({
+      name: "observer-meets-replaced-leader",
+      about: "An observer reaches only a leader that has been replaced and lacks a commit. It keeps its own history.",
+      observers: 1,
+      ensemble: { syncLimit: 12 },
+      network: { ...FAST_NETWORK, connectTimeout: [20_000, 30_000] },
+      clients: [
+        {
+          steps: [
+            { at: 500, op: "reconnect", to: "server1" },
+            { at: 750, op: "create", path: "/a" },
+          ],
+        },
+      ],
+      faults: [
+        partitionAt(300, ["server3"], ["server1", "server2"], { lasts: 1100 }),
+        partitionAt(300, ["server3"], ["server4"], { lasts: 480 }),
+        // The others leave server3 at once, and it does not notice.
+        ...["server1", "server2", "server4"].map((from) =>
+          faultAt(300, { kind: "cut", from, to: "server3", how: "half" }),
+        ),
+        partitionAt(800, ["server4"], ["server1", "server2"], { lasts: 600 }),
+        faultAt(800, reset("server4", "server2")),
+      ],
+      calmAt: 1400,
+      phases: [],
+    }),
+    shows: ["observer", "epoch changed"],
+    never: ["history set aside"],
+  },
 ];
 
 /** Creates `nodes` from 60 ms on. From 150 ms on, sets one of them in every `every` ms. */

@@ -4,6 +4,7 @@
  * the ids shows whether two histories with the same zxids have diverged. Apache and earlier releases ignore the file.
  * Without it the history's origin is unknown, which costs a SNAP at most.
  */
+import type { Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { counterOf, epochOf, nextZxid, parseZxidHex, ZXID_ZERO, zxidHex } from "../base/zxid.ts";
@@ -26,6 +27,8 @@ export class Lineage {
   committed: Zxid = ZXID_ZERO;
   /** This history has diverged from the running ensemble's. This server does not vote until it has the leader's. */
   isOther = false;
+  /** Since when a leader of an earlier epoch has lacked committed txns of this history. Kept in memory only. */
+  doubted: { readonly epoch: number; readonly since: Millis } | undefined;
   /** Set if data of this epoch was copied in ("seeded") without epoch files, and no leader has been followed since. */
   seededEpoch: number | undefined;
   /** This process has served with this history. Not stored. */

@@ -288,6 +288,14 @@ export class Learner implements Role {
     const { repair, lineage } = this.#host;
     const spans = this.#leaderTakesExtensions && data !== null ? parseSpans(readTextData(data)) : undefined;
     const leader = { spans, maySkipZxids: !this.#leaderTakesExtensions };
+    const { initLimit, syncLimit } = this.#host.ensemble;
+    const doubt = this.#ownHistory.whyDoubted(
+      cx.now,
+      this.#epoch,
+      zxid,
+      (initLimit + syncLimit) * this.#host.config.tickTime,
+    );
+    if (doubt !== undefined) return this.#leave(cx, doubt);
     if (type === PacketType.snap) {
       cx.facts.synced("snap", zxid);
       this.#phase = "receiving";

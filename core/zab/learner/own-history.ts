@@ -4,6 +4,7 @@
  * learner compares their lineages: lists of `Spans`, each an epoch with a random id that its leader chose. By these, a
  * txn is `shared` with the leader, `dropped` by a later leader, or from an `other` history, where it may be committed.
  */
+import type { Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { epochOf, formatZxid } from "../../base/zxid.ts";
 import type { Bugs } from "../../mutants.ts";
@@ -13,7 +14,7 @@ import { TreeSample } from "../../tree/ancestry.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import type { RoleHost } from "../role.ts";
 
-type Host = Pick<RoleHost, "lineage" | "state">;
+type Host = Pick<RoleHost, "epochs" | "lineage" | "state">;
 
 /** Whether a bug is planted (to test the simulator) that these checks would hide. They are then skipped. */
 export function trustsZxids(bugs: Bugs): boolean {
@@ -28,6 +29,19 @@ export class OwnHistory {
 
   constructor(host: Host) {
     this.#host = host;
+  }
+
+  /**
+   * Why a leader of `epoch`, whose history ends at `zxid`, is not followed yet. Only a server without a vote gets here with
+   * a later epoch of its own. A leader that lacks its commits has then either been replaced, and notices that within
+   * `patience`, or leads another history. Only that is a reason to set files aside.
+   */
+  whyDoubted(now: Millis, epoch: number, zxid: Zxid, patience: Millis): string | undefined {
+    const { lineage, epochs } = this.#host;
+    if (epoch >= epochs.current || zxid >= lineage.committed || lineage.isOther) return undefined;
+    if (lineage.doubted?.epoch !== epoch) lineage.doubted = { epoch, since: now };
+    if (now - lineage.doubted.since > patience) return undefined;
+    return `the leader of epoch ${epoch} lacks ${formatZxid(lineage.committed)}, and may have been replaced`;
   }
 
   /** Why a DIFF, or a TRUNC to `cut`, cannot be accepted. `theirs` is undefined if the leader keeps no lineage. */
