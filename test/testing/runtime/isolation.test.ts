@@ -31,7 +31,10 @@ test("a process's directory is empty in each run, survives restarts, and is remo
     };
     expect(await world.process("../ann", main, { restartAfter: 1 }).done).toEqual(["start-1", "start-2"]);
   }, 2);
-  expect([warnings, directories.map((directory) => fs.existsSync(directory))]).toEqual(["", [false, false]]);
+  expect([warnings, directories.map((directory) => fs.existsSync(directory))]).toEqual([
+    "../ann died without any fault, and restartAfter hid it: Error: process.exit(1)",
+    [false, false],
+  ]);
 });
 
 test("reading an earlier run's file gets a warning with the line, except logs and rewritten files", async () => {
