@@ -61,7 +61,7 @@ const RANDOM_ONE_IN = 2;
 /** The planner's budget of simulator events: about four runs of a small scenario. */
 const EVENTS_PER_SEED = 10_000;
 /** No dense run starts once a seed's dense runs have had this many events. They then have about two thirds of its time. */
-const DENSE_EVENTS = 9000;
+const DENSE_EVENTS = 11_000;
 
 /** The seed's first scenario, from which the planner derives the others. */
 export function scenarioOf(seed: number, choices: Choices): Scenario {

@@ -86,3 +86,29 @@ test("W5 and W7: a throttled setWatches or removeWatches changes no watch", () =
   expect(history.calls.find(({ request }) => request.op === "removeWatches")?.err).toBe(Code.THROTTLEDOP);
   expect(history.keepAlives.filter(({ kind }) => kind === "setWatches").length).toBeGreaterThan(1);
 });
+
+test("data model: a create behind an unapplied multi may overshoot a quota by all of the multi's nodes", () => {
+  const quota = "/zookeeper/quota/a";
+  const limits = {
+    op: "create",
+    path: `${quota}/zookeeper_limits`,
+    data: "count=-1,bytes=-1=;countHardLimit=2",
+  } as const;
+  const steps: Step[] = [
+    {
+      at: 100,
+      op: "multi",
+      ops: [{ op: "create", path: quota }, limits, { op: "create", path: `${quota}/zookeeper_stats` }],
+    },
+    { at: 100, op: "create", path: "/a" },
+    { at: 200, op: "multi", ops: Array.from({ length: 8 }, (_, i) => ({ op: "create", path: `/a/n${i}` })) },
+    { at: 200, op: "create", path: "/a/last", expect: "OK" },
+  ];
+  const given = scenario({
+    config: { enforceQuota: true, flushDelay: 5 },
+    clients: [{ pipeline: 2, steps }],
+    calmAt: 300,
+    phases: [],
+  });
+  expect(runScenario(given).violation).toBeUndefined();
+});
