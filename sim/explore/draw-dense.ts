@@ -115,6 +115,9 @@ function drawSettings(
   const mayBeFuzzy = config.closeSessionTxnEnabled !== false;
   const network = drawNetwork(prng, mayBeFuzzy && (focus.isNarrow ?? oneIn(2)));
   const limits = { ...drawLimits(prng.fork("limits"), network, focus.isNarrow === true), ...focus.limits };
+  // Recovery reads the preallocated zeros of every log, which in tiny pieces would take seconds.
+  if (limits.logChunkBytes !== undefined)
+    limits.logChunkBytes = Math.max(limits.logChunkBytes, (config.preAllocSize ?? 0) >> 3);
   const unwanted = [
     ...(mayBeFuzzy ? [] : SLICING_LIMITS),
     ...(config.commitLogCount === undefined ? [] : ["committedTxns"]),

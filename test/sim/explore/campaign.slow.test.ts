@@ -87,10 +87,10 @@ test("a campaign's summary names the thresholds and modes that no run crossed", 
   expect(summary).toMatch(/^thresholds and modes crossed: \d+ of \d+\nnever crossed: .*\bsnapCount\b/m);
 });
 
-test("the dense runs of the first hundred seeds cross every threshold and mode, and violate nothing", () => {
+test("the dense runs of the first seeds cross every threshold and mode, and violate nothing", () => {
   const { crossed } = shard(1, 1).search!;
   const missing = new Set(CROSSINGS.filter((name) => crossed![name] === undefined));
-  for (let seed = SEEDS + 1; seed <= 100 && missing.size > 0; seed++) {
+  for (let seed = SEEDS + 1; seed <= 400 && missing.size > 0; seed++) {
     const search = denseRun(seed);
     expect(search.reports[0]!.violation, `seed ${seed}`).toBeUndefined();
     for (const name of search.reports[0]!.crossed!) missing.delete(name);
