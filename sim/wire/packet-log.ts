@@ -3,21 +3,19 @@
  * server1  PROPOSAL 2:1 create /a`. Malformed bytes end the decoding of their direction. Fault triggers in stored
  * scenarios match the beginnings of these lines, so only append to them.
  */
-import { FrameBuffer } from "../../core/jute/frames.ts";
 import { codeName } from "../../core/protocol/codes.ts";
-import { PeerState, readGreeting, readNotification } from "../../core/protocol/election-messages.ts";
+import { PeerState } from "../../core/protocol/election-messages.ts";
 import type { Notification } from "../../core/protocol/election-messages.ts";
 import { Xids } from "../../core/protocol/headers.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
-import { PacketStream } from "../../core/protocol/quorum-packets.ts";
 import { formatSession, formatZxid } from "../base/names.ts";
-import { SnapshotSkip, formatPacket } from "./quorum-packet-format.ts";
-import { afterAuthPackets } from "../../core/server/quorum-auth/handshake.ts";
+import { formatPacket } from "./quorum-packet-format.ts";
 import { ClientDecoder } from "./client-decoder.ts";
 import type { Tappable, TappedEnd } from "./tap.ts";
 import { isInitiator, serverAt } from "./tap.ts";
+import { ElectionDecoder, QuorumDecoder } from "./peer-decoders.ts";
+import type { ElectionMessages } from "./peer-decoders.ts";
 
-const BYTES_MAX = 4 * 1024 * 1024;
 const PING = "PING";
 const STATES = new Map<number, string>(Object.entries(PeerState).map(([name, state]) => [state, name.toUpperCase()]));
 /** The text of each outstanding request on one client connection, by xid. */
@@ -26,7 +24,7 @@ type Emit = (line: string) => void;
 
 /** Decodes one direction of one connection. */
 interface Decoder {
-  accept(bytes: Uint8Array, emit: Emit): void;
+  accept(bytes: Uint8Array): void;
 }
 
 /** The protocols that a {@link PacketLog} can decode. */
@@ -44,6 +42,8 @@ export class PacketLog {
   readonly #outstanding: WeakMap<TappedEnd, Outstanding> = new WeakMap();
   readonly #onPacket: OnPacket;
   readonly #pings: boolean;
+  /** The host that the bytes being decoded are for. */
+  #receiver = "";
   #end: (() => void) | undefined;
 
   /** With `onPacket`, packets go there instead of to {@link lines}. Pings are omitted unless `pings` is set. */
@@ -76,16 +76,18 @@ export class PacketLog {
       decoder = this.#decoderFor(side);
       this.#decoders.set(side, decoder);
     }
-    decoder.accept(bytes, (line) => {
-      if (this.#pings || line !== PING) this.#onPacket(side.host.name, to, line);
-    });
+    this.#receiver = to;
+    decoder.accept(bytes);
   }
 
   #decoderFor(side: TappedEnd): Decoder {
     const port = [...this.#ports].find((one) => serverAt(side.to, one) !== undefined);
     if (port === undefined) return IGNORED;
-    if (port === "election") return new ElectionDecoder(isInitiator(side));
-    return port === "quorum" ? new QuorumDecoder() : clientDecoder(isInitiator(side), this.#outstandingOn(side));
+    const emit: Emit = (line) => {
+      if (this.#pings || line !== PING) this.#onPacket(side.host.name, this.#receiver, line);
+    };
+    if (port === "election") return electionDecoder(isInitiator(side), emit);
+    return port === "quorum" ? quorumDecoder(emit) : clientDecoder(isInitiator(side), this.#outstandingOn(side), emit);
   }
 
   #outstandingOn(side: TappedEnd): Outstanding {
@@ -99,34 +101,13 @@ export class PacketLog {
 
 const IGNORED: Decoder = { accept() {} };
 
-class ElectionDecoder implements Decoder {
-  readonly #frames: FrameBuffer = new FrameBuffer(BYTES_MAX);
-  #awaitsGreeting: boolean;
-  #partial: readonly number[] = [];
-
-  constructor(awaitsGreeting: boolean) {
-    this.#awaitsGreeting = awaitsGreeting;
-  }
-
-  accept(bytes: Uint8Array, emit: Emit): void {
-    let rest = bytes;
-    if (this.#awaitsGreeting) {
-      rest = Uint8Array.from([...this.#partial, ...bytes]);
-      const greeting = readGreeting(rest);
-      if (greeting === "partial") return void (this.#partial = [...rest]);
-      this.#awaitsGreeting = false;
-      if (typeof greeting === "string") return emit(`a greeting that is ${greeting}`);
-      emit(`greeting of ${greeting.id}`);
-      rest = rest.subarray(greeting.length);
-    }
-    this.#frames.accept(afterAuthPackets(rest));
-    while (this.#frames.next() === "frame") {
-      const { start, end } = this.#frames;
-      const notification = readNotification(this.#frames.bytes, start, end);
-      emit(notification === undefined ? "a notification that cannot be read" : formatNotification(notification));
-    }
-    this.#frames.keep();
-  }
+function electionDecoder(awaitsGreeting: boolean, emit: Emit): Decoder {
+  const messages: ElectionMessages = {
+    greeting: (greeting) =>
+      emit(greeting === "malformed" ? "a greeting that is malformed" : `greeting of ${greeting.id}`),
+    notification: (n) => emit(n === undefined ? "a notification that cannot be read" : formatNotification(n)),
+  };
+  return new ElectionDecoder(messages, awaitsGreeting);
 }
 
 export function formatNotification({ state, leader, zxid, round, peerEpoch }: Notification): string {
@@ -134,40 +115,15 @@ export function formatNotification({ state, leader, zxid, round, peerEpoch }: No
   return `${STATES.get(state)} votes in round ${round} for ${vote}`;
 }
 
-class QuorumDecoder implements Decoder {
-  readonly #stream: PacketStream = new PacketStream(BYTES_MAX);
-  #skip: SnapshotSkip | undefined;
-
-  accept(bytes: Uint8Array, emit: Emit): void {
-    if (this.#skip === undefined) this.#stream.accept(afterAuthPackets(bytes));
-    else if (!this.#skipped(bytes, emit)) return;
-    while (this.#skip === undefined) {
-      const status = this.#stream.next();
-      if (status === "malformed") return emit("a malformed packet");
-      if (status === "partial") break;
-      const { type, zxid, data } = this.#stream;
-      const packet = formatPacket(type, zxid, data);
-      emit(packet.line ?? PING);
-      if (!packet.beginsSnapshot) continue;
-      this.#skip = new SnapshotSkip();
-      this.#skipped(this.#stream.takeRest().slice(), emit);
-    }
-    this.#stream.keep();
-  }
-
-  /** True once the snapshot is over; the packets behind it have been accepted. */
-  #skipped(bytes: Uint8Array, emit: Emit): boolean {
-    const rest = this.#skip!.accept(bytes);
-    if (rest === undefined) return false;
-    emit(`(a tree, ${this.#skip!.summary})`);
-    this.#skip = undefined;
-    this.#stream.accept(rest);
-    return true;
-  }
+function quorumDecoder(emit: Emit): Decoder {
+  return new QuorumDecoder({
+    packet: ({ type, zxid, data }) => emit(formatPacket(type, zxid, data).line ?? PING),
+    tree: (sessions) => emit(`(a tree, ${sessions} ${sessions === 1 ? "session" : "sessions"})`),
+    malformed: () => emit("a malformed packet"),
+  });
 }
 
-function clientDecoder(isClient: boolean, outstanding: Outstanding): Decoder {
-  let emit: Emit;
+function clientDecoder(isClient: boolean, outstanding: Outstanding, emit: Emit): Decoder {
   const decoder = new ClientDecoder({
     connectRequest: ({ sessionId: id, lastZxidSeen: seen }) =>
       emit(id === 0n ? "connect" : `connect, session ${formatSession(id)}, has seen ${formatZxid(seen)}`),
@@ -186,13 +142,7 @@ function clientDecoder(isClient: boolean, outstanding: Outstanding): Decoder {
     },
     notification: ({ type, path }) => emit(`event ${type} at ${path}`),
   });
-  return {
-    accept(bytes, to) {
-      emit = to;
-      if (isClient) decoder.sent(bytes);
-      else decoder.received(bytes);
-    },
-  };
+  return { accept: (bytes) => (isClient ? decoder.sent(bytes) : decoder.received(bytes)) };
 }
 
 const HAS_PATH: ReadonlySet<number> = new Set([

@@ -22,13 +22,12 @@ import { formatSession, formatZxid } from "../base/names.ts";
 export interface PacketLine {
   /** Undefined for a ping without session touches. */
   readonly line: string | undefined;
-  readonly beginsSnapshot: boolean;
 }
 
 export function formatPacket(type: number, zxid: Zxid, data: Uint8Array | null): PacketLine {
   const details = detailsOf(type, zxid, data);
   const line = details === undefined ? undefined : `${packetName(type)} ${details}`.trimEnd();
-  return { line, beginsSnapshot: type === PacketType.snap };
+  return { line };
 }
 
 function detailsOf(type: number, zxid: Zxid, data: Uint8Array | null): string | undefined {
@@ -84,32 +83,4 @@ function detailsOfTxn(txn: Txn): string {
   if (txn.type === OpCode.multi) return ` of ${txn.txns.length}`;
   if (txn.type === OpCode.error) return ` ${txn.err} (${codeName(txn.err)})`;
   return "path" in txn ? ` ${txn.path}` : "";
-}
-
-/** The signature that every snapshot on the wire ends with, as a jute string. */
-const SIGNATURE: Uint8Array = Uint8Array.from("\0\0\0\x0aBenWasHere", (letter) => letter.charCodeAt(0));
-
-export class SnapshotSkip {
-  #bytes: Uint8Array = new Uint8Array(0);
-  summary = "";
-
-  /** Returns the bytes after the snapshot, once it has ended. */
-  accept(bytes: Uint8Array): Uint8Array | undefined {
-    const all = new Uint8Array(this.#bytes.length + bytes.length);
-    all.set(this.#bytes);
-    all.set(bytes, this.#bytes.length);
-    this.#bytes = all;
-    const end = indexOf(all, SIGNATURE);
-    if (end < 0) return undefined;
-    const sessions = new Reader(all).int();
-    this.summary = `${sessions} ${sessions === 1 ? "session" : "sessions"}`;
-    return all.slice(end + SIGNATURE.length);
-  }
-}
-
-function indexOf(bytes: Uint8Array, wanted: Uint8Array): number {
-  for (let at = 0; at + wanted.length <= bytes.length; at++) {
-    if (wanted.every((byte, i) => bytes[at + i] === byte)) return at;
-  }
-  return -1;
 }
