@@ -16,8 +16,9 @@ import { LINEAGE_FILE, SNAPSHOT_DIRECTORY } from "./files.ts";
 import type { Spans } from "./lineage.ts";
 import { formatSpans, lastTxnAt, parseSpans, withSpan } from "./lineage.ts";
 import { entriesOf } from "./listing.ts";
-import type { Recovered } from "./recovery.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
+import type { FileEntry } from "../actor.ts";
+import { invariant } from "../invariant.ts";
 
 const BYTES_MAX = 4096;
 
@@ -36,10 +37,13 @@ export class Lineage {
   #stored: string | undefined = this.#text;
 
   /** Call it before the epoch files are created. */
-  *load(io: DiskIo, { lastZxid, knownCommitted = ZXID_ZERO }: Recovered): DiskJob {
+  *load(
+    io: DiskIo,
+    { lastZxid, knownCommitted = ZXID_ZERO }: { readonly lastZxid: Zxid; readonly knownCommitted?: Zxid },
+  ): DiskJob {
     const listing = io.track(io.cx.list(SNAPSHOT_DIRECTORY));
     const hasFile = yield* this.#read(io);
-    const hasEpochs = entriesOf(yield* io.must(listing)).some(({ name }) => /^(accepted|current)Epoch$/.test(name));
+    const hasEpochs = hasEpochFiles(entriesOf(yield* io.must(listing)));
     // If data was copied in, an existing lineage file describes the previous data.
     if (!hasEpochs && (hasFile || lastZxid > 0)) {
       this.reset([]);
@@ -48,6 +52,13 @@ export class Lineage {
     }
     if (this.committed > lastZxid) this.committed = ZXID_ZERO;
     this.noteCommitted(knownCommitted);
+  }
+
+  /** The spans of the history in a directory with these files. */
+  static *spansIn(io: DiskIo, files: readonly FileEntry[]): DiskJob<Spans> {
+    const lineage = new Lineage();
+    if (hasEpochFiles(files)) yield* lineage.#read(io);
+    return lineage.spans;
   }
 
   /** Begins a span for a standalone server in a former member's directory: the ensemble may reuse its zxids. */
@@ -62,6 +73,7 @@ export class Lineage {
 
   /** Begins a span: this server writes the txns from `from` on. */
   begin(last: Zxid, from: Zxid, prng: Prng): void {
+    invariant(from > last, "a span begins after the history that it continues");
     this.spans = withSpan(this.spans, Math.max(last, 0) as Zxid, from, 1 + prng.below(0xffff_ffff));
     this.seededEpoch = undefined;
   }
@@ -133,6 +145,10 @@ export class Lineage {
     const other = this.isOther ? "other\n" : "";
     return `version 1\ncommitted ${zxidHex(this.committed)}\n${seeded}${other}${formatSpans(this.spans)}`;
   }
+}
+
+function hasEpochFiles(files: readonly FileEntry[]): boolean {
+  return files.some(({ name }) => /^(accepted|current)Epoch$/.test(name));
 }
 
 function checksumOf(text: string): string {

@@ -51,6 +51,17 @@ export function withSpan(spans: Spans, last: Zxid, from: Zxid, id: number): Span
   return [...kept, { from, after, id }].slice(-SPANS_MAX);
 }
 
+/**
+ * Whether the lineage shows txns between `last` and `zxid`. A leader that records a span skips no zxid, and begins with
+ * the counter 1, or the one after `initialCounter`.
+ */
+export function hasTxnsBetween(spans: Spans, last: Zxid, zxid: Zxid, initialCounter: number): boolean {
+  const span = spanOf(spans, zxid);
+  if (span === undefined || counterOf(span.from) > 0 || zxid === last + 1) return false;
+  if (counterOf(zxid) !== 1 && counterOf(zxid) !== initialCounter + 1) return true;
+  return counterOf(span.after) > 0 && span.after > lastTxnAt(spans, last);
+}
+
 /** Both lists name the same writer for `zxid`, or neither names one. Only then can zxids be compared. */
 export function agreeOn(mine: Spans, theirs: Spans, zxid: Zxid): boolean {
   return [zxid, lastTxnAt(mine, zxid)].every((each) => spanOf(mine, each)?.id === spanOf(theirs, each)?.id);

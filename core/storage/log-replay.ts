@@ -70,12 +70,21 @@ interface SuspectGap {
   readonly isBetweenFiles: boolean;
 }
 
+/** A log whose first txn, `zxid`, is not the one after `last`. That is normal where an epoch begins. */
+export interface Jump {
+  readonly last: Zxid;
+  readonly zxid: Zxid;
+  /** The error to throw if txns are missing there. */
+  readonly report: DamageError;
+}
+
 export const FUZZY_END_UNKNOWN: Zxid = Infinity as Zxid;
 
 export class LogReplay {
   txnsReplayed = 0;
   digestMismatches = 0;
   firstMismatchAt: Zxid = ZXID_ZERO;
+  readonly jumps: Jump[] = [];
   readonly emptyLogs: LogFile[] = [];
   /** The zxid of the last entry read, even if the snapshot has it. */
   lastLogged: Zxid | undefined;
@@ -83,6 +92,8 @@ export class LogReplay {
   tornTail: TornTail | undefined;
   /** As in the input, corrected by the digests. */
   fuzzyUntil: Zxid;
+  /** The data of the config node before the last reconfig txn that was replayed. */
+  replacedConfig: Uint8Array | undefined;
   readonly commits: CommitEvidence;
 
   readonly #config: ServerConfig;
@@ -218,6 +229,7 @@ export class LogReplay {
     this.commits.onLogged(header);
     if (txn.type === OpCode.createSession) this.#input.sessions.set(header.clientId, txn.timeOut);
     else if (txn.type === OpCode.closeSession) this.#input.sessions.delete(header.clientId);
+    else if (txn.type === OpCode.reconfig) this.replacedConfig = this.#input.tree.configData()?.slice();
     this.#input.tree.apply(header, withBugs(txn, this.#input.bugs), NO_LISTENER);
     this.txnsReplayed++;
     this.#compareDigest(zxid, digest);
@@ -253,6 +265,8 @@ export class LogReplay {
     if (incomplete.some((one) => one.zxid > last && one.zxid < zxid) && !this.#suspectGap?.isBetweenFiles)
       this.#suspectGap = { report: this.#gapAt(last, zxid), isBetweenFiles: true };
     const follows = this.txnsReplayed > 0 || this.#input.followsSnapshot;
+    if (zxid > last + 1 && entryCount === 1 && follows)
+      this.jumps.push({ last, zxid, report: this.#gapAt(last, zxid) });
     if (zxid > last + 1 && epochOf(zxid) === epochOf(last) && follows) {
       this.#holes++;
       if (!this.#suspectGap?.isBetweenFiles) {

@@ -4,7 +4,7 @@
  *
  * If durable txns would be lost silently, recovery fails and says what is wrong, where, and what to do.
  */
-import type { DiskOp, DiskOutcome, FileName, Millis } from "../actor.ts";
+import type { DiskOp, DiskOutcome, FileEntry, FileName, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
 import { ZXID_ZERO, counterOf, formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -34,11 +34,13 @@ import { finishRewrite, hasRewriteNote } from "./history-rewrite.ts";
 import { findMarkers, removeMarkers } from "./initialize-marker.ts";
 import type { Layout } from "./listing.ts";
 import { DATA_ROOT, LOG_ROOT, entriesOf } from "./listing.ts";
-import type { LoggedTxn } from "./log-replay.ts";
+import type { Jump, LoggedTxn } from "./log-replay.ts";
 import { autopurge } from "./purge.ts";
 import { SnapshotWriter } from "./snapshot-writer.ts";
 import { checkStrayFiles } from "./stray-files.ts";
 import { cutTornTail } from "./torn-tail.ts";
+import { Lineage } from "./lineage-file.ts";
+import { hasTxnsBetween } from "./lineage.ts";
 
 export interface Recovered {
   readonly tree: DataTree;
@@ -54,6 +56,8 @@ export interface Recovered {
   readonly fuzzyUntil?: Zxid | undefined;
   /** The files show that the history up to here was committed. */
   readonly knownCommitted?: Zxid;
+  /** The configuration that the last reconfig txn in the logs replaced, as text. */
+  readonly replacedConfig?: Uint8Array | undefined;
   readonly txnsReplayed: number;
   readonly digestMismatches: number;
 }
@@ -89,16 +93,26 @@ export function* reload(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS):
   return recoveredFrom(io, history);
 }
 
-/** Throws if the history is shorter than this server's marker files (`marks`) or its currentEpoch say that it was. */
+/** Throws if the history is shorter than this server's marker files (`marks`), its lineage or its currentEpoch say that it was. */
 function* checkComplete(io: DiskIo, config: ServerConfig, { data, logs }: Layout, history: History): DiskJob {
   // A restore by an earlier release left the marker files of the replaced history behind.
   if (yield* isEarlierRestore(io, config, history)) return;
   checkMarks(config.description, data, logs, history.tree.lastProcessedZxid);
+  yield* checkJumps(io, config, data, history.replay.jumps);
   if (config.ensemble === undefined) return;
   // ZooKeeper 3.4 wrote no first snapshot.
   if (!history.isEmpty || config.snapshotTrustEmpty || !data.some(({ name }) => name === "currentEpoch")) return;
   if ((yield* storedCurrentEpoch(io)) > 0)
     throw new DamageError("there is no snapshot and no log, but currentEpoch shows that this server had a history");
+}
+
+/** A lost log leaves no trace in the digests if they are off, or if it only opened and closed sessions. */
+function* checkJumps(io: DiskIo, config: ServerConfig, data: readonly FileEntry[], jumps: readonly Jump[]): DiskJob {
+  if (jumps.length === 0) return;
+  const spans = yield* Lineage.spansIn(io, data);
+  const initialCounter = config.ensemble?.initialCounter ?? 0;
+  const gap = jumps.find(({ last, zxid }) => hasTxnsBetween(spans, last, zxid, initialCounter));
+  if (gap !== undefined) throw gap.report;
 }
 
 function recoveredFrom(io: DiskIo, { tree, sessions, loaded, snapshotLoadTime, replay }: History): Recovered {
@@ -118,6 +132,7 @@ function recoveredFrom(io: DiskIo, { tree, sessions, loaded, snapshotLoadTime, r
     snapshot: loaded?.file,
     snapshotLoadTime,
     fuzzyUntil: replay.fuzzyUntil,
+    replacedConfig: replay.replacedConfig,
     knownCommitted: counterOf(applied) > 0 && applied > replay.commits.zxid ? applied : replay.commits.zxid,
     txnsReplayed,
     digestMismatches,

@@ -1,3 +1,6 @@
+import { crc32 } from "../../../core/base/checksums.ts";
+import type { Spans } from "../../../core/storage/lineage.ts";
+import { formatSpans, withSpan } from "../../../core/storage/lineage.ts";
 import { expect, test } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
 import type { Context } from "../../../core/actor.ts";
@@ -16,6 +19,7 @@ import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
 import { TxnLog } from "../../../core/storage/txn-log.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { NO_LISTENER, NO_NODE } from "../../../core/tree/data-tree.ts";
+import { ascii } from "../../support/bytes.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { writeSnapshot } from "../../support/disk-jobs.ts";
@@ -670,4 +674,26 @@ test("recovery: a missing log between two epochs, or before the first, is detect
   disk.delete("log/version-2/log.100000001");
   disk.delete(SNAPSHOT_0);
   expect(fatal(disk, configWith({ snapshotTrustEmpty: true }))).toMatch(/0x300000001 comes after 0x0/);
+});
+
+test("recovery: a missing log between two epochs is detected by the lineage, where no digest shows it", () => {
+  const config = configWith({ digestEnabled: false });
+  const disk = new MemoryDisk();
+  let spans: Spans = [];
+  for (const epoch of [1, 2, 3]) {
+    const keeper = start(disk, config);
+    spans = withSpan(spans, keeper.tree.lastProcessedZxid, packZxid(epoch, 0), epoch);
+    keeper.tree.lastProcessedZxid = packZxid(epoch, 0);
+    keeper.create(`/n${epoch}`);
+    keeper.commit();
+  }
+  const text = formatSpans(spans);
+  disk.write("data/version-2/lineage", ascii(`${text}crc ${(crc32(ascii(text)) >>> 0).toString(16)}\n`));
+  disk.write("data/version-2/currentEpoch", ascii("3"));
+  expect(recovered(disk, config).lastZxid).toBe(packZxid(3, 1));
+  disk.delete("log/version-2/log.200000001");
+  expect(fatal(disk, config)).toMatch(/transactions are missing: .*0x300000001 comes after 0x100000001/);
+  // Without epoch files the data was copied in, and the lineage describes other data.
+  disk.delete("data/version-2/currentEpoch");
+  expect(recovered(disk, config).lastZxid).toBe(packZxid(3, 1));
 });
