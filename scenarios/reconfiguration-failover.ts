@@ -212,4 +212,34 @@ export const RECONFIGURATION_FAILOVER: readonly NamedScenario[] = [
     }),
     shows: ["configuration activated"],
   },
+  {
+    scenario: scenario({
+      name: "configuration-missing-from-files",
+      about:
+        "Two servers restart with files that are two reconfigurations old. They cannot lead without the newer voters.",
+      observers: 2,
+      config: ENABLED,
+      calmAt: 3000,
+      clients: [
+        clientAt("server3", [
+          { at: 400, op: "reconfig", joining: withVote(4, 5) },
+          { at: 1000, op: "reconfig", leaving: "4,5" },
+        ]),
+        clientAt("server1", [{ at: 1800, op: "create", path: "/a" }]),
+        clientAt("server4", [{ at: 1800, op: "create", path: "/b" }]),
+      ],
+      faults: [
+        ...["server1", "server2"].map((host) =>
+          faultAt(300, { kind: "diskError", host, verb: "rename", name: "conf/", error: "io", times: 4 }),
+        ),
+        // Only server1 and server2 get the second reconfiguration on their disks.
+        slowDisk(995, "server3", 500),
+        partitionAt(995, ["server3"], ["server4", "server5"], { lasts: 50 }),
+        ...["server1", "server2", "server3", "server4", "server5"].map((host) => crash({ at: 1020 }, host, 100)),
+        partitionAt(1020, ["server1", "server2"], ["server3", "server4", "server5"], { lasts: 1900 }),
+      ],
+    }),
+    shows: ["configuration activated", "epoch changed"],
+    told: ["client3 create /b: OK"],
+  },
 ];

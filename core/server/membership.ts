@@ -16,8 +16,6 @@ import { QuorumConfig } from "../quorum/config.ts";
 import { QuorumView } from "../quorum/view.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
 import type { DataTree } from "../tree/data-tree.ts";
-import { NO_NODE } from "../tree/data-tree.ts";
-import { CONFIG_PATH } from "../tree/paths.ts";
 import { roleAfterReconfig } from "../zab/reconfig.ts";
 import type { Role } from "../zab/role.ts";
 import { DynamicConfigFiles } from "./dynamic-config.ts";
@@ -37,6 +35,7 @@ export class Membership {
   readonly #files: DynamicConfigFiles;
   readonly #own: OwnMembers;
   readonly #bugs: Bugs;
+  #replaced: QuorumConfig | undefined;
 
   constructor(config: ServerConfig, disk: DiskRunner, bugs: Bugs) {
     const { ensemble, serverId } = config;
@@ -87,6 +86,23 @@ export class Membership {
         cx.facts.log("warn", counts ? NEWER_CONFIG_IN_DATA : OTHER_CONFIG_IN_DATA, fields);
     }
     this.#initConfigNode(cx, tree);
+  }
+
+  /** A reconfig txn in this server's history replaces the configuration `text`. Only a committed one is ever replaced. */
+  onReplaced(text: Uint8Array | undefined): void {
+    this.#replaced = parseData(text) ?? this.#replaced;
+  }
+
+  /**
+   * Called before an election. If this server has missed the activation of the replaced configuration, it could lead
+   * with quorums of an older one and of the pending one, while a quorum of the replaced one elects another leader.
+   * Returns true if the members change.
+   */
+  activateReplaced(cx: Context, tree: DataTree): boolean {
+    const config = this.#replaced;
+    this.#replaced = undefined;
+    if (config === undefined || config.version >= this.view.lastSeen.version) return false;
+    return this.isOwn(config.version) && this.adopt(cx, config, tree);
   }
 
   onServing(cx: Context, epoch: number, tree: DataTree): void {
@@ -167,9 +183,11 @@ export class Membership {
 }
 
 export function configIn(tree: DataTree): QuorumConfig | undefined {
-  const node = tree.find(CONFIG_PATH);
-  const data = node === NO_NODE ? null : tree.data(node);
-  return data === null ? undefined : parseOrNone(decodeUtf8(data, 0, data.length));
+  return parseData(tree.configData());
+}
+
+function parseData(data: Uint8Array | undefined): QuorumConfig | undefined {
+  return data && parseOrNone(decodeUtf8(data, 0, data.length));
 }
 
 function parseOrNone(text: string | undefined): QuorumConfig | undefined {

@@ -20,7 +20,7 @@ import { resolveLeftoverRestore } from "../storage/leftover-restore.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import { Leader } from "../zab/leader/leader.ts";
 import { Learner } from "../zab/learner/learner.ts";
-import type { RoleHost } from "../zab/role.ts";
+import type { Proposal, RoleHost } from "../zab/role.ts";
 import { AcceptedLoss } from "./accepted-loss.ts";
 import { Database } from "./database.ts";
 import { deadSessions } from "./dead-sessions.ts";
@@ -35,6 +35,7 @@ import { Rejoin } from "./rejoin.ts";
 import type { Repair } from "./repair.ts";
 import { RoleState } from "./role-state.ts";
 import type { ServerParts } from "./server-parts.ts";
+import { OpCode } from "../protocol/op-codes.ts";
 
 type Host = RoleHost & ElectionHost & Required<Pick<ElectionHost, "report">> & { readonly repair: Repair };
 
@@ -137,6 +138,10 @@ export class PeerLifecycle {
     const { tree } = result;
     this.database = new Database(cx, config, result, bugs);
     this.#membership.onRecovered(cx, tree);
+    // The election reads this server's address first, because the replaced configuration may lack it.
+    this.election.viewChanged(cx);
+    this.#membership.onReplaced(result.replacedConfig);
+    this.#activateReplaced(cx);
     cx.facts.recovered(tree.lastProcessedZxid, tree.treeDigest.to53());
     const milliseconds = cx.now - stats.startedAt;
     stats.recovered(result.txnsReplayed, result.snapshotLoadTime);
@@ -225,6 +230,10 @@ export class PeerLifecycle {
     const roleState = new RoleState(this.#parts, this.recovered, cx.now);
     this.state = roleState.state;
     return roleState;
+  }
+
+  beforeApply({ request }: Proposal): void {
+    if (request.txn!.type === OpCode.reconfig) this.#membership.onReplaced(this.recovered.tree.configData());
   }
 
   replaceDatabase(cx: Context, recovered: Recovered): void {
@@ -319,12 +328,18 @@ export class PeerLifecycle {
     if (log.syncing || (log.unsynced && !log.sync(cx))) return;
     for (const proposal of bugs.skipFastForward ? [] : unapplied) {
       if (proposal.request.zxid > durableAtEnd && bugs.logOutlivesRole) continue;
+      this.beforeApply(proposal);
       this.recovered.fastForward(cx, proposal);
     }
+    this.#activateReplaced(cx);
     if (next.kind === "stop") return this.#halt(cx);
     if (!("designated" in next) || repair.isNeeded) return this.#backOff(cx);
     if (next.designated === undefined || !view.current.isVoter(next.designated)) return this.lookForLeader(cx);
     this.takeRole(cx, { ...this.election.vote, leader: next.designated });
+  }
+
+  #activateReplaced(cx: Context): void {
+    if (this.#membership.activateReplaced(cx, this.recovered.tree)) this.election.viewChanged(cx);
   }
 
   #backOff(cx: Context): void {

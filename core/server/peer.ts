@@ -283,7 +283,9 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
 
   /** @deprecated Internal. */
-  apply(cx: Context, { request, payload }: Proposal): void {
+  apply(cx: Context, proposal: Proposal): void {
+    const { request, payload } = proposal;
+    this.#life.beforeApply(proposal);
     const { kind, roleState } = this.#life.inRole;
     roleState.apply.apply(cx, request);
     if (kind === "serving" || !this.#bugs.syncedTxnsNotRemembered) this.committedLog.add(request.zxid, payload);

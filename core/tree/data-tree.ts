@@ -313,6 +313,12 @@ export class DataTree implements CursorSource {
     return this.#quotas.totals();
   }
 
+  /** The data of /zookeeper/config, as a view. */
+  configData(): Uint8Array | undefined {
+    const n = this.find(CONFIG_PATH);
+    return (n === NO_NODE ? null : this.data(n)) ?? undefined;
+  }
+
   /** Sets /zookeeper/config without a txn. */
   fillConfig(data: Uint8Array, mzxid: Zxid, mtime: Millis): void {
     const { nodes } = this.#state;
