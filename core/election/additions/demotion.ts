@@ -2,7 +2,6 @@
  * An addition to FastLeaderElection: a candidate that this server has repeatedly failed to follow is ranked last
  * ("demoted"). In Java the best vote wins even if no server can follow that candidate.
  */
-import { epochOf } from "../../base/zxid.ts";
 import type { Election } from "../election.ts";
 import type { Vote } from "../vote.ts";
 import { outranks } from "./reconfig-rounds.ts";
@@ -35,11 +34,7 @@ export class Demotion {
   }
 }
 
-/**
- * The candidate's history is at least as recent as `own`. An established leader reports its new epoch with the zxid that it
- * was elected with, so it also has every txn of that epoch.
- */
+/** The candidate's history is at least as recent as `own`. */
 export function coversHistory({ zxid, peerEpoch }: Vote, own: Vote): boolean {
-  if (peerEpoch !== own.peerEpoch) return peerEpoch > own.peerEpoch;
-  return zxid >= own.zxid || (epochOf(zxid) < peerEpoch && epochOf(own.zxid) === peerEpoch);
+  return peerEpoch === own.peerEpoch ? zxid >= own.zxid : peerEpoch > own.peerEpoch;
 }

@@ -10,10 +10,16 @@ import type { QuorumView } from "../../quorum/view.ts";
 import type { Election } from "../election.ts";
 import type { CastVote, Vote } from "../vote.ts";
 import { coversHistory } from "./demotion.ts";
+import { epochOf } from "../../base/zxid.ts";
 
 /** The sender says that it leads, with a history as recent as `own`. The leader just left is not retried at once. */
 export function isLeadersOwnClaim(cx: Context, election: Election, from: number, vote: CastVote, own: Vote): boolean {
-  if (vote.state !== PeerState.leading || vote.leader !== from || !coversHistory(vote, own)) return false;
+  if (vote.state !== PeerState.leading || vote.leader !== from) return false;
+  // An established leader reports its new epoch with the zxid that it was elected with, and has every txn of that epoch.
+  const hasOwnEpoch =
+    epochOf(vote.zxid) < vote.peerEpoch &&
+    [own.peerEpoch, epochOf(own.zxid)].every((epoch) => epoch === vote.peerEpoch);
+  if (!hasOwnEpoch && !coversHistory(vote, own)) return false;
   if (election.bugs.votesComparedStrictly) return false;
   const last = election.vote;
   const isJustLeft = vote.leader === last.leader && vote.round === last.round && vote.peerEpoch === last.peerEpoch;
