@@ -136,8 +136,9 @@ export class Election {
 
   /** The leader has established `epoch` (Java: QuorumPeer.updateElectionVote). */
   setVoteEpoch(epoch: number): void {
+    invariant(this.#phase.kind === "settled", "only a server with a role has an established leader");
     this.vote = { ...this.vote, peerEpoch: epoch };
-    if (this.#phase.kind === "settled") this.messenger.replaceLast(this.#phase.state, this.vote);
+    this.messenger.replaceLast(this.#phase.state, this.vote);
   }
 
   /** Sends the present vote to every voter again, so that they get the new {@link ElectionHost.report}. */

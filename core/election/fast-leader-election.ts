@@ -22,6 +22,7 @@ import type { Election, ElectionHost } from "./election.ts";
 import { ROUND_MAX } from "./messenger.ts";
 import type { CastVote, Vote } from "./vote.ts";
 import { castOf, isLedBy, NO_VOTE, supporters } from "./vote.ts";
+import { invariant } from "../invariant.ts";
 
 export class FastLeaderElection {
   /** logicalclock */
@@ -111,6 +112,7 @@ export class FastLeaderElection {
 
   /** `n == null`. Java restarts this timer with every notification; here it runs regardless. */
   #onTimeout(cx: Context): void {
+    invariant(this.#election.looking, "votes are repeated only during an election");
     this.#election.links.renewSilent(cx);
     const isFinalizing = this.#timers.isArmed("finalize");
     if (this.#reconfigRound.onTimeout(this.#host.view) && !isFinalizing) return this.lookForLeader(cx); // +
@@ -132,6 +134,7 @@ export class FastLeaderElection {
 
   /** `switch (n.state)`, for a sender that is a voter */
   onNotification(cx: Context, from: number, n: Notification): void {
+    invariant(this.#election.looking, "votes are counted only during an election");
     const { state, leader, zxid, round, peerEpoch } = n;
     cx.facts.log("debug", "election message", { server: from, state, leader, zxid, round, peerEpoch });
     if (state === PeerState.looking) this.#onLooking(cx, from, castOf(n));
@@ -182,6 +185,7 @@ export class FastLeaderElection {
 
   /** logicalclock.set */
   joinRound(cx: Context, round: number): void {
+    invariant(round > this.round, "a server joins only a later round");
     this.round = round;
     this.demotion = new Demotion(this.#election); // +
     if (!this.#host.view.pending) return; // + reconfig-rounds, to the end
@@ -225,6 +229,7 @@ export class FastLeaderElection {
 
   /** setPeerState, `return endVote` */
   decide(cx: Context, { leader, zxid, round, peerEpoch }: Vote): void {
+    invariant(leader >= 0, "an election ends with a server as its leader");
     this.round = round;
     this.#election.onDecided(cx, { leader, zxid, round, peerEpoch });
   }

@@ -11,8 +11,17 @@ import type { Greeting } from "../protocol/election-messages.ts";
 import { Writer } from "../jute/writer.ts";
 import { addressesOf, usableAddresses } from "./addresses.ts";
 import type { ElectionHost } from "./election.ts";
-import { CALLBACK_WAIT, GREETING_TIMEOUT, NO_BYTES, RETRY_MAX, RETRY_MIN, SILENCE_MAX } from "./link.ts";
-import { Link, RemotePeer } from "./link.ts";
+import {
+  CALLBACK_WAIT,
+  GREETING_TIMEOUT,
+  Link,
+  NO_BYTES,
+  RemotePeer,
+  RETRY_MAX,
+  RETRY_MIN,
+  SILENCE_MAX,
+} from "./link.ts";
+import { invariant } from "../invariant.ts";
 
 interface LinksListener {
   /** `bytes` are valid during the call only. `id` is negative for an observer without an id. */
@@ -320,6 +329,7 @@ export class Links {
   }
 
   #open(cx: Context, link: Link, peer: RemotePeer): void {
+    invariant(link.state === "dialing" || link.state === "greeting", "a link opens once");
     if (peer.link !== undefined) this.#drop(cx, peer.link);
     link.state = "open";
     link.until = Infinity;
@@ -339,6 +349,7 @@ export class Links {
   // Messages
 
   #flush(cx: Context, peer: RemotePeer, link: Link): void {
+    invariant(link.state === "open", "notifications follow the greeting");
     // A peer that does not read gets only the newest message when it resumes.
     peer.waiting = cx.queued(link.conn) > QUEUED_HIGH_WATER;
     if (peer.waiting) return;

@@ -25,7 +25,7 @@ import { copyOf } from "./voter-reports.ts";
 import type { Waiting } from "./waiting.ts";
 import { bestCopy, describeWait } from "./waiting.ts";
 
-const LOSS_ACCEPTED = "a loss of data is accepted: going on from the best copy";
+export const LOSS_ACCEPTED = "a loss of data is accepted: going on from the best copy";
 
 /** Long enough to hear from voters that start at the same time. */
 const GRACE_MAX: Millis = 3000;

@@ -171,6 +171,7 @@ export class Epochs {
   }
 
   #onWritten(cx: Context, error: StorageError | void): void {
+    invariant(this.#isBusy, "one epoch file is written at a time");
     const { file, epoch, done } = this.#queue.shift()!;
     this.#isBusy = false;
     if (error instanceof StorageError) {
@@ -183,6 +184,7 @@ export class Epochs {
 
   #publish(cx: Context, file: FileName, epoch: number): void {
     invariant(epoch >= (file === ACCEPTED ? this.accepted : this.current), "an epoch never goes back");
+    invariant(file === ACCEPTED || epoch <= this.accepted, "currentEpoch is at most acceptedEpoch");
     if (file === ACCEPTED) cx.facts.promised((this.accepted = epoch));
     else cx.facts.adopted((this.current = epoch));
   }

@@ -17,6 +17,7 @@ import { hasRewriteNote } from "./history-rewrite.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { entriesOf } from "./listing.ts";
 import { hasValidChecksum, whyIncomplete } from "./snapshot-loading.ts";
+import { invariant } from "../invariant.ts";
 
 /** Java: DatadirCleanupManager and PurgeTxnLog both insist on it. */
 export const RETAINED_MIN = 3;
@@ -61,6 +62,7 @@ function* removeObsolete(io: DiskIo, retain: number, options: PurgeOptions, remo
   if (options.isAbandoned?.() === true) return;
   if (intact === undefined) throw new StorageError("no snapshot is intact");
   const { snapshots, logs } = olderThan(files, Math.min(oldest, intact) as Zxid);
+  invariant(snapshots.length < files.snapshots.length, "a purge leaves a snapshot");
   // A killed process may have left a retained snapshot whose name is not durable.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   const steps = [

@@ -105,6 +105,10 @@ export class SnapshotWriter {
 
   /** The second part: the file gets its name. */
   publish(io: DiskIo): DiskJob {
+    invariant(
+      this.#phase === "written" && this.isFinishing,
+      "a snapshot is complete and synced before it gets its name",
+    );
     return this.#orRemove(io, this.#rename(io));
   }
 

@@ -119,6 +119,12 @@ export class TxnLog {
   /** Adds an entry: `payload[start..end)` is a serialised txn header, txn and digest. Not durable until a sync. */
   append(cx: Context, zxid: Zxid, payload: Uint8Array, start = 0, end: number = payload.length): void {
     invariant(this.#failed === undefined, "nothing is appended to a log that failed");
+    // A planted bug is left to the simulator's checkers, which explain it.
+    invariant(zxid > this.#appendedZxid || this.#bugs !== NO_BUGS, "txns are logged in zxid order");
+    invariant(
+      this.#activity !== "cutting" && this.#activity !== "settling-cut",
+      "nothing is appended while the tail is removed",
+    );
     const length = end - start;
     const total = length + ENTRY_OVERHEAD_BYTES;
     if (total > frame.length) frame = new Uint8Array(total * 2);
@@ -227,6 +233,7 @@ export class TxnLog {
   }
 
   #open(cx: Context, zxid: Zxid): void {
+    invariant(this.#position === this.#durablePosition, "a log file begins after the one before it is durable");
     this.#file = logFileName(zxid);
     this.#rolled = false;
     this.#position = 0;
@@ -278,6 +285,7 @@ export class TxnLog {
   }
 
   #onSynced(cx: Context): LogProgress {
+    invariant(this.#syncingZxid >= this.#durableZxid, "a sync makes no txn less durable");
     this.lastSyncDuration = cx.now - this.#syncStarted;
     if (this.lastSyncDuration > this.#config.fsyncWarningThreshold) {
       cx.facts.log("warn", "syncing the transaction log was slow and delays every write", {

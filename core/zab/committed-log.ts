@@ -71,6 +71,7 @@ export class CommittedLog {
 
   /** Entry 0 is the oldest. */
   zxidAt(index: number): Zxid {
+    invariant(index >= 0 && index < this.length, "the committed log has the entry");
     return this.#zxids[this.#place(index)]!;
   }
   payloadAt(index: number): Uint8Array {

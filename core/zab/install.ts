@@ -25,6 +25,7 @@ import type { FuzzyEnd } from "../storage/snapshot-writer.ts";
 import { SnapshotWriter } from "../storage/snapshot-writer.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import type { RoleHost } from "./role.ts";
+import { invariant } from "../invariant.ts";
 
 export type InstallResult =
   /** `zxid` is where the history should end now. */
@@ -190,6 +191,7 @@ export function databaseOf(tree: DataTree, sessions: Map<SessionId, Millis>): Re
 }
 
 function run(cx: Context, host: RoleHost, done: Installed, job: (io: DiskIo) => DiskJob<InstallResult>): RunningJob {
+  invariant(!host.log.syncing && !host.log.unsynced, "the log is idle while a history is replaced");
   return host.disk.run(cx, job, (then, result) => {
     if (result instanceof StorageError) then.halt(EXIT_DATA_DIRECTORY, result.message);
     else done(then, result);

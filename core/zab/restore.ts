@@ -10,6 +10,7 @@ import type { ServerConfig } from "../config.ts";
 import { EPOCHS_AHEAD_MAX } from "../storage/epochs.ts";
 import type { Image } from "../storage/restore-files.ts";
 import type { DataTree } from "../tree/data-tree.ts";
+import { invariant } from "../invariant.ts";
 
 export type RestoreOutcome =
   /** The restored tree is committed as `zxid`. */
@@ -88,6 +89,7 @@ export class Restore {
   }
 
   asked(): void {
+    invariant(this.isNew, "the leader is asked once for a restore");
     this.#state = { phase: "asked", request: this.#state!.request };
   }
 

@@ -113,6 +113,7 @@ export class Broadcast implements TxnSink, LogSink {
   logTxn(cx: Context, request: Request, payload: Uint8Array, length: number): void {
     const { zxid } = request;
     if (this.#ending !== undefined) return;
+    invariant(zxid === this.#lastProposed + 1, "a leader skips no zxid");
     if (counterOf(zxid) === ZXID_COUNTER_MAX && !this.#bugs.counterRollsOver) {
       // One more and the epoch's bits would change without an election (ZOOKEEPER-1277).
       this.#ending = { kind: "leave", reason: "the epoch has run out of zxids" };
@@ -149,6 +150,7 @@ export class Broadcast implements TxnSink, LogSink {
 
   /** From this proposal until its commit, every proposal needs a quorum of both configurations. */
   #proposeConfig(cx: Context, request: Request): void {
+    invariant(!this.#host.view.pending, "one reconfiguration is pending at a time");
     this.#host.proposeConfig(cx, configIn(request));
     this.#proposals.viewChanged();
   }
@@ -208,6 +210,7 @@ export class Broadcast implements TxnSink, LogSink {
   #commit(cx: Context, proposal: PendingProposal): void {
     const { request, payload } = proposal;
     const { zxid } = request;
+    invariant(zxid === this.#lastCommitted + 1, "txns are committed in order");
     this.#lastCommitted = zxid;
     this.#released = true;
     cx.facts.committed(zxid);
@@ -250,6 +253,7 @@ export class Broadcast implements TxnSink, LogSink {
   }
   /** The same for a client of a learner. */
   syncLearner(cx: Context, link: LearnerLink): void {
+    invariant(link.isLive, "only a synchronized learner forwards a sync");
     if (this.#proposals.length === 0) return this.#table.sendPacket(cx, link, PacketType.sync, ZXID_ZERO);
     this.#barriers.push({ after: this.#lastProposed, request: undefined, link });
   }

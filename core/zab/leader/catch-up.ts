@@ -28,6 +28,7 @@ import type { LearnerTable } from "./learner-table.ts";
 import type { RoleHost } from "../role.ts";
 import type { SyncPlan } from "./sync-plan.ts";
 import { planSync } from "./sync-plan.ts";
+import { invariant } from "../../invariant.ts";
 
 /** Snapshot records written between two checks of the batch size. */
 const RECORDS_PER_STEP = 8;
@@ -101,6 +102,7 @@ export class CatchUp {
   }
 
   start(cx: Context): void {
+    invariant(this.#state === "begun", "a synchronization starts once");
     const { state, committedLog, ensemble } = this.#host;
     const peer = this.#link.lastZxid;
     const last = state.tree.lastProcessedZxid;
@@ -234,12 +236,18 @@ export class CatchUp {
   }
 
   #write(zxid: Zxid, payload: Uint8Array): void {
+    invariant(this.#announced, "txns follow DIFF, TRUNC or SNAP");
+    invariant(
+      zxid > this.#sent && zxid <= this.#host.committedLog.max,
+      "a synchronization sends committed txns, in order",
+    );
     writePacket(this.#w, PacketType.proposal, zxid, payload);
     writePacket(this.#w, PacketType.commit, zxid, null);
     this.#sent = zxid;
   }
 
   #read<Result>(cx: Context, job: (io: DiskIo) => DiskJob<Result>, use: (cx: Context, result: Result) => void): void {
+    invariant(this.#reading === undefined, "one read of the log runs at a time");
     this.#reading = this.#host.disk.run(cx, job, (then, result) => {
       this.#reading = undefined;
       if (!(result instanceof StorageError)) use(then, result);
@@ -302,6 +310,7 @@ export class CatchUp {
   }
 
   #announce(cx: Context, how: SyncMode, zxid: Zxid, why?: string): void {
+    invariant(!this.#announced, "a learner gets one of DIFF, TRUNC and SNAP");
     this.#announced = true;
     const lineage = this.#link.takesLineage ? encodeUtf8(formatSpans(this.#host.lineage.spans)) : null;
     writePacket(this.#w, PacketType[how], zxid, lineage);

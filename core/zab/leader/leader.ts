@@ -150,6 +150,7 @@ export class Leader implements Role, LearnerEvents {
   }
 
   stop(cx: Context): readonly Proposal[] {
+    invariant(this.#phase !== "ended", "a leader stops once");
     this.#phase = "ended";
     this.#install?.job.cancel();
     this.#recording?.cancel();
@@ -257,6 +258,7 @@ export class Leader implements Role, LearnerEvents {
   #considerEpoch(cx: Context): void {
     const { epoch } = this.#discovery;
     if (epoch === undefined || this.#phase !== "discovering") return;
+    invariant(epoch >= this.#host.epochs.accepted, "a new epoch is not below the leader's acceptedEpoch");
     this.#phase = "accepting";
     this.#epoch = epoch;
     // Durable before any learner is sent it.
@@ -272,6 +274,7 @@ export class Leader implements Role, LearnerEvents {
   }
 
   onPromised(cx: Context, link: LearnerLink, currentEpoch: number): string | undefined {
+    invariant(this.epoch > 0, "ACKEPOCH is read only after LEADERINFO was sent");
     if (this.#discovery.promise(link.id, currentEpoch, link.lastZxid) === "newer") return "it is ahead of this leader";
     if (this.#phase === "promising") this.#considerPromises(cx);
     else if (this.#phase !== "restoring") this.#learners.catchUp(cx, link);
@@ -298,6 +301,9 @@ export class Leader implements Role, LearnerEvents {
 
   #synchronize(cx: Context): void {
     const { config, view, myId, state, epochs, lineage, disk, prng } = this.#host;
+    invariant(this.#phase === "promising" || this.#phase === "restoring", "a leader ends discovery once");
+    invariant(this.#discovery.isPromised, "synchronization begins after a quorum has promised");
+    invariant(epochs.accepted >= this.#epoch, "a leader synchronizes in an epoch that it has accepted");
     this.#beginPhase(cx, "synchronizing");
     const { current, lastSeen } = view;
     // The initial configuration has version 0. It gets a real one, so that later ones can be compared with it.
@@ -333,6 +339,7 @@ export class Leader implements Role, LearnerEvents {
   }
 
   onAdopted(cx: Context, link: LearnerLink): void {
+    invariant(this.#newLeaderAcks !== undefined, "NEWLEADER is acknowledged only after discovery");
     if (this.#host.view.isVoter(link.id)) this.#host.onJoined(cx, link.id);
     if (this.#phase === "established") return this.#learners.upToDate(cx, link);
     this.#newLeaderAcks!.add(link.id);
@@ -355,6 +362,7 @@ export class Leader implements Role, LearnerEvents {
     const host = this.#host;
     const { state, view, config, ensemble } = host;
     invariant(host.epochs.current === this.#epoch, "a leader is established only after its epoch is durable");
+    invariant(this.#install === undefined, "a leader is established only after its history is on disk");
     this.#phase = "established";
     this.#phaseEnds = Infinity;
     cx.facts.established(this.#epoch, state.tree.lastProcessedZxid);

@@ -31,6 +31,7 @@ import type { LinkState } from "./learner-link.ts";
 import { LearnerRequests } from "./learner-requests.ts";
 import { LearnerTable } from "./learner-table.ts";
 import type { LearnerDescription, RoleHost } from "../role.ts";
+import { invariant } from "../../invariant.ts";
 
 /** The leader's callbacks for its learners' packets. */
 export interface LearnerEvents {
@@ -75,6 +76,8 @@ export class Learners {
 
   /** LEADERINFO */
   invite(cx: Context, link: LearnerLink): void {
+    invariant(link.state === "announced", "LEADERINFO answers FOLLOWERINFO");
+    invariant(this.#epoch > 0, "LEADERINFO has a durable epoch");
     link.state = "invited";
     const w = this.table.packet();
     writeLeaderInfo(w, packZxid(this.#epoch, 0), link.takesExtensions);
@@ -87,6 +90,7 @@ export class Learners {
   }
 
   catchUp(cx: Context, link: LearnerLink): void {
+    invariant(link.state === "promised", "a learner is synchronized after its ACKEPOCH");
     link.state = "catching-up";
     link.catchUp = new CatchUp(this.#host, this.table, link, (then) => this.#afterCatchUp(then, link));
     link.catchUp.start(cx);
@@ -99,12 +103,14 @@ export class Learners {
 
   /** The leader is established: synchronized learners get UPTODATE. */
   serve(cx: Context, broadcast: Broadcast): void {
+    invariant(this.#broadcast === undefined, "a leader is established once");
     this.#broadcast = broadcast;
     this.#requests = new LearnerRequests(this.#host.state, broadcast, this.table);
     for (const link of this.table.links) if (link.state === "acknowledged") this.upToDate(cx, link);
   }
 
   upToDate(cx: Context, link: LearnerLink): void {
+    invariant(link.state === "acknowledged", "UPTODATE follows the ACK of NEWLEADER");
     const broadcast = this.#broadcast!;
     link.state = "synced";
     // Restarts its timeout: it sent nothing while it waited for a quorum.

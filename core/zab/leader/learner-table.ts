@@ -11,6 +11,7 @@ import type { Limits } from "../../limits.ts";
 import { LEARNER_BATCH_BYTES } from "../../limits.ts";
 import { PacketType, writeActivate, writePacket } from "../../protocol/quorum-packets.ts";
 import type { LearnerLink } from "./learner-link.ts";
+import { invariant } from "../../invariant.ts";
 
 export class LearnerTable {
   readonly #queueMax: number;
@@ -55,6 +56,7 @@ export class LearnerTable {
 
   /** `link` gets the shared packets from now on. */
   goLive(link: LearnerLink): void {
+    invariant(link.state === "catching-up", "a learner gets proposals from the end of its synchronization");
     link.state = "forwarding";
     if (link.observer) this.#observersLive++;
     else this.#followersLive++;

@@ -17,6 +17,7 @@ import {
   writePacket,
 } from "../../protocol/quorum-packets.ts";
 import type { RoleHost } from "../role.ts";
+import { invariant } from "../../invariant.ts";
 
 const NO_HISTORY = ZXID_ZERO;
 /** The currentEpoch in an ACKEPOCH if this epoch was already accepted. The leader does not count that ACKEPOCH. */
@@ -91,6 +92,7 @@ export function answerEpoch(
 
 /** Makes currentEpoch durable before the ACK of NEWLEADER. A server without a vote may already have a later one. */
 export function adoptEpoch(cx: Context, host: RoleHost, epoch: number, then: (cx: Context) => void): void {
+  invariant(host.epochs.accepted >= epoch, "a learner adopts only an epoch that it has accepted");
   if (host.epochs.current >= epoch) return then(cx);
   host.epochs.setCurrent(cx, epoch, (later, ok) => {
     if (!ok) return later.halt(EXIT_DATA_DIRECTORY, `currentEpoch ${epoch} cannot be written`);

@@ -39,6 +39,7 @@ import type { InstallResult } from "../install.ts";
 import { cannotTakePart } from "../restore.ts";
 import type { Proposal, Role, RoleDescription, RoleHost } from "../role.ts";
 import { SyncReceiver } from "./sync-receiver.ts";
+import { invariant } from "../../invariant.ts";
 
 type Phase =
   | "connecting"
@@ -147,6 +148,10 @@ export class Learner implements Role {
 
   onConnected(cx: Context, conn: ConnId): boolean {
     if (!this.#link.is(conn)) return false;
+    invariant(
+      this.#phase === "connecting" || this.#phase === "introduced",
+      "a learner reconnects only before LEADERINFO",
+    );
     const { ensemble, config } = this.#host;
     this.#link.onConnected(cx, ensemble.initLimit * config.tickTime);
     this.#phase = "introduced";
@@ -325,6 +330,10 @@ export class Learner implements Role {
 
   /** The SNAP or TRUNC is durable, or was refused. */
   #onInstalled(cx: Context, result: InstallResult): void {
+    invariant(
+      this.#phase === "receiving" || this.#phase === "connecting",
+      "a history is replaced only before txns are logged",
+    );
     if ("refused" in result) return this.#requestSnapshot(cx, result.refused);
     const { how, zxid } = result;
     if (how === "snap") this.#host.repair.needsSnapshot = false;
@@ -468,6 +477,7 @@ export class Learner implements Role {
 
   #onAdopted(cx: Context): void {
     if (this.#phase !== "adopting") return;
+    invariant(this.#host.epochs.current >= this.#epoch, "NEWLEADER is acknowledged after currentEpoch is durable");
     if (this.#host.repair.isNeeded) return this.#host.repair.finish(cx, (then) => this.#onAdopted(then));
     this.#phase = "adopted";
     // This must be the first ACK: Apache's leader takes the first one for NEWLEADER's (ZOOKEEPER-4685).

@@ -195,6 +195,7 @@ export class LearnerLog implements LogSink {
    * its snapshot reflected, so the tree is no longer fuzzy.
    */
   adopt(cx: Context, then: (cx: Context) => void): void {
+    invariant(this.#adopted === undefined, "a learner gets NEWLEADER once");
     this.#appendHeld(cx);
     this.#adopted = this.#last;
     this.#isFuzzy = false;
@@ -208,6 +209,7 @@ export class LearnerLog implements LogSink {
   /** Called after NEWLEADER is acknowledged. ACKs of txns may be sent from now on. */
   beginAcks(): void {
     invariant(this.#adopted !== undefined, "txns are acknowledged only after NEWLEADER");
+    invariant(this.#held.length === 0, "every txn is logged before the first ACK");
     this.#sendsAcks = this.#options.acknowledges;
     if (!this.#sendsAcks) return;
     for (let i = 0; i < this.#pending.length; i++) {

@@ -81,6 +81,7 @@ export class SyncReceiver {
 
   /** SNAP was read; the snapshot's bytes follow it. Returns why the role must end, if it must. */
   beginSnapshot(cx: Context, offer: SnapshotOffer): string | undefined {
+    invariant(this.#snapshot === undefined && this.#install === undefined, "one snapshot is received at a time");
     this.#freeTree(cx);
     const reader = new SnapshotStreamReader(() => emptyTree(this.#host.config), this.#host.config);
     this.#snapshot = { ...offer, reader, hasAllNodes: false };
