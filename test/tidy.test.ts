@@ -58,7 +58,7 @@ const CORE_ROWS: readonly (readonly string[])[] = [
 ];
 /** The same for sim, types included. A subfolder that is not listed belongs to its parent. */
 const SIM_ROWS: readonly (readonly string[])[] = [
-  ["base"],
+  ["base", "spec"],
   ["world/kernel"],
   ["world/disk", "world/network"],
   ["world/host"],
@@ -77,6 +77,12 @@ const SIM_ROWS: readonly (readonly string[])[] = [
 const CLIENT_MAY_IMPORT = ["base", "jute", "protocol", "client"];
 /** Where promises begin, and the asynchronous iterations over them. */
 const PROMISES_ALLOWED = ["core/client/zookeeper.ts", "core/client/following.ts"];
+
+test("the specification imports nothing but itself", () => {
+  const files = SOURCES.filter((file) => file.startsWith("sim/spec/"));
+  const imports = files.flatMap((file) => importsOf(readFileSync(join(ROOT, file), "utf8")));
+  expect(new Set(imports.map((name) => dirname(name)))).toEqual(new Set(["."]));
+});
 
 test("top-level folders import only the folders that the table allows", () => {
   const wrong: string[] = [];

@@ -1,0 +1,28 @@
+/**
+ * The form of the specification: an action is enabled if all its guards hold, and then its effect changes the state.
+ * Read state.ts next, then election, discovery, synchronization, broadcast, storage and sessions.
+ */
+export interface Guard<Args, State> {
+  /** The id under which a violation is reported (docs/invariants.md). */
+  readonly invariant: string;
+  readonly rule: string;
+  /** A guarantee breaks without it, which test/sim/spec shows. */
+  readonly isNecessary: boolean;
+  readonly holds: (args: Args, state: State) => boolean;
+}
+
+export interface Action<Args, State> {
+  readonly name: string;
+  readonly guards: readonly Guard<Args, State>[];
+  readonly effect?: (args: Args, state: State) => void;
+}
+
+/** A guard that the guarantees depend on. */
+export function needs<A, S>(invariant: string, rule: string, holds: (args: A, state: S) => boolean): Guard<A, S> {
+  return { invariant, rule, isNecessary: true, holds };
+}
+
+/** A guard for the order of messages or for progress, or one that other guards back up. */
+export function expects<A, S>(invariant: string, rule: string, holds: (args: A, state: S) => boolean): Guard<A, S> {
+  return { invariant, rule, isNecessary: false, holds };
+}

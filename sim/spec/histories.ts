@@ -1,0 +1,71 @@
+/**
+ * Histories and their configurations. One leader proposes all txns of an epoch, with consecutive counters. So a history
+ * is the one that its last epoch began with, followed by that epoch's txns up to its zxid.
+ */
+import type { Config, Server, State, Term, Zxid } from "./state.ts";
+
+const COUNTERS = 2 ** 32;
+
+export function zxidOf(epoch: number, counter: number): Zxid {
+  return epoch * COUNTERS + counter;
+}
+
+export function epochOf(zxid: Zxid): number {
+  return Math.floor(zxid / COUNTERS);
+}
+
+/** `history` without its txns after `zxid`. */
+export function truncated(state: State, history: Zxid, zxid: Zxid): Zxid {
+  let last = history;
+  while (epochOf(last) > epochOf(zxid)) last = state.epochs.get(epochOf(last))?.base ?? 0;
+  return Math.min(last, zxid);
+}
+
+export function contains(state: State, history: Zxid, prefix: Zxid): boolean {
+  return truncated(state, history, prefix) === prefix;
+}
+
+export function commonPrefix(state: State, one: Zxid, other: Zxid): Zxid {
+  const [older, newer] = one < other ? [one, other] : [other, one];
+  return older === newer ? one : commonPrefix(state, older, truncated(state, newer, older));
+}
+
+export function previous(state: State, zxid: Zxid): Zxid {
+  const term = state.epochs.get(epochOf(zxid));
+  return zxid === term?.first ? term.base : zxid - 1;
+}
+
+/** The order of votes and promises: by currentEpoch, and only then by the last zxid. */
+export function isMoreRecent(currentEpoch: number, history: Zxid, thanEpoch: number, thanHistory: Zxid): boolean {
+  return currentEpoch > thanEpoch || (currentEpoch === thanEpoch && history > thanHistory);
+}
+
+/** The newest configuration in `history`, or `from` if that is newer. */
+export function configIn(state: State, history: Zxid, from: Config = state.configs[0]!): Config {
+  return state.configs.findLast(({ version }) => version > from.version && contains(state, history, version)) ?? from;
+}
+
+/** A leader may complete a reconfiguration whose txn it lacks. Its learners then know that one from NEWLEADER. */
+export function configKnownTo(state: State, { history, currentEpoch }: Server): Config {
+  const term: Term | undefined = state.epochs.get(Math.max(currentEpoch, epochOf(history)));
+  const isOutsideHistory = term !== undefined && !contains(state, term.base, term.config.version);
+  return configIn(state, history, isOutsideHistory ? term.config : undefined);
+}
+
+export function isCommitted(state: State, config: Config): boolean {
+  for (let one: Config | undefined = state.config; one !== undefined; one = one.base) if (one === config) return true;
+  return false;
+}
+
+/** Until a configuration is committed, every decision needs a quorum of it and of the one that it replaces. */
+export function deciding(state: State, config: Config): readonly Config[] {
+  return isCommitted(state, config) ? [config] : [config.base!, config];
+}
+
+export function isQuorum(state: State, config: Config, servers: ReadonlySet<string>): boolean {
+  return deciding(state, config).every((one) => one.isQuorum(servers));
+}
+
+export function votesIn(state: State, config: Config, { name }: Server): boolean {
+  return deciding(state, config).some(({ voters }) => voters.includes(name));
+}

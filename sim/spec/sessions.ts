@@ -1,0 +1,117 @@
+/** A client's handshake, and the re-registration of its watches after it has moved to another server. */
+import type { Action } from "./action.ts";
+import { expects, needs } from "./action.ts";
+import type { Zxid } from "./state.ts";
+
+export interface Session {
+  /** Undefined until a server has sent it. */
+  password: string | undefined;
+  /** The epoch in which its createSession was committed. Infinity for a local session. */
+  openedIn: number;
+  /** `closing`: it has expired or its client has asked to close it, but that is not committed. */
+  status: "open" | "closing" | "closed";
+}
+
+export type Sessions = Map<bigint, Session>;
+
+/** A ConnectRequest. `session` is 0 for a new one. */
+export interface Hello {
+  readonly session: bigint;
+  readonly password: string;
+  readonly lastZxidSeen: Zxid;
+  readonly timeout: number;
+  readonly allowsReadOnly: boolean;
+  /** The session when the request was sent. */
+  readonly before: Readonly<Session> | undefined;
+}
+
+/** The server that answers. `epoch` is 0 unless it serves in a quorum. */
+export interface Answering {
+  readonly lastZxid: Zxid;
+  readonly epoch: number;
+  readonly isReadOnly: boolean;
+  readonly timeouts: readonly [least: number, most: number];
+}
+
+interface Handshake {
+  readonly hello: Hello;
+  readonly server: Answering;
+}
+
+export const grant: Action<Handshake & Pick<Hello, "session" | "password" | "timeout">, Sessions> = {
+  name: "GrantSession",
+  guards: [
+    expects("Z1", "a server serves in a quorum, or read-only to a client that allows it", ({ hello, server }) =>
+      server.isReadOnly ? hello.allowsReadOnly : server.epoch > 0,
+    ),
+    needs(
+      "C3",
+      "the server has every txn that the client has seen",
+      ({ hello, server }) => hello.lastZxidSeen <= server.lastZxid,
+    ),
+    needs("S1", "the session was not closed before the request", ({ hello }) => hello.before?.status !== "closed"),
+    expects(
+      "Z1",
+      "a client resumes the session that it names, with its password",
+      ({ hello, session, password }) =>
+        hello.session === 0n || (session === hello.session && hello.password === (hello.before?.password ?? password)),
+    ),
+    expects(
+      "Z1",
+      "a new session has an id of its own",
+      ({ hello, session }, sessions) => hello.session !== 0n || sessions.get(session)?.password === undefined,
+    ),
+    expects(
+      "Z1",
+      "the timeout is the requested one, within the server's limits",
+      ({ hello, server, timeout }) =>
+        timeout === Math.min(Math.max(hello.timeout, server.timeouts[0]), server.timeouts[1]),
+    ),
+  ],
+  effect: ({ session, password }, sessions) =>
+    void sessions.set(session, { openedIn: Infinity, status: "open", ...sessions.get(session), password }),
+};
+
+/** The answer "session expired". A server of an earlier epoch cannot know the session. */
+export const refuse: Action<Handshake, Sessions> = {
+  name: "RefuseSession",
+  guards: [
+    needs(
+      "E2",
+      "the session has ended, or the password is wrong",
+      ({ hello: { session, password, before }, server }, sessions) =>
+        before?.password !== password || before.openedIn > server.epoch || sessions.get(session)?.status !== "open",
+    ),
+  ],
+};
+
+/** One watch of a setWatches request, with the node as the server has it, and the events that the server sends. */
+export interface Rewatch {
+  readonly kind: "data" | "exists" | "children";
+  readonly lastZxidSeen: Zxid;
+  readonly node: { readonly mzxid: Zxid; readonly pzxid: Zxid } | undefined;
+  readonly events: readonly WatchEvent[];
+}
+
+export type WatchEvent = "NodeCreated" | "NodeDeleted" | "NodeDataChanged" | "NodeChildrenChanged";
+
+/** An `exists` watch is one on a node that was missing. */
+export function missedEvent({ kind, lastZxidSeen, node }: Omit<Rewatch, "events">): WatchEvent | undefined {
+  if (kind === "exists") return node && "NodeCreated";
+  if (node === undefined) return "NodeDeleted";
+  if (kind === "data") return node.mzxid > lastZxidSeen ? "NodeDataChanged" : undefined;
+  return node.pzxid > lastZxidSeen ? "NodeChildrenChanged" : undefined;
+}
+
+export const rewatch: Action<Rewatch, Sessions> = {
+  name: "Rewatch",
+  guards: [
+    needs("W5", "a watch fires if its node has changed since the client's last zxid", (watch) => {
+      const missed = missedEvent(watch);
+      return missed === undefined || watch.events.includes(missed);
+    }),
+    needs("W10", "a watch fires only for such a change", (watch) =>
+      watch.events.every((event) => event === missedEvent(watch)),
+    ),
+  ],
+};

@@ -1,0 +1,119 @@
+/**
+ * The variables of Zab (Junqueira, Reed and Serafini, DSN 2011) as Vivarium runs it. There are no message queues: a
+ * message changes its link when it is sent, and the receiver may act on it at any later time, or never.
+ */
+import type { Action } from "./action.ts";
+
+/** Names a txn, and also the history that ends with it. 0 is the empty history. */
+export type Zxid = number;
+
+export interface State {
+  readonly servers: ReadonlyMap<string, Server>;
+  /** The term that selected each epoch's initial history. */
+  readonly epochs: Map<number, Term>;
+  /** Every configuration that was proposed, and the newest one that is committed. */
+  readonly configs: Config[];
+  config: Config;
+  /** The election's messages: who voted for a candidate in a round, what candidates stated, and the results. */
+  readonly votes: Map<string, Set<string>>;
+  readonly candidacies: Set<string>;
+  readonly results: Set<string>;
+  /** Servers that a leader has named as its successor. */
+  readonly designated: Set<string>;
+}
+
+export interface Server {
+  readonly name: string;
+  /** Durable: it follows no earlier epoch (the paper's f.p), and it has adopted this epoch's history (f.a). */
+  acceptedEpoch: number;
+  currentEpoch: number;
+  history: Zxid;
+  /** The prefix of its history that survives a power loss. */
+  durable: Zxid;
+  /** Its history on disk cannot be read. `durable` is then what it had. */
+  isDamaged: boolean;
+  /** The history that it last showed to clients. */
+  served: Zxid;
+  /** The winner of its last election, and the lowest acceptedEpoch that each learner has sent it since its last epoch. */
+  elected: string;
+  readonly heardEpochs: Map<string, number>;
+  /** A server has at most one of these: it leads, or it is a learner (a follower or an observer). */
+  term: Term | undefined;
+  link: Link | undefined;
+}
+
+/** One attempt of a server to lead. */
+export interface Term {
+  readonly leader: string;
+  /** The leader's acceptedEpoch, currentEpoch, history and newest configuration when the term began. */
+  readonly acceptedEpoch: number;
+  readonly currentEpoch: number;
+  readonly base: Zxid;
+  readonly config: Config;
+  /** 0 until it is chosen. */
+  epoch: number;
+  phase: "discovery" | "synchronization" | "broadcast";
+  /** The servers that have promised the epoch to this leader, and whether each has a more recent history. */
+  readonly promises: Map<string, boolean>;
+  /** The epoch's first txn; 0 while it has none. */
+  first: Zxid;
+  initial: Zxid;
+  history: Zxid;
+  /** Until broadcast begins this is the initial history, which is not committed yet. */
+  committed: Zxid;
+  /** The learners that have acknowledged NEWLEADER on their present link, and the last txn that each has acknowledged. */
+  readonly acks: Map<string, Zxid>;
+}
+
+/** The paper's messages in their order. On the wire: FOLLOWERINFO, LEADERINFO, ACKEPOCH, then ACK and UPTODATE. */
+export const HANDSHAKE = ["CEPOCH", "NEWEPOCH", "ACK-E", "SYNC", "NEWLEADER", "ACK-LD", "COMMIT-LD"] as const;
+export type Handshake = (typeof HANDSHAKE)[number];
+
+/** One connection of a learner to a leader. */
+export interface Link {
+  readonly learner: Server;
+  /** The learner is an observer that keeps no log. */
+  readonly isLogless: boolean;
+  /** From CEPOCH. */
+  readonly acceptedEpoch: number;
+  /** From NEWEPOCH on. */
+  term: Term;
+  last: Handshake;
+  /** The history in ACK-E. Undefined if the learner reported none, to get a snapshot. */
+  reported: Zxid | undefined;
+  /** A TRUNC or SNAP that the learner has not carried out yet. */
+  install: { readonly how: "TRUNC" | "SNAP"; readonly zxid: Zxid } | undefined;
+  /** The history that NEWLEADER covers. */
+  required: Zxid;
+  /** How far the leader has sent proposals and commits. */
+  proposed: Zxid;
+  committed: Zxid;
+  /** For each sync request without an answer: the leader's history when it was sent. */
+  readonly syncs: Zxid[];
+}
+
+export interface Config {
+  /** The zxid of its reconfig txn; 0 for the first configuration. */
+  readonly version: Zxid;
+  /** The configuration that it replaces. */
+  readonly base: Config | undefined;
+  readonly voters: readonly string[];
+  isQuorum(servers: ReadonlySet<string>): boolean;
+}
+
+/** An action of a server, of a leader in its term, and of either end of a link. */
+export type ServerAction<Args = object> = Action<Args & { readonly server: Server }, State>;
+export type LeaderAction<Args = object> = ServerAction<Args & { readonly term: Term }>;
+export type LinkAction<Args = object> = Action<Args & { readonly link: Link }, State>;
+
+export function initialState(names: readonly string[], config: Config): State {
+  const empty = { acceptedEpoch: 0, currentEpoch: 0, history: 0, durable: 0, isDamaged: false, served: 0 };
+  const idle = { ...empty, elected: "", term: undefined, link: undefined };
+  const servers = new Map(names.map((name): [string, Server] => [name, { name, ...idle, heardEpochs: new Map() }]));
+  const election = { candidacies: new Set<string>(), results: new Set<string>(), designated: new Set<string>() };
+  return { servers, epochs: new Map(), configs: [config], config, votes: new Map(), ...election };
+}
+
+export function hasSent(link: Link, message: Handshake): boolean {
+  return HANDSHAKE.indexOf(link.last) >= HANDSHAKE.indexOf(message);
+}
