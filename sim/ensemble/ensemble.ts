@@ -15,6 +15,7 @@ import { address } from "../world/world.ts";
 import { Simulator } from "../faults/simulator.ts";
 import { nameOf } from "../base/names.ts";
 import { PORTS } from "../wire/tap.ts";
+import { Disk } from "../world/disk/disk.ts";
 
 /** Options of an {@link Ensemble}. */
 export interface EnsembleOptions extends SimulatorOptions {
@@ -71,6 +72,8 @@ export class Ensemble {
   readonly roles: Roles = new Roles();
   /** The initial configuration. */
   readonly members: string;
+  /** @internal */
+  readonly oneVolume: boolean;
   #config!: ServerConfig;
   #ensemble!: EnsembleConfig;
   /** Servers that lost power and have not recovered since, which a real host learns from its boot id. */
@@ -85,6 +88,7 @@ export class Ensemble {
       ...ids.map((id) => memberLine(id, id <= servers)),
       ...weightLines(ids.slice(0, servers), options.weights),
     ].join("\n");
+    this.oneVolume = options.oneVolume ?? false;
     this.configure(options);
     const powerLosses: FactListener = {
       hears: ["recovered"],
@@ -97,7 +101,7 @@ export class Ensemble {
       hostsInRole: (role) =>
         serversInRole(role, this.names, this.leader(), (name) => this.roles.of(name).code === ROLE_CODES.following),
     });
-    for (const id of ids) this.#addServer(options, id, id <= servers);
+    for (const id of ids) this.#addServer(options, id);
   }
 
   /** Replaces the settings for all later starts. */
@@ -185,31 +189,26 @@ export class Ensemble {
     return this.until(() => this.united(names), within);
   }
 
-  #addServer(options: EnsembleOptions, id: number, votes: boolean): void {
-    const name = nameOf(id);
-    const configFor = (myid: number): EnsembleConfig => {
-      const ensemble: EnsembleConfig = { ...this.#ensemble, peerType: votes ? "participant" : "observer" };
-      return this.#config.reconfigEnabled ? configOnDisk(this.host(name).disk, myid, ensemble) : ensemble;
+  /** @internal The settings with which the server `name` starts on `disk`. */
+  configOf(name: string, disk: Disk, losesPower = false, myid: number = this.names.indexOf(name) + 1): ServerConfig {
+    const ensemble: EnsembleConfig = {
+      ...this.#ensemble,
+      peerType: this.voters.includes(name) ? "participant" : "observer",
     };
-    const lostPower = (): boolean => this.#lostPower.has(name);
+    const lostPower = (): boolean => losesPower || this.#lostPower.has(name);
+    return {
+      ...this.#config,
+      description: { lostPower, hasTwoDirectories: () => !this.oneVolume, ...this.#config.description },
+      serverId: myid,
+      ensemble: this.#config.reconfigEnabled ? configOnDisk(disk, myid, ensemble) : ensemble,
+    };
+  }
+
+  #addServer(options: EnsembleOptions, id: number): void {
+    const name = nameOf(id);
     this.world.addHost({
       name,
-      boot: (seed, run, myid = id) =>
-        options.boot(
-          {
-            ...this.#config,
-            description: {
-              lostPower,
-              hasTwoDirectories: () => options.oneVolume !== true,
-              ...this.#config.description,
-            },
-            serverId: myid,
-            ensemble: configFor(myid),
-          },
-          seed,
-          run,
-          name,
-        ),
+      boot: (seed, run, myid) => options.boot(this.configOf(name, this.host(name).disk, false, myid), seed, run, name),
       listens: [
         { address: clientAddressOf(name), port: "client" },
         { address: address(`${name}:${PORTS.quorum}`), port: "quorum" },
@@ -217,7 +216,7 @@ export class Ensemble {
       ],
       ...(options.disk && { disk: options.disk }),
       ...(options.clockOf && { clock: options.clockOf(id) }),
-      oneVolume: options.oneVolume ?? false,
+      oneVolume: this.oneVolume,
     });
   }
 }

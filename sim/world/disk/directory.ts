@@ -30,6 +30,15 @@ export class Directory {
     return copy;
   }
 
+  /** A copy with the same unsynced changes. `copyOf` gives each file's copy. */
+  fork(copyOf: (file: DiskFile) => DiskFile): Directory {
+    const copy = new Directory();
+    for (const [name, file] of this.#durable) copy.#durable.set(name, copyOf(file));
+    copy.names = new Map(copy.#durable);
+    for (const one of this.#changes) copy.change(one.kind === "unlink" ? one : { ...one, file: copyOf(one.file) });
+    return copy;
+  }
+
   /** Keeps the durable entries, and the unsynced changes that `survival` selects. */
   losePower(survival: Exclude<Survival, "mixed">, prng: Prng): void {
     const changes = this.#changes;

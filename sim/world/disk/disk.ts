@@ -15,6 +15,7 @@ import type { Agenda, Subject } from "../kernel/agenda.ts";
 import type { Micros } from "../../base/time.ts";
 import type { Range } from "../../base/random.ts";
 import { drawFrom } from "../../base/random.ts";
+import { DefaultMap } from "../../base/default-map.ts";
 
 /** A disk's latencies, in microseconds, and its capacity. */
 export interface DiskProfile {
@@ -184,6 +185,15 @@ export class Disk implements Subject {
     const copy: Map<string, Directory> = new Map();
     for (const [path, directory] of this.#directories) if (!isConfig(path)) copy.set(path, directory.copy());
     return copy;
+  }
+  /** Gives the empty disk `other` the same content and the same unsynced changes. The caller must crash it next. */
+  forkInto(other: Disk): void {
+    const copies = new DefaultMap((file: DiskFile) => file.fork());
+    for (const [path, directory] of this.#directories)
+      other.#directories.set(
+        path,
+        directory.fork((file) => copies.of(file)),
+      );
   }
   /** Replaces everything but `conf`. The caller must crash the host at once, with a power loss. */
   replace(copy: DiskCopy): void {

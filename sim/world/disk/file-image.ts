@@ -66,6 +66,12 @@ class Content {
     return bytes;
   }
 
+  /** For a new one. */
+  assign({ bytes, filled, size }: Content): void {
+    this.write(0, bytes, 0, filled);
+    this.resize(size);
+  }
+
   apply(change: Change): void {
     if (change.kind === "resize") this.resize(change.size);
     else this.write(change.offset, change.bytes);
@@ -157,6 +163,16 @@ export class DiskFile {
     return copy;
   }
 
+  /** A copy with the same unsynced changes. */
+  fork(): DiskFile {
+    const copy = new DiskFile();
+    copy.#current.assign(this.#current);
+    copy.#durable.assign(this.#mergeSynced());
+    copy.#changes = [...this.#changes];
+    copy.#failedChanges = [...this.#failedChanges];
+    return copy;
+  }
+
   /** Keeps the durable content, and the unsynced changes that `survival` selects. */
   losePower(survival: Exclude<Survival, "mixed">, prng: Prng): void {
     const changes = [...this.#failedChanges, ...this.#changes];
@@ -189,8 +205,7 @@ export class DiskFile {
   #resetToDurable(): void {
     const content = this.#durable;
     this.#current = new Content();
-    this.#current.write(0, content.bytes, 0, content.filled);
-    this.#current.resize(content.size);
+    this.#current.assign(content);
     this.#changes = [];
     this.#failedChanges = [];
     this.failure = undefined;
