@@ -3,6 +3,7 @@ import type { Millis } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { invariant } from "../../core/invariant.ts";
 import { Peer } from "../../core/server/peer.ts";
+import { StepChecker } from "../../sim/checkers/steps/step-checker.ts";
 import { ensembleCheckers } from "../../sim/checkers/all.ts";
 import { majorityOf } from "../../sim/ensemble/electorate.ts";
 import { Ensemble, FAST_ENSEMBLE } from "../../sim/ensemble/ensemble.ts";
@@ -66,20 +67,22 @@ export function failOver(times: Times): Run {
 
 function begin(seed: number, checked: boolean, { config, session }: Times, pace: Pace) {
   const ensemble = new Ensemble({ seed, servers: SERVERS, config, boot: (own, chance) => new Peer(own, chance) });
-  if (checked) ensemble.world.hear(checkersOf(ensemble, seed));
+  if (checked) attachCheckers(ensemble, seed);
   ensemble.start();
   const client = new SteadyClient(ensemble.clientAddresses, seed, session, pace);
   ensemble.world.addHost({ name: "client", boot: () => client }).start();
   return { ensemble, client };
 }
 
-function checkersOf(ensemble: Ensemble, seed: number) {
+function attachCheckers(ensemble: Ensemble, seed: number): void {
   const report = (name: string, what: string): never => {
     throw new Error(`seed ${seed}: ${name}: ${what}`);
   };
   const voters = majorityOf(ensemble.voters);
   const filesOf = (host: string) => ensemble.host(host).disk.files();
-  return ensembleCheckers(report, filesOf, new Set(ensemble.names), () => voters).listener;
+  const { listener, truth } = ensembleCheckers(report, filesOf, new Set(ensemble.names), () => voters);
+  ensemble.world.hear(listener);
+  StepChecker.attach(ensemble, truth, report);
 }
 
 function lasting({ world }: Ensemble, until: Millis): Ran {

@@ -1,12 +1,11 @@
 /**
- * Creates the checkers that watch an ensemble during a run. Some of them query each other's state. Facts are the
- * protocol events that servers report; `a` and `b` are their arguments. `struck` receives injected faults, `did` disk
- * operations, and a `twin` runs with another server's myid.
+ * Creates the checkers of the guarantees that hold during a run; steps/ checks the rules that lead to them. Some of
+ * them query each other's state. Facts are the protocol events that servers report; `a` and `b` are their arguments.
+ * `struck` receives injected faults, `did` disk operations, and a `twin` runs with another server's myid.
  */
 import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
 import type { FactListener } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
-import { Acknowledgements } from "./acknowledgements.ts";
 import { Agreement } from "./agreement.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
@@ -15,8 +14,6 @@ import { Commits } from "./commits.ts";
 import { LogCorruption } from "./log-corruption.ts";
 import type { FilesOf } from "./disk-truth.ts";
 import { DiskTruth } from "./disk-truth.ts";
-import { MonotonicEpochs } from "./epochs.ts";
-import { Following } from "./following.ts";
 import { OneLeader } from "./one-leader.ts";
 import { CrashRecovery } from "./recovery.ts";
 import { Repairs } from "./repairs.ts";
@@ -55,20 +52,11 @@ export function ensembleCheckers(
   const leaders = new OneLeader(report);
   const agreement = new Agreement(report, firstCounter);
   const commits = new Commits(report, truth, agreement, electorate);
-  const acknowledgements = new Acknowledgements(report, truth, electorate);
-  const following = new Following(report, agreement);
   const repairs = new Repairs(report, truth);
   const recovery = new CrashRecovery(report, agreement);
-  const rest = [
-    repairs,
-    acknowledgements,
-    new MonotonicEpochs(report, truth),
-    following,
-    recovery,
-    new LogCorruption(report, truth, filesOf),
-  ];
+  const corruption = new LogCorruption(report, truth, filesOf);
   // In dependency order: a checker receives a fact before the checkers that query it.
-  const all: readonly Checker[] = [truth, leaders, agreement, commits, ...rest];
+  const all: readonly Checker[] = [truth, leaders, agreement, commits, repairs, recovery, corruption];
   const fact = dispatcherOf(all);
   const listener: FactListener = {
     fact(host, name, a, b) {
@@ -78,7 +66,6 @@ export function ensembleCheckers(
     },
     log(host, level, message, fields) {
       if (!servers.has(host)) return;
-      following.log(host, level, message, fields);
       repairs.log(host, level, message);
       if (message !== RESTORE_STORED) return;
       agreement.restored(host, Number(fields!["zxid"]), Number(fields!["last"]));
@@ -90,9 +77,7 @@ export function ensembleCheckers(
       if (fault.kind === "loseDisk" && electorate().voters.includes(fault.host)) repairs.wiped(fault.host);
     },
     did(host, request, outcome) {
-      if (!servers.has(host)) return;
-      if (request.verb === "append" && request.name.endsWith("/currentEpoch.tmp")) acknowledgements.adopting(host);
-      truth.did(host, request, outcome);
+      if (servers.has(host)) truth.did(host, request, outcome);
     },
     ended(host, power, exit) {
       if (servers.has(host)) for (const checker of all) checker.ended?.(host, power, exit);

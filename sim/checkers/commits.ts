@@ -1,8 +1,6 @@
 /**
- * Checks the commit rule (Zab, section 4). A leader commits a txn only when it is durable on a quorum of voters' disks,
- * and in order. A learner receives a COMMIT only for a committed txn. A committed txn is in every later leader's
- * history, is never truncated, and stays durable on a quorum. Facts are the protocol events that servers report; `a`
- * and `b` are their arguments.
+ * Checks that a committed txn is in every later leader's history, is never truncated, and stays durable on a quorum of
+ * voters' disks. Facts are the protocol events that servers report; `a` and `b` are their arguments.
  */
 import { epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -13,9 +11,8 @@ import type { Checker } from "./checker.ts";
 import type { Electorate } from "../ensemble/electorate.ts";
 import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
-import { votersIn } from "./voters.ts";
 
-const SUBSCRIBED_EVENTS = ["committed", "established", "synced", "role", "adopted", "activated"] as const;
+const SUBSCRIBED_EVENTS = ["committed", "established", "synced", "role", "adopted"] as const;
 
 export const TOO_FEW_COPIES = "was not durable on a quorum";
 
@@ -27,7 +24,7 @@ interface Established {
 }
 
 export class Commits implements Checker {
-  readonly name = "Q1 D1 D8 I9";
+  readonly name = "D1 D8";
   readonly hears: typeof SUBSCRIBED_EVENTS = SUBSCRIBED_EVENTS;
   readonly #report: ReportViolation;
   readonly #disks: DiskTruth;
@@ -38,7 +35,6 @@ export class Commits implements Checker {
   readonly #lastOf: Map<number, number> = new Map();
   /** The epoch that a server leads. */
   readonly #leads: Map<string, number> = new Map();
-  readonly #serving: Set<string> = new Set();
   #newest = 0;
   premises = 0; // The number of checks made.
 
@@ -64,8 +60,6 @@ export class Commits implements Checker {
         return Number(a) === SYNC_CODES.trunc ? this.#onTruncated(host, b) : undefined;
       case "role":
         return this.#onRole(host, Number(a), b);
-      case "activated":
-        return this.#onActivated(host, Number(a));
       case "adopted":
         return this.#checkStillDurable(`when ${host} adopted epoch ${Number(a)}`);
       default:
@@ -80,24 +74,15 @@ export class Commits implements Checker {
 
   /** The `role` fact carries an epoch once the server is serving. */
   #onRole(host: string, role: number, epoch: number): void {
-    if (role !== ROLE_CODES.looking && role !== ROLE_CODES.readonly && epoch > 0) return void this.#serving.add(host);
-    this.#serving.delete(host);
+    if (role !== ROLE_CODES.looking && role !== ROLE_CODES.readonly && epoch > 0) return;
     this.#leads.delete(host);
   }
 
   #onCommitted(host: string, zxid: number): void {
     const epoch = epochOf(zxid as Zxid);
-    if (this.#leads.get(host) !== epoch) return this.#onLearnerCommit(host, zxid);
+    if (this.#leads.get(host) !== epoch) return;
     this.premises++;
-    const last = this.#lastOf.get(epoch);
     this.#lastOf.set(epoch, zxid);
-    if (last !== undefined && zxid !== last + 1) {
-      this.#report("Q1", `${host} committed ${formatZxid(zxid)} after ${formatZxid(last)}`);
-    }
-    this.#checkQuorum(host, zxid, this.#electorate(), "");
-    const payload = this.#disks.payloads.get(zxid);
-    const next = payload === undefined ? undefined : votersIn(payload);
-    if (next !== undefined) this.#checkQuorum(host, zxid, next, " of the new voters");
     // A leader may commit after a later leader was established, but only if the later history contains the txn.
     for (const later of this.#established) {
       if (later.epoch > epoch && this.#agreement.contains(later.tip, zxid) === false) {
@@ -108,31 +93,6 @@ export class Commits implements Checker {
       }
     }
     this.#newest = Math.max(this.#newest, zxid);
-  }
-
-  #checkQuorum(host: string, zxid: number, electorate: Electorate, of: string): void {
-    const holders = this.#holders(zxid, electorate);
-    if (electorate.isQuorum(holders)) return;
-    const who = [...holders].join(", ") || "no server";
-    this.#report("Q1", `${host} committed ${formatZxid(zxid)} without a quorum: it is durable only on ${who}${of}`);
-  }
-
-  /** A LOOKING server may use a configuration from a vote; a serving one only an applied one (ZOOKEEPER-2212). */
-  #onActivated(host: string, version: number): void {
-    if (!this.#serving.has(host) || !this.#disks.payloads.has(version)) return;
-    this.premises++;
-    const last = this.#agreement.lastOf(host);
-    if (last < 0 || last >= version) return;
-    const uses = `${host} uses configuration ${formatZxid(version)}`;
-    this.#report("Q1", `${uses} while serving, but has applied only ${formatZxid(last)}`);
-  }
-
-  /** A synchronizing learner is exempt: it treats the leader's history as committed early, but serves no client. */
-  #onLearnerCommit(host: string, zxid: number): void {
-    if (!this.#serving.has(host)) return;
-    this.premises++;
-    if (zxid > this.#newest)
-      this.#report("Q1", `${host} received a COMMIT for ${formatZxid(zxid)}, which no leader committed`);
   }
 
   #onEstablished(host: string, epoch: number, zxid: number): void {
@@ -189,7 +149,7 @@ export class Commits implements Checker {
     this.#report("D1", `${when}, committed transaction ${formatZxid(this.#newest)} ${TOO_FEW_COPIES}`);
   }
 
-  #holders(zxid: number, { voters } = this.#electorate()): Set<string> {
-    return new Set(voters.filter((voter) => this.#disks.vouchesFor(voter, zxid)));
+  #holders(zxid: number): Set<string> {
+    return new Set(this.#electorate().voters.filter((voter) => this.#disks.vouchesFor(voter, zxid)));
   }
 }

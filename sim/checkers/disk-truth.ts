@@ -179,6 +179,11 @@ export class DiskTruth implements Checker {
     return this.#servers.of(host)[file];
   }
 
+  /** The epoch in that file, durable or not. */
+  writtenEpochOf(host: string, file: EpochFile): number {
+    return Number(this.#servers.of(host).files.get(`data/version-2/${file}`)?.text);
+  }
+
   fact(): void {}
 
   did(host: string, request: DiskRequest, outcome: DiskOutcome): void {

@@ -8,6 +8,10 @@ export interface Invariant {
 
 /** Name and rule by id: replication first, then the guarantees to clients. */
 const TABLE = {
+  Z1: [
+    "steps follow the specification",
+    "Every message, durable write and transition of a server is an enabled action of the specification.",
+  ],
   I1: ["only the leader proposes", "Only the leader of an epoch proposes transactions in it."],
   I2: ["one leader per epoch", "An epoch has at most one leader, ever."],
   I4: ["zxids are unique", "A zxid identifies the same transaction on every server."],

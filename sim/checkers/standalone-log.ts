@@ -63,9 +63,7 @@ export class StandaloneLog implements FactListener {
   }
 
   onBackup(zxid: number): void {
-    const model = this.#base.clone();
-    for (const entry of this.#entries.slice(0, zxid - model.lastZxid)) model.apply(entry);
-    this.#backups.set(zxid, model);
+    this.#backups.set(zxid, this.#modelAt(zxid));
   }
 
   log(_host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
@@ -173,6 +171,34 @@ export class StandaloneLog implements FactListener {
       this.#model.sessionDifference(sessions.committed());
     if (difference !== undefined)
       this.#report("D6", `${this.#server} recovered to ${formatZxid(recovered)}, but ${difference}`);
+  }
+
+  /** Checks a server that has started on a copy of the disk. With a file lost, `afterLoss` is all that it must find. */
+  checkCopy(
+    { tree, sessions }: ServerState,
+    did: string,
+    afterLoss: number | undefined,
+    report: ReportViolation,
+  ): void {
+    const least = afterLoss ?? this.#acknowledged;
+    const recovered = tree.lastProcessedZxid;
+    const found = `${this.#server} ${did} at ${formatZxid(recovered)}`;
+    const isRestored = recovered === this.#stored?.lastZxid;
+    if (!isRestored && recovered < least) return report("D4", `${found}, but ${formatZxid(least)} was durable`);
+    if (!isRestored && recovered > this.#last) return report("D4", `${found}, which was never written`);
+    const model = isRestored ? this.#stored! : this.#modelAt(recovered);
+    const ignored = isRestored || this.#base.lastZxid > 0 ? CONFIG_PATH : undefined;
+    // Apache skips zxids, so a gap is a loss only if the digest shows it, and sessions are not in the digest.
+    const difference =
+      model.difference(tree, ignored) ??
+      (afterLoss === undefined ? model.sessionDifference(sessions.committed()) : undefined);
+    if (difference !== undefined) report("D6", `${found}, but ${difference}`);
+  }
+
+  #modelAt(zxid: number): TreeModel {
+    const model = this.#base.clone();
+    for (const entry of this.#entries.slice(0, zxid - model.lastZxid)) model.apply(entry);
+    return model;
   }
 
   #onTruncate(request: DiskRequest): void {

@@ -56,11 +56,11 @@ export class WholeState implements FactListener {
   fact(host: string, name: FactName, a: number | bigint, b: number): void {
     if (name === "recovered") {
       // A snapshot may be ahead of the log, until a leader has sent the rest.
-      if (!this.#checkers.agreement.mayBeFuzzy(host)) this.#compare(host, "recovered");
+      if (!this.#checkers.agreement.mayBeFuzzy(host)) this.compare(host, "recovered");
     } else if (name === "acknowledged") {
-      if (counterOf(Number(a) as Zxid) === 0 && this.#synchronizing.delete(host)) this.#compare(host, "synchronized");
+      if (counterOf(Number(a) as Zxid) === 0 && this.#synchronizing.delete(host)) this.compare(host, "synchronized");
     } else if (b === 0) this.#synchronizing.add(host);
-    else if (a !== ROLE_CODES.readonly) this.#compare(host, "began to serve");
+    else if (a !== ROLE_CODES.readonly) this.compare(host, "began to serve");
   }
 
   log(_host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
@@ -78,15 +78,20 @@ export class WholeState implements FactListener {
     return "";
   };
 
-  #compare(host: string, event: string): void {
-    const database = this.isOff ? undefined : this.#databaseOf(host);
+  /** `event`: what the server did, as a clause that follows its name. */
+  compare(
+    host: string,
+    event: string,
+    database: ServerDatabase | undefined = this.#databaseOf(host),
+    report: ReportViolation = this.#report,
+  ): void {
     const zxid = database?.tree.lastProcessedZxid ?? -1;
-    const model = zxid < 0 ? undefined : this.#modelAt(zxid);
+    const model = zxid < 0 || this.isOff ? undefined : this.#modelAt(zxid);
     if (database === undefined || model === undefined) return;
     this.premises++;
     const difference =
       model.difference(database.tree, CONFIG_PATH) ?? model.sessionDifference(database.sessions.committed());
-    if (difference !== undefined) this.#report("D6", `${host} ${event} at ${formatZxid(zxid)}, but ${difference}`);
+    if (difference !== undefined) report("D6", `${host} ${event} at ${formatZxid(zxid)}, but ${difference}`);
   }
 
   /** Undefined if the history up to `zxid` is unknown or inconsistent, which other checkers report. */

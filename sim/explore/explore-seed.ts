@@ -65,7 +65,7 @@ const DENSE_EVENTS = 11_000;
 
 /** The seed's first scenario, from which the planner derives the others. */
 export function scenarioOf(seed: number, choices: Choices): Scenario {
-  return generate(seed, choices).scenario;
+  return { ...generate(seed, choices).scenario, failFast: true };
 }
 
 function generate(
@@ -99,7 +99,8 @@ function generate(
 function runDense(search: SeedSearch, seed: number, { servers, ...rest }: Choices): void {
   const prng = new Prng(seed).fork("dense servers");
   for (let nth = 0, spent = 0; spent < DENSE_EVENTS && !search.hasFailed; nth++) {
-    search.runDense(drawDense(seed, nth, { ...rest, ...drawServers(prng, servers) }));
+    const dense = drawDense(seed, nth, { ...rest, ...drawServers(prng, servers) });
+    search.runDense({ ...dense, scenario: { ...dense.scenario, failFast: true } });
     spent += search.reports.at(-1)!.events;
   }
 }
@@ -124,7 +125,7 @@ export function exploreSeed(
   let search: SeedSearch | undefined;
   try {
     const { scenario: first, ...limits } = generate(seed, choices);
-    search = new SeedSearch(first, { ...options, only: choices.only, ...limits });
+    search = new SeedSearch({ ...first, failFast: true }, { ...options, only: choices.only, ...limits });
     search.run();
     if (choices.planner !== false && choices.standalone !== true) runDense(search, seed, choices);
     const { reports, scenario, coverage, triggered } = search;

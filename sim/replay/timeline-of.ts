@@ -28,7 +28,7 @@ export function timelineOf(scenario: Scenario, options: TimelineOptions = {}): T
   const timeline = buildTimeline(
     scenario,
     log,
-    { violation, end, missed, conformance, stalled },
+    { violation, wrongStep: report.wrongStep, end, missed, conformance, stalled },
     { ...options, ...(report.waived && { budget: scenario.strict === true ? { givesUp: [] } : report.waived }) },
   );
   return { report, ...timeline, opening: [...timeline.opening, ...formatIneffective(scenario)] };

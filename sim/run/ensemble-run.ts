@@ -8,7 +8,6 @@ import type { EnsembleCheckers } from "../checkers/all.ts";
 import { ensembleCheckers } from "../checkers/all.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import { DeadSessions } from "../checkers/dead-sessions.ts";
-import { epochQuorums } from "../checkers/epoch-quorums.ts";
 import { Fallbacks } from "../checkers/fallbacks.ts";
 import { Files } from "../checkers/files.ts";
 import { Health } from "../checkers/health.ts";
@@ -37,6 +36,10 @@ import { Marks } from "./marks.ts";
 import { Operator } from "./operator.ts";
 import type { Report, RunOptions, Violation } from "./report.ts";
 import type { CreateProbes, ProbeRunner } from "./probe-runner.ts";
+import { STEP_PREMISE, StepChecker } from "../checkers/steps/step-checker.ts";
+import { RECOVERY_PREMISE, RecoveryCheck } from "../checkers/recovery-check/recovery-check.ts";
+import { memberRecovery } from "../checkers/recovery-check/subjects.ts";
+import { WrongStep } from "./wrong-step.ts";
 
 const EVENTS_MAX = 2_000_000;
 /** Conditions are evaluated at this interval; most events change none of them. */
@@ -62,6 +65,8 @@ export class EnsembleRun {
   readonly premises: Map<string, number> = new Map();
   /** The invariants that are suspended, because a fault such as a lost disk is beyond Zab's fault model. */
   readonly waivers: WaiverTracker;
+  readonly steps: StepChecker;
+  readonly recoveries: RecoveryCheck<Peer>;
   readonly files: Files;
   readonly states: WholeState;
   readonly health: Health;
@@ -74,6 +79,7 @@ export class EnsembleRun {
   readonly recoveryLimit: Millis;
   readonly #crossings: Crossings;
   readonly #deadSessions: DeadSessions;
+  readonly #wrongStep: WrongStep;
   readonly #phases: readonly PhaseName[];
   violation: Violation | undefined;
   /** A stall that is waived because too many servers are damaged. It ends the run; the history is still checked. */
@@ -112,6 +118,24 @@ export class EnsembleRun {
     this.health = new Health(() => this.ensemble.world.now, aftereffectsOf(scenario));
     this.#deadSessions = new DeadSessions(scenario, () => this.ensemble.world, report);
     this.#crossings = new Crossings(scenario);
+    const peers = new Map<string, Peer>();
+    const peerOf = (host: string): Peer | undefined => peers.get(host);
+    const firstCounter = scenario.ensemble.initialCounter ?? 0;
+    const setup = { names, voters: voters.current, firstCounter, disks: truth, peerOf };
+    const wrongStep = (this.#wrongStep = new WrongStep({
+      failFast: scenario.failFast === true,
+      report,
+      isWaived: (invariant, what) => this.isOver || this.waivers.excuses(invariant, what),
+      now: () => this.now,
+      stopChecks: () => this.stopStepChecks(),
+    }));
+    this.steps = new StepChecker(setup, () => this.ensemble.world.now, wrongStep.reportStep);
+    this.recoveries = new RecoveryCheck(
+      memberRecovery(this.steps, this.states, mutants, wrongStep.reportCopy),
+      () => this.ensemble,
+      truth,
+      wrongStep.reportCopy,
+    );
     this.ensemble = new Ensemble({
       ...scenario,
       ...featureSettings(scenario, this.probes.audit, this.#crossings.onThreshold),
@@ -121,11 +145,12 @@ export class EnsembleRun {
         this.files,
         this.snapshots,
         this.checkers.listener,
+        ...this.steps.listeners,
         this.states,
+        this.recoveries,
         this.health,
         this.#deadSessions,
         new Fallbacks(truth, report, this.states.explainDigests),
-        epochQuorums(() => voters.current, truth, report),
         voters,
         this.marks,
         this.#crossings,
@@ -140,6 +165,7 @@ export class EnsembleRun {
       boot: (config, seed, _run, host) => {
         this.operator.onBoot(host, config);
         const peer = new Peer(config, seed, mutants === undefined ? {} : { mutants });
+        peers.set(host, peer);
         return this.admin.register(peer, withQuorumAuth(scenario, peer, seed));
       },
       clockOf: (id) => scenario.clocks[id - 1] ?? STEADY_CLOCK,
@@ -150,6 +176,7 @@ export class EnsembleRun {
       (server) => this.epochs.of(server),
     );
     this.#deadSessions.watch(this.history);
+    this.steps.listen(world.network);
     this.checkers.repairs.network = world.network;
     options.attach?.(world, this.history, this.checkers.truth);
     this.clients = startClients(scenario, this.ensemble, this.history, report, this.admin);
@@ -159,13 +186,17 @@ export class EnsembleRun {
   toReport(): Report {
     const { world } = this.ensemble;
     for (const checker of this.checkers.all) this.premises.set(checker.name, checker.premises);
+    this.premises.set(STEP_PREMISE, this.steps.premises);
+    this.premises.set(RECOVERY_PREMISE, this.recoveries.premises);
     this.premises.set("whole state", this.states.premises);
     this.premises.set("S1", this.#deadSessions.premises);
     this.premises.set("P1", this.probes.count);
     this.marks.countClientMarks(this.history);
     return {
       hash: world.hash,
-      violation: this.violation === this.waivedStall ? this.waivers.deferredViolation(this.now) : this.violation,
+      ...this.#wrongStep.verdict(
+        this.violation === this.waivedStall ? this.waivers.deferredViolation(this.now) : this.violation,
+      ),
       events: world.events,
       lasted: this.now,
       premises: this.premises,
@@ -174,6 +205,11 @@ export class EnsembleRun {
       waived: { givesUp: this.waivers.givesUp },
       conformance: this.probes.conformance,
     };
+  }
+
+  stopStepChecks(): void {
+    this.steps.stop();
+    this.recoveries.isOff = true;
   }
 
   has(phase: PhaseName): boolean {

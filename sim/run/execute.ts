@@ -47,7 +47,9 @@ function runPhases(run: EnsembleRun): void {
   converge(run);
   // The last restarts may have exposed a corrupt file.
   if (mustHold(run.waivers, "L1")) checkFinalHistory(run);
+  // Conformance probes forge histories.
   run.states.isOff = true;
+  run.stopStepChecks();
   if (!run.isOver && !isWaived(run.waivers, "memory")) run.probes.runConformance(run.ensemble, run.checkers.truth);
   checkBusyWaiting(run.ensemble, run.report);
 }

@@ -37,6 +37,8 @@ export interface Report {
   readonly hash: number;
   /** The first violation; undefined if all invariants held. */
   readonly violation: Violation | undefined;
+  /** An earlier step that the specification forbids, or a failed recovery of a copy of a disk. */
+  readonly wrongStep?: Violation;
   /** The number of events. */
   readonly events: number;
   /** Milliseconds of virtual time. */

@@ -35,6 +35,11 @@ import { WaiverTracker } from "../checkers/waivers/tracker.ts";
 import { featureSettings } from "../scenario/features.ts";
 import { checkBusyWaiting } from "../checkers/busy-waiting.ts";
 import type { CreateProbes, ProbeRunner } from "./probe-runner.ts";
+import { RECOVERY_PREMISE, RecoveryCheck } from "../checkers/recovery-check/recovery-check.ts";
+import { listen, STEP_PREMISE } from "../checkers/steps/step-checker.ts";
+import { SessionSteps } from "../checkers/steps/session-steps.ts";
+import { standaloneRecovery } from "../checkers/recovery-check/subjects.ts";
+import { WrongStep } from "./wrong-step.ts";
 
 const SERVER = "server1";
 const WAIT_LIMIT: Millis = 10_000;
@@ -65,6 +70,21 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   const marks = new Marks();
   const operator: Operator = new Operator(waivers, disks, marks, report);
   const deadSessions: DeadSessions = new DeadSessions(scenario, () => world, report);
+  const stopChecks = (): void => void (handshakes.isOff = recoveries.isOff = true);
+  const isWaived = (invariant: string, what: string): boolean => waivers.excuses(invariant, what);
+  const wrongStep = new WrongStep({ failFast: scenario.failFast === true, report, isWaived, now, stopChecks });
+  const subject = standaloneRecovery(log, mutants, wrongStep.reportCopy);
+  const recoveries: RecoveryCheck<StandaloneServer> = new RecoveryCheck(
+    subject,
+    () => ensemble,
+    disks,
+    wrongStep.reportCopy,
+  );
+  const serverOf = (): ServerState | undefined => (server.actor as StandaloneServer | undefined)?.state;
+  const handshakes: SessionSteps = new SessionSteps(
+    { now: () => world.now, isStandalone: true, serverOf },
+    wrongStep.reportStep,
+  );
   const ensemble: Ensemble = new Ensemble({
     ...scenario,
     ...featureSettings(scenario, probes.audit),
@@ -79,6 +99,8 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       operator,
       admin,
       deadSessions,
+      handshakes,
+      recoveries,
       ...listeners,
     ],
     onExit: (host, exit) => operator.onExit(host, exit, probes.provoked !== undefined),
@@ -94,6 +116,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   );
   history.onAnswer = (call) => log.acknowledge(call);
   deadSessions.watch(history);
+  listen(world.network, handshakes);
   options.attach?.(world, history, disks);
   const clients = startClients(scenario, ensemble, history, report, admin);
 
@@ -101,7 +124,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   let checked: ServerState | undefined;
   const run = (lasts: Millis, done: () => boolean): string => {
     const when = (): boolean => {
-      const state = (server.actor as StandaloneServer | undefined)?.state;
+      const state = serverOf();
       if (state !== undefined && state !== checked) {
         [checked, checkedRun] = [state, server.runs];
         log.checkRecovery(state);
@@ -144,6 +167,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     ensemble.stop(SERVER);
     expect("the server does not stop when asked to", () => !server.running);
     expect("the server does not restart", () => server.running && checkedRun === server.runs);
+    stopChecks();
     if (violation === undefined && operator.refusing.size === 0) probes.runConformance(ensemble, disks);
     checkBusyWaiting(ensemble, report);
   };
@@ -159,11 +183,12 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   const rules = { skipAcl: scenario.config.skipAcl ?? false, restoredAt: Infinity, report };
   if (log.restored.size === 0) checkListeners(history.callers, log.entries, rules);
   marks.countClientMarks(history);
-  const { recoveries, acknowledgements, lost, kept } = log;
-  const premises = new Map(Object.entries({ recoveries, acknowledgements, lost, kept }));
+  const { acknowledgements, lost, kept } = log;
+  const premises = new Map(Object.entries({ recoveries: log.recoveries, acknowledgements, lost, kept }));
+  premises.set(STEP_PREMISE, handshakes.premises).set(RECOVERY_PREMISE, recoveries.premises);
   return {
     hash: world.hash,
-    violation: violation ?? waivers.deferredViolation(now()),
+    ...wrongStep.verdict(violation ?? waivers.deferredViolation(now())),
     events: world.events,
     lasted: now(),
     premises,

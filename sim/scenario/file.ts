@@ -126,6 +126,7 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
   connectionTokens: v.exactOptional(count),
   probes: v.exactOptional(v.array(oneOf(PROBE_NAMES))),
   strict: v.exactOptional(flag),
+  failFast: v.exactOptional(flag),
   procedure: v.exactOptional(procedureSchema),
   version: v.optional(
     v.pipe(

@@ -93,6 +93,8 @@ export interface Scenario {
   readonly probes?: readonly ProbeName[];
   /** Enforces every invariant even under faults that Zab does not tolerate, such as a lost disk. */
   readonly strict?: boolean;
+  /** The run ends at the first step that the specification forbids, and does not wait for the harm. `explore` sets it. */
+  readonly failFast?: boolean;
   /** An operator's steps, which start the servers and the clients. `voters` is then the number of machines. */
   readonly procedure?: Procedure;
 }

@@ -57,6 +57,7 @@ const LISTED_MAX = 5;
 
 export interface Ending {
   readonly violation: Violation | undefined;
+  readonly wrongStep?: Violation | undefined;
   /** The size of the run, printed when all invariants held. */
   readonly end: string;
   /** Faults that were never injected. */
@@ -111,9 +112,13 @@ export function buildTimeline(
             ...formatMissed(missed),
             ...formatUnsent(steps, log),
           ]
-        : formatVerdict(violation!, subjects, events, log, servers),
+        : [...formatVerdict(violation!, subjects, events, log, servers), ...formatWrongStep(ending.wrongStep)],
     standingsAt,
   };
+}
+
+function formatWrongStep(step: Violation | undefined): string[] {
+  return step === undefined ? [] : [`The first wrong step, at ${seconds(step.at * MICROS_PER_MILLI)} s: ${step.what}.`];
 }
 
 /** Formats a timeline as text, wrapped at `width` columns (default 110). */

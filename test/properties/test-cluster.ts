@@ -8,6 +8,7 @@ import type { WatchEvent } from "../../core/client/events.ts";
 import type { Mutants } from "../../core/mutants.ts";
 import { NO_MUTANTS } from "../../core/mutants.ts";
 import { Peer } from "../../core/server/peer.ts";
+import { StepChecker } from "../../sim/checkers/steps/step-checker.ts";
 import type { EnsembleCheckers } from "../../sim/checkers/all.ts";
 import { ensembleCheckers } from "../../sim/checkers/all.ts";
 import { majorityOf } from "../../sim/ensemble/electorate.ts";
@@ -49,8 +50,9 @@ export class TestCluster {
     const { servers = 3, observers = 0, seed = 1, faults = [], mutants = NO_MUTANTS } = options;
     const names = Array.from({ length: servers + observers }, (_, i) => `server${i + 1}`);
     const voters = majorityOf(names.slice(0, servers));
+    const report = (invariant: string, what: string): void => void this.violations.push(`${invariant}: ${what}`);
     this.checkers = ensembleCheckers(
-      (invariant, what) => void this.violations.push(`${invariant}: ${what}`),
+      report,
       (host) => this.ensemble.host(host).disk.files(),
       new Set(names),
       () => voters,
@@ -69,6 +71,7 @@ export class TestCluster {
       ],
       boot: (config, bootSeed) => new Peer(config, bootSeed, { mutants }),
     });
+    StepChecker.attach(this.ensemble, this.checkers.truth, report);
   }
 
   /** Starts all servers, and waits until one leads and the others follow. */

@@ -1,7 +1,7 @@
 /** Feeds hand-written event sequences to the checkers. Each must accept a correct one and report a faulty one. */
 import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
-import { ROLE_CODES, SYNC_CODES } from "../../../sim/world/host/facts.ts";
+import { SYNC_CODES } from "../../../sim/world/host/facts.ts";
 import { EventScript } from "../../support/event-script.ts";
 
 const z = packZxid;
@@ -71,44 +71,12 @@ test("a tree from a fuzzy snapshot is compared with other replicas only after th
   expect(later.fact("a", "applied", z(2, 2), 98).violations[0]).toMatch(/^D6: after 2:2 a has/);
 });
 
-test("a snapshot counts as durable when one of the same zxid replaces it, unless that is unsynced (D2)", () => {
-  const file = "data/version-2/snapshot.100000002";
-  const script = (): EventScript =>
-    history()
-      .fact("a", "synced", SYNC_CODES.snap, z(1, 2))
-      .promise("a", 2)
-      .did("a", "append", file, { bytes: new Uint8Array(9) })
-      .did("a", "sync", file)
-      .did("a", "syncDirectory", "data/version-2")
-      .did("a", "append", `${file}.tmp`, { bytes: new Uint8Array(9) });
-  const rename = { otherName: file } as const;
-  const kept = script().did("a", "sync", `${file}.tmp`).did("a", "rename", `${file}.tmp`, rename).adopt("a", 2);
-  expect(kept.violations).toEqual([]);
-  const unsynced = script().did("a", "rename", `${file}.tmp`, rename).adopt("a", 2);
-  expect(unsynced.violations[0]).toMatch(/^D2: a adopted epoch 2/);
-});
-
 test("reports two different txns that are logged under one zxid (I4)", () => {
   const script = new EventScript().establish("a", 1, 0, ["b"]).log("a", z(1, 1), 1).log("b", z(1, 1), 1);
   expect(script.violations).toEqual([]);
   expect(script.log("a", z(1, 2), 1).log("b", z(1, 2), 2).violations[0]).toMatch(
     /^I4: b logged a different transaction under the existing zxid 1:2/,
   );
-});
-
-test("reports a commit that is durable only on a minority (Q1)", () => {
-  const script = new EventScript().establish("a", 1, 0, ["b", "c"]);
-  script.fact("a", "proposed", z(1, 1)).keep("a", z(1, 1)).log("b", z(1, 1)).log("c", z(1, 1));
-  expect(script.fact("a", "committed", z(1, 1)).violations[0]).toMatch(
-    /^Q1: a committed 1:1 without a quorum: it is durable only on a/,
-  );
-});
-
-test("reports commits out of order, and a COMMIT that no leader decided (Q1)", () => {
-  const script = history().fact("b", "proposed", z(2, 2)).fact("b", "proposed", z(2, 3));
-  for (const host of ["b", "c"] as const) script.keep(host, z(2, 2)).keep(host, z(2, 3));
-  expect(script.fact("b", "committed", z(2, 3)).violations[0]).toMatch(/^Q1: b committed 2:3 after 2:1/);
-  expect(history().fact("c", "committed", z(2, 2)).violations[0]).toMatch(/^Q1: c received a COMMIT for 2:2/);
 });
 
 test("reports a leader that lacks a committed txn, whether its history is shorter or diverges (D1)", () => {
@@ -138,20 +106,6 @@ test("a deposed leader's late commit is reported unless its successor has the tx
   );
 });
 
-test("reports a leader that skips a proposal, although its learners tolerate the gap (A3)", () => {
-  const script = history();
-  const fields = { zxid: "0x200000003", expected: "0x200000002" };
-  script.checkers.listener.log!("c", "warn", "the leader skipped zxids", fields);
-  expect(script.violations).toEqual(["A3: c received 0x200000003, expected 0x200000002"]);
-});
-
-test("reports a learner that serves before it has its leader's initial history (I9)", () => {
-  const script = new EventScript().establish("a", 1, 0, ["b", "c"]).broadcast("a", z(1, 1), ["b", "c"]);
-  expect(script.broadcast("a", z(1, 2), ["b"]).establish("b", 2, z(1, 2), ["c"]).violations).toContainEqual(
-    expect.stringMatching(/^I9: c serves in epoch 2 with 1:1; its leader began with 1:2/),
-  );
-});
-
 test("a leader that is established late must have the commits of earlier epochs, but not of later ones (D1)", () => {
   const script = (): EventScript => {
     const s = history().promise("a", 3).promise("c", 3).adopt("a", 3);
@@ -178,56 +132,6 @@ test("reports a committed txn that is no longer durable on a quorum (D1)", () =>
   expect(script.crash("c", 16).violations[0]).toMatch(/^D1: when c exited, committed transaction 2:1 was not durable/);
 });
 
-test("reports an ACK before a successful fsync, even if the server calls the txn durable (D2)", () => {
-  const script = history().fact("b", "proposed", z(2, 2)).log("c", z(2, 2)).fact("c", "durable", z(2, 2));
-  expect(script.fact("c", "acknowledged", z(2, 2)).violations[0]).toMatch(
-    /^D2: c acknowledged 2:2 before it was durable/,
-  );
-  const fileSynced = history().log("c", z(2, 2)).did("c", "sync", "log/version-2/log.1");
-  expect(fileSynced.fact("c", "acknowledged", z(2, 2)).violations).toEqual([]);
-  const failed = history().log("c", z(2, 2)).did("c", "sync", "log/version-2/log.1", {}, false).sync("c");
-  expect(failed.fact("c", "acknowledged", z(2, 2)).violations[0]).toMatch(/^D2: c acknowledged 2:2/);
-});
-
-test("reports a NEWLEADER ACK before the epoch or the history is durable (D2)", () => {
-  const early = history().promise("a", 2).fact("a", "acknowledged", z(2, 0));
-  expect(early.violations[0]).toMatch(/^D2: a acknowledged 2:0, having adopted epoch 1/);
-  const unsynced = history().promise("a", 3).promise("b", 3).promise("c", 3);
-  unsynced.fact("a", "synced", SYNC_CODES.diff, z(2, 1)).log("a", z(2, 1));
-  expect(unsynced.adopt("a", 3).violations[0]).toMatch(/^D2: a adopted epoch 3 before 2:1 was durable/);
-  const withoutSnapshot = history().promise("a", 2).fact("a", "synced", SYNC_CODES.snap, z(2, 1)).adopt("a", 2);
-  expect(withoutSnapshot.violations[0]).toMatch(/^D2: a adopted epoch 2 before snapshot 2:1 was durable/);
-});
-
-test("an incomplete SNAP that is not durable is reported only if the server adopts the new epoch (D2)", () => {
-  const script = (): EventScript => history().fact("a", "synced", SYNC_CODES.snap, z(1, 5)).promise("a", 3);
-  expect(script().adopt("a", 3).violations[0]).toMatch(/^D2: a adopted epoch 3 before snapshot 1:5 was durable/);
-  expect(script().fact("a", "role", ROLE_CODES.looking).adopt("a", 3).violations).toEqual([]);
-});
-
-test("reports an ACK in an epoch below the accepted one, except an observer's to an established leader (D2)", () => {
-  const script = (): EventScript => history().promise("a", 3).promise("c", 3).keep("c", z(2, 2));
-  expect(script().fact("c", "acknowledged", z(2, 2)).violations[0]).toMatch(
-    /^D2: c acknowledged 2:2, having promised epoch 3/,
-  );
-  const observing = script().fact("c", "role", ROLE_CODES.observing);
-  expect(observing.fact("c", "acknowledged", z(2, 2)).violations).toEqual([]);
-  expect(observing.adopt("c", 3).fact("c", "acknowledged", z(2, 2)).violations).toEqual([]);
-  const counted = history().promise("c", 4).fact("c", "role", ROLE_CODES.observing);
-  expect(counted.fact("c", "acknowledged", z(3, 0)).violations[0]).toMatch(
-    /^D2: c acknowledged 3:0, having promised epoch 4/,
-  );
-});
-
-test("reports an epoch that decreases, or that is announced before it is durable (D3)", () => {
-  expect(history().promise("b", 1).violations[0]).toMatch(/^D3: b promised 1 after 2/);
-  expect(history().fact("b", "promised", 3).violations[0]).toMatch(
-    /^D3: b promised epoch 3, but its durable acceptedEpoch is 2/,
-  );
-  expect(history().adopt("b", 3).violations[0]).toMatch(/^D3: b adopted 3, having promised 2/);
-  expect(history().log("b", z(3, 1)).violations[0]).toMatch(/^D3: b logged 3:1, having promised epoch 2/);
-});
-
 test("reports a recovery that loses a durable txn, or finds one that was never logged (D4)", () => {
   expect(history().fact("c", "recovered", z(1, 2), z(1, 2)).violations[0]).toMatch(
     /^D4: c recovered up to 1:2; it had 2:1/,
@@ -235,4 +139,26 @@ test("reports a recovery that loses a durable txn, or finds one that was never l
   expect(history().fact("a", "recovered", z(2, 1), z(2, 1)).violations[0]).toMatch(
     /^D4: a recovered up to 2:1; it never/,
   );
+});
+
+test("a txn is durable only after a successful fsync, whatever the server reports", () => {
+  const holds = (script: EventScript): boolean => script.checkers.truth.holds("c", z(2, 2));
+  const logged = (): EventScript => history().log("c", z(2, 2));
+  expect(holds(logged().fact("c", "durable", z(2, 2)))).toBe(false);
+  expect(holds(logged().did("c", "sync", "log/version-2/log.1"))).toBe(true);
+  expect(holds(logged().did("c", "sync", "log/version-2/log.1", {}, false).sync("c"))).toBe(false);
+});
+
+test("a snapshot stays durable when one of the same zxid replaces it, unless that is unsynced", () => {
+  const file = "data/version-2/snapshot.100000002";
+  const script = (): EventScript =>
+    history()
+      .did("a", "append", file, { bytes: new Uint8Array(9) })
+      .did("a", "sync", file)
+      .did("a", "syncDirectory", "data/version-2")
+      .did("a", "append", `${file}.tmp`, { bytes: new Uint8Array(9) });
+  const afterRename = (one: EventScript): number =>
+    one.did("a", "rename", `${file}.tmp`, { otherName: file }).checkers.truth.snapshotOf("a");
+  expect(afterRename(script().did("a", "sync", `${file}.tmp`))).toBe(z(1, 2));
+  expect(afterRename(script())).toBe(-1);
 });

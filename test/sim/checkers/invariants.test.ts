@@ -14,7 +14,7 @@ test("every invariant id that a checker reports is in the table of invariants, a
   const violations = new Set<string>();
   for (const file of files) {
     const text = readFileSync(SIM + file, "utf8");
-    for (const [, id] of text.matchAll(/(?:report|expect)\(\s*"([^"]+)"/g)) violations.add(id!);
+    for (const [, id] of text.matchAll(/(?:report|expect|expects|needs)\(\s*"([^"]+)"/g)) violations.add(id!);
   }
   expect([...violations].filter((id) => !INVARIANTS.some((one) => one.id === id))).toEqual([]);
   expect(INVARIANTS.map(({ id }) => id).filter((id) => !violations.has(id))).toEqual([]);

@@ -1,0 +1,138 @@
+/**
+ * The recovery check: after a sampled disk operation, the real recovery runs on a copy of that server's disk as a crash
+ * would leave it. This file decides when a refusal to start is right. What a server must recover is the `Subject`'s
+ * business, because it differs between a member and a standalone server.
+ */
+import type { Actor, DiskOutcome } from "../../../core/actor.ts";
+import { REWRITE_NOTE } from "../../../core/storage/files.ts";
+import { HISTORY_ENDS_EARLY } from "../../../core/storage/history-marks.ts";
+import { DefaultMap } from "../../base/default-map.ts";
+import { formatZxid } from "../../base/names.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+import type { Ensemble } from "../../ensemble/ensemble.ts";
+import type { FactListener } from "../../faults/simulator.ts";
+import type { DiskRequest } from "../../world/disk/disk.ts";
+import type { FactName } from "../../world/host/facts.ts";
+import type { ServerConfig } from "../../../core/config.ts";
+import type { DiskTruth } from "../disk-truth.ts";
+import type { Activity, Crash } from "./sampling.ts";
+import { formatCrash, Sampling } from "./sampling.ts";
+import type { Trial } from "./trial.ts";
+import { tryRecovery } from "./trial.ts";
+
+export const RECOVERY_PREMISE = "recovery of copies";
+
+export interface Subject<Server> {
+  boot(config: ServerConfig): Server;
+  /** Whether the running server waits for a repair or receives one. Undefined while it does not know yet. */
+  isInRepair(host: string): boolean | undefined;
+  isReplacingHistory(host: string): boolean;
+  /** `least`: after the loss of a file, the txns up to this one are all that the server has to find. */
+  check(host: string, server: Server, did: string, least: number | undefined): void;
+}
+
+class Status {
+  hasRecovered = false;
+  isInRepair = false;
+  /** Its last power loss may have torn a log, and it has not started intact since. */
+  mayBeTorn = false;
+  /** It may then have failed to record its newest log, whose loss it would not notice. */
+  hadDiskError = false;
+  /** The last txn that it has reported as durable or recovered. */
+  reported = 0;
+}
+
+/** Register it after the other checkers, whose records it reads. */
+export class RecoveryCheck<Server extends Actor> implements FactListener {
+  readonly hears: readonly FactName[] = ["recovered", "durable"];
+  /** How many recoveries were tried. */
+  premises = 0;
+  isOff = false;
+  readonly #subject: Subject<Server>;
+  readonly #ensemble: () => Ensemble;
+  readonly #disks: DiskTruth;
+  readonly #report: ReportViolation;
+  readonly #servers = new DefaultMap<string, Status>(() => new Status());
+  #sampling: Sampling | undefined;
+
+  constructor(subject: Subject<Server>, ensemble: () => Ensemble, disks: DiskTruth, report: ReportViolation) {
+    this.#subject = subject;
+    this.#ensemble = ensemble;
+    this.#disks = disks;
+    this.#report = report;
+  }
+
+  fact(host: string, name: FactName, zxid: number | bigint): void {
+    const status = this.#servers.of(host);
+    status.reported = Math.max(0, Number(zxid));
+    if (name !== "recovered") return;
+    status.hasRecovered = true;
+    status.mayBeTorn &&= zxid < 0;
+  }
+
+  ended(host: string, power: boolean): void {
+    const status = this.#servers.of(host);
+    status.hasRecovered = false;
+    status.mayBeTorn ||= power;
+  }
+
+  did(host: string, request: DiskRequest, outcome: DiskOutcome): void {
+    const ensemble = this.#ensemble();
+    if (this.isOff || !ensemble.names.includes(host)) return;
+    const status = this.#servers.of(host);
+    status.isInRepair = this.#subject.isInRepair(host) ?? status.isInRepair;
+    status.hadDiskError ||= outcome.kind === "failed" && outcome.error !== "missing";
+    // Other checkers know what a fault may have done to the files.
+    if (outcome.kind === "failed" || (this.#disks.mayBeDamaged(host) && !(status.isInRepair && status.hasRecovered)))
+      return;
+    const activity = this.#activityOf(host, status);
+    const sample = (this.#sampling ??= new Sampling(ensemble.world.fork("recovery check"))).sample(activity, request);
+    if (sample === undefined) return;
+    const mayLoseFile = activity === "running" && !status.hadDiskError;
+    const crash: Crash = mayLoseFile ? sample.crash : { ...sample.crash, losesFile: false };
+    const trial = tryRecovery(
+      {
+        disk: ensemble.host(host).disk,
+        oneVolume: ensemble.oneVolume,
+        // After a power loss, damage to the last txn cannot be told from a torn write.
+        boot: (disk, lostPower) => this.#subject.boot(ensemble.configOf(host, disk, lostPower && !status.isInRepair)),
+      },
+      crash,
+      sample.prng,
+    );
+    this.premises++;
+    const when = `${formatCrash(crash, trial.lostFile)} right after the ${request.verb} of ${request.name}`;
+    this.#judge(host, status, crash, trial, when);
+  }
+
+  #activityOf(host: string, { hasRecovered, isInRepair }: Status): Activity {
+    const { disk, runs } = this.#ensemble().host(host);
+    if (isInRepair || this.#subject.isReplacingHistory(host) || disk.file(REWRITE_NOTE) !== undefined)
+      return "rewriting";
+    return hasRecovered ? "running" : runs === 1 ? "first start" : "start";
+  }
+
+  #judge(host: string, status: Status, crash: Crash, trial: Trial<Server>, when: string): void {
+    const { zxid, before = zxid, complaint, lostFile } = trial;
+    const would = `${host} would, after ${when},`;
+    if (trial.hasThrown) return this.#report("L2", `${would} end with: ${complaint}`);
+    if (trial.hasExited || (zxid < 0 && complaint !== undefined)) {
+      // A later write may have survived without an earlier one, which looks like damage. Nothing durable is missing then.
+      const mayBeTorn = status.mayBeTorn || crash.power === "sectors" || crash.power === "mixed";
+      const isRight =
+        status.isInRepair || lostFile !== undefined || (mayBeTorn && !complaint?.startsWith(HISTORY_ENDS_EARLY));
+      return isRight
+        ? undefined
+        : this.#report(trial.hasExited ? "L2" : "R2", `${would} refuse its files: ${complaint}`);
+    }
+    if (complaint !== undefined && lostFile === undefined) return this.#report("L4", `${would} report "${complaint}"`);
+    if (zxid < before)
+      return this.#report("D4", `${would} recover ${formatZxid(before)} first, and then only ${formatZxid(zxid)}`);
+    this.#subject.check(
+      host,
+      trial.server,
+      `would, after ${when}, restart`,
+      lostFile === undefined ? undefined : status.reported,
+    );
+  }
+}

@@ -1,0 +1,45 @@
+/** What each kind of server has to recover. */
+import type { Mutants } from "../../../core/mutants.ts";
+import { Peer } from "../../../core/server/peer.ts";
+import type { StepChecker } from "../steps/step-checker.ts";
+import type { WholeState } from "../whole-state.ts";
+import type { Subject } from "./recovery-check.ts";
+import { StandaloneLog } from "../standalone-log.ts";
+import { StandaloneServer } from "../../../core/server/standalone.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+
+/** What the specification's Restart allows, with the tree and the sessions of the model. */
+export function memberRecovery(
+  { zab, servers }: StepChecker,
+  states: WholeState,
+  mutants: Mutants | undefined,
+  report: ReportViolation,
+): Subject<Peer> {
+  return {
+    boot: (config) => new Peer(config, 0, mutants && { mutants }),
+    isInRepair(host) {
+      const peer = zab.setup.peerOf(host)!;
+      return peer.database && peer.repair.isNeeded;
+    },
+    isReplacingHistory: (host) => zab.installing.has(host),
+    check(host, peer, did, least) {
+      servers.checkRestart(host, peer, did, least, report);
+      // A snapshot may be ahead of the log, until a leader has sent the rest.
+      if (!peer.database!.isFuzzy) states.compare(host, did, peer.database, report);
+    },
+  };
+}
+
+/** Every acknowledged write, and only what it has logged. */
+export function standaloneRecovery(
+  log: StandaloneLog,
+  mutants: Mutants | undefined,
+  report: ReportViolation,
+): Subject<StandaloneServer> {
+  return {
+    boot: (config) => new StandaloneServer({ ...config, ensemble: undefined }, 0, mutants && { mutants }),
+    isInRepair: () => false,
+    isReplacingHistory: () => false,
+    check: (_host, server, did, least) => log.checkCopy(server.state!, did, least, report),
+  };
+}

@@ -1,0 +1,72 @@
+/** Starts a server on a crashed copy of a disk, in a simulator of its own, so that the run goes on untouched. */
+import type { Actor } from "../../../core/actor.ts";
+import type { Prng } from "../../../core/base/prng.ts";
+import { pick } from "../../base/random.ts";
+import type { Disk } from "../../world/disk/disk.ts";
+import type { SimHost } from "../../world/host/host.ts";
+import { World } from "../../world/world.ts";
+import type { Crash } from "./sampling.ts";
+
+const HISTORY_FILE = /^\w+\/version-2\/(log|snapshot)\.[0-9a-f]+(\.gz|\.snappy)?$/;
+/** A recovery of a small history takes a few dozen events. */
+const EVENTS_BEFORE_SECOND_CRASH = 60;
+const EVENTS_MAX = 1_000_000;
+
+export interface Original<Server> {
+  readonly disk: Disk;
+  readonly oneVolume: boolean;
+  readonly boot: (disk: Disk, lostPower: boolean) => Server;
+}
+
+export interface Trial<Server> {
+  readonly server: Server;
+  /** The last zxid that it recovered. -1 if it found no history that it can use. */
+  readonly zxid: number;
+  /** With a second crash after the recovery: what the first one had found. */
+  readonly before: number | undefined;
+  /** Why it exited, or the first error that it logged. */
+  readonly complaint: string | undefined;
+  readonly hasExited: boolean;
+  readonly hasThrown: boolean;
+  readonly lostFile: string | undefined;
+}
+
+export function tryRecovery<Server extends Actor>(original: Original<Server>, crash: Crash, prng: Prng): Trial<Server> {
+  const world = new World({ seed: 0 });
+  let lostPower = crash.power !== undefined;
+  let server!: Server;
+  let zxid: number | undefined;
+  let complaint: string | undefined;
+  const boot = (): Actor => (server = original.boot(host.disk, lostPower));
+  const host: SimHost = world.addHost({ name: "copy", boot, oneVolume: original.oneVolume });
+  world.hear({
+    hears: ["recovered"],
+    fact: (_host, _name, last) => void (zxid = Number(last)),
+    log(_host, level, message, fields = {}) {
+      if (level === "error") complaint ??= typeof fields["damage"] === "string" ? fields["damage"] : message;
+    },
+  });
+  const start = (events: number): number | undefined => {
+    zxid = complaint = undefined;
+    host.start();
+    world.run({ events, when: () => zxid !== undefined || !host.running });
+    return zxid;
+  };
+
+  original.disk.forkInto(host.disk);
+  host.disk.crash(crash.power, prng);
+  const files = crash.losesFile === true ? host.disk.names().filter((name) => HISTORY_FILE.test(name)) : [];
+  const lostFile = files.length === 0 ? undefined : pick(prng, files);
+  if (lostFile !== undefined) host.disk.put(lostFile, undefined);
+  const first = start(crash.again === "during" ? prng.below(EVENTS_BEFORE_SECOND_CRASH) : EVENTS_MAX);
+  if (crash.again !== undefined && host.running) {
+    host.crash(crash.again === "during" ? "prefix" : "nothing", prng);
+    lostPower = true;
+    start(EVENTS_MAX);
+  }
+  const { exit } = host;
+  if (exit?.kind === "halted") complaint = exit.reason;
+  if (exit?.kind === "threw") complaint = exit.error instanceof Error ? exit.error.message : String(exit.error);
+  const ending = { complaint, hasExited: zxid === undefined, hasThrown: exit?.kind === "threw" };
+  return { server, zxid: zxid ?? -1, before: crash.again === undefined ? undefined : first, ...ending, lostFile };
+}

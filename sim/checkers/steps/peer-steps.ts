@@ -1,0 +1,161 @@
+/** Takes the specification's action for each message between servers, at the moment when it is sent. */
+import { counterOf } from "../../../core/base/zxid.ts";
+import { Reader } from "../../../core/jute/reader.ts";
+import type { Notification } from "../../../core/protocol/election-messages.ts";
+import { PeerState } from "../../../core/protocol/election-messages.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import type { PacketStream } from "../../../core/protocol/quorum-packets.ts";
+import {
+  packetName,
+  PacketType,
+  readActivate,
+  readIntData,
+  readRequestHead,
+} from "../../../core/protocol/quorum-packets.ts";
+import { formatZxid, nameOf } from "../../base/names.ts";
+import { ack, answerSync, forward, sendCommit, sendProposal } from "../../spec/broadcast.ts";
+import { ackE, cepoch, newEpoch } from "../../spec/discovery.ts";
+import { announce, designate, vote } from "../../spec/election.ts";
+import { epochOf } from "../../spec/histories.ts";
+import type { Link, LinkAction, Server } from "../../spec/state.ts";
+import { ackLd, commitLd, diff, endSnap, newLeader, snap, trunc } from "../../spec/synchronization.ts";
+import { ElectionDecoder, QuorumDecoder } from "../../wire/peer-decoders.ts";
+import { formatPacket } from "../../wire/quorum-packet-format.ts";
+import type { TappedEnd } from "../../wire/tap.ts";
+import { isInitiator, serverAt } from "../../wire/tap.ts";
+import type { ZabSteps } from "./zab-steps.ts";
+import { formatLink, formatServer } from "./zab-steps.ts";
+
+type Packet = Pick<PacketStream, "type" | "zxid" | "data">;
+
+export class PeerSteps {
+  readonly #steps: ZabSteps;
+  /** By the leader's end, from the learner's first packet on. */
+  readonly #links = new WeakMap<TappedEnd, Link>();
+
+  constructor(steps: ZabSteps) {
+    this.#steps = steps;
+  }
+
+  get isOff(): boolean {
+    return this.#steps.isOff;
+  }
+
+  /** The decoder of what `end` sends to the host `to`, if both are servers. */
+  decoderOf(end: TappedEnd, to: string): { accept(bytes: Uint8Array): void } | undefined {
+    const { servers } = this.#steps.state;
+    const [server, other] = [servers.get(end.host.name), servers.get(to)];
+    if (server === undefined || other === undefined) return undefined;
+    if (serverAt(end.to, "election") !== undefined)
+      return new ElectionDecoder({ notification: (n) => n && this.#onNotification(server, n) }, isInitiator(end));
+    if (!isInitiator(end))
+      return new QuorumDecoder({ packet: (packet) => this.#fromLeader(server, this.#links.get(end), packet) });
+    let link: Link | undefined;
+    const packet = (one: Packet): void => {
+      if (link !== undefined) return this.#fromLearner(link, one);
+      link = this.#onConnected(server, other, one);
+      if (end.peer !== undefined && link !== undefined) this.#links.set(end.peer, link);
+    };
+    return new QuorumDecoder({ packet });
+  }
+
+  #onNotification(server: Server, { state, leader, zxid, round, peerEpoch }: Notification): void {
+    const steps = this.#steps;
+    const candidate = nameOf(leader);
+    if (leader < 0) return;
+    if (state !== PeerState.looking)
+      return steps.take(server.name, announce, { server, candidate, round }, () => [
+        `names ${candidate} as the leader of round ${round}`,
+      ]);
+    if (zxid < 0) return;
+    const args = { server, candidate, round, currentEpoch: peerEpoch, history: steps.historyOf(zxid) };
+    // The last vote of an election may leave when its server already has a role.
+    if (!steps.looking.has(server.name)) return vote.effect!(args, steps.state);
+    const did = `votes for ${candidate} with currentEpoch ${peerEpoch} and ${formatZxid(zxid)}`;
+    steps.take(server.name, vote, args, () => [did, formatServer(server)]);
+  }
+
+  #onConnected(server: Server, leader: Server, { type, zxid }: Packet): Link | undefined {
+    const steps = this.#steps;
+    const { ensemble, view, myId } = steps.setup.peerOf(server.name)!;
+    const isLogless = type === PacketType.observerInfo && !ensemble.observerLogs && !view.isVoter(myId);
+    const acceptedEpoch = epochOf(zxid);
+    steps.endInstall(server, steps.applied(server.name));
+    const did = (): string => `sends ${leader.name} ${packetName(type)} with acceptedEpoch ${acceptedEpoch}`;
+    steps.take(server.name, cepoch, { server, leader, acceptedEpoch, isLogless }, () => [did(), formatServer(server)]);
+    return server.link;
+  }
+
+  #fromLearner(link: Link, packet: Packet): void {
+    const { type, zxid, data } = packet;
+    const steps = this.#steps;
+    const { learner } = link;
+    const take = <Args>(action: LinkAction<Args>, args: NoInfer<Args> & { link: Link }): void =>
+      steps.take(learner.name, action, args, () => [formatSend(link.term.leader, packet), formatServer(learner)]);
+    if (type === PacketType.ack) {
+      steps.finishInstall(link);
+      if (counterOf(zxid) === 0) take(ackLd, { link });
+      else take(ack, { link, zxid });
+    } else if (type === PacketType.ackEpoch) {
+      const sent = readIntData(data)!;
+      const currentEpoch = sent < 0 ? undefined : sent;
+      const hasNone = zxid < 0 || (zxid === 0 && currentEpoch === undefined);
+      take(ackE, { link, currentEpoch, history: hasNone ? undefined : steps.historyOf(zxid) });
+    } else if (type !== PacketType.ping) {
+      take(forward, {
+        link,
+        isSync: type === PacketType.request && readRequestHead(new Reader(data!)).type === OpCode.sync,
+      });
+    }
+  }
+
+  /** Pings, and the answers about a session or a restore, change no variable. session-steps.ts checks their result. */
+  #fromLeader(leader: Server, link: Link | undefined, packet: Packet): void {
+    const { type, zxid, data } = packet;
+    const steps = this.#steps;
+    if (link === undefined || steps.isOff || type === PacketType.ping) return;
+    const take = <Args>(action: LinkAction<Args>, args: NoInfer<Args> & { link: Link }): void =>
+      steps.take(leader.name, action, args, () => [formatSend(link.learner.name, packet), formatLink(link)]);
+    const activates = type === PacketType.commitAndActivate || type === PacketType.informAndActivate;
+    if (type === PacketType.diff || type === PacketType.trunc || type === PacketType.snap)
+      steps.select(link.term, link.term.epoch);
+    switch (type) {
+      case PacketType.leaderInfo: {
+        const [epoch, last] = [epochOf(zxid), steps.lastTerms.get(leader.name)];
+        const term = last?.epoch === epoch && leader.term!.acceptedEpoch === leader.acceptedEpoch ? last : leader.term!;
+        steps.chooseEpoch(leader, term, epoch);
+        return take(newEpoch, { link, term, epoch });
+      }
+      case PacketType.diff:
+        return take(diff, { link });
+      case PacketType.trunc:
+        return take(trunc, { link, zxid: steps.historyOf(zxid) });
+      case PacketType.snap:
+        return take(snap, { link, zxid: steps.historyOf(zxid) });
+      case PacketType.snapEnd:
+        return take(endSnap, { link, zxid: steps.historyOf(zxid) });
+      case PacketType.newLeader:
+        return take(newLeader, { link, epoch: epochOf(zxid) });
+      case PacketType.upToDate:
+        return take(commitLd, { link });
+      case PacketType.proposal:
+        return take(sendProposal, { link, zxid });
+      case PacketType.inform:
+      case PacketType.informAndActivate:
+      case PacketType.commit:
+      case PacketType.commitAndActivate:
+        if (type === PacketType.inform || type === PacketType.informAndActivate) take(sendProposal, { link, zxid });
+        take(sendCommit, { link, zxid, activates });
+        return activates ? take(designate, { link, successor: nameOf(readActivate(data)!.designated) }) : undefined;
+      case PacketType.handOver:
+        return take(designate, { link, successor: nameOf(zxid) });
+      case PacketType.sync:
+        return take(answerSync, { link });
+      default:
+    }
+  }
+}
+
+function formatSend(to: string, { type, zxid, data }: Packet): string {
+  return `sends ${to} ${formatPacket(type, zxid, data).line}`;
+}

@@ -1,0 +1,273 @@
+/** Takes the specification's action for each transition (`fact`, `log`) and each durable write (`did`) of a server. */
+import type { DiskOutcome } from "../../../core/actor.ts";
+import { LOSS_ACCEPTED } from "../../../core/server/accepted-loss.ts";
+import { RESTORE_STORED } from "../../../core/storage/restore-files.ts";
+import { formatZxid, nameOf } from "../../base/names.ts";
+import { majorityOf } from "../../ensemble/electorate.ts";
+import type { FactListener } from "../../faults/simulator.ts";
+import { accept, activate, commit, deliver, propose, serve } from "../../spec/broadcast.ts";
+import { lead } from "../../spec/discovery.ts";
+import { elect } from "../../spec/election.ts";
+import { epochOf, previous, truncated } from "../../spec/histories.ts";
+import type { Server, State, Term } from "../../spec/state.ts";
+import { loadConfig, persist, restart, writeAcceptedEpoch, writeCurrentEpoch } from "../../spec/storage.ts";
+import { establish, install } from "../../spec/synchronization.ts";
+import type { DiskRequest } from "../../world/disk/disk.ts";
+import type { FactName } from "../../world/host/facts.ts";
+import { ROLE_CODES, SYNC_CODES } from "../../world/host/facts.ts";
+import type { ZabSteps } from "./zab-steps.ts";
+import { formatLink, formatServer } from "./zab-steps.ts";
+import { Peer } from "../../../core/server/peer.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+import { Steps } from "./steps.ts";
+
+const SUBSCRIBED_EVENTS = [
+  "recovered",
+  "role",
+  "synced",
+  "logged",
+  "established",
+  "proposed",
+  "committed",
+  "activated",
+] as const;
+
+/** Register it after the `DiskTruth`. */
+export class ServerSteps implements FactListener {
+  readonly hears: readonly FactName[] = SUBSCRIBED_EVENTS;
+  readonly #steps: ZabSteps;
+  /** Servers that have recovered since their last start. */
+  readonly #running = new Set<string>();
+  readonly #serving = new Set<string>();
+  /** The last currentEpoch that each server has put in place. It is checked then, since it may be durable at once. */
+  readonly #adopting = new Map<string, number>();
+
+  constructor(steps: ZabSteps) {
+    this.#steps = steps;
+  }
+
+  fact(host: string, fact: FactName, a: number | bigint, b: number): void {
+    const server = this.#steps.state.servers.get(host);
+    if (server === undefined || this.#steps.isOff) return;
+    const [name, value] = [fact as (typeof SUBSCRIBED_EVENTS)[number], Number(a)];
+    switch (name) {
+      case "recovered":
+        return this.#onRecovered(server);
+      case "role":
+        return this.#onRole(server, value, b);
+      case "synced":
+        return void (value !== SYNC_CODES.diff && this.#steps.installing.set(host, b));
+      case "logged":
+        return this.#accept(server, value);
+      case "established":
+        return this.#onEstablished(server, server.term!, value);
+      case "proposed":
+        return this.#onProposed(server, server.term!, value);
+      case "committed":
+        return server.term === undefined ? this.#deliver(server, value) : this.#commit(server, server.term, value);
+      case "activated":
+        return this.#onActivated(server, value);
+      default:
+        name satisfies never;
+    }
+  }
+
+  log(host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
+    const steps = this.#steps;
+    const server = steps.state.servers.get(host);
+    if (server === undefined) return;
+    if (message === "a leader is elected") {
+      const [candidate, round] = [nameOf(Number(fields["leader"])), Number(fields["round"])];
+      steps.take(host, elect, { server, candidate, round }, () => [`elects ${candidate} in round ${round}`]);
+    } else if (message === RESTORE_STORED) steps.select(server.term!, epochOf(Number(fields["zxid"])), true);
+    // Zab ends where a loss of committed txns is accepted.
+    else if (message === LOSS_ACCEPTED) steps.isOff = true;
+  }
+
+  did(host: string, { verb, name, otherName }: DiskRequest, outcome: DiskOutcome): void {
+    if (outcome.kind === "failed" || !this.#running.has(host) || this.#steps.isOff) return;
+    const server = this.#steps.server(host);
+    if (verb === "rename" && otherName.endsWith("/currentEpoch")) this.#onAdopting(server);
+    const { disks } = this.#steps.setup;
+    if (verb === "syncDirectory")
+      this.#onEpochs(
+        this.#steps,
+        server,
+        disks.epochOf(host, "acceptedEpoch"),
+        disks.epochOf(host, "currentEpoch"),
+        "writes",
+      );
+    if (verb === "syncDirectory" || (verb === "sync" && name.includes("/log."))) this.#persist(server);
+  }
+
+  ended(host: string): void {
+    this.#running.delete(host);
+    this.#serving.delete(host);
+  }
+
+  /** Checks a server that has started on a copy of the disk of `host`. It need not find the txns after `least`. */
+  checkRestart(host: string, copy: Peer, did: string, least: number | undefined, report: ReportViolation): void {
+    const steps = this.#steps;
+    const server = { ...steps.server(host) };
+    const history = this.#historyOf(copy);
+    server.durable = truncated(
+      steps.state,
+      server.durable,
+      Math.min(steps.historyOf(least ?? server.durable), server.durable),
+    );
+    if (steps.installing.has(host) && steps.hasInstalled(server, history))
+      install.effect!({ link: { ...server.link!, learner: server }, isDurable: true }, steps.state);
+    if (!steps.isOff) this.#restart(new Steps(steps.state, report), server, copy, did);
+  }
+
+  #onRecovered(server: Server): void {
+    const peer = this.#steps.setup.peerOf(server.name)!;
+    this.#steps.endInstall(server, this.#historyOf(peer));
+    this.#restart(this.#steps, server, peer, "restarts");
+    this.#running.add(server.name);
+  }
+
+  #historyOf({ database }: Peer): number | undefined {
+    const zxid = database!.tree.lastProcessedZxid;
+    return zxid < 0 ? undefined : this.#steps.historyOf(zxid);
+  }
+
+  #restart(steps: Steps<State>, server: Server, peer: Peer, did: string): void {
+    const history = this.#historyOf(peer);
+    // Only currentEpoch depends on the history.
+    this.#onEpochs(steps, server, peer.epochs.accepted, server.currentEpoch, `${did} with`);
+    steps.take(server.name, restart, { server, history }, () => [
+      `${did} with txns up to ${formatZxid(history!)}`,
+      formatServer(server),
+    ]);
+    this.#onEpochs(steps, server, peer.epochs.accepted, peer.epochs.current, `${did} with`);
+    const { current, lastSeen } = peer.view;
+    const [active, newest] = [this.#steps.configOf(current.version), this.#steps.configOf(lastSeen.version)];
+    const configs = `the active configuration ${formatZxid(current.version)} and the newest ${formatZxid(lastSeen.version)}`;
+    steps.take(server.name, loadConfig, { server, active, newest }, () => [
+      `${did} with ${configs}`,
+      formatServer(server),
+    ]);
+  }
+
+  #onEpochs(steps: Steps<State>, server: Server, acceptedEpoch: number, currentEpoch: number, did: string): void {
+    const { name } = server;
+    if (acceptedEpoch !== server.acceptedEpoch) {
+      steps.take(name, writeAcceptedEpoch, { server, epoch: acceptedEpoch }, () => [
+        `${did} acceptedEpoch ${acceptedEpoch}`,
+        formatServer(server),
+      ]);
+    }
+    if (currentEpoch === server.currentEpoch) return;
+    const args = { server, epoch: currentEpoch };
+    const isChecked = currentEpoch > server.currentEpoch && currentEpoch === this.#adopting.get(name);
+    if (isChecked) writeCurrentEpoch.effect!(args, steps.state);
+    else steps.take(name, writeCurrentEpoch, args, () => [`${did} currentEpoch ${currentEpoch}`, formatServer(server)]);
+  }
+
+  #onAdopting(server: Server): void {
+    const steps = this.#steps;
+    const epoch = steps.setup.disks.writtenEpochOf(server.name, "currentEpoch");
+    if (server.link !== undefined) steps.finishInstall(server.link);
+    if (server.term !== undefined) steps.select(server.term, epoch);
+    steps.check(server.name, writeCurrentEpoch, { server, epoch }, () => [
+      `writes currentEpoch ${epoch}`,
+      formatServer(server),
+    ]);
+    this.#adopting.set(server.name, epoch);
+  }
+
+  /** The durable part ends before the first txn that a power loss could take. */
+  #persist(server: Server): void {
+    const steps = this.#steps;
+    if (steps.installing.has(server.name)) return;
+    let zxid = server.history;
+    for (let at = zxid; at > server.durable;) {
+      const isDurable = steps.setup.disks.holds(server.name, at);
+      at = previous(steps.state, at);
+      if (!isDurable) zxid = at;
+    }
+    if (zxid > server.durable)
+      steps.take(server.name, persist, { server, zxid }, () => [`has made ${formatZxid(zxid)} durable`]);
+  }
+
+  #onRole(server: Server, role: number, epoch: number): void {
+    const steps = this.#steps;
+    const { name } = server;
+    if (role === ROLE_CODES.readonly) return;
+    this.#serving.delete(name);
+    if (role === ROLE_CODES.looking) {
+      // A server that is stopping may still finish an installation, at its next start.
+      const history = steps.applied(name);
+      if (this.#running.has(name) && steps.hasInstalled(server, history)) steps.endInstall(server, history);
+      return void steps.looking.add(name);
+    }
+    steps.looking.delete(name);
+    if (epoch > 0) {
+      this.#serving.add(name);
+      const history = steps.applied(name);
+      steps.take(name, serve, { server, history }, () => [
+        `serves in epoch ${epoch} with ${formatZxid(history)}`,
+        server.link && formatLink(server.link),
+      ]);
+    } else if (role === ROLE_CODES.leading) {
+      steps.installing.delete(name);
+      if (server.term !== undefined) steps.lastTerms.set(name, server.term);
+      const config = steps.configOf(steps.setup.peerOf(name)!.view.lastSeen.version);
+      steps.take(name, lead, { server, config }, () => ["begins to lead"]);
+    }
+  }
+
+  #accept({ name, link, history }: Server, zxid: number): void {
+    if (link === undefined) return;
+    const isInstalling = this.#steps.installing.has(name);
+    if (isInstalling) this.#steps.finishInstall(link);
+    // A learner applies a txn before it logs it if it has to check the digest first, and a logless one only applies.
+    if (zxid <= (isInstalling ? link.learner.history : history)) return;
+    this.#steps.take(name, accept, { link, zxid }, () => [`accepts ${formatZxid(zxid)}`, formatServer(link.learner)]);
+  }
+
+  #deliver(server: Server, zxid: number): void {
+    this.#accept(server, zxid);
+    const link = server.link!;
+    this.#steps.take(server.name, deliver, { link, zxid }, () => [`applies ${formatZxid(zxid)}`, formatLink(link)]);
+  }
+
+  #onEstablished(server: Server, term: Term, epoch: number): void {
+    this.#steps.select(term, epoch);
+    this.#steps.take(server.name, establish, { server, term }, () => [
+      `establishes epoch ${epoch}`,
+      formatAcks(server, term, 0),
+    ]);
+  }
+
+  #onProposed(server: Server, term: Term, zxid: number): void {
+    const { lastSeen } = this.#steps.setup.peerOf(server.name)!.view;
+    const members = lastSeen.version === zxid ? majorityOf(lastSeen.voters.map(nameOf)) : undefined;
+    this.#steps.take(server.name, propose, { server, term, zxid, members }, () => [
+      `proposes ${formatZxid(zxid)} after ${formatZxid(term.history)}`,
+    ]);
+  }
+
+  #commit(server: Server, term: Term, zxid: number): void {
+    this.#steps.take(server.name, commit, { server, term, zxid }, () => [
+      `commits ${formatZxid(zxid)}`,
+      formatAcks(server, term, zxid),
+    ]);
+  }
+
+  #onActivated(server: Server, version: number): void {
+    const steps = this.#steps;
+    const applied = this.#serving.has(server.name) ? steps.applied(server.name) : undefined;
+    const args = { server, config: steps.configOf(version), applied };
+    steps.take(server.name, activate, args, () => [
+      `activates configuration ${formatZxid(version)}`,
+      formatServer(server),
+    ]);
+  }
+}
+
+function formatAcks({ name, durable }: Server, { acks }: Term, zxid: number): string {
+  const names = [[name, durable] as const, ...acks].flatMap(([one, last]) => (last >= zxid ? [one] : []));
+  return `acknowledged by ${names.join(" and ") || "no server"}`;
+}

@@ -1,0 +1,89 @@
+/** Checks that each message, durable write and transition of a server is an enabled action of the specification. */
+import type { ReportViolation } from "../../base/report-violation.ts";
+import type { Micros } from "../../base/time.ts";
+import type { FactListener } from "../../faults/simulator.ts";
+import type { Tappable, TappedEnd } from "../../wire/tap.ts";
+import { isInitiator, serverAt } from "../../wire/tap.ts";
+import { PeerSteps } from "./peer-steps.ts";
+import { ServerSteps } from "./server-steps.ts";
+import { SessionSteps } from "./session-steps.ts";
+import type { ZabSetup } from "./zab-steps.ts";
+import { ZabSteps } from "./zab-steps.ts";
+import { DiskTruth } from "../disk-truth.ts";
+import { Ensemble } from "../../ensemble/ensemble.ts";
+import { Peer } from "../../../core/server/peer.ts";
+import { majorityOf } from "../../ensemble/electorate.ts";
+
+/** The invariants that only the steps are checked for. */
+export const STEP_PREMISE = "Z1 A3 D2 D3 I9 Q1 Q2";
+
+interface Decoder {
+  accept(bytes: Uint8Array): void;
+}
+
+export class StepChecker {
+  /** Register them after the `DiskTruth`. */
+  readonly listeners: readonly FactListener[];
+  readonly zab: ZabSteps;
+  readonly servers: ServerSteps;
+  readonly #sessions: SessionSteps;
+
+  constructor(setup: ZabSetup, now: () => Micros, report: ReportViolation) {
+    // Ids in messages no longer identify servers once one runs with another's id. The rules about quorums still hold.
+    let hasTwin = false;
+    const reportUnlessTwin: ReportViolation = (id, what) => (hasTwin && id === "Z1" ? undefined : report(id, what));
+    this.zab = new ZabSteps(setup, reportUnlessTwin);
+    this.servers = new ServerSteps(this.zab);
+    const serverOf = (host: string) => {
+      const peer = setup.peerOf(host);
+      return peer?.database && { tree: peer.database.tree, config: peer.config };
+    };
+    this.#sessions = new SessionSteps({ now, isStandalone: false, serverOf }, reportUnlessTwin);
+    const twins: FactListener = { hears: [], fact() {}, struck: ({ kind }) => void (hasTwin ||= kind === "twin") };
+    this.listeners = [this.servers, this.#sessions, twins];
+  }
+
+  get premises(): number {
+    return this.zab.premises + this.#sessions.premises;
+  }
+
+  /** Call it before the servers start. */
+  listen(network: Tappable): void {
+    listen(network, this.#sessions, new PeerSteps(this.zab));
+  }
+
+  /** For an ensemble without SASL between its servers, which have not started. `disks` must be listening already. */
+  static attach(ensemble: Ensemble, disks: DiskTruth, report: ReportViolation): void {
+    const { names, voters, world } = ensemble;
+    const peerOf = (host: string): Peer | undefined => ensemble.host(host).actor as Peer | undefined;
+    const firstCounter = ensemble.configOf(names[0]!, world.host(names[0]!).disk).ensemble!.initialCounter;
+    const checker = new StepChecker(
+      { names, voters: majorityOf(voters), firstCounter, disks, peerOf },
+      () => world.now,
+      report,
+    );
+    for (const listener of checker.listeners) world.hear(listener);
+    checker.listen(world.network);
+  }
+
+  stop(): void {
+    this.zab.isOff = this.#sessions.isOff = true;
+  }
+}
+
+/** Gives the bytes of each connection to its decoder. */
+export function listen(network: Tappable, sessions: SessionSteps, peers?: PeerSteps): void {
+  const decoders = new WeakMap<TappedEnd, Decoder | undefined>();
+  const decoderOf = (end: TappedEnd, to: string): Decoder | undefined => {
+    if (serverAt(end.to, "client") === undefined) return peers?.decoderOf(end, to);
+    if (!isInitiator(end) || end.peer === undefined) return undefined;
+    const decoder = sessions.decoderOf(end.host.name, to);
+    decoders.set(end.peer, { accept: (bytes) => decoder.received(bytes) });
+    return { accept: (bytes) => decoder.sent(bytes) };
+  };
+  network.overhear((end, to, bytes, start, stop) => {
+    if (sessions.isOff && peers?.isOff !== false) return;
+    if (!decoders.has(end)) decoders.set(end, decoderOf(end, to));
+    decoders.get(end)?.accept(bytes.subarray(start, stop));
+  });
+}

@@ -1,0 +1,42 @@
+/** Takes actions of the specification (sim/spec) on behalf of servers, and reports each guard that does not hold. */
+import type { Action } from "../../spec/action.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+
+/** What a server did, as a clause that follows its name, and the variables that help to understand the violation. */
+export type Describe = () => readonly [did: string, variables?: string | undefined];
+
+/** Violations of these concern one server's disk. After any other, the specification's state has no meaning. */
+const SURVIVED: ReadonlySet<string> = new Set(["D2", "D3", "D4", "Z1"]);
+
+export class Steps<State> {
+  readonly state: State;
+  /** How many steps were checked. */
+  premises = 0;
+  isOff = false;
+  readonly #report: ReportViolation;
+
+  constructor(state: State, report: ReportViolation) {
+    this.state = state;
+    this.#report = report;
+  }
+
+  /** The effect is applied even if a guard fails, because the violation may be waived. */
+  take<Args>(host: string, action: Action<Args, State>, args: NoInfer<Args>, describe: Describe): void {
+    this.check(host, action, args, describe);
+    if (!this.isOff) action.effect?.(args, this.state);
+  }
+
+  check<Args>(host: string, action: Action<Args, State>, args: NoInfer<Args>, describe: Describe): void {
+    if (this.isOff) return;
+    this.premises++;
+    for (const { invariant, rule, holds } of action.guards) {
+      if (holds(args, this.state)) continue;
+      const [did, variables] = describe();
+      const context = variables === undefined ? "" : ` (${variables})`;
+      this.#report(invariant, `${host} ${did}${context}, but the action ${action.name} requires: ${rule}`);
+      this.isOff ||= !SURVIVED.has(invariant);
+      // Later guards assume the earlier ones.
+      if (invariant !== "Z1") return;
+    }
+  }
+}

@@ -1,0 +1,99 @@
+/** Wrong steps, and files that a crash could not recover from, are reported before they do harm. */
+import { expect, onTestFinished, test, vi } from "vitest";
+import { Peer } from "../../../core/server/peer.ts";
+import { Membership } from "../../../core/server/membership.ts";
+import { SessionTracker } from "../../../core/session/tracker.ts";
+import { findScenario } from "../../../scenarios/catalogue.ts";
+import { RECOVERY_PREMISE } from "../../../sim/checkers/recovery-check/recovery-check.ts";
+import type { Scenario } from "../../../sim/index.ts";
+import { formatTimeline, runScenario, scenario, timelineOf } from "../../../sim/index.ts";
+import { crashAt } from "../../../sim/faults/records.ts";
+import { writtenFor } from "../../campaigns/mutants/by-hand.ts";
+import { around, returning, violationWith } from "../../support/planted-bugs.ts";
+
+const SEEDS = Array.from({ length: 40 }, (_, i) => i + 1);
+
+test.each([
+  ["diff-when-absent", "Z1", "Diff"],
+  ["skip-fast-forward", "Z1", "Vote"],
+  ["ack-proposal-before-sync", "D2", "Ack"],
+  ["epoch-before-log", "D2", "WriteCurrentEpoch"],
+  ["commit-without-quorum", "Q1", "Commit"],
+  ["old-quorum-suffices", "Q1", "Commit"],
+  ["restore-without-promise", "Z1", "Lead"],
+  ["served-before-applied", "I9", "Serve"],
+  ["newleader-jumps-queue", "A3", "NewLeader"],
+  ["epoch-in-memory-first", "D3", "(ChooseEpoch|AckE)"],
+  ["newer-clients-accepted", "C3", "GrantSession"],
+  ["missed-changes-untold", "W5", "Rewatch"],
+] as const)("the planted bug %s violates %s at the action %s", (name, invariant, action) => {
+  const run = (seed: number) =>
+    runScenario({ ...writtenFor(name)!, seed, failFast: true }, { mutants: new Set([name]), brief: true }).violation;
+  expect(run(SEEDS.find((seed) => run(seed) !== undefined)!)).toMatchObject({
+    invariant,
+    what: expect.stringMatching(new RegExp(`but the action ${action} requires: \\w`)),
+  });
+});
+
+test("without failFast the verdict is the harm, and the timeline adds the first wrong step", () => {
+  const timeline = timelineOf(writtenFor("diff-when-absent")!, { mutants: new Set(["diff-when-absent"]) });
+  expect(timeline.report).toMatchObject({ violation: { invariant: "I6" }, wrongStep: { invariant: "Z1" } });
+  expect(formatTimeline(timeline)).toMatch(/The first wrong step, at \d\.\d{3} s: server2 sends server3 DIFF/);
+});
+
+test("a wrong step fails a run in which it does no harm", () => {
+  const given = scenario({ faults: [crashAt(100, "server1", { down: 50 })], phases: [], calmAt: 300 });
+  expect(violationWith(returning(Peer, "lastZxid", 0), given)).toMatchObject({
+    invariant: "Z1",
+    what: expect.stringContaining("Vote"),
+  });
+});
+
+const WRITES = Array.from({ length: 20 }, (_, i) => ({ at: 50 + 5 * i, op: "create" as const, path: `/n${i}` }));
+
+/** The first violation in some seeds. The scenario has no fault, so no server ever recovers from these files. */
+function firstViolation(more: Partial<Scenario>) {
+  const given = scenario({
+    clients: [{ steps: WRITES }],
+    config: { snapCount: 6 },
+    phases: [],
+    calmAt: 200,
+    failFast: true,
+    ...more,
+  });
+  const run = (seed: number) => runScenario({ ...given, seed }, { brief: true }).violation;
+  return run(SEEDS.find((seed) => run(seed)?.what.includes("would")) ?? 1);
+}
+
+test.each([false, true])(
+  "recovery check: snapshots with wrong sessions are reported without a crash (standalone: %s)",
+  (standalone) => {
+    const more = standalone ? { standalone, voters: 1 } : {};
+    around(SessionTracker, "committed", (committed, tracker) => (isSnapshotting() ? [] : committed(tracker)))();
+    onTestFinished(() => void vi.restoreAllMocks());
+    expect(firstViolation(more)).toMatchObject({
+      invariant: "D6",
+      what: expect.stringMatching(/would, after .* but session \S+ is missing/),
+    });
+  },
+);
+
+function isSnapshotting(): boolean {
+  return new Error().stack!.includes("Snapshots.take");
+}
+
+test("recovery check: a server that would lead without a committed configuration is reported", () => {
+  const { scenario: given } = findScenario("configuration-missing-from-files")!;
+  expect(violationWith(returning(Membership, "activateReplaced", false), given)).toMatchObject({
+    invariant: "Q2",
+    what: expect.stringContaining("LoadConfig"),
+  });
+});
+
+test("recovery check: it tries copies in an ordinary run", () => {
+  const tried = SEEDS.slice(0, 5).map((seed) =>
+    runScenario(scenario({ seed, clients: [{ steps: WRITES }], phases: [] })),
+  );
+  expect(tried.map(({ violation }) => violation)).toEqual(Array(5).fill(undefined));
+  expect(tried.reduce((sum, { premises }) => sum + premises.get(RECOVERY_PREMISE)!, 0)).toBeGreaterThan(0);
+});
