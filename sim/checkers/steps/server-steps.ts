@@ -22,6 +22,7 @@ import type { ReportViolation } from "../../base/report-violation.ts";
 import { Steps } from "./steps.ts";
 
 const SUBSCRIBED_EVENTS = [
+  "promised",
   "recovered",
   "role",
   "synced",
@@ -51,6 +52,10 @@ export class ServerSteps implements FactListener {
     if (server === undefined || this.#steps.isOff) return;
     const [name, value] = [fact as (typeof SUBSCRIBED_EVENTS)[number], Number(a)];
     switch (name) {
+      case "promised":
+        // A running server's write is taken from its disk.
+        if (!this.#running.has(host)) this.#onEpochs(this.#steps, server, value, server.currentEpoch, "restarts with");
+        return;
       case "recovered":
         return this.#onRecovered(server);
       case "role":
@@ -134,8 +139,6 @@ export class ServerSteps implements FactListener {
 
   #restart(steps: Steps<State>, server: Server, peer: Peer, did: string): void {
     const history = this.#historyOf(peer);
-    // Only currentEpoch depends on the history.
-    this.#onEpochs(steps, server, peer.epochs.accepted, server.currentEpoch, `${did} with`);
     steps.take(server.name, restart, { server, history }, () => [
       `${did} with txns up to ${formatZxid(history!)}`,
       formatServer(server),

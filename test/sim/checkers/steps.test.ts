@@ -84,7 +84,7 @@ function isSnapshotting(): boolean {
 
 test("recovery check: a server that would lead without a committed configuration is reported", () => {
   const { scenario: given } = findScenario("configuration-missing-from-files")!;
-  expect(violationWith(returning(Membership, "activateReplaced", false), given)).toMatchObject({
+  expect(violationWith(returning(Membership, "activateReplaced", false), { ...given, failFast: true })).toMatchObject({
     invariant: "Q2",
     what: expect.stringContaining("LoadConfig"),
   });
