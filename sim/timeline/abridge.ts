@@ -22,16 +22,24 @@ export function abridge(lines: readonly Line[], statesAt: (at: Micros) => Server
   }
   const short: Line[] = [];
   let omitted: Line[] = [];
+  let shownStates: string | undefined;
   for (const line of all) {
     if (!kept.has(line)) {
       omitted.push(line);
       continue;
     }
     const milestones = omitted.filter(({ weight }) => weight === "turn").length;
-    // In place of the omitted milestones, the servers' states after them are shown.
+    // In place of the omitted milestones, the servers' states after them are shown, unless the reader knows them.
     if (milestones > 0) {
       const { at } = omitted.at(-1)!;
-      short.push({ at, text: `(${plural(milestones, "event")} omitted) ${statesAt(at).format()}`, weight: "turn" });
+      const states = statesAt(at).format();
+      const isKnown = states === shownStates && states === statesAt(short.at(-1)!.at).format();
+      shownStates = states;
+      short.push({
+        at,
+        text: `(${plural(milestones, "event")} omitted)${isKnown ? "" : ` ${states}`}`,
+        weight: "turn",
+      });
     }
     omitted = [];
     short.push(line);

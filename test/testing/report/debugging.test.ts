@@ -137,3 +137,20 @@ test.each(["a throw", "a property"])(
     expect(stops).toEqual([4]);
   },
 );
+
+test("timeline: the servers' states are not repeated where events are omitted", async () => {
+  const { message } = await failureOf(
+    simulate(ONCE, (world) =>
+      world.process("ann", async ({ log, sleep }) => {
+        for (let i = 1; i <= 40; i++) {
+          log(`step ${i}`);
+          world.pause("ann", i);
+          await sleep(50);
+        }
+        throw new Error("end");
+      }),
+    ),
+  );
+  expect(message.match(/omitted\)/g)!.length).toBeGreaterThan(10);
+  expect(message.match(/omitted\) server\d leads/g)).toHaveLength(1);
+});
