@@ -21,6 +21,8 @@ export class Timing {
   hasServices = false;
   /** The periodic timers, and those that keep a process running, at the healing and at the end of the run. */
   readonly timers: PendingTimer[] = [];
+  /** The other timers of services: one-time timers on which their code has called `unref`. */
+  readonly backgroundTimers: PendingTimer[] = [];
   /** The test may expect faults to have healed after the default period, so a longer one could fail it wrongly. */
   countsOnHealing = false;
   /** The world's time at the start of the fault period. */
@@ -38,8 +40,10 @@ export class Timing {
   noteTimers(world: World): void {
     for (const { process, role, isService } of world.supervisors) {
       if (role === TEST || !process.actor!.alive || (process.ended && !isService)) continue;
-      for (const { delay, ref, every } of process.actor!.timers)
+      for (const { delay, ref, every, isBackground } of process.actor!.timers) {
         if (ref || every !== undefined) this.timers.push({ role, delay, isOfService: isService });
+        else if (isService && isBackground === true) this.backgroundTimers.push({ role, delay, isOfService: true });
+      }
     }
   }
 

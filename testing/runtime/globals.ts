@@ -2,12 +2,15 @@
 import timersPromises from "node:timers/promises";
 import { promisify } from "node:util";
 import { SHARED_MODULE } from "../violation.ts";
-import { userLine } from "./platform.ts";
+import { callers, userLine } from "./platform.ts";
 import { bound, running } from "./runtime.ts";
 import type { ProcessActor } from "./process-actor.ts";
 
 type Callback = (...args: unknown[]) => void;
 type AnyFunction = (...args: never[]) => unknown;
+
+/** Finding the caller is slow, and a shorter timer fires within the default fault period. */
+const BACKGROUND_MIN = 2000;
 
 /** What `setTimeout` returns in a simulated process; Node's has the same methods. */
 class SimulatedTimer {
@@ -18,6 +21,7 @@ class SimulatedTimer {
   #id: number;
   #isClosed = false;
   #hasRef = true;
+  #isBackground: boolean | undefined;
 
   constructor(process: ProcessActor, callback: () => void, delay: number, every?: number) {
     this.#process = process;
@@ -30,6 +34,8 @@ class SimulatedTimer {
     return this.#setRef(true);
   }
   unref(): this {
+    // Node's own timers, such as those of `fetch`, only close idle connections.
+    this.#isBackground ??= this.#delay >= BACKGROUND_MIN && callers(1)[0]?.startsWith("node:") === false;
     return this.#setRef(false);
   }
   hasRef(): boolean {
@@ -37,7 +43,7 @@ class SimulatedTimer {
   }
   #setRef(ref: boolean): this {
     this.#hasRef = ref;
-    this.#process.refTimer(this.#id, ref);
+    this.#process.refTimer(this.#id, ref, this.#isBackground);
     return this;
   }
   refresh(): this {

@@ -46,6 +46,8 @@ export interface Handle {
 export interface Timer {
   readonly delay: Millis;
   ref: boolean;
+  /** The code under test, and not Node, has called `unref`. Such a timer may hold a service's background work. */
+  isBackground?: boolean;
   readonly id: number;
   readonly callback: () => void;
   /** Milliseconds between one call and the next; undefined: once. */
@@ -331,9 +333,11 @@ export class ProcessActor implements Actor {
     if (this.alive) this.host.run(() => {});
     return id;
   }
-  refTimer(id: number, ref: boolean): void {
+  refTimer(id: number, ref: boolean, isBackground: boolean = false): void {
     const timer = this.#timers.get(id);
-    if (timer !== undefined) timer.ref = ref;
+    if (timer === undefined) return;
+    timer.ref = ref;
+    timer.isBackground = isBackground;
   }
   clearTimer(id: number): void {
     this.#timers.delete(id);

@@ -25,7 +25,7 @@ export function sleep(
       resolve(value);
     }, delay);
     process.hasNewWork ||= ref;
-    process.refTimer(timer, ref);
+    process.refTimer(timer, ref, !ref);
     if (signal?.aborted === true) abort();
     else signal?.addEventListener("abort", abort, { once: true });
   });

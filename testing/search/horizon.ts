@@ -37,6 +37,8 @@ export class Horizon {
   readonly #firstAt = new Map<string, Millis>();
   #running: { readonly period: Millis; readonly firstAt: Map<string, Millis> } | undefined;
   #longest: PendingTimer | undefined;
+  /** Many timers with `unref` are mere timeouts, so they do not extend the period. */
+  #longestBackground: PendingTimer | undefined;
 
   /** `initial`: the default period, or the one that the test has set. */
   constructor(initial: Millis, mayGrow: boolean) {
@@ -71,10 +73,13 @@ export class Horizon {
     };
   }
 
-  learn({ timers, countsOnHealing, workedFor, lastStart, hasServices }: Timing): void {
+  learn({ timers, backgroundTimers, countsOnHealing, workedFor, lastStart, hasServices }: Timing): void {
     const probe = this.#running;
     this.#running = undefined;
     if (countsOnHealing) [this.#mayGrow, this.#period] = [false, this.#initial];
+    for (const timer of backgroundTimers)
+      if (timer.delay < KEEP_ALIVE && timer.delay > (this.#longestBackground?.delay ?? 0))
+        this.#longestBackground = timer;
     for (const timer of timers) {
       const { delay, isOfService } = timer;
       // A probe measures the work of jobs, and most of their other timers are timeouts.
@@ -116,8 +121,15 @@ export class Horizon {
   }
   /** A warning about a timer that fires only after the faults, or never. */
   get lateTimer(): string | undefined {
-    if (this.#longest === undefined || this.#longest.delay <= this.#period) return undefined;
-    const { role, delay } = this.#longest;
+    return this.#describeIfLate(this.#longest);
+  }
+  /** The same for a one-time timer with `unref`. */
+  get lateBackgroundTimer(): string | undefined {
+    return this.#describeIfLate(this.#longestBackground);
+  }
+  #describeIfLate(timer: PendingTimer | undefined): string | undefined {
+    if (timer === undefined || timer.delay <= this.#period) return undefined;
+    const { role, delay } = timer;
     return `Faults end after ${this.#period} ms, before a timer of ${delay} ms in ${role} fires. Shorten the timer in the test. ${this.#advice(delay).replace("To", "Or, to")}`;
   }
 

@@ -107,8 +107,9 @@ export class Search {
     const { isExhaustive, isGenerated } = this.#options;
     yield* isExhaustive ? this.#exhaustive() : this.#sample();
     if (!isGenerated) return;
-    const { lateWork, lateTimer, isLateTimerOfService } = this.#horizon;
+    const { lateWork, lateTimer, lateBackgroundTimer, isLateTimerOfService } = this.#horizon;
     if (lateWork !== undefined && !isExhaustive) this.advisories.push(lateWork);
+    if (lateBackgroundTimer !== undefined) this.advisories.push(lateBackgroundTimer);
     // If the processes did nothing else, the timer holds all that there was to test.
     if (lateTimer !== undefined)
       (isLateTimerOfService && !this.#hasSeenWork ? this.warnings : this.advisories).push(lateTimer);

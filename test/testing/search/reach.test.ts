@@ -1,6 +1,7 @@
 /** Faults cover the whole test, and a pass says what they did not reach. */
 import assert from "node:assert/strict";
 import net from "node:net";
+import timers from "node:timers/promises";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { Environment, SimulationError, World } from "../../../testing/index.ts";
 import { never, simulate } from "../../../testing/index.ts";
@@ -64,6 +65,18 @@ test("fault period: it stays the default if the body sleeps until the faults hav
     for (; world.now < 7000; await world.sleep(100)) assert.ok(world.leader);
   });
   expect(warnings.join()).toContain("Faults end after 3000 ms, before a timer of 8000 ms");
+});
+
+test.each([
+  ["setTimeout", () => setTimeout(() => {}, 8000).unref()],
+  ["a promise", () => timers.setTimeout(8000, 0, { ref: false })],
+])("timers: a warning names a service's late timer with unref, from %s", async (_, start) => {
+  const main = async ({ connect }: Environment) => {
+    await (await connect()).exists("/");
+    void start();
+  };
+  const { warnings } = await simulate({ ...QUICK, runs: 3 }, (world) => void world.process("ann", main, DAEMON));
+  expect(warnings.join()).toContain("before a timer of 8000 ms in ann fires");
 });
 
 test("timers: a period of 10 s is reached", async () => {
