@@ -59,11 +59,16 @@ export function faultsToSave({ faults, coverage }: Outcome): PlannedFault[] {
   return faults.map((entry) => (coverage.hasStruck(entry.fault) ? entry : { ...entry, optional: true }));
 }
 
+/** Lists the faults that had to strike and did not. Undefined if there are none. */
+export function listUnstruck(faults: readonly PlannedFault[], coverage: RunCoverage): string | undefined {
+  const missed = faults.filter(({ fault, optional }) => optional !== true && !coverage.hasStruck(fault));
+  return missed.length === 0 ? undefined : missed.map((fault) => `"${formatFault(fault)}"`).join(" and ");
+}
+
 /** Describes the saved faults that did not strike in a replay. Undefined if there are none. */
 export function describeUnstruck({ file, saved }: Regression, coverage: RunCoverage): string | undefined {
-  const missed = saved.faults.filter(({ fault, optional }) => optional !== true && !coverage.hasStruck(fault));
-  if (missed.length === 0) return undefined;
-  const names = missed.map((fault) => `"${formatFault(fault)}"`).join(" and ");
+  const names = listUnstruck(saved.faults, coverage);
+  if (names === undefined) return undefined;
   return `${file} no longer tests what it found: ${names} did not strike. In the file, name the call and the server that the code uses now, or add "optional": true to the fault`;
 }
 
@@ -77,7 +82,10 @@ export async function runRegression<Values>(
   const { file, saved } = regression;
   const fixed = planOf(plan, saved);
   const body = await bodyOf({ ...plan, seed: saved.seed }, subject, saved);
-  const { violation, coverage } = await runOnce(fixed, body, muted());
+  const { violation, coverage } = await runOnce(fixed, body, muted()).catch((error: unknown) => {
+    // The file may name a host that the test no longer has.
+    throw error instanceof RangeError ? new RangeError(`${file}: ${error.message}`, { cause: error }) : error;
+  });
   const fails =
     violation !== undefined || (isOfOtherBuild(saved) && (await findLatencySeed(fixed, body)) !== undefined);
   if (fails) {
@@ -89,6 +97,13 @@ export async function runRegression<Values>(
   }
   // Code with state outside the seed may pass when repeated.
   if (violation !== undefined) throw new SimulationError(headlineOf(violation), violation, saved.seed, file);
+  const advise = (text: string): void => void coverage.advisories.set(text, text);
+  if (saved.test !== name)
+    advise(
+      `${file} is a run of "${saved.test}", and may test nothing here. If the test was renamed, change "test" in the file.`,
+    );
+  if (coverage.known !== undefined)
+    advise(`${file} ended with the known finding ${coverage.known}, so it did not pass.`);
   const what = coverage.known === undefined ? describeUnstruck(regression, coverage) : undefined;
   if (what === undefined) return coverage;
   const property = "every saved fault strikes";

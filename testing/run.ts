@@ -151,6 +151,10 @@ export async function runIn(world: World, plan: RunPlan, body: Body): Promise<Om
   }
   coverage.contacts = Contacts.of(world);
   coverage.known = world.violation && matchKnown(plan.known ?? [], world.violation);
+  if (coverage.known !== undefined && !coverage.hasFaults) {
+    const text = `The known finding ${coverage.known} ends a run without any fault, so the code after it may never be tested.`;
+    coverage.advisories.set(text, text);
+  }
   const violation = coverage.known === undefined ? world.violation : undefined;
   return { violation, faults, drawn, lasted: world.now, coverage };
 }

@@ -218,7 +218,7 @@ export async function runTest<Values>(
       shrunk,
       bodyWith(subject, values),
       { ...small, faults: faultsToSave(small) },
-      { name, test: origin, notes, values: encoded, foundWith: unshrunk },
+      { name, test: origin, notes, values: encoded, foundWith: unshrunk, keep: regressions.map(({ file }) => file) },
     );
   }
   coverage.addSearch(search);

@@ -64,6 +64,51 @@ test("regressions: a missing file and a wrong type are refused", async () => {
   await expect(simulate({ regressions: file as never }, buggy)).rejects.toThrow("expected a list of saved runs");
 });
 
+test("regressions: a warning names the run of another test, and one that a known finding ends", async () => {
+  const options = { ...ONCE, name: "jobs", servers: 1, strict: true, regressions: [file] };
+  expect((await simulate(options, queue("persistent"))).warnings).toEqual([]);
+  const other = await simulate({ ...options, name: "tasks" }, queue("persistent"));
+  expect(other.warnings.join()).toContain(`${file} is a run of "jobs"`);
+  const hidden = await simulate({ ...options, known: ["twice"] }, buggy);
+  expect(hidden.warnings).toEqual([`${file} ended with the known finding twice, so it did not pass.`]);
+});
+
+test.each([
+  ["damaged values", { values: "AAAA" }, "values: "],
+  ["a host that is gone", { faults: [{ when: { at: 1 }, fault: { kind: "stop", host: "bob" } }] }, "there is no bob"],
+])("regressions: the error for %s names the file", async (_, change, text) => {
+  const changed = path.join(folder, "changed.json");
+  writeFileSync(changed, JSON.stringify({ ...JSON.parse(readFileSync(file, "utf8")), drawn: false, ...change }));
+  await expect(simulate({ ...ONCE, regressions: [changed] }, buggy)).rejects.toThrow(`${changed}: ${text}`);
+});
+
+test("regressions: a new failure with the same seed does not overwrite a file in .vivarium", async () => {
+  const first = await simulate(ONCE, (world) => world.reportViolation("old", "x")).catch((error) => error);
+  const before = readFileSync(first.file, "utf8");
+  let runs = 0;
+  const second = simulate({ ...ONCE, regressions: [path.resolve(first.file)] }, (world) => {
+    if (runs++ > 0) world.reportViolation("new", "x");
+  });
+  expect((await failureOf(second)).file).toBe(first.file.replace(".json", "-2.json"));
+  expect(readFileSync(first.file, "utf8")).toBe(before);
+  await failureOf(Promise.reject(first));
+});
+
+test("known: a match must begin in the first line, so the data in an assertion hides nothing", async () => {
+  const run = (known: string | RegExp) =>
+    simulate({ ...ONCE, known: [known] }, (world) => world.reportViolation("p", "differs\nNONODE"));
+  expect(await messageOf(run("NONODE"))).toMatch(/^p: differs/);
+  for (const known of ["differs\nNONODE", /differs$/, /^p.*NONODE/s])
+    expect((await run(known)).known).toEqual({ [String(known)]: 1 });
+});
+
+test("known: a warning says if the finding ends a run without faults", async () => {
+  const { warnings } = await simulate({ ...ONCE, runs: 2, known: ["p: x"] }, (world) => {
+    if (world.seed === 2) world.reportViolation("p", "x");
+  });
+  expect(warnings.join()).toContain("The known finding p: x ends a run without any fault");
+});
+
 test("replay: a fault that no longer strikes gives a warning, which fails a strict test", async () => {
   vi.spyOn(console, "log").mockReturnValue();
   vi.stubEnv("VIVARIUM_REPLAY", file);

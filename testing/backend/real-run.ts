@@ -8,6 +8,7 @@ import type { PlannedFault } from "../faults.ts";
 import { CLIENT_FAULTS } from "../faults.ts";
 import type { RealOptions } from "./real.ts";
 import { RealBackend } from "./real.ts";
+import { listUnstruck } from "../regressions.ts";
 import { drawRun, formatRun } from "../report/recorder.ts";
 import { pathOf } from "../report/saved-run.ts";
 import { catchUncaught } from "../runtime/uncaught.ts";
@@ -67,6 +68,9 @@ async function runForReal(name: string, plan: RunPlan, body: Body, backend: Real
     await backend.start();
     const outcome = await runIn(world, plan, body);
     const { violation } = outcome;
+    const isSaved = plan.drawn === true && outcome.coverage.known === undefined;
+    const missed = isSaved ? listUnstruck(plan.faults as readonly PlannedFault[], outcome.coverage) : undefined;
+    if (missed !== undefined) outcome.coverage.notes.add(`Of the saved run, ${missed} did not strike on real servers.`);
     if (violation === undefined) return outcome.coverage;
     if (isPrecondition(violation.error)) throw violation.error;
     const summary = headlineOf(violation);

@@ -30,6 +30,8 @@ export interface FailedTest {
   readonly values: string | undefined;
   /** The faults before shrinking; see {@link SavedRun.foundWith}. */
   readonly foundWith: readonly ScheduledFault[] | undefined;
+  /** The files of the test's regressions, which the saved run must not replace. */
+  readonly keep: readonly string[];
 }
 
 /** Prints the timeline of a saved run, or throws it if the run still fails. */
@@ -75,7 +77,7 @@ export async function explain(
   plan: RunPlan,
   body: Body,
   failed: Outcome,
-  { name, test, notes, values, foundWith }: FailedTest,
+  { name, test, notes, values, foundWith, keep }: FailedTest,
 ): Promise<SimulationError> {
   const recorder = new Recorder();
   const again = await runOnce(plan, body, recorder, selfCheck(true), ...(await debugging(plan, body)));
@@ -106,6 +108,7 @@ export async function explain(
       failure: failureOf(again),
     },
     test?.file,
+    keep,
   );
   const page = recorder.draw(file.replace(/json$/, "html"), name, again);
   paragraphs.push(

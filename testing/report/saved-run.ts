@@ -87,9 +87,11 @@ export function failureOf({ violation, hash }: Outcome): NonNullable<SavedRun["f
   return { build: build(), what: violation!.what, at: violation!.at, hash: hash.toString(16) };
 }
 
-/** Returns the file's path. */
-export function saveRun(run: SavedRun, source?: string): string {
-  const file = `${pathOf(run, source)}.json`;
+/** Returns the file's path, which is none of `keep`. */
+export function saveRun(run: SavedRun, source?: string, keep: readonly string[] = []): string {
+  const stem = pathOf(run, source);
+  let file = `${stem}.json`;
+  for (let nth = 2; keep.some((kept) => path.relative(kept, file) === ""); nth++) file = `${stem}-${nth}.json`;
   mkdirSync(DIRECTORY, { recursive: true });
   const { faults, ...rest } = { ...run, version: FORMAT_VERSION };
   const head = Object.entries(rest).map(
@@ -128,7 +130,13 @@ export function readRun(file: string): SavedRun {
   } catch (error) {
     throw new Error(`cannot read the saved run: ${(error as Error).message} (${file})`, { cause: error });
   }
-  return read(SCHEMA, input, (problems) => new Error(`${file}: ${problems}`));
+  const saved = read(SCHEMA, input, (problems) => new Error(`${file}: ${problems}`));
+  try {
+    if (saved.values !== undefined) decodeValues(saved.values);
+  } catch (error) {
+    throw new Error(`${file}: values: ${(error as Error).message}`, { cause: error });
+  }
+  return saved;
 }
 
 /** Whether another build saved the run. Its servers may have sent other messages, so the seed may not repeat a race. */

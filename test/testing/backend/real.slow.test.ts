@@ -32,6 +32,24 @@ test("real servers: HTTP between processes works, and partitions and crashes aff
     await expect(fetch("http://api/")).rejects.toThrow("fetch failed");
   }));
 
+test("real servers: a warning names only the saved fault that does not strike", async () => {
+  const faults = ["/job", "/gone"].map((node) => ({
+    when: { process: "ann", passes: `reply to create ${node}`, nth: 1 },
+    fault: { kind: "cut", from: "ann", to: "server1", how: "reset" },
+  }));
+  mkdirSync(".vivarium", { recursive: true });
+  const file = path.join(".vivarium", "unstruck-on-real-servers.json");
+  writeFileSync(file, JSON.stringify({ version: 4, test: "jobs", property: "p", seed: 1, drawn: true, faults }));
+  vi.stubEnv("VIVARIUM_REPLAY", file);
+  const { warnings } = await simulate({ name: "jobs", real: "vivarium", servers: 1 }, (world) => {
+    world.process("ann", async ({ connect }) => {
+      await expect((await connect()).create("/job")).rejects.toMatchObject({ code: "CONNECTIONLOSS" });
+    });
+  }).finally(() => rmSync(file));
+  expect(warnings.join()).toMatch(/create \/gone.* did not strike on real servers/);
+  expect(warnings.join()).not.toContain("/job");
+});
+
 test.each(["server1", "leader"])("real servers: a cut to %s at a reply loses it, whichever server sends it", (to) => {
   const when = { process: "ann", passes: "reply to create /job", nth: 1 };
   const faults = [{ when, fault: { kind: "cut", from: "ann", to, how: "reset" } } as const];
