@@ -10,15 +10,11 @@ export const propose: LeaderAction<{ zxid: Zxid; members?: Pick<Config, "voters"
   guards: [
     expects("I1", "only an established leader proposes", ({ term }) => term.phase === "broadcast"),
     expects("I1", "a leader proposes in its own epoch", ({ term, zxid }) => epochOf(zxid) === term.epoch),
-    expects("D5", "zxids are consecutive", ({ term, zxid }) =>
-      term.first === 0 ? zxid > zxidOf(term.epoch, 0) : zxid === term.history + 1,
-    ),
-    needs(
-      "Z1",
-      "a reconfiguration waits until the previous one is committed",
+    expects("D5", "zxids are consecutive",
+      ({ term, zxid }) => term.first === 0 ? zxid > zxidOf(term.epoch, 0) : zxid === term.history + 1),
+    needs("Z1", "a reconfiguration waits until the previous one is committed",
       ({ term, members }, state) =>
-        members === undefined || isCommitted(state, configIn(state, term.history, term.config)),
-    ),
+        members === undefined || isCommitted(state, configIn(state, term.history, term.config))),
   ],
   effect({ server, term, zxid, members }, state) {
     if (members) state.configs.push({ ...members, version: zxid, base: configIn(state, term.history, term.config) });
@@ -31,14 +27,10 @@ export const sendProposal: LinkAction<{ zxid: Zxid }> = {
   name: "SendProposal",
   guards: [
     expects("A3", "proposals follow DIFF, TRUNC or SNAP", ({ link }) => hasSent(link, "SYNC")),
-    expects("A3", "the txn is in the leader's history", ({ link, zxid }, state) =>
-      contains(state, link.term.history, zxid),
-    ),
-    expects(
-      "A3",
-      "the txn follows the last one that the learner has or was sent",
-      ({ link, zxid }, state) => previous(state, zxid) === link.proposed,
-    ),
+    expects("A3", "the txn is in the leader's history",
+      ({ link, zxid }, state) => contains(state, link.term.history, zxid)),
+    expects("A3", "the txn follows the last one that the learner has or was sent",
+      ({ link, zxid }, state) => previous(state, zxid) === link.proposed),
   ],
   effect: ({ link, zxid }) => void (link.proposed = zxid),
 };
@@ -49,11 +41,8 @@ export const accept: LinkAction<{ zxid: Zxid }> = {
   guards: [
     expects("Z1", "the leader has sent the txn", ({ link, zxid }, state) => contains(state, link.proposed, zxid)),
     expects("Z1", "the learner has carried out TRUNC or SNAP", ({ link }) => link.install === undefined),
-    needs(
-      "I6",
-      "the txn follows the learner's last one",
-      ({ link, zxid }, state) => previous(state, zxid) === link.learner.history,
-    ),
+    needs("I6", "the txn follows the learner's last one",
+      ({ link, zxid }, state) => previous(state, zxid) === link.learner.history),
   ],
   effect: ({ link, zxid }) => void (link.learner.history = zxid),
 };
@@ -63,12 +52,9 @@ export const ack: LinkAction<{ zxid: Zxid }> = {
   guards: [
     needs("D2", "ACKs of txns follow ACK-LD", ({ link }) => hasSent(link, "ACK-LD")),
     needs("D2", "the txn is durable", ({ link, zxid }, state) => contains(state, link.learner.durable, zxid)),
-    expects(
-      "D2",
-      "a voter acknowledges no txn of an epoch before its acceptedEpoch",
+    expects("D2", "a voter acknowledges no txn of an epoch before its acceptedEpoch",
       ({ link: { learner, term }, zxid }, state) =>
-        learner.acceptedEpoch === term.epoch || !votesIn(state, configIn(state, zxid, term.config), learner),
-    ),
+        learner.acceptedEpoch === term.epoch || !votesIn(state, configIn(state, zxid, term.config), learner)),
   ],
   effect: ({ link: { learner, term }, zxid }) => void term.acks.set(learner.name, zxid),
 };
@@ -77,11 +63,8 @@ export const ack: LinkAction<{ zxid: Zxid }> = {
 export const commit: LeaderAction<{ zxid: Zxid }> = {
   name: "Commit",
   guards: [
-    expects(
-      "Q1",
-      "the leader commits its next proposal",
-      ({ term, zxid }, state) => zxid <= term.history && previous(state, zxid) === term.committed,
-    ),
+    expects("Q1", "the leader commits its next proposal",
+      ({ term, zxid }, state) => zxid <= term.history && previous(state, zxid) === term.committed),
     needs("Q1", "a quorum has acknowledged the txn", ({ server, term, zxid }, state) => {
       const servers = new Set(server.durable >= zxid ? [server.name] : []);
       for (const [name, acknowledged] of term.acks) if (acknowledged >= zxid) servers.add(name);
@@ -99,20 +82,13 @@ export const commit: LeaderAction<{ zxid: Zxid }> = {
 export const sendCommit: LinkAction<{ zxid: Zxid; activates: boolean }> = {
   name: "SendCommit",
   guards: [
-    needs("Q1", "the leader has committed the txn", ({ link, zxid }, state) =>
-      contains(state, link.term.committed, zxid),
-    ),
-    expects(
-      "A3",
-      "commits follow their proposals, in order",
-      ({ link, zxid }, state) => zxid <= link.proposed && previous(state, zxid) === link.committed,
-    ),
-    expects(
-      "Z1",
-      "after NEWLEADER, a commit activates if and only if it is a reconfiguration's",
+    needs("Q1", "the leader has committed the txn",
+      ({ link, zxid }, state) => contains(state, link.term.committed, zxid)),
+    expects("A3", "commits follow their proposals, in order",
+      ({ link, zxid }, state) => zxid <= link.proposed && previous(state, zxid) === link.committed),
+    expects("Z1", "after NEWLEADER, a commit activates if and only if it is a reconfiguration's",
       ({ link, zxid, activates }, { configs }) =>
-        activates === (hasSent(link, "NEWLEADER") && configs.some(({ version }) => version === zxid)),
-    ),
+        activates === (hasSent(link, "NEWLEADER") && configs.some(({ version }) => version === zxid))),
   ],
   effect: ({ link, zxid }) => void (link.committed = zxid),
 };
@@ -121,9 +97,8 @@ export const sendCommit: LinkAction<{ zxid: Zxid; activates: boolean }> = {
 export const deliver: LinkAction<{ zxid: Zxid }> = {
   name: "Deliver",
   guards: [
-    expects("Q1", "the leader has sent the txn's COMMIT", ({ link, zxid }, state) =>
-      contains(state, link.committed, zxid),
-    ),
+    expects("Q1", "the leader has sent the txn's COMMIT",
+      ({ link, zxid }, state) => contains(state, link.committed, zxid)),
   ],
 };
 
@@ -131,19 +106,12 @@ export const deliver: LinkAction<{ zxid: Zxid }> = {
 export const serve: ServerAction<{ history: Zxid }> = {
   name: "Serve",
   guards: [
-    needs(
-      "I9",
-      "a leader is established, and a learner has COMMIT-LD",
-      ({ server: { term, link } }) => term?.phase === "broadcast" || link?.last === "COMMIT-LD",
-    ),
-    needs(
-      "I9",
-      "the server has applied the history that it was synchronized with",
-      ({ server: { term, link }, history }, state) => contains(state, history, term?.initial ?? link?.required ?? 0),
-    ),
-    needs("Q1", "the server has applied only committed txns", ({ server: { term, link }, history }, state) =>
-      contains(state, (term ?? link)?.committed ?? 0, history),
-    ),
+    needs("I9", "a leader is established, and a learner has COMMIT-LD",
+      ({ server: { term, link } }) => term?.phase === "broadcast" || link?.last === "COMMIT-LD"),
+    needs("I9", "the server has applied the history that it was synchronized with",
+      ({ server: { term, link }, history }, state) => contains(state, history, term?.initial ?? link?.required ?? 0)),
+    needs("Q1", "the server has applied only committed txns",
+      ({ server: { term, link }, history }, state) => contains(state, (term ?? link)?.committed ?? 0, history)),
   ],
   effect: ({ server, history }) => void (server.served = history),
 };
@@ -153,11 +121,8 @@ export const activate: ServerAction<{ config: Config; applied: Zxid | undefined 
   name: "Activate",
   guards: [
     expects("Q1", "the configuration is committed", ({ config }, state) => isCommitted(state, config)),
-    expects(
-      "Q1",
-      "a serving server has applied the configuration's txn",
-      ({ config, applied = Infinity }) => applied >= config.version,
-    ),
+    expects("Q1", "a serving server has applied the configuration's txn",
+      ({ config, applied = Infinity }) => applied >= config.version),
   ],
 };
 
@@ -171,11 +136,8 @@ export const forward: LinkAction<{ isSync: boolean }> = {
 export const answerSync: LinkAction = {
   name: "AnswerSync",
   guards: [
-    expects(
-      "Z1",
-      "SYNC answers a request, after the commits of all earlier proposals",
-      ({ link }) => link.committed >= (link.syncs[0] ?? Infinity),
-    ),
+    expects("Z1", "SYNC answers a request, after the commits of all earlier proposals",
+      ({ link }) => link.committed >= (link.syncs[0] ?? Infinity)),
   ],
   effect: ({ link }) => void link.syncs.shift(),
 };

@@ -7,11 +7,8 @@ import type { Config, LeaderAction, Link, LinkAction, Server, ServerAction, Stat
 export const lead: ServerAction<{ config: Config }> = {
   name: "Lead",
   guards: [
-    expects(
-      "Z1",
-      "a server leads only if it was elected or designated",
-      ({ server }, { designated }) => server.elected === server.name || designated.has(server.name),
-    ),
+    expects("Z1", "a server leads only if it was elected or designated",
+      ({ server }, { designated }) => server.elected === server.name || designated.has(server.name)),
     needs("R1", "a damaged server does not lead", ({ server }) => !server.isDamaged),
   ],
   effect({ server, config }) {
@@ -23,11 +20,8 @@ export const lead: ServerAction<{ config: Config }> = {
 export const cepoch: ServerAction<{ leader: Server; acceptedEpoch: number; isLogless: boolean }> = {
   name: "CEpoch",
   guards: [
-    expects(
-      "Z1",
-      "a learner connects to an elected or designated leader",
-      ({ server, leader }, { designated }) => server.elected === leader.name || designated.has(leader.name),
-    ),
+    expects("Z1", "a learner connects to an elected or designated leader",
+      ({ server, leader }, { designated }) => server.elected === leader.name || designated.has(leader.name)),
     needs("D3", "CEPOCH has the durable acceptedEpoch", (args) => args.acceptedEpoch === args.server.acceptedEpoch),
   ],
   effect({ server, leader, acceptedEpoch, isLogless }, state) {
@@ -45,16 +39,10 @@ export const chooseEpoch: LeaderAction<{ epoch: number }> = {
   name: "ChooseEpoch",
   guards: [
     needs("Z1", "a term has one epoch", ({ term }) => term.epoch === 0),
-    needs(
-      "D3",
-      "the new epoch is later than any that the leader accepted before",
-      ({ term, epoch }) => epoch > term.acceptedEpoch,
-    ),
-    needs(
-      "D3",
-      "the new epoch is the leader's durable acceptedEpoch",
-      ({ server, epoch }) => server.acceptedEpoch >= epoch,
-    ),
+    needs("D3", "the new epoch is later than any that the leader accepted before",
+      ({ term, epoch }) => epoch > term.acceptedEpoch),
+    needs("D3", "the new epoch is the leader's durable acceptedEpoch",
+      ({ server, epoch }) => server.acceptedEpoch >= epoch),
     expects("Z1", "a quorum has sent CEPOCH with an earlier epoch", ({ server, epoch }, { configs }) => {
       const earlier = [...server.heardEpochs].flatMap(([name, accepted]) => (accepted < epoch ? [name] : []));
       return configs.some((config) => config.isQuorum(new Set([server.name, ...earlier])));
@@ -85,36 +73,18 @@ export const ackE: LinkAction<{ currentEpoch: number | undefined; history: Zxid 
   name: "AckE",
   guards: [
     expects("Z1", "ACK-E answers NEWEPOCH", ({ link }) => link.last === "NEWEPOCH"),
-    needs(
-      "D3",
-      "the learner has durably accepted the epoch",
-      ({ link }) => link.learner.acceptedEpoch >= link.term.epoch,
-    ),
-    needs(
-      "D3",
-      "a voter follows no epoch before its acceptedEpoch",
-      ({ link }, state) => link.learner.acceptedEpoch <= link.term.epoch || isNonVoter(link, state),
-    ),
-    needs(
-      "Z1",
-      "a server promises an epoch only once",
-      ({ link, currentEpoch }) => currentEpoch === undefined || link.acceptedEpoch < link.term.epoch,
-    ),
-    needs(
-      "R1",
-      "a damaged server reports no history",
-      ({ link, history }) => history === undefined || !link.learner.isDamaged,
-    ),
-    needs(
-      "Z1",
-      "ACK-E has the learner's currentEpoch",
-      ({ link, currentEpoch }) => currentEpoch === undefined || currentEpoch === link.learner.currentEpoch,
-    ),
-    needs(
-      "Z1",
-      "ACK-E has the learner's last txn",
-      ({ link, history }) => history === undefined || history === link.learner.history,
-    ),
+    needs("D3", "the learner has durably accepted the epoch",
+      ({ link }) => link.learner.acceptedEpoch >= link.term.epoch),
+    needs("D3", "a voter follows no epoch before its acceptedEpoch",
+      ({ link }, state) => link.learner.acceptedEpoch <= link.term.epoch || isNonVoter(link, state)),
+    needs("Z1", "a server promises an epoch only once",
+      ({ link, currentEpoch }) => currentEpoch === undefined || link.acceptedEpoch < link.term.epoch),
+    needs("R1", "a damaged server reports no history",
+      ({ link, history }) => history === undefined || !link.learner.isDamaged),
+    needs("Z1", "ACK-E has the learner's currentEpoch",
+      ({ link, currentEpoch }) => currentEpoch === undefined || currentEpoch === link.learner.currentEpoch),
+    needs("Z1", "ACK-E has the learner's last txn",
+      ({ link, history }) => history === undefined || history === link.learner.history),
   ],
   effect({ link, currentEpoch, history }) {
     const { term } = link;
@@ -128,25 +98,18 @@ export const ackE: LinkAction<{ currentEpoch: number | undefined; history: Zxid 
 export const select: LeaderAction<{ restores: boolean }> = {
   name: "Select",
   guards: [
-    needs(
-      "Z1",
-      "a leader with an epoch selects one history",
-      ({ term }) => term.epoch > 0 && term.phase === "discovery",
-    ),
-    needs(
-      "Q2",
-      "the leader uses the newest configuration that it has",
-      ({ server, term }, state) => term.config.version >= configKnownTo(state, server).version,
-    ),
-    needs("Q2", "a quorum has promised the epoch", ({ term }, state) =>
-      isQuorum(state, term.config, new Set(term.promises.keys())),
-    ),
-    needs("Q2", "every quorum has a server that has promised, and is not ahead of the leader", ({ term }, state) =>
-      deciding(state, term.config).every(
-        (config) => !config.isQuorum(new Set(config.voters.filter((name) => term.promises.get(name) !== false))),
-      ),
-    ),
-    expects("I2", "no other leader has used the epoch", ({ term }, { epochs }) => !epochs.has(term.epoch)),
+    needs("Z1", "a leader with an epoch selects one history",
+      ({ term }) => term.epoch > 0 && term.phase === "discovery"),
+    needs("Q2", "the leader uses the newest configuration that it has",
+      ({ server, term }, state) => term.config.version >= configKnownTo(state, server).version),
+    needs("Q2", "a quorum has promised the epoch",
+      ({ term }, state) => isQuorum(state, term.config, new Set(term.promises.keys()))),
+    needs("Q2", "every quorum has a server that has promised, and is not ahead of the leader",
+      ({ term }, state) =>
+        deciding(state, term.config).every(
+          (config) => !config.isQuorum(new Set(config.voters.filter((name) => term.promises.get(name) !== false))),
+        )),
+    expects("Q2", "no other leader has used the epoch", ({ term }, { epochs }) => !epochs.has(term.epoch)),
   ],
   effect({ server, term, restores }, { epochs }) {
     if (restores) term.first = term.history = server.history = zxidOf(term.epoch, 1);

@@ -13,20 +13,14 @@ export const vote: ServerAction<Ballot & { currentEpoch: number; history: Zxid }
   name: "Vote",
   guards: [
     expects("R1", "a damaged server votes for no candidate", ({ server }) => !server.isDamaged),
-    expects(
-      "Z1",
-      "a vote states the voter's own currentEpoch and history, or repeats a candidate's vote",
+    expects("Z1", "a vote states the voter's own currentEpoch and history, or repeats a candidate's vote",
       ({ server, candidate, currentEpoch, history }, { candidacies }) =>
         (candidate === server.name && currentEpoch === server.currentEpoch && history === server.history) ||
-        candidacies.has(`${candidate} ${currentEpoch} ${history}`),
-    ),
-    expects(
-      "Z1",
-      "a server that has always been a voter votes for no history older than its own",
+        candidacies.has(`${candidate} ${currentEpoch} ${history}`)),
+    expects("Z1", "a server that has always been a voter votes for no history older than its own",
       ({ server, currentEpoch, history }, { configs }) =>
         !isMoreRecent(server.currentEpoch, server.history, currentEpoch, history) ||
-        configs.some(({ voters }) => !voters.includes(server.name)),
-    ),
+        configs.some(({ voters }) => !voters.includes(server.name))),
   ],
   effect({ server, candidate, round, currentEpoch, history }, { votes, candidacies }) {
     candidacies.add(`${candidate} ${currentEpoch} ${history}`);
@@ -39,15 +33,12 @@ export const vote: ServerAction<Ballot & { currentEpoch: number; history: Zxid }
 export const announce: ServerAction<Ballot> = {
   name: "Announce",
   guards: [
-    expects(
-      "Z1",
-      "a quorum has voted for the leader in one round, or an earlier leader has designated it",
+    expects("Z1", "a quorum has voted for the leader in one round, or an earlier leader has designated it",
       ({ server, candidate, round }, { votes, results, designated, configs }) => {
         const ballot = `${candidate} ${round}`;
         if (results.has(ballot) || designated.has(candidate)) return true;
         return configs.some((config) => config.isQuorum(new Set(votes.get(ballot)).add(server.name)));
-      },
-    ),
+      }),
   ],
   effect: ({ candidate, round }, { results }) => void results.add(`${candidate} ${round}`),
 };
@@ -66,11 +57,8 @@ export const elect: ServerAction<Ballot> = {
 export const designate: LinkAction<{ successor: string }> = {
   name: "Designate",
   guards: [
-    expects(
-      "Z1",
-      "a leader designates itself, or a voter of the committed configuration",
-      ({ link, successor }, state) => successor === link.term.leader || state.config.voters.includes(successor),
-    ),
+    expects("Z1", "a leader designates itself, or a voter of the committed configuration",
+      ({ link, successor }, state) => successor === link.term.leader || state.config.voters.includes(successor)),
   ],
   effect: ({ successor }, { designated }) => void designated.add(successor),
 };

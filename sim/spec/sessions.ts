@@ -41,32 +41,19 @@ interface Handshake {
 export const grant: Action<Handshake & Pick<Hello, "session" | "password" | "timeout">, Sessions> = {
   name: "GrantSession",
   guards: [
-    expects("Z1", "a server serves in a quorum, or read-only to a client that allows it", ({ hello, server }) =>
-      server.isReadOnly ? hello.allowsReadOnly : server.epoch > 0,
-    ),
-    needs(
-      "C3",
-      "the server has every txn that the client has seen",
-      ({ hello, server }) => hello.lastZxidSeen <= server.lastZxid,
-    ),
+    expects("Z1", "a server serves in a quorum, or read-only to a client that allows it",
+      ({ hello, server }) => server.isReadOnly ? hello.allowsReadOnly : server.epoch > 0),
+    needs("C3", "the server has every txn that the client has seen",
+      ({ hello, server }) => hello.lastZxidSeen <= server.lastZxid),
     needs("S1", "the session was not closed before the request", ({ hello }) => hello.before?.status !== "closed"),
-    expects(
-      "Z1",
-      "a client resumes the session that it names, with its password",
+    expects("Z1", "a client resumes the session that it names, with its password",
       ({ hello, session, password }) =>
-        hello.session === 0n || (session === hello.session && hello.password === (hello.before?.password ?? password)),
-    ),
-    expects(
-      "Z1",
-      "a new session has an id of its own",
-      ({ hello, session }, sessions) => hello.session !== 0n || sessions.get(session)?.password === undefined,
-    ),
-    expects(
-      "Z1",
-      "the timeout is the requested one, within the server's limits",
+        hello.session === 0n || (session === hello.session && hello.password === (hello.before?.password ?? password))),
+    expects("Z1", "a new session has an id of its own",
+      ({ hello, session }, sessions) => hello.session !== 0n || sessions.get(session)?.password === undefined),
+    expects("Z1", "the timeout is the requested one, within the server's limits",
       ({ hello, server, timeout }) =>
-        timeout === Math.min(Math.max(hello.timeout, server.timeouts[0]), server.timeouts[1]),
-    ),
+        timeout === Math.min(Math.max(hello.timeout, server.timeouts[0]), server.timeouts[1])),
   ],
   effect: ({ session, password }, sessions) =>
     void sessions.set(session, { openedIn: Infinity, status: "open", ...sessions.get(session), password }),
@@ -76,12 +63,9 @@ export const grant: Action<Handshake & Pick<Hello, "session" | "password" | "tim
 export const refuse: Action<Handshake, Sessions> = {
   name: "RefuseSession",
   guards: [
-    needs(
-      "E2",
-      "the session has ended, or the password is wrong",
+    needs("E2", "the session has ended, or the password is wrong",
       ({ hello: { session, password, before }, server }, sessions) =>
-        before?.password !== password || before.openedIn > server.epoch || sessions.get(session)?.status !== "open",
-    ),
+        before?.password !== password || before.openedIn > server.epoch || sessions.get(session)?.status !== "open"),
   ],
 };
 
@@ -110,8 +94,7 @@ export const rewatch: Action<Rewatch, Sessions> = {
       const missed = missedEvent(watch);
       return missed === undefined || watch.events.includes(missed);
     }),
-    needs("W10", "a watch fires only for such a change", (watch) =>
-      watch.events.every((event) => event === missedEvent(watch)),
-    ),
+    needs("W10", "a watch fires only for such a change",
+      (watch) => watch.events.every((event) => event === missedEvent(watch))),
   ],
 };

@@ -15,12 +15,11 @@ const ADOPTION: readonly Guard<{ server: Server; epoch: number }, State>[] = [
   needs("D3", "currentEpoch never decreases", ({ server, epoch }) => epoch >= server.currentEpoch),
   expects("D3", "currentEpoch is at most acceptedEpoch", ({ server, epoch }) => epoch <= server.acceptedEpoch),
   needs("Q2", "a leader has selected the epoch's initial history", ({ epoch }, { epochs }) => epochs.has(epoch)),
-  needs("D2", "the epoch's initial history is durable", ({ server, epoch }, state) =>
-    contains(state, server.link?.isLogless ? server.history : server.durable, state.epochs.get(epoch)?.initial ?? 0),
-  ),
-  expects("D2", "the server has no txn that the epoch's leader lacks", ({ server, epoch }, state) =>
-    contains(state, state.epochs.get(epoch)?.history ?? server.history, server.history),
-  ),
+  needs("D2", "the epoch's initial history is durable",
+    ({ server, epoch }, state) =>
+      contains(state, server.link?.isLogless ? server.history : server.durable, state.epochs.get(epoch)?.initial ?? 0)),
+  expects("D2", "the server has no txn that the epoch's leader lacks",
+    ({ server, epoch }, state) => contains(state, state.epochs.get(epoch)?.history ?? server.history, server.history)),
 ];
 
 /** A server also takes this step at a restart, if it finds a txn of an epoch after its currentEpoch. */
@@ -34,11 +33,8 @@ export const writeCurrentEpoch: ServerAction<{ epoch: number }> = {
 export const persist: ServerAction<{ zxid: Zxid }> = {
   name: "Persist",
   guards: [
-    needs(
-      "D4",
-      "the durable part of a history grows",
-      ({ server, zxid }, state) => zxid > server.durable && contains(state, server.history, zxid),
-    ),
+    needs("D4", "the durable part of a history grows",
+      ({ server, zxid }, state) => zxid > server.durable && contains(state, server.history, zxid)),
   ],
   effect: ({ server, zxid }) => void (server.durable = zxid),
 };
@@ -47,17 +43,11 @@ export const persist: ServerAction<{ zxid: Zxid }> = {
 export const restart: ServerAction<{ history: Zxid | undefined }> = {
   name: "Restart",
   guards: [
-    needs(
-      "D4",
-      "recovery finds every durable txn",
-      ({ server, history }, state) => history === undefined || contains(state, history, server.durable),
-    ),
-    expects(
-      "D4",
-      "recovery finds a prefix of the server's history",
+    needs("D4", "recovery finds every durable txn",
+      ({ server, history }, state) => history === undefined || contains(state, history, server.durable)),
+    expects("D4", "recovery finds a prefix of the server's history",
       ({ server, history }, state) =>
-        history === undefined || server.isDamaged || contains(state, server.history, history),
-    ),
+        history === undefined || server.isDamaged || contains(state, server.history, history)),
   ],
   effect({ server, history }) {
     [server.history, server.durable] = [history ?? 0, history ?? server.durable];
@@ -71,19 +61,13 @@ export const loadConfig: ServerAction<{ active: Config; newest: Config }> = {
   name: "LoadConfig",
   guards: [
     expects("Q2", "the active configuration is committed", ({ active }, state) => isCommitted(state, active)),
-    expects(
-      "Q2",
-      "a server forgets no configuration that it may have acknowledged",
-      ({ server, newest }, state) => server.isDamaged || newest.version >= configKnownTo(state, server).version,
-    ),
-    expects(
-      "Q2",
-      "a configuration that is not committed replaces the active one",
+    expects("Q2", "a server forgets no configuration that it may have acknowledged",
+      ({ server, newest }, state) => server.isDamaged || newest.version >= configKnownTo(state, server).version),
+    expects("Q2", "a configuration that is not committed replaces the active one",
       ({ server, active, newest }, state) =>
         server.isDamaged ||
         isCommitted(state, newest) ||
         !contains(state, server.history, newest.base!.version) ||
-        active.version >= newest.base!.version,
-    ),
+        active.version >= newest.base!.version),
   ],
 };

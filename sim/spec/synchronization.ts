@@ -22,11 +22,8 @@ export const diff: LinkAction = {
   name: "Diff",
   guards: [
     ...BEGINS,
-    needs(
-      "Z1",
-      "the learner's history is a prefix of the leader's committed one",
-      ({ link }, state) => link.reported !== undefined && contains(state, link.term.committed, link.reported),
-    ),
+    needs("Z1", "the learner's history is a prefix of the leader's committed one",
+      ({ link }, state) => link.reported !== undefined && contains(state, link.term.committed, link.reported)),
   ],
   effect: ({ link }) => begin(link, link.reported ?? 0),
 };
@@ -37,12 +34,9 @@ export const trunc: LinkAction<{ zxid: Zxid }> = {
   guards: [
     ...BEGINS,
     needs("Z1", "TRUNC names a committed txn", ({ link, zxid }, state) => contains(state, link.term.committed, zxid)),
-    needs(
-      "D8",
-      "TRUNC removes no txn of the leader's committed history",
+    needs("D8", "TRUNC removes no txn of the leader's committed history",
       ({ link, zxid }, state) =>
-        link.reported !== undefined && commonPrefix(state, link.reported, link.term.committed) <= zxid,
-    ),
+        link.reported !== undefined && commonPrefix(state, link.reported, link.term.committed) <= zxid),
   ],
   effect: ({ link, zxid }) => begin(link, zxid, "TRUNC"),
 };
@@ -60,12 +54,9 @@ export const snap: LinkAction<{ zxid: Zxid }> = {
 export const endSnap: LinkAction<{ zxid: Zxid }> = {
   name: "EndSnap",
   guards: [
-    expects(
-      "Z1",
-      "a snapshot ends with a committed txn that is not before its start",
+    expects("Z1", "a snapshot ends with a committed txn that is not before its start",
       ({ link, zxid }, state) =>
-        link.last === "SYNC" && zxid >= link.required && contains(state, link.term.committed, zxid),
-    ),
+        link.last === "SYNC" && zxid >= link.required && contains(state, link.term.committed, zxid)),
   ],
   effect: ({ link, zxid }) => void (link.required = zxid),
 };
@@ -89,14 +80,10 @@ export const install: LinkAction<{ isDurable: boolean }> = {
 export const newLeader: LinkAction<{ epoch: number }> = {
   name: "NewLeader",
   guards: [
-    expects(
-      "Z1",
-      "NEWLEADER of this epoch follows DIFF, TRUNC or SNAP",
-      ({ link, epoch }) => link.last === "SYNC" && epoch === link.term.epoch,
-    ),
-    expects("A3", "NEWLEADER follows all txns that were committed before the synchronization", ({ link }, state) =>
-      contains(state, link.committed, link.required),
-    ),
+    expects("Z1", "NEWLEADER of this epoch follows DIFF, TRUNC or SNAP",
+      ({ link, epoch }) => link.last === "SYNC" && epoch === link.term.epoch),
+    expects("A3", "NEWLEADER follows all txns that were committed before the synchronization",
+      ({ link }, state) => contains(state, link.committed, link.required)),
   ],
   effect: ({ link }) => void ([link.required, link.last] = [link.committed, "NEWLEADER"]),
 };
@@ -107,16 +94,13 @@ export const ackLd: LinkAction = {
   guards: [
     expects("Z1", "ACK-LD answers NEWLEADER", ({ link }) => hasSent(link, "NEWLEADER")),
     expects("D2", "the learner has carried out TRUNC or SNAP", ({ link }) => link.install === undefined),
-    expects("D2", "the history that NEWLEADER covers is durable", ({ link }, state) =>
-      contains(state, link.isLogless ? link.learner.history : link.learner.durable, link.required),
-    ),
+    expects("D2", "the history that NEWLEADER covers is durable",
+      ({ link }, state) =>
+        contains(state, link.isLogless ? link.learner.history : link.learner.durable, link.required)),
     needs("D2", "the learner's currentEpoch is durable", ({ link }) => link.learner.currentEpoch >= link.term.epoch),
-    expects(
-      "D2",
-      "a voter helps to establish no epoch before its acceptedEpoch",
+    expects("D2", "a voter helps to establish no epoch before its acceptedEpoch",
       ({ link: { learner, term } }, state) =>
-        learner.acceptedEpoch === term.epoch || term.phase === "broadcast" || !votesIn(state, term.config, learner),
-    ),
+        learner.acceptedEpoch === term.epoch || term.phase === "broadcast" || !votesIn(state, term.config, learner)),
   ],
   effect({ link }) {
     if (link.last !== "NEWLEADER") return;
@@ -131,9 +115,8 @@ export const establish: LeaderAction = {
   guards: [
     expects("I2", "a leader is established once, after discovery", ({ term }) => term.phase === "synchronization"),
     needs("Q2", "the leader's currentEpoch is durable", ({ server, term }) => server.currentEpoch === term.epoch),
-    needs("Q2", "a quorum has acknowledged NEWLEADER", ({ term }, state) =>
-      isQuorum(state, term.config, new Set([term.leader, ...term.acks.keys()])),
-    ),
+    needs("Q2", "a quorum has acknowledged NEWLEADER",
+      ({ term }, state) => isQuorum(state, term.config, new Set([term.leader, ...term.acks.keys()]))),
   ],
   effect({ term }, state) {
     term.phase = "broadcast";
