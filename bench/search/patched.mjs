@@ -1,24 +1,38 @@
-// node bench/search/patched.mjs CHECKOUT [BUG]: searches for each bug of bugs.json from seed 1, for a minute of CPU time.
+// node bench/search/patched.mjs CHECKOUT [BUG] [--seconds N] [--bugs FILE]: searches for each bug of bugs.json from
+// seed 1, for a minute of CPU time. An earlier release needs a file with edits to its own build.
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { register } from "node:module";
 import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
 import { cpuSeconds, loadSearch } from "./search.mjs";
 
-const SECONDS = 60;
-const [checkout = ".", name] = process.argv.slice(2);
-const bugs = JSON.parse(readFileSync(new URL("./bugs.json", import.meta.url), "utf8"));
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    seconds: { type: "string", default: "60" },
+    bugs: { type: "string", default: fileURLToPath(new URL("./bugs.json", import.meta.url)) },
+  },
+});
+const [checkout = ".", name] = positionals;
+const seconds = Number(values.seconds);
+if (!(seconds > 0)) throw new Error(`--seconds must be a positive number, not "${values.seconds}"`);
+const bugs = JSON.parse(readFileSync(values.bugs, "utf8"));
 
 if (name === undefined) {
+  const options = ["--seconds", values.seconds, "--bugs", values.bugs];
   // A module is loaded once, so each bug needs a process.
   for (const bug of bugs)
-    execFileSync(process.execPath, [fileURLToPath(import.meta.url), checkout, bug.name], { stdio: "inherit" });
+    execFileSync(process.execPath, [fileURLToPath(import.meta.url), checkout, bug.name, ...options], {
+      stdio: "inherit",
+    });
 } else {
   const bug = bugs.find((one) => one.name === name);
-  if (bug === undefined) throw new Error(`bugs.json has no ${name}`);
+  if (bug === undefined) throw new Error(`${values.bugs} has no ${name}`);
   register("./plant.mjs", import.meta.url, { data: bug });
   const exploreSeed = await loadSearch(checkout);
   let [seed, violation] = [0, undefined];
-  while (violation === undefined && cpuSeconds() < SECONDS) ({ violation } = exploreSeed(++seed, {}));
+  while (violation === undefined && cpuSeconds() < seconds) ({ violation } = exploreSeed(++seed, {}));
   console.log(`${name}: ${violation?.invariant ?? "not found"} after ${seed} seeds and ${cpuSeconds().toFixed(1)} s`);
+  if (violation !== undefined) console.log(`  ${violation.what}`);
 }
