@@ -9,7 +9,7 @@ import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
 import type { Zxid } from "../base/zxid.ts";
-import { packZxid, ZXID_ZERO, zxidHex } from "../base/zxid.ts";
+import { epochOf, packZxid, ZXID_ZERO, zxidHex } from "../base/zxid.ts";
 import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
 import type { Bugs } from "../mutants.ts";
 import { QuorumConfig } from "../quorum/config.ts";
@@ -91,6 +91,17 @@ export class Membership {
   /** A reconfig txn in this server's history replaces the configuration `text`. Only a committed one is ever replaced. */
   onReplaced(text: Uint8Array | undefined): void {
     this.#replaced = parseData(text) ?? this.#replaced;
+  }
+
+  /**
+   * At a start, the file of the pending configuration may have outlived its txn. The one in `tree` is then committed if
+   * the same leader went on to propose the pending one, or if a later leader has continued the history.
+   */
+  onStarted(tree: DataTree, replacedInLog: Uint8Array | undefined): void {
+    const [logged, pending] = [configIn(tree)?.version ?? Infinity, this.view.lastSeen.version];
+    const epoch = epochOf(logged as Zxid);
+    const isReplaced = logged < pending && (epoch === epochOf(pending) || epoch < epochOf(tree.lastProcessedZxid));
+    this.onReplaced(isReplaced ? tree.configData() : replacedInLog);
   }
 
   /**
