@@ -45,8 +45,8 @@ export class Contacts {
   }
 
   /**
-   * `hasTried`: a process tried to connect where no server is, and the test is not one of services that only talk to each other. Undefined
-   * if a process got a session, or none was meant to.
+   * `hasTried`: a ZooKeeper client tried to connect where no server is. Undefined if a process got a session, or none
+   * was meant to.
    */
   get warning(): { readonly text: string; readonly hasTried: boolean } | undefined {
     const isForZooKeeper = this.#hasClient || [...this.#dialed].some((address) => address.endsWith(":2181"));
@@ -60,7 +60,7 @@ export class Contacts {
         : hasFailed
           ? `They tried ${list(this.#dialed)}${this.#hasDialedServer ? "" : "; the servers are at world.connectString"}.`
           : "None tried to connect.";
-    const hasTried = hasFailed && !this.#hasDialedServer && (isForZooKeeper || !this.#hasPeers);
+    const hasTried = hasFailed && !this.#hasDialedServer && isForZooKeeper;
     return { text: `No process got a ZooKeeper session in any run. ${why}`, hasTried };
   }
 }

@@ -11,8 +11,8 @@ import type { ProcessPoint, Span } from "./schedule.ts";
 const GROWTH_MAX: Millis = 65_000;
 /** One probe follows services that have timers for this much longer than the default period. */
 const LOOK_AHEAD: Millis = 9000;
-/** A timer of a day or more is taken to only keep its process running. */
-const KEEP_ALIVE: Millis = 86_400_000;
+/** A timer of more than a week is taken to only keep its process running. */
+const KEEP_ALIVE: Millis = 8 * 86_400_000;
 
 export interface Probe {
   /** The fault period of the probe's own run. */
@@ -131,11 +131,6 @@ export class Horizon {
     if (timer === undefined || timer.delay <= this.#period) return undefined;
     const { role, delay } = timer;
     return `Faults end after ${this.#period} ms, before a timer of ${delay} ms in ${role} fires. Shorten the timer in the test. ${this.#advice(delay).replace("To", "Or, to")}`;
-  }
-
-  /** A job's timer fires before the run ends, but a service's may not. */
-  get isLateTimerOfService(): boolean {
-    return this.#longest?.isOfService === true;
   }
 
   #advice(time: Millis): string {

@@ -12,7 +12,6 @@ import type { Coverage } from "../../sim/search/coverage.ts";
 import type { RunState } from "../../sim/search/online-planner.ts";
 import { OnlinePlanner } from "../../sim/search/online-planner.ts";
 import type { Outcome, RunPlan } from "../run.ts";
-import { TEST } from "../supervisor.ts";
 import type { Delayer } from "./delays.ts";
 import { Delays } from "./delays.ts";
 import { Horizon } from "./horizon.ts";
@@ -76,7 +75,6 @@ export class Search {
   readonly #passed: ProcessPoint[] = [];
   #everydayEvents = 0;
   #isComplete = false;
-  #hasSeenWork = false;
 
   constructor(options: SearchOptions) {
     const { first, period, isPeriodSet, isExhaustive, count } = (this.#options = options);
@@ -107,12 +105,10 @@ export class Search {
     const { isExhaustive, isGenerated } = this.#options;
     yield* isExhaustive ? this.#exhaustive() : this.#sample();
     if (!isGenerated) return;
-    const { lateWork, lateTimer, lateBackgroundTimer, isLateTimerOfService } = this.#horizon;
+    const { lateWork, lateTimer, lateBackgroundTimer } = this.#horizon;
     if (lateWork !== undefined && !isExhaustive) this.advisories.push(lateWork);
     if (lateBackgroundTimer !== undefined) this.advisories.push(lateBackgroundTimer);
-    // If the processes did nothing else, the timer holds all that there was to test.
-    if (lateTimer !== undefined)
-      (isLateTimerOfService && !this.#hasSeenWork ? this.warnings : this.advisories).push(lateTimer);
+    if (lateTimer !== undefined) this.advisories.push(lateTimer);
   }
 
   *#sample(): Runs {
@@ -220,7 +216,6 @@ export class Search {
   ): RunSearch["choose"] {
     const prng = this.#prng;
     return (point, state) => {
-      this.#hasSeenWork ||= point.process !== TEST && !["idle", "connected", "close"].includes(point.type);
       if (state !== "closed") this.#passed.push(point);
       const fault = chooseFault(point, state);
       if (fault === undefined) return chooseDelay(point, state);

@@ -83,10 +83,10 @@ test("timers: a period of 10 s is reached", async () => {
   expect(await messageOf(simulate(QUICK, periodic(10_000, false)))).toMatch(/^both do the job/);
 });
 
-test("timers: one beyond the bound gets a warning, which fails strict only if there is no other work", async () => {
+test("timers: one beyond the bound gets a warning, and does not fail strict", async () => {
   const warning = /timer of 3600000 ms in ann fires.*faultPeriod: 3601000/;
   expect((await simulate(QUICK, periodic(3_600_000, true))).warnings.join()).toMatch(warning);
-  expect(await messageOf(simulate(QUICK, periodic(3_600_000, false)))).toMatch(warning);
+  expect((await simulate(QUICK, periodic(3_600_000, false))).warnings.join()).toMatch(warning);
 });
 
 test("exhaustive: it finds a race, and a bug after the default period", async () => {
