@@ -4,12 +4,14 @@
  */
 import type { Context } from "../../actor.ts";
 import { ZXID_NONE } from "../../protocol/quorum-packets.ts";
-import type { QuorumView } from "../../quorum/view.ts";
 import type { FastLeaderElection } from "../fast-leader-election.ts";
 import type { Vote } from "../vote.ts";
+import type { ElectionHost } from "../election.ts";
 
-export function relayVote(cx: Context, view: QuorumView, algorithm: FastLeaderElection, vote: Vote): void {
-  if (vote.round < algorithm.round || !view.isVoter(vote.leader) || vote.zxid === ZXID_NONE) return;
+export function relayVote(cx: Context, host: ElectionHost, algorithm: FastLeaderElection, vote: Vote): void {
+  if (vote.round < algorithm.round || !host.view.isVoter(vote.leader) || vote.zxid === ZXID_NONE) return;
+  // A server without a history could not promise an epoch to the leader that it helps to elect.
+  if (host.lastZxid() === ZXID_NONE) return;
   const isNewRound = vote.round > algorithm.round;
   if (!algorithm.isBetter(vote, isNewRound ? algorithm.own : algorithm.proposal)) return;
   if (isNewRound) algorithm.joinRound(cx, vote.round);
