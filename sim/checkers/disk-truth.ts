@@ -331,7 +331,7 @@ export class DiskTruth implements Checker {
     const within = `${normalize(directory)}/`;
     for (const state of server.files.values()) {
       if (state.isLinked || !state.parsed.name.startsWith(within)) continue;
-      if (!this.#oneVolume && state.parsed.isLog && !directory.startsWith("log/")) continue;
+      if (!this.#oneVolume && state.parsed.isLog !== directory.startsWith("log/")) continue;
       state.isLinked = true;
       recordIfDurable(server, state);
     }

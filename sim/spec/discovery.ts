@@ -86,11 +86,11 @@ export const ackE: LinkAction<{ currentEpoch: number | undefined; history: Zxid 
     needs("Z1", "ACK-E has the learner's last txn",
       ({ link, history }) => history === undefined || history === link.learner.history),
   ],
-  effect({ link, currentEpoch, history }) {
+  effect({ link, currentEpoch, history }, state) {
     const { term } = link;
     [link.reported, link.last] = [history, "ACK-E"];
     if (currentEpoch === undefined || history === undefined || term.phase !== "discovery") return;
-    term.promises.set(link.learner.name, isMoreRecent(currentEpoch, history, term.currentEpoch, term.base));
+    term.promises.set(link.learner.name, isMoreRecent(state, [currentEpoch, history], [term.currentEpoch, term.base]));
   },
 };
 

@@ -18,9 +18,9 @@ export const vote: ServerAction<Ballot & { currentEpoch: number; history: Zxid }
         (candidate === server.name && currentEpoch === server.currentEpoch && history === server.history) ||
         candidacies.has(`${candidate} ${currentEpoch} ${history}`)),
     expects("Z1", "a server that has always been a voter votes for no history older than its own",
-      ({ server, currentEpoch, history }, { configs }) =>
-        !isMoreRecent(server.currentEpoch, server.history, currentEpoch, history) ||
-        configs.some(({ voters }) => !voters.includes(server.name))),
+      ({ server, currentEpoch, history }, state) =>
+        !isMoreRecent(state, [server.currentEpoch, server.history], [currentEpoch, history]) ||
+        state.configs.some(({ voters }) => !voters.includes(server.name))),
   ],
   effect({ server, candidate, round, currentEpoch, history }, { votes, candidacies }) {
     candidacies.add(`${candidate} ${currentEpoch} ${history}`);

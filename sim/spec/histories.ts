@@ -35,9 +35,16 @@ export function previous(state: State, zxid: Zxid): Zxid {
   return zxid === term?.first ? term.base : zxid - 1;
 }
 
-/** The order of votes and promises: by currentEpoch, and only then by the last zxid. */
-export function isMoreRecent(currentEpoch: number, history: Zxid, thanEpoch: number, thanHistory: Zxid): boolean {
-  return currentEpoch > thanEpoch || (currentEpoch === thanEpoch && history > thanHistory);
+export type Recency = readonly [currentEpoch: number, history: Zxid];
+
+/**
+ * The order of votes and promises: by currentEpoch, and only then by the last zxid. The initial history of an
+ * established epoch outranks all txns of earlier epochs, because those that it lacks are never committed.
+ */
+export function isMoreRecent(state: State, [epoch, history]: Recency, [thanEpoch, than]: Recency): boolean {
+  if (epoch !== thanEpoch || history <= than) return epoch > thanEpoch;
+  const later = [...state.epochs.values()].filter((term) => term.epoch > epochOf(history));
+  return !later.some(({ phase, initial }) => phase === "broadcast" && initial === than);
 }
 
 /** The newest configuration in `history`, or `from` if that is newer. */
