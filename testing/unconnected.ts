@@ -12,6 +12,8 @@ export class Contacts {
   #hasClient = false;
   #hasPeers = false;
   #hasDialedServer = false;
+  /** A process has dialed a server's host, at any port. */
+  #hasDialedHost = false;
   readonly #unknownNames = new Set<string>();
   readonly #dialed = new Set<string>();
 
@@ -21,6 +23,9 @@ export class Contacts {
     const { unknownNames, dialed } = names;
     contacts.#hasDialedServer = [...dialed].some((address) =>
       world.servers.some((server) => names.addressOf(address) === clientAddressOf(server)),
+    );
+    contacts.#hasDialedHost = [...dialed].some((address) =>
+      world.servers.some((server) => names.addressOf(address).startsWith(`${server}:`)),
     );
     for (const { process, sessions } of world.supervisors) {
       if (process.name === TEST) continue;
@@ -40,6 +45,7 @@ export class Contacts {
     this.#hasClient ||= run.#hasClient;
     this.#hasPeers ||= run.#hasPeers;
     this.#hasDialedServer ||= run.#hasDialedServer;
+    this.#hasDialedHost ||= run.#hasDialedHost;
     for (const name of run.#unknownNames) this.#unknownNames.add(name);
     for (const address of run.#dialed) this.#dialed.add(address);
   }
@@ -49,7 +55,8 @@ export class Contacts {
    * was meant to.
    */
   get warning(): { readonly text: string; readonly hasTried: boolean } | undefined {
-    const isForZooKeeper = this.#hasClient || [...this.#dialed].some((address) => address.endsWith(":2181"));
+    const isForZooKeeper =
+      this.#hasClient || this.#hasDialedHost || [...this.#dialed].some((address) => address.endsWith(":2181"));
     const hasFailed = this.#unknownNames.size + this.#dialed.size > 0;
     if (!this.#hasProcesses || this.#hasSession || (this.#hasPeers && !isForZooKeeper && !hasFailed)) return undefined;
     const list = (names: Set<string>): string => [...names].slice(0, LISTED_MAX).join(", ");
