@@ -1,0 +1,114 @@
+// A release whose delete meets a connection loss forgets the lock node, which then blocks everybody while the session lives.
+// Report: https://github.com/apache/curator/issues/1193
+import { isZooKeeperError } from "vivarium/client";
+import { simulate } from "vivarium/testing";
+
+const mode = process.argv[2];
+if (!["buggy", "fixed", "control", "control-fixed"].includes(mode)) {
+  console.log("usage: node failed-release.mjs buggy|fixed|control|control-fixed");
+  process.exit(2);
+}
+const fixed = mode.endsWith("fixed");
+const control = mode.startsWith("control");
+
+/** A rejection handler that swallows these codes. */
+const ignore =
+  (...codes) =>
+  (error) => {
+    if (!codes.some((code) => isZooKeeperError(error, code))) throw error;
+  };
+
+async function retrying(sleep, action) {
+  for (;;) {
+    try {
+      return await action();
+    } catch (error) {
+      if (!isZooKeeperError(error, "CONNECTIONLOSS")) throw error;
+      await sleep(100);
+    }
+  }
+}
+
+function deferred() {
+  let resolve;
+  return { promise: new Promise((then) => (resolve = then)), resolve };
+}
+
+async function waitForTurn(zk, directory, mine) {
+  for (;;) {
+    const queue = (await zk.getChildren(directory)).sort((a, b) => a.slice(-10) - b.slice(-10));
+    const place = queue.indexOf(mine.slice(directory.length + 1));
+    if (place < 0) throw new Error("the lock node is gone");
+    if (place === 0) return;
+    const changed = deferred();
+    if (await zk.exists(`${directory}/${queue[place - 1]}`, { watch: changed.resolve })) await changed.promise;
+  }
+}
+
+/** The id in the name finds the node again if the create's reply is lost. */
+async function acquire(zk, sleep, id) {
+  let isRetry = false;
+  const mine = await retrying(sleep, async () => {
+    if (isRetry) {
+      await zk.sync("/lock");
+      const found = (await zk.getChildren("/lock")).find((child) => child.startsWith(`${id}-`));
+      if (found) return `/lock/${found}`;
+    }
+    isRetry = true;
+    return zk.create(`/lock/${id}-`, null, { mode: "ephemeral_sequential" });
+  });
+  await retrying(sleep, () => waitForTurn(zk, "/lock", mine));
+  return mine;
+}
+
+async function release(zk, sleep, log, mine) {
+  const remove = () => zk.delete(mine).catch(ignore("NONODE"));
+  if (fixed) return retrying(sleep, remove);
+  try {
+    await remove();
+  } catch (error) {
+    if (!isZooKeeperError(error, "CONNECTIONLOSS")) throw error;
+    log(`could not release the lock: ${error.message}`);
+  }
+}
+
+async function test(world) {
+  const setup = await world.connect();
+  await setup.create("/lock");
+  await setup.close();
+  for (const name of ["ann", "bob"]) {
+    world.process(
+      name,
+      async ({ connect, sleep, log, run }) => {
+        const zk = await connect();
+        for (let job = 0; job < 4; job++) {
+          const mine = await acquire(zk, sleep, `${name}.${run}.${job}`);
+          await sleep(150); // Does the job.
+          const strikes = control && name === "ann" && job === 0;
+          if (strikes) world.partition([["ann"], ["server1", "server2", "server3"]], 200);
+          const released = release(zk, sleep, log, mine);
+          if (strikes) {
+            await sleep(50);
+            world.disconnect("ann");
+          }
+          await released;
+          await sleep(100);
+        }
+        await zk.close();
+      },
+      { restartAfter: 200 },
+    );
+  }
+  // The requirement is the kit's own: every worker finishes its jobs.
+}
+
+const name = "failed-release";
+try {
+  await simulate(control ? { name, faults: [], runs: 3 } : { name }, test);
+  console.log(`${name} ${mode}: passed`);
+  process.exit(0);
+} catch (error) {
+  const line = String(error?.message ?? error).split("\n")[0];
+  console.log(`${name} ${mode}: ${error?.violation ? "violation" : "error"}: ${line}`);
+  process.exit(error?.violation ? 1 : 2);
+}
