@@ -58,7 +58,7 @@ async function enter(label: string, value: string, within = page.locator("body")
 
 test("the HTML page of a ZOOKEEPER-4643 run opens at the violation, with causes and server differences", async () => {
   await open("4643.html");
-  await text("h1").toMatch(/D2 .*server1 adopted epoch 2 before 1:4 was durable/);
+  await text("h1").toMatch(/D2 .*server1 writes currentEpoch 2 .*1:4, not all durable/);
   await text("li").toMatch(/killed.*OK \(1:4\).*DIFF.*1:4: not durable.*writes currentEpoch 2/);
   await text(".differs").toContain("as-well not durable durable durable");
   expect(await page.getByLabel("Heartbeats").isChecked()).toBe(false);

@@ -23,6 +23,7 @@ import { Steps } from "./steps.ts";
 
 const SUBSCRIBED_EVENTS = [
   "promised",
+  "adopted",
   "recovered",
   "role",
   "synced",
@@ -42,6 +43,8 @@ export class ServerSteps implements FactListener {
   readonly #serving = new Set<string>();
   /** The last currentEpoch that each server has put in place. It is checked then, since it may be durable at once. */
   readonly #adopting = new Map<string, number>();
+  /** The violation of such a write waits until the write has ended, so that a timeline shows it. */
+  readonly #held = new Map<string, Parameters<ReportViolation>>();
 
   constructor(steps: ZabSteps) {
     this.#steps = steps;
@@ -56,6 +59,8 @@ export class ServerSteps implements FactListener {
         // A running server's write is taken from its disk.
         if (!this.#running.has(host)) this.#onEpochs(this.#steps, server, value, server.currentEpoch, "restarts with");
         return;
+      case "adopted":
+        return this.#reportHeld(host);
       case "recovered":
         return this.#onRecovered(server);
       case "role":
@@ -106,6 +111,7 @@ export class ServerSteps implements FactListener {
   }
 
   ended(host: string): void {
+    this.#reportHeld(host);
     this.#running.delete(host);
     this.#serving.delete(host);
   }
@@ -125,6 +131,11 @@ export class ServerSteps implements FactListener {
     if (!steps.isOff) this.#restart(new Steps(steps.state, report), server, copy, did);
   }
 
+  #reportHeld(host: string): void {
+    const [invariant, what] = this.#held.get(host) ?? [];
+    if (this.#held.delete(host)) this.#steps.fail(invariant!, what!);
+  }
+
   #onRecovered(server: Server): void {
     const peer = this.#steps.setup.peerOf(server.name)!;
     this.#steps.endInstall(server, this.#historyOf(peer));
@@ -141,7 +152,7 @@ export class ServerSteps implements FactListener {
     const history = this.#historyOf(peer);
     steps.take(server.name, restart, { server, history }, () => [
       `${did} with txns up to ${formatZxid(history!)}`,
-      formatServer(server),
+      `it had txns up to ${formatZxid(server.history)}, durable up to ${formatZxid(server.durable)}`,
     ]);
     this.#onEpochs(steps, server, peer.epochs.accepted, peer.epochs.current, `${did} with`);
     const { current, lastSeen } = peer.view;
@@ -173,10 +184,12 @@ export class ServerSteps implements FactListener {
     const epoch = steps.setup.disks.writtenEpochOf(server.name, "currentEpoch");
     if (server.link !== undefined) steps.finishInstall(server.link);
     if (server.term !== undefined) steps.select(server.term, epoch);
-    steps.check(server.name, writeCurrentEpoch, { server, epoch }, () => [
-      `writes currentEpoch ${epoch}`,
-      formatServer(server),
-    ]);
+    const held: ReportViolation = (...violation) => void this.#held.set(server.name, violation);
+    if (!steps.isOff)
+      new Steps(steps.state, held).check(server.name, writeCurrentEpoch, { server, epoch }, () => [
+        `writes currentEpoch ${epoch}`,
+        formatServer(server),
+      ]);
     this.#adopting.set(server.name, epoch);
   }
 

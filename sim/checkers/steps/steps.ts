@@ -33,10 +33,14 @@ export class Steps<State> {
       if (holds(args, this.state)) continue;
       const [did, variables] = describe();
       const context = variables === undefined ? "" : ` (${variables})`;
-      this.#report(invariant, `${host} ${did}${context}, but the action ${action.name} requires: ${rule}`);
-      this.isOff ||= !SURVIVED.has(invariant);
+      this.fail(invariant, `${host} ${did}${context}, but the action ${action.name} requires: ${rule}`);
       // Later guards assume the earlier ones.
       if (invariant !== "Z1") return;
     }
+  }
+
+  fail(invariant: string, what: string): void {
+    this.#report(invariant, what);
+    this.isOff ||= !SURVIVED.has(invariant);
   }
 }

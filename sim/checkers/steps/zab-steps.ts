@@ -112,7 +112,7 @@ export class ZabSteps extends Steps<State> {
 
 export function formatServer({ acceptedEpoch, currentEpoch, history, durable }: Server): string {
   const epochs = `acceptedEpoch ${acceptedEpoch}, currentEpoch ${currentEpoch}`;
-  return `it has ${epochs} and txns up to ${formatZxid(history)}, durable up to ${formatZxid(durable)}`;
+  return `it has ${epochs} and txns up to ${formatZxid(history)}${durable < history ? ", not all durable" : ""}`;
 }
 
 export function formatLink(link: Link): string {
