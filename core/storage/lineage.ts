@@ -5,7 +5,7 @@
  * docs/internals/histories.md has the rules.
  */
 import type { Zxid } from "../base/zxid.ts";
-import { counterOf, epochOf, parseZxidHex, zxidHex } from "../base/zxid.ts";
+import { counterOf, epochOf, parseZxidHex, ZXID_COUNTER_MAX, zxidHex } from "../base/zxid.ts";
 import { LOSS_EPOCH_JUMP } from "./epochs.ts";
 
 /** The txns of one leader, or of one run of a standalone server. Apache's servers and earlier releases record none. */
@@ -58,8 +58,18 @@ export function withSpan(spans: Spans, last: Zxid, from: Zxid, id: number): Span
 export function hasTxnsBetween(spans: Spans, last: Zxid, zxid: Zxid, initialCounter: number): boolean {
   const span = spanOf(spans, zxid);
   if (span === undefined || counterOf(span.from) > 0 || zxid === last + 1) return false;
+  const before = counterOf(zxid) === 1 ? counterOf(span.after) : span.after === 0 ? counterOf(zxid) - 1 : 0;
+  if (last === 0 && isInitialCounter(before, initialCounter)) return false;
   if (counterOf(zxid) !== 1 && counterOf(zxid) !== initialCounter + 1) return true;
   return counterOf(span.after) > 0 && span.after > lastTxnAt(spans, last);
+}
+
+/**
+ * Whether the first epoch began at `counter`, which no txn has. The setting serves to test a rollover, and may have been
+ * removed since. No history gets half that far without a snapshot.
+ */
+function isInitialCounter(counter: number, initialCounter: number): boolean {
+  return initialCounter > 0 ? counter === initialCounter : counter > ZXID_COUNTER_MAX / 2;
 }
 
 /** Both lists name the same writer for `zxid`, or neither names one. Only then can zxids be compared. */

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { packZxid as z } from "../../../core/base/zxid.ts";
 import type { Spans } from "../../../core/storage/lineage.ts";
-import { agreeOn, formatSpans, parseSpans, relate, withSpan } from "../../../core/storage/lineage.ts";
+import { agreeOn, formatSpans, hasTxnsBetween, parseSpans, relate, withSpan } from "../../../core/storage/lineage.ts";
 
 /** Each step is the last zxid of a history, the epoch that continues it, and that epoch's id. */
 function lineage(...steps: [last: [number, number], epoch: number, id: number][]): Spans {
@@ -52,4 +52,17 @@ test("the record of past epochs and their leaders keeps the newest 32, and fits 
 
 test("a record of past epochs and their leaders that is out of order is treated as absent", () => {
   expect(parseSpans(formatSpans(mine.toReversed()))).toEqual([]);
+});
+
+test.each([
+  ["a first epoch without txns", 100, [1, 100], [2, 1], false],
+  ["a first epoch with a txn", 100, [1, 101], [2, 1], true],
+  ["a second epoch that lacks its first txn", 100, [1, 100], [2, 2], true],
+  ["the first txn", 100, [1, 100], [1, 101], false],
+  ["the second txn", 100, [1, 102], [1, 102], true],
+  ["the first txn, once the setting is removed", 0, [1, 0xffff_fff1], [1, 0xffff_fff1], false],
+  ["a first epoch without txns, once the setting is removed", 0, [1, 0xffff_fff0], [2, 1], false],
+] as const)("initialZxid: the lineage tells if txns precede the first log for %s", (_, counter, end, first, isGap) => {
+  const spans = lineage([[0, 0], 1, 11], [[...end], 2, 22]);
+  expect(hasTxnsBetween(spans, z(0, 0), z(first[0], first[1]), counter)).toBe(isGap);
 });
