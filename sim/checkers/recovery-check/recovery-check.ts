@@ -116,6 +116,7 @@ export class RecoveryCheck<Server extends Actor> implements FactListener {
     const { zxid, before = zxid, complaint, lostFile } = trial;
     const would = `${host} would, after ${when},`;
     if (trial.hasThrown) return this.#report("L2", `${would} end with: ${complaint}`);
+    if (trial.isStuck) return this.#report("L2", `${would} never finish its recovery`);
     if (trial.hasExited || (zxid < 0 && complaint !== undefined)) {
       // A later write may have survived without an earlier one, which looks like damage. Nothing durable is missing then.
       const mayBeTorn = status.mayBeTorn || crash.power === "sectors" || crash.power === "mixed";

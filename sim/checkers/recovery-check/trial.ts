@@ -28,6 +28,8 @@ export interface Trial<Server> {
   readonly complaint: string | undefined;
   readonly hasExited: boolean;
   readonly hasThrown: boolean;
+  /** It has neither recovered nor exited. */
+  readonly isStuck: boolean;
   readonly lostFile: string | undefined;
 }
 
@@ -67,6 +69,7 @@ export function tryRecovery<Server extends Actor>(original: Original<Server>, cr
   const { exit } = host;
   if (exit?.kind === "halted") complaint = exit.reason;
   if (exit?.kind === "threw") complaint = exit.error instanceof Error ? exit.error.message : String(exit.error);
-  const ending = { complaint, hasExited: zxid === undefined, hasThrown: exit?.kind === "threw" };
+  const isStuck = zxid === undefined && host.running;
+  const ending = { complaint, hasExited: zxid === undefined, hasThrown: exit?.kind === "threw", isStuck };
   return { server, zxid: zxid ?? -1, before: crash.again === undefined ? undefined : first, ...ending, lostFile };
 }

@@ -1,6 +1,7 @@
 /** Wrong steps, and files that a crash could not recover from, are reported before they do harm. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Peer } from "../../../core/server/peer.ts";
+import { PeerLifecycle } from "../../../core/server/peer-lifecycle.ts";
 import { Membership } from "../../../core/server/membership.ts";
 import { SessionTracker } from "../../../core/session/tracker.ts";
 import { findScenario } from "../../../scenarios/catalogue.ts";
@@ -77,6 +78,27 @@ test.each([false, true])(
     });
   },
 );
+
+test("recovery check: a recovery that hangs is reported as such, and not taken for a refusal", () => {
+  const recover = vi.spyOn(PeerLifecycle.prototype, "recover");
+  onTestFinished(() => void vi.restoreAllMocks());
+  const given = scenario({ clients: [{ steps: WRITES }], config: { snapCount: 6 }, phases: [], calmAt: 200 });
+  const hangsOnCopies = {
+    hears: [],
+    fact() {},
+    log: (_host: string, _level: string, message: string) => {
+      if (message === "leading") recover.mockImplementation(() => {});
+    },
+  };
+  const run = (seed: number) => {
+    recover.mockReset();
+    return runScenario({ ...given, seed }, { brief: true, listeners: [hangsOnCopies] }).violation;
+  };
+  expect(run(SEEDS.find((seed) => run(seed) !== undefined)!)).toMatchObject({
+    invariant: "L2",
+    what: expect.stringMatching(/would, after .* never finish its recovery/),
+  });
+});
 
 function isSnapshotting(): boolean {
   return new Error().stack!.includes("Snapshots.take");
