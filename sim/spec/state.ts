@@ -14,10 +14,11 @@ export interface State {
   /** Every configuration that was proposed, and the newest one that is committed. */
   readonly configs: Config[];
   config: Config;
-  /** The election's messages: who voted for a candidate in a round, what candidates stated, and the results. */
+  /** The election: the voters of each ballot (a candidate and a round), and the ballots that have won. */
   readonly votes: Map<string, Set<string>>;
-  readonly candidacies: Set<string>;
   readonly results: Set<string>;
+  /** Each candidate with a currentEpoch and a history that a vote has stated for it. */
+  readonly candidacies: Set<string>;
   /** Servers that a leader has named as its successor. */
   readonly designated: Set<string>;
 }
@@ -34,8 +35,9 @@ export interface Server {
   isDamaged: boolean;
   /** The history that it last showed to clients. */
   served: Zxid;
-  /** The winner of its last election, and the lowest acceptedEpoch that each learner has sent it since its last epoch. */
+  /** The winner of its last election. */
   elected: string;
+  /** The lowest acceptedEpoch that each learner has sent it since it last chose an epoch. */
   readonly heardEpochs: Map<string, number>;
   /** A server has at most one of these: it leads, or it is a learner (a follower or an observer). */
   term: Term | undefined;
@@ -57,6 +59,7 @@ export interface Term {
   readonly promises: Map<string, boolean>;
   /** The epoch's first txn; 0 while it has none. */
   first: Zxid;
+  /** The history that the epoch begins with: `base`, followed by the txn of a restore if there is one. */
   initial: Zxid;
   history: Zxid;
   /** Until broadcast begins this is the initial history, which is not committed yet. */
@@ -65,7 +68,10 @@ export interface Term {
   readonly acks: Map<string, Zxid>;
 }
 
-/** The paper's messages in their order. On the wire: FOLLOWERINFO, LEADERINFO, ACKEPOCH, then ACK and UPTODATE. */
+/**
+ * The paper's messages in their order, with SYNC for DIFF, TRUNC or SNAP. On the wire the first three are FOLLOWERINFO,
+ * LEADERINFO and ACKEPOCH, and the last two ACK and UPTODATE.
+ */
 export const HANDSHAKE = ["CEPOCH", "NEWEPOCH", "ACK-E", "SYNC", "NEWLEADER", "ACK-LD", "COMMIT-LD"] as const;
 export type Handshake = (typeof HANDSHAKE)[number];
 

@@ -109,6 +109,8 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   phases: "the optional [phases](simulator.md#phases) after `calmAt`; without this key, all but `quorum`",
   probes: "[scripted clients](invariants.md#probes) that run after the faults heal",
   strict: "true: [waive no invariant](#waivers), as with `replay --strict`",
+  failFast:
+    "true: end at the first [wrong step](invariants.md#every-step), without waiting for harm; `explore` sets it",
   procedure: "[an operator's steps](#procedures), instead of `clients` and `phases`",
   trouble: "a lasting fault of the leader for the final liveness check; an unknown name lists them",
 };
