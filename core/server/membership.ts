@@ -61,6 +61,10 @@ export class Membership {
     return this.view.current.members.get(this.view.myId)?.role === "observer";
   }
 
+  get isWriting(): boolean {
+    return !this.#files.idle;
+  }
+
   *load(io: DiskIo, found: FoundData): DiskJob {
     if (!this.#enabled) return;
     yield* this.#files.makeDurable(io);

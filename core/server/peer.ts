@@ -351,6 +351,10 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     this.#life.election.viewChanged(cx);
   }
   /** @deprecated Internal. */
+  get isWritingConfig(): boolean {
+    return this.#membership.isWriting;
+  }
+  /** @deprecated Internal. */
   withdrawConfig(cx: Context): void {
     this.#membership.withdraw(cx);
     this.#life.election.viewChanged(cx);

@@ -27,6 +27,8 @@ import type { DataTree } from "../tree/data-tree.ts";
 import type { RoleHost } from "./role.ts";
 import { invariant } from "../invariant.ts";
 
+const CONFIG_POLL: Millis = 1;
+
 export type InstallResult =
   /** `zxid` is where the history should end now. */
   | { readonly how: SyncMode; readonly zxid: Zxid }
@@ -87,6 +89,8 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
     yield* adoptLineage(io, host, spans);
   }
   const job = run(cx, host, done, function* (io) {
+    // The tree may have a pending configuration. Only the files then tell a restart which one that replaces.
+    while (host.isWritingConfig) yield* io.sleep(CONFIG_POLL);
     yield* keepsFiles ? replaceAndKeep(io) : replace(io);
     host.replaceDatabase(io.cx, { ...databaseOf(tree, sessions), snapshot: writer.file, fuzzyUntil });
     return { how: "snap", zxid };

@@ -88,6 +88,8 @@ export interface RoleHost {
   isOwnConfig(version: Zxid): boolean;
   /** A newer configuration was proposed to this server: `view.lastSeen`, kept on disk as well. */
   proposeConfig(cx: Context, config: QuorumConfig): void;
+  /** The configuration files are behind the view. */
+  readonly isWritingConfig: boolean;
   /** Drops the pending configuration, which will never be committed. */
   withdrawConfig(cx: Context): void;
   /**
