@@ -7,7 +7,7 @@ import { Agreement } from "../../sim/checkers/agreement.ts";
 import type { ReportViolation } from "../../sim/base/report-violation.ts";
 import type { Checker } from "../../sim/checkers/checker.ts";
 import { formatZxid } from "../../sim/base/names.ts";
-import { Following } from "./following.ts";
+import { Following } from "../../sim/checkers/following.ts";
 import { OneLeader } from "../../sim/checkers/one-leader.ts";
 import { CrashRecovery } from "../../sim/checkers/recovery.ts";
 import type { Micros } from "../../sim/base/time.ts";

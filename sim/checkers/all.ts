@@ -17,6 +17,7 @@ import { DiskTruth } from "./disk-truth.ts";
 import { OneLeader } from "./one-leader.ts";
 import { CrashRecovery } from "./recovery.ts";
 import { Repairs } from "./repairs.ts";
+import { Following } from "./following.ts";
 
 export interface EnsembleCheckers {
   readonly truth: DiskTruth;
@@ -52,11 +53,12 @@ export function ensembleCheckers(
   const leaders = new OneLeader(report);
   const agreement = new Agreement(report, firstCounter);
   const commits = new Commits(report, truth, agreement, electorate);
+  const following = new Following(report, agreement);
   const repairs = new Repairs(report, truth);
   const recovery = new CrashRecovery(report, agreement);
   const corruption = new LogCorruption(report, truth, filesOf);
   // In dependency order: a checker receives a fact before the checkers that query it.
-  const all: readonly Checker[] = [truth, leaders, agreement, commits, repairs, recovery, corruption];
+  const all: readonly Checker[] = [truth, leaders, agreement, commits, repairs, following, recovery, corruption];
   const fact = dispatcherOf(all);
   const listener: FactListener = {
     fact(host, name, a, b) {
@@ -66,6 +68,7 @@ export function ensembleCheckers(
     },
     log(host, level, message, fields) {
       if (!servers.has(host)) return;
+      following.log(host, level, message, fields);
       repairs.log(host, level, message);
       if (message !== RESTORE_STORED) return;
       agreement.restored(host, Number(fields!["zxid"]), Number(fields!["last"]));

@@ -63,10 +63,12 @@ export const loadConfig: ServerAction<{ active: Config; newest: Config }> = {
     expects("Q2", "the active configuration is committed", ({ active }, state) => isCommitted(state, active)),
     expects("Q2", "a server forgets no configuration that it may have acknowledged",
       ({ server, newest }, state) => server.isDamaged || newest.version >= configKnownTo(state, server).version),
-    expects("Q2", "a configuration that is not committed replaces the active one",
+    // A server that a configuration has removed starts with one from its operator.
+    expects("Q2", "a voter's configuration that is not committed replaces its active one",
       ({ server, active, newest }, state) =>
         server.isDamaged ||
         isCommitted(state, newest) ||
+        !newest.base!.voters.includes(server.name) ||
         !contains(state, server.history, newest.base!.version) ||
         active.version >= newest.base!.version),
   ],

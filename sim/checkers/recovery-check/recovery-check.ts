@@ -19,6 +19,7 @@ import type { Activity, Crash } from "./sampling.ts";
 import { formatCrash, Sampling } from "./sampling.ts";
 import type { Trial } from "./trial.ts";
 import { tryRecovery } from "./trial.ts";
+import { SYNC_CODES } from "../../world/host/facts.ts";
 
 export const RECOVERY_PREMISE = "recovery of copies";
 
@@ -44,7 +45,7 @@ class Status {
 
 /** Register it after the other checkers, whose records it reads. */
 export class RecoveryCheck<Server extends Actor> implements FactListener {
-  readonly hears: readonly FactName[] = ["recovered", "durable"];
+  readonly hears: readonly FactName[] = ["recovered", "durable", "synced"];
   /** How many recoveries were tried. */
   premises = 0;
   isOff = false;
@@ -64,6 +65,8 @@ export class RecoveryCheck<Server extends Actor> implements FactListener {
 
   fact(host: string, name: FactName, zxid: number | bigint): void {
     const status = this.#servers.of(host);
+    // For "synced" the first argument is the mode. TRUNC and SNAP may remove what was reported.
+    if (name === "synced") return void (zxid !== SYNC_CODES.diff && (status.reported = 0));
     status.reported = Math.max(0, Number(zxid));
     if (name !== "recovered") return;
     status.hasRecovered = true;

@@ -182,14 +182,15 @@ export class ServerSteps implements FactListener {
   #onAdopting(server: Server): void {
     const steps = this.#steps;
     const epoch = steps.setup.disks.writtenEpochOf(server.name, "currentEpoch");
-    if (server.link !== undefined) steps.finishInstall(server.link);
-    if (server.term !== undefined) steps.select(server.term, epoch);
-    const held: ReportViolation = (...violation) => void this.#held.set(server.name, violation);
-    if (!steps.isOff)
-      new Steps(steps.state, held).check(server.name, writeCurrentEpoch, { server, epoch }, () => [
+    const violation = steps.firstViolationOf(() => {
+      if (server.link !== undefined) steps.finishInstall(server.link);
+      if (server.term !== undefined) steps.select(server.term, epoch);
+      steps.check(server.name, writeCurrentEpoch, { server, epoch }, () => [
         `writes currentEpoch ${epoch}`,
         formatServer(server),
       ]);
+    });
+    if (violation !== undefined) this.#held.set(server.name, violation);
     this.#adopting.set(server.name, epoch);
   }
 

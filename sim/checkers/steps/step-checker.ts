@@ -15,7 +15,7 @@ import { Peer } from "../../../core/server/peer.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
 
 /** The invariants that only the steps are checked for. */
-export const STEP_PREMISE = "Z1 A3 D2 D3 I9 Q1 Q2";
+export const STEP_PREMISE = "Z1 D2 D3 Q1 Q2";
 
 interface Decoder {
   accept(bytes: Uint8Array): void;

@@ -14,6 +14,7 @@ export class Steps<State> {
   premises = 0;
   isOff = false;
   readonly #report: ReportViolation;
+  #captured: Parameters<ReportViolation>[] | undefined;
 
   constructor(state: State, report: ReportViolation) {
     this.state = state;
@@ -39,7 +40,16 @@ export class Steps<State> {
     }
   }
 
+  /** Returns the violation instead of reporting it. */
+  firstViolationOf(takeSteps: () => void): Parameters<ReportViolation> | undefined {
+    const captured = (this.#captured = []);
+    takeSteps();
+    this.#captured = undefined;
+    return captured[0];
+  }
+
   fail(invariant: string, what: string): void {
+    if (this.#captured !== undefined) return void this.#captured.push([invariant, what]);
     this.#report(invariant, what);
     this.isOff ||= !SURVIVED.has(invariant);
   }

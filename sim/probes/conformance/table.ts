@@ -52,7 +52,7 @@ export const CONFORMANCE: Readonly<Record<ConformanceName, Conformance>> = {
   isolation: { run: probeIsolation, fits: survivesOne },
   reconfig: { run: probeReconfig, fits: (scenario) => !isFixed(scenario) && scenario.voters >= 3 },
   voter: { run: probeAsVoter, fits: admitsPeers, provokes: ["L4"] },
-  leader: { run: probeAsLeader, fits: admitsPeers, provokes: ["L4"] },
+  leader: { run: probeAsLeader, fits: admitsPeers, provokes: ["L4", "A3"] },
   followers: { run: probeAsFollowers, fits: admitsPeers, provokes: ["D1"] },
   learner: { run: probeAsLearner, fits: admitsPeers, provokes: ["L4"] },
 };

@@ -162,3 +162,17 @@ test("a snapshot stays durable when one of the same zxid replaces it, unless tha
   expect(afterRename(script().did("a", "sync", `${file}.tmp`))).toBe(z(1, 2));
   expect(afterRename(script())).toBe(-1);
 });
+
+test("reports a leader that skips a proposal, although its learners tolerate the gap (A3)", () => {
+  const script = history();
+  const fields = { zxid: "0x200000003", expected: "0x200000002" };
+  script.checkers.listener.log!("c", "warn", "the leader skipped zxids", fields);
+  expect(script.violations).toEqual(["A3: c received 0x200000003, expected 0x200000002"]);
+});
+
+test("reports a learner that serves before it has its leader's initial history (I9)", () => {
+  const script = new EventScript().establish("a", 1, 0, ["b", "c"]).broadcast("a", z(1, 1), ["b", "c"]);
+  expect(script.broadcast("a", z(1, 2), ["b"]).establish("b", 2, z(1, 2), ["c"]).violations).toContainEqual(
+    expect.stringMatching(/^I9: c serves in epoch 2 with 1:1; its leader began with 1:2/),
+  );
+});

@@ -3,11 +3,11 @@
  * ZOOKEEPER-3023), and receives proposals and commits in order (A3; TLA+: proposalInconsistent, commitInconsistent). A
  * learner reconnects after an out-of-order packet, which would hide the leader's bug, so this checker reads its log.
  */
-import { ROLE_CODES } from "../../sim/world/host/facts.ts";
-import type { Agreement } from "../../sim/checkers/agreement.ts";
-import type { ReportViolation } from "../../sim/base/report-violation.ts";
-import type { Checker } from "../../sim/checkers/checker.ts";
-import { formatZxid } from "../../sim/base/names.ts";
+import { ROLE_CODES } from "../world/host/facts.ts";
+import type { Agreement } from "./agreement.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import type { Checker } from "./checker.ts";
+import { formatZxid } from "../base/names.ts";
 
 const SUBSCRIBED_EVENTS = ["role"] as const;
 
