@@ -15,7 +15,7 @@ import { address } from "../world/world.ts";
 import { Simulator } from "../faults/simulator.ts";
 import { nameOf } from "../base/names.ts";
 import { PORTS } from "../wire/tap.ts";
-import { Disk } from "../world/disk/disk.ts";
+import type { Disk } from "../world/disk/disk.ts";
 
 /** Options of an {@link Ensemble}. */
 export interface EnsembleOptions extends SimulatorOptions {

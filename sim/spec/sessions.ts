@@ -80,7 +80,7 @@ export interface Rewatch {
 export type WatchEvent = "NodeCreated" | "NodeDeleted" | "NodeDataChanged" | "NodeChildrenChanged";
 
 /** An `exists` watch is one on a node that was missing. */
-export function missedEvent({ kind, lastZxidSeen, node }: Omit<Rewatch, "events">): WatchEvent | undefined {
+function missedEvent({ kind, lastZxidSeen, node }: Omit<Rewatch, "events">): WatchEvent | undefined {
   if (kind === "exists") return node && "NodeCreated";
   if (node === undefined) return "NodeDeleted";
   if (kind === "data") return node.mzxid > lastZxidSeen ? "NodeDataChanged" : undefined;

@@ -4,7 +4,7 @@ import { Peer } from "../../../core/server/peer.ts";
 import type { StepChecker } from "../steps/step-checker.ts";
 import type { WholeState } from "../whole-state.ts";
 import type { Subject } from "./recovery-check.ts";
-import { StandaloneLog } from "../standalone-log.ts";
+import type { StandaloneLog } from "../standalone-log.ts";
 import { StandaloneServer } from "../../../core/server/standalone.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 

@@ -17,7 +17,7 @@ import type { FactName } from "../../world/host/facts.ts";
 import { ROLE_CODES, SYNC_CODES } from "../../world/host/facts.ts";
 import type { ZabSteps } from "./zab-steps.ts";
 import { formatLink, formatServer } from "./zab-steps.ts";
-import { Peer } from "../../../core/server/peer.ts";
+import type { Peer } from "../../../core/server/peer.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import { Steps } from "./steps.ts";
 

@@ -9,9 +9,9 @@ import { ServerSteps } from "./server-steps.ts";
 import { SessionSteps } from "./session-steps.ts";
 import type { ZabSetup } from "./zab-steps.ts";
 import { ZabSteps } from "./zab-steps.ts";
-import { DiskTruth } from "../disk-truth.ts";
-import { Ensemble } from "../../ensemble/ensemble.ts";
-import { Peer } from "../../../core/server/peer.ts";
+import type { DiskTruth } from "../disk-truth.ts";
+import type { Ensemble } from "../../ensemble/ensemble.ts";
+import type { Peer } from "../../../core/server/peer.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
 
 /** The invariants that only the steps are checked for. */

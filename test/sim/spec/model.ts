@@ -26,14 +26,15 @@ export interface Bounds extends Partial<Budget> {
   /** The moves that lead to the first state, each as a pattern for the beginning of its text. They cost nothing. */
   readonly from?: readonly string[];
 }
+type Args = { server?: Server; term?: Term; link?: Link; leader?: Server; [name: string]: unknown };
 export interface Move {
-  readonly action: Action<any, State>;
-  readonly args: { server?: Server; term?: Term; link?: Link; leader?: Server; [name: string]: unknown };
+  readonly action: Action<Args, State>;
+  readonly args: Args;
   readonly costs?: keyof Budget | undefined;
 }
-export type AnyGuard = Guard<any, State>;
+export type AnyGuard = Guard<Args, State>;
 
-export const ACTIONS: readonly Action<any, State>[] = [discovery, sync, broadcast, storage].flatMap(Object.values);
+export const ACTIONS: readonly Action<Args, State>[] = [discovery, sync, broadcast, storage].flatMap(Object.values);
 
 /** The model has no election, so any server may lead at any time. A second use of an epoch is checked as a guarantee. */
 const IGNORED: ReadonlySet<AnyGuard> = new Set(
@@ -167,12 +168,9 @@ export function brokenGuarantee(state: State, { action, args: { server, term } }
   return isStale ? "clients see every txn committed in earlier epochs" : undefined;
 }
 
-export function formatMove({
-  action,
-  args: { server, link, leader, term: _, config, members, ...rest },
-}: Move): string {
+export function formatMove({ action, args: { server, link, leader, config, members, ...rest } }: Move): string {
   const voters = ((config ?? members) as { voters: string[] } | undefined)?.voters.join("");
-  const values = Object.entries({ ...rest, leader: leader?.name, voters }).flatMap(([name, value]) =>
+  const values = Object.entries({ ...rest, term: undefined, leader: leader?.name, voters }).flatMap(([name, value]) =>
     value === undefined ? [] : [`${name}=${typeof value === "number" ? value.toString(16) : JSON.stringify(value)}`],
   );
   return [(server ?? link!.learner).name, action.name, ...values].join(" ");
