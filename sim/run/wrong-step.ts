@@ -6,8 +6,11 @@ import type { Millis } from "../../core/actor.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { Violation } from "./report.ts";
 
-/** These invariants are themselves rules for a step. */
-const STEP_RULES: ReadonlySet<string> = new Set(["A3", "D2", "D3", "I9", "Q1", "Q2"]);
+const STEP_RULES: ReadonlySet<string> = new Set(["A3", "D2", "D3", "I9", "Q1"]);
+
+/** Whether the step itself is what the invariant forbids. Q2 counts a quorum; its other guards only prevent harm. */
+const isHarm = (invariant: string, what: string): boolean =>
+  STEP_RULES.has(invariant) || (invariant === "Q2" && what.includes("requires: a quorum "));
 
 interface Run {
   readonly failFast: boolean;
@@ -27,7 +30,7 @@ export class WrongStep {
   }
 
   readonly reportStep: ReportViolation = (invariant, what) =>
-    STEP_RULES.has(invariant) ? this.#run.report(invariant, what) : this.reportCopy(invariant, what);
+    isHarm(invariant, what) ? this.#run.report(invariant, what) : this.reportCopy(invariant, what);
 
   readonly reportCopy: ReportViolation = (invariant, what) => {
     const run = this.#run;

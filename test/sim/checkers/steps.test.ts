@@ -5,6 +5,7 @@ import { PeerLifecycle } from "../../../core/server/peer-lifecycle.ts";
 import { Membership } from "../../../core/server/membership.ts";
 import { SessionTracker } from "../../../core/session/tracker.ts";
 import { findScenario } from "../../../scenarios/catalogue.ts";
+import { Following } from "../../../sim/checkers/following.ts";
 import { RECOVERY_PREMISE } from "../../../sim/checkers/recovery-check/recovery-check.ts";
 import type { Scenario } from "../../../sim/index.ts";
 import { formatTimeline, runScenario, scenario, timelineOf } from "../../../sim/index.ts";
@@ -28,6 +29,9 @@ test.each([
   ["newer-clients-accepted", "C3", "GrantSession"],
   ["missed-changes-untold", "W5", "Rewatch"],
 ] as const)("the planted bug %s violates %s at the action %s", (name, invariant, action) => {
+  // This checker reports I9 at the same moment.
+  const following = vi.spyOn(Following.prototype, "fact").mockImplementation(() => {});
+  onTestFinished(() => following.mockRestore());
   const run = (seed: number) =>
     runScenario({ ...writtenFor(name)!, seed, failFast: true }, { mutants: new Set([name]), brief: true }).violation;
   expect(run(SEEDS.find((seed) => run(seed) !== undefined)!)).toMatchObject({

@@ -134,7 +134,8 @@ describe("invariants that are waived because a fault destroys data", () => {
     expect(report.violation).toBeUndefined();
     expect(verdict[0]).toContain("loses its disk");
     expect(verdict[1]).toMatch(/^Passed only with waivers: /);
-    expect(verdict[2]).toMatch(/^D1 \(committed writes survive\) was violated and waived: .* 1:3 /);
+    expect(verdict[2]).toMatch(/^Q2 .* was violated and waived: .* no other leader has used the epoch/);
+    expect(verdict[3]).toMatch(/^D1 \(committed writes survive\) was violated and waived: .* 1:3 /);
     expect(verdict.join()).toContain("once the faults took effect: every invariant except D9 and L2.");
   });
 
