@@ -39,7 +39,7 @@ interface Shard {
   readonly of: number;
 }
 
-const SEEDS = 5000;
+const SEEDS = 1000;
 const VOTERS_MAX = 9;
 /** Half of the safe integers, so that a campaign cannot run past them. */
 const FROM_MAX = 2 ** 52;
