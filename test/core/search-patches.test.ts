@@ -7,7 +7,7 @@ interface Patch {
 }
 
 const read = (file: string): string => readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
-const PATCHES: Patch[] = JSON.parse(read("bench/search/bugs.json"));
+const PATCHES: Patch[] = ["bugs", "held-out"].flatMap((name) => JSON.parse(read(`bench/search/${name}.json`)));
 
 test.each(PATCHES)("the planted-bug patch $name still applies to the built core", ({ edits }) => {
   const patched = new Map<string, string>();
