@@ -93,7 +93,7 @@ function drawMix(prng: Prng, { config }: Scenario, frequent: readonly Kind[]): R
   };
 }
 
-/** A directory that is ephemeral or that nobody may write to would make most later requests fail. */
+/** A directory that is ephemeral or that no client may write to would make most later requests fail. */
 function keepingDirectoriesUsable<One extends Step | MultiStep>(step: One): One {
   if (step.op === "multi") return { ...step, ops: step.ops.map(keepingDirectoriesUsable) };
   if (!("path" in step) || step.path.lastIndexOf("/") > 0) return step;

@@ -19,7 +19,7 @@ function isUnderTest(): boolean {
 }
 
 export class Addresses {
-  /** The names that processes under test have looked up in vain. */
+  /** The names that processes under test failed to resolve. */
   readonly unknownNames: Set<string> = new Set();
   /** The addresses that they have dialed, other than each other's. */
   readonly dialed: Set<Address> = new Set();

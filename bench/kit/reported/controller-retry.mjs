@@ -1,4 +1,4 @@
-// A broker repeats its election transaction after a lost reply and takes its own success for a defeat, so nobody acts as controller.
+// A broker repeats its election transaction after a lost reply and takes its own success for a defeat, so no broker acts as controller.
 // Report: https://github.com/apache/kafka/pull/5101
 import { isZooKeeperError } from "vivarium/client";
 import { eventually, simulate } from "vivarium/testing";

@@ -1,4 +1,4 @@
-// A fast worker leaves the tutorial's barrier before a slow one has counted everybody, and all then wait forever.
+// A fast worker leaves the tutorial's barrier before a slow one has counted all workers, and all then wait forever.
 // Report: https://github.com/apache/zookeeper/pull/618
 import { isZooKeeperError } from "vivarium/client";
 import { simulate } from "vivarium/testing";

@@ -1,4 +1,4 @@
-// A release whose delete meets a connection loss forgets the lock node, which then blocks everybody while the session lives.
+// A release whose delete meets a connection loss forgets the lock node, which then blocks all clients while the session lives.
 // Report: https://github.com/apache/curator/issues/1193
 import { isZooKeeperError } from "vivarium/client";
 import { simulate } from "vivarium/testing";
