@@ -4,6 +4,7 @@ import { assertWellFormed } from "./history.ts";
 import type { Model, Part } from "./model.ts";
 import { PartSearch } from "./part-search.ts";
 import type { Verdict } from "./verdict.ts";
+import { warnOfUnknownLimits } from "./unknown-limits.ts";
 
 /** Limits of {@link findOrder}. */
 export interface SearchLimits {
@@ -24,8 +25,10 @@ const STEPS_GROWTH = 8;
 export function findOrder<State, Input, Output>(
   history: History<Input, Output>,
   model: Model<State, Input, Output>,
-  { steps = STEPS }: SearchLimits = {},
+  limits: SearchLimits = {},
 ): Verdict<Input, Output> {
+  warnOfUnknownLimits(limits);
+  const { steps = STEPS } = limits;
   assertWellFormed(history);
   const parts: readonly Part<Input, Output>[] = model.partition?.(history.operations) ?? [
     { name: "", operations: history.operations },

@@ -9,6 +9,7 @@ import { assertWellFormed, HistoryError } from "./history.ts";
 import type { Model } from "./model.ts";
 import type { Verdict, Violation } from "./verdict.ts";
 import { describe } from "./verdict.ts";
+import { warnOfUnknownLimits } from "./unknown-limits.ts";
 
 /**
  * Checks that the operations' claimed `order` agrees with real time and the model; a wrong order is a violation even if
@@ -22,6 +23,7 @@ export function verifyOrder<State, Input, Output>(
   model: Model<State, Input, Output>,
   limits: SearchLimits = {},
 ): Verdict<Input, Output> {
+  warnOfUnknownLimits(limits);
   assertWellFormed(history);
   const { operations } = history;
   const order: Operation<Input, Output>[] = [];

@@ -15,6 +15,7 @@
  * A {@link Scenario} is a run as data. {@link drawScenario} generates one from a seed, and {@link shrink} minimizes a
  * failing one. {@link Simulator} is the layer below, for actors of your own. See docs/simulator.md.
  */
+export { drawScenario, runScenario, scenario, shrink, timelineOf } from "./api/functions.ts";
 export { STEADY_CLOCK, WALL_ORIGIN } from "./world/host/clock.ts";
 export type { ClockProfile } from "./world/host/clock.ts";
 export { PacketLog } from "./wire/packet-log.ts";
@@ -33,7 +34,6 @@ export type { FactName } from "./world/host/facts.ts";
 export { FAULT_KINDS, formatFault } from "./faults/table.ts";
 export type { Fault, ScheduledFault } from "./faults/table.ts";
 export type { When } from "./faults/when.ts";
-export { drawScenario } from "./explore/draw-scenario.ts";
 export type { DrawOptions } from "./explore/draw-scenario.ts";
 export type { SimHost } from "./world/host/host.ts";
 export type { Exit, Listening } from "./world/host/types.ts";
@@ -41,25 +41,22 @@ export { FAST_NETWORK } from "./world/network/network.ts";
 export type { NetworkProfile } from "./world/network/network.ts";
 export type { Range } from "./base/random.ts";
 export { readScenario, writeScenario } from "./scenario/file.ts";
-export { scenario, ScenarioError } from "./scenario/scenario.ts";
+export { ScenarioError } from "./scenario/scenario.ts";
 export type { ClientPlan, Scenario } from "./scenario/scenario.ts";
-export { runScenario } from "./replay/run-scenario.ts";
 export type { Report, RunOptions, Violation } from "./run/report.ts";
-export { shrink } from "./shrink/shrink.ts";
 export type { Shrunk, ShrinkOptions } from "./shrink/shrink.ts";
 export { address } from "./world/world.ts";
 export { Simulator } from "./faults/simulator.ts";
 export type { HostOptions, RunLimits } from "./world/world.ts";
 export type { SimulatorOptions } from "./faults/simulator.ts";
 export { formatTimeline } from "./timeline/timeline.ts";
-export { timelineOf } from "./replay/timeline-of.ts";
 export type { Timeline, TimelineOptions } from "./timeline/timeline.ts";
 export type { Recording, Trace, Traced } from "./world/kernel/trace.ts";
 export { TripwireError } from "./world/kernel/tripwires.ts";
 export type { Act, Step } from "./workload/steps.ts";
 
 // Names of earlier releases.
-export { /** @deprecated Use `timelineOf`. */ timelineOf as storyOf } from "./replay/timeline-of.ts";
+export { /** @deprecated Use `timelineOf`. */ timelineOf as storyOf } from "./api/functions.ts";
 export { /** @deprecated Use `formatTimeline`. */ formatTimeline as formatStory } from "./timeline/timeline.ts";
 export { /** @deprecated Use `formatFault`. */ formatFault as tellFault } from "./faults/table.ts";
 export { /** @deprecated Use `PacketLog`. */ PacketLog as Conversation } from "./wire/packet-log.ts";

@@ -2,13 +2,12 @@
  * A first-in first-out queue over a ring buffer. `Array.prototype.shift` is linear for long arrays, and queues here are
  * shifted once per request. It is unbounded: its owner enforces a limit.
  */
-const CAPACITY_MIN = 16;
 /** An emptied ring larger than this is given back, so that one burst does not hold its memory for ever. */
 const CAPACITY_KEPT = 4096;
 
 export class Deque<T> {
   /** Always a power of two long. Free places hold undefined, so that nothing shifted out stays reachable. */
-  #ring: (T | undefined)[] = freePlaces(CAPACITY_MIN);
+  #ring: (T | undefined)[] = firstPlaces();
   #head = 0;
   #length = 0;
 
@@ -44,7 +43,7 @@ export class Deque<T> {
   }
 
   clear(): void {
-    if (this.#ring.length > CAPACITY_KEPT) this.#ring = freePlaces(CAPACITY_MIN);
+    if (this.#ring.length > CAPACITY_KEPT) this.#ring = firstPlaces();
     else this.#ring.fill(undefined);
     this.#head = 0;
     this.#length = 0;
@@ -57,6 +56,11 @@ export class Deque<T> {
     this.#ring = larger;
     this.#head = 0;
   }
+}
+
+/** Small, because every connection has a queue or two. A literal, because `push` reserves room for many more. */
+function firstPlaces(): undefined[] {
+  return [undefined, undefined];
 }
 
 /** Filled one by one, because V8 is faster with an array that never had holes. */

@@ -1,5 +1,5 @@
 /** Suggestions for a mistyped name. */
-import { editDistance } from "../../net/edit-distance.ts";
+import { editDistance } from "./edit-distance.ts";
 
 const SHOWN = 3;
 

@@ -1,0 +1,97 @@
+/** The exported forms of the functions that take options. They warn of unknown ones, which the simulator's own calls pass. */
+import { warnOfUnknownOptions } from "../../core/base/warnings.ts";
+import type { OptionNames } from "../../core/base/warnings.ts";
+import * as drawing from "../explore/draw-scenario.ts";
+import * as running from "../replay/run-scenario.ts";
+import * as timelines from "../replay/timeline-of.ts";
+import type { Report, RunOptions } from "../run/report.ts";
+import { RUN_OPTIONS } from "../run/report.ts";
+import * as scenarios from "../scenario/scenario.ts";
+import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
+import * as shrinking from "../shrink/shrink.ts";
+import type { Timeline, TimelineOptions } from "../timeline/timeline.ts";
+
+const SCENARIO_FIELDS: OptionNames<Scenario> = {
+  name: true,
+  about: true,
+  seed: true,
+  voters: true,
+  observers: true,
+  standalone: true,
+  config: true,
+  ensemble: true,
+  oneVolume: true,
+  network: true,
+  disk: true,
+  clocks: true,
+  clients: true,
+  faults: true,
+  calmAt: true,
+  phases: true,
+  trouble: true,
+  sizes: true,
+  limits: true,
+  weights: true,
+  groups: true,
+  turn: true,
+  quorumSasl: true,
+  connectionTokens: true,
+  probes: true,
+  strict: true,
+  failFast: true,
+  procedure: true,
+};
+const CLIENT_FIELDS: OptionNames<ClientPlan> = {
+  sessionTimeout: true,
+  pipeline: true,
+  steps: true,
+  plays: true,
+  readOnly: true,
+  library: true,
+  chroot: true,
+  watchBatch: true,
+  fastFailover: true,
+  dialect: true,
+};
+
+/** Fills in the defaults of a partial scenario. It does not validate it, but warns of unknown fields. */
+export function scenario(
+  given: Partial<Omit<Scenario, "clients">> & { clients?: readonly Partial<ClientPlan>[] },
+): Scenario {
+  warnOfUnknownOptions("scenario", given, SCENARIO_FIELDS);
+  for (const client of given.clients ?? []) warnOfUnknownOptions("A scenario's client", client, CLIENT_FIELDS);
+  return scenarios.scenario(given);
+}
+
+/** Generates a random scenario. The same seed and options give the same one. */
+export function drawScenario(seed: number, options: drawing.DrawOptions = {}): Scenario {
+  warnOfUnknownOptions("drawScenario", options, { servers: true, only: true, config: true, ensemble: true });
+  return drawing.drawScenario(seed, options);
+}
+
+/**
+ * Runs a scenario, heals its faults, and checks every invariant. It is synchronous and deterministic. A violation is
+ * returned in the report, not thrown. The scenario is not validated: {@link readScenario} does that.
+ */
+export function runScenario(given: Scenario, options: RunOptions = {}): Report {
+  warnOfUnknownOptions("runScenario", options, RUN_OPTIONS);
+  return running.runScenario(given, options);
+}
+
+/**
+ * Runs a scenario and returns its timeline: leaders, faults, requests and replies, then the verdict. Unless `full` is
+ * set, a long timeline keeps only major events, the operations that the violation names, and its end.
+ */
+export function timelineOf(given: Scenario, options: TimelineOptions = {}): Timeline {
+  warnOfUnknownOptions("timelineOf", options, { ...RUN_OPTIONS, full: true, toldMax: true, weightOf: true });
+  return timelines.timelineOf(given, options);
+}
+
+/**
+ * Minimizes a failing scenario: fewer faults, requests, clients and servers, default settings, earlier times. The
+ * result violates the same invariant. Returns undefined if the scenario does not fail.
+ */
+export function shrink(given: Scenario, options: shrinking.ShrinkOptions = {}): shrinking.Shrunk | undefined {
+  warnOfUnknownOptions("shrink", options, { mutants: true, runs: true, goOn: true, onFound: true });
+  return shrinking.shrink(given, options);
+}
