@@ -16,8 +16,8 @@ export type ClientTlsOptions = Omit<tls.ConnectionOptions, "host" | "port" | "pa
 
 /** How a client on Node finds and reaches servers. */
 export interface ClientDiallingOptions {
-  /** Use TLS, with the options of Node's `tls.connect`. With `{}`, Node must trust the server's certificate. */
-  readonly tls?: ClientTlsOptions | undefined;
+  /** Use TLS, with the options of Node's `tls.connect`. With `true` or `{}`, Node must trust the server's certificate. */
+  readonly tls?: ClientTlsOptions | boolean | undefined;
   /** Resolves a server's name at each attempt. Default: `dns.lookup`. */
   readonly lookup?: LookupFunction | undefined;
   /** Resolves an SRV record. Default: `dns.promises.resolveSrv`. */
@@ -35,7 +35,7 @@ export function clientDialling(options: ClientDiallingOptions, seed: number): Di
   const prng = new Prng(seed);
   const lookup = rotating(options.lookup ?? ((name, how, done) => dns.lookup(name, how, done)), prng);
   const resolveSrv = options.resolveSrv ?? ((name) => dns.promises.resolveSrv(name));
-  const { tls: secure } = options;
+  const secure = options.tls === true ? {} : options.tls || undefined;
   const rounds = new Rounds(prng, () => 0);
 
   const locate = async (name: string): Promise<Target> => {

@@ -3,14 +3,22 @@
  * timers. Java: ZooKeeper's constructor and ClientCnxnSocket.
  */
 import type { Facts } from "../core/actor.ts";
+import { NO_FACTS } from "../core/actor.ts";
+import { warnOfUnknownOptions, warnOnce } from "../core/base/warnings.ts";
+import type { OptionNames } from "../core/base/warnings.ts";
+import { rethrowToCaller } from "../core/client/delivery.ts";
+import { CLIENT_OPTIONS } from "../core/client/options.ts";
 import { badArguments } from "../core/client/errors.ts";
 import type { ClientOptions } from "../core/client/options.ts";
 import { ZooKeeper } from "../core/client/zookeeper.ts";
 import { DigestService, initiateDigest } from "../core/protocol/digest-md5.ts";
 import { clientDialling } from "./client-dialling.ts";
 import type { ClientDiallingOptions } from "./client-dialling.ts";
+import { NODE_HOOKS, withReplayOption } from "./client-hooks.ts";
 import { drawSeed } from "./host/entropy.ts";
 import { NetHost } from "./host/host.ts";
+import { logTo } from "./plain-logger.ts";
+import type { PlainLogger } from "./plain-logger.ts";
 import { DIGEST_TOOLS } from "./sasl/digest-tools.ts";
 import { kerberosInitiator } from "./sasl/kerberos.ts";
 import type { KerberosLogin } from "./sasl/kerberos.ts";
@@ -18,43 +26,81 @@ import type { KerberosLogin } from "./sasl/kerberos.ts";
 /** Options of {@link connect} and {@link open}. */
 export interface ConnectOptions extends ClientOptions, ClientDiallingOptions {
   /** A SASL login with DIGEST-MD5. */
-  readonly sasl?: { readonly username: string; readonly password: string } | undefined;
+  readonly sasl?: { readonly username: string; readonly password: string } | false | undefined;
   /** A SASL login with Kerberos. `service` defaults to `zookeeper/_HOST`. Needs the package koffi. */
-  readonly kerberos?: (KerberosLogin & { readonly service?: string | undefined }) | undefined;
-  /** Receives the client's log lines. By default they are dropped. */
-  readonly facts?: Facts | undefined;
+  readonly kerberos?: (KerberosLogin & { readonly service?: string | undefined }) | false | undefined;
+  /** Receives the client's log lines as text, such as each failed attempt to connect. `console` will do. */
+  readonly logger?: PlainLogger | undefined;
+  /** Receives the same lines with their fields apart. Only `log` is called. */
+  readonly facts?: Partial<Facts> | undefined;
 }
+
+const OPTIONS: OptionNames<ConnectOptions> = {
+  ...CLIENT_OPTIONS,
+  tls: true,
+  lookup: true,
+  resolveSrv: true,
+  sasl: true,
+  kerberos: true,
+  logger: true,
+  facts: true,
+};
 
 /**
  * Connects to one of `hosts`, `host[:port][,host[:port]…][/chroot]`, and resolves when there is a session.
  * Rejects with `BADARGUMENTS`, with `CONNECTIONLOSS` when no server was reached within `connectTimeout`, with
- * `AUTHFAILED` or, for a session that was to be resumed, with `SESSIONEXPIRED`.
+ * the signal's reason, with `AUTHFAILED` or, for a session that was to be resumed, with `SESSIONEXPIRED`.
  */
+export function connect(
+  hosts: string,
+  options: ConnectOptions & { readonly buffers: true },
+): Promise<ZooKeeper<Buffer>>;
+/** As above, with data as plain Uint8Arrays. */
+export function connect(hosts: string, options?: ConnectOptions): Promise<ZooKeeper>;
 export async function connect(hosts: string, options: ConnectOptions = {}): Promise<ZooKeeper> {
   const zk = open(hosts, options);
-  await zk.connected();
+  await zk.connected().catch(rethrowToCaller);
   return zk;
 }
 
 /** As {@link connect}, but returns at once; calls wait for the connection. Throws `BADARGUMENTS`. */
+export function open(hosts: string, options: ConnectOptions & { readonly buffers: true }): ZooKeeper<Buffer>;
+/** As above, with data as plain Uint8Arrays. */
+export function open(hosts: string, options?: ConnectOptions): ZooKeeper;
 export function open(hosts: string, options: ConnectOptions = {}): ZooKeeper {
+  warnOfUnknownOptions("The ZooKeeper client", options, OPTIONS);
+  const { tls, lookup, resolveSrv, sasl: _sasl, kerberos: _kerberos, logger, facts, ...portable } = options;
   const seed = drawSeed();
-  return new ZooKeeper(hosts, { ...options, saslMechanism: mechanismOf(options) }, seed, (actor) => {
-    const host = new NetHost(actor, { facts: options.facts, dialling: clientDialling(options, seed) });
+  const log = logTo(logger, facts);
+  return new ZooKeeper(hosts, { ...withReplayOption(portable), saslMechanism: mechanismOf(options) }, seed, (actor) => {
+    const dialling = clientDialling({ tls, lookup, resolveSrv }, seed);
+    const host = new NetHost(actor, { facts: log && { ...NO_FACTS, log }, dialling, wallClock: false });
     host.start();
     void host.halted.then(({ code, reason }) => {
       // A bug in the client leaves calls unsettled, so fail loudly.
       if (code !== 0) throw new Error(`the ZooKeeper client crashed: ${reason}`);
     });
-    return { run: (f) => host.run(f), close: () => void host.close(), yield: (f) => void setImmediate(f) };
+    return {
+      ...NODE_HOOKS,
+      run: (f) => host.run(f),
+      close: () => void host.close(),
+      yield: (f) => void setImmediate(f),
+      secure: Boolean(tls),
+      log,
+    };
   });
 }
 
 function mechanismOf({ sasl, kerberos, saslMechanism }: ConnectOptions): ClientOptions["saslMechanism"] {
-  if (kerberos !== undefined) return kerberosInitiator(kerberos, kerberos.service ?? "zookeeper/_HOST");
-  if (sasl === undefined) return saslMechanism;
+  if (kerberos) {
+    warnOfUnknownOptions("kerberos", kerberos, { principal: true, keyTab: true, ticketCache: true, service: true });
+    if (sasl) warnOnce('The ZooKeeper client ignores the option "sasl", because "kerberos" is set.');
+    return kerberosInitiator(kerberos, kerberos.service ?? "zookeeper/_HOST");
+  }
+  if (sasl === undefined || sasl === false) return saslMechanism;
   const { username, password } = { ...sasl };
   if (typeof username !== "string" || typeof password !== "string")
     throw badArguments("sasl must be { username, password }");
+  warnOfUnknownOptions("sasl", sasl, { username: true, password: true });
   return () => initiateDigest(DigestService.client, { username, password }, DIGEST_TOOLS);
 }

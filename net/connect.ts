@@ -11,6 +11,8 @@
 export { connect, open } from "./client.ts";
 export type { ConnectOptions } from "./client.ts";
 export type { ClientDiallingOptions, ClientTlsOptions } from "./client-dialling.ts";
+export type { RequestMessage, StateMessage } from "./client-hooks.ts";
+export type { PlainLogger } from "./plain-logger.ts";
 export * from "../core/client/index.ts";
 export type { SaslExchange, SaslInitiator, SaslResult } from "../core/protocol/sasl.ts";
 export type { KerberosLogin } from "./sasl/kerberos.ts";

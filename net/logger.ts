@@ -4,6 +4,7 @@ import { NO_FACTS } from "../core/actor.ts";
 import { printable } from "../core/base/printable.ts";
 import { standardErrorQueue, standardOutputQueue } from "./log-output.ts";
 import type { LogOutputQueue } from "./log-output.ts";
+import { plain, toJsonValue } from "./plain-logger.ts";
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 export interface Logger {
@@ -59,16 +60,4 @@ function textLine(level: LogLevel, message: string, { error, ...fields }: Fields
   const rest = Object.entries(fields).map(([key, value]) => ` ${key}=${plain(value)}`);
   const stack = error === undefined ? "" : `\n${error instanceof Error ? error.stack : plain(error)}`;
   return `${clock} ${level.padEnd(5)} ${printable(message + rest.join(""))}${stack}`;
-}
-
-function plain(value: unknown): string {
-  const text = toJsonValue("", value);
-  return typeof text === "string" ? text : (JSON.stringify(text, toJsonValue) ?? "");
-}
-
-/** JSON has no bigints; those here are session ids. It would print an error as `{}`. */
-function toJsonValue(_key: string, value: unknown): unknown {
-  if (typeof value === "bigint") return `0x${BigInt.asUintN(64, value).toString(16)}`;
-  if (value instanceof Error) return { type: value.name, message: value.message, stack: value.stack };
-  return value;
 }

@@ -1,4 +1,5 @@
 /** Aborting calls, without depending on the platform's AbortSignal. */
+import { isEventFor, warnOnce } from "../base/warnings.ts";
 import type { Completion } from "./calls.ts";
 import type { ZooKeeperError } from "./errors.ts";
 
@@ -12,6 +13,18 @@ export interface AbortSignalLike {
   addEventListener(type: "abort", listener: () => void, options?: { readonly once?: boolean }): void;
   /** Unsubscribes. */
   removeEventListener(type: "abort", listener: () => void): void;
+}
+
+/** The signal of a function that connects or closes. Anything else only warns, since earlier releases ignored it. */
+export function usableSignal<Signal extends AbortSignalLike>(
+  subject: string,
+  options: { readonly signal?: Signal | undefined } | undefined,
+): Signal | undefined {
+  const signal = options?.signal ?? undefined;
+  if (signal === undefined || typeof signal.addEventListener === "function") return signal;
+  if (!isEventFor(subject, options))
+    warnOnce(`${subject} ignores the option "signal": it is no AbortSignal, such as controller.signal.`);
+  return undefined;
 }
 
 /** A minimal AbortController and its signal in one object, since not every runtime has `AbortController`. */

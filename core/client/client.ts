@@ -17,6 +17,7 @@ import { Code } from "../protocol/codes.ts";
 import { readConnectResponse, readWatcherEvent, Xids } from "../protocol/headers.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import { Backoff } from "./backoff.ts";
+import type { Failure } from "./backoff.ts";
 import { Calls } from "./calls.ts";
 import type { Call, Completion } from "./calls.ts";
 import type { ClientConfig, Credentials, SessionKey } from "./config.ts";
@@ -36,13 +37,16 @@ import { SessionTimes } from "./session-times.ts";
 import type { SetWatchesBatch } from "./watches.ts";
 import { Watching } from "./watching.ts";
 import type { WatchServer } from "./watching.ts";
+import type { InContext } from "./host.ts";
 
 /** Receives a {@link Client}'s notifications during an event. Its methods must not throw or call the client. */
 export interface ClientSink {
   /** The state changed. `error` gives the reason for a final state. */
   stateChanged(state: ClientState, error: ZooKeeperError | undefined): void;
   /** A watch fired: call `listener` with `event` after the current event. */
-  watchFired(listener: WatchListener, event: WatchEvent): void;
+  watchFired(listener: WatchListener, event: WatchEvent, context?: InContext): void;
+  /** An attempt to connect failed. `servers`: how many the client knows. `isExtra`: it is no part of a round of them. */
+  attemptFailed?(server: Address, why: string, servers: number, isExtra?: boolean): void;
 }
 
 type ConnectionState =
@@ -101,11 +105,12 @@ export class Client implements Actor {
     this.#sink = sink;
     this.#watching = new Watching(
       this.#root,
-      (listener, event) => sink.watchFired(listener, event),
+      (listener, event, context) => sink.watchFired(listener, event, context),
       config.watchBatchCharacters,
     );
     this.#reply = { reader: this.#reader, root: this.#root, owned: false };
-    this.#backoff = new Backoff(prng.fork("delays"), config.reconnectDelayMax);
+    const isEager = config.delaysFailover !== true;
+    this.#backoff = new Backoff(prng.fork("delays"), config.reconnectDelayMax, config.servers.length, isEager);
     this.#hosts = new HostList(config.servers, prng.fork("hosts"));
     this.#credentials = new CredentialStore(config.credentials);
     this.#search = new ReadWriteSearch(this.#hosts);
@@ -210,6 +215,15 @@ export class Client implements Actor {
     else if (this.#role.kind !== "handshaking") this.#endClosed(cx);
   }
 
+  /** Ends the client without waiting for a server. Its session is left to expire. */
+  abandon(cx: Context): void {
+    const role = this.#role;
+    if (role.kind === "ended") return;
+    if ("conn" in role) cx.close(role.conn, 0);
+    this.#role = { kind: "waiting", until: Infinity };
+    this.#endClosed(cx);
+  }
+
   onStarted(cx: Context): void {
     // A host may run calls before it starts the actor, and one may have been `close`.
     if (this.#role.kind === "ended") return;
@@ -249,7 +263,8 @@ export class Client implements Actor {
     if (this.#search.owns(conn)) return this.#search.onClosed(cx);
     if (!this.#isCurrent(conn)) return;
     const why = LOSS_CAUSES[cause] ?? "the server closed the connection";
-    this.#onConnectionLost(cx, detail === undefined ? why : `${why}: ${detail}`, true);
+    const failure = cause === "refused" || cause === "unreachable" ? "down" : "rejected";
+    this.#onConnectionLost(cx, detail === undefined ? why : `${why}: ${detail}`, failure);
   }
 
   onDeadline(cx: Context): void {
@@ -421,8 +436,7 @@ export class Client implements Actor {
         this.#onWatchSet(cx, call, true);
         completion.resolve(missing.value);
       } else {
-        const detail = err === Code.NONODE ? operation.missing : undefined;
-        completion.reject(new ZooKeeperError(err, operation.path, detail));
+        completion.reject(new ZooKeeperError(err, operation.path, causeOf(err, operation)));
       }
       if (call.xid === Xids.setWatches) this.#onConnectionLost(cx, "the server did not set the watches again");
       // A read-only server cannot close a session, so the session is left to expire.
@@ -488,23 +502,31 @@ export class Client implements Actor {
     this.#sink.stateChanged(state, error);
   }
 
-  /** The connection or the attempt has failed. `closed`: the host has already closed it. */
-  #onConnectionLost(cx: Context, why: string, closed: boolean = false): void {
+  /** The connection or the attempt has failed. With a `failure` other than `other`, the host has already closed it. */
+  #onConnectionLost(cx: Context, why: string, failure: Failure = "other"): void {
     const role = this.#role;
     if (role.kind === "connected") cx.facts.log("warn", "connection lost", { server: role.server, why });
     if (this.#closing !== undefined) return this.#endClosed(cx);
-    this.#disconnect(cx, closed);
-    this.#role = { kind: "waiting", until: this.#backoff.next(cx.now) };
+    this.#disconnect(cx, failure !== "other");
+    const attempted = role.kind !== "connected" && "server" in role ? role.server : undefined;
+    // An attempt without delay may come before an election has ended. It must not use up the patience of waiting
+    // calls, nor the turn of a server that is up.
+    const isExtra = attempted !== undefined && failure !== "other" && this.#backoff.isImmediate;
+    if (isExtra && failure === "rejected") this.#hosts.prefer(attempted);
+    const until = this.#backoff.next(cx.now, role.kind === "connected" ? "lost" : failure, this.#hosts.count);
+    if (role.kind === "connected" && this.#backoff.isImmediate) this.#hosts.skip(role.server);
+    this.#role = { kind: "waiting", until };
     this.#lastFailure = why;
     this.#calls.failInFlight(Code.CONNECTIONLOSS, why);
     if (role.kind === "connected") this.#setState("connecting", undefined);
-    else this.#calls.attemptFailed(why);
+    else if (!isExtra) this.#calls.attemptFailed(why);
+    if (attempted !== undefined) this.#sink.attemptFailed?.(attempted, why, this.#hosts.count, isExtra);
   }
 
   #moveTo(cx: Context, server: Address): void {
     if (this.#role.kind !== "connected") return;
     this.#hosts.prefer(server);
-    // With a backoff: the name may resolve to several servers, some without a quorum.
+    // Subject to the backoff: the name may resolve to several servers, some without a quorum.
     this.#onConnectionLost(cx, "another server has a quorum");
   }
 
@@ -591,9 +613,16 @@ function newer(a: Zxid, b: Zxid): Zxid {
   return a > b ? a : b;
 }
 
+/** What an error code means for this request, if that is more than its name says. */
+function causeOf(err: number, { missing, watch }: Operation<unknown>): string | undefined {
+  if (err === Code.NONODE) return missing;
+  return err === Code.SYSTEMERROR && watch !== undefined ? WATCH_REFUSED : undefined;
+}
+
 const IGNORED: Completion<unknown> = { resolve() {}, reject() {} };
 
 const LOGIN_TIMED_OUT = "the Kerberos login timed out; check that the KDC answers";
+const WATCH_REFUSED = "the watch was not set; this client may have reached the server's maxWatchesPerConnection";
 const END_DETAILS: Readonly<Partial<Record<ClientState, string>>> = { closed: "the client is closed" };
 const LOSS_CAUSES: Readonly<Record<string, string>> = {
   refused: "the server refused the connection",

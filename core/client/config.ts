@@ -51,6 +51,8 @@ export interface ClientConfig {
   readonly saslMechanism?: SaslInitiator | undefined;
   /** @internal The path characters in one SetWatches packet. Only the simulator lowers it. */
   readonly watchBatchCharacters?: number | undefined;
+  /** @internal Every reconnection waits for the random delay. Only for stored runs of the simulator. */
+  readonly delaysFailover?: boolean | undefined;
 }
 
 /** The defaults of {@link ClientOptions}. */

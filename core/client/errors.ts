@@ -1,4 +1,5 @@
 import { Code, codeName } from "../protocol/codes.ts";
+import { recognizeCopies } from "./copies.ts";
 
 /** ZooKeeper's name of a reply code, such as `NONODE` or `BADVERSION`. */
 export type CodeName = keyof typeof Code;
@@ -56,10 +57,20 @@ export class TransactionError extends ZooKeeperError {
   }
 }
 
+recognizeCopies(ZooKeeperError, "ZooKeeperError");
+recognizeCopies(TransactionError, "TransactionError");
+
 /** Whether `error` came from this client or its server, with one of `codes` when any are given. */
 export function isZooKeeperError(error: unknown, ...codes: readonly CodeName[]): error is ZooKeeperError {
   if (!(error instanceof ZooKeeperError)) return false;
   return codes.length === 0 || codes.some((code) => code === error.code);
+}
+
+/** The call got no reply, but the session may still be alive. */
+export function isConnectionLost(
+  error: unknown,
+): error is ZooKeeperError & { code: "CONNECTIONLOSS" | "REQUESTTIMEOUT" } {
+  return isZooKeeperError(error, "CONNECTIONLOSS", "REQUESTTIMEOUT");
 }
 
 /** An error for a bad argument, raised before anything is sent. */

@@ -100,6 +100,11 @@ export class HostList {
     return this.#servers[(this.#servers.indexOf(server) + 1) % this.#servers.length]!;
   }
 
+  /** Passes over `server` if it is the next one. */
+  skip(server: Address): void {
+    if (this.#servers[this.#next] === server) this.next();
+  }
+
   /** Makes `server` the next one. */
   prefer(server: Address): void {
     const at = this.#servers.indexOf(server);

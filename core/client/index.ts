@@ -33,10 +33,21 @@ export type {
   NodeData,
   ReconfigOptions,
 } from "./operations.ts";
-export type { CallOptions, ClientOptions, VersionOption, WatchOption } from "./options.ts";
+export type {
+  AsText,
+  CallOptions,
+  ClientOptions,
+  CreateCallOptions,
+  DeleteOptions,
+  EncodingOption,
+  VersionOption,
+  WatchOption,
+} from "./options.ts";
 export type { ReadOperation, ReadResult, WriteOperation, WriteResult } from "./transactions.ts";
-export { Transaction, ZooKeeper } from "./zookeeper.ts";
-export type { ClientHost, StateListener } from "./zookeeper.ts";
+export type { ClientHost, InContext } from "./host.ts";
+export { Transaction } from "./transaction-builder.ts";
+export { ZooKeeper } from "./zookeeper.ts";
+export type { StateListener } from "./zookeeper.ts";
 export type { Actor, Address, CloseCause, ConnId, Context, Facts, Millis, Port, RoleName, SyncMode } from "../actor.ts";
 export type { SessionId } from "../base/ids.ts";
 export type { Zxid } from "../base/zxid.ts";

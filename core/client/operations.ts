@@ -45,6 +45,7 @@ import type { AddWatchMode, WatchKind, WatchListener } from "./events.ts";
 import { CONFIG_NODE, requirePath } from "./paths.ts";
 import type { Chroot } from "./paths.ts";
 import type { SetWatchesBatch } from "./watches.ts";
+import type { InContext } from "./host.ts";
 
 /** Data to write. A string is encoded as UTF-8. `null` is distinct from empty. */
 export type Data = Uint8Array | string | null;
@@ -108,7 +109,10 @@ export interface Operation<T> {
   /** Decodes an OK reply, or leaves the reader failed. Returns an error if the reply reports a failed transaction. */
   readonly read: (reply: Reply) => T | ZooKeeperError;
   /** Registered when the reply says that the server has set it. */
-  readonly watch?: { readonly kind: WatchKind; readonly listener: WatchListener } | undefined;
+  readonly watch?:
+    { readonly kind: WatchKind; readonly listener: WatchListener; context?: InContext | undefined } | undefined;
+  /** A create whose missing parents will be created. */
+  readonly recursive?: true | undefined;
   /** The result for NONODE, where that is not an error. */
   readonly whenMissing?: { readonly value: T } | undefined;
   /** The error detail for NONODE, if something other than the node is missing. */
@@ -231,9 +235,9 @@ export function exists(path: string, listener?: WatchListener): Operation<Stat |
 }
 
 /** A node's data and stat, read together. */
-export interface NodeData {
+export interface NodeData<D = Uint8Array> {
   /** Null if the node was written with null. */
-  readonly data: Uint8Array | null;
+  readonly data: D | null;
   /** Pass `stat.version` to a write to make it conditional. */
   readonly stat: Stat;
 }

@@ -9,7 +9,9 @@ import { badArguments } from "./errors.ts";
 import type { ClientState, WatchListener } from "./events.ts";
 import { parseConnectString } from "./hosts.ts";
 import { bytesOf, keep } from "./operations.ts";
-import type { Data } from "./operations.ts";
+import type { CreateOptions, Data, ReconfigOptions } from "./operations.ts";
+import type { OptionNames } from "../base/warnings.ts";
+import type { Acl } from "../protocol/data.ts";
 
 /** Options of a client on any host. Times are in milliseconds. */
 export interface ClientOptions {
@@ -19,7 +21,7 @@ export interface ClientOptions {
   readonly connectTimeout?: Millis | undefined;
   /** A request unanswered for this long rejects with `REQUESTTIMEOUT`, and the client reconnects. Default: Infinity. */
   readonly requestTimeout?: Millis | undefined;
-  /** The cap on the random reconnect delay, whose range doubles from 100 ms. Default: 1 s. */
+  /** The cap on the random reconnect delay, whose range doubles from 100 ms. A failover has none. Default: 1 s. */
   readonly reconnectDelayMax?: Millis | undefined;
   /** Accept a read-only server until one with a quorum is found. Default: false. */
   readonly readOnly?: boolean | undefined;
@@ -45,7 +47,36 @@ export interface ClientOptions {
   readonly retry?: boolean | undefined;
   /** A state listener that is registered before the first connection. */
   readonly onState?: ((state: ClientState) => void) | undefined;
+  /** Ends the attempt to connect, which then rejects with the signal's reason. It has no effect once connected. */
+  readonly signal?: AbortSignalLike | undefined;
+  /** Return data as Node's Buffers instead of plain Uint8Arrays, in recipes too. Default: false. */
+  readonly buffers?: boolean | undefined;
+  /**
+   * Watch the ensemble's configuration, and use the client addresses of its members. Servers of the connect string stay
+   * in use until the configuration has listed and then dropped them. Default: false.
+   */
+  readonly followReconfig?: boolean | undefined;
 }
+
+export const CLIENT_OPTIONS: OptionNames<ClientOptions> = {
+  sessionTimeout: true,
+  connectTimeout: true,
+  requestTimeout: true,
+  reconnectDelayMax: true,
+  readOnly: true,
+  requestBytesMax: true,
+  replyBytesMax: true,
+  expireLocally: true,
+  auth: true,
+  saslMechanism: true,
+  session: true,
+  lastZxidSeen: true,
+  retry: true,
+  onState: true,
+  signal: true,
+  buffers: true,
+  followReconfig: true,
+};
 
 /** Options that every call accepts. */
 export interface CallOptions {
@@ -64,6 +95,52 @@ export interface VersionOption extends CallOptions {
   /** Fail with `BADVERSION` unless the node has this version. Default: any version. */
   readonly version?: number | undefined;
 }
+/** Options of a read of data. */
+export interface EncodingOption {
+  /** Return the data as a string. Invalid bytes become U+FFFD, and null stays null. */
+  readonly encoding?: "utf8" | "utf-8" | undefined;
+}
+/** The options of a read that returns a string. */
+export interface AsText {
+  /** See {@link EncodingOption}. */
+  readonly encoding: "utf8" | "utf-8";
+}
+/** Options of `create` and `create2`. */
+export interface CreateCallOptions extends CreateOptions, CallOptions {
+  /** Create missing parents as empty persistent nodes. They stay even if the node's own create fails. */
+  readonly recursive?: boolean | undefined;
+  /** The ACL of the parents that `recursive` creates. Default: `acl`. */
+  readonly parentAcl?: readonly Acl[] | undefined;
+}
+/** Options of `delete`. */
+export interface DeleteOptions extends VersionOption {
+  /** Also delete all descendants. This is not atomic, but nothing is deleted while the node has another `version`. */
+  readonly recursive?: boolean | undefined;
+}
+
+const CALL: OptionNames<CallOptions> = { signal: true, retry: true };
+
+/** The names of each kind of call's options. */
+export const CALL_OPTIONS: {
+  readonly call: OptionNames<CallOptions>;
+  readonly watch: OptionNames<WatchOption>;
+  readonly data: OptionNames<CallOptions & EncodingOption>;
+  readonly watchData: OptionNames<WatchOption & EncodingOption>;
+  readonly version: OptionNames<VersionOption>;
+  readonly create: OptionNames<CreateCallOptions>;
+  readonly delete: OptionNames<DeleteOptions>;
+  readonly reconfig: OptionNames<ReconfigOptions & CallOptions & EncodingOption>;
+} = {
+  call: CALL,
+  watch: { watch: true, ...CALL },
+  data: { encoding: true, ...CALL },
+  watchData: { watch: true, encoding: true, ...CALL },
+  version: { version: true, ...CALL },
+  create: { mode: true, acl: true, ttl: true, recursive: true, parentAcl: true, ...CALL },
+  delete: { version: true, recursive: true, ...CALL },
+  reconfig: { joining: true, leaving: true, members: true, version: true, encoding: true, ...CALL },
+};
+
 /** Validates `hosts` and `options` and fills in the defaults. Throws `BADARGUMENTS`. */
 export function configOf(hosts: string, options: ClientOptions): ClientConfig {
   const d = DEFAULT_CLIENT_CONFIG;
@@ -77,7 +154,7 @@ export function configOf(hosts: string, options: ClientOptions): ClientConfig {
     requestBytesMax: duration("requestBytesMax", options.requestBytesMax ?? d.requestBytesMax, 0x7fff_ffff),
     replyBytesMax: duration("replyBytesMax", options.replyBytesMax ?? d.replyBytesMax, 0x7fff_ffff),
     expireLocally: options.expireLocally ?? d.expireLocally,
-    session: options.session && sessionOf(options.session),
+    session: options.session ? sessionOf(options.session) : undefined,
     lastZxidSeen: zxidOf(options.lastZxidSeen ?? d.lastZxidSeen),
     saslMechanism: options.saslMechanism,
     credentials: allCredentialsOf(options.auth ?? []),
@@ -115,3 +192,6 @@ function duration(name: string, value: number, max: number): number {
   if (!fits) throw badArguments(`${name} must be a positive integer`);
   return value;
 }
+
+// For the recipes, which import nothing of core but the client.
+export { warnOfUnknownOptions, warnOnce } from "../base/warnings.ts";

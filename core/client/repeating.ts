@@ -24,7 +24,7 @@ export interface Repeater {
 }
 
 /** A request fails after this many connection losses, because it may cause them, as with a reply that is too long. */
-const LOSSES_MAX = 5;
+export const LOSSES_MAX = 5;
 
 const READS: ReadonlySet<number> = new Set<number>([
   OpCode.exists,
@@ -78,7 +78,7 @@ export function submitRepeatedly<T>(repeater: Repeater, operation: Operation<T>,
 /** Reports whether `operation` may have been applied: the zxid that it would set is newer than `before`, or unknown. */
 function checkApplied(
   repeater: Repeater,
-  { type, path }: Operation<unknown>,
+  { type, path, recursive }: Operation<unknown>,
   before: Zxid,
   done: (found: boolean) => void,
 ): void {
@@ -86,18 +86,24 @@ function checkApplied(
   const place = path === undefined ? undefined : onParent ? parentOf(path) : path;
   if (place === undefined || !(onParent || type === OpCode.setData)) return done(true);
   const reject = (): void => done(true);
-  const look: Completion<Stat | null> = {
-    resolve: (stat) => done(stat === null || (onParent ? stat.pzxid : stat.mzxid) > before),
-    reject,
-  };
+  const look = (at: string): void =>
+    submitRepeatedly<Stat | null>(repeater, exists(at), {
+      resolve(stat) {
+        // Had the parent existed since, its deletion would show in the nearest ancestor that is left.
+        const above = stat === null && recursive === true ? parentOf(at) : undefined;
+        if (above !== undefined) repeater.later(() => look(above));
+        else done(stat === null || (onParent ? stat.pzxid : stat.mzxid) > before);
+      },
+      reject,
+    });
   // When sync returns, the leader has decided every request from the lost connection. It accepts no more from there,
   // because the session has moved (Java: SessionMovedException).
-  const resolve = (): void => repeater.later(() => submitRepeatedly(repeater, exists(place), look));
+  const resolve = (): void => repeater.later(() => look(place));
   submitRepeatedly(repeater, sync(place), { resolve, reject });
 }
 
 /** Every retry sends the same bytes, even if the caller changes its buffers. */
-function encodedOnce<T>(operation: Operation<T>): Operation<T> {
+export function encodedOnce<T>(operation: Operation<T>): Operation<T> {
   let body: Uint8Array | undefined;
   return {
     ...operation,

@@ -13,6 +13,7 @@ import { bytesOf, checkCreate, keep, requireVersion, strings } from "./operation
 import type { CreateOptions, Data, Operation, Reply } from "./operations.ts";
 import { requirePath } from "./paths.ts";
 import type { Chroot } from "./paths.ts";
+import { warnOfUnknownOptions } from "../base/warnings.ts";
 
 /** One operation of a `multi`. A `check` changes nothing, but fails unless the node exists with `version`. */
 export type WriteOperation =
@@ -42,8 +43,8 @@ export interface ReadOperation {
 }
 
 /** The result of one {@link ReadOperation}, or its error. */
-export type ReadResult =
-  | { readonly type: "getData"; readonly data: Uint8Array | null; readonly stat: Stat }
+export type ReadResult<D = Uint8Array> =
+  | { readonly type: "getData"; readonly data: D | null; readonly stat: Stat }
   | { readonly type: "getChildren"; readonly children: string[] }
   | { readonly type: "error"; readonly error: ZooKeeperError };
 
@@ -68,9 +69,11 @@ export function multi(writes: readonly WriteOperation[]): Operation<WriteResult[
 /** Builds the request of {@link ZooKeeper.multiRead}, for {@link Client.submit}. Throws `BADARGUMENTS`. */
 export function multiRead(reads: readonly ReadOperation[]): Operation<ReadResult[]> {
   const operations = [...reads];
-  for (const { type, path } of operations) {
+  for (const read of operations) {
+    const { type, path } = read;
     if (type !== "getData" && type !== "getChildren") throw badArguments(`not a read: ${String(type)}`, path);
     requirePath(path);
+    warnOfUnknownOptions("A read in multiRead", read, { type: true, path: true });
   }
   return {
     type: OpCode.multiRead,
@@ -87,10 +90,15 @@ export function multiRead(reads: readonly ReadOperation[]): Operation<ReadResult
   };
 }
 
+const FIELDS = { type: true, path: true, version: true } as const;
+const SET_FIELDS = { ...FIELDS, data: true } as const;
+const CREATE_FIELDS = { type: true, path: true, data: true, mode: true, acl: true, ttl: true } as const;
+
 function encoderOf(operation: WriteOperation): (root: Chroot) => MultiOp {
   const { path } = operation;
   if (operation.type === "create") {
     const checked = checkCreate(OpCode.create, path, operation.data ?? null, operation);
+    warnOfUnknownOptions("A transaction's create", operation, CREATE_FIELDS);
     return (root) =>
       ({ type: checked.type, request: { ...checked, path: root.toServer(path, checked.sequential) } }) as MultiOp;
   }
@@ -99,11 +107,14 @@ function encoderOf(operation: WriteOperation): (root: Chroot) => MultiOp {
   requireVersion(version, path);
   switch (operation.type) {
     case "delete":
+      warnOfUnknownOptions("A transaction's delete", operation, FIELDS);
       return (root) => ({ type: OpCode.delete, request: { path: root.toServer(path), version } });
     case "check":
+      warnOfUnknownOptions("A transaction's check", operation, FIELDS);
       return (root) => ({ type: OpCode.check, request: { path: root.toServer(path), version } });
     case "setData": {
       const data = bytesOf(operation.data);
+      warnOfUnknownOptions("A transaction's setData", operation, SET_FIELDS);
       return (root) => ({ type: OpCode.setData, request: { path: root.toServer(path), data, version } });
     }
     default:

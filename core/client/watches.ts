@@ -98,6 +98,10 @@ export class WatchRegistry {
     return triggered;
   }
 
+  has(path: string, listener: WatchListener): boolean {
+    return KINDS.some((kind) => includes(this.#lists[kind].get(path), listener));
+  }
+
   isWatched(path: string): boolean {
     return KINDS.some((kind) => this.#lists[kind].has(path));
   }

@@ -15,8 +15,10 @@ import { CONFIG_NODE } from "./paths.ts";
 import type { Chroot } from "./paths.ts";
 import { WatchRegistry } from "./watches.ts";
 import type { SetWatchesBatch } from "./watches.ts";
+import type { InContext } from "./host.ts";
+import { WatchContexts } from "./watch-contexts.ts";
 
-export type FireWatch = (listener: WatchListener, event: WatchEvent) => void;
+export type FireWatch = (listener: WatchListener, event: WatchEvent, context?: InContext) => void;
 /** The watch requests to the connected server. */
 export interface WatchServer {
   /** Whether a request that sets a watch on the path is in flight. */
@@ -47,6 +49,7 @@ export class Watching {
   readonly #registry: WatchRegistry;
   /** RemoveWatches requests in flight, with the kinds of persistent watch that each removes. */
   readonly #removals: Set<{ readonly serverPath: string; readonly kinds: readonly WatchKind[] }> = new Set();
+  readonly #contexts: WatchContexts = new WatchContexts();
   readonly #root: Chroot;
   readonly #fireWatch: FireWatch;
 
@@ -65,6 +68,7 @@ export class Watching {
     if (watch === undefined) return undefined;
     const serverPath = this.#serverPath(operation);
     if (wanted) this.#registry.add(nodeMissing ? "exist" : watch.kind, serverPath, watch.listener);
+    if (wanted && watch.context !== undefined) this.#contexts.set(watch.listener, serverPath, watch.context);
     const { kind } = watch;
     const disturbed = covered
       ? !this.#registry.covers(kind, serverPath)
@@ -91,7 +95,8 @@ export class Watching {
     const name = EVENT_NAMES.get(type);
     if (name === undefined) return;
     const listeners = this.#registry.takeListeners(type, serverPath);
-    this.#fire(listeners, name, this.#root.toClient(serverPath), zxid > 0 ? zxid : undefined);
+    this.#fire(listeners, name, this.#root.toClient(serverPath), zxid > 0 ? zxid : undefined, serverPath);
+    for (const listener of listeners) this.#forgetContext(listener, serverPath);
   }
 
   /** The SetWatches requests for a new connection, or for one path. */
@@ -101,7 +106,7 @@ export class Watching {
 
   /** Sends persistent watches a `none` event: they may have missed changes before they were set again. */
   notifyGap(serverPath?: string): void {
-    this.#fire(this.#registry.persistentListeners(serverPath), "none", undefined, undefined);
+    this.#fire(this.#registry.persistentListeners(serverPath), "none", undefined, undefined, serverPath);
   }
 
   /** The session is over, and with it every watch. */
@@ -128,7 +133,8 @@ export class Watching {
     if (kinds.length === 0) return completion.reject(new ZooKeeperError(Code.NOWATCHER, path));
     const finish = (refused: ZooKeeperError | undefined): void => {
       const removed = this.#registry.remove(serverPath, kinds, listener);
-      for (const [kind, gone] of removed) this.#fire([gone], REMOVED[kind], path, undefined);
+      for (const [kind, gone] of removed) this.#fire([gone], REMOVED[kind], path, undefined, serverPath);
+      for (const [, gone] of removed) this.#forgetContext(gone, serverPath);
       // The watch may have fired meanwhile, and its listener then has the event.
       if (removed.length === 0 && refused !== undefined) completion.reject(refused);
       else completion.resolve();
@@ -169,11 +175,16 @@ export class Watching {
     type: WatchEventType,
     path: string | undefined,
     zxid: Zxid | undefined,
+    serverPath?: string,
   ): void {
     let event: WatchEvent | undefined;
     for (const listener of listeners) {
       event ??= { type, state: this.state, path, zxid };
-      this.#fireWatch(listener, event);
+      this.#fireWatch(listener, event, this.#contexts.get(listener, serverPath));
     }
+  }
+
+  #forgetContext(listener: WatchListener, serverPath: string): void {
+    if (!this.#registry.has(serverPath, listener)) this.#contexts.delete(listener, serverPath);
   }
 }

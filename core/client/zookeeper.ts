@@ -1,24 +1,32 @@
 /** The promise API over the client's state machine in client.ts, for any transport (Java: ZooKeeper). */
 /// <reference lib="esnext.disposable" preserve="true" />
-import type { Actor, Address, Context, Millis } from "../actor.ts";
+import type { Actor, Address, Millis } from "../actor.ts";
+import { warnOfUnknownOptions, warnOnce } from "../base/warnings.ts";
 import type { Acl, Stat } from "../protocol/data.ts";
-import { Aborts } from "./aborting.ts";
+import { usableSignal } from "./aborting.ts";
 import type { AbortSignalLike } from "./aborting.ts";
+import { DELAYS_FAILOVER } from "./backoff.ts";
 import { Client } from "./client.ts";
-import type { Completion } from "./calls.ts";
 import type { Credentials, SessionKey } from "./config.ts";
-import { badArguments, isZooKeeperError, requireOptions } from "./errors.ts";
+import { decoded, decoderOf } from "./decoding.ts";
+import type { Decode } from "./decoding.ts";
+import { later, rethrowToCaller, runIn } from "./delivery.ts";
+import { Dispatcher } from "./dispatcher.ts";
+import { badArguments, isZooKeeperError } from "./errors.ts";
 import type { ZooKeeperError } from "./errors.ts";
 import { isFinal } from "./events.ts";
 import type { AddWatchMode, ClientState, WatcherType, WatchListener } from "./events.ts";
 import { follow } from "./following.ts";
 import type { Followed } from "./following.ts";
+import type { ClientHost } from "./host.ts";
 import { parseConnectString } from "./hosts.ts";
+import { Lifecycle } from "./lifecycle.ts";
+import { Membership } from "./membership.ts";
+import { notifyOpener } from "./opener.ts";
 import * as operations from "./operations.ts";
 import type {
   ClientInfo,
   Created,
-  CreateOptions,
   Data,
   NodeAcl,
   NodeChildren,
@@ -26,24 +34,25 @@ import type {
   Operation,
   ReconfigOptions,
 } from "./operations.ts";
-import { configOf, credentialsOf } from "./options.ts";
-import type { CallOptions, ClientOptions, VersionOption, WatchOption } from "./options.ts";
-import { requirePath } from "./paths.ts";
-import { submitRepeatedly } from "./repeating.ts";
-import type { Repeater } from "./repeating.ts";
-import { requireWatcherType } from "./watches.ts";
+import { CALL_OPTIONS, CLIENT_OPTIONS, configOf, credentialsOf } from "./options.ts";
+import type {
+  AsText,
+  CallOptions,
+  ClientOptions,
+  CreateCallOptions,
+  DeleteOptions,
+  EncodingOption,
+  VersionOption,
+  WatchOption,
+} from "./options.ts";
+import { createWithParents } from "./parents.ts";
+import { CONFIG_NODE, requirePath } from "./paths.ts";
+import { deleteSubtree } from "./subtree.ts";
+import { Transaction } from "./transaction-builder.ts";
 import { multi, multiRead } from "./transactions.ts";
 import type { ReadOperation, ReadResult, WriteOperation, WriteResult } from "./transactions.ts";
-
-/** Runs one client's actor on a transport. */
-export interface ClientHost {
-  /** Runs `f` as an event of the actor. Never called during another one. */
-  run(f: (cx: Context) => void): void;
-  /** Releases the host's resources. No more events will be run. */
-  close(): void;
-  /** Runs `f` in a later turn of the event loop, even after {@link ClientHost.close}. */
-  yield(f: () => void): void;
-}
+import { requireWatcherType } from "./watches.ts";
+import { encodedOnce } from "./repeating.ts";
 
 /** Receives each new state. An error that it throws becomes an unhandled rejection; the client continues. */
 export type StateListener = (state: ClientState) => void;
@@ -54,42 +63,44 @@ export type StateListener = (state: ClientState) => void;
  * Methods that return a promise never throw. They reject with a {@link ZooKeeperError}: `BADARGUMENTS` before anything
  * is sent, `CONNECTIONLOSS` (check `outcomeUnknown`), `SESSIONEXPIRED` once the client has ended, `NOAUTH` if an ACL
  * forbids the call, or a code that the method names. Reads come from the connected server, which may lag: see `sync`.
+ *
+ * `Bytes` is the type of the data that it reads: `Buffer` with the option `buffers`.
  */
-export class ZooKeeper {
+export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
   readonly #client: Client;
   readonly #host: ClientHost;
-  readonly #stateListeners: Set<StateListener> = new Set();
-  readonly #closeListeners: Set<() => void> = new Set();
-  readonly #connected: Promise<void>;
-  readonly #aborts: Aborts = new Aborts();
+  readonly #lifecycle: Lifecycle;
+  readonly #calls: Dispatcher;
   readonly #chroot: string;
-  readonly #retry: boolean;
-  readonly #repeater: Repeater;
+  readonly #toBuffer: Decode | undefined;
+  readonly #membership: Membership | undefined;
 
   /**
    * Starts to connect to `hosts`, `host[:port][,…][/chroot]`; calls wait for the connection. `seed` drives the order of
    * servers and the backoff, and `start` runs the actor. Throws `BADARGUMENTS`.
    */
   constructor(hosts: string, options: ClientOptions, seed: number, start: (actor: Actor) => ClientHost) {
-    this.#retry = options.retry ?? false;
-    if (options.onState !== undefined) this.#stateListeners.add(options.onState);
-    let settle: Completion<void> | undefined;
-    this.#connected = new Promise<void>((resolve, reject) => (settle = { resolve, reject }));
-    // Awaiting the connection is optional: every call reports the failure too.
-    this.#connected.catch(() => {});
-    const stateChanged = (state: ClientState, error: ZooKeeperError | undefined): void => {
-      if (error !== undefined) settle!.reject(error);
-      else if (state !== "connecting") settle!.resolve();
-      later(() => this.#onState(state));
-    };
-    // In order with the promises of calls: a reply's continuation runs before a listener of a later event.
-    const watchFired: ConstructorParameters<typeof Client>[2]["watchFired"] = (listener, event) =>
-      later(() => listener(event));
-    const config = configOf(hosts, options);
+    warnOfUnknownOptions("The ZooKeeper client", options, CLIENT_OPTIONS);
+    const config = { ...configOf(hosts, options), delaysFailover: Reflect.get(options, DELAYS_FAILOVER) === true };
+    const lifecycle = new Lifecycle(this, () => this.#host);
+    this.#lifecycle = lifecycle;
     this.#chroot = config.chroot;
-    this.#client = new Client(config, seed, { stateChanged, watchFired });
-    this.#repeater = { client: this.#client, submit: (operation, each) => this.#submit(operation, each), later };
+    this.#client = new Client(config, seed, {
+      stateChanged: (state, error) => lifecycle.stateChanged(state, error),
+      attemptFailed: (server, why, servers, isExtra) => lifecycle.attemptFailed(server, why, servers, isExtra),
+      // In order with the promises of calls: a reply's continuation runs before a listener of a later event.
+      watchFired: (listener, event, context) => later(() => runIn(context, () => listener(event))),
+    });
     this.#host = start(this.#client);
+    this.#calls = new Dispatcher(this, this.#client, this.#host, options.retry ?? false);
+    this.#toBuffer = options.buffers ? this.#host.toBuffer : undefined;
+    if (options.buffers && !this.buffers) warnOnce('The option "buffers" is ignored: the host has no toBuffer.');
+    if (options.onState !== undefined) this.onState(options.onState);
+    this.#membership = options.followReconfig ? new Membership(config.servers, this.#host.secure === true) : undefined;
+    if (this.#membership !== undefined) void this.#followReconfig(this.#membership);
+    const signal = usableSignal("The ZooKeeper client", options);
+    if (signal !== undefined) lifecycle.connectUnless(signal, () => this.#abandon());
+    notifyOpener(this, options);
   }
 
   /** The current connection state. */
@@ -119,15 +130,31 @@ export class ZooKeeper {
     return this.#client.server;
   }
 
+  /** The connect string's chroot; `/` for none. */
+  get chroot(): string {
+    return this.#chroot;
+  }
+  /** Whether reads return Buffers. */
+  get buffers(): boolean {
+    return this.#toBuffer !== undefined;
+  }
+
   /** Resolves with the first connection; rejects when the client ends without one. */
   connected(): Promise<void> {
-    return this.#connected;
+    return this.#lifecycle.connected;
   }
 
   /** Calls `listener` with every new state. Returns a function that unsubscribes. */
   onState(listener: StateListener): () => void {
-    this.#stateListeners.add(listener);
-    return () => void this.#stateListeners.delete(listener);
+    return this.#lifecycle.states.add(listener, this.#host.captureContext?.());
+  }
+
+  /**
+   * Calls `listener` each time the client has failed to reach any server, with a `CONNECTIONLOSS` error that gives the
+   * causes. The client keeps trying. Returns a function that unsubscribes.
+   */
+  onUnreachable(listener: (error: ZooKeeperError) => void): () => void {
+    return this.#lifecycle.unreachable.add(listener, this.#host.captureContext?.());
   }
 
   /** Whether the state is final or `close` was called. All further calls reject. */
@@ -137,88 +164,122 @@ export class ZooKeeper {
 
   /** Calls `listener` inside `close`, while the session still holds its nodes. Returns a function that unsubscribes. */
   onClosing(listener: () => void): () => void {
-    this.#closeListeners.add(listener);
-    return () => void this.#closeListeners.delete(listener);
+    return this.#lifecycle.closing.add(listener, this.#host.captureContext?.());
   }
 
   /**
    * Creates a node and resolves with its path, which has a ten-digit suffix in sequential modes. Rejects with
-   * `NODEEXISTS`, `NONODE` if the parent is missing, or `NOCHILDRENFOREPHEMERALS`.
+   * `NODEEXISTS`, `NONODE` if the parent is missing and `recursive` is not set, or `NOCHILDRENFOREPHEMERALS`.
    */
-  create(path: string, data?: Data, options?: CreateOptions & CallOptions): Promise<string> {
-    return this.#call(() => operations.create(path, data, options), options);
+  create(path: string, data?: Data, options?: CreateCallOptions): Promise<string> {
+    return this.#create("create", path, data, options, operations.create);
   }
 
   /** As `create`, and also returns the new node's stat. */
-  create2(path: string, data?: Data, options?: CreateOptions & CallOptions): Promise<Created> {
-    return this.#call(() => operations.create2(path, data, options), options);
+  create2(path: string, data?: Data, options?: CreateCallOptions): Promise<Created> {
+    return this.#create("create2", path, data, options, operations.create2);
   }
 
-  /** Deletes a node. Rejects with `NONODE`, `BADVERSION` or `NOTEMPTY`. */
-  delete(path: string, options?: VersionOption): Promise<void> {
-    return this.#call(() => operations.remove(path, options?.version), options);
+  /**
+   * Deletes a node. Rejects with `NONODE`, `BADVERSION` or `NOTEMPTY`. With `recursive` it takes several requests, goes
+   * on after a lost connection, and also deletes what other clients create below the node meanwhile.
+   */
+  delete(path: string, options?: DeleteOptions): Promise<void> {
+    if (options?.recursive === true) return this.#deleteSubtree(path, options);
+    // The text "false", as from an environment variable, must not delete a subtree.
+    if (options?.recursive) warnOnce('delete ignores the option "recursive", because it is neither true nor false.');
+    return this.#calls.request("delete", path, options, CALL_OPTIONS.delete, () =>
+      operations.remove(path, options?.version),
+    );
   }
 
   /** The node's stat, or null if it is missing. `watch` fires when it is created, deleted or its data is set. */
   exists(path: string, options?: WatchOption): Promise<Stat | null> {
-    return this.#call(() => operations.exists(path, options?.watch), options);
+    return this.#calls.request("exists", path, options, CALL_OPTIONS.watch, () =>
+      operations.exists(path, options?.watch),
+    );
   }
 
   /** The node's data and stat. `watch` fires on a set or delete. Rejects with `NONODE`, and then sets no watch. */
-  getData(path: string, options?: WatchOption): Promise<NodeData> {
-    return this.#call(() => operations.getData(path, options?.watch), options);
+  getData(path: string, options: WatchOption & AsText): Promise<NodeData<string>>;
+  /** As above, with the data as bytes. */
+  getData(path: string, options?: WatchOption): Promise<NodeData<Bytes>>;
+  getData(path: string, options?: WatchOption & EncodingOption): Promise<NodeData<Bytes | string>> {
+    return this.#calls.request("getData", path, options, CALL_OPTIONS.watchData, () =>
+      this.#decoded(operations.getData(path, options?.watch), options),
+    );
   }
 
   /** Replaces the node's data and resolves with the new stat. Rejects with `NONODE` or `BADVERSION`. */
   setData(path: string, data: Data, options?: VersionOption): Promise<Stat> {
-    return this.#call(() => operations.setData(path, data, options?.version), options);
+    return this.#calls.request("setData", path, options, CALL_OPTIONS.version, () =>
+      operations.setData(path, data, options?.version),
+    );
   }
 
   /** The node's ACL and stat. Rejects with `NONODE`. */
   getACL(path: string, options?: CallOptions): Promise<NodeAcl> {
-    return this.#call(() => operations.getACL(path), options);
+    return this.#calls.request("getACL", path, options, CALL_OPTIONS.call, () => operations.getACL(path));
   }
 
   /**
    * Replaces the ACL. `version` is compared with `stat.aversion`. Rejects with `NONODE`, `BADVERSION` or `INVALIDACL`.
    */
   setACL(path: string, acl: readonly Acl[], options?: VersionOption): Promise<Stat> {
-    return this.#call(() => operations.setACL(path, acl, options?.version), options);
+    return this.#calls.request("setACL", path, options, CALL_OPTIONS.version, () =>
+      operations.setACL(path, acl, options?.version),
+    );
   }
 
   /** The children's names, unordered. `watch` fires when they change or the node is deleted. Rejects with `NONODE`. */
   getChildren(path: string, options?: WatchOption): Promise<string[]> {
-    return this.#call(() => operations.getChildren(path, options?.watch), options);
+    return this.#calls.request("getChildren", path, options, CALL_OPTIONS.watch, () =>
+      operations.getChildren(path, options?.watch),
+    );
   }
 
   /** As `getChildren`, and also returns the parent's stat. */
   getChildren2(path: string, options?: WatchOption): Promise<NodeChildren> {
-    return this.#call(() => operations.getChildren2(path, options?.watch), options);
+    return this.#calls.request("getChildren2", path, options, CALL_OPTIONS.watch, () =>
+      operations.getChildren2(path, options?.watch),
+    );
   }
 
   /** Counts the descendants at any depth. Rejects with `NONODE`. */
   getAllChildrenNumber(path: string, options?: CallOptions): Promise<number> {
-    return this.#call(() => operations.getAllChildrenNumber(path), options);
+    return this.#calls.request("getAllChildrenNumber", path, options, CALL_OPTIONS.call, () =>
+      operations.getAllChildrenNumber(path),
+    );
   }
 
   /** This session's ephemeral nodes whose path begins with `prefix`. */
   getEphemerals(prefix?: string, options?: CallOptions): Promise<string[]> {
-    return this.#call(() => operations.getEphemerals(prefix), options);
+    return this.#calls.request("getEphemerals", prefix, options, CALL_OPTIONS.call, () =>
+      operations.getEphemerals(prefix),
+    );
   }
 
   /** Waits until the server has applied all that the leader had committed, so that the next read is not stale. */
   sync(path: string, options?: CallOptions): Promise<void> {
-    return this.#call(() => operations.sync(path), options);
+    return this.#calls.request("sync", path, options, CALL_OPTIONS.call, () => operations.sync(path));
   }
 
   /** Applies all of `writes` atomically, or none: a failed operation rejects with a {@link TransactionError}. */
   multi(writes: readonly WriteOperation[], options?: CallOptions): Promise<WriteResult[]> {
-    return this.#call(() => multi(writes), options);
+    return this.#calls.request("multi", undefined, options, CALL_OPTIONS.call, () => multi(writes));
   }
 
   /** Several reads in one request; each succeeds or fails alone. */
-  multiRead(reads: readonly ReadOperation[], options?: CallOptions): Promise<ReadResult[]> {
-    return this.#call(() => multiRead(reads), options);
+  multiRead(reads: readonly ReadOperation[], options: CallOptions & AsText): Promise<ReadResult<string>[]>;
+  /** As above, with the data as bytes. */
+  multiRead(reads: readonly ReadOperation[], options?: CallOptions): Promise<ReadResult<Bytes>[]>;
+  multiRead(
+    reads: readonly ReadOperation[],
+    options?: CallOptions & EncodingOption,
+  ): Promise<ReadResult<Bytes | string>[]> {
+    return this.#calls.request("multiRead", undefined, options, CALL_OPTIONS.data, () =>
+      this.#decoded(multiRead(reads), options),
+    );
   }
 
   /** Starts a builder for `multi`. Nothing is sent before its `commit`. */
@@ -231,7 +292,9 @@ export class ZooKeeper {
    * `persistentRecursive` also covers all descendants, but reports no `nodeChildrenChanged`. Needs ZooKeeper 3.6.
    */
   addWatch(path: string, mode: AddWatchMode, listener: WatchListener, options?: CallOptions): Promise<void> {
-    return this.#call(() => operations.addWatch(path, mode, listener), options);
+    return this.#calls.request("addWatch", path, options, CALL_OPTIONS.call, () =>
+      operations.addWatch(path, mode, listener),
+    );
   }
 
   /** Removes the watches of `listener` on `path`. Rejects with `NOWATCHER` if it has none of this type. */
@@ -257,32 +320,42 @@ export class ZooKeeper {
    * survives reconnects and ends on `close`. It throws `SESSIONEXPIRED`, the signal's reason, or a read's error, such
    * as `NOAUTH`.
    */
-  watch(path: string, { signal }: CallOptions = {}): AsyncIterableIterator<Stat | null, undefined> {
+  watch(path: string, options?: CallOptions): AsyncIterableIterator<Stat | null, undefined> {
+    warnOfUnknownOptions("watch", options, CALL_OPTIONS.call);
     return this.#follow<Stat>(
       path,
-      signal,
-      (options) => this.exists(path, options),
+      options?.signal,
+      (each) => this.exists(path, each),
       (stat) => stat.mzxid,
     );
   }
 
   /** As {@link ZooKeeper.watch}, with the node's data. */
-  watchData(path: string, { signal }: CallOptions = {}): AsyncIterableIterator<NodeData | null, undefined> {
-    const read = this.#orMissing(path, (options) => this.getData(path, options));
-    return this.#follow(path, signal, read, ({ stat }) => stat.mzxid);
+  watchData(path: string, options: CallOptions & AsText): AsyncIterableIterator<NodeData<string> | null, undefined>;
+  /** As above, with the data as bytes. */
+  watchData(path: string, options?: CallOptions): AsyncIterableIterator<NodeData<Bytes> | null, undefined>;
+  watchData(
+    path: string,
+    options?: CallOptions & EncodingOption,
+  ): AsyncIterableIterator<NodeData<Bytes | string> | null, undefined> {
+    warnOfUnknownOptions("watchData", options, CALL_OPTIONS.data);
+    const text = { encoding: options?.encoding } as AsText;
+    const read = this.#orMissing(path, (each) => this.getData(path, { ...each, ...text }));
+    return this.#follow(path, options?.signal, read, ({ stat }) => stat.mzxid);
   }
 
   /** As {@link ZooKeeper.watch}, yielding the children's names whenever one is added or removed. */
-  watchChildren(path: string, { signal }: CallOptions = {}): AsyncIterableIterator<NodeChildren | null, undefined> {
-    const read = this.#orMissing(path, (options) => this.getChildren2(path, options));
-    return this.#follow(path, signal, read, ({ stat }) => stat.pzxid);
+  watchChildren(path: string, options?: CallOptions): AsyncIterableIterator<NodeChildren | null, undefined> {
+    warnOfUnknownOptions("watchChildren", options, CALL_OPTIONS.call);
+    const read = this.#orMissing(path, (each) => this.getChildren2(path, each));
+    return this.#follow(path, options?.signal, read, ({ stat }) => stat.pzxid);
   }
 
   /** Adds credentials to this and all later connections. If they are refused, the client ends with `AUTHFAILED`. */
   addAuth(scheme: string, auth: Data, options?: CallOptions): Promise<void> {
-    return this.#promise(options, (completion) => {
+    return this.#calls.promise("addAuth", undefined, options, CALL_OPTIONS.call, (completion) => {
       const credentials = credentialsOf(scheme, auth);
-      this.#run(completion, undefined, (cx) => this.#client.addCredentials(cx, credentials, completion));
+      this.#calls.run(completion, undefined, (cx) => this.#client.addCredentials(cx, credentials, completion));
     });
   }
 
@@ -296,50 +369,63 @@ export class ZooKeeper {
    * calls in flight reject with `CONNECTIONLOSS`. The chroot may be left out, but cannot change.
    */
   updateServerList(hosts: string): Promise<void> {
-    return this.#promise(undefined, (completion) => {
+    return this.#calls.promise("updateServerList", undefined, undefined, CALL_OPTIONS.call, (completion) => {
       const { servers, chroot } = parseConnectString(hosts);
       if (hosts.includes("/") && chroot !== this.#chroot)
         throw badArguments(`the chroot cannot change from ${this.#chroot} to ${chroot}`);
-      this.#run(completion, undefined, (cx) => this.#client.updateServers(cx, servers, completion));
+      const all = this.#membership?.given(servers) ?? servers;
+      this.#calls.run(completion, undefined, (cx) => this.#client.updateServers(cx, all, completion));
     });
   }
 
   /** The identities that the server has authenticated for this connection. */
   whoAmI(options?: CallOptions): Promise<ClientInfo[]> {
-    return this.#call(() => operations.whoAmI(), options);
+    return this.#calls.request("whoAmI", undefined, options, CALL_OPTIONS.call, () => operations.whoAmI());
   }
 
   /** Reads `/zookeeper/config`, the ensemble's configuration, regardless of the chroot. */
-  getConfig(options?: WatchOption): Promise<NodeData> {
-    return this.#call(() => operations.getConfig(options?.watch), options);
+  getConfig(options: WatchOption & AsText): Promise<NodeData<string>>;
+  /** As above, with the data as bytes. */
+  getConfig(options?: WatchOption): Promise<NodeData<Bytes>>;
+  getConfig(options?: WatchOption & EncodingOption): Promise<NodeData<Bytes | string>> {
+    return this.#calls.request("getConfig", CONFIG_NODE, options, CALL_OPTIONS.watchData, () =>
+      this.#decoded(operations.getConfig(options?.watch), options),
+    );
   }
 
   /**
    * Changes the membership and resolves with the new configuration. Rejects with `RECONFIGDISABLED`,
    * `RECONFIGINPROGRESS`, `NEWCONFIGNOQUORUM` or `BADVERSION`.
    */
-  reconfig(options: ReconfigOptions & CallOptions): Promise<NodeData> {
-    return this.#call(() => operations.reconfig(options), options);
+  reconfig(options: ReconfigOptions & CallOptions & AsText): Promise<NodeData<string>>;
+  /** As above, with the data as bytes. */
+  reconfig(options: ReconfigOptions & CallOptions): Promise<NodeData<Bytes>>;
+  reconfig(options: ReconfigOptions & CallOptions & EncodingOption): Promise<NodeData<Bytes | string>> {
+    return this.#calls.request("reconfig", CONFIG_NODE, options, CALL_OPTIONS.reconfig, () =>
+      this.#decoded(operations.reconfig(options), options),
+    );
   }
 
   /**
    * Closes the session after the calls already made, which deletes its ephemeral nodes. While disconnected it resolves
-   * at once, and the nodes stay until the session expires. It is safe to call twice.
+   * at once, and the nodes stay until the session expires. It is safe to call twice. If `signal` aborts first, the client
+   * drops its connection without waiting for the server, and this rejects with the signal's reason.
    */
-  close(): Promise<void> {
-    return new Promise((resolve, reject) => {
+  close(options?: Pick<CallOptions, "signal">): Promise<void> {
+    warnOfUnknownOptions("close", options, { signal: true });
+    const signal = usableSignal("close", options);
+    const closed = new Promise<void>((resolve, reject) => {
       if (isFinal(this.state)) return resolve();
-      if (!this.over) this.#notifyClosing();
-      this.#host.run((cx) => this.#client.close(cx, { resolve, reject }));
+      if (!this.over) this.#lifecycle.closing.drain();
+      const giveUp = (): void => {
+        reject(signal!.reason as Error);
+        this.#abandon();
+      };
+      if (signal?.aborted === true) return giveUp();
+      const stop = signal ? this.#calls.aborts.on(signal, giveUp) : undefined;
+      this.#host.run((cx) => this.#client.close(cx, { resolve: () => resolve(stop?.()), reject }));
     });
-  }
-
-  /** Each listener once: it may close the client as well. */
-  #notifyClosing(): void {
-    for (const listener of this.#closeListeners) {
-      this.#closeListeners.delete(listener);
-      atOnce(listener);
-    }
+    return closed.then(undefined, rethrowToCaller);
   }
 
   /** {@link ZooKeeper.close}, for `await using zk = await connect(…)`. */
@@ -347,16 +433,50 @@ export class ZooKeeper {
     return this.close();
   }
 
-  #call<T>(build: () => Operation<T>, options?: CallOptions): Promise<T> {
-    return this.#promise<T>(options, (completion) => {
-      const operation = build();
-      if (options?.retry ?? this.#retry) submitRepeatedly(this.#repeater, operation, completion);
-      else this.#submit(operation, completion);
-    });
+  #abandon(): void {
+    if (!isFinal(this.state)) this.#host.run((cx) => this.#client.abandon(cx));
   }
 
-  #submit<T>(operation: Operation<T>, completion: Completion<T>): void {
-    this.#run(completion, operation.path, (cx) => this.#client.submit(cx, operation, completion));
+  #decoded<T>(operation: Operation<unknown>, options: EncodingOption | undefined): Operation<T> {
+    return decoded(operation, decoderOf(options?.encoding) ?? this.#toBuffer);
+  }
+
+  #create<T>(
+    method: string,
+    path: string,
+    data: Data | undefined,
+    options: CreateCallOptions | undefined,
+    build: (path: string, data: Data | undefined, options: CreateCallOptions | undefined) => Operation<T>,
+  ): Promise<T> {
+    const request = (each: () => Operation<T>): Promise<T> =>
+      this.#calls.request(method, path, options, CALL_OPTIONS.create, each);
+    if (!options?.recursive) return request(() => build(path, data, options));
+    let operation: Operation<T> | undefined;
+    return createWithParents(this, path, options, () =>
+      request(() => (operation ??= encodedOnce({ ...build(path, data, options), recursive: true }))),
+    );
+  }
+
+  async #deleteSubtree(path: string, options: DeleteOptions): Promise<void> {
+    warnOfUnknownOptions("delete", options, CALL_OPTIONS.delete);
+    await deleteSubtree(this, path, { signal: options.signal, version: options.version });
+  }
+
+  /** Runs until the client ends. */
+  async #followReconfig(membership: Membership): Promise<void> {
+    const read: Followed<NodeData<string>>["read"] = (each) => this.getConfig({ ...each, encoding: "utf8" });
+    // Every read counts as a change, since `membership` compares the members themselves.
+    let reads = 0;
+    try {
+      for await (const config of this.#follow(CONFIG_NODE, undefined, read, () => ++reads)) {
+        const servers = membership.configured(config?.data ?? "");
+        if (servers === undefined || this.over) continue;
+        this.#host.log?.("info", "the members have changed", { servers: servers.join() });
+        this.#host.run((cx) => this.#client.updateServers(cx, servers, { resolve() {}, reject() {} }));
+      }
+    } catch (error) {
+      if (!this.over) warnOnce(`The client no longer follows reconfigurations: ${(error as Error).message}`);
+    }
   }
 
   #removeWatches(
@@ -365,37 +485,20 @@ export class ZooKeeper {
     only: { readonly listener: WatchListener } | undefined,
     options: CallOptions | undefined,
   ): Promise<void> {
-    return this.#promise<void>(options, (completion) => {
-      requirePath(path);
-      requireWatcherType(type, path);
-      if (only !== undefined) operations.requireListener(only.listener, path);
-      this.#run(completion, path, (cx) => this.#client.removeWatches(cx, path, type, only?.listener, completion));
-    });
-  }
-
-  /** A throw in `begin` means a bad argument, and rejects the promise. */
-  #promise<T>(options: CallOptions | undefined, begin: (completion: Completion<T>) => void): Promise<T> {
-    return new Promise<T>((resolve, reject) => {
-      requireOptions(options);
-      const signal = options?.signal;
-      if (signal === undefined) return begin({ resolve, reject });
-      if (signal.aborted) return reject(signal.reason as Error);
-      const completion = this.#aborts.completion(signal, { resolve, reject });
-      try {
-        begin(completion);
-      } catch (error) {
-        // This also unsubscribes from the signal.
-        completion.reject(error as ZooKeeperError);
-      }
-    });
-  }
-
-  #run(completion: Completion<never>, path: string | undefined, f: (cx: Context) => void): void {
-    // The host of a client that has ended is closed and runs nothing.
-    const refusal = this.#client.refusal(path);
-    // Yield first, or a caller that retries in a loop would starve the event loop.
-    if (refusal !== undefined) this.#host.yield(() => completion.reject(refusal));
-    else this.#host.run(f);
+    return this.#calls.promise<void>(
+      only === undefined ? "removeAllWatches" : "removeWatches",
+      path,
+      options,
+      CALL_OPTIONS.call,
+      (completion) => {
+        requirePath(path);
+        requireWatcherType(type, path);
+        if (only !== undefined) operations.requireListener(only.listener, path);
+        this.#calls.run(completion, path, (cx) =>
+          this.#client.removeWatches(cx, path, type, only?.listener, completion),
+        );
+      },
+    );
   }
 
   #follow<T>(
@@ -411,7 +514,7 @@ export class ZooKeeper {
       // Refused when the watch has been used up, or the client has ended.
       forget: (watch) => void this.removeWatches(path, watch).catch(() => {}),
       signal,
-      onAbort: (f) => (signal === undefined ? () => {} : this.#aborts.on(signal, f)),
+      onAbort: (f) => (signal === undefined ? () => {} : this.#calls.aborts.on(signal, f)),
     });
   }
 
@@ -428,60 +531,4 @@ export class ZooKeeper {
       }
     };
   }
-
-  #onState(state: ClientState): void {
-    for (const listener of this.#stateListeners) {
-      // An earlier listener may have unsubscribed this one.
-      later(() => this.#stateListeners.has(listener) && listener(state));
-    }
-    if (isFinal(state)) this.#host.close();
-  }
-}
-
-/** Collects operations for one atomic `multi`. Get one from {@link ZooKeeper.transaction}. */
-export class Transaction {
-  readonly #operations: WriteOperation[] = [];
-  readonly #commit: ZooKeeper["multi"];
-
-  constructor(commit: ZooKeeper["multi"]) {
-    this.#commit = commit;
-  }
-
-  /** Adds a create. */
-  create(path: string, data: Data = null, options: CreateOptions = {}): this {
-    return this.#add({ ...options, type: "create", path, data }, options);
-  }
-  /** Adds a delete. */
-  delete(path: string, options?: VersionOption): this {
-    return this.#add({ type: "delete", path, version: options?.version }, options);
-  }
-  /** Adds a write of the node's data. */
-  setData(path: string, data: Data, options?: VersionOption): this {
-    return this.#add({ type: "setData", path, data, version: options?.version }, options);
-  }
-  /** Adds a condition: the transaction fails unless the node exists, with `version` if that is given. */
-  check(path: string, options?: VersionOption): this {
-    return this.#add({ type: "check", path, version: options?.version }, options);
-  }
-
-  /** Sends the operations and resolves with their results in order. Rejects as {@link ZooKeeper.multi}. */
-  commit(options?: CallOptions): Promise<WriteResult[]> {
-    return this.#commit(this.#operations, options);
-  }
-
-  #add(operation: WriteOperation, options: CreateOptions | VersionOption | undefined): this {
-    requireOptions(options, operation.path);
-    this.#operations.push(operation);
-    return this;
-  }
-}
-
-/** Runs `f` as a microtask. A throw becomes an unhandled rejection. */
-function later(f: () => void): void {
-  void Promise.resolve().then(f);
-}
-
-/** As {@link later}, but now. */
-function atOnce(f: () => void): void {
-  void new Promise<void>((resolve) => resolve(f()));
 }

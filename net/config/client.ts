@@ -11,6 +11,7 @@ import type { ConfigDraft, TlsSettings } from "./rows.ts";
 import { systemProperties, withoutPrefix } from "./system-properties.ts";
 import type { Environment } from "./system-properties.ts";
 import { flag } from "./values.ts";
+import type { ClientTlsOptions } from "../client-dialling.ts";
 
 type Lookup<T> = (key: string) => T;
 
@@ -18,7 +19,7 @@ type Lookup<T> = (key: string) => T;
 export function readClientConfig(
   file: string | undefined,
   env: Environment,
-): Pick<ConnectOptions, "tls" | "saslMechanism"> {
+): Pick<ConnectOptions, "saslMechanism"> & { readonly tls?: ClientTlsOptions | undefined } {
   const read = parseProperties(file === undefined ? "" : readTextFile(file));
   if (read.kind === "malformed") throw new StartError(`${file}:${read.line}: ${read.reason}`, ExitCode.invocation);
   const flags = systemProperties(env, ["CLIENT_JVMFLAGS", "JVMFLAGS"]);
@@ -43,7 +44,7 @@ export function readClientConfig(
   };
 }
 
-function tlsOf(get: Lookup<string | undefined>, where: Lookup<string>): ConnectOptions["tls"] {
+function tlsOf(get: Lookup<string | undefined>, where: Lookup<string>): ClientTlsOptions | undefined {
   let secure = false;
   // As zkCli does, the shell checks a server against the default CA list if it has no trust store.
   const settings: TlsSettings = { trustSystemCAs: true };

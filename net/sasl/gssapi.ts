@@ -2,8 +2,8 @@
  * The system's MIT Kerberos library (RFC 2744), called through the optional package koffi. All cryptography is the
  * library's, and every call blocks. The package `kerberos` cannot be used: its server side lacks the wrap and unwrap that SASL needs.
  */
-import { createRequire } from "node:module";
 import type * as Koffi from "koffi";
+import { requirePackage } from "../package-files.ts";
 
 /** An opaque pointer in a cell that C can write to. */
 type Handle = [unknown];
@@ -19,7 +19,7 @@ const Usage = { initiate: 1, accept: 2 } as const;
 const FLAGS = 2 | 8 | 32;
 
 class Library {
-  readonly #koffi = createRequire(import.meta.url)("koffi") as typeof Koffi;
+  readonly #koffi = requirePackage("koffi") as typeof Koffi;
   readonly #functions = new Map<string, (...args: unknown[]) => number>();
 
   constructor() {

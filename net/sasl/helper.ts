@@ -4,11 +4,10 @@
  */
 import { fork } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
-import { createRequire } from "node:module";
 import type { Socket } from "node:net";
-import path from "node:path";
 import { EMPTY_TOKEN, STEP_PENDING } from "../../core/protocol/sasl.ts";
 import { standardErrorQueue } from "../log-output.ts";
+import { packageFile } from "../package-files.ts";
 import type { GssExchange, GssResult, GssRole } from "./gssapi-exchanges.ts";
 
 export interface HelperRequest {
@@ -74,9 +73,10 @@ class Helper {
   readonly #queues = new Map<string, Step[]>();
 
   constructor() {
-    // Through the package's name, because this module may run from the sources or from a bundle.
-    const root = path.dirname(createRequire(import.meta.url).resolve("vivarium/package.json"));
-    this.#child = fork(path.join(root, "dist/net/sasl/helper-main.js"), {
+    const program = packageFile("dist/net/sasl/helper-main.js");
+    if (program === undefined)
+      throw new Error("a bundle does not contain it; install the packages vivarium-client and koffi beside the bundle");
+    this.#child = fork(program, {
       execArgv: [],
       serialization: "advanced",
       // Inheriting a pipe makes it blocking for this process too, and with 2>&1 that is the log.

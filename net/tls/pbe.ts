@@ -1,7 +1,7 @@
 /** Password-based decryption of the parts of a PKCS #12 file. */
 import { createDecipheriv, pbkdf2Sync } from "node:crypto";
-import { createRequire } from "node:module";
 import type * as Forge from "node-forge";
+import { requirePackage } from "../package-files.ts";
 import { child, children, objectIdentifier, octets, Tag, tagOf } from "./der.ts";
 import type { Element } from "./der.ts";
 
@@ -57,12 +57,20 @@ function decryptPbes2(parameters: Element, bytes: Buffer, password: string): Buf
 
 /** With node-forge: Node has neither this key derivation nor, without a start-up flag, RC2. */
 function decryptLegacy(scheme: string, parameters: Element, bytes: Buffer, password: string): Buffer | undefined {
-  const { pbe, util } = createRequire(import.meta.url)("node-forge") as typeof Forge & {
+  const { pbe, util } = loadForge(scheme) as typeof Forge & {
     pbe: { getCipher(scheme: string, parameters: Element, password: string): Forge.cipher.BlockCipher };
   };
   const cipher = pbe.getCipher(scheme, parameters, password);
   cipher.update(util.createBuffer(bytes.toString("latin1")));
   return cipher.finish() ? Buffer.from(cipher.output.getBytes(), "latin1") : undefined;
+}
+
+function loadForge(scheme: string): unknown {
+  try {
+    return requirePackage("node-forge");
+  } catch {
+    throw new UnsupportedAlgorithm(`${scheme}, unless the package node-forge is installed beside the bundle`);
+  }
 }
 
 function lookUp<T>(table: Readonly<Record<string, T>>, algorithm: Element): T {

@@ -133,3 +133,17 @@ test("a recursive watch misses no event while another watch of its path is remov
   expect(heard).toEqual(["nodeCreated /both/x"]);
   await zk.close();
 });
+
+test("recursive calls create parents and delete a subtree, despite lost replies", async () => {
+  const link = await LossyProxy.to(server.port);
+  const zk = await connect(`127.0.0.1:${link.port}/root`, { reconnectDelayMax: 5 });
+  const created = await zk.create2("/a/b/n-", "", { recursive: true, mode: "ephemeral_sequential" });
+  expect(created.path).toBe("/a/b/n-0000000000");
+  await expect(zk.delete("/a", { recursive: true, version: 1 })).rejects.toMatchObject({ code: "BADVERSION" });
+  await expect(other.delete("/zookeeper", { recursive: true })).rejects.toMatchObject({ code: "BADARGUMENTS" });
+  link.loseAnswerTo("/a/b/n-");
+  await zk.delete("/", { recursive: true, version: 0 });
+  expect([link.cuts, await other.exists("/root")]).toEqual([1, null]);
+  await zk.close();
+  link.close();
+});

@@ -84,9 +84,9 @@ test("the client resolves a host name at every attempt, and so finds a server th
 
 test("the client tries all addresses of a name, also if one accepts connections and stays silent", async () => {
   // Nothing listens on the first.
-  await client(`zk.example:${port}`, names("127.0.0.9", "127.0.0.1"));
+  await client(`zk.example:${port}`, { lookup: names("127.0.0.9", "127.0.0.1").lookup });
   await silentServer("127.0.0.8", port);
-  const options = { ...names("127.0.0.8", "127.0.0.1"), sessionTimeout: 1500, connectTimeout: 10_000 };
+  const options = { lookup: names("127.0.0.8", "127.0.0.1").lookup, sessionTimeout: 1500, connectTimeout: 10_000 };
   await Promise.all([client(`zk.example:${port}`, options), client(`zk.example:${port}`, options)]);
 }, 20_000);
 
@@ -240,7 +240,7 @@ test("when no server can be reached, the error says why", async () => {
       (error: Error) => error.message,
     );
   };
-  expect(await failure("zk.example", names())).toBe(
+  expect(await failure("zk.example", { lookup: names().lookup })).toBe(
     "CONNECTIONLOSS: no server could be reached in time; the server cannot be reached: nobody is called zk.example",
   );
   expect(await failure("127.0.0.1:1")).toContain("the server refused the connection: connect ECONNREFUSED 127.0.0.1:1");

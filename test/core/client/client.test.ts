@@ -159,7 +159,8 @@ test("client: an unsent call fails as not executed once every server has been tr
   bench.establish();
   bench.drop();
   const call = bench.call(create("/a"));
-  for (let i = 0; i < 3; i++) {
+  // Two attempts without delay, and then one for each server.
+  for (let i = 0; i < 5; i++) {
     expect(call.settled).toBe(false);
     bench.advance(1000);
     bench.drop("refused");

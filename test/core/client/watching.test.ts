@@ -501,3 +501,15 @@ test("client watches: closing the client sends every watch one end event", () =>
     "r: none closed",
   ]);
 });
+
+test("client watches: a watch that the server refuses rejects with the limit's name, and never fires", () => {
+  const bench = watching();
+  const calls = [bench.call(exists("/x", bench.listener("x"))), bench.call(exists("/x"))];
+  bench.deliver(joined(reply(6, 60, Code.SYSTEMERROR), reply(7, 60, Code.SYSTEMERROR)));
+  expect(calls.map(({ error }) => error?.message)).toEqual([
+    expect.stringMatching(/^SYSTEMERROR for \/x: the watch was not set.*maxWatchesPerConnection$/),
+    "SYSTEMERROR for /x",
+  ]);
+  bench.deliver(joined(notification("nodeCreated", "/x"), notification("nodeCreated", "/e")));
+  expect(bench.log).toEqual(["e: nodeCreated /e"]);
+});

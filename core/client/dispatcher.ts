@@ -1,0 +1,120 @@
+/** Turns the calls of a {@link ZooKeeper} into events of its state machine, and their outcomes into promises. */
+import type { Context } from "../actor.ts";
+import { warnOfUnknownOptions } from "../base/warnings.ts";
+import type { OptionNames } from "../base/warnings.ts";
+import { Aborts } from "./aborting.ts";
+import type { Completion } from "./calls.ts";
+import type { Client } from "./client.ts";
+import { later, Pending, restack, runIn } from "./delivery.ts";
+import { requireOptions } from "./errors.ts";
+import type { ZooKeeperError } from "./errors.ts";
+import type { ClientHost, InContext } from "./host.ts";
+import type { Operation } from "./operations.ts";
+import type { CallOptions } from "./options.ts";
+import { submitRepeatedly } from "./repeating.ts";
+import type { Repeater } from "./repeating.ts";
+import type { ZooKeeper } from "./zookeeper.ts";
+
+export class Dispatcher {
+  readonly aborts: Aborts = new Aborts();
+  readonly #zk: ZooKeeper;
+  readonly #client: Client;
+  readonly #host: ClientHost;
+  readonly #retry: boolean;
+  readonly #repeater: Repeater;
+
+  constructor(zk: ZooKeeper, client: Client, host: ClientHost, retry: boolean) {
+    this.#zk = zk;
+    this.#client = client;
+    this.#host = host;
+    this.#retry = retry;
+    this.#repeater = { client, submit: (operation, each) => this.#submit(operation, each), later };
+  }
+
+  /** Sends the request that `build` returns. */
+  request<T>(
+    method: string,
+    path: string | undefined,
+    options: CallOptions | undefined,
+    known: OptionNames<CallOptions>,
+    build: () => Operation<T>,
+  ): Promise<T> {
+    return this.#start(method, path, options, known, build, this.#send);
+  }
+
+  /** Runs `begin`, which settles the completion that it is given. */
+  promise<T>(
+    method: string,
+    path: string | undefined,
+    options: CallOptions | undefined,
+    known: OptionNames<CallOptions>,
+    begin: (completion: Completion<T>) => void,
+  ): Promise<T> {
+    return this.#start<T, undefined>(method, path, options, known, undefined, begin);
+  }
+
+  /** A throw in `begin` means a bad argument, and rejects the promise. `work` is passed on, to save a closure per call. */
+  #start<T, Work>(
+    method: string,
+    path: string | undefined,
+    options: CallOptions | undefined,
+    known: OptionNames<CallOptions>,
+    work: Work,
+    begin: (completion: Completion<T>, work: Work, options: CallOptions | undefined) => void,
+  ): Promise<T> {
+    const pending = new Pending<T>(this, this.#observe(method, path));
+    let completion: Completion<T> = pending;
+    try {
+      if (options !== undefined) completion = this.#abortable(completion, options);
+      begin(completion, work, options);
+      if (options !== undefined) warnOfUnknownOptions(method, options, known);
+    } catch (error) {
+      // oxlint-disable-next-line typescript/unbound-method -- It only names a stack frame.
+      restack(error, this.#start);
+      // This also unsubscribes from the signal.
+      completion.reject(error as ZooKeeperError);
+    }
+    return pending.promise;
+  }
+
+  #observe(method: string, path: string | undefined): ((failure?: { error: unknown }) => void) | undefined {
+    const ended = this.#host.callStarted?.(this.#zk, method, path);
+    return ended && inContext(this.#host.captureContext?.(), ended);
+  }
+
+  #abortable<T>(completion: Completion<T>, options: CallOptions): Completion<T> {
+    requireOptions(options);
+    const signal = options?.signal;
+    if (signal === undefined) return completion;
+    if (signal.aborted) throw signal.reason;
+    return this.aborts.completion(signal, completion);
+  }
+
+  readonly #send = <T>(
+    completion: Completion<T>,
+    build: () => Operation<T>,
+    options: CallOptions | undefined,
+  ): void => {
+    const operation = build();
+    if (operation.watch !== undefined) operation.watch.context = this.#host.captureContext?.();
+    if (options?.retry ?? this.#retry) submitRepeatedly(this.#repeater, operation, completion);
+    else this.#submit(operation, completion);
+  };
+
+  /** Runs `f` as an event, or rejects `completion` if the client has ended. */
+  run(completion: Completion<never>, path: string | undefined, f: (cx: Context) => void): void {
+    // The host of a client that has ended is closed and runs nothing.
+    const refusal = this.#client.refusal(path);
+    // Yield first, or a caller that retries in a loop would starve the event loop.
+    if (refusal !== undefined) this.#host.yield(() => completion.reject(refusal));
+    else this.#host.run(f);
+  }
+
+  #submit<T>(operation: Operation<T>, completion: Completion<T>): void {
+    this.run(completion, operation.path, (cx) => this.#client.submit(cx, operation, completion));
+  }
+}
+
+function inContext<T>(context: InContext | undefined, f: (argument?: T) => void): (argument?: T) => void {
+  return (argument) => runIn(context, () => f(argument));
+}

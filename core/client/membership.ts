@@ -1,0 +1,66 @@
+/** The servers of a client that follows reconfigurations (Curator: EnsembleTracker). */
+import type { Address } from "../actor.ts";
+import { warnOnce } from "../base/warnings.ts";
+
+const SERVER = /^server\.\d+=(\[[^\]]+\]|[^:]+):[^;]*(?:;(?:([^;]+):)?(\d+))?/;
+const WILDCARD = /^(0\.0\.0\.0|\[?[0:]+\]?)$/;
+const NO_ADDRESSES =
+  'The option "followReconfig" has no effect while /zookeeper/config lists no client addresses. ' +
+  'A server line gives one after a semicolon, as in "server.1=zk1:2888:3888;2181".';
+
+/**
+ * The client addresses in the text of `/zookeeper/config`, whose lines are `server.N=host:port:port:role;[host:]port`.
+ * `port` replaces the listed ports. A member without either, or with no host but a wildcard, is left out.
+ */
+function membersIn(config: string, port?: string): Address[] {
+  return config.split("\n").flatMap((line) => {
+    const [, peerHost, clientHost, clientPort] = SERVER.exec(line.trim()) ?? [];
+    if (peerHost === undefined || (port ?? clientPort) === undefined) return [];
+    const host = clientHost === undefined || WILDCARD.test(clientHost) ? peerHost : clientHost;
+    // The client would dial its own machine.
+    if (WILDCARD.test(host)) return [];
+    return `${host.includes(":") && !host.startsWith("[") ? `[${host}]` : host}:${port ?? clientPort}` as Address;
+  });
+}
+
+/**
+ * The members, and those servers of the connect string that were never listed as members. These may be the only way to
+ * reach the ensemble, as behind a load balancer or NAT.
+ */
+export class Membership {
+  readonly #secure: boolean;
+  #given: readonly Address[];
+  #others: readonly Address[];
+  #members: readonly Address[] = [];
+
+  /** With `secure`, every member is assumed to have the TLS port of the first server given. */
+  constructor(given: readonly Address[], secure: boolean) {
+    this.#secure = secure;
+    this.#given = given;
+    this.#others = given;
+  }
+
+  /** The servers after a new connect string. */
+  given(servers: readonly Address[]): Address[] {
+    this.#given = servers;
+    this.#others = servers;
+    return this.#servers();
+  }
+
+  /** The servers after a new configuration. Undefined if it changes nothing, or lists no client address. */
+  configured(config: string): Address[] | undefined {
+    const port = this.#secure ? this.#given[0]!.split(":").at(-1) : undefined;
+    // An SRV record has no port, and lists the servers itself.
+    if (port === "0") return undefined;
+    const members = membersIn(config, port);
+    if (members.length === 0 && /^server\./m.test(config)) warnOnce(NO_ADDRESSES);
+    if (members.length === 0 || members.join() === this.#members.join()) return undefined;
+    this.#members = members;
+    return this.#servers();
+  }
+
+  #servers(): Address[] {
+    this.#others = this.#others.filter((server) => !this.#members.includes(server));
+    return [...this.#members, ...this.#others];
+  }
+}

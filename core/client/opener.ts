@@ -1,0 +1,29 @@
+/**
+ * Gives `Sessions` the client that its `open` function makes, before the client has connected, so that it can report
+ * failed attempts and end them.
+ */
+import type { ZooKeeper } from "./zookeeper.ts";
+
+export type Opener = (zk: ZooKeeper) => void;
+
+/** The key of an {@link Opener} among a client's options. A symbol, so that it replaces no option of the application. */
+export const OPENER: unique symbol = Symbol.for("vivarium.opener");
+
+let current: Opener | undefined;
+
+/** Also passes `opener` the first client that `open` makes before it returns, since `open` may ignore its argument. */
+export function withOpener<T>(opener: Opener, open: () => T): T {
+  const outer = current;
+  current = opener;
+  try {
+    return open();
+  } finally {
+    current = outer;
+  }
+}
+
+export function notifyOpener(zk: ZooKeeper, options: object): void {
+  const opener = (Reflect.get(options, OPENER) as Opener | undefined) ?? current;
+  current = undefined;
+  opener?.(zk);
+}

@@ -1,0 +1,56 @@
+/** The option `followReconfig`. */
+import { expect, test } from "vitest";
+import type { Address } from "../../../core/actor.ts";
+import { Membership } from "../../../core/client/membership.ts";
+import { simulate } from "../../../testing/index.ts";
+import { warningsOf } from "../../support/warnings.ts";
+
+const CONFIG = `server.1=a:2888:3888:participant;0.0.0.0:2181
+server.2=[fd00::2]:2888:3888|b:2888:3888:observer;[::]:2182
+server.3=c:2888:3888:participant;front:2183
+server.4=d:2888:3888:participant;0:0:0:0:0:0:0:0:2184
+server.5=e:2888:3888:participant
+server.6=f:2888:3888:participant;2186
+server.7=0.0.0.0:2888:3888:participant;0.0.0.0:2187
+version=100000000`;
+
+test("membership: the servers are the members' client addresses, and those given that never were members", () => {
+  const membership = new Membership(["balancer:2181", "a:2181"] as Address[], false);
+  expect(membership.configured("")).toBeUndefined();
+  expect(membership.configured(CONFIG)).toEqual([
+    "a:2181",
+    "[fd00::2]:2182",
+    "front:2183",
+    "d:2184",
+    "f:2186",
+    "balancer:2181",
+  ]);
+  expect(membership.configured(CONFIG)).toBeUndefined();
+  expect(membership.configured("server.6=f:1:2:participant;2186")).toEqual(["f:2186", "balancer:2181"]);
+});
+
+test("membership: with TLS every member has the port of the connect string", () => {
+  const servers = new Membership(["a:2281"] as Address[], true).configured(CONFIG);
+  expect(servers).toEqual(["a", "[fd00::2]", "front", "d", "e", "f"].map((host) => `${host}:2281`));
+});
+
+test("membership: members without client addresses give a warning, and a standalone server gives none", async () => {
+  const membership = new Membership(["a:2181"] as Address[], false);
+  const configure = (config: string) => () => expect(membership.configured(config)).toBeUndefined();
+  expect(await warningsOf(configure(""))).toEqual([]);
+  expect(await warningsOf(configure("server.1=a:2888:3888:participant\nversion=0"))).toEqual([
+    expect.stringContaining('"followReconfig" has no effect'),
+  ]);
+});
+
+test("followReconfig: a client with a chroot leaves its only server when that is removed, and keeps its session", () =>
+  simulate({ runs: 1, faults: [], servers: 4, config: { reconfigEnabled: true, skipAcl: true } }, async (world) => {
+    const admin = await world.connect({ hosts: "server2", retry: true });
+    await admin.create("/app");
+    const zk = await world.connect({ hosts: "server1/app", followReconfig: true, retry: true });
+    await zk.create("/mine", "", { mode: "ephemeral" });
+    expect(zk.server).toBe("server1:2181");
+    await admin.reconfig({ leaving: [1] });
+    await world.until(() => zk.server !== undefined && zk.server !== "server1:2181");
+    expect(await zk.getEphemerals()).toEqual(["/mine"]);
+  }));
