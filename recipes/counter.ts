@@ -3,6 +3,7 @@ import type { Acl, NodeData, WriteOperation, ZooKeeper } from "../core/client/in
 import { createIfMissing, readCurrent } from "./plain-node.ts";
 import { Receipts } from "./receipts.ts";
 import { requireClient } from "./require.ts";
+import { warnOfUnknownOptions } from "../core/client/options.ts";
 
 /**
  * A shared integer, compatible with Curator's DistributedAtomicLong.
@@ -20,6 +21,7 @@ export class Counter {
   /** `path`: the node that holds the number, created with 0 when it is missing. */
   constructor(zk: ZooKeeper, path: string, options: { readonly acl?: readonly Acl[] | undefined } = {}) {
     requireClient(zk);
+    warnOfUnknownOptions("Counter", options, { acl: true });
     this.#zk = zk;
     this.#path = path;
     this.#acl = options.acl;

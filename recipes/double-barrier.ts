@@ -7,6 +7,7 @@ import type { OwnNode } from "./own-node.ts";
 import { childPath, nodeName } from "./paths.ts";
 import { requireClient, requireCount, signalOf } from "./require.ts";
 import { Signal, waitForChange, unlessAborted } from "./waiting.ts";
+import { warnOfUnknownOptions } from "../core/client/options.ts";
 
 const READY = "ready";
 
@@ -33,6 +34,7 @@ export class DoubleBarrier {
   constructor(zk: ZooKeeper, path: string, count: number, options: { readonly acl?: readonly Acl[] | undefined } = {}) {
     requireClient(zk);
     requireCount("count", count);
+    warnOfUnknownOptions("DoubleBarrier", options, { acl: true });
     this.#zk = zk;
     this.#path = path;
     this.#ready = childPath(path, READY);
@@ -45,7 +47,7 @@ export class DoubleBarrier {
    * entering. On abort it rejects with the signal's reason and removes its node.
    */
   async enter(options?: AcquireOptions): Promise<void> {
-    const signal = signalOf(options);
+    const signal = signalOf("DoubleBarrier.enter", options);
     if (this.#own !== undefined) throw new Error(`already inside ${this.#path}`);
     if (this.#entering) throw new Error(`already entering ${this.#path}`);
     let removed: Promise<void> | undefined;
@@ -68,7 +70,7 @@ export class DoubleBarrier {
    * inside. On abort it rejects with the signal's reason and leaves without waiting.
    */
   async leave(options?: AcquireOptions): Promise<void> {
-    const signal = signalOf(options);
+    const signal = signalOf("DoubleBarrier.leave", options);
     const own = this.#own;
     if (own === undefined) throw new Error(`not inside ${this.#path}`);
     this.#own = undefined;

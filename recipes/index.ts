@@ -17,6 +17,7 @@ export type { LatchOptions } from "./leader-latch.ts";
 export type { QueuedLock } from "./queued-lock.ts";
 export type { AcquireOptions, Lock } from "./lock.ts";
 export { Mutex } from "./mutex.ts";
+export type { MutexOptions } from "./mutex.ts";
 export type { NodeOptions } from "./own-node.ts";
 export { PersistentNode } from "./persistent-node.ts";
 export type { PersistentNodeOptions } from "./persistent-node.ts";
@@ -28,7 +29,7 @@ export type { DiscoveryOptions, Registration, ServicesOptions } from "./service-
 export type { ServiceInstance, UriSpec } from "./service-instance.ts";
 export { LostError } from "./session-lease.ts";
 export { Sessions } from "./sessions.ts";
-export type { Carried, OpenSession } from "./sessions.ts";
+export type { Carried, OpenSession, SessionsOptions } from "./sessions.ts";
 export { SharedValue } from "./shared-value.ts";
 export type { SharedValueOptions } from "./shared-value.ts";
 export { TreeCache } from "./tree-cache.ts";

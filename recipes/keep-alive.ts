@@ -4,12 +4,14 @@ import { acrossSessions, requireSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
 import { unlessAborted } from "./waiting.ts";
 import type { Signal } from "./waiting.ts";
+import { onOutage } from "./outages.ts";
 
 /** Options of the recipes that work in the background. */
 export interface KeepAliveOptions {
   /**
    * Receives errors that a new session cannot fix, such as `NOAUTH`, and errors thrown by `onChange`. The recipe
    * retries every second. Without a handler they are unhandled rejections, and the first kind stops the recipe.
+   * It also receives a `CONNECTIONLOSS` with the causes each time that no server could be reached.
    */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
@@ -26,7 +28,7 @@ export function callSafely({ onError }: KeepAliveOptions, call: () => void): voi
   }
 }
 
-export class KeepAlive {
+export class KeepAlive<Bytes extends Uint8Array = Uint8Array> {
   readonly #what: string;
   readonly #closing: AbortController = new AbortController();
   readonly #ended: Promise<void>;
@@ -34,12 +36,13 @@ export class KeepAlive {
   /** `what` names the recipe in errors. `task` runs until its session ends or its signal aborts. */
   constructor(
     what: string,
-    sessions: Sessions,
+    sessions: Sessions<Bytes>,
     options: KeepAliveOptions,
-    task: (zk: ZooKeeper, signal: AbortSignal) => Promise<void>,
+    task: (zk: ZooKeeper<Bytes>, signal: AbortSignal) => Promise<void>,
   ) {
     requireSessions(sessions);
     this.#what = what;
+    this.#closing.signal.addEventListener("abort", onOutage(sessions, options.onError));
     this.#ended = this.#run(sessions, options.onError, task).catch((error: unknown) => {
       // Reject the waiters, which would otherwise hang.
       this.#closing.abort(error);
@@ -59,9 +62,9 @@ export class KeepAlive {
   }
 
   async #run(
-    sessions: Sessions,
+    sessions: Sessions<Bytes>,
     onError: KeepAliveOptions["onError"],
-    task: (zk: ZooKeeper, signal: AbortSignal) => Promise<void>,
+    task: (zk: ZooKeeper<Bytes>, signal: AbortSignal) => Promise<void>,
   ): Promise<void> {
     const { signal } = this.#closing;
     while (!signal.aborted) {

@@ -6,12 +6,18 @@ import type { NodeOptions } from "./own-node.ts";
 import { signalOf } from "./require.ts";
 import { acrossSessions, requireSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
+import { warnOfUnknownOptions } from "../core/client/options.ts";
+import { onOutage } from "./outages.ts";
 
 /** Options of a {@link LeaderElection}. */
 export interface CandidateOptions extends Pick<NodeOptions, "acl"> {
   /** Identifies this candidate in `candidates()`. Default: empty. */
   readonly id?: string | undefined;
+  /** While it is a candidate, receives a `CONNECTIONLOSS` with the causes each time that no server could be reached. */
+  readonly onError?: ((error: unknown) => void) | undefined;
 }
+
+export const CANDIDATE_OPTIONS: Readonly<Record<keyof CandidateOptions, true>> = { id: true, acl: true, onError: true };
 
 /**
  * Runs a task in one process at a time. Compatible with Curator's LeaderSelector.
@@ -26,10 +32,13 @@ export class LeaderElection {
   readonly #path: string;
   readonly #prefix: string;
   readonly #node: NodeOptions;
+  readonly #onError: CandidateOptions["onError"];
 
   /** `path` is the parent of the candidates' nodes. With `prefix` "latch-" it joins a {@link LeaderLatch} election. */
   constructor(sessions: Sessions, path: string, options: CandidateOptions = {}, prefix: "lock-" | "latch-" = "lock-") {
     requireSessions(sessions);
+    warnOfUnknownOptions("LeaderElection", options, CANDIDATE_OPTIONS);
+    this.#onError = options.onError;
     this.#sessions = sessions;
     this.#path = path;
     this.#prefix = prefix;
@@ -42,17 +51,22 @@ export class LeaderElection {
    * term. Rejects with what `lead` throws otherwise, or with the signal's reason on an abort before the election.
    */
   async run<T>(lead: (term: Lock) => T | Promise<T>, options?: AcquireOptions): Promise<T> {
-    const signal = signalOf(options);
-    for (;;) {
-      const term = await this.#acquireTerm(signal);
-      try {
-        const result = await lead(term);
-        if (!isLost(term)) return result;
-      } catch (error) {
-        if (!isLost(term)) throw error;
-      } finally {
-        await term.release();
+    const signal = signalOf("LeaderElection.run", options);
+    const unsubscribe = onOutage(this.#sessions, this.#onError);
+    try {
+      for (;;) {
+        const term = await this.#acquireTerm(signal);
+        try {
+          const result = await lead(term);
+          if (!isLost(term)) return result;
+        } catch (error) {
+          if (!isLost(term)) throw error;
+        } finally {
+          await term.release();
+        }
       }
+    } finally {
+      unsubscribe();
     }
   }
 

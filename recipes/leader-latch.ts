@@ -1,9 +1,10 @@
-import { LeaderElection } from "./leader-election.ts";
+import { CANDIDATE_OPTIONS, LeaderElection } from "./leader-election.ts";
 import type { CandidateOptions } from "./leader-election.ts";
 import type { AcquireOptions, Lock } from "./lock.ts";
-import { signalOf } from "./require.ts";
+import { closeSignalOf, signalOf } from "./require.ts";
 import type { Sessions } from "./sessions.ts";
-import { Signal } from "./waiting.ts";
+import { Signal, unlessAborted } from "./waiting.ts";
+import { warnOfUnknownOptions } from "../core/client/options.ts";
 
 /** Options of a {@link LeaderLatch}. */
 export interface LatchOptions extends CandidateOptions {
@@ -29,7 +30,9 @@ export class LeaderLatch implements AsyncDisposable {
 
   /** Joins at once. A permanent error such as `NOAUTH` rejects a pending `elected`, or is an unhandled rejection. */
   constructor(sessions: Sessions, path: string, options: LatchOptions = {}) {
-    this.#election = new LeaderElection(sessions, path, options, "latch-");
+    warnOfUnknownOptions("LeaderLatch", options, { ...CANDIDATE_OPTIONS, onElected: true });
+    const { id, acl, onError } = options;
+    this.#election = new LeaderElection(sessions, path, { id, acl, onError }, "latch-");
     this.#running = this.#run(sessions, options.onElected);
   }
 
@@ -40,7 +43,7 @@ export class LeaderLatch implements AsyncDisposable {
 
   /** Resolves with the term once this process leads. Rejects with the signal's reason, and when the latch is closed. */
   async elected(options?: AcquireOptions): Promise<Lock> {
-    const signal = signalOf(options);
+    const signal = signalOf("LeaderLatch.elected", options);
     while (!this.leads) {
       this.#closing.signal.throwIfAborted();
       await this.#elected.wait(signal);
@@ -54,9 +57,9 @@ export class LeaderLatch implements AsyncDisposable {
   }
 
   /** Leaves the election. Resolves when the current term, if any, is released. */
-  async close(): Promise<void> {
+  async close(options?: AcquireOptions): Promise<void> {
     this.#closing.abort(new Error("the latch is closed"));
-    await this.#running;
+    await unlessAborted(this.#running, closeSignalOf("LeaderLatch.close", options));
   }
 
   /** Calls `close`, for `await using`. */

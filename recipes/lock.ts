@@ -1,5 +1,5 @@
 /** Acquiring and holding a lock: the part that all lock recipes share. */
-import type { ZooKeeper } from "../core/client/index.ts";
+import type { CreateMode, ZooKeeper } from "../core/client/index.ts";
 import { turnOf } from "./wait-queue.ts";
 import type { Blocker } from "./wait-queue.ts";
 import { createOwnNode, removeOwnNode } from "./own-node.ts";
@@ -9,7 +9,7 @@ import { SessionLease } from "./session-lease.ts";
 import type { LostError } from "./session-lease.ts";
 import { Signal, waitForChange, unlessAborted } from "./waiting.ts";
 
-/** Options of a recipe's calls that wait. */
+/** Options of a recipe's calls that wait. An aborted `close` stops waiting, and the recipe still closes. */
 export interface AcquireOptions {
   /** Aborts the wait, and removes any node made for it. Use `AbortSignal.timeout(ms)` for a time limit. */
   readonly signal?: AbortSignal | undefined;
@@ -68,7 +68,7 @@ export class Lock implements AsyncDisposable {
 
   /** Resolves when the lock is released or lost. Rejects with the signal's reason. */
   async ended(options?: AcquireOptions): Promise<void> {
-    await this.#ended.wait(signalOf(options));
+    await this.#ended.wait(signalOf("Lock.ended", options));
   }
 
   /**
@@ -100,6 +100,8 @@ export interface WaitQueue {
   /** The name prefixes of all contenders' nodes. */
   readonly prefixes: readonly string[];
   readonly blocker: Blocker;
+  /** The mode of missing parents. Default: `container`. */
+  readonly parentMode?: CreateMode | undefined;
 }
 
 export async function acquire(
@@ -108,13 +110,13 @@ export async function acquire(
   node: NodeOptions,
   options?: AcquireOptions,
 ): Promise<Lock> {
-  const signal = signalOf(options);
+  const signal = signalOf("A lock's acquire", options);
   return unlessAborted(enqueue(zk, waitQueue, node, signal), signal, (lock) => void lock.release());
 }
 
 /** Undefined if the lock is taken. */
 export async function tryAcquire(zk: ZooKeeper, waitQueue: WaitQueue, node: NodeOptions): Promise<Lock | undefined> {
-  const own = await createOwnNode(zk, waitQueue.parent, waitQueue.prefix, node, undefined);
+  const own = await createOwnNode(zk, waitQueue.parent, waitQueue.prefix, node, undefined, waitQueue.parentMode);
   try {
     if ((await turnOf(zk, own.path, waitQueue.prefixes, waitQueue.blocker)) === "now") {
       const lock = await Lock.holding(zk, own);
@@ -135,7 +137,7 @@ async function enqueue(
   signal: AbortSignal | undefined,
 ): Promise<Lock> {
   for (;;) {
-    const own = await createOwnNode(zk, waitQueue.parent, waitQueue.prefix, options, signal);
+    const own = await createOwnNode(zk, waitQueue.parent, waitQueue.prefix, options, signal, waitQueue.parentMode);
     try {
       const lock = await untilTurn(zk, own, waitQueue, signal);
       if (lock !== undefined) return lock;

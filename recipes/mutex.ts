@@ -2,12 +2,26 @@ import type { ZooKeeper } from "../core/client/index.ts";
 import { nearest } from "./wait-queue.ts";
 import { QueuedLock } from "./queued-lock.ts";
 import type { NodeOptions } from "./own-node.ts";
+import { warnOfUnknownOptions } from "../core/client/options.ts";
+import { NODE_OPTIONS } from "./own-node.ts";
 
 const PREFIX = "lock-";
+const KAZOO = "__lock__";
+/** The last is that of kazoo's ReadLock. */
+const PREFIXES = [PREFIX, KAZOO, "__rlock__"];
+
+/** Options of a {@link Mutex}. */
+export interface MutexOptions extends NodeOptions {
+  /**
+   * Name the nodes as kazoo's Lock does, so that it waits for them; Curator then does not. Missing parents are created
+   * persistent, because kazoo expects them to stay. Default: false.
+   */
+  readonly kazoo?: boolean | undefined;
+}
 
 /**
  * A fair, exclusive lock, compatible with Curator's InterProcessMutex. It is not reentrant: a second `acquire` waits
- * for the first to be released.
+ * for the first to be released. It also waits for kazoo's locks on its path: see the option `kazoo`.
  *
  * Two holders never have `held` true at once, and tokens increase from holder to holder. This assumes that clocks run
  * at nearly the same rate (see docs/recipes.md) and that no other client deletes the lock's nodes.
@@ -17,7 +31,9 @@ const PREFIX = "lock-";
  */
 export class Mutex extends QueuedLock {
   /** `path` is the parent of the contenders' nodes, created if missing. A held lock ends with the session of `zk`. */
-  constructor(zk: ZooKeeper, path: string, options: NodeOptions = {}) {
-    super(zk, { parent: path, prefix: PREFIX, prefixes: [PREFIX], blocker: nearest }, options);
+  constructor(zk: ZooKeeper, path: string, options: MutexOptions = {}) {
+    warnOfUnknownOptions("Mutex", options, { ...NODE_OPTIONS, kazoo: true });
+    const own = options?.kazoo ? ({ prefix: KAZOO, parentMode: "persistent" } as const) : { prefix: PREFIX };
+    super(zk, { parent: path, ...own, prefixes: PREFIXES, blocker: nearest }, options);
   }
 }

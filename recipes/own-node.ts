@@ -6,7 +6,7 @@
  * a match is never left over from an earlier session.
  */
 import { isZooKeeperError } from "../core/client/index.ts";
-import type { Acl, Data, WriteOperation, ZooKeeper } from "../core/client/index.ts";
+import type { Acl, CreateMode, Data, WriteOperation, ZooKeeper } from "../core/client/index.ts";
 import { retry, isSessionOver, isRetryable } from "./retry.ts";
 import { now } from "./instants.ts";
 import type { Instant } from "./instants.ts";
@@ -21,6 +21,8 @@ export interface NodeOptions {
   /** The ACL of the node and of any parents created for it. Default: `OPEN_ACL_UNSAFE`. */
   readonly acl?: readonly Acl[] | undefined;
 }
+
+export const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, true>> = { data: true, acl: true };
 
 export interface OwnNode {
   readonly path: string;
@@ -37,6 +39,7 @@ export async function createOwnNode(
   prefix: string,
   options: NodeOptions,
   signal: AbortSignal | undefined,
+  parentMode?: CreateMode,
 ): Promise<OwnNode> {
   const protection = `_c_${crypto.randomUUID()}-`;
   const path = childPath(parent, protection + prefix);
@@ -45,13 +48,13 @@ export async function createOwnNode(
   const sentAt = now();
   const attempt = async (parents: readonly WriteOperation[]): Promise<OwnNode | undefined> => {
     if (parents.length > 0) return void (await zk.multi([...parents, node]));
-    const created = await zk.create2(path, data, node);
+    const created = await zk.create2(path, data, { acl, mode: node.mode });
     return { path: created.path, czxid: created.stat.czxid, sentAt };
   };
   for (;;) {
     signal?.throwIfAborted();
     try {
-      const created = await withParents(zk, path, acl, attempt);
+      const created = await withParents(zk, path, acl, attempt, parentMode);
       if (created !== undefined) return created;
     } catch (error) {
       if (!(await isRetryable(error))) throw error;

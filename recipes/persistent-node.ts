@@ -4,12 +4,13 @@ import { retry, isRetryable } from "./retry.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { withParents } from "./parents.ts";
 import { copyOf, existsCurrent } from "./plain-node.ts";
-import { signalOf } from "./require.ts";
+import { closeSignalOf, signalOf } from "./require.ts";
 import { acrossSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
 import { KeepAlive } from "./keep-alive.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
-import { Signal } from "./waiting.ts";
+import { Signal, unlessAborted } from "./waiting.ts";
+import { warnOfUnknownOptions } from "../core/client/options.ts";
 
 /** Options of a {@link PersistentNode}. */
 export interface PersistentNodeOptions extends KeepAliveOptions {
@@ -44,6 +45,7 @@ export class PersistentNode implements AsyncDisposable {
 
   /** Starts to create the node, and any missing parents. Await `ready` to know that it exists. */
   constructor(sessions: Sessions, path: string, data: Data, options: PersistentNodeOptions = {}) {
+    warnOfUnknownOptions("PersistentNode", options, { acl: true, onError: true });
     this.path = path;
     this.#sessions = sessions;
     this.#data = copyOf(data);
@@ -58,7 +60,7 @@ export class PersistentNode implements AsyncDisposable {
 
   /** Resolves when the node exists with the newest data. Rejects with the signal's reason, and after `close`. */
   async ready(options?: AcquireOptions): Promise<void> {
-    const signal = signalOf(options);
+    const signal = signalOf("PersistentNode.ready", options);
     while (this.#written !== this.#wanted) await this.#keepAlive.until(this.#done, signal);
   }
 
@@ -74,10 +76,10 @@ export class PersistentNode implements AsyncDisposable {
    * Deletes the node. Waits for a quorum, unless `sessions` is closed: then the node ends with the last session.
    * Rejects if the delete is refused (`NOAUTH`), or with the unhandled error that had stopped the recipe.
    */
-  close(): Promise<void> {
+  close(options?: AcquireOptions): Promise<void> {
     // Delete only once: afterwards the name may have a new owner, even in this session.
     this.#closed ??= this.#close();
-    return this.#closed;
+    return unlessAborted(this.#closed, closeSignalOf("PersistentNode.close", options));
   }
 
   /** Calls `close`, for `await using`. */

@@ -20,7 +20,10 @@ export async function createIfMissing(
 }
 
 /** Reads after a `sync`, so that a lagging server catches up first. */
-export async function readCurrent(zk: ZooKeeper, path: string): Promise<NodeData> {
+export async function readCurrent<Bytes extends Uint8Array>(
+  zk: ZooKeeper<Bytes>,
+  path: string,
+): Promise<NodeData<Bytes>> {
   const [, node] = await retry(() => Promise.all([zk.sync(path), zk.getData(path)]));
   return node;
 }

@@ -1,5 +1,5 @@
 import { isZooKeeperError } from "../core/client/index.ts";
-import type { Acl, Data, WriteOperation, ZooKeeper } from "../core/client/index.ts";
+import type { Acl, AsText, Data, EncodingOption, WriteOperation, ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
 import { now, since } from "./instants.ts";
 import type { Instant } from "./instants.ts";
@@ -8,8 +8,12 @@ import type { AcquireOptions } from "./lock.ts";
 import { childPath } from "./paths.ts";
 import { childrenCurrent, copyOf, createIfMissing } from "./plain-node.ts";
 import { Receipts } from "./receipts.ts";
-import { requireClient, signalOf } from "./require.ts";
+import { requireClient } from "./require.ts";
 import { Signal } from "./waiting.ts";
+import { warnOfUnknownOptions } from "../core/client/options.ts";
+import { decoderOf } from "../core/client/decoding.ts";
+import { requireOptions } from "../core/client/errors.ts";
+import { orEmpty } from "./bytes.ts";
 
 const PREFIX = "qn-";
 /** Milliseconds for which a listing is reused, because listing a long queue is slow. */
@@ -26,8 +30,8 @@ const LISTING_TTL = 1000;
  * Clients must be allowed to create `<path>-receipts` and to create and write its children, or offers and takes reject
  * with `NOAUTH`.
  */
-export class Queue {
-  readonly #zk: ZooKeeper;
+export class Queue<Bytes extends Uint8Array = Uint8Array> {
+  readonly #zk: ZooKeeper<Bytes>;
   readonly #path: string;
   readonly #acl: readonly Acl[] | undefined;
   readonly #receipts: Receipts;
@@ -38,8 +42,9 @@ export class Queue {
    * `path` is the parent of the elements, created if missing. Unlike Curator's, it is not a container: deleting it
    * would restart the sequence, and a slow consumer could delete another element than the one it read.
    */
-  constructor(zk: ZooKeeper, path: string, options: { readonly acl?: readonly Acl[] | undefined } = {}) {
+  constructor(zk: ZooKeeper<Bytes>, path: string, options: { readonly acl?: readonly Acl[] | undefined } = {}) {
     requireClient(zk);
+    warnOfUnknownOptions("Queue", options, { acl: true });
     this.#zk = zk;
     this.#path = path;
     this.#acl = options.acl;
@@ -66,14 +71,19 @@ export class Queue {
    * Removes and returns the oldest element, waiting until there is one. On abort it rejects with the signal's reason
    * and takes nothing. Rejects with `NOAUTH` if the oldest element is unreadable; it is not skipped.
    */
-  async take(options?: AcquireOptions): Promise<Uint8Array> {
-    const signal = signalOf(options);
+  take(options: AcquireOptions & AsText): Promise<string>;
+  /** As above, with the element as bytes. */
+  take(options?: AcquireOptions): Promise<Bytes>;
+  async take(options?: AcquireOptions & EncodingOption): Promise<Bytes | string> {
+    requireOptions(options);
+    warnOfUnknownOptions("Queue.take", options, { signal: true, encoding: true });
+    const signal = options?.signal;
     for (;;) {
       signal?.throwIfAborted();
       const wakeup = new Signal();
       try {
         const element = await this.#first(true, () => this.#names(wakeup.notify, signal), signal);
-        if (element !== undefined) return element;
+        if (element !== undefined) return decode(element, options);
         await wakeup.wait(signal);
       } catch (error) {
         this.#zk.removeWatches(this.#path, wakeup.notify).catch(() => {});
@@ -83,22 +93,32 @@ export class Queue {
   }
 
   /** Removes and returns the oldest element, or undefined if the queue is empty. */
-  tryTake(): Promise<Uint8Array | undefined> {
-    return this.#firstIfAny(true);
+  tryTake(options: AsText): Promise<string | undefined>;
+  /** As above, with the element as bytes. */
+  tryTake(): Promise<Bytes | undefined>;
+  tryTake(options?: EncodingOption): Promise<Bytes | string | undefined> {
+    warnOfUnknownOptions("Queue.tryTake", options, { encoding: true });
+    const first = this.#firstIfAny(true);
+    return options?.encoding === undefined ? first : first.then((element) => element && decode(element, options));
   }
 
   /** The oldest element, which stays in the queue; undefined when there is none. */
-  peek(): Promise<Uint8Array | undefined> {
-    return this.#firstIfAny(false);
+  peek(options: AsText): Promise<string | undefined>;
+  /** As above, with the element as bytes. */
+  peek(): Promise<Bytes | undefined>;
+  peek(options?: EncodingOption): Promise<Bytes | string | undefined> {
+    warnOfUnknownOptions("Queue.peek", options, { encoding: true });
+    const first = this.#firstIfAny(false);
+    return options?.encoding === undefined ? first : first.then((element) => element && decode(element, options));
   }
 
   /** Confirms an empty result after a `sync`, because the server may lag. */
-  async #firstIfAny(take: boolean): Promise<Uint8Array | undefined> {
+  async #firstIfAny(take: boolean): Promise<Bytes | undefined> {
     const first = await this.#first(take, () => this.#names());
     return first ?? this.#first(take, () => this.#namesNow());
   }
 
-  async #first(take: boolean, list: () => Promise<string[]>, signal?: AbortSignal): Promise<Uint8Array | undefined> {
+  async #first(take: boolean, list: () => Promise<string[]>, signal?: AbortSignal): Promise<Bytes | undefined> {
     if (this.#listed !== undefined && since(this.#listed.at) < LISTING_TTL) {
       const element = await this.#firstOf(this.#listed.names, take, signal);
       if (element !== undefined) return element;
@@ -110,14 +130,14 @@ export class Queue {
   }
 
   /** Tries `names` from the end, and pops those that are no longer in the queue. */
-  async #firstOf(names: string[], take: boolean, signal?: AbortSignal): Promise<Uint8Array | undefined> {
+  async #firstOf(names: string[], take: boolean, signal?: AbortSignal): Promise<Bytes | undefined> {
     for (let name = names.at(-1); name !== undefined; name = names.at(-1)) {
       const path = childPath(this.#path, name);
       try {
         const { data } = await retry(() => this.#zk.getData(path, { signal }));
         if (take) await this.#receipts.commit([{ type: "delete", path }], signal);
         if (take && names.at(-1) === name) names.pop();
-        return data ?? new Uint8Array(0);
+        return orEmpty(this.#zk, data);
       } catch (error) {
         // Another consumer took it.
         if (!isZooKeeperError(error, "NONODE")) throw error;
@@ -148,4 +168,8 @@ export class Queue {
       if ((await retry(() => this.#zk.exists(this.#path, { watch, signal }))) === null) return [];
     }
   }
+}
+
+function decode<Bytes extends Uint8Array>(element: Bytes, options: EncodingOption | undefined): Bytes | string {
+  return decoderOf(options?.encoding)?.(element) ?? element;
 }

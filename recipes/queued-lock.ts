@@ -4,6 +4,7 @@ import type { AcquireOptions, WaitQueue, Lock } from "./lock.ts";
 import type { NodeOptions } from "./own-node.ts";
 import { requireClient } from "./require.ts";
 import { runWith } from "./run-with.ts";
+import { warnOnce } from "../core/client/options.ts";
 
 /** A fair lock whose contenders queue as sequential nodes: a {@link Mutex}, or one side of a {@link ReadWriteLock}. */
 export class QueuedLock {
@@ -24,7 +25,10 @@ export class QueuedLock {
   }
 
   /** Acquires the lock if it is free, and otherwise resolves with undefined. */
-  tryAcquire(): Promise<Lock | undefined> {
+  tryAcquire(): Promise<Lock | undefined>;
+  tryAcquire(unexpected?: unknown): Promise<Lock | undefined> {
+    if (unexpected !== undefined)
+      warnOnce("tryAcquire ignores its argument. To wait, use acquire({ signal: AbortSignal.timeout(ms) }).");
     return tryAcquire(this.#zk, this.#waitQueue, this.#node);
   }
 

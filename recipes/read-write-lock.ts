@@ -3,6 +3,8 @@ import { nearest } from "./wait-queue.ts";
 import type { Blocker } from "./wait-queue.ts";
 import { QueuedLock } from "./queued-lock.ts";
 import type { NodeOptions } from "./own-node.ts";
+import { warnOfUnknownOptions } from "../core/client/options.ts";
+import { NODE_OPTIONS } from "./own-node.ts";
 
 const READ = "__READ__";
 const WRITE = "__WRIT__";
@@ -26,6 +28,7 @@ export class ReadWriteLock {
 
   /** `path`: the parent of the contenders' nodes, created when it is missing. */
   constructor(zk: ZooKeeper, path: string, options: NodeOptions = {}) {
+    warnOfUnknownOptions("ReadWriteLock", options, NODE_OPTIONS);
     this.read = new QueuedLock(zk, { parent: path, prefix: READ, prefixes: PREFIXES, blocker: nearestWriter }, options);
     this.write = new QueuedLock(zk, { parent: path, prefix: WRITE, prefixes: PREFIXES, blocker: nearest }, options);
   }

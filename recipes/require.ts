@@ -1,7 +1,9 @@
 /** Argument checks for callers without a type checker. */
+import { usableSignal } from "../core/client/aborting.ts";
 import { requireOptions } from "../core/client/errors.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
 import type { AcquireOptions } from "./lock.ts";
+import { warnOfUnknownOptions } from "../core/client/options.ts";
 
 /** Throws a RangeError unless `value` is a positive integer. */
 export function requireCount(name: string, value: number): void {
@@ -17,7 +19,14 @@ export function requireClient(zk: ZooKeeper): void {
 }
 
 /** Throws `BADARGUMENTS` for a non-object, such as a timeout in milliseconds, which would otherwise be ignored. */
-export function signalOf(options: AcquireOptions | undefined): AbortSignal | undefined {
+export function signalOf(method: string, options: AcquireOptions | undefined): AbortSignal | undefined {
   requireOptions(options);
+  warnOfUnknownOptions(method, options, { signal: true });
   return options?.signal;
+}
+
+/** As {@link signalOf}, but never throws: `close` may be an event's listener, and get any argument. */
+export function closeSignalOf(method: string, options: AcquireOptions | undefined): AbortSignal | undefined {
+  warnOfUnknownOptions(method, options, { signal: true });
+  return usableSignal(method, options);
 }

@@ -1,5 +1,5 @@
 /** Retries across connection loss. */
-import { isZooKeeperError } from "../core/client/index.ts";
+import { isConnectionLost, isZooKeeperError } from "../core/client/errors.ts";
 
 /**
  * Repeats an idempotent call until it gets a reply. This causes no retry storm: the client holds a call until it has
@@ -24,11 +24,6 @@ export async function isRetryable(error: unknown): Promise<boolean> {
 }
 
 const REFUSED_PAUSE = 100;
-
-/** The call got no reply, but the session may still be alive. */
-export function isConnectionLost(error: unknown): boolean {
-  return isZooKeeperError(error, "CONNECTIONLOSS", "REQUESTTIMEOUT");
-}
 
 /** The session is over or about to be, and its ephemeral nodes with it. */
 export function isSessionOver(error: unknown): boolean {

@@ -3,12 +3,13 @@ import { retry } from "./retry.ts";
 import { Lock } from "./lock.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { Mutex } from "./mutex.ts";
-import { createOwnNode, orNone, removeOwnNode } from "./own-node.ts";
+import { createOwnNode, NODE_OPTIONS, orNone, removeOwnNode } from "./own-node.ts";
 import type { NodeOptions, OwnNode } from "./own-node.ts";
 import { childPath, nodeName } from "./paths.ts";
 import { requireCount, signalOf } from "./require.ts";
 import { runWith } from "./run-with.ts";
 import { Signal, unlessAborted } from "./waiting.ts";
+import { warnOfUnknownOptions } from "../core/client/options.ts";
 
 /**
  * A fair counting semaphore, compatible with Curator's InterProcessSemaphoreV2.
@@ -27,8 +28,9 @@ export class Semaphore {
   /** `path` is the parent of `leases` and `locks`. Throws a RangeError unless `permits` is a positive integer. */
   constructor(zk: ZooKeeper, path: string, permits: number, options: NodeOptions = {}) {
     requireCount("permits", permits);
+    warnOfUnknownOptions("Semaphore", options, NODE_OPTIONS);
     this.#zk = zk;
-    this.#mutex = new Mutex(zk, childPath(path, "locks"), options);
+    this.#mutex = new Mutex(zk, childPath(path, "locks"), { data: options?.data, acl: options?.acl });
     this.#leases = childPath(path, "leases");
     this.#permits = permits;
     this.#node = options;
@@ -36,7 +38,7 @@ export class Semaphore {
 
   /** Waits for a permit. Rejects with the signal's reason, or with `SESSIONEXPIRED` if the session ends first. */
   async acquire(options?: AcquireOptions): Promise<Lock> {
-    const signal = signalOf(options);
+    const signal = signalOf("Semaphore.acquire", options);
     return unlessAborted(this.#acquire(signal), signal, (lock) => void lock.release());
   }
 

@@ -8,6 +8,7 @@ import type { ServiceInstance } from "./service-instance.ts";
 import type { Sessions } from "./sessions.ts";
 import { TreeCache } from "./tree-cache.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
+import { warnOfUnknownOptions } from "../core/client/options.ts";
 
 /** Options of a {@link RegisteredService}. */
 export interface DiscoveryOptions extends KeepAliveOptions {
@@ -19,6 +20,16 @@ export interface DiscoveryOptions extends KeepAliveOptions {
 export type Registration = Pick<ServiceInstance, "name"> & {
   readonly [Key in "id" | "address" | "port" | "sslPort" | "payload" | "uriSpec"]?: ServiceInstance[Key] | undefined;
 };
+
+const REGISTRATION = {
+  name: true,
+  id: true,
+  address: true,
+  port: true,
+  sslPort: true,
+  payload: true,
+  uriSpec: true,
+} as const;
 
 /** Options of {@link Services}. */
 export interface ServicesOptions extends KeepAliveOptions {
@@ -37,6 +48,8 @@ export class RegisteredService implements AsyncDisposable {
 
   /** `path` is the parent of all services. Throws a TypeError if the payload is an array. */
   constructor(sessions: Sessions, path: string, registration: Registration, options: DiscoveryOptions = {}) {
+    warnOfUnknownOptions("RegisteredService", options, { acl: true, onError: true });
+    warnOfUnknownOptions("A service's registration", registration, REGISTRATION);
     const { name, id = crypto.randomUUID(), address = null, port = null, sslPort = null } = registration;
     const { payload = null, uriSpec = null } = registration;
     // Curator cannot read it, and then finds no other instance of the service either.
@@ -45,7 +58,10 @@ export class RegisteredService implements AsyncDisposable {
     const serviceType = "DYNAMIC";
     this.instance = { name, id, address, port, sslPort, payload, registrationTimeUTC, serviceType, uriSpec };
     const node = childPath(childPath(path, name), id);
-    this.#node = new PersistentNode(sessions, node, encodeInstance(this.instance), options);
+    this.#node = new PersistentNode(sessions, node, encodeInstance(this.instance), {
+      acl: options.acl,
+      onError: options.onError,
+    });
   }
 
   /** Resolves when the instance's node exists. Rejects with the signal's reason. */
@@ -54,8 +70,8 @@ export class RegisteredService implements AsyncDisposable {
   }
 
   /** Unregisters the instance. Resolves and rejects as {@link PersistentNode.close}. */
-  close(): Promise<void> {
-    return this.#node.close();
+  close(options?: AcquireOptions): Promise<void> {
+    return this.#node.close(options);
   }
 
   /** Calls `close`, for `await using`. */
@@ -71,6 +87,7 @@ export class Services implements AsyncDisposable {
 
   /** `path`: the parent of all services. */
   constructor(sessions: Sessions, path: string, options: ServicesOptions = {}) {
+    warnOfUnknownOptions("Services", options, { onError: true, onChange: true });
     this.#path = path;
     const { onError, onChange } = options;
     const emit = (node: string): void => {
@@ -98,8 +115,8 @@ export class Services implements AsyncDisposable {
   }
 
   /** Stops following changes. The cached instances stay readable. */
-  close(): Promise<void> {
-    return this.#cache.close();
+  close(options?: AcquireOptions): Promise<void> {
+    return this.#cache.close(options);
   }
 
   /** Calls `close`, for `await using`. */

@@ -14,6 +14,7 @@
  * After a "silence", a long time without a packet from the server, a client may find its session alive just before it
  * expires. Commits then prove nothing until the leader has heard from the client again.
  */
+import { recognizeCopies } from "../core/client/copies.ts";
 import { isFinal, isZooKeeperError } from "../core/client/index.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
@@ -34,6 +35,7 @@ export class LostError extends Error {
     this.path = path;
   }
 }
+recognizeCopies(LostError, "LostError");
 
 /** Fractions of the session timeout. */
 const LEASE = 1 / 3;
@@ -171,7 +173,16 @@ export class SessionLease {
   async #untilHeard(): Promise<void> {
     const missing = this.#unheardAt(now());
     if (missing <= 0) return;
-    await new Promise((resolve) => setTimeout(resolve, Math.ceil(missing * this.#zk.sessionTimeout)));
+    await new Promise<void>((resolve) => {
+      const end = (): void => {
+        clearTimeout(timer);
+        unsubscribe();
+        resolve();
+      };
+      const timer = setTimeout(end, Math.ceil(missing * this.#zk.sessionTimeout));
+      // The timer would keep the process running.
+      const unsubscribe = this.#zk.onClosing(end);
+    });
   }
 
   #age(at?: Instant): number {

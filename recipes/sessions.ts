@@ -1,9 +1,14 @@
 import { isFinal, isZooKeeperError } from "../core/client/index.ts";
 import type { Credentials, ZooKeeper } from "../core/client/index.ts";
-import { isConnectionLost } from "./retry.ts";
+import { isConnectionLost } from "../core/client/errors.ts";
+import { OPENER, withOpener } from "../core/client/opener.ts";
+import { warnOfUnknownOptions } from "../core/client/options.ts";
+import { Outages } from "./outages.ts";
+import { closeSignalOf } from "./require.ts";
+import type { AcquireOptions } from "./lock.ts";
 import { unlessAborted } from "./waiting.ts";
 
-/** Client options that {@link Sessions} carries from one session to the next. */
+/** Client options that {@link Sessions} carries from one session to the next. Pass on all of them, as `...carried`. */
 export interface Carried {
   /** The client refuses servers that are behind this zxid. */
   readonly lastZxidSeen?: number;
@@ -13,7 +18,13 @@ export interface Carried {
  * Opens a client: `(carried) => connect(hosts, { ...options, ...carried })`. If it always returns the same client,
  * there is only one session, and closing that client closes the {@link Sessions}.
  */
-export type OpenSession = (carried: Carried) => Promise<ZooKeeper>;
+export type OpenSession<Bytes extends Uint8Array = Uint8Array> = (carried: Carried) => Promise<ZooKeeper<Bytes>>;
+
+/** Options of {@link Sessions}. */
+export interface SessionsOptions {
+  /** Receives a `CONNECTIONLOSS` with the causes each time that no server could be reached. */
+  readonly onError?: ((error: unknown) => void) | undefined;
+}
 
 const CLOSED = "the sessions are closed";
 
@@ -23,21 +34,32 @@ const CLOSED = "the sessions are closed";
  * It has one client at a time. It carries `addAuth` credentials over, and `lastZxidSeen` so that reads do not go back
  * in time. If no server accepts that zxid, as after a restore, it starts afresh.
  */
-export class Sessions implements AsyncDisposable {
-  readonly #open: OpenSession;
-  #current: Promise<ZooKeeper> | undefined;
+export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDisposable {
+  readonly #open: OpenSession<Bytes>;
+  #current: Promise<ZooKeeper<Bytes>> | undefined;
   /** The client of the current session, once there is one. */
-  #client: ZooKeeper | undefined;
+  #client: ZooKeeper<Bytes> | undefined;
   /** The client of the previous session. */
-  #last: ZooKeeper | undefined;
+  #last: ZooKeeper<Bytes> | undefined;
+  /** The client that `open` has made last. It may still be connecting. */
+  #newest: ZooKeeper<Bytes> | undefined;
   #carried: Carried = {};
   /** From `addAuth` on earlier sessions. Not part of `Carried`, where it would replace the `auth` option of `open`. */
   #credentials: readonly Credentials[] = [];
   readonly #closing: AbortController = new AbortController();
+  /** @internal */
+  readonly outages: Outages = new Outages();
 
   /** Calls `open` on first use, and again on the first use after a session ends. */
-  constructor(open: OpenSession) {
+  constructor(open: OpenSession<Bytes>, options: SessionsOptions = {}) {
+    warnOfUnknownOptions("Sessions", options, { onError: true });
+    this.#closing.signal.addEventListener("abort", this.outages.subscribe(options?.onError));
     this.#open = open;
+  }
+
+  /** @internal The latest client, in any state. */
+  get newest(): ZooKeeper<Bytes> | undefined {
+    return this.#newest;
   }
 
   /** Whether `close` was called, or the only client was closed. */
@@ -49,7 +71,7 @@ export class Sessions implements AsyncDisposable {
    * The current session's client, opening one if needed. Waits while no server is reachable. Rejects after `close`, and
    * with what `open` rejects with, such as `AUTHFAILED`; the next call then tries again.
    */
-  current(): Promise<ZooKeeper> {
+  current(): Promise<ZooKeeper<Bytes>> {
     if (this.closed) return Promise.reject(new Error(CLOSED));
     if (this.#client !== undefined && isFinal(this.#client.state)) this.#leave(this.#client);
     if (this.#current === undefined) {
@@ -59,11 +81,16 @@ export class Sessions implements AsyncDisposable {
     return this.#current;
   }
 
-  /** Closes the current session, which releases its locks, and stops every recipe that uses this object. */
-  async close(): Promise<void> {
+  /**
+   * Closes the current session, which releases its locks, or ends the attempt to open one. Stops every recipe that uses
+   * this object. `signal` is that of the client's `close`.
+   */
+  async close(options?: AcquireOptions): Promise<void> {
+    const signal = closeSignalOf("Sessions.close", options);
     this.#closing.abort(new Error(CLOSED));
-    // A client that is still being opened is closed on arrival.
-    await this.#client?.close();
+    // A client that is still being opened, and not known here yet, is closed on arrival.
+    if (this.#newest !== this.#client) this.#discard(this.#newest);
+    await this.#client?.close({ signal });
   }
 
   /** Calls `close`, for `await using`. */
@@ -71,11 +98,12 @@ export class Sessions implements AsyncDisposable {
     return this.close();
   }
 
-  async #openNext(): Promise<ZooKeeper> {
+  async #openNext(): Promise<ZooKeeper<Bytes>> {
     let failure: unknown;
     for (let afresh = false; ;) {
       try {
-        const zk = await this.#open(afresh ? {} : this.#carried);
+        const carried = { ...(afresh ? {} : this.#carried), [OPENER]: this.#adopt };
+        const zk = await withOpener(this.#adopt, () => this.#open(carried));
         if (zk === this.#last) throw this.#sameClientError(zk);
         if (this.#credentials.length > 0 && !(await this.#authenticate(zk))) continue;
         if (!afresh || zk.state !== "connectedReadOnly") return this.#onOpened(zk);
@@ -86,14 +114,27 @@ export class Sessions implements AsyncDisposable {
         // The same error object again means that `open` returns one client, which has given up.
         if (!isConnectionLost(error) || this.closed || error === failure) throw error;
         failure = error;
+        this.outages.gaveUp(error);
         // An ensemble that was restored from a backup may never reach that zxid.
         afresh = this.#carried.lastZxidSeen !== undefined;
       }
     }
   }
 
+  readonly #adopt = (zk: ZooKeeper): void => {
+    if (zk === this.#newest) return;
+    this.#newest = zk as ZooKeeper<Bytes>;
+    zk.onUnreachable((error) => this.outages.report(error));
+    if (this.closed) this.#discard(zk);
+  };
+
+  /** Closes a client that no recipe has used. Without a connection it has no session to wait for. */
+  #discard(zk: ZooKeeper | undefined): void {
+    if (zk?.state === "connecting") zk.close({ signal: this.#closing.signal }).catch(() => {});
+  }
+
   /** False if the session expired first. Refused credentials are reported once and dropped, so that new ones can be added. */
-  async #authenticate(zk: ZooKeeper): Promise<boolean> {
+  async #authenticate(zk: ZooKeeper<Bytes>): Promise<boolean> {
     for (const credentials of this.#credentials) {
       try {
         await zk.addAuth(credentials.scheme, credentials.auth);
@@ -108,19 +149,20 @@ export class Sessions implements AsyncDisposable {
   }
 
   /** The error for an `open` that returned the client whose session is over. */
-  #sameClientError({ state }: ZooKeeper): Error {
+  #sameClientError({ state }: ZooKeeper<Bytes>): Error {
     if (state === "closed") this.#closing.abort(new Error(CLOSED));
     return new Error(this.closed ? CLOSED : `the session ended (${state}), and \`open\` returned the same client`);
   }
 
-  #onOpened(zk: ZooKeeper): ZooKeeper {
+  #onOpened(zk: ZooKeeper<Bytes>): ZooKeeper<Bytes> {
+    this.#adopt(zk);
     this.#client = zk;
     if (this.closed) void zk.close();
     return zk;
   }
 
   /** Forgets a client whose session is over, and keeps what the next session needs. */
-  #leave(zk: ZooKeeper): void {
+  #leave(zk: ZooKeeper<Bytes>): void {
     this.#last = zk;
     this.#credentials = zk.addedAuth();
     this.#client = undefined;
@@ -137,10 +179,10 @@ export function requireSessions(sessions: Sessions): void {
 }
 
 /** Calls `use` with the current client, and again with the next one if the session expires during the call. */
-export async function acrossSessions<T>(
-  sessions: Sessions,
+export async function acrossSessions<T, Bytes extends Uint8Array>(
+  sessions: Sessions<Bytes>,
   signal: AbortSignal | undefined,
-  use: (zk: ZooKeeper) => Promise<T>,
+  use: (zk: ZooKeeper<Bytes>) => Promise<T>,
 ): Promise<T> {
   for (;;) {
     signal?.throwIfAborted();

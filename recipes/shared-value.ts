@@ -4,22 +4,22 @@ import { retry } from "./retry.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { copyOf, createIfMissing, readCurrent } from "./plain-node.ts";
 import { Receipts } from "./receipts.ts";
-import { signalOf } from "./require.ts";
+import { closeSignalOf, signalOf } from "./require.ts";
 import { acrossSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
 import { callSafely, KeepAlive } from "./keep-alive.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
-import { Signal } from "./waiting.ts";
+import { Signal, unlessAborted } from "./waiting.ts";
+import { warnOfUnknownOptions } from "../core/client/options.ts";
+import { orEmpty } from "./bytes.ts";
 
 /** Options of a {@link SharedValue}. */
-export interface SharedValueOptions extends KeepAliveOptions {
+export interface SharedValueOptions<Bytes extends Uint8Array = Uint8Array> extends KeepAliveOptions {
   /** The ACL of the nodes that the recipe creates. Default: `OPEN_ACL_UNSAFE`. */
   readonly acl?: readonly Acl[] | undefined;
   /** Called with each value that is new to this process, also with the first. */
-  readonly onChange?: ((value: Uint8Array) => void) | undefined;
+  readonly onChange?: ((value: Bytes) => void) | undefined;
 }
-
-const EMPTY = new Uint8Array(0);
 
 /**
  * A watched value that any client can change, compatible with Curator's SharedValue. (A SharedCount is four bytes,
@@ -29,33 +29,34 @@ const EMPTY = new Uint8Array(0);
  * update is applied exactly once. Writers must be allowed to create `<path>-receipts` and to create and write its
  * children, or changes reject with `NOAUTH`.
  */
-export class SharedValue implements AsyncDisposable {
+export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements AsyncDisposable {
   /** The node that holds the value. */
   readonly path: string;
-  readonly #sessions: Sessions;
+  readonly #sessions: Sessions<Bytes>;
   readonly #initial: Data;
   readonly #options: SharedValueOptions;
-  readonly #keepAlive: KeepAlive;
-  #seen: NodeData | undefined;
+  readonly #keepAlive: KeepAlive<Bytes>;
+  #seen: NodeData<Bytes> | undefined;
   #changed: Signal = new Signal();
 
   /** Starts to watch the node, and creates it with `initial` whenever it is missing. */
-  constructor(sessions: Sessions, path: string, initial: Data, options: SharedValueOptions = {}) {
+  constructor(sessions: Sessions<Bytes>, path: string, initial: Data, options: SharedValueOptions<Bytes> = {}) {
     this.path = path;
     this.#sessions = sessions;
     this.#initial = copyOf(initial ?? "");
-    this.#options = options;
+    warnOfUnknownOptions("SharedValue", options, { acl: true, onError: true, onChange: true });
+    this.#options = options as SharedValueOptions;
     this.#keepAlive = new KeepAlive(path, sessions, options, (zk, signal) => this.#follow(zk, signal));
   }
 
   /** The newest value that this process has seen; undefined before the first. */
-  get value(): Uint8Array | undefined {
-    return this.#seen && (this.#seen.data ?? EMPTY);
+  get value(): Bytes | undefined {
+    return this.#seen && this.#bytesOf(this.#seen);
   }
 
   /** Resolves with the newest value once there is one. Rejects with the signal's reason, and if `close` comes before that. */
-  async ready(options?: AcquireOptions): Promise<Uint8Array> {
-    const signal = signalOf(options);
+  async ready(options?: AcquireOptions): Promise<Bytes> {
+    const signal = signalOf("SharedValue.ready", options);
     while (this.value === undefined) await this.#keepAlive.until(this.#changed, signal);
     return this.value;
   }
@@ -66,11 +67,11 @@ export class SharedValue implements AsyncDisposable {
   }
 
   /** Atomically replaces the value with `change(value)`, calling it again after a conflict. Rejects as `set`. */
-  async update(change: (value: Uint8Array) => Data): Promise<void> {
+  async update(change: (value: Bytes) => Data): Promise<void> {
     const { path } = this;
     for (;;) {
       const { zk, node } = await acrossSessions(this.#sessions, undefined, (client) => this.#read(client));
-      const changed = change(node.data ?? EMPTY);
+      const changed = change(this.#bytesOf(node));
       // Curator does not expect null data. Undefined is passed on to be refused: `change` forgot to return.
       const data = changed === null ? "" : changed;
       const write: WriteOperation = { type: "setData", path, data, version: node.stat.version };
@@ -84,8 +85,8 @@ export class SharedValue implements AsyncDisposable {
   }
 
   /** Stops watching. The node stays, and `value` keeps the last value seen. */
-  close(): Promise<void> {
-    return this.#keepAlive.close();
+  close(options?: AcquireOptions): Promise<void> {
+    return unlessAborted(this.#keepAlive.close(), closeSignalOf("SharedValue.close", options));
   }
 
   /** Calls `close`, for `await using`. */
@@ -93,7 +94,7 @@ export class SharedValue implements AsyncDisposable {
     return this.close();
   }
 
-  async #follow(zk: ZooKeeper, signal: AbortSignal): Promise<void> {
+  async #follow(zk: ZooKeeper<Bytes>, signal: AbortSignal): Promise<void> {
     for (;;) {
       const wakeup = new Signal();
       try {
@@ -107,7 +108,7 @@ export class SharedValue implements AsyncDisposable {
     }
   }
 
-  async #read(zk: ZooKeeper): Promise<{ readonly zk: ZooKeeper; readonly node: NodeData }> {
+  async #read(zk: ZooKeeper<Bytes>): Promise<{ readonly zk: ZooKeeper<Bytes>; readonly node: NodeData<Bytes> }> {
     for (;;) {
       try {
         return { zk, node: await readCurrent(zk, this.path) };
@@ -118,12 +119,16 @@ export class SharedValue implements AsyncDisposable {
     }
   }
 
-  #see(node: NodeData): void {
+  #bytesOf({ data }: NodeData<Bytes>): Bytes {
+    return orEmpty(this.#sessions.newest, data);
+  }
+
+  #see(node: NodeData<Bytes>): void {
     const isNew = this.#seen?.stat.mzxid !== node.stat.mzxid;
     this.#seen = node;
     if (!isNew) return;
     this.#changed.notify();
     this.#changed = new Signal();
-    callSafely(this.#options, () => this.#options.onChange?.(node.data ?? EMPTY));
+    callSafely(this.#options, () => this.#options.onChange?.(this.#bytesOf(node)));
   }
 }

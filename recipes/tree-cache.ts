@@ -3,16 +3,17 @@ import type { NodeData, WatchEvent, ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { childPath, nodeName, parentPath } from "./paths.ts";
-import { signalOf } from "./require.ts";
+import { closeSignalOf, signalOf } from "./require.ts";
 import type { Sessions } from "./sessions.ts";
 import { callSafely, KeepAlive } from "./keep-alive.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
-import { Signal } from "./waiting.ts";
+import { Signal, unlessAborted } from "./waiting.ts";
+import { warnOfUnknownOptions } from "../core/client/options.ts";
 
 /** Options of a {@link TreeCache}. */
-export interface TreeCacheOptions extends KeepAliveOptions {
+export interface TreeCacheOptions<Bytes extends Uint8Array = Uint8Array> extends KeepAliveOptions {
   /** Called after each change. `node` is undefined when the node is gone. */
-  readonly onChange?: ((path: string, node: NodeData | undefined) => void) | undefined;
+  readonly onChange?: ((path: string, node: NodeData<Bytes> | undefined) => void) | undefined;
 }
 
 /** Nodes that are read at the same time. */
@@ -31,27 +32,28 @@ interface PendingReads {
  * watch. It may lag and skip states, but a node never goes back to an older one. It reads everything again after a
  * reconnect, and keeps its contents while there is no session.
  */
-export class TreeCache implements AsyncDisposable {
+export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDisposable {
   /** The root of the cached subtree. */
   readonly path: string;
   readonly #options: TreeCacheOptions;
-  readonly #keepAlive: KeepAlive;
-  readonly #nodes: Map<string, NodeData> = new Map();
+  readonly #keepAlive: KeepAlive<Bytes>;
+  readonly #nodes: Map<string, NodeData<Bytes>> = new Map();
   readonly #children: Map<string, Set<string>> = new Map();
   #complete = false;
   #completed: Signal = new Signal();
 
   /** Starts to load `path`, which need not exist. Await `ready` before the first read. */
-  constructor(sessions: Sessions, path: string, options: TreeCacheOptions = {}) {
+  constructor(sessions: Sessions<Bytes>, path: string, options: TreeCacheOptions<Bytes> = {}) {
     this.path = path;
-    this.#options = options;
+    warnOfUnknownOptions("TreeCache", options, { onError: true, onChange: true });
+    this.#options = options as TreeCacheOptions;
     this.#keepAlive = new KeepAlive(`the cache of ${path}`, sessions, options, (zk, signal) =>
       this.#follow(zk, signal),
     );
   }
 
   /** The cached node, or undefined if it is missing or unreadable. The child fields of `stat` may be stale. */
-  get(path: string): NodeData | undefined {
+  get(path: string): NodeData<Bytes> | undefined {
     return this.#nodes.get(path);
   }
 
@@ -61,7 +63,7 @@ export class TreeCache implements AsyncDisposable {
   }
 
   /** A live view of all cached nodes, by path. */
-  get nodes(): ReadonlyMap<string, NodeData> {
+  get nodes(): ReadonlyMap<string, NodeData<Bytes>> {
     return this.#nodes;
   }
 
@@ -70,13 +72,13 @@ export class TreeCache implements AsyncDisposable {
    * Rejects with the signal's reason.
    */
   async ready(options?: AcquireOptions): Promise<void> {
-    const signal = signalOf(options);
+    const signal = signalOf("TreeCache.ready", options);
     while (!this.#complete) await this.#keepAlive.until(this.#completed, signal);
   }
 
   /** Stops following changes. The cached nodes stay readable. */
-  close(): Promise<void> {
-    return this.#keepAlive.close();
+  close(options?: AcquireOptions): Promise<void> {
+    return unlessAborted(this.#keepAlive.close(), closeSignalOf("TreeCache.close", options));
   }
 
   /** Calls `close`, for `await using`. */
@@ -84,7 +86,7 @@ export class TreeCache implements AsyncDisposable {
     return this.close();
   }
 
-  async #follow(zk: ZooKeeper, signal: AbortSignal): Promise<void> {
+  async #follow(zk: ZooKeeper<Bytes>, signal: AbortSignal): Promise<void> {
     const due: PendingReads = { trees: new Set(), nodes: new Set() };
     let wakeup = new Signal();
     let watched = false;
@@ -126,7 +128,7 @@ export class TreeCache implements AsyncDisposable {
     }
   }
 
-  async #readSome(zk: ZooKeeper, { trees, nodes }: PendingReads, signal: AbortSignal): Promise<void> {
+  async #readSome(zk: ZooKeeper<Bytes>, { trees, nodes }: PendingReads, signal: AbortSignal): Promise<void> {
     const deep = trees.size > 0;
     const due = deep ? trees : nodes;
     const batch: string[] = [];
@@ -135,7 +137,7 @@ export class TreeCache implements AsyncDisposable {
       if (batch.push(path) === READS_MAX) break;
     }
     const reads = batch.map(async (path) => {
-      const read = (): Promise<[NodeData, string[] | undefined]> =>
+      const read = (): Promise<[NodeData<Bytes>, string[] | undefined]> =>
         Promise.all([zk.getData(path, { signal }), deep ? zk.getChildren(path, { signal }) : undefined]);
       try {
         const [node, names] = await retry(read);
@@ -156,7 +158,7 @@ export class TreeCache implements AsyncDisposable {
     await Promise.all(reads);
   }
 
-  #store(path: string, node: NodeData): void {
+  #store(path: string, node: NodeData<Bytes>): void {
     const known = this.#nodes.get(path);
     this.#nodes.set(path, node);
     if (path !== this.path) {
@@ -175,7 +177,7 @@ export class TreeCache implements AsyncDisposable {
     if (this.#nodes.delete(path)) this.#emit(path, undefined);
   }
 
-  #emit(path: string, node: NodeData | undefined): void {
+  #emit(path: string, node: NodeData<Bytes> | undefined): void {
     callSafely(this.#options, () => this.#options.onChange?.(path, node));
   }
 }

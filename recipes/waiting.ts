@@ -1,5 +1,6 @@
 /** Abortable waits. */
 import { Aborts } from "../core/client/aborting.ts";
+import { unsettled } from "../core/client/delivery.ts";
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
@@ -17,18 +18,21 @@ export function unlessAborted<T>(
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(signal.reason as Error);
     const stop = ABORTS.on(signal, abort);
-    const settle = (value: T): void => {
+    const settle = (value: T): Promise<never> => {
       stop();
-      if (!signal.aborted) return resolve(value);
-      abort();
-      undo(value);
+      if (signal.aborted) {
+        abort();
+        undo(value);
+      } else resolve(value);
+      return unsettled();
     };
-    const fail = (error: unknown): void => {
+    const fail = (error: unknown): Promise<never> => {
       stop();
       reject(error as Error);
+      return unsettled();
     };
     if (signal.aborted) abort();
-    promise.then(settle, fail);
+    void promise.then(settle, fail).then(resolve);
   });
 }
 

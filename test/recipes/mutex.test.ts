@@ -225,3 +225,13 @@ test("mutex: a client that was paused until its session nearly expired does not 
       );
     }
   }));
+
+test("mutex: it waits for the nodes of kazoo's Lock and ReadLock, and with the option kazoo names its own alike", async () => {
+  const zk = await server.client();
+  const lock = await new Mutex(zk, "/kazoo", { kazoo: true }).acquire();
+  expect(lock.path).toMatch(/__lock__\d{10}$/);
+  expect(await new Mutex(zk, "/kazoo").tryAcquire()).toBeUndefined();
+  await lock.release();
+  await zk.create("/kazoo/0a1b__rlock__", "", { mode: "ephemeral_sequential" });
+  expect(await new Mutex(zk, "/kazoo").tryAcquire()).toBeUndefined();
+});

@@ -3,8 +3,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { afterAll, afterEach, beforeAll } from "vitest";
-import type { ClientOptions, ZooKeeper } from "../../core/client/index.ts";
+import type { ZooKeeper } from "../../core/client/index.ts";
 import { connect } from "../../net/client.ts";
+import type { ConnectOptions } from "../../net/client.ts";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
 import { LossyProxy } from "../support/lossy-proxy.ts";
@@ -17,7 +18,13 @@ export class TestServer {
   constructor() {
     const dataDir = mkdtempSync(path.join(tmpdir(), "vivarium-recipes-"));
     beforeAll(async () => {
-      this.#server = await startServer({ clientPort: 0, dataDir, tickTime: 200, forceSync: "no" });
+      this.#server = await startServer({
+        clientPort: 0,
+        dataDir,
+        tickTime: 200,
+        forceSync: "no",
+        extendedTypesEnabled: true,
+      });
     });
     afterEach(async () => {
       await Promise.all(this.#clients.splice(0).map((zk) => zk.close()));
@@ -29,7 +36,11 @@ export class TestServer {
     });
   }
 
-  async client(options: ClientOptions = {}, port: number = this.#server!.clientPort!): Promise<ZooKeeper> {
+  get hosts(): string {
+    return `127.0.0.1:${this.#server!.clientPort}`;
+  }
+
+  async client(options: ConnectOptions = {}, port: number = this.#server!.clientPort!): Promise<ZooKeeper> {
     const zk = await connect(`127.0.0.1:${port}`, { sessionTimeout: 4000, reconnectDelayMax: 20, ...options });
     this.#clients.push(zk);
     return zk;
