@@ -14,6 +14,8 @@ const isInParameter = (one) => one !== undefined && (one.isParameter() || isInPa
 /** A constant such as an error's `name` needs no comment. The fields of an inline type are described on that type. */
 function isExempt(one) {
   if (!one.isDeclaration() || one.hasComment() || isInParameter(one)) return false;
+  // TypeDoc asks for no comment on a function that an inline function type returns.
+  if (one.name === "__type" && one.parent.isSignature() && one.parent.name === "__type") return false;
   return one.parent.name === "__type" || (one.flags.isReadonly && one.type?.type === "literal");
 }
 

@@ -4,8 +4,11 @@ import os from "node:os";
 import path from "node:path";
 import type { ServerDescription } from "../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../core/config.ts";
+import { BUILD_STAMP } from "./build-stamp.ts";
+import type { BuildStamp } from "./build-stamp.ts";
 import { isSameDirectory } from "./directories.ts";
 import { fileDescriptors } from "./host/file-descriptors.ts";
+import { packageFile } from "./package-files.ts";
 
 export function describeServer(
   given: Omit<ServerDescription, "version" | "environment" | "fileDescriptors">,
@@ -18,22 +21,16 @@ export function describeServer(
 
 /** `X.Y.Z-…, built on …`. Tools read the leading numbers as the ZooKeeper version. */
 function versionLine(): string {
-  const here = new URL(import.meta.url);
-  const built = fs.statSync(here).mtime.toISOString();
-  return `${DEFAULT_SERVER_CONFIG.description.version}-${packageVersion(here)}, built on ${built.slice(0, 16).replace("T", " ")} UTC`;
+  const { version, time } = BUILD_STAMP ?? unstamped();
+  return `${DEFAULT_SERVER_CONFIG.description.version}-${version}, built on ${time.slice(0, 16).replace("T", " ")} UTC`;
 }
 
-/** From the package.json above this file, whether it runs from `dist` or from the sources. */
-function packageVersion(here: URL): string {
-  for (const up of ["../package.json", "../../package.json"]) {
-    try {
-      const { version } = JSON.parse(fs.readFileSync(new URL(up, here), "utf8")) as { version?: unknown };
-      if (typeof version === "string") return version;
-    } catch {
-      // Not there: look further up.
-    }
-  }
-  return "unknown";
+/** For the sources, and for what only tsc has built. */
+function unstamped(): BuildStamp {
+  const manifest = packageFile("package.json");
+  if (manifest === undefined) return { version: "unknown", time: new Date(0).toISOString() };
+  const { version } = JSON.parse(fs.readFileSync(manifest, "utf8")) as { version: string };
+  return { version, time: fs.statSync(manifest).mtime.toISOString() };
 }
 
 /** `envi`'s keys, in ZooKeeper's order. The JVM's keys describe Node. */

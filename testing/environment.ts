@@ -1,6 +1,9 @@
 import type { Millis } from "../core/actor.ts";
 import type { ClientOptions } from "../core/client/options.ts";
 import { ZooKeeper } from "../core/client/zookeeper.ts";
+import { captureContext, NODE_HOOKS, withReplayOption } from "../net/client-hooks.ts";
+import { logTo } from "../net/plain-logger.ts";
+import type { PlainLogger } from "../net/plain-logger.ts";
 import { randomOf } from "./runtime/globals.ts";
 import { modulesOf, resolveEntry } from "./runtime/modules/registry.ts";
 import type { ProcessActor } from "./runtime/process-actor.ts";
@@ -9,6 +12,8 @@ import type { ProcessActor } from "./runtime/process-actor.ts";
 export interface ConnectOptions extends ClientOptions {
   /** `host[:port][,…][/chroot]`. Default: every server of the ensemble. */
   readonly hosts?: string;
+  /** Receives failed attempts to connect, and why the client ended. */
+  readonly logger?: PlainLogger | undefined;
 }
 
 /** The argument of a process's main function. Node's timers, clocks, randomness and sockets are simulated too. */
@@ -47,13 +52,20 @@ export function environmentOf(
       log(text);
       process.passes({ type: "step", text: `log ${text}` });
     },
-    async connect({ hosts = servers, ...options } = {}) {
-      const zk = new ZooKeeper(hosts, options, process.prng.next(), (actor) => {
+    async connect({ hosts = servers, logger, ...options } = {}) {
+      const zk = new ZooKeeper(hosts, withReplayOption(options), process.prng.next(), (actor) => {
         if (options.sessionTimeout === undefined) process.sessions.withDefaultTimeout.add(actor);
         const host = process.launch(actor);
         process.hasNewWork = true;
         return {
+          ...NODE_HOOKS,
           ...host,
+          log: logTo(logger, undefined),
+          // A listener runs in the client's process, even if the test registered it.
+          captureContext() {
+            const context = captureContext();
+            return (f) => context(() => process.run(f));
+          },
           run(event) {
             process.hasNewWork = true;
             host.run(event);

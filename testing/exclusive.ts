@@ -8,6 +8,7 @@ import { ENTERS } from "../sim/faults/when.ts";
 import { overlapOf } from "../sim/checkers/mutual-exclusion.ts";
 import { ask, ONE_AT_A_TIME } from "./violation.ts";
 import type { World } from "./world.ts";
+import { warnOfUnknownOptions } from "../core/base/warnings.ts";
 
 /** Options of {@link exclusive}. */
 export interface ExclusiveOptions {
@@ -44,6 +45,7 @@ const isAlone = (kinds: readonly string[]): boolean => kinds.length < 2;
  * is `one at a time: NAME`, or `NAME` with the option `fits`.
  */
 export function exclusive(world: World, name: string, options: ExclusiveOptions = {}): Exclusive {
+  warnOfUnknownOptions("exclusive", options, { grace: true, fits: true });
   const { grace = GRACE, fits = isAlone } = options;
   if (!(grace >= 0)) throw new TypeError(`${name}: grace must be 0 or more milliseconds`);
   const inside = new Set<Holder>();

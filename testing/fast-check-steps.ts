@@ -3,6 +3,8 @@ import * as fc from "fast-check";
 import type { Millis } from "../core/actor.ts";
 import type { Act, MultiStep, Step } from "../sim/workload/steps.ts";
 import { WATCHER_TYPES } from "../sim/workload/steps.ts";
+import type { OptionNames } from "../core/base/warnings.ts";
+import { warnOfUnknownOptions } from "../core/base/warnings.ts";
 
 /** Few paths, so that clients conflict. */
 const path: fc.Arbitrary<string> = fc.constantFrom("/a", "/b", "/a/c");
@@ -66,7 +68,9 @@ export interface StepsOptions {
 const INTERVAL: Millis = 100;
 
 /** The `steps` of one client in a scenario of `vivarium/sim`, in order of time. Shrinks to fewer and earlier steps. */
-export function steps({ ops, within = 3000, maxLength = 30 }: StepsOptions = {}): fc.Arbitrary<Step[]> {
+export function steps(options: StepsOptions = {}): fc.Arbitrary<Step[]> {
+  warnOfUnknownOptions("steps", options, STEPS_OPTIONS);
+  const { ops, within = 3000, maxLength = 30 } = options;
   const known = Object.keys(OPERATIONS) as (keyof typeof OPERATIONS)[];
   const acts = (ops ?? known).map((op): fc.Arbitrary<Act> => {
     if (known.includes(op)) return OPERATIONS[op];
@@ -77,3 +81,5 @@ export function steps({ ops, within = 3000, maxLength = 30 }: StepsOptions = {})
     .map(([slot, one]): Step => ({ at: slot * INTERVAL, ...one }));
   return fc.array(step, { maxLength, size: "max" }).map((all) => all.toSorted((a, b) => a.at - b.at));
 }
+
+export const STEPS_OPTIONS: OptionNames<StepsOptions> = { ops: true, within: true, maxLength: true };

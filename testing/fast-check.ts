@@ -15,7 +15,7 @@ import { pick } from "../sim/base/random.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { StepsOptions } from "./fast-check-steps.ts";
-import { steps } from "./fast-check-steps.ts";
+import { steps, STEPS_OPTIONS } from "./fast-check-steps.ts";
 import { drawClientFaults, GENERATED } from "./faults.ts";
 import type { Summary } from "./coverage.ts";
 import type { Outcome } from "./run.ts";
@@ -25,6 +25,7 @@ import { runTest } from "./simulate.ts";
 import type { World } from "./world.ts";
 import { isSameFailure, simplerThan } from "./report/shrink.ts";
 import { KINDS_BY_NAME } from "./search/point-faults.ts";
+import { knownOptions, warnOfUnknownOptions } from "../core/base/warnings.ts";
 
 export type { StepsOptions };
 export { steps };
@@ -43,8 +44,11 @@ export interface FaultsOptions {
   readonly maxLength?: number;
 }
 
+const FAULTS_OPTIONS = { clients: true, servers: true, only: true, within: true, maxLength: true } as const;
+
 /** A fault schedule for the `faults` option. Shrinks to fewer and simpler faults. */
 export function faults(options: FaultsOptions): fc.Arbitrary<ScheduledFault[]> {
+  warnOfUnknownOptions("faults", options, FAULTS_OPTIONS);
   const mark = (schedule: ScheduledFault[]): ScheduledFault[] => {
     for (const part of [schedule, ...schedule.map(({ fault }) => fault)]) GENERATED.add(part);
     return schedule;
@@ -63,14 +67,17 @@ export interface ScenariosOptions
 
 /** A scenario for `runScenario` of `vivarium/sim`: {@link steps} for each client, {@link faults}, and a seed for latencies. */
 export function scenarios(options: ScenariosOptions = {}): fc.Arbitrary<Scenario> {
+  // `maxLength` is missing from the type, but has always reached `steps` and `faults`.
+  const known = { ops: true, servers: true, only: true, within: true, clients: true, maxLength: true } as const;
+  warnOfUnknownOptions("scenarios", options, known);
   const { clients = 3, servers = 3, within = 3000 } = options;
   const names = Array.from({ length: clients }, (_, i) => `client${i + 1}`);
-  const client = fc.record({ steps: steps(options) });
+  const client = fc.record({ steps: steps(knownOptions(options, STEPS_OPTIONS)) });
   return fc
     .record({
       clients: fc.tuple(...names.map(() => client)),
       // The clients of a scenario log nothing, so no fault can wait for a log line.
-      faults: faults({ ...options, clients: names }).map((all) =>
+      faults: faults({ ...knownOptions(options, FAULTS_OPTIONS), clients: names }).map((all) =>
         all.filter(({ when }) => ("at" in when ? when.at < within : !("logs" in when))),
       ),
       seed: fc.noShrink(fc.nat()),

@@ -10,5 +10,7 @@
 import { installGlobals } from "./runtime/globals.ts";
 import { installBuiltins } from "./runtime/builtins.ts";
 
+if ("bun" in process.versions)
+  throw new Error("vivarium/testing patches Node's own modules: run these tests with Node, not Bun");
 installGlobals();
 installBuiltins();

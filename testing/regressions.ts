@@ -41,6 +41,7 @@ function worldOf({ version = 1, learnedPeriod }: SavedRun): Omit<RunPlan, "seed"
     keepsContainers: version < 3,
     earlierTcp: isBefore4,
     prolongsOnce: isBefore4,
+    delaysFailover: version < 5,
   };
 }
 

@@ -4,6 +4,7 @@
  * "drawn" fault schedule is one that was generated from the seed.
  */
 import type { Millis } from "../core/actor.ts";
+import { DELAYS_FAILOVER } from "../core/client/backoff.ts";
 import type { FactListener } from "../sim/faults/simulator.ts";
 import type { ScheduledFault } from "../sim/faults/table.ts";
 import { keepTripwires } from "../sim/world/kernel/tripwires.ts";
@@ -50,6 +51,8 @@ export interface RunPlan extends BackendOptions {
   readonly keepsContainers?: boolean;
   /** Faults that strike after the fault period do not prolong it again. For saved runs of formats 1 to 3. */
   readonly prolongsOnce?: boolean;
+  /** Vivarium's client waits for a random delay before it fails over. For saved runs of formats 1 to 4. */
+  readonly delaysFailover?: boolean;
   readonly search?: RunSearch | undefined;
 }
 
@@ -96,12 +99,14 @@ export async function runOnce(plan: RunPlan, body: Body, ...observers: readonly 
   const release = catchUncaught();
   for (const observer of observers) observer.attach?.(world, backend);
   try {
+    if (plan.delaysFailover === true) Reflect.set(globalThis, DELAYS_FAILOVER, true);
     backend.start();
     const outcome = await runIn(world, plan, body);
     const { hash, events } = backend.simulator;
     world.coverage.hash = hash;
     return { ...outcome, hash, events };
   } finally {
+    Reflect.deleteProperty(globalThis, DELAYS_FAILOVER);
     world.end();
     for (const observer of observers) observer.detach?.();
     release();

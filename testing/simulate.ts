@@ -46,6 +46,7 @@ export interface SimulateOptions<Values = unknown> extends Omit<
   | "keepsContainers"
   | "earlierTcp"
   | "prolongsOnce"
+  | "delaysFailover"
   | "learnedPeriod"
   | "search"
 > {

@@ -39,6 +39,7 @@ import { SimulatedProcess } from "./simulated-process.ts";
 import type { NodeSeen } from "./tree.ts";
 import type { ReportViolation, Violation } from "./violation.ts";
 import { describeError, describeValue, LIVENESS, TreeUnavailable, valueOf } from "./violation.ts";
+import { warnOfUnknownOptions } from "../core/base/warnings.ts";
 
 /** Options of {@link World.arm} and {@link World.loseReply}. */
 export interface ArmOptions {
@@ -216,10 +217,12 @@ export class World implements ProcessControl {
   }
   /** Injects a fault when its trigger fires. The test fails if that never happens, unless it is `optional`. */
   arm(when: When, fault: Fault, options: ArmOptions = {}): void {
+    warnOfUnknownOptions("world.arm", options, { optional: true });
     this.scheduleTracked({ when, fault, ...options }, callers(1).join());
   }
   /** The client's nth write from now is committed, and its connection breaks before the reply, whichever server it uses. */
   loseReply(client: string, nth: number = 1, options: ArmOptions = {}): void {
+    warnOfUnknownOptions("world.loseReply", options, { optional: true });
     const site = callers(1).join();
     for (const to of this.servers) {
       this.scheduleTracked(

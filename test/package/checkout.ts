@@ -1,7 +1,17 @@
 /** Copies the repository as a fresh clone would have it, and runs commands in the copy. */
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, existsSync, mkdtempSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import * as readline from "node:readline";
@@ -28,6 +38,17 @@ export function projectWith(tarball: string): string {
   return place;
 }
 
+/** Packs `vivarium-client` from this build, and installs it alone. The tarball is in the project. */
+export function projectWithClient(): { readonly project: string; readonly tarball: string } {
+  const packed = temporaryDirectory("tarball");
+  must(run(ROOT, "node", "packaging/client.mjs", "--pack-destination", packed));
+  const name = readdirSync(packed)[0]!;
+  const project = projectWith(path.join(packed, name));
+  renameSync(path.join(packed, name), path.join(project, name));
+  rmSync(packed, { recursive: true });
+  return { project, tarball: path.join(project, name) };
+}
+
 function temporaryDirectory(name: string): string {
   return realpathSync(mkdtempSync(path.join(tmpdir(), `vivarium-${name}-`)));
 }
@@ -41,7 +62,7 @@ export interface Done {
 export function run(cwd: string, command: string, ...args: readonly string[]): Done {
   // Drops the settings of the npm that runs these tests, which a user's shell would not have.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(npm_|VITEST|NODE_ENV)/.test(name)));
-  const { status, stdout, stderr } = spawnSync(command, args, { cwd, env, encoding: "utf8", timeout: 200_000 });
+  const { status, stdout, stderr } = spawnSync(command, args, { cwd, env, encoding: "utf8", timeout: 400_000 });
   return { code: status, stdout, stderr };
 }
 

@@ -93,12 +93,12 @@ test("the npm package contains the built code and the docs, and no tests", () =>
   expect(paths.filter((file) => !expected.test(file))).toEqual(["dist/scenario.schema.json"]);
   expect(paths.filter((file) => /(^|\/)tests?\/|\.test\./i.test(file) && !file.startsWith("examples/"))).toEqual([]);
   // Each comes from a source that exists.
-  const sourceOf = (file: string): string => file.replace(/^dist\//, "").replace(/(?:\.d)?\.(c?)[jt]s$/, ".$1ts");
+  const sourceOf = (file: string): string => file.replace(/^dist\//, "").replace(/(?:\.d)?\.c?[jt]s$/, "");
   expect(
     paths.filter(
       (file) =>
         /^dist\/(?!viewer\/assets|bundle\/|scenario\.schema)/.test(file) &&
-        !existsSync(path.join(checkout, sourceOf(file))),
+        ![".ts", ".cts"].some((ending) => existsSync(path.join(checkout, sourceOf(file) + ending))),
     ),
   ).toEqual([]);
   expect(packed.size).toBeLessThan(2_300_000);
@@ -191,6 +191,10 @@ test("the client's entry point loads no server code, and is small", () => {
 
 test("publint reports no problem", () => {
   expect(must(run(checkout, "npx", "publint", "--strict")).stdout).toContain("All good!");
+});
+
+test("attw finds the types of every entry point, in every mode of resolution", () => {
+  expect(must(run(checkout, "npx", "--no", "attw", packed.filename)).stdout).toContain("No problems found");
 });
 
 const PORTABLE = `

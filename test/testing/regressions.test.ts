@@ -5,6 +5,7 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import * as fc from "fast-check";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
+import { connect as connectOnNode } from "../../net/client.ts";
 import { forAll } from "../../testing/fast-check.ts";
 import type { SimulationError, World } from "../../testing/index.ts";
 import { never, simulate } from "../../testing/index.ts";
@@ -170,4 +171,24 @@ test.each([
   vi.stubEnv("VIVARIUM_REPLAY", found.file);
   expect(await messageOf(run())).toContain("The run is identical to the recorded one");
   await failureOf(Promise.reject(found));
+});
+
+test("regressions: clients of a saved run of format 4 wait before they fail over, and those of later runs do not", async () => {
+  const saved = path.join(folder, "format-4.json");
+  writeFileSync(saved, JSON.stringify({ version: 4, test: "failover", property: "p", seed: 1, faults: [] }));
+  const runs = new Set<string>();
+  await simulate({ ...ONCE, name: "failover", seed: 1, regressions: [saved] }, (world) => {
+    world.process("ann", async ({ connect, now }) => {
+      // Nothing listens on two of the ports.
+      const hosts = "server1:1,server1:2,server1:2181";
+      const delayed: boolean[] = [];
+      for (const open of [() => connect({ hosts }), () => connectOnNode(hosts)]) {
+        const began = now();
+        await Promise.all(Array.from({ length: 6 }, async () => (await open()).close()));
+        delayed.push(now() - began > 25);
+      }
+      runs.add(delayed.join());
+    });
+  });
+  expect([...runs]).toEqual(["true,true", "false,false"]);
 });

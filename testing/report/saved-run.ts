@@ -17,7 +17,10 @@ import { execute } from "../../sim/run/execute.ts";
 import { noProbes } from "../../sim/run/probe-runner.ts";
 
 export interface SavedRun {
-  /** Absent in format 1, whose runs did not wait for daemons. Before format 3, runs removed no containers; before 4, they had `earlierTcp`. */
+  /**
+   * Absent in format 1, whose runs did not wait for daemons. Before format 3, runs removed no containers; before 4, they
+   * had `earlierTcp`; before 5, `delaysFailover`.
+   */
   readonly version?: number | undefined;
   /** The generated values, serialized by V8, in base64. */
   readonly values?: string;
@@ -42,7 +45,7 @@ export interface SavedRun {
 }
 
 const DIRECTORY = ".vivarium";
-const FORMAT_VERSION = 4;
+const FORMAT_VERSION = 5;
 const SCHEMA = exactly({
   version: v.optional(v.pipe(whole, v.maxValue(FORMAT_VERSION, "the file needs a newer Vivarium"))),
   failure: v.exactOptional(exactly({ build: text, what: text, at: millis, hash: text })),

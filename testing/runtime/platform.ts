@@ -23,12 +23,14 @@ export function callers(limit: number): string[] {
 /** The package's `dist`, or the checkout while its own tests run from source. */
 const OWN_FOLDER = fileURLToPath(new URL("../..", import.meta.url));
 const OWN_FILE = /^(core|net|sim|recipes|testing)[/\\]/;
+/** A second copy of the client and the recipes. */
+const CLIENT_PACKAGE = /[/\\]node_modules[/\\]vivarium-client[/\\]/;
 const NOT_USERS = /^(node:|null:|undefined:)|node_modules.(@?vite|vitest|@?jest)/;
 
 /** For a result of {@link callers}. */
 export function isOwnFile(site: string): boolean {
   const file = site.startsWith("file:") ? fileURLToPath(site) : site;
-  return file.startsWith(OWN_FOLDER) && OWN_FILE.test(file.slice(OWN_FOLDER.length));
+  return file.startsWith(OWN_FOLDER) ? OWN_FILE.test(file.slice(OWN_FOLDER.length)) : CLIENT_PACKAGE.test(file);
 }
 
 /** `file:line:column` of the innermost caller that is not Node, the test kit or the test runner. */

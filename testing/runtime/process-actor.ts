@@ -8,7 +8,8 @@ import { EventEmitter } from "node:events";
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome } from "../../core/actor.ts";
 import type { Millis, Port } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
-import type { ClientHost, ZooKeeper } from "../../core/client/zookeeper.ts";
+import type { ClientHost } from "../../core/client/host.ts";
+import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import type { ProcessHost } from "../backend/backend.ts";
 import { isFinal } from "../../core/client/events.ts";
 import { ChildActor } from "./child-actor.ts";
@@ -278,6 +279,10 @@ export class ProcessActor implements Actor {
 
   get names(): Addresses {
     return this.#runtime.names;
+  }
+  /** Runs `callback` now, as code of this process. */
+  run(callback: () => void): void {
+    this.#runtime.as(this, callback);
   }
   /** Runs `callback` after the current event. */
   later(callback: () => void): void {

@@ -1,8 +1,9 @@
 /** Patches `process`: each simulated process has its own pid, environment, exit, signals, clock and listeners. */
 import type { EventEmitter } from "node:events";
 import { syncBuiltinESMExports } from "node:module";
+import { WARNING_NAME } from "../../core/base/warnings.ts";
 import type { AnyFunction, Simulated } from "./patch.ts";
-import { patch, patchValue, put } from "./patch.ts";
+import { patch, patchValue, put, wrap } from "./patch.ts";
 import { outOfSimulation, running } from "./runtime.ts";
 import type { ProcessActor } from "./process-actor.ts";
 import { systemError } from "./system-error.ts";
@@ -35,6 +36,7 @@ export function installProcess(): void {
     if (!actor.kill(target, signal)) throw systemError("ESRCH", "kill");
     return true;
   });
+  installWarnings();
   installClock();
   installListening();
   installExitCode();
@@ -115,6 +117,20 @@ export function variablesOf(
       env = value;
     },
   };
+}
+
+/**
+ * The library warns once per real process. As output of a simulated process, that would make the first run differ from
+ * its replay. A process with fresh modules warns at each start, so repeats are dropped here.
+ */
+function installWarnings(): void {
+  const warned = new Set<unknown>();
+  wrap(process, "emitWarning", (_, real, [message, ...rest]) => {
+    if (Object(rest[0]).type !== WARNING_NAME) return real(message, ...rest);
+    if (warned.has(message)) return undefined;
+    warned.add(message);
+    return outOfSimulation(() => real(message, ...rest));
+  });
 }
 
 function installClock(): void {

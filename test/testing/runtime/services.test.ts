@@ -151,7 +151,7 @@ test("files, zlib, crypto and import() take no virtual time, and finish in call 
       fs.readFileSync(file, "utf8"),
     );
     await expect(promisify(zlib.gunzip)("not gzip")).rejects.toMatchObject({ code: "Z_DATA_ERROR" });
-    await import("../../../cli/options/nearest.ts");
+    await import("../../../cli/options/integer.ts");
     expect(world.now).toBe(began);
     // A polling loop must not freeze the clock.
     while (world.now === began) await fs.promises.access(file);
