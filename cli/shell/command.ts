@@ -2,18 +2,17 @@
  * `vivarium shell`: zkCli's commands, options and output (Java: ZooKeeperMain). With a command it runs that one and
  * ends; otherwise it reads lines, from a terminal with completion and a history, or from a pipe.
  */
-import { appendFileSync, readFileSync } from "node:fs";
-import { homedir } from "node:os";
-import path from "node:path";
-import * as readline from "node:readline";
+import { readFileSync } from "node:fs";
 import type { Command } from "commander";
 import { ZooKeeperError } from "../../core/client/errors.ts";
 import { open } from "../../net/client.ts";
 import { readClientConfig } from "../../net/config/client.ts";
-import { complete } from "./complete.ts";
+import { Repl } from "./repl.ts";
+import { markUndecoded, readScript } from "./script.ts";
 import { Exit, Shell } from "./session.ts";
 import type { ShellSettings } from "./session.ts";
 import { formatError } from "./format.ts";
+import { writeLine } from "./terminal.ts";
 
 interface ShellOptions {
   readonly server: string;
@@ -27,7 +26,6 @@ interface ShellOptions {
   readonly command: readonly string[];
 }
 
-const HISTORY_LINES = 1000;
 const HELP = `
 Options, as zkCli has them (one dash or two):
   -server host:port[,...][/chroot]   where to connect (localhost:2181)
@@ -56,23 +54,25 @@ export function register(command: Command): void {
 export async function shell(given: readonly string[]): Promise<number> {
   const options = parseOptions(given);
   if (typeof options === "string") {
-    process.stderr.write(`vivarium shell: ${options}\n${HELP}\n`);
+    writeLine(process.stderr, `vivarium shell: ${options}\n${HELP}`);
     return Exit.failed;
   }
   for (const stream of [process.stdout, process.stderr]) stream.on("error", ignoreBrokenPipe);
   const terminal = process.stdin.isTTY === true && process.stdout.isTTY === true && options.command.length === 0;
-  const repl = terminal ? new Repl() : undefined;
-  const session = new Shell(settingsOf(options, repl));
+  let repl: Repl | undefined;
+  const printEvent = (text: string): void => (repl ? repl.printEvent(text) : writeLine(process.stdout, text));
+  const session = new Shell(settingsOf(options, printEvent));
   try {
     const zk = session.connect();
     if (options.waitForConnection) await zk.connected();
   } catch (error) {
-    repl?.end();
-    process.stderr.write(`${error instanceof ZooKeeperError ? formatError(error) : (error as Error).message}\n`);
+    writeLine(process.stderr, error instanceof ZooKeeperError ? formatError(error) : (error as Error).message);
     return Exit.failed;
   }
-  if (options.command.length > 0) await session.run(options.command);
-  else if (repl !== undefined) await repl.readCommands(session);
+  // Until here, and without a prompt, Ctrl-C is a signal that ends the process.
+  if (terminal) repl = new Repl(session);
+  if (options.command.length > 0) await session.run(options.command.map(markUndecoded));
+  else if (repl !== undefined) await repl.run();
   else await readPipe(session);
   await session.close();
   return session.exitCode;
@@ -104,19 +104,18 @@ function parseOptions(given: readonly string[]): ShellOptions | string {
   return { server, timeout, readOnly, waitForConnection, json, configuration, command: given.slice(at) };
 }
 
-function settingsOf(options: ShellOptions, repl: Repl | undefined): ShellSettings {
+function settingsOf(options: ShellOptions, printEvent: ShellSettings["printEvent"]): ShellSettings {
   const { server, timeout, readOnly, json, configuration, command } = options;
-  const print = (text: string): void => void process.stdout.write(`${text}\n`);
   return {
     server,
     json,
     client: { sessionTimeout: timeout, connectTimeout: options.waitForConnection ? timeout : Infinity, readOnly },
     version: `vivarium ${packageVersion()}`,
     open: (hosts, client) => open(hosts, { ...client, ...readClientConfig(configuration, process.env) }),
-    print,
-    printError: (text) => void process.stderr.write(`${text}\n`),
+    print: (text) => writeLine(process.stdout, text),
+    printError: (text) => writeLine(process.stderr, text),
     // The output of a single command is its result and nothing else.
-    printEvent: command.length > 0 ? () => {} : (text) => (repl === undefined ? print(text) : repl.interrupt(text)),
+    printEvent: command.length > 0 ? () => {} : printEvent,
   };
 }
 
@@ -129,109 +128,13 @@ function packageVersion(): string {
   }
 }
 
-// ---- a pipe ----
-
 /** Runs the lines in order. The exit code is that of the last command that failed. */
 async function readPipe(session: Shell): Promise<void> {
   let failed: number = Exit.ok;
-  for await (const line of readline.createInterface({ input: process.stdin, crlfDelay: Infinity })) {
-    await session.runLine(line);
+  for await (const { text, line } of readScript(process.stdin)) {
+    await session.runLine(text, { line });
     if (session.exitCode !== Exit.ok) failed = session.exitCode;
     if (session.finished) break;
   }
   session.exitCode = failed;
-}
-
-// ---- a terminal ----
-
-/** The interactive prompt. It keeps watch events from mixing with the line that is being typed. */
-class Repl {
-  readonly #lines: readline.Interface;
-  #session: Shell | undefined;
-  /** The prompt is shown, perhaps with a partly typed line. */
-  #isPrompting = false;
-  /** The input has ended, perhaps while a command runs. */
-  #closed = false;
-
-  constructor() {
-    this.#lines = readline.createInterface({
-      input: process.stdin,
-      output: process.stdout,
-      history: readHistory(),
-      historySize: HISTORY_LINES,
-      removeHistoryDuplicates: true,
-      completer: (line: string, callback: (error: null, result: [string[], string]) => void) => {
-        void complete(this.#session?.zk, line).then((result) => callback(null, result));
-      },
-    });
-  }
-
-  /** Runs commands until `quit` or the end of the input. */
-  async readCommands(session: Shell): Promise<void> {
-    this.#session = session;
-    this.#lines.once("close", () => (this.#closed = true));
-    process.stdout.write("Welcome to ZooKeeper!\n");
-    this.#prompt(false);
-    this.#lines.on("SIGINT", () => {
-      // As in other shells, Ctrl-C discards the line.
-      process.stdout.write("^C\n");
-      this.#lines.write(null, { ctrl: true, name: "u" });
-      this.#prompt(false);
-    });
-    for await (const line of this.#lines) {
-      this.#isPrompting = false;
-      await session.runLine(line);
-      writeHistory(line);
-      if (session.finished) break;
-      this.#prompt(false);
-    }
-    this.end();
-    // An interactive user has already seen any errors.
-    session.exitCode = Exit.ok;
-  }
-
-  /** Prints an event above the line that is being typed. */
-  interrupt(text: string): void {
-    if (this.#isPrompting) {
-      readline.cursorTo(process.stdout, 0);
-      readline.clearLine(process.stdout, 0);
-    }
-    process.stdout.write(`${text}\n`);
-    if (this.#isPrompting) this.#prompt(true);
-  }
-
-  end(): void {
-    this.#isPrompting = false;
-    this.#lines.close();
-  }
-
-  #prompt(again: boolean): void {
-    if (this.#closed) return;
-    this.#isPrompting = true;
-    this.#lines.setPrompt(this.#session!.prompt);
-    this.#lines.prompt(again);
-  }
-}
-
-function historyFile(): string {
-  return process.env["VIVARIUM_HISTORY"] ?? path.join(homedir(), ".vivarium_history");
-}
-
-/** Newest first, as readline wants it. A history that cannot be read is an empty one. */
-function readHistory(): string[] {
-  try {
-    return readFileSync(historyFile(), "utf8").split("\n").filter(Boolean).slice(-HISTORY_LINES).reverse();
-  } catch {
-    return [];
-  }
-}
-
-/** Appends a line to the history file, unless it holds credentials. */
-function writeHistory(line: string): void {
-  if (line.trim() === "" || /^\s*addauth\b/.test(line)) return;
-  try {
-    appendFileSync(historyFile(), `${line}\n`, { mode: 0o600 });
-  } catch {
-    // The shell works without a writable history file.
-  }
 }

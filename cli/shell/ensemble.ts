@@ -1,5 +1,6 @@
 /** The shell's commands about credentials, the ensemble's configuration, and versions (Java: org.apache.zookeeper.cli). */
 import { readFile } from "node:fs/promises";
+import { decodeText } from "../../net/config/read-file.ts";
 import { DONE, withStat } from "./types.ts";
 import type { Command, CommandContext, Result } from "./types.ts";
 import { dataJson, formatStat, statJson } from "./format.ts";
@@ -27,13 +28,13 @@ export const ENSEMBLE_COMMANDS: readonly Command[] = [
   { name: "whoami", usage: "", options: {}, words: [0, 0], run: whoAmI },
 ];
 
-async function addAuth({ zk }: CommandContext, call: Arguments): Promise<Result> {
-  await zk.addAuth(call.words[0]!, call.words[1] ?? null);
+async function addAuth({ zk, signal }: CommandContext, call: Arguments): Promise<Result> {
+  await zk.addAuth(call.words[0]!, call.words[1] ?? null, { signal });
   return DONE;
 }
 
-async function config({ zk, watch }: CommandContext, call: Arguments): Promise<Result> {
-  const { data, stat } = await zk.getConfig({ watch: call.flags.has("w") ? watch : undefined });
+async function config({ zk, watch, signal }: CommandContext, call: Arguments): Promise<Result> {
+  const { data, stat } = await zk.getConfig({ watch: call.flags.has("w") ? watch : undefined, signal });
   const text = Buffer.from(data ?? "").toString();
   const shown = call.flags.has("c") ? clientConfig(text) : text;
   const wantsStat = call.flags.has("s");
@@ -60,7 +61,7 @@ export function clientConfig(text: string): string {
   return `${version} ${servers.join(",")}`;
 }
 
-async function reconfig({ zk }: CommandContext, call: Arguments): Promise<Result> {
+async function reconfig({ zk, signal }: CommandContext, call: Arguments): Promise<Result> {
   const { values } = call;
   const incremental = values.has("add") || values.has("remove");
   const whole = values.has("file") || values.has("members");
@@ -76,8 +77,9 @@ async function reconfig({ zk }: CommandContext, call: Arguments): Promise<Result
   const { data, stat } = await zk.reconfig({
     joining: list("add"),
     leaving: list("remove"),
-    members: file === undefined ? list("members") : membersOf(await readFile(file, "utf8")),
+    members: file === undefined ? list("members") : membersOf(decodeText(await readFile(file, { signal }))),
     version: version === undefined ? undefined : Number.parseInt(version, 16),
+    signal,
   });
   const text = Buffer.from(data ?? "").toString();
   const wantsStat = call.flags.has("s");
@@ -95,8 +97,8 @@ export function membersOf(text: string): string[] {
     .filter((line) => /^(server\.|group\.|weight\.)/.test(line));
 }
 
-async function whoAmI({ zk }: CommandContext): Promise<Result> {
-  const identities = await zk.whoAmI();
+async function whoAmI({ zk, signal }: CommandContext): Promise<Result> {
+  const identities = await zk.whoAmI({ signal });
   const lines = identities.map(({ scheme, user }) => `${scheme}: ${user}`);
   return { text: ["Auth scheme: User", ...lines].join("\n"), json: { identities } };
 }

@@ -1,18 +1,15 @@
 /** The shell's commands on nodes and their ACLs (Java: org.apache.zookeeper.cli). */
 import type { Acl, Stat } from "../../core/protocol/data.ts";
-import { isZooKeeperError } from "../../core/client/errors.ts";
 import type { CreateMode } from "../../core/client/operations.ts";
 import type { WatcherType, WatchListener } from "../../core/client/events.ts";
-import type { WriteOperation } from "../../core/client/transactions.ts";
-import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import { CommandError, DONE, withStat } from "./types.ts";
 import type { Command, CommandContext, Result } from "./types.ts";
 import { aclJson, dataJson, formatAcl, formatList, formatStat, hexDump, parseAcl, statJson } from "./format.ts";
 import { numberOf, UsageError } from "./parse.ts";
 import type { Arguments } from "./parse.ts";
+import { deleteSubtree, listSubtree, setAclRecursively } from "./subtree.ts";
 
 const DELETE_BATCH = 1000;
-const DELETES_IN_FLIGHT = 10;
 
 export const NODE_COMMANDS: readonly Command[] = [
   {
@@ -86,14 +83,28 @@ function watchIfAsked({ watch, warn }: CommandContext, call: Arguments): WatchLi
   return more !== undefined || call.flags.has("w") ? watch : undefined;
 }
 
-async function addWatch({ zk, watch }: CommandContext, call: Arguments): Promise<Result> {
+/** zkCli stores what it understood of an ACL, which can deny every client access for good. */
+function aclOf(text: string, warn: CommandContext["warn"]): Acl[] {
+  let isPartial = false;
+  const acl = parseAcl(text, (message) => {
+    warn(message);
+    // The x of Unix's rwx stands for no permission here, so none is lost.
+    isPartial ||= message !== "Unknown perm type: x";
+  });
+  // The server refuses an empty ACL.
+  if (isPartial && acl.length > 0)
+    throw new CommandError("Not run: an ACL is scheme:id:perms[,…], with perms from cdrwa");
+  return acl;
+}
+
+async function addWatch({ zk, watch, signal }: CommandContext, call: Arguments): Promise<Result> {
   const mode = call.values.get("m")?.toUpperCase() ?? "PERSISTENT_RECURSIVE";
   if (mode !== "PERSISTENT" && mode !== "PERSISTENT_RECURSIVE") throw new UsageError(`no such mode: ${mode}`);
-  await zk.addWatch(call.words[0]!, mode === "PERSISTENT" ? "persistent" : "persistentRecursive", watch);
+  await zk.addWatch(call.words[0]!, mode === "PERSISTENT" ? "persistent" : "persistentRecursive", watch, { signal });
   return DONE;
 }
 
-async function create({ zk, warn }: CommandContext, call: Arguments): Promise<Result> {
+async function create({ zk, warn, signal }: CommandContext, call: Arguments): Promise<Result> {
   const { flags, values, words } = call;
   const [path = "", data = null, acl] = words;
   const ttl = values.get("t");
@@ -105,76 +116,31 @@ async function create({ zk, warn }: CommandContext, call: Arguments): Promise<Re
   const mode: CreateMode = flags.has("c") ? "container" : flags.has("s") ? `${kind}_sequential` : kind;
   const created = await zk.create(path, data, {
     mode,
-    acl: acl === undefined ? undefined : parseAcl(acl, warn),
+    acl: acl === undefined ? undefined : aclOf(acl, warn),
     ttl: ttl === undefined ? undefined : numberOf(ttl, "ttl"),
+    signal,
   });
   return { note: `Created ${created}`, json: { path: created } };
 }
 
-async function deleteNode({ zk }: CommandContext, call: Arguments): Promise<Result> {
-  await zk.delete(call.words[0]!, { version: versionOf(call) });
+async function deleteNode({ zk, signal }: CommandContext, call: Arguments): Promise<Result> {
+  await zk.delete(call.words[0]!, { version: versionOf(call), signal });
   return DONE;
 }
 
-async function deleteAll({ zk }: CommandContext, call: Arguments): Promise<Result> {
+async function deleteAll(context: CommandContext, call: Arguments): Promise<Result> {
   const batchText = call.values.get("b");
   const batch = batchText === undefined ? DELETE_BATCH : numberOf(batchText, "batch size");
   if (batch < 1) throw new UsageError("the batch size is at least 1");
-  const paths = await subtree(zk, call.words[0]!);
-  // Delete children before their parents. The server executes the batches in the order in which they are sent.
-  paths.reverse();
-  const inFlight = new Set<Promise<void>>();
-  let failed: unknown;
-  for (let at = 0; at < paths.length && failed === undefined; at += batch) {
-    const writes = paths.slice(at, at + batch).map((path): WriteOperation => ({ type: "delete", path }));
-    const done = zk.multi(writes).then(
-      () => void inFlight.delete(done),
-      (error: unknown) => {
-        inFlight.delete(done);
-        failed ??= error;
-      },
-    );
-    inFlight.add(done);
-    if (inFlight.size >= DELETES_IN_FLIGHT) await Promise.race(inFlight);
-  }
-  await Promise.all(inFlight);
-  if (failed === undefined) return { json: { deleted: paths.length } };
-  if (!isZooKeeperError(failed)) throw failed;
-  return {
-    note: `Failed to delete some node(s) in the subtree! (${failed.message})`,
-    json: { deleted: null, error: failed.code, path: failed.path ?? null },
-    failed: true,
-  };
-}
-
-/** Parents before their children, as zkCli's `ls -R` lists them: the children of a node, then each child's own. */
-async function subtree(zk: ZooKeeper, path: string, visited?: (path: string) => Promise<string[]>): Promise<string[]> {
-  const read = visited ?? ((each: string): Promise<string[]> => zk.getChildren(each));
-  const paths = [path];
-  const visit = async (parent: string, children: readonly string[]): Promise<void> => {
-    const below = [...children].sort(compare).map((name) => (parent === "/" ? `/${name}` : `${parent}/${name}`));
-    // Not `push(...below)`: a node may have more children than a call can take arguments.
-    for (const each of below) paths.push(each);
-    // Read concurrently and list in order. A node that was deleted meanwhile counts as having no children.
-    const all = await Promise.all(below.map((each) => read(each).catch(noneIfGone)));
-    for (const [i, each] of below.entries()) await visit(each, all[i]!);
-  };
-  await visit(path, await read(path));
-  return paths;
-}
-
-function noneIfGone(error: unknown): string[] {
-  if (isZooKeeperError(error, "NONODE")) return [];
-  throw error;
-}
-
-function compare(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
+  return deleteSubtree(context, call.words[0]!, batch);
 }
 
 async function get(context: CommandContext, call: Arguments): Promise<Result> {
   const { flags, words } = call;
-  const { data, stat } = await context.zk.getData(words[0]!, { watch: watchIfAsked(context, call) });
+  const { data, stat } = await context.zk.getData(words[0]!, {
+    watch: watchIfAsked(context, call),
+    signal: context.signal,
+  });
   const bytes = Buffer.from(data ?? "null");
   const shown = flags.has("b") ? bytes.toString("base64") : flags.has("x") ? hexDump(bytes) : bytes.toString();
   const asked = statIfAsked(call, stat);
@@ -182,46 +148,33 @@ async function get(context: CommandContext, call: Arguments): Promise<Result> {
   return { text: withStat(shown, asked.text), json: { ...content, ...asked.json } };
 }
 
-async function getAcl({ zk }: CommandContext, call: Arguments): Promise<Result> {
-  const { acl, stat } = await zk.getACL(call.words[0]!);
+async function getAcl({ zk, signal }: CommandContext, call: Arguments): Promise<Result> {
+  const { acl, stat } = await zk.getACL(call.words[0]!, { signal });
   const asked = statIfAsked(call, stat);
   return { text: withStat(formatAcl(acl), asked.text), json: { acl: aclJson(acl), ...asked.json } };
 }
 
-async function getAllChildrenNumber({ zk }: CommandContext, call: Arguments): Promise<Result> {
-  const count = await zk.getAllChildrenNumber(call.words[0]!);
+async function getAllChildrenNumber({ zk, signal }: CommandContext, call: Arguments): Promise<Result> {
+  const count = await zk.getAllChildrenNumber(call.words[0]!, { signal });
   return { text: String(count), json: { count } };
 }
 
-async function getEphemerals({ zk }: CommandContext, call: Arguments): Promise<Result> {
-  const ephemerals = await zk.getEphemerals(call.words[0]);
+async function getEphemerals({ zk, signal }: CommandContext, call: Arguments): Promise<Result> {
+  const ephemerals = await zk.getEphemerals(call.words[0], { signal });
   return { text: formatList(ephemerals), json: { ephemerals } };
 }
 
 async function ls(context: CommandContext, call: Arguments): Promise<Result> {
-  const { zk, warn } = context;
   const path = call.words[0]!;
-  const option = { watch: watchIfAsked(context, call) };
-  if (call.flags.has("R")) {
-    let failed = false;
-    const paths = await subtree(zk, path, (each) =>
-      zk.getChildren(each, option).catch((error: unknown) => {
-        // The rest of the tree is still worth showing.
-        if (!isZooKeeperError(error, "NOAUTH") || each === path) throw error;
-        warn(`Insufficient permission : ${each}`);
-        failed = true;
-        return [];
-      }),
-    );
-    return { text: paths.join("\n"), json: { paths }, failed };
-  }
-  const { children, stat } = await zk.getChildren2(path, option);
-  children.sort(compare);
+  const watch = watchIfAsked(context, call);
+  if (call.flags.has("R")) return listSubtree(context, path, watch);
+  const { children, stat } = await context.zk.getChildren2(path, { watch, signal: context.signal });
+  children.sort();
   const asked = statIfAsked(call, stat);
   return { text: withStat(formatList(children), asked.text), json: { children, ...asked.json } };
 }
 
-async function removeWatches({ zk }: CommandContext, call: Arguments): Promise<Result> {
+async function removeWatches({ zk, signal }: CommandContext, call: Arguments): Promise<Result> {
   const types: Readonly<Record<string, WatcherType>> = {
     c: "children",
     d: "data",
@@ -232,57 +185,41 @@ async function removeWatches({ zk }: CommandContext, call: Arguments): Promise<R
   // Ignore -l (remove locally even without a connection), because this client always does that.
   const asked = [...call.flags].filter((flag) => flag !== "l");
   if (asked.length > 1) throw new UsageError("one type of watch at a time");
-  await zk.removeAllWatches(call.words[0]!, asked.length === 0 ? "any" : types[asked[0]!]!);
+  await zk.removeAllWatches(call.words[0]!, asked.length === 0 ? "any" : types[asked[0]!]!, { signal });
   return DONE;
 }
 
-async function set({ zk }: CommandContext, call: Arguments): Promise<Result> {
+async function set({ zk, signal }: CommandContext, call: Arguments): Promise<Result> {
   const [path = "", text = ""] = call.words;
   const data = call.flags.has("b") ? decodeBase64(text) : text;
-  const stat = await zk.setData(path, data, { version: versionOf(call) });
+  const stat = await zk.setData(path, data, { version: versionOf(call), signal });
   return { text: statIfAsked(call, stat).text, json: { stat: statJson(stat) } };
 }
 
 function decodeBase64(text: string): Uint8Array {
-  if (!/^[A-Za-z0-9+/]*={0,2}$/.test(text)) throw new CommandError("the data is not base64");
+  // A last group of one character holds no whole byte: the text was cut off.
+  const digits = /^([A-Za-z0-9+/]*)={0,2}$/.exec(text)?.[1];
+  if (digits === undefined || digits.length % 4 === 1) throw new CommandError("the data is not base64");
   return Buffer.from(text, "base64");
 }
 
-async function setAcl({ zk, warn }: CommandContext, call: Arguments): Promise<Result> {
+async function setAcl(context: CommandContext, call: Arguments): Promise<Result> {
+  const { zk, warn, signal } = context;
   const [path = "", text = ""] = call.words;
-  const acl = parseAcl(text, warn);
-  if (call.flags.has("R")) return setAclRecursively(zk, path, acl, versionOf(call));
-  const stat = await zk.setACL(path, acl, { version: versionOf(call) });
+  const acl = aclOf(text, warn);
+  if (call.flags.has("R")) return setAclRecursively(context, path, acl, versionOf(call));
+  const stat = await zk.setACL(path, acl, { version: versionOf(call), signal });
   return { text: statIfAsked(call, stat).text, json: { stat: statJson(stat) } };
-}
-
-/** Changes every node that it can reach, then reports the first failure. */
-async function setAclRecursively(zk: ZooKeeper, path: string, acl: readonly Acl[], version = -1): Promise<Result> {
-  const failures: unknown[] = [];
-  const skip = (error: unknown): string[] => {
-    if (!isZooKeeperError(error, "NONODE")) failures.push(error);
-    return [];
-  };
-  const paths = await subtree(zk, path, async (each) => {
-    // The new ACL may take the right to list the children away, or grant it.
-    const children = await zk.getChildren(each).catch((error: unknown) => {
-      if (!isZooKeeperError(error, "NOAUTH")) throw error;
-    });
-    await zk.setACL(each, acl, { version }).catch(skip);
-    return children ?? zk.getChildren(each).catch(skip);
-  });
-  if (failures.length > 0) throw failures[0];
-  return { json: { paths } };
 }
 
 async function stat(context: CommandContext, call: Arguments): Promise<Result> {
   const path = call.words[0]!;
-  const found = await context.zk.exists(path, { watch: watchIfAsked(context, call) });
+  const found = await context.zk.exists(path, { watch: watchIfAsked(context, call), signal: context.signal });
   if (found === null) throw new CommandError(`Node does not exist: ${path}`);
   return { text: formatStat(found), json: { stat: statJson(found) } };
 }
 
-async function sync({ zk }: CommandContext, call: Arguments): Promise<Result> {
-  await zk.sync(call.words[0]!);
+async function sync({ zk, signal }: CommandContext, call: Arguments): Promise<Result> {
+  await zk.sync(call.words[0]!, { signal });
   return { text: "Sync is OK", json: DONE.json };
 }

@@ -15,13 +15,45 @@ export class UsageError extends Error {
   override readonly name = "UsageError";
 }
 
+/** A word of a line. */
+export interface Word {
+  /** Without its quotes. */
+  readonly text: string;
+  /** `'`, `"`, or "" if it is not quoted. */
+  readonly quote: string;
+  /** Its closing quote is missing. */
+  readonly isOpen: boolean;
+  /** Its place in the line, with its quotes. */
+  readonly start: number;
+  readonly end: number;
+}
+
 /**
- * Splits at whitespace. `'` or `"` at the start of a word quotes it, up to the closing quote or the end of the line.
- * Inside a word, quotes are literal, so that `set /a {"colour":"blue"}` stores valid JSON.
+ * Splits at whitespace. `'` or `"` at the start of a word quotes it, up to the closing quote. Inside a word, quotes are
+ * literal, so that `set /a {"colour":"blue"}` stores valid JSON. A backslash is always literal.
  */
-export function splitWords(line: string): string[] {
-  const words = line.matchAll(/"([^"]*)"?|'([^']*)'?|(\S+)/g);
-  return Array.from(words, ([, double, single, plain]) => double ?? single ?? plain!);
+export function scanWords(line: string): Word[] {
+  return Array.from(line.matchAll(/"[^"]*"?|'[^']*'?|\S+/g), ({ 0: written, index: start }) => {
+    const quote = /^["']?/.exec(written)![0];
+    const isOpen = quote !== "" && (written.length === 1 || !written.endsWith(quote));
+    const text = quote === "" ? written : written.slice(1, isOpen ? undefined : -1);
+    return { text, quote, isOpen, start, end: start + written.length };
+  });
+}
+
+/** A word that the system's shell has split off and unquoted. */
+export function wordOf(text: string): Word {
+  return { text, quote: "", isOpen: false, start: 0, end: text.length };
+}
+
+/** The quote that `line` leaves open, or "". */
+export function openQuoteOf(line: string): string {
+  const last = scanWords(line).at(-1);
+  return last?.isOpen === true ? last.quote : "";
+}
+
+export function isComment(line: string): boolean {
+  return /^\s*#/.test(line);
 }
 
 /** Options may stand anywhere, flags may be joined (`-sw`), and `--` ends the options. Throws {@link UsageError}. */

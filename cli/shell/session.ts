@@ -10,9 +10,11 @@ import { ENSEMBLE_COMMANDS } from "./ensemble.ts";
 import { errorJson, eventJson, formatError, formatEvent, formatState } from "./format.ts";
 import { NODE_COMMANDS } from "./nodes.ts";
 import { QUOTA_COMMANDS } from "./quotas.ts";
-import { parseArguments, splitWords, UsageError } from "./parse.ts";
+import { findMistake, findMistakeInLine } from "./mistakes.ts";
+import { isComment, parseArguments, scanWords, UsageError, wordOf } from "./parse.ts";
+import type { Word } from "./parse.ts";
 
-export const Exit = { ok: 0, failed: 1, unknownCommand: 127 } as const;
+export const Exit = { ok: 0, failed: 1, unknownCommand: 127, interrupted: 130 } as const;
 
 export interface ShellSettings {
   readonly server: string;
@@ -25,6 +27,13 @@ export interface ShellSettings {
   readonly printError: (text: string) => void;
   /** Prints a watch event or a change of the connection's state. */
   readonly printEvent: (text: string) => void;
+}
+
+interface RunOptions {
+  /** Stops the command. */
+  readonly signal?: AbortSignal;
+  /** Where the command begins in a script. */
+  readonly line?: number;
 }
 
 /** The usage of the commands that control the shell itself. */
@@ -40,6 +49,7 @@ const SHELL_USAGES: Readonly<Record<string, string>> = {
   version: "",
 };
 const HISTORY_SHOWN = 11;
+const INTERRUPTED = "Interrupted. Requests that were already sent may still take effect.";
 
 const COMMANDS: ReadonlyMap<string, Command> = new Map(
   [...NODE_COMMANDS, ...ENSEMBLE_COMMANDS, ...QUOTA_COMMANDS].map((command) => [command.name, command]),
@@ -97,29 +107,38 @@ export class Shell {
     await this.#zk?.close();
   }
 
-  /** One line of a session. Never rejects. */
-  async runLine(line: string): Promise<void> {
-    const words = splitWords(line);
-    if (words.length === 0 || words[0]!.startsWith("#")) return;
-    this.#history.push(line.trim());
-    await this.run(words);
+  /** One command as it was typed; a quoted word may span lines. Never rejects. */
+  async runLine(text: string, options: RunOptions = {}): Promise<void> {
+    const words = scanWords(text);
+    if (words.length === 0 || isComment(text)) return;
+    this.#history.push(text.trim());
+    await this.#run(words, findMistakeInLine(words), options);
   }
 
-  /** Never rejects; see {@link exitCode}. */
-  async run(words: readonly string[]): Promise<void> {
-    const [name = "", ...given] = words;
+  /** One command from the arguments of the process. Never rejects; see {@link exitCode}. */
+  async run(given: readonly string[]): Promise<void> {
+    const words = given.map(wordOf);
+    await this.#run(words, findMistake(words), {});
+  }
+
+  async #run(words: readonly Word[], mistake: string | undefined, options: RunOptions): Promise<void> {
+    const { signal = new AbortController().signal, line } = options;
+    const [name = "", ...given] = words.map(({ text }) => text);
     const command = COMMANDS.get(name);
     this.exitCode = Exit.ok;
     try {
-      if (command === undefined) await this.#runOwn(name, given);
-      else await this.#runCommand(command, given);
+      // An unknown command is reported as such, unless it has swallowed the rest of the input.
+      if (mistake !== undefined && (COMMAND_NAMES.includes(name) || words.at(-1)!.isOpen))
+        throw new CommandError(`${line === undefined ? "Not run" : `Line ${line} was not run`}: ${mistake}`);
+      if (command === undefined) await this.#runOwn(name, given, signal);
+      else await this.#runCommand(command, given, signal);
     } catch (error) {
-      this.exitCode = Exit.failed;
-      this.#showError(name, error);
+      this.exitCode = signal.aborted ? Exit.interrupted : Exit.failed;
+      this.#showError(name, signal.aborted ? new CommandError(INTERRUPTED) : error);
     }
   }
 
-  async #runCommand(command: Command, given: readonly string[]): Promise<void> {
+  async #runCommand(command: Command, given: readonly string[], signal: AbortSignal): Promise<void> {
     const call = parseArguments(given, command.options);
     const [least, most] = command.words;
     if (call.words.length < least) throw new UsageError("too few arguments");
@@ -127,11 +146,11 @@ export class Shell {
     const zk = this.zk;
     if (zk === undefined) throw new CommandError("Not connected");
     const warn = (message: string): void => this.#settings.printError(message);
-    this.#show(await command.run({ zk, watch: this.#watch, warn }, call));
+    this.#show(await command.run({ zk, watch: this.#watch, warn, signal }, call));
   }
 
   /** Commands that work without a connection. */
-  async #runOwn(name: string, given: readonly string[]): Promise<void> {
+  async #runOwn(name: string, given: readonly string[], signal: AbortSignal): Promise<void> {
     const { print, json, version } = this.#settings;
     switch (name) {
       case "quit":
@@ -139,13 +158,13 @@ export class Shell {
         this.finished = true;
         return this.close();
       case "close":
-        return this.close();
+        return unlessAborted(this.close(), signal);
       case "connect":
-        await this.close();
+        await unlessAborted(this.close(), signal);
         this.connect(given[0]);
         return;
       case "redo":
-        return this.#redo(given[0]);
+        return this.#redo(given[0], signal);
       case "history":
         return this.#show({ text: this.#recent().join("\n"), json: { history: this.#history } });
       case "printwatches":
@@ -166,14 +185,15 @@ export class Shell {
     return lines.slice(-HISTORY_SHOWN);
   }
 
-  async #redo(text: string | undefined): Promise<void> {
+  async #redo(text: string | undefined, signal: AbortSignal): Promise<void> {
     if (text === undefined) throw new UsageError("which command?");
     const at = /^[0-9]+$/.test(text) ? Number(text) : -1;
     const line = this.#history[at];
     // The last one is this very `redo`.
     if (line === undefined || at === this.#history.length - 1) throw new CommandError("Command index out of range");
     this.#history[this.#history.length - 1] = line;
-    await this.run(splitWords(line));
+    const words = scanWords(line);
+    await this.#run(words, findMistakeInLine(words), { signal });
   }
 
   #setPrintWatches(text: string | undefined): void {
@@ -215,6 +235,14 @@ export class Shell {
   }
   /** The last state printed. Watches also receive state changes, which would otherwise be printed twice. */
   #printedState: ClientState | undefined;
+}
+
+/** Stops waiting for `work`, which goes on. */
+function unlessAborted(work: Promise<void>, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    signal.addEventListener("abort", () => reject(signal.reason as Error), { once: true });
+    work.then(resolve, reject);
+  });
 }
 
 function jsonOf(name: string, error: unknown): Record<string, unknown> {

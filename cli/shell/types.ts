@@ -7,6 +7,8 @@ export interface CommandContext {
   readonly zk: ZooKeeper;
   /** The listener for any watch that the command sets. It prints the events. */
   readonly watch: WatchListener;
+  /** Aborts on Ctrl-C. Pass it to every call, so that nothing more is sent. */
+  readonly signal: AbortSignal;
   /** Prints a warning on standard error. */
   readonly warn: (message: string) => void;
 }

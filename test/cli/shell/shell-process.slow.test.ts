@@ -1,9 +1,11 @@
-/** `vivarium shell` as it is built: a process with pipes. */
+/** `vivarium shell` as it is built: a process with pipes, or on a terminal. */
 import { spawn } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync, readFileSync } from "node:fs";
+import net from "node:net";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { shellQuote } from "../../../core/base/printable.ts";
 import { connect } from "../../../net/client.ts";
 import { startServer } from "../../../net/server.ts";
 import type { RunningServer } from "../../../net/server.ts";
@@ -61,4 +63,114 @@ test("the shell connects over TLS when given zkCli's client configuration", { ti
   expect(await run(...lines, "zookeeper.ssl.keyStore.location=/nowhere.jks")).toMatch(
     /^FILE:4: ssl\.keyStore\.location: \/nowhere\.jks: cannot be read/,
   );
+});
+
+function start(program: string, args: readonly string[]) {
+  const env = { ...process.env, TERM: "xterm", SHELL: "/bin/sh", VIVARIUM_HISTORY: path.join(dataDir, "history") };
+  const child = spawn(program, args, { env });
+  onTestFinished(() => void child.kill());
+  const run = {
+    child,
+    output: "",
+    ended: new Promise((resolve) => child.on("close", resolve)),
+    /** Types `keys`, and waits for new output with `expected`. */
+    async type(keys: string, expected: string): Promise<void> {
+      const from = run.output.length;
+      child.stdin.write(keys);
+      await expect.poll(() => run.output.slice(from), { timeout: 20_000, interval: 10 }).toContain(expected);
+    },
+  };
+  for (const stream of [child.stdout, child.stderr])
+    stream.setEncoding("utf8").on("data", (text) => (run.output += text));
+  return run;
+}
+
+/** Needs util-linux's `script`. */
+function onTerminal(...args: readonly string[]) {
+  const command = [process.execPath, COMMAND, "shell", ...args].map(shellQuote).join(" ");
+  return start("script", ["-qefc", `stty cols 200; exec ${command}`, "/dev/null"]);
+}
+
+test("shell: a pipe gets control characters unchanged, and a refused line is named", { timeout: 30_000 }, async () => {
+  const shell = start(process.execPath, [COMMAND, "shell", "-server", `127.0.0.1:${server.clientPort!}`]);
+  const script = "# ü\ncreate /piped 'a\x1b[2K\nb'\nset /piped ü\nget /piped\nset /piped 'c\ndelete /piped\n";
+  shell.child.stdin.end(Buffer.from(script, "latin1"));
+  expect(await shell.ended).toBe(1);
+  expect(shell.output).toContain("a\x1b[2K\nb\n");
+  expect(shell.output.match(/Line \d was not run: .{12}/g)).toEqual([
+    "Line 4 was not run: the command ",
+    "Line 6 was not run: the quote ' ",
+  ]);
+});
+
+test("shell: an argument that is not UTF-8 is refused", { timeout: 30_000 }, async () => {
+  const words = [process.execPath, COMMAND, "shell", "-server", `127.0.0.1:${server.clientPort!}`, "create", "/city"];
+  const shell = start("sh", ["-c", `"$@" "$(printf 'Z\\374rich')"`, "sh", ...words]);
+  expect([await shell.ended, shell.output]).toEqual([1, expect.stringMatching(/^Not run: .* not UTF-8/)]);
+});
+
+test("shell on a terminal: shows controls as text, joins lines, and obeys Ctrl-C", { timeout: 60_000 }, async () => {
+  const zk = await connect(`127.0.0.1:${server.clientPort!}`);
+  onTestFinished(() => zk.close());
+  const acl = [
+    { scheme: "world", id: "anyone", perms: 31 },
+    { scheme: "digest", id: "\x9bx:y", perms: 1 },
+  ];
+  await zk.create("/t t", "\x1b]0;title\x07", { acl });
+  // A proxy that stops passing replies on once a request names /held.
+  let held: net.Socket | undefined;
+  const proxy = net.createServer((client) => {
+    const upstream = net.connect(server.clientPort!, "127.0.0.1").on("error", () => {});
+    client
+      .on("error", () => {})
+      .pipe(upstream)
+      .pipe(client);
+    client.on("data", (bytes) => bytes.includes("/held") && (held ??= upstream.pause()));
+  });
+  onTestFinished(() => void proxy.close());
+  await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
+  const shell = onTerminal("-server", `127.0.0.1:${(proxy.address() as net.AddressInfo).port}`);
+  await shell.type("", "(CONNECTED)");
+
+  await shell.type("get /t\t", '"/t t"');
+  await shell.type("\r", String.raw`\u001b]0;title\u0007`);
+  await shell.type("getAcl '/t t'\raddWatch '/t t'\rsync /\r", "Sync is OK");
+  await Promise.all([shell.type("", String.raw`path:/t t/\u202e`), zk.create("/t t/\u202e")]);
+  await shell.type("ls '/t t'\r", String.raw`[\u202e]`);
+  expect(shell.output).toContain(String.raw`'digest,'\u009bx:y`);
+  for (const control of ["\x07", "\x9b", "\u202e"]) expect(shell.output).not.toContain(control);
+
+  await shell.type("create /discarded '{\r", "'> ");
+  // The cursor is at the start of the line, and Ctrl-C also discards what follows it.
+  await shell.type("rest\x01\x03", "^C");
+  await shell.type("create /held '{\r", "'> ");
+  await shell.type("\t", "\t");
+  shell.child.stdin.write("}'\rcreate /typed-ahead\r");
+  await expect.poll(() => held, { timeout: 20_000 }).toBeDefined();
+  await shell.type("\x03", "Interrupted");
+  held!.resume();
+  await shell.type("get /held\r", "{\r\n\t}");
+  expect([await zk.exists("/discarded"), await zk.exists("/typed-ahead")]).toEqual([null, null]);
+
+  await shell.type("addauth digest a:secret\raddAuth digest a:secret\r'addauth' digest a:secret\r", "not found");
+  await shell.type("sync /\r", "Sync is OK");
+  const history = readFileSync(path.join(dataDir, "history"), "utf8");
+  expect(history).toContain("get /held\n");
+  expect(history).not.toContain("secret");
+
+  held!.pause();
+  await shell.type("quit\r", "\n");
+  shell.child.stdin.write("\x03");
+  expect(await shell.ended).toBe(130);
+  held!.destroy();
+});
+
+test("shell on a terminal: Ctrl-C ends -waitforconnection", { timeout: 30_000 }, async () => {
+  const silent = net.createServer((socket) => socket.on("error", () => {}).resume());
+  onTestFinished(() => void silent.close());
+  await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
+  const shell = onTerminal("-server", `127.0.0.1:${(silent.address() as net.AddressInfo).port}`, "-waitforconnection");
+  await new Promise((resolve) => silent.once("connection", resolve));
+  shell.child.stdin.write("\x03");
+  expect(await shell.ended).toBe(130);
 });

@@ -1,8 +1,13 @@
-import { expect, test } from "vitest";
+import { Readable } from "node:stream";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { say } from "../../../cli/data/records.ts";
 import { clientConfig, membersOf } from "../../../cli/shell/ensemble.ts";
 import { formatDate, formatPerms, hexDump, parseAcl } from "../../../cli/shell/format.ts";
 import { NODE_COMMANDS } from "../../../cli/shell/nodes.ts";
-import { parseArguments, splitWords, UsageError } from "../../../cli/shell/parse.ts";
+import { parseArguments, scanWords, UsageError } from "../../../cli/shell/parse.ts";
+import { hasUndecoded, readScript } from "../../../cli/shell/script.ts";
+import type { Entry } from "../../../cli/shell/script.ts";
+import { escapeControls } from "../../../cli/shell/terminal.ts";
 import type { ZooKeeper } from "../../../core/client/zookeeper.ts";
 
 test.each([
@@ -13,9 +18,10 @@ test.each([
   [`set /a ""`, ["set", "/a", ""]],
   [`set /a {"colour":"blue"}`, ["set", "/a", '{"colour":"blue"}']],
   [`set /a it's`, ["set", "/a", "it's"]],
-  [`set /a "open end`, ["set", "/a", "open end"]],
+  [`set /a 'two\nlines'`, ["set", "/a", "two\nlines"]],
+  [`set /a "C:\\dir\\"`, ["set", "/a", "C:\\dir\\"]],
 ])("the shell splits the line %s into the words %j", (line, words) => {
-  expect(splitWords(line)).toEqual(words);
+  expect(scanWords(line).map(({ text }) => text)).toEqual(words);
 });
 
 test("shell options may be anywhere, flags may be combined, and -- ends them", () => {
@@ -34,7 +40,7 @@ test("the shell prints a child list that is longer than JavaScript's limit on ca
   const zk = { getChildren: (path: string) => Promise.resolve(path === "/" ? names : []) } as ZooKeeper;
   const ls = NODE_COMMANDS.find(({ name }) => name === "ls")!;
   const call = parseArguments(["-R", "/"], ls.options);
-  const { json } = await ls.run({ zk, watch: () => {}, warn: () => {} }, call);
+  const { json } = await ls.run({ zk, watch: () => {}, warn: () => {}, signal: new AbortController().signal }, call);
   expect((json as { paths: string[] }).paths).toHaveLength(600_001);
 });
 
@@ -66,4 +72,51 @@ test("the shell's config -c output has the configuration's version and connect s
     "server.1=h1:1:2:participant;0.0.0.0:2181\nserver.2=h2:1:2:observer;h2:2182\nserver.3=h3:1:2;2183\nversion=100000000";
   expect(clientConfig(text)).toBe("100000000 0.0.0.0:2181,h2:2182,0.0.0.0:2183");
   expect(membersOf(`# c\n${text}\n`)).toEqual(text.split("\n").slice(0, 3));
+});
+
+async function entriesOf(bytes: Buffer, chunkSize = bytes.length): Promise<Entry[]> {
+  const chunks: Buffer[] = [];
+  for (let at = 0; at < bytes.length; at += chunkSize) chunks.push(bytes.subarray(at, at + chunkSize));
+  const entries: Entry[] = [];
+  for await (const entry of readScript(Readable.from(chunks))) entries.push({ ...entry, text: entry.text.trim() });
+  return entries;
+}
+
+test.each([
+  ["UTF-8", (text: string) => Buffer.from(text)],
+  ["UTF-16LE", (text: string) => Buffer.from(text, "utf16le")],
+  ["UTF-16BE", (text: string) => Buffer.from(text, "utf16le").swap16()],
+])("shell script: %s gives the same commands with any mark, line end and chunk size", async (_, encode) => {
+  const script = ["# 'tis a comment", "set /a '{", "", "# Zürich \u010a\ufffd😀", "}'", "set /b it's"];
+  for (const mark of ["", "\ufeff"])
+    for (const end of ["\n", "\r\n", "\r"])
+      for (const size of [1, 3, 1000])
+        expect(await entriesOf(encode(mark + script.join(end)), size)).toEqual([
+          { text: script[0], line: 1 },
+          { text: script.slice(1, 5).join("\n"), line: 2 },
+          { text: script[5], line: 6 },
+        ]);
+});
+
+test("shell script: only a line with invalid bytes, or with half a UTF-16 unit, is marked", async () => {
+  const marked = async (bytes: Buffer) => (await entriesOf(bytes)).map(({ text }) => hasUndecoded(text));
+  const mixed = Buffer.concat([Buffer.from("set /a ü\n", "latin1"), Buffer.from("set /a ü😀\ufffd\n")]);
+  expect(await marked(mixed)).toEqual([true, false]);
+  expect(await marked(Buffer.from("ls /\nset /a bc", "utf16le").subarray(0, -1))).toEqual([false, true]);
+});
+
+test("shell output: C0, C1 and bidirectional controls are escaped, but not tabs, line ends or letters", () => {
+  expect(escapeControls("\0\x07\b\r\x1b\x7f\x9b\u202e\u2066\u2028")).toBe(
+    String.raw`\u0000\u0007\u0008\u000d\u001b\u007f\u009b\u202e\u2066\u2028`,
+  );
+  const text = "a\tb\nc\r\nשלום 👩‍💻 C:\\u";
+  expect(escapeControls(text)).toBe(text);
+  expect(JSON.parse(escapeControls(JSON.stringify("\\\x9b\u202e")))).toBe("\\\x9b\u202e");
+});
+
+test("data output: the same controls are escaped, and so are tabs and line ends", async () => {
+  const write = vi.spyOn(process.stdout, "write").mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  await say("ü\x1b\x9b\u202e\u2028\t\r\n");
+  expect(write.mock.calls).toEqual([["ü\\u001b\\u009b\\u202e\\u2028\\u0009\\u000d\\u000a\n"]]);
 });

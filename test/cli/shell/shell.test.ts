@@ -350,3 +350,106 @@ test("a shell command without a server fails with the reason", async () => {
     "exit 1",
   ]);
 });
+
+test("Tab in the shell quotes a path with blanks, goes on below it, and offers no control characters", async () => {
+  await told("create '/a b'", "create '/a b/c'", "create '/a b/d e'", `create '/q "x"'`, "create /z\u202e");
+  const { zk } = shell;
+  expect(await complete(zk, "get /a")).toEqual([['"/a b"'], "/a"]);
+  expect(await complete(zk, "get '/a ")).toEqual([["'/a b'"], "'/a "]);
+  expect(await complete(zk, 'get "/a b"/')).toEqual([['"/a b/c"', '"/a b/d e"'], '"/a b"/']);
+  expect(await complete(zk, "get /q")).toEqual([[`'/q "x"'`], "/q"]);
+  expect(await complete(zk, "get /")).toEqual([["/a b", '/q "x"', "/zookeeper"], "/"]);
+});
+
+test.each([
+  [`set /a '{`, "the quote ' is never closed"],
+  [`set /a "x\nset /b "-s`, "closed on a later line"],
+  ["set /a {", "the data ends after {"],
+  [`set /a [{"a":1,`, "put single quotes around"],
+  ["set /a \\", "does not continue a line"],
+  ["create /b\\ c", "does not escape a blank"],
+  [`create "/b c"/d`, "/d follows a closing quote"],
+  ["create /b --json", "--json is an option of the shell"],
+  ["set /a --server=h:1", "comes before the command"],
+  ["set /a Z\udc80rich", "not UTF-8"],
+  ["set -b /a QUJDR", "not base64"],
+  ["setAcl /a world:anyone:CDRWA", "perms from cdrwa"],
+  ["setAcl -R /a world:anyone:r,digest:bob", "perms from cdrwa"],
+  ["create /b x world:anyone:cdrwq", "perms from cdrwa"],
+])("the shell refuses %j, also in a redo, and writes nothing", async (line, reason) => {
+  await told("create /a old");
+  const before = [await shell.zk!.exists("/"), await shell.zk!.exists("/a")];
+  for (const each of [line, "redo 1"])
+    expect((await told(each)).slice(-2)).toEqual([expect.stringContaining(reason), "exit 1"]);
+  expect([await shell.zk!.exists("/"), await shell.zk!.exists("/a")]).toEqual(before);
+});
+
+test.each([
+  ["C:\\dir\\", "C:\\dir\\"],
+  ["'\\'", "\\"],
+  ["'{'", "{"],
+  ["{}", "{}"],
+  [`{"a":[1,2]}`, `{"a":[1,2]}`],
+  ["[::1]:", "[::1]:"],
+  ["--verbose", "--verbose"],
+  ["'--json'", "--json"],
+  ["-- --json", "--json"],
+  ["#fff", "#fff"],
+  ["5'11\"", "5'11\""],
+  ["'a\n\n# b'", "a\n\n# b"],
+  ["\ufffd", "\ufffd"],
+  [`"x"world:anyone:cdrwa`, "x"],
+  ["x world:anyone:rwx", "x"],
+])("the shell takes %j, which only resembles a mistake, as the data %j", async (written, data) => {
+  await told(`create /a ${written}`);
+  expect(await told("get /a")).toEqual([data]);
+});
+
+test.each([
+  "create /b",
+  "set /a x",
+  "delete /a/c",
+  "deleteall /a",
+  "setAcl /a world:anyone:r",
+  "setAcl -R /a world:anyone:r",
+  "setquota -n 1 /a",
+  "delquota /a",
+  "listquota /a",
+  "ls /a",
+  "ls -R /a",
+  "get /a",
+  "getAcl /a",
+  "stat /a",
+  "sync /a",
+  "getEphemerals",
+  "getAllChildrenNumber /a",
+  "addWatch /a",
+  "addauth digest a:b",
+  "config",
+  "reconfig -remove 2",
+  "whoami",
+  "redo 1",
+])("an interrupt ends %s while the shell connects, and nothing is written later", async (line) => {
+  await told("create /a", "create /a/c");
+  const state = () => Promise.all(["/", "/a", "/zookeeper/quota"].map((path) => shell.zk!.exists(path)));
+  const before = await state();
+  await told("connect");
+  const interrupt = new AbortController();
+  const running = shell.runLine(line, { signal: interrupt.signal });
+  interrupt.abort();
+  await running;
+  expect([shell.exitCode, ...err]).toEqual([130, expect.stringMatching(/^Interrupted/)]);
+  await shell.zk!.sync("/");
+  expect(await state()).toEqual(before);
+});
+
+test("an interrupt during deleteall lets only the requests in flight take effect", async () => {
+  const zk = shell.zk!;
+  await zk.create("/a");
+  await zk.multi(Array.from({ length: 2500 }, (_, i) => ({ type: "create", path: `/a/${i}`, data: null })));
+  const interrupt = new AbortController();
+  await zk.getChildren("/a", { watch: () => interrupt.abort() });
+  await shell.runLine("deleteall /a", { signal: interrupt.signal });
+  expect(shell.exitCode).toBe(130);
+  expect(await zk.getAllChildrenNumber("/a")).toBe(1500);
+});
