@@ -6,6 +6,7 @@ import type { Command } from "commander";
 import { claimDirectory, prepareDirectory, releaseDirectory } from "../net/directories.ts";
 import { standardOutput } from "../net/logger.ts";
 import type { LogLevel } from "../net/logger.ts";
+import { killCommand } from "../net/platform.ts";
 import { ExitCode, StartError } from "../net/start-error.ts";
 import { connectString, layOut } from "../real/servers/layout.ts";
 import type { LocalServer } from "../real/servers/layout.ts";
@@ -53,7 +54,7 @@ Ports are on 127.0.0.1. With the default ones clients connect to 2181, 2182, …
 talk to each other on 2888, … and 3888, …; AdminServers are on 8181, ….
 The directory of server 1 is data/ensemble/server-1: its zoo.cfg, server.log and data.
 
-To see a fail-over, kill the leader:  kill -9 PID`,
+To see a fail-over, kill the leader:  ${killCommand("PID")}`,
     )
     .action(async (options: EnsembleOptions) => {
       process.exitCode = await runEnsemble(options);
@@ -180,7 +181,7 @@ class LocalEnsemble {
   Its data and logs are in ${path.resolve(this.#options.dataDir)}
   In another terminal:   npx vivarium shell -server ${hosts}
   Status page:           ${page}
-  To see a fail-over:    kill -9 ${pid}
+  To see a fail-over:    ${killCommand(pid!)}
   To stop it:            Ctrl-C
 
 `);

@@ -1,9 +1,12 @@
-/** `vivarium status [zoo.cfg]`: the mode of the local server, with the lines and exit codes of `zkServer.sh status`. */
+/** `vivarium status [zoo.cfg | host:port]`: the mode of a server, with the lines and exit codes of `zkServer.sh status`. */
+import { existsSync } from "node:fs";
 import net from "node:net";
 import path from "node:path";
 import tls from "node:tls";
 import type { Command } from "commander";
 import { printable } from "../core/base/printable.ts";
+import { isZooKeeperError } from "../core/client/errors.ts";
+import { parseConnectString } from "../core/client/hosts.ts";
 import { ASK_WHY } from "../core/protocol/words.ts";
 import { readClientConfig } from "../net/config/client.ts";
 import { inspectConfig } from "../net/config/file.ts";
@@ -15,10 +18,13 @@ import { StartError } from "../net/start-error.ts";
 /** The timeout of Apache's FourLetterWordMain. */
 const TIMEOUT_MS = 5000;
 const ANSWER_BYTES_MAX = 64 * 1024;
+/** Has a port, or is a URL. A Windows path has no digit after its colon. */
+const ADDRESS = /^[^/\\]*:(\d|\/\/)/;
 
 const HELP = `
 Sends srvr to the client port in zoo.cfg or its dynamic configuration file. If there is only a secureClientPort,
 the zookeeper.ssl.* properties in CLIENT_JVMFLAGS, SERVER_JVMFLAGS and JVMFLAGS name the key and trust stores.
+For host:port, -Dzookeeper.client.secure=true there selects TLS, as it does for the shell.
 
 Exit code: 0 if the server serves, otherwise 1. A member without a quorum does not serve: standard error
 then has the reason, and the command that ends the wait.`;
@@ -31,21 +37,28 @@ interface Target {
 
 export function register(command: Command): void {
   command
-    .argument("[zoo.cfg]", "the server's configuration file; default: ask localhost:2181")
+    .argument("[zoo.cfg|host:port]", "the server's configuration file, or its client port; default: localhost:2181")
     .addHelpText("after", HELP)
-    .action(async (file: string | undefined) => {
-      process.exitCode = (await printStatus(file)) ? 0 : 1;
+    .action(async (given: string | undefined) => {
+      process.exitCode = (await printStatusOf(given)) ? 0 : 1;
     });
 }
 
-/** Standard output has only Apache's lines. The cause of a failure goes to standard error. */
-async function printStatus(file: string | undefined): Promise<boolean> {
-  if (file !== undefined) process.stderr.write(`Using config: ${file}\n`);
-  const target = file === undefined ? { host: "localhost", port: 2181, isSecure: false } : targetIn(file);
-  if (target === undefined) {
-    process.stdout.write("Unable to find either secure or unsecure client port in any configs. Terminating.\n");
-    return false;
+async function printStatusOf(given: string | undefined): Promise<boolean> {
+  if (given === undefined) return printStatus({ host: "localhost", port: 2181, isSecure: false });
+  if (ADDRESS.test(given) && !existsSync(given)) {
+    const target = targetAt(given);
+    return target !== undefined && printStatus(target);
   }
+  process.stderr.write(`Using config: ${given}\n`);
+  const target = targetIn(given);
+  if (target !== undefined) return printStatus(target);
+  process.stdout.write("Unable to find either secure or unsecure client port in any configs. Terminating.\n");
+  return false;
+}
+
+/** Standard output has only Apache's lines. The cause of a failure goes to standard error. */
+async function printStatus(target: Target): Promise<boolean> {
   const { host, port, isSecure } = target;
   process.stdout.write(`Client port found: ${port}. Client address: ${host}. Client SSL: ${isSecure}.\n`);
   try {
@@ -61,6 +74,23 @@ async function printStatus(file: string | undefined): Promise<boolean> {
     process.stdout.write("Error contacting service. It is probably not running.\n");
     return false;
   }
+}
+
+function targetAt(address: string): Target | undefined {
+  try {
+    if (address.includes("://")) throw new Error(`"${address}" is a URL; write the host:port of the client port`);
+    const [server, ...others] = parseConnectString(address).servers;
+    if (others.length > 0) throw new Error(`status asks one server at a time, such as ${server!}`);
+    const [, host, port] = /^\[?(.*?)\]?:(\d+)$/.exec(server!)!;
+    return { host: host!, port: Number(port), isSecure: /-Dzookeeper\.client\.secure=true\b/i.test(jvmFlags()) };
+  } catch (error) {
+    printError(isZooKeeperError(error) ? (error.detail ?? error.message) : (error as Error).message);
+    return undefined;
+  }
+}
+
+function jvmFlags(): string {
+  return ["CLIENT_JVMFLAGS", "SERVER_JVMFLAGS", "JVMFLAGS"].map((name) => process.env[name] ?? "").join(" ");
 }
 
 /** Other errors in the file do not matter: a health check may lack the server's environment or permissions. */
@@ -102,11 +132,8 @@ async function ask({ host, port, isSecure }: Target, question: string): Promise<
 
 /** From the variables that zkServer.sh passes to its client, in the same order. */
 function tlsOptions(): tls.ConnectionOptions | undefined {
-  const { CLIENT_JVMFLAGS = "", SERVER_JVMFLAGS = "", JVMFLAGS = "" } = process.env;
-  return readClientConfig(undefined, {
-    CLIENT_JVMFLAGS: `${CLIENT_JVMFLAGS} ${SERVER_JVMFLAGS}`,
-    JVMFLAGS: `${JVMFLAGS} -Dzookeeper.client.secure=true -Dzookeeper.sasl.client=false`,
-  }).tls;
+  const JVMFLAGS = `${jvmFlags()} -Dzookeeper.client.secure=true -Dzookeeper.sasl.client=false`;
+  return readClientConfig(undefined, { JVMFLAGS }).tls;
 }
 
 function printError(message: string): void {

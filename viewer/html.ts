@@ -26,9 +26,9 @@ export function readPage(html: string): PageData | undefined {
   }
 }
 
-/** Written at build time. The AdminServer fills in STATUS_URL. */
+/** Written at build time. The AdminServer fills in STATUS_URL and MEMBER_ORIGINS. */
 export function renderStatusPage(): string {
-  return document("status", "connect-src 'self'", '<data value="STATUS_URL"></data>');
+  return document("status", "connect-src 'self' MEMBER_ORIGINS", '<data value="STATUS_URL"></data>');
 }
 
 /** The policy allows exactly this script and this style sheet, by their hashes, and `allow`. */

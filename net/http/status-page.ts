@@ -2,18 +2,35 @@
 import { readFile } from "node:fs/promises";
 import { counterOf, epochOf, formatZxid } from "../../core/base/zxid.ts";
 import { monitorValues } from "../../core/server/monitoring/metrics.ts";
+import type { AdminSettings } from "../config/monitoring-keys.ts";
 import { monotonicNow } from "../host/host.ts";
+import { packageFile } from "../package-files.ts";
 import type { Call, Command, Fields } from "./command.ts";
 import { always } from "./command.ts";
 
 /** Built from viewer/page/status.tsx. */
-const PAGE = new URL(
-  `../../${import.meta.url.endsWith(".ts") ? "dist/" : ""}viewer/assets/status.html`,
-  import.meta.url,
-);
+const PAGE = "dist/viewer/assets/status.html";
+const NO_PAGE =
+  "This server runs from a bundle, without the status page. Install the package vivarium beside the bundle.\n";
 
-export async function statusPage(commandUrl: string): Promise<string> {
-  return (await readFile(PAGE, "utf8")).replace("STATUS_URL", () => encodeURI(`${commandUrl}/status`));
+export async function statusPage(settings: AdminSettings): Promise<string> {
+  const file = packageFile(PAGE);
+  if (file === undefined) return NO_PAGE;
+  return (
+    (await readFile(file, "utf8"))
+      .replace("STATUS_URL", () => encodeURI(`${settings.commandUrl}/status`))
+      // A policy cannot name an IPv6 address. The page still links such a member.
+      .replace("MEMBER_ORIGINS", () =>
+        memberOrigins(settings)
+          .filter((origin) => !origin.includes("["))
+          .join(" "),
+      )
+  );
+}
+
+/** The origins of the members' pages, which may read each other's `status`. */
+export function memberOrigins({ memberPages }: AdminSettings): string[] {
+  return Array.from(memberPages.values(), (page) => new URL(page).origin);
 }
 
 export const STATUS_COMMAND: Command = always("status", (call) => {
@@ -30,6 +47,7 @@ export const STATUS_COMMAND: Command = always("status", (call) => {
       id,
       address: quorumAddresses.join(", "),
       voting: view!.current.isVoter(id),
+      page: call.instance.config.admin?.memberPages.get(id),
       ...replicationOf(id, call),
     })),
     // The keys of per-namespace metrics contain node names.

@@ -180,7 +180,7 @@ test("no server process outlives vivarium ensemble, however that command ends", 
 test("vivarium ensemble with invalid options prints one line, and leaves no process running", async () => {
   const wrong = start("--base-port", "0", "--data-dir", fresh(), "--set", "snapCount=many");
   expect(await wrong.ended).toBe(2);
-  expect(wrong.err).toMatch(/^vivarium: server \d: zoo\.cfg:16: snapCount: "many" is not a whole number .*\n$/);
+  expect(wrong.err).toMatch(/^vivarium: server \d: zoo\.cfg:17: snapCount: "many" is not a whole number .*\n$/);
   const nowhere = start("--base-port", "0", "--data-dir", "/dev/null/x");
   expect(await nowhere.ended).toBe(3);
   expect(nowhere.err).toBe("vivarium: --data-dir: /dev/null/x cannot be used (part of the path is a file)\n");

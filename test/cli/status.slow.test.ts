@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
 import { freePort } from "../../real/servers/free-port.ts";
-import { ROOT } from "../support/project.ts";
+import { COMMAND, ROOT } from "../support/project.ts";
 
 const CERTIFICATES = path.join(ROOT, "test/net/certificates");
 const NOT_RUNNING = "Error contacting service. It is probably not running.\n";
@@ -27,14 +27,20 @@ async function serve(directory: string): Promise<RunningServer> {
   return server;
 }
 
-function status(directory: string, env: NodeJS.ProcessEnv = {}): Promise<{ code: unknown; out: string; err: string }> {
-  const options = { env: { PATH: process.env["PATH"], ZOO_CONF_DIR: directory, ...env } };
+function run(
+  program: string,
+  args: string[],
+  env: NodeJS.ProcessEnv,
+): Promise<{ code: unknown; out: string; err: string }> {
   return new Promise((resolve) =>
-    execFile(`${directory}/zkServer.sh`, ["status"], options, (error, out, err) =>
+    execFile(program, args, { env: { PATH: process.env["PATH"], ...env } }, (error, out, err) =>
       resolve({ code: error?.code ?? 0, out, err }),
     ),
   );
 }
+const status = (directory: string, env = {}) =>
+  run(`${directory}/zkServer.sh`, ["status"], { ZOO_CONF_DIR: directory, ...env });
+const statusAt = (address: string, env = {}) => run(process.execPath, [COMMAND, "status", address], env);
 
 test("status: prints the same lines as zkServer.sh, and exits with 0 only while the server serves", async () => {
   const port = await freePort();
@@ -43,6 +49,12 @@ test("status: prints the same lines as zkServer.sh, and exits with 0 only while 
   const found = `Client port found: ${port}. Client address: 127.0.0.1. Client SSL: false.\n`;
   const err = `Using config: ${directory}/zoo.cfg\n`;
   expect(await status(directory)).toEqual({ code: 0, out: `${found}Mode: standalone\n`, err });
+  expect(await statusAt(`127.0.0.1:${port}`)).toEqual({ code: 0, out: `${found}Mode: standalone\n`, err: "" });
+  expect(await statusAt(`127.0.0.1:${port},127.0.0.1:${port}`)).toEqual({
+    code: 1,
+    out: "",
+    err: `vivarium: status asks one server at a time, such as 127.0.0.1:${port}\n`,
+  });
   await server.stop();
   const refused = expect.stringContaining("ECONNREFUSED");
   expect(await status(directory)).toEqual({ code: 1, out: found + NOT_RUNNING, err: refused });
@@ -76,6 +88,8 @@ test("status: uses the secure port if there is no other, with the key stores in 
   const flags = stores("client.pem").map((line) => `-Dzookeeper.${line}`);
   const trusted = await status(directory, { CLIENT_JVMFLAGS: flags.join(" ") });
   expect(trusted).toMatchObject({ code: 0, out: `${found}Mode: standalone\n` });
+  const secure = { CLIENT_JVMFLAGS: `${flags.join(" ")} -Dzookeeper.client.secure=true` };
+  expect(await statusAt(`127.0.0.1:${port}`, secure)).toMatchObject({ code: 0, out: trusted.out });
   expect(await status(directory)).toMatchObject({ code: 1, out: found + NOT_RUNNING });
 });
 

@@ -280,6 +280,21 @@ test("run page: on a phone, the numbered causes fit the width and do not cover e
   }
 });
 
+test("run page: on a phone, no tab or menu widens the page, and the heading is shown whole", async () => {
+  await page.setViewportSize({ width: 390, height: 844 });
+  await open("4643.html");
+  await text("h1").toContain("D2");
+  expect(
+    await page.evaluate(
+      `(({ scrollHeight, clientHeight }) => scrollHeight - clientHeight)(document.querySelector("h1"))`,
+    ),
+  ).toBe(0);
+  for (const control of [...(await page.getByRole("tab").all()), page.getByText("Lanes")]) {
+    await control.click();
+    expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(390);
+  }
+});
+
 test("run page: the labels of the time axis differ from each other", async () => {
   const labels = (await paintedTexts("4643.html", 1360))
     .map(({ text }) => text)

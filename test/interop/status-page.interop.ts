@@ -11,10 +11,11 @@ import { ROOT } from "../support/project.ts";
 
 const eventually = <T>(read: () => T) => expect.poll(read, { timeout: 30_000 });
 
-test("the status page shows members, lag, sessions and load, reflects failures, and leaks no znode data", async () => {
+/** An ensemble of three, and the page that it suggests. */
+async function openStatusPage(...options: string[]) {
   const browser = await launchBrowser();
   const data = mkdtempSync(path.join(tmpdir(), "vivarium-status-"));
-  const args = ["ensemble", "--base-port", "0", "--data-dir", data, "--set", "syncLimit=100"];
+  const args = ["ensemble", "--base-port", "0", "--data-dir", data, ...options];
   const ensemble = spawn(process.execPath, [path.join(ROOT, "dist/cli/main.js"), ...args]);
   const exited = once(ensemble, "exit");
   onTestFinished(async () => {
@@ -30,7 +31,7 @@ test("the status page shows members, lag, sessions and load, reflects failures, 
     output.matchAll(/server (\d) is starting: process (\d+), clients on (\S+)/g),
     ([, id, pid, address]) => ({ id, pid: Number(pid), address }),
   );
-  const [slow, other] = servers.filter(({ id }) => id !== leader);
+  const others = servers.filter(({ id }) => id !== leader);
   const own = servers.find(({ id }) => id === leader)!;
 
   const page = await browser.newPage();
@@ -42,6 +43,12 @@ test("the status page shows members, lag, sessions and load, reflects failures, 
   const text = (selector: string) =>
     eventually(async () => (await page.locator(selector).first().innerText()).replace(/\s+/g, " "));
   await text("h1").toBe(`Server ${leader}: leader`);
+  return { page, text, problems, url, own, others };
+}
+
+test("the status page shows members, lag, sessions and load, reflects failures, and leaks no znode data", async () => {
+  const { text, problems, url, own, others } = await openStatusPage("--set", "syncLimit=100");
+  const [slow, other] = others;
   const zk = await connect(own.address!);
   await text("dl").toContain("Sessions 1 ");
   await text("tbody").toMatch(/ connected 0.* connected 0/);
@@ -62,4 +69,19 @@ test("the status page shows members, lag, sessions and load, reflects failures, 
   expect(problems).toEqual([]);
   process.kill(own.pid, "SIGKILL");
   await text("h1").toBe("The server does not answer");
+});
+
+test("the status page fits a phone, and after its server is killed shows and links the new leader", async () => {
+  const { page, text, own, others } = await openStatusPage();
+  await page.setViewportSize({ width: 320, height: 800 });
+  const width = () => eventually(() => page.evaluate("document.documentElement.scrollWidth"));
+  await width().toBe(320);
+  process.kill(own.pid, "SIGKILL");
+  await text("h1").toMatch(new RegExp(`^Server [${others.map(({ id }) => id).join("")}]: leader$`));
+  await text("[role=note]").toContain(`Server ${own.id}, at this address, does not answer.`);
+  await text("tbody").toContain("disconnected");
+  await width().toBe(320);
+  await page.getByRole("note").getByRole("link").first().click();
+  await text("h1").toContain(`Server ${others[0]!.id}: `);
+  expect(await page.getByRole("note").count()).toBe(0);
 });

@@ -83,7 +83,8 @@ export class Frame {
     if (recording.violation) marks.push([recording.violation.at, "bad", "violation "]);
     for (const [at, color] of marks) this.#rect(color, 1, this.#x(layout.axis.position(at)) - 1, 0, 2, this.#height);
     // Labels are placed in order of importance; one that does not fit is left out.
-    for (const shape of shapes) if (shape.step > 0) this.#callout(shape);
+    const callouts = shapes.filter(({ step }) => step > 0).map((shape) => this.#callout(shape));
+    for (const paintBox of callouts) paintBox();
     for (const pass of [1, 0, 3, 2])
       for (const shape of shapes) if (shape.step === 0 && layer(shape) === pass) this.#label(shape);
     this.#gutter();
@@ -214,8 +215,8 @@ export class Frame {
     }
   }
 
-  /** A cause: its number and label in a box next to it. */
-  #callout(shape: Shape): void {
+  /** A cause: its number and label in a box next to it. Paints the line to the box; the result paints the box over all lines. */
+  #callout(shape: Shape): () => void {
     const g = this.#g;
     const { item, step } = shape;
     const [x1, y1, x2, y2] = this.#box(shape);
@@ -238,16 +239,21 @@ export class Frame {
     const y = box[1] + 10;
     g.lineWidth = 1.2;
     g.beginPath();
-    g.roundRect(left, y - 10, width, 20, 4);
-    this.#pen("back", 1);
-    g.fill();
     g.moveTo(x1, anchor);
     g.lineTo(left < x1 ? left + width : left, y);
     this.#pen(colorOf(item), 1);
     g.stroke();
-    g.fillRect(left, y - 10, 20, 20);
-    this.#text(String(step), left + (step < 10 ? 6 : 2), y, "back");
-    this.#text(text, left + 26, y, "text");
+    return () => {
+      g.beginPath();
+      g.roundRect(left, y - 10, width, 20, 4);
+      this.#pen("back", 1);
+      g.fill();
+      this.#pen(colorOf(item), 1);
+      g.stroke();
+      g.fillRect(left, y - 10, 20, 20);
+      this.#text(String(step), left + (step < 10 ? 6 : 2), y, "back");
+      this.#text(text, left + 26, y, "text");
+    };
   }
 
   #label(shape: Shape): void {

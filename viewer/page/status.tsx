@@ -1,30 +1,11 @@
 /** The status page of a real server. It polls the admin command `status` and keeps the last minutes in the browser. */
 import type { VNode } from "preact";
 import { render } from "preact";
-import { useEffect, useState } from "preact/hooks";
 import { Plot } from "./plot.tsx";
+import { useSamples } from "./status-samples.ts";
+import type { Status } from "./status-samples.ts";
 import "./status.css";
 
-/** The reply of net/http/status-page.ts. */
-interface Status {
-  readonly server_id: number;
-  readonly server_state: string;
-  readonly version: string;
-  readonly last_zxid?: string;
-  readonly leader_id?: number;
-  readonly waiting?: { readonly reason: string; readonly command: string };
-  readonly members: readonly { id: number; address: string; voting: boolean; state?: string; lag?: number }[];
-  readonly metrics: Readonly<Record<string, number>>;
-}
-interface Sample {
-  /** Unix time in seconds. */
-  readonly at: number;
-  /** Undefined if the server did not answer. */
-  readonly status: Status | undefined;
-}
-
-const POLL_MS = 1000;
-const SAMPLES_MAX = 300;
 const TILES = {
   Sessions: "global_sessions",
   Connections: "num_alive_connections",
@@ -33,30 +14,17 @@ const TILES = {
   "Outstanding requests": "outstanding_requests",
 };
 
-function useSamples(): readonly Sample[] {
-  const [samples, setSamples] = useState<readonly Sample[]>([]);
-  useEffect(() => {
-    const url = document.querySelector("data")!.value;
-    const poll = async (): Promise<void> => {
-      const status = await fetch(url, { signal: AbortSignal.timeout(3 * POLL_MS) })
-        .then((response) => response.json() as Promise<Status>)
-        .catch(() => undefined);
-      setSamples((before) => [...before.slice(1 - SAMPLES_MAX), { at: Date.now() / 1000, status }]);
-      setTimeout(() => void poll(), POLL_MS);
-    };
-    void poll();
-  }, []);
-  return samples;
-}
-
 function App(): VNode {
   const samples = useSamples();
-  const status = samples.at(-1)?.status;
+  const { status, own } = samples.at(-1) ?? {};
   const times = samples.map(({ at }) => at);
   const gauge = (name: string): number[] => samples.map((sample) => sample.status?.metrics[name] ?? NaN);
-  // A counter that went back was reset, which leaves a gap.
+  const serverAt = (i: number): number | undefined => samples[i]?.status?.server_id;
+  // A counter that was reset, or is another server's, leaves a gap.
   const growth = (values: number[]): number[] =>
-    values.map((value, i) => (value >= values[i - 1]! ? value - values[i - 1]! : NaN));
+    values.map((value, i) =>
+      serverAt(i) === serverAt(i - 1) && value >= values[i - 1]! ? value - values[i - 1]! : NaN,
+    );
   const ratio = (a: number[], b: number[]): number[] => a.map((value, i) => value / b[i]!);
   const rate = (name: string): number[] => ratio(growth(gauge(`cnt_${name}`)), growth(times));
   const mean = (name: string): number[] => ratio(growth(gauge(`sum_${name}`)), growth(gauge(`cnt_${name}`)));
@@ -70,6 +38,7 @@ function App(): VNode {
         </small>
         <h1>{status ? `Server ${status.server_id}: ${status.server_state}` : silence}</h1>
       </header>
+      {own && status !== own && <Outage own={own} shown={status} />}
       <main>
         {status?.waiting && (
           <section class="waiting">
@@ -89,7 +58,7 @@ function App(): VNode {
             </div>
           ))}
         </dl>
-        {status && status.members.length > 0 && <Members {...status} />}
+        {status && status.members.length > 0 && <Members status={status} own={own!.server_id} />}
         <Plot
           title="Throughput per second"
           times={times}
@@ -119,28 +88,47 @@ function App(): VNode {
   );
 }
 
-function Members({ members, server_id: self, leader_id: leader }: Status): VNode {
+/** The page's own server does not answer. */
+function Outage({ own, shown }: { readonly own: Status; readonly shown: Status | undefined }): VNode | null {
+  const others = own.members.filter(({ id, page }) => id !== own.server_id && page !== undefined);
+  if (others.length === 0) return null;
   return (
-    <table>
+    <div role="note">
+      Server {own.server_id}, at this address, does not answer.
+      {shown && ` Until it does, this page shows server ${shown.server_id}.`} The other members' pages:{" "}
+      {others.map(({ id, page }, i) => [i > 0 && ", ", <a href={page!}>server {id}</a>])}.
+    </div>
+  );
+}
+
+const COLUMNS = { role: "Role", address: "Quorum address", state: "State", lag: "Lag, transactions" };
+
+/** `own` is the id of the page's own server. */
+function Members({ status, own }: { readonly status: Status; readonly own: number }): VNode {
+  const { members, server_id: self, leader_id: leader } = status;
+  return (
+    <table class="members">
       {self !== leader && <caption>Only the leader's page knows the other members' state and lag.</caption>}
       <thead>
         <tr>
-          {["Member", "Role", "Quorum address", "State", "Lag, transactions"].map((title) => (
+          {["Member", ...Object.values(COLUMNS)].map((title) => (
             <th>{title}</th>
           ))}
         </tr>
       </thead>
       <tbody>
-        {members.map(({ id, address, voting, state, lag }) => (
+        {members.map(({ id, address, voting, page, state, lag }) => (
           <tr>
             <th>
-              server {id}
+              {page === undefined || id === own ? `server ${id}` : <a href={page}>server {id}</a>}
               {id === self && " (this one)"}
             </th>
-            <td>{id === leader ? <b>leader</b> : voting ? "voter" : "observer"}</td>
-            <td>{address}</td>
-            <td class={state === "disconnected" ? "bad" : ""}>{state ?? "–"}</td>
-            <td>{lag ?? "–"}</td>
+            <td data-title={COLUMNS.role}>{id === leader ? <b>leader</b> : voting ? "voter" : "observer"}</td>
+            <td data-title={COLUMNS.address}>{address}</td>
+            <td data-title={COLUMNS.state} class={state === "disconnected" ? "bad" : ""}>
+              {state ?? "–"}
+            </td>
+            <td data-title={COLUMNS.lag}>{lag ?? "–"}</td>
           </tr>
         ))}
       </tbody>

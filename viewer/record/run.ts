@@ -5,6 +5,7 @@
 import { EventType } from "../../core/protocol/headers.ts";
 import { formatZxid } from "../../sim/base/names.ts";
 import { labelOf } from "../../sim/checkers/invariants.ts";
+import { copyIn } from "../../sim/checkers/recovery-check/copy-in.ts";
 import type { Violation } from "../../sim/run/report.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import type { EventLog } from "../../sim/timeline/event-log.ts";
@@ -72,6 +73,11 @@ export function recordRun({ servers, clients, standalone = false, log, timeline,
     ? last
     : (events.findLast((event) => isInViolationMs(event.at))?.at ?? violation.at * 1000);
   const shown = { at, title: labelOf(invariant), what };
+  const copy = copyIn(what);
+  if (copy !== undefined) {
+    const label = `completes ${copy.operation}, and its disk is copied`;
+    items.splice(items.findLastIndex((item) => item.at <= at) + 1, 0, { kind: "event", lane: copy.host, at, label });
+  }
   markCauses(items, shown, named.length > 0 ? named : clients.slice(0, 3), servers);
   return { ...recording, violation: shown };
 }
