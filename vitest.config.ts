@@ -26,6 +26,8 @@ export const builtInCi: Plugin = {
 const FIRST = "test/testing/runtime/real-work.test.ts";
 /** Campaigns, and tests that start many processes: `npm run test:slow`. */
 const SLOW = "test/**/*.slow.test.ts";
+/** `vivarium chaos` needs POSIX signals, and refuses to run on Windows. */
+const POSIX_ONLY = process.platform === "win32" ? ["test/real/{chaos,control}/**"] : [];
 
 // What `npm test` runs: needs nothing but Node. The tests with real Java, Python and C peers have a configuration of
 // their own (vitest.interop.config.ts), because they install those peers first.
@@ -44,7 +46,7 @@ export default defineConfig({
           // Those that `vivarium shrink` writes are wherever it was told to.
           include: ["**/*.test.ts"],
           // Not those of what is installed, or of a copy of all this, such as another work tree.
-          exclude: ["**/node_modules/**", "dist/**", "*/**/test/**", "examples/**", SLOW, FIRST],
+          exclude: ["**/node_modules/**", "dist/**", "*/**/test/**", "examples/**", SLOW, FIRST, ...POSIX_ONLY],
           // Files of one thread share what they have imported, compiled as it is. No module keeps anything that another
           // test could notice.
           isolate: false,

@@ -2,10 +2,11 @@
  * `vivarium spread`: runs a test command that uses `vivarium/testing` once on each core, each with its own seeds, until
  * one fails. The command gets its seeds in `VIVARIUM_RUNS`, `VIVARIUM_SEED` and `VIVARIUM_SHARD`.
  */
-import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { availableParallelism } from "node:os";
 import type { Command } from "commander";
+import { spawn } from "cross-spawn";
+import { isWindows } from "../net/platform.ts";
 import { seedUpTo } from "./options/seed.ts";
 import { whole } from "./options/integer.ts";
 
@@ -57,7 +58,7 @@ async function spread(
   const ends = Array.from({ length: workers }, (_, i) => {
     const own = { VIVARIUM_RUNS: String(runs), VIVARIUM_SEED: String(seed), VIVARIUM_SHARD: `${i + 1}/${workers}` };
     const env = { ...process.env, ...own };
-    const child = spawn(file, words, { env, stdio: ["ignore", "pipe", "pipe"], detached: true });
+    const child = spawn(file, words, { env, stdio: ["ignore", "pipe", "pipe"], detached: !isWindows() });
     children.add(child);
     return endOf(child).finally(() => children.delete(child));
   });
@@ -75,6 +76,9 @@ async function spread(
 /** Ends a command with everything that it has started: npx passes no signal on. */
 function endGroup({ pid }: ChildProcess): void {
   if (pid === undefined) return;
+  // Windows has no process groups. The command may be gone already.
+  if (isWindows())
+    return void spawn("taskkill", ["/T", "/F", "/PID", String(pid)], { stdio: "ignore" }).on("error", () => {});
   try {
     process.kill(-pid);
   } catch {

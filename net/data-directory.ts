@@ -7,7 +7,14 @@ import { purge } from "../core/storage/purge.ts";
 import { FILE_NAMES } from "../core/storage/stray-files.ts";
 import type { ServeConfig } from "./config/file.ts";
 import { runJobWriting } from "./data/writing-host.ts";
-import { claimDirectory, isSameDirectory, makeDirectories, REASONS, releaseDirectory } from "./directories.ts";
+import {
+  claimDirectory,
+  isSameDirectory,
+  makeDirectories,
+  REASONS,
+  releaseDirectory,
+  syncDirectory,
+} from "./directories.ts";
 import { ExitCode, StartError } from "./start-error.ts";
 
 export interface DataDirectories {
@@ -28,6 +35,7 @@ export function openDirectories(config: ServeConfig): DataDirectories {
       if (key === "dataLogDir" && isSameDirectory(config.dataDir, config.dataLogDir)) break;
       prepare(config[key], config.where(key), config.createDirectories);
       lockFiles.push(lock(config, key));
+      warnings.push(...directorySyncWarnings(config, key));
     }
     const serverId = readServerId(config.dataDir);
     checkServerId(serverId, config);
@@ -70,6 +78,17 @@ function prepare(directory: string, where: string, mayCreate: boolean): void {
     }
     refuse(`${where}: ${directory} cannot be used (${REASONS[code ?? ""] ?? code})`);
   }
+}
+
+function directorySyncWarnings(config: ServeConfig, key: "dataDir" | "dataLogDir"): string[] {
+  try {
+    if (syncDirectory(path.join(config[key], "version-2"))) return [];
+  } catch {
+    // Recovery syncs it too, and reports the error.
+    return [];
+  }
+  const risk = "a power failure may lose a file that was just created or renamed, with its writes";
+  return [printable(`${config.where(key)}: directories cannot be synced on this file system; ${risk}`)];
 }
 
 /** Call this before the directories are created. */

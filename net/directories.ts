@@ -1,6 +1,7 @@
 /** Creates directories, and locks them so that two processes never write into one. */
 import fs from "node:fs";
 import path from "node:path";
+import { lacksDirectorySync } from "./platform.ts";
 import { ExitCode, StartError } from "./start-error.ts";
 
 export const REASONS: Readonly<Record<string, string>> = {
@@ -33,17 +34,18 @@ export function isSameDirectory(a: string, b: string): boolean {
   return a === b || (fs.existsSync(a) && fs.existsSync(b) && fs.realpathSync(a) === fs.realpathSync(b));
 }
 
-export function syncDirectory(directory: string): void {
-  // Windows cannot sync a directory.
-  if (process.platform === "win32") return;
-  const fd = fs.openSync(directory, "r");
+/** False where directories cannot be synced. Throws if a sync fails. */
+export function syncDirectory(directory: string): boolean {
+  let fd: number | undefined;
   try {
+    fd = fs.openSync(directory, "r");
     fs.fsyncSync(fd);
+    return true;
   } catch (error) {
-    // Nor can some network file systems.
-    if ((error as NodeJS.ErrnoException).code !== "EINVAL") throw error;
+    if (!lacksDirectorySync(error as NodeJS.ErrnoException)) throw error;
+    return false;
   } finally {
-    fs.closeSync(fd);
+    if (fd !== undefined) fs.closeSync(fd);
   }
 }
 
@@ -65,7 +67,8 @@ export function prepareDirectory(directory: string, where: string): void {
  * fail, but both never proceed. The claim of a dead process can be removed at any time, because its name is never
  * reused. So no OS lock or timeout is needed.
  *
- * Processes in other containers or on other machines are invisible and count as dead. Returns the claim's file, for
+ * Processes in other containers or on other machines are invisible and count as dead. Without /proc the start time is
+ * unknown, so a process that got a dead server's id counts as that server. Returns the claim's file, for
  * {@link releaseDirectory}; throws {@link StartError}.
  */
 export function claimDirectory(
@@ -74,13 +77,16 @@ export function claimDirectory(
   advice = "stop it or choose another directory",
 ): string {
   const directoryId = directoryIdOf(directory);
-  const own = `.vivarium.${process.pid}.${startTimeOf(process.pid) ?? 0}.${directoryId}.lock`;
+  const start = startTimeOf(process.pid);
+  const own = `.vivarium.${process.pid}.${start ?? 0}.${directoryId}.lock`;
+  const unlessReused = (name: string): string =>
+    start === undefined ? `. If that process runs no server, delete ${path.join(directory, name)}` : "";
   const claim = path.join(directory, own);
   try {
     fs.writeFileSync(claim, "", { flag: "wx" });
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    if (code === "EEXIST") refuse(`${where}: ${directory} is in use by this process`);
+    if (code === "EEXIST") refuse(`${where}: ${directory} is in use by this process${unlessReused(own)}`);
     refuse(`${where}: ${directory} cannot be used (${REASONS[code ?? ""] ?? code})`);
   }
   for (const name of fs.readdirSync(directory)) {
@@ -89,7 +95,7 @@ export function claimDirectory(
     const pid = Number(match[1]);
     if (match[3] === directoryId && isAlive(pid, Number(match[2]))) {
       releaseDirectory(claim);
-      refuse(`${where}: ${directory} is in use by process ${pid}; ${advice}`);
+      refuse(`${where}: ${directory} is in use by process ${pid}; ${advice}${unlessReused(name)}`);
     }
     fs.rmSync(path.join(directory, name), { force: true });
   }

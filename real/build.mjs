@@ -3,7 +3,7 @@
 import { rmSync } from "node:fs";
 import { build } from "esbuild";
 
-// As deep as dist/net, from where the server finds package.json.
+// As deep as dist/net, from where the server finds the files of the package.
 const outdir = "dist/bundle";
 rmSync(outdir, { recursive: true, force: true });
 await build({

@@ -9,6 +9,7 @@ import { layOut } from "./servers/layout.ts";
 import type { Launch } from "./servers/server-process.ts";
 import { ServerProcess } from "./servers/server-process.ts";
 import { monotonicMicros } from "./servers/messages.ts";
+import { requireSignals } from "./servers/signals.ts";
 import { RealWorld } from "./world.ts";
 import { SERVER_ROLES, serversInRole } from "../sim/faults/roles.ts";
 
@@ -34,6 +35,7 @@ export class RealEnsemble {
 
   /** `failed` is called when a server exits unexpectedly. `launch` starts a server process: by default, ours. */
   constructor(scenario: Scenario, failed: (what: string, server: string) => void, launch: Launch = launchOurs) {
+    requireSignals();
     this.#launch = launch;
     this.names = serversOf(scenario);
     this.#voters = scenario.voters;

@@ -29,3 +29,24 @@ jobs:
       # The checkout belongs to the runner's user, and the container runs as root.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
+
+  # These jobs have not been run yet.
+  platforms:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [windows-latest, macos-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      # Tests of name resolution use these loopback addresses, and macOS has only the first.
+      - if: runner.os == 'macOS'
+        run: for last in 7 8 9; do sudo ifconfig lo0 alias "127.0.0.$last"; done
+      - run: npm ci
+      - run: npm test

@@ -9,6 +9,7 @@ import type { Timeline } from "../../sim/timeline/timeline.ts";
 import { formatIneffective } from "../../sim/timeline/ineffective.ts";
 import type { RealOptions, RealReport } from "../../real/run-scenario.ts";
 import { runOnRealServers } from "../../real/run-scenario.ts";
+import { requireSignals } from "../../real/servers/signals.ts";
 import { differencesOf, whyNotReal } from "../../real/world.ts";
 import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
 import { recordRun } from "../../viewer/record/run.ts";
@@ -38,6 +39,7 @@ export async function replayForReal(
   print: (text: string) => void,
   show: (timeline: Omit<Timeline, "report">) => Promise<void>,
 ): Promise<number> {
+  requireSignals();
   const { scenario } = replay;
   print(["Replayed with real processes.", ...differencesOf(scenario), ...formatIneffective(scenario), ""].join("\n"));
   const interrupted = new AbortController();

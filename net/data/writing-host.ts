@@ -8,6 +8,7 @@ import type { DiskIo, DiskJob } from "../../core/storage/disk-runner.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { syncDirectory } from "../directories.ts";
+import { isWindows } from "../platform.ts";
 import type { ReadOnlyOptions } from "./read-only-host.ts";
 import { outcomeOf, pathOf, runJobReadOnly } from "./read-only-host.ts";
 
@@ -46,7 +47,8 @@ export function runJobWriting<Result>(config: ServeConfig, job: (io: DiskIo) => 
 }
 
 function syncFile(file: string): void {
-  const fd = fs.openSync(file, "r");
+  // Windows syncs only through a descriptor that can write.
+  const fd = fs.openSync(file, isWindows() ? "r+" : "r");
   try {
     fs.fsyncSync(fd);
   } finally {

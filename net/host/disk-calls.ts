@@ -3,8 +3,14 @@ import fs from "node:fs";
 import path from "node:path";
 import type { DiskError, FileEntry } from "../../core/actor.ts";
 import { makeDirectories, syncDirectory } from "../directories.ts";
+import { isWindows, lacksDirectorySync } from "../platform.ts";
 
 type Failure = NodeJS.ErrnoException | undefined;
+
+/** How Windows refuses to replace or remove a file that another program has open, such as a virus scanner. */
+const IN_USE = ["EPERM", "EBUSY", "EACCES"];
+const IN_USE_ATTEMPTS = 20;
+const IN_USE_PAUSE_MS = 50;
 
 export function diskError(error: NodeJS.ErrnoException): DiskError {
   switch (error.code) {
@@ -54,9 +60,42 @@ export function readAll(
   });
 }
 
+/** Succeeds where directories cannot be synced, if this one exists. */
+export function syncDirectoryLater(directory: string, then: (error: Failure) => void): void {
+  const done = (error: NodeJS.ErrnoException | null): void =>
+    then(error === null || lacksDirectorySync(error) ? undefined : error);
+  fs.open(directory, "r", (openError, fd) => {
+    if (openError) return done(openError);
+    fs.fsync(fd, (error) => fs.close(fd, () => done(error)));
+  });
+}
+
+/** A close error is irrelevant, as the data is synced or abandoned. On Windows the file is free when this returns. */
+export function closeFile(fd: number): void {
+  if (!isWindows()) return fs.close(fd, () => {});
+  try {
+    fs.closeSync(fd);
+  } catch {}
+}
+
+export function removeFile(file: string, then: (error: Failure) => void): void {
+  retryWhileInUse((done) => fs.unlink(file, done), then);
+}
+
+function retryWhileInUse(
+  attempt: (done: fs.NoParamCallback) => void,
+  then: (error: Failure) => void,
+  left: number = IN_USE_ATTEMPTS,
+): void {
+  attempt((error) => {
+    if (!error || !isWindows() || !IN_USE.includes(error.code ?? "") || left === 1) return then(error ?? undefined);
+    setTimeout(() => retryWhileInUse(attempt, then, left - 1), IN_USE_PAUSE_MS);
+  });
+}
+
 /** A rename that makes the directory of `to` if it is missing, and that works when version-2 is a mount point. */
 export function moveFile(from: string, to: string, then: (error: Failure) => void): void {
-  if (path.dirname(from) === path.dirname(to)) return fs.rename(from, to, (error) => then(error ?? undefined));
+  if (path.dirname(from) === path.dirname(to)) return retryWhileInUse((done) => fs.rename(from, to, done), then);
   moveAcross(from, to).then(() => then(undefined), then);
 }
 

@@ -12,7 +12,17 @@ import fs from "node:fs";
 import path from "node:path";
 import type { DirectoryName, DiskOp, DiskOutcome, FileName } from "../../core/actor.ts";
 import { invariant } from "../../core/invariant.ts";
-import { diskError, listDirectory, moveFile, readAll, writeAll } from "./disk-calls.ts";
+import { isWindows } from "../platform.ts";
+import {
+  closeFile,
+  diskError,
+  listDirectory,
+  moveFile,
+  readAll,
+  removeFile,
+  syncDirectoryLater,
+  writeAll,
+} from "./disk-calls.ts";
 import { DirectAppender } from "./disk-direct.ts";
 
 export interface Volumes {
@@ -136,11 +146,8 @@ export class Disk {
 
   syncDirectory(op: DiskOp, directory: DirectoryName): void {
     this.#exclusively(this.#busyIn(directory), (finish) => {
-      fs.open(this.#path(directory), "r", (openError, fd) => {
-        if (openError) return finish(() => this.#failed(op, openError));
-        fs.fsync(fd, (error) => {
-          fs.close(fd, () => finish(() => (error ? this.#failed(op, error) : this.#done(op, SYNCED))));
-        });
+      syncDirectoryLater(this.#path(directory), (error) => {
+        finish(() => (error ? this.#failed(op, error) : this.#done(op, SYNCED)));
       });
     });
   }
@@ -176,6 +183,7 @@ export class Disk {
     const source = this.#file(from);
     const target = this.#file(to);
     this.#exclusively([source, target], (finish) => {
+      this.#closeOnWindows(source, target);
       moveFile(source.path, target.path, (error) => {
         if (error) return finish(() => this.#failed(op, error));
         this.#forget(target);
@@ -188,7 +196,8 @@ export class Disk {
 
   remove(op: DiskOp, name: FileName): void {
     this.#run(name, (file, finish) => {
-      fs.unlink(file.path, (error) => {
+      this.#closeOnWindows(file);
+      removeFile(file.path, (error) => {
         if (error) return this.#failed(op, error, finish);
         this.#forget(file);
         finish();
@@ -378,7 +387,8 @@ export class Disk {
         this.#finished(file);
         this.#done(op, SYNCED);
       };
-      if (file.isForced) fs.fdatasync(file.fd, synced);
+      // Windows syncs only through a descriptor that can write.
+      if (file.isForced && !(file.readOnly && isWindows())) fs.fdatasync(file.fd, synced);
       else process.nextTick(synced);
     });
   }
@@ -438,6 +448,15 @@ export class Disk {
       closeDescriptors(other);
       this.#opened.delete(other);
       return;
+    }
+  }
+
+  /** Windows does not replace an open file, and keeps the name of a removed one until it is closed. */
+  #closeOnWindows(...files: readonly OpenFile[]): void {
+    if (!isWindows()) return;
+    for (const file of files) {
+      closeDescriptors(file);
+      this.#opened.delete(file);
     }
   }
 
@@ -501,11 +520,9 @@ export class Disk {
   }
 }
 
-/** The data is synced or abandoned, so a close error is irrelevant. Node would throw it without a callback. */
 function closeDescriptors(file: OpenFile): void {
-  const ignored = (): void => {};
-  if (file.fd >= 0) fs.close(file.fd, ignored);
-  if (file.syncFd >= 0) fs.close(file.syncFd, ignored);
+  if (file.fd >= 0) closeFile(file.fd);
+  if (file.syncFd >= 0) closeFile(file.syncFd);
   file.fd = -1;
   file.syncFd = -1;
   file.readOnly = false;

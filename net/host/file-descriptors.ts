@@ -47,6 +47,11 @@ export function descriptorCeiling(max: number, kind: ConnectionKind): number {
   return { peer, http, client: http - share(16, 32) }[kind];
 }
 
+/** `_handle` is internal to Node. Without it nothing is refused. */
+function numberOf(socket: object): number {
+  return (socket as { _handle?: { fd?: number } | null })._handle?.fd ?? -1;
+}
+
 /** The number of connections that this process has refused for lack of descriptors. */
 export function refusedForDescriptors(): number {
   return refused;
@@ -66,15 +71,13 @@ export class DescriptorReserve {
     this.#warn = warn;
   }
 
-  /** False if the caller has to close `socket`, which it has just accepted. */
-  admits(socket: Socket, kind: ConnectionKind): boolean {
+  /** False if the caller has to close `socket`, which it has just accepted. `open` is its descriptor. */
+  admits(socket: Pick<Socket, "remoteAddress">, kind: ConnectionKind, open: number = numberOf(socket)): boolean {
     const now = performance.now();
     if (now >= this.#readAt + LIMIT_KEPT) {
       this.#readAt = now;
       readLimit();
     }
-    // `_handle` is internal to Node. Without it nothing is refused.
-    const open = (socket as unknown as { _handle?: { fd?: number } | null })._handle?.fd ?? -1;
     if (limit === undefined || limit < 0 || open < descriptorCeiling(limit, kind)) return true;
     refused++;
     if (now >= this.#warnedAt[kind] + WARNED_EVERY) {

@@ -60,14 +60,15 @@ export async function layOut(options: LayoutOptions): Promise<LocalServer[]> {
     const files = { configFile: path.join(directory, "zoo.cfg"), logFile: path.join(directory, "server.log") };
     return { id, observer: id > options.servers, ...port, directory, ...files };
   });
+  const admin = options.admin ? await adminLines(servers, options) : [];
   try {
-    for (const server of servers) {
+    for (const [i, server] of servers.entries()) {
       const seen: LocalServer[] = [];
       for (const other of servers) {
         const ports = other === server ? undefined : await options.routes?.(server, other);
         seen.push({ ...other, ...ports });
       }
-      writeServer(server, seen, options);
+      writeServer(server, seen, [...(admin[i] ?? []), ...options.lines]);
     }
   } catch (error) {
     const reason = (error as Error).message;
@@ -154,11 +155,23 @@ async function anyPorts(count: number): Promise<Ports[]> {
   return ports;
 }
 
-function writeServer(server: LocalServer, all: readonly LocalServer[], options: LayoutOptions): void {
-  const adminPort = (server.proxyPort ?? server.clientPort) + TO_ADMIN;
-  const anyPort = options.basePort === 0 || adminPort > 65_535;
-  const admin = [`admin.serverAddress=${HOST}`, `admin.serverPort=${anyPort ? 0 : adminPort}`];
-  const lines = [...(options.admin ? admin : []), ...options.lines];
+/** For each server, the lines of its AdminServer. Its status page knows the others, so it outlives its server. */
+async function adminLines(servers: readonly LocalServer[], { basePort, lines }: LayoutOptions): Promise<string[][]> {
+  const ports: number[] = [];
+  const pages: string[] = [];
+  for (const { id, proxyPort, clientPort } of servers) {
+    const usual = (proxyPort ?? clientPort) + TO_ADMIN;
+    const port = basePort === 0 || usual > 65_535 ? await freePort() : usual;
+    ports.push(port);
+    // A server whose port is busy runs without an AdminServer.
+    if (await isFree(port)) pages.push(`${id}=http://${HOST}:${port}`);
+  }
+  const isMoved = lines.some((line) => /^(zookeeper\.)?admin\.(serverPort|forceHttps|enableServer=false)/.test(line));
+  const shared = isMoved || pages.length < 2 ? [] : [`admin.memberPages=${pages.join(",")}`];
+  return ports.map((port) => [`admin.serverAddress=${HOST}`, `admin.serverPort=${port}`, ...shared]);
+}
+
+function writeServer(server: LocalServer, all: readonly LocalServer[], lines: readonly string[]): void {
   const dataDir = path.join(server.directory, "data");
   fs.mkdirSync(dataDir, { recursive: true });
   fs.writeFileSync(path.join(dataDir, "myid"), `${server.id}\n`);

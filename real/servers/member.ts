@@ -3,9 +3,10 @@ import type { ChildProcess } from "node:child_process";
 import { spawn } from "node:child_process";
 import fs from "node:fs";
 import type { Duplex } from "node:stream";
+import { isWindows } from "../../net/platform.ts";
 import type { LocalServer } from "./layout.ts";
 import type { Report } from "./supervision.ts";
-import { isReport, STOP_MS } from "./supervision.ts";
+import { isReport, STOP_MS, STOP_REQUEST } from "./supervision.ts";
 
 export interface ProcessEnd {
   readonly code: number | null;
@@ -59,6 +60,7 @@ export class Member {
     const child = spawn(process.execPath, [...withoutScriptOptions(process.execArgv), ...this.#command], {
       stdio: ["ignore", log, "pipe", "ipc", ...(hasChannel ? (["pipe"] as const) : [])],
       detached: true,
+      windowsHide: true,
     });
     fs.closeSync(log);
     this.#child = child;
@@ -98,7 +100,9 @@ export class Member {
     this.#stopping = true;
     const child = this.#child;
     if (child === undefined) return;
-    child.kill(now ? "SIGKILL" : "SIGTERM");
+    // The send fails if the process is exiting.
+    if (isWindows() && !now) child.send(STOP_REQUEST, () => {});
+    else child.kill(now ? "SIGKILL" : "SIGTERM");
     const timer = setTimeout(() => child.kill("SIGKILL"), KILL_MS);
     await this.#gone;
     clearTimeout(timer);

@@ -21,6 +21,9 @@ export interface ServeOptions {
 /** How long a process whose server has ended waits for the reader of its log. */
 const LOG_DRAIN_MS = 2000;
 
+/** Service managers on Windows send SIGINT or SIGBREAK, which exists only there. */
+const STOP_SIGNALS = ["SIGTERM", "SIGINT", "SIGBREAK"] as const;
+
 /** Runs a server until it ends. Returns the exit code, ZooKeeper's. */
 export async function serve(configure: () => ServeConfig, options: ServeOptions): Promise<number> {
   neverWaitForTerminal();
@@ -75,7 +78,7 @@ function stopOnSignals(running: () => RunningServer | undefined, logger: Logger)
     if (server === undefined) process.exit(0);
     isEcho();
     logger.log("info", "stopping", { signal });
-    for (const name of ["SIGTERM", "SIGINT"] as const) {
+    for (const name of STOP_SIGNALS) {
       process.off(name, stop);
       process.on(name, () => {
         if (!isEcho()) process.exit(ExitCode.unexpected);
@@ -83,8 +86,7 @@ function stopOnSignals(running: () => RunningServer | undefined, logger: Logger)
     }
     void server.stop();
   };
-  process.on("SIGTERM", stop);
-  process.on("SIGINT", stop);
+  for (const name of STOP_SIGNALS) process.on(name, stop);
   // SIGQUIT makes a JVM print a thread dump. The only thread here is not stuck if it runs this handler.
   process.on("SIGQUIT", () => logger.log("info", "process diagnostics", diagnostics()));
   // With a terminal, SIGHUP keeps its default action: a clean shutdown would abort, since Node's terminal is gone.

@@ -1,5 +1,13 @@
-/** Detects signals to ignore: SIGHUP without a terminal, and a duplicated Ctrl-C. */
+/** Detects signals to ignore (SIGHUP without a terminal, and a duplicated Ctrl-C), and a platform without signals. */
 import { isatty } from "node:tty";
+import { isWindows } from "../../net/platform.ts";
+import { ExitCode, StartError } from "../../net/start-error.ts";
+
+/** Faults pause and stop real servers with signals. Throws {@link StartError} where there are none. */
+export function requireSignals(): void {
+  if (isWindows())
+    throw new StartError("faults on real servers need POSIX signals; on Windows, use WSL", ExitCode.invocation);
+}
 
 /**
  * SIGHUP ends the process only if it has a terminal. Under nohup it must be ignored, but Node resets that at startup.

@@ -1,4 +1,7 @@
-/** Status reports from a server to its parent process, over Node's IPC channel. The server stops when the channel closes. */
+/**
+ * Status reports from a server to its parent process, over Node's IPC channel. The server stops when the channel closes,
+ * or on {@link STOP_REQUEST}.
+ */
 import type { Facts, RoleName } from "../../core/actor.ts";
 import type { RunningServer } from "../../net/server.ts";
 
@@ -10,6 +13,9 @@ export type Report =
 
 /** A server that has not stopped within this time is killed. */
 export const STOP_MS = 10_000;
+
+/** The parent's message in place of SIGTERM, which on Windows ends a process at once. */
+export const STOP_REQUEST = "stop";
 
 export function isReport(message: unknown): message is Report {
   return typeof message === "object" && message !== null && "kind" in message;
@@ -35,7 +41,7 @@ export function reportingFacts(facts: Facts): Facts {
   };
 }
 
-/** Stops the server, or exits if there is none yet, when the parent exits. Returns a function that detaches. */
+/** Stops the server, or exits if there is none yet, when the parent exits or asks. Returns a function that detaches. */
 export function stopWithParent(running: () => RunningServer | undefined): () => void {
   const stop = (): void => {
     const server = running();
@@ -43,10 +49,11 @@ export function stopWithParent(running: () => RunningServer | undefined): () => 
     setTimeout(() => process.exit(1), STOP_MS).unref();
     void server.stop();
   };
-  if (process.connected) process.once("disconnect", stop);
+  const onMessage = (message: unknown): void => void (message === STOP_REQUEST && stop());
+  if (process.connected) process.once("disconnect", stop).on("message", onMessage);
   else stop();
   return () => {
-    process.off("disconnect", stop);
+    process.off("disconnect", stop).off("message", onMessage);
     if (process.connected) process.disconnect();
   };
 }

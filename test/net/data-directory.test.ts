@@ -64,7 +64,7 @@ test("a path that cannot be a directory is a one-line error that names the file 
   const dataDir = fresh();
   fs.mkdirSync(root, { recursive: true });
   fs.writeFileSync(dataDir, "");
-  const config = parseConfig(`clientPort=0\ndataDir=${dataDir}`, "zoo.cfg");
+  const config = parseConfig(`clientPort=0\ndataDir=${dataDir.replaceAll("\\", "\\\\")}`, "zoo.cfg");
   expect(() => openDirectories(config)).toThrow(
     `zoo.cfg:2: dataDir: ${dataDir} cannot be used (part of the path is a file)`,
   );
@@ -91,14 +91,17 @@ test("releasing a directory tolerates a lock file that cannot be removed", () =>
 test("a directory locked by a live process is refused; a dead process or a recycled pid holds no lock", () => {
   const dataDir = fresh();
   fs.mkdirSync(dataDir, { recursive: true });
-  const stat = fs.readFileSync(`/proc/${process.ppid}/stat`, "utf8");
-  const start = Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19]);
+  // Only Linux tells when a process started.
+  const stat = process.platform === "linux" ? fs.readFileSync(`/proc/${process.ppid}/stat`, "utf8") : undefined;
+  const start = Number(stat?.slice(stat.lastIndexOf(")") + 2).split(" ")[19] ?? 0);
   const claim = (pid: number, began: number): string => claimOf(dataDir, pid, began);
   fs.writeFileSync(claim(process.ppid, start), "");
   const { message, exitCode } = complaint({ dataDir });
-  expect(message).toBe(`dataDir: ${dataDir} is in use by process ${process.ppid}; stop that server first`);
+  const hint = stat === undefined ? `. If that process runs no server, delete ${claim(process.ppid, start)}` : "";
+  expect(message).toBe(`dataDir: ${dataDir} is in use by process ${process.ppid}; stop that server first${hint}`);
   expect(exitCode).toBe(3);
-  fs.renameSync(claim(process.ppid, start), claim(process.ppid, start + 1));
+  if (stat === undefined) fs.rmSync(claim(process.ppid, start));
+  else fs.renameSync(claim(process.ppid, start), claim(process.ppid, start + 1));
   fs.writeFileSync(claim(0x7fff_fff0, start), "");
   open({ dataDir });
   expect(fs.readdirSync(dataDir).filter((name) => name.endsWith(".lock")).length).toBe(1);
@@ -151,7 +154,7 @@ test("txn logs in the snapshot directory, or snapshots in the log directory, are
 test("a dataLogDir that is a symlink to dataDir is treated as the same directory", async () => {
   const [dataDir, dataLogDir] = [fresh(), fresh()];
   fs.mkdirSync(dataDir, { recursive: true });
-  fs.symlinkSync(dataDir, dataLogDir);
+  fs.symlinkSync(dataDir, dataLogDir, "junction");
   for (let i = 0; i < 2; i++) {
     const server = await startServer({ clientPort: 0, clientPortAddress: "127.0.0.1", dataDir, dataLogDir });
     expect((await server.stop()).code).toBe(0);
