@@ -6,9 +6,11 @@
  * So a buffer can be reused as soon as its write is over, and a peer that does not read costs one queue, not one per
  * turn.
  */
-import type { Socket } from "node:net";
+import type { OnReadOpts, Socket } from "node:net";
 import type { CloseCause, ConnId, Millis } from "../../core/actor.ts";
 import { QUEUED_HIGH_WATER } from "../../core/outbox.ts";
+import { BareSocket, writeNow } from "./bare-socket.ts";
+import type { BareReader, Descriptor } from "./bare-socket.ts";
 import type { Chunks } from "./buffer-pool.ts";
 
 /** A link's callbacks to its host. They run from the event loop only, never within a call into the link. */
@@ -20,9 +22,16 @@ export interface LinkEvents {
   closed(conn: ConnId, cause: CloseCause, detail?: string): void;
 }
 
-/** Counts the turns of the event loop. All links share one counter. */
-export interface TurnCounter {
+/** What all links of a host share. */
+export interface LinkHost {
+  readonly events: LinkEvents;
+  readonly chunks: Chunks;
+  /** The actor may use its bytes only during one call. Not a Buffer, whose `slice` does not copy. */
+  readonly readBuffer: Uint8Array;
+  /** Counts the turns of the event loop. */
   turn: number;
+  /** The link's socket is closed. */
+  gone(link: Link): void;
 }
 
 const NOTHING = Buffer.alloc(0);
@@ -38,14 +47,14 @@ const FLUSH_MS = 60_000;
 /** Below this a loop beats `set`, which has to make a view first. */
 const COPY_BY_LOOP = 48;
 
-export class Link {
+export class Link implements BareReader {
   readonly conn: ConnId;
-  readonly socket: Socket;
   /** In the list of links to flush at the end of this turn. */
   dirty = false;
-  readonly #events: LinkEvents;
-  readonly #chunks: Chunks;
-  readonly #turns: TurnCounter;
+  readonly #host: LinkHost;
+  #socket: Socket | BareSocket;
+  /** Set if writes may bypass the stream. */
+  #descriptor: Descriptor | undefined;
   #lastReadTurn = -1;
   #chunk: Buffer = NOTHING;
   #used = 0;
@@ -67,20 +76,16 @@ export class Link {
   /** The connection was closed with a time limit, which the timer {@link #linger} enforces. */
   #hasCloseTimeout = false;
 
-  constructor(
-    conn: ConnId,
-    socket: Socket,
-    connecting: boolean,
-    events: LinkEvents,
-    chunks: Chunks,
-    turns: TurnCounter,
-  ) {
+  /** A `Socket` must pass its bytes to {@link received}. */
+  constructor(conn: ConnId, socket: Socket | BareSocket, connecting: boolean, host: LinkHost) {
     this.conn = conn;
-    this.socket = socket;
+    this.#socket = socket;
     this.#connecting = connecting;
-    this.#events = events;
-    this.#chunks = chunks;
-    this.#turns = turns;
+    this.#host = host;
+    if (socket instanceof BareSocket) {
+      this.#descriptor = socket.descriptor;
+      socket.startReading(host.readBuffer, this);
+    } else this.#listen(socket);
   }
 
   get over(): boolean {
@@ -94,30 +99,38 @@ export class Link {
     return this.#used + this.#inFlight;
   }
 
-  /** Subscribes to the socket's events; bytes come through {@link received}. */
-  listen(gone: (link: Link) => void): void {
-    const { socket } = this;
-    socket.on("error", (error: NodeJS.ErrnoException) => this.#finish(this.#causeOf(error), detailOf(error)));
-    socket.on("end", () => this.#peerFinished());
-    socket.on("close", () => {
-      this.#finish(this.#connecting ? "unreachable" : "peer");
-      this.#reportClosed();
-      clearTimeout(this.#linger);
-      this.#drop();
-      gone(this);
-    });
+  /** The connection as a `net.Socket`. A bare socket is wrapped, and stays so. */
+  stream(): Socket {
+    if (!(this.#socket instanceof BareSocket)) return this.#socket;
+    const onread = readInto(this.#host.readBuffer, () => this);
+    const socket = (this.#socket = this.#socket.wrap(onread));
+    this.#listen(socket);
+    return socket;
   }
 
-  opened(): void {
+  #listen(socket: Socket): void {
+    socket.on("error", (error: NodeJS.ErrnoException) => this.#finish(this.#causeOf(error), detailOf(error)));
+    socket.on("end", () => this.#peerFinished());
+    socket.on("close", () => this.#closed());
+  }
+
+  opened(descriptor?: Descriptor): void {
     this.#connecting = false;
+    this.#descriptor = descriptor;
     if (this.#over) return;
-    this.#events.connected(this.conn);
+    this.#host.events.connected(this.conn);
     if (this.#used > 0) this.flush();
   }
 
   received(bytes: Uint8Array): void {
-    this.#lastReadTurn = this.#turns.turn;
-    if (!this.#over) this.#events.received(this.conn, bytes);
+    this.#lastReadTurn = this.#host.turn;
+    if (!this.#over) this.#host.events.received(this.conn, bytes);
+  }
+  onRead(length: number): void {
+    this.received(this.#host.readBuffer.subarray(0, length));
+  }
+  onNothingRead(): void {
+    this.stream();
   }
 
   /** Copies the bytes into the queue. The first call of a turn must be followed by {@link flush}. */
@@ -126,9 +139,9 @@ export class Link {
     const length = end - start;
     const needed = this.#used + length;
     if (needed > this.#chunk.length) {
-      const larger = this.#chunks.take(Math.max(needed, this.#chunk.length + 1));
+      const larger = this.#host.chunks.take(Math.max(needed, this.#chunk.length + 1));
       if (this.#used > 0) larger.set(this.#chunk.subarray(0, this.#used));
-      this.#chunks.give(this.#chunk);
+      this.#host.chunks.give(this.#chunk);
       this.#chunk = larger;
     }
     const chunk = this.#chunk;
@@ -143,22 +156,22 @@ export class Link {
   /** Hands what is queued to the kernel, if it takes it. */
   flush(): void {
     if (this.#used === 0 || this.#inFlight > 0 || this.#connecting || this.#ended) return;
-    const { socket } = this;
     const chunk = this.#chunk;
     const length = this.#used;
     this.#chunk = NOTHING;
     this.#used = 0;
-    socket.write(length === chunk.length ? chunk : chunk.subarray(0, length));
-    if (socket.writableLength === 0) {
-      this.#chunks.give(chunk);
+    const taken = this.#descriptor === undefined ? 0 : writeNow(this.#descriptor, chunk, length);
+    if (taken < length) this.stream().write(chunk.subarray(taken, length));
+    if (taken === length || this.stream().writableLength === 0) {
+      this.#host.chunks.give(chunk);
       if (this.#passedHighWater) setImmediate(() => this.#written());
       return;
     }
     this.#inFlight = length;
     // An empty write after the real one: the cheapest way to get a callback only if that did not complete at once.
-    socket.write(NOTHING, (error) => {
+    this.stream().write(NOTHING, (error) => {
       if (error) return;
-      this.#chunks.give(chunk);
+      this.#host.chunks.give(chunk);
       this.#inFlight = 0;
       this.#written();
     });
@@ -167,23 +180,25 @@ export class Link {
   pause(): void {
     if (this.#paused || this.#over) return;
     this.#paused = true;
-    this.socket.pause();
+    this.stream().pause();
   }
   resume(): void {
     if (!this.#paused || this.#over) return;
     this.#paused = false;
-    this.socket.resume();
+    // Bytes may be waiting, so a close in this turn must linger.
+    this.#lastReadTurn = this.#host.turn;
+    this.stream().resume();
   }
 
   /** The actor's close. `closed` is called in a later turn. */
   close(within?: Millis): void {
     if (this.#over) return;
     this.#finish("local");
-    if (this.#connecting || !this.#hasSent) return void this.socket.destroy();
+    if (this.#connecting || !this.#hasSent) return this.#closeSocket();
     if (within !== undefined) {
       this.#hasCloseTimeout = true;
       // The immediate lets a shutdown that began in this turn complete.
-      this.#linger = setTimeout(() => setImmediate(reset, this.socket), within);
+      this.#linger = setTimeout(() => setImmediate(reset, this.stream()), within);
     }
     this.#endAfterFlush();
   }
@@ -192,7 +207,22 @@ export class Link {
   destroy(): void {
     this.#over = true;
     this.#pendingClose = undefined;
-    this.socket.destroy();
+    this.#closeSocket();
+  }
+
+  #closeSocket(): void {
+    // Only a `net.Socket` reports its own close.
+    if (this.#socket instanceof BareSocket && !this.#ended) setImmediate(() => this.#closed());
+    this.#ended = true;
+    this.#socket.destroy();
+  }
+
+  #closed(): void {
+    this.#finish(this.#connecting ? "unreachable" : "peer");
+    this.#reportClosed();
+    clearTimeout(this.#linger);
+    this.#drop();
+    this.#host.gone(this);
   }
 
   #written(): void {
@@ -201,7 +231,7 @@ export class Link {
     if (this.#over) return this.#endAfterFlush();
     if (!this.#passedHighWater) return;
     this.#passedHighWater = false;
-    this.#events.drained(this.conn);
+    this.#host.events.drained(this.conn);
   }
 
   /** Also called when the rest has been written, by {@link #written}. */
@@ -209,22 +239,22 @@ export class Link {
     this.flush();
     if (this.#ended) return;
     if (this.queued > 0) return this.#destroyAfter(FLUSH_MS);
-    this.#ended = true;
-    setImmediate(() => this.#reportClosed());
-    const isQuiet = this.#lastReadTurn !== this.#turns.turn && !this.#paused && !("encrypted" in this.socket);
+    const isQuiet = this.#lastReadTurn !== this.#host.turn && !this.#paused && !("encrypted" in this.#socket);
     // With a time limit, keep the socket: after a plain close the kernel keeps sending, and a reset is no longer
     // possible.
-    if (isQuiet && !this.#hasCloseTimeout) return void this.socket.destroy();
-    this.socket.end();
+    if (isQuiet && !this.#hasCloseTimeout) return this.#closeSocket();
+    this.#ended = true;
+    setImmediate(() => this.#reportClosed());
     // What still comes in is read and dropped.
-    this.socket.resume();
+    this.#paused = false;
+    this.stream().end().resume();
     this.#destroyAfter(LINGER_MS);
   }
 
   #destroyAfter(delay: number): void {
     if (this.#hasCloseTimeout) return;
     clearTimeout(this.#linger);
-    this.#linger = setTimeout(() => this.socket.destroy(), delay);
+    this.#linger = setTimeout(() => this.#closeSocket(), delay);
   }
 
   /** A client that has half-closed still gets the bytes sent before, but sends no more requests. */
@@ -236,7 +266,7 @@ export class Link {
   #finish(cause: CloseCause, detail?: string): void {
     if (this.#over) return;
     this.#over = true;
-    this.#pendingClose = () => this.#events.closed(this.conn, cause, detail);
+    this.#pendingClose = () => this.#host.events.closed(this.conn, cause, detail);
   }
 
   #reportClosed(): void {
@@ -249,7 +279,7 @@ export class Link {
     this.#ended = true;
     this.#used = 0;
     this.#inFlight = 0;
-    this.#chunks.give(this.#chunk);
+    this.#host.chunks.give(this.#chunk);
     this.#chunk = NOTHING;
   }
 
@@ -257,6 +287,15 @@ export class Link {
     if (!this.#connecting) return "reset";
     return error.code === "ECONNREFUSED" ? "refused" : "unreachable";
   }
+}
+
+/** The option that makes a socket read into the shared buffer, which saves an allocation of 64 KiB for every read. */
+export function readInto(buffer: Uint8Array, link: () => Link): OnReadOpts {
+  const callback = (length: number): boolean => {
+    link().onRead(length);
+    return link().wantsBytes;
+  };
+  return { buffer, callback };
 }
 
 /** Resets the connection, discarding unsent bytes. If Node cannot, the kernel resets it when the peer next sends. */

@@ -6,7 +6,7 @@
  *
  * A turn of the event loop delivers whatever has become readable; one `setImmediate` ends it. Then the actor's deadline
  * is checked, appends go to the disk and sends to the sockets: one write per file and one per connection, however many
- * events the turn had.
+ * events the turn had. A turn that accepts connections goes on until none is waiting, within a limit.
  */
 import { performance } from "node:perf_hooks";
 import type { Actor, ConnId, Context, DiskOp, DiskOutcome, Facts, Millis, Port } from "../../core/actor.ts";
@@ -25,7 +25,11 @@ export interface NetHostOptions {
   readonly volumes?: Volumes | undefined;
   readonly listeners?: readonly Listener[] | undefined;
   readonly dialling?: Dialling | undefined;
+  /** Uses plain connections below Node's streams where that is possible; see bare-socket.ts. Servers set it. */
+  readonly bareSockets?: boolean | undefined;
   readonly facts?: Facts | undefined;
+  /** False for an actor that never reads `wall`, which is then 0. That saves a clock reading per event. */
+  readonly wallClock?: boolean | undefined;
 }
 
 /** How a server stopped. */
@@ -39,6 +43,10 @@ export interface Halt {
 /** After a halt with code 0, peers get this long to take what was sent to them. */
 const FINISH_MS = 2000;
 const EXIT_UNEXPECTED = 1;
+/** Bounds how long a burst of new connections delays the replies to other clients. */
+const EXTRA_POLLS_MAX = 16;
+/** Long work runs in slices, at deadlines. After a slice of this length, ready replies do not wait for the next one. */
+const LONG_SLICE_MS = 2;
 
 /** Opens the listeners, then starts the actor. If one cannot be bound, closes all and rejects with that error. */
 export async function startNetHost(actor: Actor, options: NetHostOptions = {}): Promise<NetHost> {
@@ -58,6 +66,7 @@ export class NetHost {
   readonly halted: Promise<Halt>;
   readonly #actor: Actor;
   readonly #facts: Facts;
+  readonly #wallClock: boolean;
   readonly #outbox: Outbox;
   readonly #tcp: Tcp;
   readonly #disk: Disk | undefined;
@@ -69,14 +78,19 @@ export class NetHost {
   #state: "new" | "running" | "halted" = "new";
   #inEvent = false;
   #turnEnding = false;
+  /** Whether the last poll accepted a connection, and how many polls that has added to this turn. */
+  #hasAccepted = false;
+  #extraPolls = 0;
+  #wasSliceLong = false;
   /** Callbacks that were passed to {@link run} during an event. */
   #later: ((cx: Context) => void)[] = [];
 
   constructor(actor: Actor, options: NetHostOptions = {}) {
     this.#actor = actor;
     this.#facts = options.facts ?? NO_FACTS;
+    this.#wallClock = options.wallClock ?? true;
     this.#outbox = new Outbox(this.#facts, (conn) => this.#tcp.queued(conn));
-    this.#tcp = new Tcp(this.#tcpEvents(), () => this.#outbox.nextConn(), options.dialling);
+    this.#tcp = new Tcp(this.#tcpEvents(), () => this.#outbox.nextConn(), options.dialling, options.bareSockets);
     if (options.volumes !== undefined) {
       const done = (op: DiskOp, outcome: DiskOutcome): void => this.#diskDone(op, outcome);
       this.#disk = new Disk(options.volumes, done, () => this.#wantTurn());
@@ -173,7 +187,10 @@ export class NetHost {
   #tcpEvents(): TcpEvents {
     const actor = this.#actor;
     return {
-      accepted: (conn, port, from, subject) => this.#event((cx) => actor.onAccepted(cx, conn, port, from, subject)),
+      accepted: (conn, port, from, subject) => {
+        this.#hasAccepted = true;
+        this.#event((cx) => actor.onAccepted(cx, conn, port, from, subject));
+      },
       connected: (conn) => this.#event((cx) => actor.onConnected(cx, conn)),
       received: (conn, bytes) => this.#received(conn, bytes),
       drained: (conn) => this.#event((cx) => actor.onDrained(cx, conn)),
@@ -195,7 +212,7 @@ export class NetHost {
   /** False when no event may be delivered any more. */
   #begin(): boolean {
     if (this.#state !== "running") return false;
-    this.#outbox.begin(monotonicNow(), Date.now());
+    this.#outbox.begin(monotonicNow(), this.#wallClock ? Date.now() : 0);
     this.#inEvent = true;
     return true;
   }
@@ -226,23 +243,38 @@ export class NetHost {
 
   #turnEnded(): void {
     if (this.#state !== "running") return;
+    if (this.#pollsAgain()) return void setImmediate(this.#endTurn);
     if (this.#later.length > 0) {
       const later = this.#later;
       this.#later = [];
       for (const f of later) this.#event(f);
     }
     let deadline = this.#deadline();
-    if (deadline <= monotonicNow()) {
+    const now = monotonicNow();
+    if (deadline <= now) {
+      if (this.#wasSliceLong) this.#tcp.flush();
       this.#event((cx) => this.#actor.onDeadline(cx));
+      this.#wasSliceLong = monotonicNow() - now > LONG_SLICE_MS;
       deadline = this.#deadline();
     }
     // From here on, a new event schedules another turn.
     this.#turnEnding = false;
     // Start the disk first, so that it works during the socket writes.
     this.#disk?.flush();
-    this.#tcp.flush();
+    this.#tcp.endTurn();
     if (deadline <= monotonicNow() || this.#later.length > 0) this.#wantTurn();
     else this.#wake.set(deadline);
+  }
+
+  /**
+   * libuv accepts one connection for each poll. If the turn ended there, every session of a burst would get its own
+   * message to the leader and its own fsync.
+   */
+  #pollsAgain(): boolean {
+    const again = this.#hasAccepted && this.#extraPolls < EXTRA_POLLS_MAX;
+    this.#hasAccepted = false;
+    this.#extraPolls = again ? this.#extraPolls + 1 : 0;
+    return again;
   }
 
   #deadline(): Millis {

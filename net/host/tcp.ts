@@ -6,12 +6,14 @@ import net from "node:net";
 import type { LookupFunction, Server, Socket } from "node:net";
 import type { Server as TlsServer, TLSSocket } from "node:tls";
 import type { Address, ConnId, Millis, Port } from "../../core/actor.ts";
+import { acceptBare, descriptorOf } from "./bare-socket.ts";
+import type { BareSocket } from "./bare-socket.ts";
 import { bindAddress } from "./bind-address.ts";
 import { Chunks } from "./buffer-pool.ts";
 import { DescriptorReserve } from "./file-descriptors.ts";
 import { Handshakes } from "./handshakes.ts";
-import { Link, detailOf } from "./connection.ts";
-import type { LinkEvents, TurnCounter } from "./connection.ts";
+import { Link, detailOf, readInto } from "./connection.ts";
+import type { LinkEvents, LinkHost } from "./connection.ts";
 
 export interface Listener {
   readonly port: Port;
@@ -72,25 +74,15 @@ export class Tcp {
   readonly #events: TcpEvents;
   readonly #nextConn: () => ConnId;
   readonly #dialling: Dialling;
-  readonly #chunks: Chunks = new Chunks();
+  readonly #bareSockets: boolean;
+  readonly #linkHost: LinkHost;
   readonly #links: Map<ConnId, Link> = new Map();
   /** Links whose sockets are open although the actor is done with them. */
   readonly #lingering: Set<Link> = new Set();
   readonly #servers: Map<Listener, Server> = new Map();
   /** The sockets below TLS, which are open before their link exists, if it ever does. */
   readonly #rawSockets: Set<Socket> = new Set();
-  readonly #turns: TurnCounter = { turn: 0 };
   #dirty: Link[] = [];
-  /**
-   * One read buffer for all sockets: the actor may use the bytes only during one call. Not a Buffer, whose `slice` does
-   * not copy, which the actor does not expect.
-   */
-  readonly #readBuffer: Uint8Array = new Uint8Array(READ_BUFFER);
-  readonly #gone: (link: Link) => void = (link) => {
-    this.#links.delete(link.conn);
-    this.#lingering.delete(link);
-    if (this.#lingering.size === 0) this.#onQuiet?.();
-  };
   readonly #descriptors: DescriptorReserve;
   /** Counted for client ports. */
   failedHandshakes = 0;
@@ -100,7 +92,14 @@ export class Tcp {
   #accepting = false;
   #onQuiet: (() => void) | undefined;
 
-  constructor(events: TcpEvents, nextConn: () => ConnId, dialling: Dialling = {}) {
+  constructor(events: TcpEvents, nextConn: () => ConnId, dialling: Dialling = {}, bareSockets = false) {
+    const gone = (link: Link): void => {
+      this.#links.delete(link.conn);
+      this.#lingering.delete(link);
+      if (this.#lingering.size === 0) this.#onQuiet?.();
+    };
+    this.#linkHost = { events, chunks: new Chunks(), readBuffer: new Uint8Array(READ_BUFFER), turn: 0, gone };
+    this.#bareSockets = bareSockets;
     this.#dialling = dialling;
     this.#events = events;
     this.#descriptors = new DescriptorReserve((message, fields) => events.log("warn", message, fields));
@@ -125,7 +124,7 @@ export class Tcp {
     server.on("connection", (socket) => {
       if (!this.#accepting || !this.#descriptors.admits(socket, isPeer ? "peer" : "client"))
         return void socket.destroy();
-      if (startTls === undefined) return this.#acceptPlain(socket, listener.port);
+      if (startTls === undefined) return this.#acceptStream(socket, listener.port, undefined);
       // Node caches an address once it is read, and `remoteAddressOf` needs it after the socket has closed.
       if (socket.remoteAddress === undefined) return void socket.destroy();
       if (!this.handshaking.begin(socket, isPeer)) {
@@ -146,6 +145,8 @@ export class Tcp {
       server.listen({ host, port: listener.tcpPort, backlog }, () => {
         server.off("error", reject);
         this.#bound.set(listener.host, host);
+        if (this.#bareSockets && startTls === undefined)
+          acceptBare(server, options.keepAlive, (socket) => this.#acceptBare(socket, listener));
         server.on("error", (error) => this.#events.log("warn", "accepting failed", { error: error.message }));
         resolve((server.address() as net.AddressInfo).port);
       });
@@ -155,7 +156,8 @@ export class Tcp {
   connect(conn: ConnId, to: Address): void {
     const { host, port } = splitAddress(to);
     const { keepAlive = false, timeout, open, tls, lookup } = this.#dialling;
-    const link: Link = this.#add(conn, true, (onread) => {
+    const onread = readInto(this.#linkHost.readBuffer, () => link);
+    const dial = (): Socket => {
       try {
         if (tls !== undefined) return tls.connect(host, port, lookup).setNoDelay(true).setKeepAlive(keepAlive);
         const options = { noDelay: true, keepAlive, allowHalfOpen: true, onread };
@@ -166,14 +168,15 @@ export class Tcp {
         setImmediate(() => socket.destroy(error as Error));
         return socket;
       }
-    });
-    const { socket } = link;
+    };
+    const socket = dial();
+    const link: Link = this.#add(conn, socket, true);
     const timer = timeout === undefined ? undefined : setTimeout(() => socket.destroy(), timeout);
     const settled = (): void => clearTimeout(timer);
     socket.once("close", settled);
     const connected = (): void => {
       settled();
-      link.opened();
+      link.opened(this.#bareSockets && tls === undefined ? descriptorOf(socket) : undefined);
     };
     if (tls === undefined) return void socket.once("connect", connected);
     const refused = (error: Error): void => {
@@ -216,8 +219,13 @@ export class Tcp {
   }
 
   /** Ends a turn: writes what was sent in it. */
+  endTurn(): void {
+    this.#linkHost.turn++;
+    this.flush();
+  }
+
+  /** Writes what was sent so far, without ending the turn. */
   flush(): void {
-    this.#turns.turn++;
     const dirty = this.#dirty;
     if (dirty.length === 0) return;
     this.#dirty = [];
@@ -270,23 +278,15 @@ export class Tcp {
     else this.#onQuiet = quiet;
   }
 
-  /**
-   * Rewraps an accepted socket's handle in a new socket, because only a new one can read into the shared buffer. That
-   * saves an allocation of 64 KiB for every read. If a later Node has no `_handle`, the socket is read as a stream.
-   */
-  #acceptPlain(socket: Socket, port: Port): void {
+  #acceptBare(socket: BareSocket, listener: Listener): void {
     const from = addressOf(socket);
-    const handle: unknown = (socket as unknown as { _handle?: unknown })._handle;
-    if (from === undefined) return void socket.destroy();
-    if (handle === undefined || handle === null) return this.#acceptStream(socket, port, undefined);
-    const conn = this.#nextConn();
-    const link = this.#add(conn, false, (onread) => {
-      // `handle` is what net.Server itself passes; the types name only the rest.
-      const options = { handle, allowHalfOpen: true, manualStart: true, onread };
-      return new net.Socket(options as unknown as net.SocketConstructorOpts);
-    });
-    this.#events.accepted(conn, port, from, undefined);
-    if (link.wantsBytes) link.socket.resume();
+    const kind = isPeerPort(listener) ? "peer" : "client";
+    if (from === undefined || !this.#accepting || !this.#descriptors.admits(socket, kind, socket.descriptor.fd))
+      return socket.destroy();
+    const link = this.#add(this.#nextConn(), socket, false);
+    // The cause of a member's read error is logged, and a bare socket loses it.
+    if (kind === "peer") link.stream();
+    this.#events.accepted(link.conn, listener.port, from, undefined);
   }
 
   #acceptStream(socket: Socket, port: Port, subject: string | undefined): void {
@@ -295,7 +295,7 @@ export class Tcp {
     if (from === undefined || !this.#accepting) return void socket.destroy();
     this.handshaking.end(socket);
     const conn = this.#nextConn();
-    const link = this.#add(conn, false, () => socket);
+    const link = this.#add(conn, socket, false);
     socket.on("data", ({ buffer, byteOffset, length }: Buffer) => {
       link.received(new Uint8Array(buffer, byteOffset, length));
     });
@@ -333,17 +333,9 @@ export class Tcp {
     });
   }
 
-  #add(conn: ConnId, connecting: boolean, open: (onread: net.OnReadOpts) => Socket): Link {
-    const onread = {
-      buffer: this.#readBuffer,
-      callback: (length: number, buffer: Uint8Array): boolean => {
-        link.received(buffer.subarray(0, length));
-        return link.wantsBytes;
-      },
-    };
-    const link: Link = new Link(conn, open(onread), connecting, this.#events, this.#chunks, this.#turns);
+  #add(conn: ConnId, socket: Socket | BareSocket, connecting: boolean): Link {
+    const link = new Link(conn, socket, connecting, this.#linkHost);
     this.#links.set(conn, link);
-    link.listen(this.#gone);
     return link;
   }
 }
@@ -367,7 +359,7 @@ export function detectTls(socket: Socket, timeout: Millis, secure: (socket: Sock
   });
 }
 
-export function addressOf(socket: Socket): Address | undefined {
+export function addressOf(socket: Socket | BareSocket): Address | undefined {
   const host = socket.remoteAddress;
   // The socket may have closed already.
   if (host === undefined) return undefined;

@@ -89,13 +89,15 @@ export class SimWorld implements World {
 export class NetWorld implements World {
   readonly name = "net";
   readonly #tls: QuorumTls | undefined;
+  readonly #bareSockets: boolean;
   readonly #directory: string = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-contract-"));
   readonly #hosts: NetHost[] = [];
   #waiting: { condition: () => boolean; resolve: () => void }[] = [];
   #disks = 0;
 
-  constructor(tls?: QuorumTls) {
+  constructor({ tls, bareSockets }: { readonly tls?: QuorumTls; readonly bareSockets: boolean }) {
     this.#tls = tls;
+    this.#bareSockets = bareSockets;
   }
 
   async start(script: Script, disk = `disk${++this.#disks}`): Promise<Running> {
@@ -107,6 +109,7 @@ export class NetWorld implements World {
       volumes: { data: directory, log: directory },
       listeners: [{ port: "client", host: "127.0.0.1", tcpPort: 0, tls: this.#tls?.listener }],
       dialling: { tls: this.#tls?.dialler },
+      bareSockets: this.#bareSockets,
     });
     this.#hosts.push(host);
     let exit: number | undefined;

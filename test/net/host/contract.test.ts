@@ -30,8 +30,9 @@ function textOf(outcome: DiskOutcome | undefined): string {
 describe.each([
   ["sim", () => new SimWorld(1)],
   ["sim, another seed", () => new SimWorld(2)],
-  ["net", () => new NetWorld()],
-  ["net, with TLS", () => new NetWorld(TLS)],
+  ["net", () => new NetWorld({ bareSockets: true })],
+  ["net, with Node's streams", () => new NetWorld({ bareSockets: false })],
+  ["net, with TLS", () => new NetWorld({ tls: TLS, bareSockets: true })],
 ] as [string, () => World][])("the I/O host contract on %s", (_name, make) => {
   let world: World;
   const all: Running[] = [];
@@ -278,9 +279,14 @@ describe.each([
       expect(seen).toEqual([0, 3, 4]);
     });
 
-    test("a paused connection delivers nothing, and everything after resume", async () => {
+    test.each([
+      ["pause", ["pause"]],
+      ["pause, resume and pause", ["pause", "resume", "pause"]],
+    ] as const)("after %s a connection delivers nothing, and everything after resume", async (_, calls) => {
       const server = await start({
-        onAccepted: (cx, conn) => void (conn === FIRST && cx.pause(conn)),
+        onAccepted(cx, conn) {
+          if (conn === FIRST) for (const call of calls) cx[call](conn);
+        },
         onReceived: (cx) => cx.resume(FIRST),
       });
       const slow = await dial(server.address, { onConnected: (cx, conn) => cx.send(conn, bytes("one")) });

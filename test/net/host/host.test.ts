@@ -24,6 +24,7 @@ function makeVolumes(): { data: string; log: string } {
 async function start(actor: Actor, volumes = makeVolumes()): Promise<NetHost> {
   const host = await startNetHost(actor, {
     volumes,
+    bareSockets: true,
     listeners: [{ port: "client", host: "127.0.0.1", tcpPort: 0 }],
   });
   cleanups.push(() => host.kill());
