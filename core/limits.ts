@@ -43,6 +43,8 @@ export const ITEMS_PER_TURN: number = 2500;
 const WATCHES_REMOVED_AT_ONCE = 100;
 /** The pause between two slices of such work. No client waits for them. */
 export const ITEMS_PAUSE: number = 1;
+/** The default of `maxWatchesPerConnection`: about 1 GB with paths of 30 bytes. A watch beyond it is refused. */
+export const CONNECTION_WATCHES_MAX: number = 10_000_000;
 /** The child list of a node with so many children is cached, up to a total size. */
 const CHILD_LIST_CACHED_FROM = 500;
 const CHILD_LISTS_BYTES = 32 * 1024 * 1024;

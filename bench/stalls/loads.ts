@@ -21,17 +21,22 @@ const WATCHES_PER_REQUEST = 5000;
 const WORDS = ["conf", "cons", "dirs", "dump", "envi", "mntr", "ruok", "srvr", "stat", "wchc", "wchp", "wchs"];
 const COMMANDS = ["connections", "dump", "monitor", "stats", "watch_summary", "watches", "watches_by_path"];
 
-export async function runLoads(site: Site): Promise<void> {
+export const LOADS = ["herd", "reconnect", "monitoring", "backup", "session"] as const;
+export type Load = (typeof LOADS)[number];
+
+export async function runLoads(site: Site, loads: readonly Load[]): Promise<void> {
   const root = `/x${site.scale}`;
+  const wants = (...some: Load[]): boolean => some.some((load) => loads.includes(load));
   const zk = await connect(`127.0.0.1:${site.port}`, { sessionTimeout: 40_000, requestTimeout: 120_000 });
   for (const path of [root, `${root}/queue`, `${root}/members`]) await zk.create(path);
-  await fill(zk, `${root}/queue`, 100_000 * site.scale, false);
-  await herd(site, `${root}/queue`);
-  await reconnect(site);
-  await fill(zk, `${root}/members`, 200_000 * site.scale, true);
-  await monitoring(site);
-  await site.measure("backup", () => command(site, "snapshot"));
-  await site.measure("end of a session with 200,000 ephemerals", () => zk.close());
+  if (wants("herd", "backup")) await fill(zk, `${root}/queue`, 100_000 * site.scale, false);
+  if (wants("herd")) await herd(site, `${root}/queue`);
+  if (wants("reconnect")) await reconnect(site);
+  if (wants("monitoring", "backup", "session")) await fill(zk, `${root}/members`, 200_000 * site.scale, true);
+  if (wants("monitoring")) await monitoring(site);
+  if (wants("backup")) await site.measure("backup", () => command(site, "snapshot"));
+  if (wants("session")) await site.measure("end of a session with 200,000 ephemerals", () => zk.close());
+  else await zk.close();
 }
 
 async function fill(zk: ZooKeeper, parent: string, count: number, ephemeral: boolean): Promise<void> {

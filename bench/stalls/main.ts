@@ -6,6 +6,7 @@ import { fork } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
+import { InvalidArgumentError, Option } from "commander";
 import { whole } from "../../cli/options/integer.ts";
 import { connect } from "../../net/client.ts";
 import { freePort } from "../../real/servers/free-port.ts";
@@ -13,21 +14,30 @@ import { Ensemble } from "../../test/interop/support/ensemble.ts";
 import { classPathWith, type ServerKind } from "../../test/interop/support/servers.ts";
 import { script } from "../../test/support/script.ts";
 import type { Waits } from "./bystander.ts";
-import { runLoads } from "./loads.ts";
+import { type Load, LOADS, runLoads } from "./loads.ts";
 
 /** Without a larger jute.maxbuffer, Apache's followers reject the txn that ends the session. */
 const JAVA_FLAGS = ["-Xmx3g", "-Djute.maxbuffer=33554432"];
 /** For Apache's AdminServer. */
 const JETTY = ["servlet-api", ...["server", "servlet", "util", "http", "io", "security"].map((jar) => `jetty9-${jar}`)];
-const SCALES = [0.1, 1];
 /** Work that a server does after its reply counts too. */
 const AFTERWARDS = 200;
 
+const SIZES: readonly number[] = [10, 100];
+
+function addSize(text: string, sizes: readonly number[]): readonly number[] {
+  const size = whole(10)(text);
+  if (size % 10 !== 0) throw new InvalidArgumentError("Write a multiple of 10.");
+  return sizes === SIZES ? [size] : [...sizes, size];
+}
+
 const options = script("bench:stalls", "a bystander's longest wait during large requests, against Apache's")
   .option("--warm-up <seconds>", "reads and writes before the first load", whole(0), 30)
+  .option("--sizes <percent...>", "the sizes of the loads, in multiples of 10", addSize, SIZES)
+  .addOption(new Option("--only <loads...>", "run only these loads").choices(LOADS).default(LOADS, "all"))
   .option("--no-apache", "measure only Vivarium")
   .parse()
-  .opts<{ warmUp: number; apache: boolean }>();
+  .opts<{ warmUp: number; sizes: readonly number[]; only: readonly Load[]; apache: boolean }>();
 
 const rows = new Map<string, Record<string, string | number>>();
 let isFaultless = true;
@@ -69,7 +79,7 @@ async function run(kind: ServerKind): Promise<void> {
     };
     await once(bystander, "message");
     await warmUp(address);
-    for (const scale of SCALES) {
+    for (const scale of new Set(options.sizes.map((percent) => percent / 100))) {
       const measure = async (name: string, work: () => Promise<unknown>): Promise<void> => {
         await delay(AFTERWARDS);
         await waits();
@@ -83,7 +93,7 @@ async function run(kind: ServerKind): Promise<void> {
         isFaultless &&= fault === undefined || kind === "apache";
         rows.set(name, { ...rows.get(name), [`${kind} × ${scale}`]: `${Math.round(longest)} (${took})` });
       };
-      await runLoads({ port: leader.clientPort, adminPort: adminPorts.get(leader.id)!, scale, measure });
+      await runLoads({ port: leader.clientPort, adminPort: adminPorts.get(leader.id)!, scale, measure }, options.only);
     }
     bystander.disconnect();
     const keptLeader = electionsBefore === (await elections());

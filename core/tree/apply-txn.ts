@@ -205,7 +205,7 @@ export class TxnApplier {
     const current = nodes.int(parent, CVERSION);
     const next = parentCVersion === -1 ? (current + 1) | 0 : parentCVersion;
     if (next <= current) return;
-    nodes.setInt(parent, CVERSION, next);
+    this.#state.setCversion(parent, next);
     nodes.setDouble(parent, PZXID, zxid);
     this.#state.refreshDigest(parent);
   }

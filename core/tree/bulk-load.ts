@@ -14,7 +14,7 @@ import type { TreeState } from "./tree-state.ts";
 
 // Field offsets, copied because V8 folds a module's own constants, and not imported ones.
 const { HASH, PATH_BLOCK, PATH_LENGTH, PARENT, FIRST_CHILD, NEXT_SIBLING, PREVIOUS_SIBLING, CHILD_COUNT } = At;
-const { DATA_BLOCK, DATA_LENGTH, ACL_ID, VERSION, CVERSION, AVERSION, FLAGS, OWNER_HIGH, OWNER_LOW } = At;
+const { DATA_BLOCK, DATA_LENGTH, ACL_ID, VERSION, AVERSION, FLAGS, OWNER_HIGH, OWNER_LOW } = At;
 const { DIGEST_PREFIX, DIGEST, CZXID, MZXID, PZXID, CTIME, MTIME, NO_NODE, ROOT } = At;
 const SLASH = 0x2f;
 const TWO_32 = 0x1_0000_0000;
@@ -69,7 +69,8 @@ export class BulkLoad {
     words[w + FLAGS] = state.flagsBelow(parent, this.#path, pathLength);
     words[w + ACL_ID] = state.acls.useLoaded(aclId);
     words[w + VERSION] = view.getInt32(statAt + 32);
-    words[w + CVERSION] = view.getInt32(statAt + 36);
+    const cversion = view.getInt32(statAt + 36);
+    if (cversion !== 0) state.setCversion(n, cversion);
     words[w + AVERSION] = view.getInt32(statAt + 40);
     words[w + OWNER_HIGH] = ownerHigh;
     words[w + OWNER_LOW] = ownerLow;

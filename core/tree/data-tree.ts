@@ -7,7 +7,9 @@
  */
 import type { Millis } from "../actor.ts";
 import { type Zxid, ZXID_ZERO } from "../base/zxid.ts";
+import { decodeUtf8 } from "../jute/utf8.ts";
 import type { Writer } from "../jute/writer.ts";
+import { ITEMS_PER_TURN } from "../limits.ts";
 import { type Acl, READ_ACL_UNSAFE, type Stat } from "../protocol/data.ts";
 import type { Txn, TxnHeader } from "../protocol/txns.ts";
 import { OPEN_ACL_ID } from "./acl-cache.ts";
@@ -87,6 +89,11 @@ export class DataTree implements CursorSource {
     return this.#state.find(path);
   }
 
+  /** {@link find} for a path in UTF-8, `bytes[0..length)`. */
+  findBytes(bytes: Uint8Array, length: number): NodeRef {
+    return length <= 1 ? this.find(decodeUtf8(bytes, 0, length)) : this.#state.index.find(bytes, length);
+  }
+
   path(n: NodeRef): string {
     return read.pathOf(this.#state, n);
   }
@@ -127,6 +134,15 @@ export class DataTree implements CursorSource {
 
   descendantCount(n: NodeRef): number {
     return this.#state.nodes.usage(n).count - 1;
+  }
+
+  usage(n: NodeRef): At.Usage {
+    return this.#state.nodes.usage(n);
+  }
+
+  /** The nodes whose {@link DataTree.cversion} has reached 2^20. */
+  get busyParents(): ReadonlySet<NodeRef> {
+    return this.#state.busyParents;
   }
 
   /** For preorder-cursor.ts. */
@@ -253,13 +269,15 @@ export class DataTree implements CursorSource {
   ephemeralsOf(session: bigint): string[] {
     return this.ephemeralNodesOf(session).map((n) => this.path(n));
   }
-  /** The same, but the tree may change during the iteration. Nodes that are deleted meanwhile are left out. */
+  /** The same in slices, newest slice first, between which the tree may change. Nodes deleted meanwhile are left out. */
   *listEphemerals(session: bigint): Generator<string> {
     const zxid = this.lastProcessedZxid;
-    for (const n of this.ephemeralNodesOf(session)) {
-      const isUnchanged = zxid === this.lastProcessedZxid;
-      // A deleted node's record may have been used for a new node.
-      if (isUnchanged || (this.#state.nodes.usage(n).count > 0 && this.czxid(n) <= zxid)) yield this.path(n);
+    for (const nodes of this.#state.owners.slicesOf(session, ITEMS_PER_TURN)) {
+      for (const n of nodes) {
+        const isUnchanged = zxid === this.lastProcessedZxid;
+        // A deleted node's record may have been used for a new node.
+        if (isUnchanged || (this.#state.nodes.usage(n).count > 0 && this.czxid(n) <= zxid)) yield this.path(n);
+      }
     }
   }
   ephemeralNodesOf(session: bigint): NodeRef[] {
@@ -420,7 +438,7 @@ export class DataTree implements CursorSource {
     nodes.setDouble(n, At.CTIME, stat.ctime);
     nodes.setDouble(n, At.MTIME, stat.mtime);
     nodes.setInt(n, At.VERSION, stat.version);
-    nodes.setInt(n, At.CVERSION, stat.cversion);
+    this.#state.setCversion(n, stat.cversion);
     nodes.setInt(n, At.AVERSION, stat.aversion);
     this.#state.refreshDigest(n);
   }

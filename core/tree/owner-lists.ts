@@ -21,6 +21,8 @@ export class OwnerLists {
   #firstTtl: NodeRef = NO_NODE;
   /** The next node of the iteration of containers or TTL nodes that is in progress. */
   #cursor: NodeRef = NO_NODE;
+  /** The next node of each iteration of {@link slicesOf} that is in progress. */
+  readonly #sliceCursors: { at: NodeRef }[] = [];
   ephemeralCount = 0;
   containerCount = 0;
   ttlCount = 0;
@@ -52,6 +54,7 @@ export class OwnerLists {
     const next = this.#table.ref(n, OWNER_NEXT);
     const previous = this.#table.ref(n, OWNER_PREVIOUS);
     if (this.#cursor === n) this.#cursor = next;
+    for (const cursor of this.#sliceCursors) if (cursor.at === n) cursor.at = next;
     if (next !== NO_NODE) this.#table.setInt(next, OWNER_PREVIOUS, previous);
     if (previous !== NO_NODE) this.#table.setInt(previous, OWNER_NEXT, next);
     else this.#setFirst(n, kind, next);
@@ -68,6 +71,24 @@ export class OwnerLists {
 
   next(n: NodeRef): NodeRef {
     return this.#table.ref(n, OWNER_NEXT);
+  }
+
+  /**
+   * A session's ephemerals in slices of `size`, the newest slice first and each oldest first. The list may change between
+   * slices. An iteration that is given up must be ended with `return`.
+   */
+  *slicesOf(session: bigint, size: number): Generator<NodeRef[]> {
+    const cursor = { at: this.firstOf(session) };
+    this.#sliceCursors.push(cursor);
+    try {
+      while (cursor.at !== NO_NODE) {
+        const nodes: NodeRef[] = [];
+        for (; cursor.at !== NO_NODE && nodes.length < size; cursor.at = this.next(cursor.at)) nodes.push(cursor.at);
+        yield nodes.reverse();
+      }
+    } finally {
+      this.#sliceCursors.splice(this.#sliceCursors.indexOf(cursor), 1);
+    }
   }
 
   *containers(): IterableIterator<NodeRef> {

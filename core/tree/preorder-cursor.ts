@@ -42,10 +42,12 @@ export interface CursorSource {
 export class PreorderCursor {
   readonly #registry: CursorRegistry;
   readonly #table: NodeTable;
-  #next: NodeRef = ROOT;
+  readonly #top: NodeRef;
+  #next: NodeRef;
 
-  /** Registers with the tree until the walk has ended or {@link PreorderCursor.close} is called. */
-  constructor(tree: CursorSource) {
+  /** Walks the subtree of `top`. Registers with the tree until the walk has ended or {@link close} is called. */
+  constructor(tree: CursorSource, top: NodeRef = ROOT) {
+    this.#top = this.#next = top;
     this.#registry = tree.cursors;
     this.#table = tree.cursors.open(this);
   }
@@ -61,6 +63,11 @@ export class PreorderCursor {
     return n;
   }
 
+  /** Leaves out the descendants of `n`, which {@link next} has just returned. */
+  skipBelow(n: NodeRef): void {
+    this.#next = this.#after(n);
+  }
+
   close(): void {
     this.#next = NO_NODE;
     this.#registry.close(this);
@@ -73,7 +80,7 @@ export class PreorderCursor {
   /** The first node in preorder that is not below `n`. */
   #after(n: NodeRef): NodeRef {
     let at = n;
-    while (at !== ROOT) {
+    while (at !== this.#top) {
       const sibling = this.#table.ref(at, NEXT_SIBLING);
       if (sibling !== NO_NODE) return sibling;
       at = this.#table.ref(at, PARENT);

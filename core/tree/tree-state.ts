@@ -54,6 +54,7 @@ const SLASH = 0x2f;
 /** The size of the lookup cache, and the number of lookups that bypass it after a node is removed. */
 const RECENT_MAX = 2048;
 const CACHE_BYPASSES = 256;
+const BUSY_PARENT_BITS = 20;
 const FLAG_ZOOKEEPER = 1;
 /** The node is below /zookeeper and does not count in the digest. */
 const FLAG_BELOW_ZOOKEEPER = 2;
@@ -84,6 +85,8 @@ export class TreeState {
   readonly acls: AclCache = new AclCache();
   readonly digest: AdHash = new AdHash();
   readonly owners: OwnerLists;
+  /** The nodes with a high CVERSION, so that monitoring need not search for sequence counters that run out. */
+  readonly busyParents: Set<NodeRef> = new Set();
   /** The bytes of all paths. The node table counts the data bytes. */
   pathBytes = 0;
   located: NodeRef = NO_NODE;
@@ -182,12 +185,22 @@ export class TreeState {
     return n;
   }
 
+  setCversion(n: NodeRef, cversion: number): void {
+    const isBusy = cversion >>> BUSY_PARENT_BITS !== 0;
+    if (isBusy !== (this.nodes.int(n, CVERSION) >>> BUSY_PARENT_BITS !== 0)) {
+      if (isBusy) this.busyParents.add(n);
+      else this.busyParents.delete(n);
+    }
+    this.nodes.setInt(n, CVERSION, cversion);
+  }
+
   /** Removes a leaf. Its ACL is not released, because the caller may still need it; the caller releases it. */
   remove(n: NodeRef): void {
     const nodes = this.nodes;
     this.#forgetRecent();
     this.cursors.onRemoving(n);
     this.owners.remove(n);
+    if (nodes.int(n, CVERSION) !== 0) this.busyParents.delete(n);
     this.digest.subtract(nodes.int(n, DIGEST) >>> 0);
     this.index.remove(n);
     const parent = nodes.ref(n, PARENT);

@@ -2,64 +2,91 @@
  * setWatches and setWatches2 (Java: DataTree.setWatches). A client that reconnects lists its watches and the last zxid
  * that it saw. Watches whose node has changed since fire at once, and the rest are set again. As in Java there is no
  * ACL check, duplicates are not merged, and the events have the zxid -1. Persistent watches never fire here.
+ *
+ * The paths are read from the request's bytes. A string for each would take most of the time.
  */
 import type { Zxid } from "../base/zxid.ts";
+import { Reader } from "../jute/reader.ts";
 import { EventType } from "../protocol/headers.ts";
 import { ZXID_NONE } from "./watch-table.ts";
 import type { WatchTable, Watcher } from "./watch-table.ts";
+import { PathKey } from "./watched-paths.ts";
 
-type Paths = readonly (string | null)[] | null;
+/** The lists of setWatches2, in the order of the request. setWatches has the first three. */
+const LISTS = ["data", "exist", "child", "persistent", "recursive"] as const;
+type List = (typeof LISTS)[number];
 
-/** The requests' bodies; setWatches is one without the persistent lists. */
 export interface CatchUpRequest {
   readonly relativeZxid: Zxid;
-  readonly dataWatches: Paths;
-  readonly existWatches: Paths;
-  readonly childWatches: Paths;
-  readonly persistentWatches?: Paths;
-  readonly persistentRecursiveWatches?: Paths;
+  readonly lists: readonly List[];
+  /** The watches in all lists, a persistent one counted twice, as in the table. */
+  readonly count: number;
+  /** Stands at the first list. */
+  readonly body: Reader;
 }
 
 /** The zxids of a node; undefined if it does not exist. */
 export interface NodeZxids {
-  mzxidOf(path: string): Zxid | undefined;
-  pzxidOf(path: string): Zxid | undefined;
+  mzxidOf(path: PathKey): Zxid | undefined;
+  pzxidOf(path: PathKey): Zxid | undefined;
 }
 
-/** False, with nothing done, when a vector or a path is null: the answer is then MARSHALLINGERROR. */
-export function catchUp(watches: WatchTable, watcher: Watcher, request: CatchUpRequest, nodes: NodeZxids): boolean {
-  const { relativeZxid, dataWatches, existWatches, childWatches } = request;
-  const { persistentWatches = NO_PATHS, persistentRecursiveWatches = NO_PATHS } = request;
-  if (!allSet(dataWatches) || !allSet(existWatches) || !allSet(childWatches)) return false;
-  if (!allSet(persistentWatches) || !allSet(persistentRecursiveWatches)) return false;
+const KEY = new PathKey();
+const NO_EVENT = 0;
 
+/** Undefined when the body is malformed, or a vector or a path is null: the answer is then MARSHALLINGERROR. */
+export function readCatchUp(r: Reader, hasPersistent: boolean): CatchUpRequest | undefined {
+  const relativeZxid = r.zxid();
+  const body = new Reader(r.bytes, r.offset, r.end);
+  const lists = hasPersistent ? LISTS : LISTS.slice(0, 3);
+  let count = 0;
+  for (const list of lists) {
+    const paths = r.count(4);
+    if (paths < 0) return undefined;
+    count += list === "persistent" ? 2 * paths : paths;
+    for (let i = 0; i < paths; i++) {
+      const length = r.int();
+      if (length < 0 || length > r.lengthMax || length > r.remaining) return undefined;
+      r.offset += length;
+    }
+  }
+  return r.failed ? undefined : { relativeZxid, lists, count, body };
+}
+
+export function catchUp(watches: WatchTable, watcher: Watcher, request: CatchUpRequest, nodes: NodeZxids): void {
+  const { relativeZxid, lists, body } = request;
   // Events are sent last: an event may close the connection, and no watch may be added after that.
   const missed: [type: number, path: string][] = [];
-  for (const path of dataWatches) {
-    const mzxid = nodes.mzxidOf(path);
-    if (mzxid === undefined) missed.push([EventType.nodeDeleted, path]);
-    else if (mzxid > relativeZxid) missed.push([EventType.nodeDataChanged, path]);
-    else watches.addData(path, watcher);
+  for (const list of lists) {
+    for (let left = body.count(4); left > 0; left--) {
+      const length = body.int();
+      const path = KEY.setBytes(body.bytes, body.offset, length);
+      body.offset += length;
+      const type = missedEvent(list, path, relativeZxid, nodes);
+      if (type !== NO_EVENT) missed.push([type, path.text]);
+      else watches.restore(path, watcher, list === "exist" ? "data" : list);
+    }
   }
-  for (const path of existWatches) {
-    // The node was missing when the watch was set, so the watch fires if it exists now, whatever its zxid.
-    if (nodes.mzxidOf(path) !== undefined) missed.push([EventType.nodeCreated, path]);
-    else watches.addData(path, watcher);
-  }
-  for (const path of childWatches) {
-    const pzxid = nodes.pzxidOf(path);
-    if (pzxid === undefined) missed.push([EventType.nodeDeleted, path]);
-    else if (pzxid > relativeZxid) missed.push([EventType.nodeChildrenChanged, path]);
-    else watches.addChild(path, watcher);
-  }
-  for (const path of persistentWatches) watches.addPersistent(path, watcher, false);
-  for (const path of persistentRecursiveWatches) watches.addPersistent(path, watcher, true);
   for (const [type, path] of missed) watcher.watchFired(type, path, ZXID_NONE);
-  return true;
 }
 
-const NO_PATHS: readonly string[] = [];
-
-function allSet(paths: Paths): paths is readonly string[] {
-  return paths !== null && paths.every((path) => path !== null);
+function missedEvent(list: List, path: PathKey, relativeZxid: Zxid, nodes: NodeZxids): number {
+  switch (list) {
+    case "data": {
+      const mzxid = nodes.mzxidOf(path);
+      if (mzxid === undefined) return EventType.nodeDeleted;
+      return mzxid > relativeZxid ? EventType.nodeDataChanged : NO_EVENT;
+    }
+    case "exist":
+      // The node was missing when the watch was set, so the watch fires if it exists now, whatever its zxid.
+      return nodes.mzxidOf(path) !== undefined ? EventType.nodeCreated : NO_EVENT;
+    case "child": {
+      const pzxid = nodes.pzxidOf(path);
+      if (pzxid === undefined) return EventType.nodeDeleted;
+      return pzxid > relativeZxid ? EventType.nodeChildrenChanged : NO_EVENT;
+    }
+    case "persistent":
+    case "recursive":
+      return NO_EVENT;
+  }
 }

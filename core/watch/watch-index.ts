@@ -2,11 +2,15 @@
  * One table of watches: pairs of a path and a connection, each with a set of modes (Java: WatchManager with its
  * WatchStats). watch-table.ts has two of these, for data and for children, and routes events to them.
  *
- * Each pair is one object, linked into the list of its path and entered in the map of its watcher, so adding, firing
- * and removing a watch take constant time.
+ * Each pair is a record outside the JavaScript heap, in a hash table and in the lists of its path and of its watcher.
+ * Adding, firing and removing a watch take constant time, and leave nothing for the garbage collector to walk.
  */
 import type { Zxid } from "../base/zxid.ts";
-import { invariant } from "../invariant.ts";
+import { RecordLists } from "./record-lists.ts";
+import { NONE, Records } from "./records.ts";
+import type { Ref } from "./records.ts";
+import { WatchedPaths } from "./watched-paths.ts";
+import type { PathKey } from "./watched-paths.ts";
 
 /** A connection that holds watches. Compared by identity. */
 export interface Watcher {
@@ -21,32 +25,45 @@ export interface Watcher {
 export const WatchMode = { standard: 1, persistent: 2, recursive: 4 } as const;
 const ANY_MODE = 7;
 
+/* Words of a watch's record. */
+const PATH = 2;
+/** The id of its {@link OwnWatches}, and below that the modes. */
+const OWNER = 3;
+const MODE_BITS = 3;
+const PREVIOUS_OF_PATH = 4;
+const NEXT_OF_PATH = 5;
+const PREVIOUS_OF_OWNER = 6;
+const NEXT_OF_OWNER = 7;
+
 /** The table's record of one connection, from its first watch until it closes. */
 export class WatcherRecord {
   readonly watcher: Watcher;
   /** The number of the last event that it was sent or denied, so that it gets each change once. */
   lastEvent = 0;
   left = false;
-  data: Map<string, Watch> | undefined = undefined;
-  child: Map<string, Watch> | undefined = undefined;
+  readonly data: OwnWatches = new OwnWatches(this);
+  readonly child: OwnWatches = new OwnWatches(this);
 
   constructor(watcher: Watcher) {
     this.watcher = watcher;
   }
+
+  /** Its data and child watches together. */
+  get size(): number {
+    return this.data.size + this.child.size;
+  }
 }
 
-/** One watcher's watch on one path; a node of the path's circular list. */
-export class Watch {
+/** The list of one connection's watches in one index. */
+export class OwnWatches {
   readonly record: WatcherRecord;
-  readonly path: string;
-  modes: number;
-  previous: Watch = this;
-  next: Watch = this;
+  /** How its watches refer to it. Valid while it has any. */
+  id = 0;
+  first: Ref = NONE;
+  size = 0;
 
-  constructor(record: WatcherRecord, path: string, mode: number) {
+  constructor(record: WatcherRecord) {
     this.record = record;
-    this.path = path;
-    this.modes = mode;
   }
 }
 
@@ -58,10 +75,13 @@ export interface Notifier {
 export class WatchIndex {
   readonly #kind: "data" | "child";
   readonly #kept: number;
-  /** The oldest watch of each watched path. */
-  readonly #heads = new Map<string, Watch>();
-  #size = 0;
-  #watchers = 0;
+  readonly #paths = new WatchedPaths();
+  readonly #watches = new Records();
+  readonly #ofPath = new RecordLists(this.#watches, PREVIOUS_OF_PATH, NEXT_OF_PATH);
+  readonly #ofOwner = new RecordLists(this.#watches, PREVIOUS_OF_OWNER, NEXT_OF_OWNER);
+  /** The lists that are not empty, by id. */
+  readonly #owners: (OwnWatches | undefined)[] = [];
+  readonly #freeIds: number[] = [];
   #recursive = 0;
 
   /** `consumed`: the modes of watch that an event removes. Only a planted bug changes the default. */
@@ -72,147 +92,138 @@ export class WatchIndex {
 
   /** Pairs of path and watcher, whatever their modes. */
   get size(): number {
-    return this.#size;
+    return this.#watches.size;
   }
   /** Paths with at least one watcher. */
   get paths(): number {
-    return this.#heads.size;
+    return this.#paths.size;
   }
   /** Watchers with at least one path. */
   get watchers(): number {
-    return this.#watchers;
+    return this.#owners.length - this.#freeIds.length;
   }
   /** Pairs in recursive mode: while there are none, events need not look at ancestors. */
   get recursive(): number {
     return this.#recursive;
   }
-
-  head(path: string): Watch | undefined {
-    return this.#heads.get(path);
-  }
-  heads(): Iterable<Watch> {
-    return this.#heads.values();
-  }
-  ofWatcher(record: WatcherRecord): ReadonlyMap<string, Watch> | undefined {
-    return this.#kind === "data" ? record.data : record.child;
+  /** Bytes held outside the heap, used or not. */
+  get reservedBytes(): number {
+    return this.#paths.reservedBytes + this.#watches.reservedBytes;
   }
 
-  add(record: WatcherRecord, path: string, mode: number): void {
-    const own = this.#mapOf(record);
-    const before = own.get(path);
-    if (before !== undefined) {
-      if ((mode & ~before.modes & WatchMode.recursive) !== 0) this.#recursive++;
-      before.modes |= mode;
-      return;
-    }
-    const head = this.#heads.get(path);
-    // The first watcher's string serves all of them: a thousand clients do not keep a thousand copies.
-    const watch = new Watch(record, head === undefined ? path : head.path, mode);
-    if (head === undefined) this.#heads.set(path, watch);
-    else link(watch, head);
-    if (own.size === 0) this.#watchers++;
-    own.set(watch.path, watch);
-    this.#size++;
+  /** The watched path, or NONE. Valid until the index changes. */
+  find(key: PathKey): Ref {
+    return this.#paths.find(key);
+  }
+
+  /** Each path with its watchers, oldest first. See {@link RecordLists.map}. */
+  byPath(): Generator<readonly [path: string, records: readonly WatcherRecord[]]> {
+    return this.#paths.map((path) => {
+      const records: WatcherRecord[] = [];
+      const first = this.#paths.firstWatch(path);
+      for (let at = first; at !== NONE; at = this.#ofPath.after(first, at)) records.push(this.#ownerOf(at).record);
+      return [this.#paths.text(path), records];
+    });
+  }
+
+  /** Oldest first. See {@link RecordLists.map}. */
+  pathsOf(record: WatcherRecord): Generator<string> {
+    return this.#ofOwner.map(this.#own(record), (watch) => this.#paths.text(this.#watches.get(watch, PATH)));
+  }
+
+  add(record: WatcherRecord, key: PathKey, mode: number): void {
+    const own = this.#own(record);
+    let path = this.#paths.find(key);
+    const before = this.#findWatch(own, path);
+    if (before !== NONE) return this.#setModes(before, this.#modes(before) | mode);
+    if (path === NONE) path = this.#paths.add(key);
+    if (own.size++ === 0) this.#owners[(own.id = this.#freeIds.pop() ?? this.#owners.length)] = own;
+    const watch = this.#watches.insert(hashPair(own, path));
+    this.#watches.set(watch, PATH, path);
+    this.#watches.set(watch, OWNER, (own.id << MODE_BITS) | mode);
+    this.#paths.setFirstWatch(path, this.#ofPath.append(this.#paths.firstWatch(path), watch));
+    own.first = this.#ofOwner.append(own.first, watch);
     if (mode === WatchMode.recursive) this.#recursive++;
   }
 
-  modesOf(record: WatcherRecord, path: string): number {
-    return this.ofWatcher(record)?.get(path)?.modes ?? 0;
+  modesOf(record: WatcherRecord, key: PathKey): number {
+    const watch = this.#findWatch(this.#own(record), this.#paths.find(key));
+    return watch === NONE ? 0 : this.#modes(watch);
   }
 
   /** Removes `modes` from one pair, and the pair with its last mode. Returns whether any of them was set. */
-  remove(record: WatcherRecord, path: string, modes: number = ANY_MODE): boolean {
-    const watch = this.ofWatcher(record)?.get(path);
-    if (watch === undefined || (watch.modes & modes) === 0) return false;
-    if ((watch.modes & modes & WatchMode.recursive) !== 0) this.#recursive--;
-    watch.modes &= ~modes;
-    if (watch.modes === 0) {
-      this.#unlink(watch);
-      this.#forget(watch);
-    }
+  remove(record: WatcherRecord, key: PathKey, modes: number = ANY_MODE): boolean {
+    const watch = this.#findWatch(this.#own(record), this.#paths.find(key));
+    if (watch === NONE || (this.#modes(watch) & modes) === 0) return false;
+    this.#setModes(watch, this.#modes(watch) & ~modes);
     return true;
   }
 
   /** Removes the watches of `record`, one for each step. The table may change between steps. */
   *removeWatcher(record: WatcherRecord): Generator<void> {
-    for (const watch of this.ofWatcher(record)?.values() ?? []) {
-      if ((watch.modes & WatchMode.recursive) !== 0) this.#recursive--;
-      this.#unlink(watch);
-      this.#forget(watch);
-      yield;
-    }
+    const own = this.#own(record);
+    while (own.first !== NONE) yield this.#setModes(own.first, 0);
   }
 
-  /**
-   * Notifies every watcher in `head`'s list and removes the one-shot watches, in one pass. The list is inconsistent
-   * until it returns, so `notifier` must not call back into this table.
-   */
-  fire(head: Watch, notifier: Notifier): void {
-    let kept: Watch | undefined;
-    let first: Watch | undefined;
-    let watch = head;
-    do {
-      const next = watch.next;
-      notifier.notify(watch.record);
-      watch.modes &= this.#kept;
-      if (watch.modes === 0) this.#forget(watch);
-      else {
-        if (kept === undefined) first = watch;
-        else {
-          kept.next = watch;
-          watch.previous = kept;
-        }
-        kept = watch;
-      }
+  /** Notifies every watcher of `path` and removes the one-shot watches. `notifier` must not change this table. */
+  fire(path: Ref, notifier: Notifier): void {
+    for (let watch = this.#paths.firstWatch(path); watch !== NONE;) {
+      const next = this.#ofPath.after(this.#paths.firstWatch(path), watch);
+      notifier.notify(this.#ownerOf(watch).record);
+      this.#setModes(watch, this.#modes(watch) & this.#kept);
       watch = next;
-    } while (watch !== head);
-    if (first === undefined || kept === undefined) {
-      this.#heads.delete(head.path);
-      return;
     }
-    kept.next = first;
-    first.previous = kept;
-    if (first !== head) this.#heads.set(head.path, first);
   }
 
-  /** Notifies the recursive watchers in `head`'s list of an event below their path. No watch is removed. */
-  fireRecursive(head: Watch, notifier: Notifier): void {
-    let watch = head;
-    do {
-      if ((watch.modes & WatchMode.recursive) !== 0) notifier.notify(watch.record);
-      watch = watch.next;
-    } while (watch !== head);
-  }
-
-  #mapOf(record: WatcherRecord): Map<string, Watch> {
-    if (this.#kind === "data") return (record.data ??= new Map());
-    return (record.child ??= new Map());
-  }
-
-  #forget(watch: Watch): void {
-    const own = this.#mapOf(watch.record);
-    own.delete(watch.path);
-    if (own.size === 0) this.#watchers--;
-    this.#size--;
-    invariant(this.#size >= 0 && this.#watchers >= 0, "a watch is forgotten once");
-  }
-
-  #unlink(watch: Watch): void {
-    if (watch.next === watch) {
-      this.#heads.delete(watch.path);
-      return;
+  /** Notifies the recursive watchers of `path` of an event below it. No watch is removed. */
+  fireRecursive(path: Ref, notifier: Notifier): void {
+    const first = this.#paths.firstWatch(path);
+    for (let watch = first; watch !== NONE; watch = this.#ofPath.after(first, watch)) {
+      if ((this.#modes(watch) & WatchMode.recursive) !== 0) notifier.notify(this.#ownerOf(watch).record);
     }
-    watch.previous.next = watch.next;
-    watch.next.previous = watch.previous;
-    if (this.#heads.get(watch.path) === watch) this.#heads.set(watch.path, watch.next);
+  }
+
+  #own(record: WatcherRecord): OwnWatches {
+    return this.#kind === "data" ? record.data : record.child;
+  }
+
+  #ownerOf(watch: Ref): OwnWatches {
+    return this.#owners[this.#watches.get(watch, OWNER) >>> MODE_BITS]!;
+  }
+
+  #modes(watch: Ref): number {
+    return this.#watches.get(watch, OWNER) & ANY_MODE;
+  }
+
+  #findWatch(own: OwnWatches, path: Ref): Ref {
+    if (path === NONE || own.size === 0) return NONE;
+    // With the owner, the hash determines the path.
+    let watch = this.#watches.firstWith(hashPair(own, path));
+    while (watch !== NONE && this.#ownerOf(watch) !== own) watch = this.#watches.nextAlike(watch);
+    return watch;
+  }
+
+  /** A watch without modes is removed, and so is a path without watches. */
+  #setModes(watch: Ref, modes: number): void {
+    const word = this.#watches.get(watch, OWNER);
+    if (((word ^ modes) & WatchMode.recursive) !== 0) this.#recursive += (modes & WatchMode.recursive) !== 0 ? 1 : -1;
+    if (modes !== 0) return this.#watches.set(watch, OWNER, (word & ~ANY_MODE) | modes);
+    const path = this.#watches.get(watch, PATH);
+    const first = this.#ofPath.remove(this.#paths.firstWatch(path), watch);
+    if (first === NONE) this.#paths.remove(path);
+    else this.#paths.setFirstWatch(path, first);
+    const own = this.#ownerOf(watch);
+    own.first = this.#ofOwner.remove(own.first, watch);
+    if (--own.size === 0) {
+      this.#owners[own.id] = undefined;
+      this.#freeIds.push(own.id);
+    }
+    this.#watches.remove(watch);
   }
 }
 
-/** Puts `watch` at the end of the list that begins with `head`. */
-function link(watch: Watch, head: Watch): void {
-  const last = head.previous;
-  last.next = watch;
-  watch.previous = last;
-  watch.next = head;
-  head.previous = watch;
+/** The path is added unmixed: a connection that sets many watches then uses neighbouring buckets, which are cached. */
+function hashPair(own: OwnWatches, path: Ref): number {
+  const mixed = Math.imul(own.id, 0x9e3779b1);
+  return (path + (mixed ^ (mixed >>> 15))) | 0;
 }

@@ -12,8 +12,10 @@ import type { Bugs } from "../mutants.ts";
 import { NO_BUGS } from "../mutants.ts";
 import { EventType } from "../protocol/headers.ts";
 import { WatcherType } from "../protocol/requests.ts";
+import { NONE } from "./records.ts";
 import { WatchIndex, WatchMode, WatcherRecord } from "./watch-index.ts";
-import type { Notifier, Watch, Watcher } from "./watch-index.ts";
+import type { Notifier, Watcher } from "./watch-index.ts";
+import { PathKey } from "./watched-paths.ts";
 
 export type { Watcher } from "./watch-index.ts";
 
@@ -34,20 +36,29 @@ export interface ReadCheck {
 }
 export const READ_ALL: ReadCheck = { anyoneMayRead: () => true, mayRead: () => true };
 
+/** A recursive watch is a data watch only: it never gets NodeChildrenChanged. A persistent one is in both tables. */
+export type WatchKind = "data" | "child" | "persistent" | "recursive";
+
+/** Shared by all tables. It is set again after any call that leaves this file. */
+const KEY = new PathKey();
+
 export class WatchTable {
   readonly #data: WatchIndex;
   readonly #child: WatchIndex;
   readonly #bugs: Bugs;
+  readonly #max: number;
   readonly #records = new Map<Watcher, WatcherRecord>();
   readonly #delivery: Delivery;
   /** Unfinished removals of the watches of closed connections. */
   readonly #leftovers = new Deque<Iterator<void>>();
 
-  constructor(check: ReadCheck, bugs: Bugs = NO_BUGS) {
+  /** `max`: the watches that one connection may have, as {@link count} counts them; 0 = no limit. */
+  constructor(check: ReadCheck, bugs: Bugs = NO_BUGS, max: number = 0) {
     const consumed = bugs.oneShotStays ? 0 : WatchMode.standard | (bugs.persistentUsedUp ? WatchMode.persistent : 0);
     this.#data = new WatchIndex("data", consumed);
     this.#child = new WatchIndex("child", consumed);
     this.#bugs = bugs;
+    this.#max = max > 0 ? max : Infinity;
     this.#delivery = new Delivery(check);
   }
 
@@ -56,23 +67,49 @@ export class WatchTable {
     return this.#data.size === 0 && this.#child.size === 0;
   }
 
-  /** The watch of exists and getData. */
-  addData(path: string, watcher: Watcher): void {
-    this.#data.add(this.#recordOf(watcher), path, WatchMode.standard);
+  /** The watch of exists and getData. Like the next two, it returns false and sets nothing if it exceeds the limit. */
+  addData(path: string, watcher: Watcher): boolean {
+    return this.#add(path, watcher, "data");
   }
   /** The watch of getChildren and getChildren2. */
-  addChild(path: string, watcher: Watcher): void {
-    this.#child.add(this.#recordOf(watcher), path, WatchMode.standard);
+  addChild(path: string, watcher: Watcher): boolean {
+    return this.#add(path, watcher, "child");
   }
-  /** addWatch. A recursive watch is a data watch only: it never gets NodeChildrenChanged. */
-  addPersistent(path: string, watcher: Watcher, recursive: boolean): void {
+  /** addWatch. */
+  addPersistent(path: string, watcher: Watcher, recursive: boolean): boolean {
+    return this.#add(path, watcher, recursive ? "recursive" : "persistent");
+  }
+  /** A watch of setWatches. The client already relies on it, so the limit does not apply. */
+  restore(key: PathKey, watcher: Watcher, kind: WatchKind): void {
+    this.#set(this.#recordOf(watcher), key, kind);
+  }
+
+  #add(path: string, watcher: Watcher, kind: WatchKind): boolean {
     const record = this.#recordOf(watcher);
-    if (recursive) {
-      if (this.#bugs.recursiveHearsChildren) this.#child.add(record, path, WatchMode.persistent);
-      return this.#data.add(record, path, WatchMode.recursive);
+    const key = KEY.setText(path);
+    if (record.size + 2 > this.#max) {
+      const inData = kind !== "child" && this.#data.modesOf(record, key) === 0;
+      const inChild = (kind === "child" || kind === "persistent") && this.#child.modesOf(record, key) === 0;
+      const added = Number(inData) + Number(inChild);
+      if (added > 0 && record.size + added > this.#max) return false;
     }
-    this.#data.add(record, path, WatchMode.persistent);
-    this.#child.add(record, path, WatchMode.persistent);
+    this.#set(record, key, kind);
+    return true;
+  }
+
+  #set(record: WatcherRecord, key: PathKey, kind: WatchKind): void {
+    switch (kind) {
+      case "data":
+        return this.#data.add(record, key, WatchMode.standard);
+      case "child":
+        return this.#child.add(record, key, WatchMode.standard);
+      case "recursive":
+        if (this.#bugs.recursiveHearsChildren) this.#child.add(record, key, WatchMode.persistent);
+        return this.#data.add(record, key, WatchMode.recursive);
+      case "persistent":
+        this.#data.add(record, key, WatchMode.persistent);
+        return this.#child.add(record, key, WatchMode.persistent);
+    }
   }
 
   /** removeWatches. False when there was nothing to remove: the answer is then NOWATCHER. */
@@ -80,20 +117,21 @@ export class WatchTable {
     invariant(!this.#delivery.busy, "watches stay as they are while an event is delivered");
     const record = this.#records.get(watcher);
     if (record === undefined) return false;
+    const key = KEY.setText(path);
     switch (type) {
       case WatcherType.children:
-        return this.#child.remove(record, path, WatchMode.standard);
+        return this.#child.remove(record, key, WatchMode.standard);
       case WatcherType.data:
-        return this.#data.remove(record, path, WatchMode.standard);
+        return this.#data.remove(record, key, WatchMode.standard);
       case WatcherType.persistentRecursive:
-        return this.#data.remove(record, path, WatchMode.recursive);
+        return this.#data.remove(record, key, WatchMode.recursive);
       case WatcherType.persistent: {
-        const data = this.#data.remove(record, path, WatchMode.persistent);
-        return this.#child.remove(record, path, WatchMode.persistent) || data;
+        const data = this.#data.remove(record, key, WatchMode.persistent);
+        return this.#child.remove(record, key, WatchMode.persistent) || data;
       }
       case WatcherType.any: {
-        const data = this.#data.remove(record, path);
-        return this.#child.remove(record, path) || data;
+        const data = this.#data.remove(record, key);
+        return this.#child.remove(record, key) || data;
       }
     }
   }
@@ -102,8 +140,9 @@ export class WatchTable {
   has(path: string, watcher: Watcher, type: WatcherType): boolean {
     const record = this.#records.get(watcher);
     if (record === undefined) return false;
-    const data = this.#data.modesOf(record, path);
-    const child = this.#child.modesOf(record, path);
+    const key = KEY.setText(path);
+    const data = this.#data.modesOf(record, key);
+    const child = this.#child.modesOf(record, key);
     switch (type) {
       case WatcherType.children:
         return (child & WatchMode.standard) !== 0;
@@ -128,7 +167,7 @@ export class WatchTable {
     if (record === undefined) return;
     record.left = true;
     if (this.#delivery.busy) {
-      this.#delivery.removedWatchers.push(record);
+      this.#delivery.removedWatchers.push([record, atOnce]);
       return;
     }
     this.#forget(record, atOnce);
@@ -166,6 +205,9 @@ export class WatchTable {
   get count(): number {
     return this.#data.size + this.#child.size;
   }
+  countOf(watcher: Watcher): number {
+    return this.#records.get(watcher)?.size ?? 0;
+  }
   /** The number of data watches. `wchs` counts no others. */
   get dataWatches(): number {
     return this.#data.size;
@@ -180,30 +222,25 @@ export class WatchTable {
   /**
    * Data watches by path, for wchp: in the order in which paths came to be watched, watchers likewise. The table may
    * change during this iteration and that of {@link dataByWatcher}. Every watch that stays throughout is listed.
+   * An iteration that is given up must be ended with `return`.
    */
   *dataByPath(): Iterable<readonly [path: string, watchers: readonly Watcher[]]> {
-    for (const head of first(this.#data.paths, this.#data.heads())) {
-      const watchers: Watcher[] = [];
-      let watch: Watch = head;
-      do {
-        if (!watch.record.left) watchers.push(watch.record.watcher);
-        watch = watch.next;
-      } while (watch !== head);
-      if (watchers.length > 0) yield [head.path, watchers];
+    for (const [path, records] of this.#data.byPath()) {
+      const watchers = records.filter((record) => !record.left).map((record) => record.watcher);
+      if (watchers.length > 0) yield [path, watchers];
     }
   }
   /** Every watch, for the testing kit. */
   *entries(): Iterable<readonly [watcher: Watcher, path: string, kind: "data" | "children"]> {
     for (const record of this.#records.values()) {
-      for (const path of this.#data.ofWatcher(record)?.keys() ?? []) yield [record.watcher, path, "data"];
-      for (const path of this.#child.ofWatcher(record)?.keys() ?? []) yield [record.watcher, path, "children"];
+      for (const path of this.#data.pathsOf(record)) yield [record.watcher, path, "data"];
+      for (const path of this.#child.pathsOf(record)) yield [record.watcher, path, "children"];
     }
   }
   /** Data watches by watcher, for wchc. */
   *dataByWatcher(): Iterable<readonly [watcher: Watcher, paths: Iterable<string>]> {
     for (const record of first(this.#records.size, this.#records.values())) {
-      const own = this.#data.ofWatcher(record);
-      if (own !== undefined && own.size > 0) yield [record.watcher, first(own.size, own.keys())];
+      if (record.data.size > 0) yield [record.watcher, this.#data.pathsOf(record)];
     }
   }
 
@@ -217,7 +254,7 @@ export class WatchTable {
     return record;
   }
 
-  #forget(record: WatcherRecord, atOnce = Infinity): void {
+  #forget(record: WatcherRecord, atOnce: number): void {
     this.#records.delete(record.watcher);
     for (const index of [this.#data, this.#child]) {
       const removal = index.removeWatcher(record);
@@ -230,10 +267,10 @@ export class WatchTable {
   #fireData(type: number, path: string, zxid: Zxid, acl: number): void {
     const delivery = this.#delivery;
     delivery.next();
-    const head = this.#data.head(path);
-    if (head === undefined && this.#data.recursive === 0) return;
+    const watched = this.#data.find(KEY.setText(path));
+    if (watched === NONE && this.#data.recursive === 0) return;
     delivery.begin(type, path, zxid, acl);
-    if (head !== undefined) this.#data.fire(head, delivery);
+    if (watched !== NONE) this.#data.fire(watched, delivery);
     if (this.#data.recursive > 0) this.#fireAncestors(path, delivery);
     this.#finish();
   }
@@ -241,8 +278,8 @@ export class WatchTable {
   /** Recursive watches on `path`'s ancestors up to `/`. On `path` itself they fired with all others. */
   #fireAncestors(path: string, delivery: Delivery): void {
     for (let end = path.lastIndexOf("/"); end >= 0 && path.length > 1; end = path.lastIndexOf("/", end - 1)) {
-      const head = this.#data.head(end === 0 ? "/" : path.slice(0, end));
-      if (head !== undefined) this.#data.fireRecursive(head, delivery);
+      const watched = this.#data.find(KEY.setText(end === 0 ? "/" : path.slice(0, end)));
+      if (watched !== NONE) this.#data.fireRecursive(watched, delivery);
       if (end === 0) return;
     }
   }
@@ -254,11 +291,10 @@ export class WatchTable {
   }
 
   #fireChild(type: number, path: string, zxid: Zxid, acl: number): void {
-    const head = this.#child.head(path);
-    if (head === undefined) return;
-    // The table's own string: `path` may be a slice that would keep the whole txn alive in a queue.
-    this.#delivery.begin(type, head.path, zxid, acl);
-    this.#child.fire(head, this.#delivery);
+    const watched = this.#child.find(KEY.setText(path));
+    if (watched === NONE) return;
+    this.#delivery.begin(type, path, zxid, acl);
+    this.#child.fire(watched, this.#delivery);
     this.#finish();
   }
 
@@ -266,7 +302,7 @@ export class WatchTable {
     const { removedWatchers } = this.#delivery;
     this.#delivery.busy = false;
     if (removedWatchers.length === 0) return;
-    for (const record of removedWatchers) this.#forget(record);
+    for (const [record, atOnce] of removedWatchers) this.#forget(record, atOnce);
     removedWatchers.length = 0;
   }
 }
@@ -292,7 +328,7 @@ class Delivery implements Notifier {
   #open = true;
   busy = false;
   /** The watchers that were removed during this delivery. */
-  readonly removedWatchers: WatcherRecord[] = [];
+  readonly removedWatchers: [record: WatcherRecord, atOnce: number][] = [];
 
   constructor(check: ReadCheck) {
     this.#check = check;

@@ -5,11 +5,13 @@ import {
   EXPIRIES_PER_TURN,
   ITEMS_PAUSE,
   ITEMS_PER_TURN,
+  REPLY_BATCH_BYTES,
   SEND_QUEUE_HIGH_BYTES,
   TURN_WORK,
 } from "../../../core/limits.ts";
 import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { writeSetWatchesRequest } from "../../../core/protocol/requests.ts";
 import { createBody, isEvent, RawClient, requestFrame, setDataBody } from "../../support/raw-client.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 
@@ -123,6 +125,45 @@ test("fairness: clients with long pipelines are served in rotation", () => {
   const answered = clients.map((client) => client.take().length);
   expect(Math.min(...answered)).toBeGreaterThan(200);
   expect(Math.max(...answered)).toBeLessThan(300);
+});
+
+test("a long cached child list is sent with its stat, in order with the replies around it", () => {
+  const { bench, bystander } = herdOf(0);
+  const pipeline = [OpCode.getChildren2, OpCode.exists, OpCode.getChildren2, OpCode.getChildren, OpCode.exists];
+  bystander.peer.send(Buffer.concat(pipeline.map((type, i) => requestFrame(i + 1, type, read("/queue")))));
+  bench.turns();
+  const bodies = bystander.take().map(({ body }) => Buffer.from(body));
+  const [uncached, stat, cached, withoutStat, statAgain] = bodies;
+  expect(uncached.length).toBeGreaterThan(REPLY_BATCH_BYTES);
+  expect([cached, Buffer.concat([withoutStat, stat])].map((body) => body.equals(uncached))).toEqual([true, true]);
+  expect(statAgain).toEqual(stat);
+});
+
+test("fairness: a client that restores many watches gets one large request in each turn", () => {
+  const bench = new TurnBench();
+  const client = new RawClient(bench, LONG);
+  bench.holdTurns();
+  for (const batch of [0, 1, 2]) {
+    const existWatches = Array.from({ length: 100 }, (_, i) => `/${batch}-${i}`.padEnd(1000, "x"));
+    const request = { relativeZxid: 0, dataWatches: [], existWatches, childWatches: [] };
+    client.send(OpCode.setWatches, (w) => writeSetWatchesRequest(w, request));
+  }
+  for (const count of [100, 200, 300]) {
+    expect(bench.state.watches.count).toBe(count);
+    bench.endTurn();
+  }
+});
+
+test("dump: lists the ephemerals that stay, although those that it has not reached are deleted", () => {
+  const bench = new TurnBench();
+  const client = new RawClient(bench, LONG);
+  fill(client, ITEMS_PER_TURN + 3, (i) => `/e${i}`, EPHEMERAL);
+  const listing = bench.state.tree.listEphemerals(client.session);
+  expect(listing.next().value).toBe("/e3");
+  for (const path of ["/e2", "/e4"]) client.delete(path);
+  client.created("/new");
+  const rest = [...listing];
+  expect([rest.length, rest[0], rest.slice(-2)]).toEqual([ITEMS_PER_TURN, "/e5", ["/e0", "/e1"]]);
 });
 
 test("a cached child list is updated on every change of the children", () => {

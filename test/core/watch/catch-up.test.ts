@@ -1,15 +1,19 @@
 import { expect, test } from "vitest";
 import type { Zxid } from "../../../core/base/zxid.ts";
+import { Reader } from "../../../core/jute/reader.ts";
+import { Writer } from "../../../core/jute/writer.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
-import { catchUp } from "../../../core/watch/catch-up.ts";
-import type { CatchUpRequest, NodeZxids } from "../../../core/watch/catch-up.ts";
+import { writeSetWatches2Request, writeSetWatchesRequest } from "../../../core/protocol/requests.ts";
+import type { SetWatches2Request } from "../../../core/protocol/requests.ts";
+import { catchUp, readCatchUp } from "../../../core/watch/catch-up.ts";
+import type { NodeZxids } from "../../../core/watch/catch-up.ts";
 import { wchc, wchp, wchs } from "../../../core/watch/dump.ts";
 import { READ_ALL, WatchTable, WatcherType } from "../../../core/watch/watch-table.ts";
 import type { SessionId } from "../../../core/base/ids.ts";
 import { Listener } from "./listener.ts";
 
 const { nodeCreated, nodeDeleted, nodeDataChanged, nodeChildrenChanged } = EventType;
-const EMPTY: CatchUpRequest = {
+const EMPTY: SetWatches2Request = {
   relativeZxid: 10 as Zxid,
   dataWatches: [],
   existWatches: [],
@@ -19,15 +23,22 @@ const EMPTY: CatchUpRequest = {
 };
 /** /old was last changed at 10, /new at 11; their children the other way round. */
 const NODES: NodeZxids = {
-  mzxidOf: (path) => (path === "/old" ? 10 : path === "/new" ? 11 : undefined) as Zxid | undefined,
-  pzxidOf: (path) => (path === "/old" ? 11 : path === "/new" ? 10 : undefined) as Zxid | undefined,
+  mzxidOf: ({ text: path }) => (path === "/old" ? 10 : path === "/new" ? 11 : undefined) as Zxid | undefined,
+  pzxidOf: ({ text: path }) => (path === "/old" ? 11 : path === "/new" ? 10 : undefined) as Zxid | undefined,
 };
 
-function reconnected(request: Partial<CatchUpRequest>): { watches: WatchTable; alice: Listener; done: boolean } {
+function encoded(request: Partial<SetWatches2Request>): Uint8Array {
+  const w = new Writer();
+  writeSetWatches2Request(w, { ...EMPTY, ...request });
+  return w.take();
+}
+
+function reconnected(request: Partial<SetWatches2Request>): { watches: WatchTable; alice: Listener; done: boolean } {
   const watches = new WatchTable({ anyoneMayRead: () => false, mayRead: () => false });
   const alice = new Listener("alice");
-  const done = catchUp(watches, alice, { ...EMPTY, ...request }, NODES);
-  return { watches, alice, done };
+  const read = readCatchUp(new Reader(encoded(request)), true);
+  if (read !== undefined) catchUp(watches, alice, read, NODES);
+  return { watches, alice, done: read !== undefined };
 }
 
 test("setWatches: a data watch fires if it missed a change, and is re-registered otherwise", () => {
@@ -77,10 +88,14 @@ test("setWatches: a path in two watch lists gets two missed events, in the order
 });
 
 test("setWatches: the request from before 3.6 has no persistent lists", () => {
-  const watches = new WatchTable(READ_ALL);
-  const { relativeZxid, dataWatches, existWatches, childWatches } = EMPTY;
-  const request = { relativeZxid, dataWatches, existWatches, childWatches };
-  expect(catchUp(watches, new Listener("alice"), request, NODES)).toBe(true);
+  const w = new Writer();
+  writeSetWatchesRequest(w, { ...EMPTY, childWatches: ["/c"] });
+  expect(readCatchUp(new Reader(w.take()), false)?.count).toBe(1);
+});
+
+test("setWatches: a request that is cut short anywhere is malformed", () => {
+  const bytes = encoded({ dataWatches: ["/a", "/b"], persistentRecursiveWatches: ["/é"] });
+  for (let end = 0; end < bytes.length; end++) expect(readCatchUp(new Reader(bytes, 0, end), true)).toBeUndefined();
 });
 
 test.each(["dataWatches", "existWatches", "childWatches", "persistentWatches", "persistentRecursiveWatches"] as const)(
@@ -99,7 +114,7 @@ test("setWatches: a connection that closes on a missed event leaves no watches",
   const watches = new WatchTable(READ_ALL);
   const alice: Listener = new Listener("alice", () => watches.removeWatcher(alice));
   const lists = { dataWatches: ["/gone", "/old"], persistentWatches: ["/p"] };
-  catchUp(watches, alice, { ...EMPTY, ...lists }, NODES);
+  catchUp(watches, alice, readCatchUp(new Reader(encoded(lists)), true)!, NODES);
   expect(watches.isEmpty).toBe(true);
 });
 

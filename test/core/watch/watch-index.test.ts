@@ -1,54 +1,158 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { encodeUtf8 } from "../../../core/jute/utf8.ts";
+import { NONE, Records } from "../../../core/watch/records.ts";
 import { WatchIndex, WatchMode, WatcherRecord } from "../../../core/watch/watch-index.ts";
-import type { Watch } from "../../../core/watch/watch-index.ts";
+import { PathKey } from "../../../core/watch/watched-paths.ts";
 import { Listener } from "./listener.ts";
 
-const PATHS = ["/a", "/b"];
-const step = fc.record({
-  kind: fc.constantFrom("add", "add", "add", "remove", "leave", "fire"),
-  who: fc.nat(4),
-  path: fc.constantFrom(...PATHS),
-  mode: fc.constantFrom(...Object.values(WatchMode)),
-});
+const KEY = new PathKey();
+const key = (path: string): PathKey => KEY.setText(path);
+const newRecords = (count: number): WatcherRecord[] =>
+  Array.from({ length: count }, (_, who) => new WatcherRecord(new Listener(String(who))));
 
-/** Walks both ways round; the list must close. */
-function listOf(index: WatchIndex, path: string): Watch[] {
-  const head = index.head(path);
-  if (head === undefined) return [];
-  const list = [head];
-  for (let watch = head.next; watch !== head; watch = watch.next) list.push(watch);
-  for (const watch of list) {
-    expect(watch.next.previous).toBe(watch);
-    expect(watch.previous.next).toBe(watch);
+/** Two paths with the same hash, found by trying. */
+function colliding(): string[] {
+  const seen = new Map<number, string>();
+  for (let i = 0; ; i++) {
+    const path = `/${(Math.imul(i, 0x9e3779b1) >>> 0).toString(36).padStart(9, "x")}`;
+    const other = seen.get(key(path).hash);
+    if (other !== undefined) return [other, path];
+    seen.set(KEY.hash, path);
   }
-  return list;
 }
 
-test("watch index: after any sequence of changes, its linked lists and counters are consistent", () => {
+const PATHS = ["", "/", "/a", "/ä", "/a\u0308", "/日本語", "/😀", "/\ufffd", `/${"ü".repeat(9000)}`, ...colliding()];
+const step = fc.record({
+  kind: fc.constantFrom("add", "add", "add", "add", "remove", "leave", "fire", "fireRecursive"),
+  who: fc.nat(4),
+  path: fc.oneof({ arbitrary: fc.constantFrom(...PATHS), weight: 3 }, fc.string({ unit: "grapheme", maxLength: 3 })),
+  mode: fc.constantFrom(...Object.values(WatchMode)),
+  asBytes: fc.boolean(),
+});
+
+/** The index as plain collections, which keep the order of insertion. */
+class Model {
+  readonly byPath = new Map<string, Map<number, number>>();
+  readonly byWatcher = Array.from({ length: 5 }, () => new Set<string>());
+
+  modes(who: number, path: string): number {
+    return this.byPath.get(path)?.get(who) ?? 0;
+  }
+
+  set(who: number, path: string, modes: number): void {
+    const watchers = this.byPath.get(path) ?? new Map<number, number>();
+    this.byPath.set(path, watchers.set(who, modes));
+    this.byWatcher[who]!.add(path);
+    if (modes !== 0) return;
+    watchers.delete(who);
+    this.byWatcher[who]!.delete(path);
+    if (watchers.size === 0) this.byPath.delete(path);
+  }
+}
+
+test("watch index: after any sequence of changes, its watches, their order and its counters are a plain model's", () => {
   fc.assert(
-    fc.property(fc.array(step, { maxLength: 40, size: "max" }), (steps) => {
+    fc.property(fc.array(step, { maxLength: 80, size: "max" }), (steps) => {
       const index = new WatchIndex("data");
-      const records = [0, 1, 2, 3, 4].map((who) => new WatcherRecord(new Listener(String(who))));
-      for (const { kind, who, path, mode } of steps) {
+      const model = new Model();
+      const records = newRecords(5);
+      for (const { kind, who, path, mode, asBytes } of steps) {
         const record = records[who]!;
-        const told: WatcherRecord[] = [];
-        const before = listOf(index, path).map((watch) => watch.record);
-        if (kind === "add") index.add(record, path, mode);
-        else if (kind === "remove") index.remove(record, path, mode);
-        else if (kind === "leave") index.removeWatcher(record);
-        else if (before.length > 0) {
-          index.fire(index.head(path)!, { notify: (one) => void told.push(one) });
-          expect(told).toEqual(before);
+        const framed = encodeUtf8(`<${path}>`);
+        const at = asBytes ? KEY.setBytes(framed, 1, framed.length - 2) : key(path);
+        const modes = model.modes(who, path);
+        const watchers = [...(model.byPath.get(path) ?? [])];
+        expect([index.modesOf(record, at), index.find(at) !== NONE]).toEqual([modes, watchers.length > 0]);
+        if (kind === "add") {
+          index.add(record, at, mode);
+          model.set(who, path, modes | mode);
+        } else if (kind === "remove") {
+          expect(index.remove(record, at, mode)).toBe((modes & mode) !== 0);
+          model.set(who, path, modes & ~mode);
+        } else if (kind === "leave") {
+          const own = [...model.byWatcher[who]!];
+          expect([...index.removeWatcher(record)]).toHaveLength(own.length);
+          for (const one of own) model.set(who, one, 0);
+        } else if (watchers.length > 0) {
+          const told: number[] = [];
+          index[kind](index.find(at), { notify: (one) => void told.push(records.indexOf(one)) });
+          const due = watchers.filter(([, set]) => kind === "fire" || (set & WatchMode.recursive) !== 0);
+          expect(told).toEqual(due.map(([one]) => one));
+          if (kind === "fire") for (const [one, set] of watchers) model.set(one, path, set & ~WatchMode.standard);
         }
-        const all = PATHS.flatMap((one) => listOf(index, one));
-        expect(index.size).toBe(all.length);
-        expect(index.paths).toBe(new Set(all.map((watch) => watch.path)).size);
-        expect(index.watchers).toBe(new Set(all.map((watch) => watch.record)).size);
-        expect(index.recursive).toBe(all.filter((watch) => (watch.modes & WatchMode.recursive) !== 0).length);
-        for (const watch of all) expect(index.modesOf(watch.record, watch.path)).toBe(watch.modes);
+        const all = [...model.byPath.values()].flatMap((each) => [...each.values()]);
+        expect([index.size, index.paths, index.watchers, index.recursive]).toEqual([
+          all.length,
+          model.byPath.size,
+          model.byWatcher.filter((own) => own.size > 0).length,
+          all.filter((set) => (set & WatchMode.recursive) !== 0).length,
+        ]);
       }
+      expect(Array.from(index.byPath(), ([path, some]) => [path, some.map((one) => records.indexOf(one))])).toEqual(
+        Array.from(model.byPath, ([path, some]) => [path, [...some.keys()]]),
+      );
+      expect(records.map((one) => [...index.pathsOf(one)])).toEqual(model.byWatcher.map((own) => [...own]));
     }),
     { seed: 1, numRuns: 120 },
   );
+});
+
+test("watch index: an iteration lists each watch that stays, once and in order, while records are freed and reused", () => {
+  const change = fc.record({ add: fc.boolean(), path: fc.nat(11).map((i) => `/${i}`) });
+  const changes = fc.array(fc.array(change, { maxLength: 6 }), { minLength: 8, maxLength: 8 });
+  fc.assert(
+    fc.property(changes, fc.boolean(), (between, isByPath) => {
+      const index = new WatchIndex("data");
+      const record = newRecords(1)[0]!;
+      const staying = new Set(Array.from({ length: 8 }, (_, i) => `/${i}`));
+      for (const path of staying) index.add(record, key(path), WatchMode.standard);
+      const listed: string[] = [];
+      for (const item of isByPath ? index.byPath() : index.pathsOf(record)) {
+        const found = typeof item === "string" ? item : item[0];
+        expect(index.modesOf(record, key(found))).toBe(WatchMode.standard);
+        for (const { add, path } of between[listed.push(found) - 1]!) {
+          if (add) index.add(record, key(path), WatchMode.standard);
+          else if (index.remove(record, key(path))) staying.delete(path);
+        }
+      }
+      expect(listed.filter((path) => staying.has(path))).toEqual([...staying]);
+    }),
+    { seed: 1, numRuns: 300 },
+  );
+});
+
+test("watch index: finds its watches across several chunks, and takes no more memory after churn", () => {
+  const count = 20_000;
+  const index = new WatchIndex("data");
+  const reserved = [0, 1, 2].map((round) => {
+    const [alice, bob] = newRecords(2) as [WatcherRecord, WatcherRecord];
+    const paths = Array.from({ length: count }, (_, i) => `/é${round}/${100_000 + i}`);
+    for (const path of paths) for (const record of [alice, bob]) index.add(record, key(path), WatchMode.standard);
+    const peak = index.reservedBytes;
+    expect([...index.removeWatcher(alice)]).toHaveLength(count);
+    expect(paths.filter((path) => index.modesOf(alice, key(path)) !== 0)).toEqual([]);
+    expect(paths.filter((path) => !index.remove(bob, key(path)))).toEqual([]);
+    expect([index.size, index.paths, index.watchers]).toEqual([0, 0, 0]);
+    return peak;
+  });
+  // The slab's first pages are small, and full-sized ones replace them.
+  expect(Math.max(...reserved)).toBeLessThanOrEqual(reserved[0]! + 64 * 1024);
+  expect(reserved[0]! / (2 * count)).toBeLessThan(70);
+});
+
+test("watch records: no insertion allocates more than a chunk of records and one of buckets", () => {
+  const records = new Records();
+  let largest = 0;
+  for (let i = 0; i < 70_000; i++) {
+    const before = records.reservedBytes;
+    records.insert(Math.imul(i, 0x9e3779b1));
+    largest = Math.max(largest, records.reservedBytes - before);
+  }
+  expect(largest).toBeLessThanOrEqual(128 * 1024);
+});
+
+test("path key: malformed UTF-8 names the same path as the string that it decodes to", () => {
+  const { text, hash, length } = new PathKey().setBytes(Uint8Array.of(0x2f, 0xff, 0x61), 0, 3);
+  expect([text, hash, length]).toEqual(["/\ufffda", key("/\ufffda").hash, 5]);
 });

@@ -1,0 +1,114 @@
+/** The watched paths of one index, each stored once as UTF-8 in a slab, in the order in which they came to be watched. */
+import { decodeUtf8, encodeUtf8Into } from "../jute/utf8.ts";
+import { hashPath } from "../tree/path-index.ts";
+import { Slab } from "../tree/slab.ts";
+import { RecordLists } from "./record-lists.ts";
+import { NONE, Records } from "./records.ts";
+import type { Ref } from "./records.ts";
+
+/** A path to look up: `bytes[0..length)`. It is reused, so that a list of watches needs no string for each. */
+export class PathKey {
+  bytes: Uint8Array = new Uint8Array(512);
+  length = 0;
+  hash = 0;
+  /** The string that it was last set to. The watchers of one node ask for the same path one after another. */
+  #text: string | undefined = undefined;
+
+  setText(path: string): this {
+    if (path === this.#text) return this;
+    if (3 * path.length > this.bytes.length) this.bytes = new Uint8Array(4 * path.length);
+    this.length = encodeUtf8Into(path, this.bytes, 0);
+    this.hash = hashPath(this.bytes, this.length);
+    this.#text = path;
+    return this;
+  }
+
+  /** Malformed UTF-8 becomes U+FFFD, as in the path of any other request. */
+  setBytes(source: Uint8Array, start: number, length: number): this {
+    if (length > this.bytes.length) this.bytes = new Uint8Array(2 * length);
+    const { bytes } = this;
+    let seen = 0;
+    for (let i = 0; i < length; i++) seen |= bytes[i] = source[start + i]!;
+    this.#text = undefined;
+    if (seen >= 0x80) return this.setText(decodeUtf8(source, start, start + length));
+    this.length = length;
+    this.hash = hashPath(bytes, length);
+    return this;
+  }
+
+  get text(): string {
+    return this.#text ?? decodeUtf8(this.bytes, 0, this.length);
+  }
+}
+
+/* Words of a path's record. */
+const BLOCK = 2;
+const LENGTH = 3;
+const FIRST_WATCH = 4;
+const PREVIOUS = 5;
+const NEXT = 6;
+
+export class WatchedPaths {
+  readonly #records = new Records();
+  readonly #order = new RecordLists(this.#records, PREVIOUS, NEXT);
+  readonly #slab = new Slab();
+  /** The path that has been watched for longest. */
+  first: Ref = NONE;
+
+  get size(): number {
+    return this.#records.size;
+  }
+  get reservedBytes(): number {
+    return this.#records.reservedBytes + this.#slab.reservedBytes;
+  }
+
+  find(key: PathKey): Ref {
+    let path = this.#records.firstWith(key.hash);
+    while (path !== NONE && !this.#equals(path, key)) path = this.#records.nextAlike(path);
+    return path;
+  }
+
+  /** Adds a path that {@link find} does not find. */
+  add(key: PathKey): Ref {
+    const records = this.#records;
+    const path = records.insert(key.hash);
+    records.set(path, BLOCK, this.#slab.store(key.bytes, 0, key.length));
+    records.set(path, LENGTH, key.length);
+    records.set(path, FIRST_WATCH, NONE);
+    this.first = this.#order.append(this.first, path);
+    return path;
+  }
+
+  remove(path: Ref): void {
+    this.first = this.#order.remove(this.first, path);
+    this.#slab.free(this.#records.get(path, BLOCK));
+    this.#records.remove(path);
+  }
+
+  firstWatch(path: Ref): Ref {
+    return this.#records.get(path, FIRST_WATCH);
+  }
+  setFirstWatch(path: Ref, watch: Ref): void {
+    this.#records.set(path, FIRST_WATCH, watch);
+  }
+
+  text(path: Ref): string {
+    const block = this.#records.get(path, BLOCK);
+    const at = this.#slab.offset(block);
+    return decodeUtf8(this.#slab.page(block), at, at + this.#records.get(path, LENGTH));
+  }
+
+  /** See {@link RecordLists.map}. */
+  map<T>(read: (path: Ref) => T): Generator<T> {
+    return this.#order.map(this, read);
+  }
+
+  #equals(path: Ref, { bytes, length }: PathKey): boolean {
+    if (this.#records.get(path, LENGTH) !== length) return false;
+    const block = this.#records.get(path, BLOCK);
+    const page = this.#slab.page(block);
+    const at = this.#slab.offset(block);
+    for (let i = 0; i < length; i++) if (page[at + i] !== bytes[i]) return false;
+    return true;
+  }
+}
