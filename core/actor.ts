@@ -6,9 +6,9 @@
  * outcomes cross the interface. The host contract is in docs/internals/core.md; `test/net/host/contract.test.ts` checks
  * both hosts against it.
  */
-declare const brand: unique symbol;
-/** A nominal type: a `T` that a plain `T` cannot be assigned to. */
-export type Brand<T, Name extends string> = T & { readonly [brand]: Name };
+
+/** A `T` that a plain `T` cannot be assigned to. The key is no symbol, so that `vivarium-client` has the same types. */
+export type Brand<T, Name extends string> = T & { readonly "~brand": Name };
 
 /** Names one connection. Given by the host (through the outbox), never reused within one run of an actor. */
 export type ConnId = Brand<number, "ConnId">;

@@ -4,6 +4,7 @@
  */
 import type { Millis } from "./actor.ts";
 import type { Limits, Sizes } from "./limits.ts";
+import { CONNECTION_WATCHES_MAX } from "./limits.ts";
 import type { SaslAcceptor } from "./protocol/sasl.ts";
 
 /** The JDK's names. */
@@ -26,6 +27,8 @@ export interface ServerConfig {
   readonly maxClientCnxns: number;
   /** Live connections altogether; 0 = unlimited. */
   readonly maxCnxns: number;
+  /** Watches that one connection may set, as `watch_count` counts them; 0 = unlimited. */
+  readonly maxWatchesPerConnection: number;
   /** `nio.sessionlessCnxnTimeout`: how long a connection may stay without a session. */
   readonly sessionlessCnxnTimeout: Millis;
 
@@ -54,6 +57,8 @@ export interface ServerConfig {
   readonly txnLogSizeLimit: number;
   /** `fsync.warningthresholdms`. */
   readonly fsyncWarningThreshold: Millis;
+  /** `slowRequestThresholdMs`; 0 = off. */
+  readonly slowRequestThreshold: Millis;
   readonly flushDelay: Millis;
   /** Txns in one group commit at most. */
   readonly maxBatchSize: number;
@@ -256,6 +261,7 @@ export const DEFAULT_SERVER_CONFIG: ServerConfig = Object.freeze<ServerConfig>({
   maxSessionTimeout: 60_000,
   maxClientCnxns: 60,
   maxCnxns: 0,
+  maxWatchesPerConnection: CONNECTION_WATCHES_MAX,
   sessionlessCnxnTimeout: 10_000,
   juteMaxBuffer: 0xfffff,
   juteMaxBufferExtra: 0xfffff,
@@ -286,6 +292,7 @@ export const DEFAULT_SERVER_CONFIG: ServerConfig = Object.freeze<ServerConfig>({
   preAllocSize: 65_536 * 1024,
   txnLogSizeLimit: 0,
   fsyncWarningThreshold: 1000,
+  slowRequestThreshold: 1000,
   flushDelay: 0,
   maxBatchSize: 1000,
   commitLogCount: 500,

@@ -21,3 +21,7 @@ groups:
         expr: digest_mismatches_count{job="zookeeper"} > 0
         labels: { severity: critical }
         annotations: { summary: "The tree of {{ $labels.instance }} differs from the leader's" }
+      - alert: ZooKeeperSequenceCounterHigh
+        expr: sequence_counter_max{job="zookeeper"} >= 2 ^ 30
+        labels: { severity: warning }
+        annotations: { summary: "A sequence counter is running out; the log of {{ $labels.instance }} names its node" }

@@ -97,6 +97,7 @@ export class Instance {
     const host: NetHost = (this.host = new NetHost(authenticated ?? actor, {
       volumes: { data: config.dataDir, log: config.dataLogDir, conf, confMode, forceSync: config.forceSync },
       dialling: this.#ports.dialling,
+      bareSockets: true,
       facts: withHooks(facts, onRecovered, onActivated),
     }));
     const moving = new MovingPorts(host, config, listeners, facts);
@@ -110,7 +111,7 @@ export class Instance {
     }
     const ended = await Promise.race([recovered, host.halted]);
     if (ended !== undefined) throw new StartError(ended.reason, ended.code);
-    const sampler = sampleLag(actor.monitor);
+    const sampler = sampleLag(actor.monitor, this.facts);
     void host.halted.then((halt) => {
       clearInterval(sampler);
       if (halt.code === 0) boot.clear();
@@ -119,12 +120,11 @@ export class Instance {
   }
 }
 
-function sampleLag(monitor: Monitor): NodeJS.Timeout {
-  const lag = monitor.status().stats.summary("event_loop_lag_ms");
+function sampleLag(monitor: Monitor, facts: Facts): NodeJS.Timeout {
   let last = performance.now();
   return setInterval(() => {
     const now = performance.now();
-    lag.add(Math.max(0, Math.floor(now - last - LAG_SAMPLE_MS)));
+    monitor.tick(facts, Math.floor(now), Math.max(0, Math.floor(now - last - LAG_SAMPLE_MS)));
     last = now;
   }, LAG_SAMPLE_MS).unref();
 }

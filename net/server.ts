@@ -12,23 +12,28 @@
  * Java: ZooKeeperServerMain, QuorumPeerMain.
  */
 import type { Facts } from "../core/actor.ts";
-import { NO_FACTS } from "../core/actor.ts";
+import { warnOfUnknownOptions } from "../core/base/warnings.ts";
 import { configFromSettings, readConfigFile } from "./config/file.ts";
 import type { ServeConfig, Settings } from "./config/file.ts";
 import { openDirectories } from "./data-directory.ts";
 import type { Halt } from "./host/host.ts";
 import { openEndpoints } from "./http/endpoints.ts";
 import { Instance } from "./instance.ts";
+import { factsOf } from "./plain-logger.ts";
+import type { PlainLogger } from "./plain-logger.ts";
 import { portsOf } from "./server-listeners.ts";
 
 export { StartError } from "./start-error.ts";
 export type { Settings } from "./config/file.ts";
+export type { PlainLogger } from "./plain-logger.ts";
 export type { Halt } from "./host/host.ts";
 
 /** Options of {@link startServer}. */
 export interface StartOptions {
-  /** Receives log lines and protocol events. By default they are dropped. */
-  readonly facts?: Facts;
+  /** Receives log lines and protocol events. Any method may be missing. By default they are dropped. */
+  readonly facts?: Partial<Facts>;
+  /** Receives the log lines as text. `console` will do. */
+  readonly logger?: PlainLogger | undefined;
 }
 
 /** A server that runs. */
@@ -61,7 +66,8 @@ export async function startServer(
   options: StartOptions = {},
 ): Promise<RunningServer> {
   const serve = asServeConfig(config);
-  const facts = options.facts ?? NO_FACTS;
+  warnOfUnknownOptions("startServer", options, { facts: true, logger: true });
+  const facts = factsOf(options.logger, options.facts);
   for (const note of serve.notes) facts.log("info", note);
   for (const warning of serve.warnings) facts.log("warn", warning);
   const ports = await portsOf(serve, facts.log.bind(facts));

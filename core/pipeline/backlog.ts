@@ -21,7 +21,7 @@ const CHUNK_BYTES = 16 * 1024;
 const SHARED_FROM = 4 * 1024;
 const NO_BYTES = new Uint8Array(0);
 /** Formatting one byte of text takes about as long as copying this many bytes. */
-export const TEXT_WORK = 8;
+export const TEXT_WORK = 64;
 
 export class Backlog {
   readonly #pieces = new Deque<Piece>();

@@ -24,8 +24,8 @@ export class ChildLists {
     this.#limits = limits;
   }
 
-  /** Writes the names of the node's children, from the cache if possible. */
-  write(w: Writer, node: NodeRef): void {
+  /** Writes the names of the node's children, from the cache if possible. `share` takes a cached list instead of `w`. */
+  write(w: Writer, node: NodeRef, share?: (bytes: Uint8Array) => void): void {
     const tree = this.#tree;
     const count = tree.childCount(node);
     if (count < this.#limits.childListCachedFrom) return tree.writeChildren(w, node);
@@ -34,7 +34,8 @@ export class ChildLists {
     const kept = this.#take(node);
     if (kept?.czxid === czxid && kept.pzxid === pzxid && kept.count === count) {
       this.#limits.crossed?.("childListCachedFrom");
-      w.raw(kept.bytes);
+      if (share === undefined) w.raw(kept.bytes);
+      else share(kept.bytes);
       return this.#keep(node, kept);
     }
     const start = w.length;

@@ -31,6 +31,7 @@ export function deleteEphemerals(
   room: number,
 ): string[] {
   const { nodes, paths } = pending.deleteEphemerals(session, zxid);
+  if (nodes.length === 0 && paths.length === 0) return [];
   const byParent = new Map<NodeRef, Siblings>();
   let bytes = 0;
   for (const node of nodes) {

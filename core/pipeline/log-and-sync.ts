@@ -128,6 +128,7 @@ export class LogAndSync implements TxnSink {
       const request = this.#queue.peek();
       if (request === undefined || request.zxid > durable) return;
       this.#queue.shift();
+      request.readyAfter = cx.now - request.receivedAt;
       if (request.txn !== undefined) this.#state.stats.durableLatency.addElapsed(cx.wall - request.time);
       this.#next.onLogged(cx, request);
     }

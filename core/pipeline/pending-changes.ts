@@ -190,10 +190,11 @@ export class PendingChanges {
    */
   deleteEphemerals(session: bigint, zxid: Zxid): { nodes: NodeRef[]; paths: string[] } {
     const tree = this.#tree;
+    let nodes = this.#closing.has(session) ? [] : tree.ephemeralNodesOf(session);
+    if (nodes.length === 0 && !this.#owned.has(session)) return { nodes, paths: [] };
     const changed = new Map<string, ChangeRecord>();
     for (const record of this.#owned.get(session) ?? []) changed.set(record.path, record);
     const skipped = new Set(Array.from(changed.keys(), (path) => tree.find(path)));
-    let nodes = this.#closing.has(session) ? [] : tree.ephemeralNodesOf(session);
     if (skipped.size > 0) nodes = nodes.filter((node) => !skipped.has(node));
     if (nodes.length > 0) this.#closing.set(session, zxid);
     if (this.#digestEnabled) for (const node of nodes) this.digest.subtract(tree.digestOf(node));

@@ -40,6 +40,7 @@ import { PendingChanges } from "./pending-changes.ts";
 import { prepareMulti } from "./prepare-multi.ts";
 import type { Request } from "./request.ts";
 import { LOCAL_OWNER } from "./request.ts";
+import { readFirstPath } from "./slow-log.ts";
 import type { ServerState } from "./state.ts";
 
 const NO_IDS: readonly Id[] = [];
@@ -88,7 +89,10 @@ export class PrepareStage {
   /** `body` is borrowed. */
   prepare(cx: Context, request: Request, body: Reader): void {
     this.#begin(cx, request);
+    const { offset } = body;
     const txn = this.#derive(cx, request, body);
+    if (typeof txn === "number" || (txn.type === OpCode.multi && txn.txns[0]?.type === OpCode.error))
+      request.failedPath = readFirstPath(request.type, new Reader(body.bytes, offset, body.end));
     this.#finish(cx, request, typeof txn === "number" ? { type: OpCode.error, err: txn } : txn);
   }
 

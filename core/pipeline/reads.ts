@@ -25,20 +25,19 @@ import {
   readAddWatchRequest,
   readPathRequest,
   readPathWatchRequest,
-  readSetWatches2Request,
-  readSetWatchesRequest,
   readWatchTypeRequest,
 } from "../protocol/requests.ts";
 import { writeWhoAmIResponse } from "../protocol/responses.ts";
 import type { NodeRef } from "../tree/data-tree.ts";
 import { NO_NODE } from "../tree/data-tree.ts";
-import { catchUp } from "../watch/catch-up.ts";
+import { catchUp, readCatchUp } from "../watch/catch-up.ts";
 import { isWatcherType } from "../watch/watch-table.ts";
 import { ChildLists } from "./child-lists.ts";
 import type { Replies } from "./replies.ts";
 import type { Origin } from "./request.ts";
 import type { ServerState } from "./state.ts";
 import { NamespaceCounter } from "./summary.ts";
+import { TOO_MANY_WATCHES, WatchLimit } from "./watch-limit.ts";
 
 /**
  * Matches a path that is empty or `/` after Java's `trim`, which strips every character up to the space. It runs in
@@ -57,11 +56,16 @@ export class Reads {
   readonly #namespaces: NamespaceCounter;
   readonly #replies: Replies;
   readonly #childLists: ChildLists;
+  readonly #watchLimit: WatchLimit;
+  readonly #share = (bytes: Uint8Array): void => this.#replies.share(bytes);
+  /** Closes a connection after its replies. The client port sets it. */
+  disconnect: ((cx: Context, origin: Origin) => void) | undefined = undefined;
 
   constructor(state: ServerState, replies: Replies) {
     this.#state = state;
     this.#replies = replies;
     this.#childLists = new ChildLists(state.tree, state.limits);
+    this.#watchLimit = new WatchLimit(state.config);
     this.#namespaces = new NamespaceCounter(state.stats.reads, state.tree);
   }
 
@@ -96,7 +100,14 @@ export class Reads {
     const latency = cx.now - receivedAt;
     this.#state.stats.latency(latency, false);
     origin.replied(xid, type, zxid, latency);
+    if (err === TOO_MANY_WATCHES) this.#onTooManyWatches(cx, origin, early !== 0);
     return size;
+  }
+
+  /** Java's client ignores the reply to setWatches. Only a lost connection tells it that its watches are not set. */
+  #onTooManyWatches(cx: Context, origin: Origin, isRestoring: boolean): void {
+    this.#watchLimit.logRefusal(cx, origin, this.#state.watches.countOf(origin), isRestoring);
+    if (isRestoring) this.disconnect?.(cx, origin);
   }
 
   #replyZxid(): Zxid {
@@ -154,7 +165,7 @@ export class Reads {
     const node = tree.find(path);
     // Apache checks the ACL since 3.8.4 and 3.9.2. It comes first, so that a refused request sets no watch.
     if (node !== NO_NODE && !this.#allowed(origin, node, Perms.READ)) return Code.NOAUTH;
-    if (watch) watches.addData(path, origin);
+    if (watch && !watches.addData(path, origin)) return TOO_MANY_WATCHES;
     if (node === NO_NODE) return Code.NONODE;
     this.#namespaces.add(path, node, STAT_BYTES);
     tree.writeStat(w, node);
@@ -169,7 +180,7 @@ export class Reads {
     const node = tree.find(path);
     if (node === NO_NODE) return Code.NONODE;
     if (!this.#allowed(origin, node, Perms.READ)) return Code.NOAUTH;
-    if (watch) watches.addData(path, origin);
+    if (watch && !watches.addData(path, origin)) return TOO_MANY_WATCHES;
     this.#namespaces.add(path, node, STAT_BYTES + tree.dataLength(node));
     tree.writeData(w, node);
     tree.writeStat(w, node);
@@ -183,11 +194,11 @@ export class Reads {
     const node = tree.find(path);
     if (node === NO_NODE) return Code.NONODE;
     if (!this.#allowed(origin, node, Perms.READ)) return Code.NOAUTH;
-    if (watch) watches.addChild(path, origin);
-    const start = w.length;
-    this.#childLists.write(w, node);
+    if (watch && !watches.addChild(path, origin)) return TOO_MANY_WATCHES;
+    const start = this.#replies.size;
+    this.#childLists.write(w, node, this.#share);
     // The names, without their length prefixes.
-    this.#namespaces.add(path, node, STAT_BYTES + w.length - start - 4 * (tree.childCount(node) + 1));
+    this.#namespaces.add(path, node, STAT_BYTES + this.#replies.size - start - 4 * (tree.childCount(node) + 1));
     if (withStat) tree.writeStat(w, node);
     return Code.OK;
   }
@@ -235,24 +246,26 @@ export class Reads {
   }
 
   #setWatches(origin: Origin, type: number, body: Reader): number {
-    const request = type === OpCode.setWatches2 ? readSetWatches2Request(body) : readSetWatchesRequest(body);
-    if (body.failed) return Code.MARSHALLINGERROR;
+    const request = readCatchUp(body, type === OpCode.setWatches2);
+    if (request === undefined) return Code.MARSHALLINGERROR;
     const { tree, watches, bugs } = this.#state;
     if (bugs.watchesLostOnReconnect) return Code.OK;
+    if (watches.countOf(origin) + request.count > this.#watchLimit.restoredMax) return TOO_MANY_WATCHES;
     // The planted bug acts as if the client had seen every change.
     const asked = bugs.missedChangesUntold ? { ...request, relativeZxid: tree.lastProcessedZxid } : request;
-    const known = catchUp(watches, origin, asked, {
-      mzxidOf: (path) => zxidOf(tree.find(path), (node) => tree.mzxid(node)),
-      pzxidOf: (path) => zxidOf(tree.find(path), (node) => tree.pzxid(node)),
+    catchUp(watches, origin, asked, {
+      mzxidOf: (path) => zxidOf(tree.findBytes(path.bytes, path.length), (node) => tree.mzxid(node)),
+      pzxidOf: (path) => zxidOf(tree.findBytes(path.bytes, path.length), (node) => tree.pzxid(node)),
     });
-    return known ? Code.OK : Code.MARSHALLINGERROR;
+    return Code.OK;
   }
 
   #addWatch(w: Writer, origin: Origin, body: Reader): number {
     const { path, mode } = readAddWatchRequest(body);
     if (body.failed || path === null) return Code.MARSHALLINGERROR;
     if (mode !== AddWatchMode.persistent && mode !== AddWatchMode.persistentRecursive) return Code.MARSHALLINGERROR;
-    this.#state.watches.addPersistent(path, origin, mode === AddWatchMode.persistentRecursive);
+    const recursive = mode === AddWatchMode.persistentRecursive;
+    if (!this.#state.watches.addPersistent(path, origin, recursive)) return TOO_MANY_WATCHES;
     w.int(0);
     return Code.OK;
   }

@@ -11,12 +11,16 @@ import type { Backlog } from "./backlog.ts";
 import type { ServerStats } from "./stats.ts";
 
 const NO_CONN = -1 as ConnId;
+const NO_BYTES = new Uint8Array(0);
 
 export class Replies {
   readonly #stats: ServerStats;
   readonly #w = new Writer(1024);
   #conn: ConnId = NO_CONN;
   #start = 0;
+  /** The bytes of {@link share}, which belong at `#sharedAt` in the buffer. */
+  #shared: Uint8Array = NO_BYTES;
+  #sharedAt = 0;
   /** Connections whose earlier output still waits to be sent. New output is appended to that backlog. */
   readonly backlogs: Map<ConnId, Backlog> = new Map();
   /** For the planted bug `eventWaitsForReply`: the events that are delayed until each connection's next reply. */
@@ -44,15 +48,25 @@ export class Replies {
       for (const event of this.#held.get(conn) ?? []) this.raw(cx, conn, event, 0, event.length);
       this.#held.delete(conn);
     }
-    if (this.#conn !== conn || this.#w.length >= REPLY_BATCH_BYTES) this.flush(cx);
+    if (this.#conn !== conn || this.size >= REPLY_BATCH_BYTES) this.flush(cx);
     this.#conn = conn;
     this.#start = this.#w.grow(4);
     return this.#w;
   }
 
+  /**
+   * Appends bytes that never change to the reply, at most once. Long ones are not copied here: a buffer of their size
+   * would be allocated for every reply, and its page faults cost more than sending it.
+   */
+  share(bytes: Uint8Array): void {
+    if (bytes.length <= REPLY_BATCH_BYTES) return this.#w.raw(bytes);
+    this.#shared = bytes;
+    this.#sharedAt = this.#w.length;
+  }
+
   /** Returns the size of the reply. */
   end(): number {
-    const size = this.#w.length - this.#start - 4;
+    const size = this.size - this.#start - 4;
     this.#w.patchInt(this.#start, size);
     this.#stats.packetsSent++;
     this.#stats.responseSize(size);
@@ -60,11 +74,11 @@ export class Replies {
   }
 
   get size(): number {
-    return this.#w.length;
+    return this.#w.length + this.#shared.length;
   }
 
   sizeFor(conn: ConnId): number {
-    return this.#conn === conn ? this.#w.length : 0;
+    return this.#conn === conn ? this.size : 0;
   }
 
   /** A four-letter word's answer. */
@@ -76,7 +90,7 @@ export class Replies {
 
   /** An encoded notification. */
   raw(cx: Context, conn: ConnId, bytes: Uint8Array, start: number, end: number): void {
-    if (this.#conn === conn && this.#w.length + end - start < REPLY_BATCH_BYTES) this.#w.raw(bytes, start, end);
+    if (this.#conn === conn && this.size + end - start < REPLY_BATCH_BYTES) this.#w.raw(bytes, start, end);
     else {
       this.flush(cx);
       this.#send(cx, conn, bytes, start, end);
@@ -90,7 +104,12 @@ export class Replies {
   /** Sends the buffered bytes. Called at the end of every event, and before any other effect on a connection. */
   flush(cx: Context): void {
     const w = this.#w;
-    if (w.length > 0) this.#send(cx, this.#conn, w.bytes, 0, w.length);
+    if (this.#shared !== NO_BYTES) {
+      this.#send(cx, this.#conn, w.bytes, 0, this.#sharedAt);
+      this.#send(cx, this.#conn, this.#shared, 0, this.#shared.length);
+      if (w.length > this.#sharedAt) this.#send(cx, this.#conn, w.bytes, this.#sharedAt, w.length);
+      this.#shared = NO_BYTES;
+    } else if (w.length > 0) this.#send(cx, this.#conn, w.bytes, 0, w.length);
     this.#conn = NO_CONN;
     w.length = 0;
     if (w.bytes.length > 4 * REPLY_BATCH_BYTES) w.bytes = new Uint8Array(REPLY_BATCH_BYTES);

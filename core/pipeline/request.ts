@@ -2,7 +2,7 @@
  * A request in the pipeline (Java: org.apache.zookeeper.server.Request). Only a request that has to wait needs one:
  * other reads are answered straight from the frame.
  */
-import type { ConnId, Millis } from "../actor.ts";
+import type { Address, ConnId, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
 import { SESSION_NONE } from "../base/ids.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -15,6 +15,7 @@ import type { Watcher } from "../watch/watch-table.ts";
 /** Where a request came from and its reply goes: a client connection, as far as the pipeline knows it. */
 export interface Origin extends Watcher {
   readonly conn: ConnId;
+  readonly remote: Address;
   readonly session: SessionId;
   /** The connection's authenticated ids, including its IP address. */
   readonly ids: readonly Id[];
@@ -26,6 +27,8 @@ export interface Origin extends Watcher {
 
 /** The owner of a session whose client is connected to this server. A learner's link owns that learner's sessions. */
 export const LOCAL_OWNER: unique symbol = Symbol("this server");
+
+export const NOT_REACHED: Millis = -1;
 
 const NO_IDS: readonly Id[] = [];
 
@@ -59,6 +62,17 @@ export class Request {
   ending = false;
   /** The session has moved to another server, so the connection is closed without a reply. */
   moved = false;
+
+  // For the log of slow requests. Times count from `receivedAt`, so that they are small integers and need no allocation.
+
+  /** When the throttle let it pass. */
+  queuedFor: Millis = 0;
+  /** When its proposal reached this learner. */
+  proposedAfter: Millis = NOT_REACHED;
+  /** When its txn was durable here. For a read: when only backpressure was left to delay it. */
+  readyAfter: Millis = NOT_REACHED;
+  /** The path of a write that became an error txn here. */
+  failedPath: string | undefined = undefined;
 
   constructor(origin: Origin | undefined, session: SessionId, xid: number, type: number, receivedAt: Millis) {
     this.origin = origin;

@@ -2,6 +2,7 @@
 import type { Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { Txn, TxnHeader } from "../protocol/txns.ts";
+import { SlowLog } from "./slow-log.ts";
 import { NamespaceSummaries, Summary } from "./summary.ts";
 
 /** Counters on the path of every request: fields, to save a lookup by name. */
@@ -67,6 +68,12 @@ export class ServerStats {
   /** Set while a backup is taken. The txn's data is valid only during the call. */
   onApplied: ((header: TxnHeader, txn: Txn) => void) | undefined;
 
+  readonly slow: SlowLog;
+
+  constructor(slowRequestThreshold: Millis = 0) {
+    this.slow = new SlowLog(slowRequestThreshold);
+  }
+
   /** One change of the tree has fired its watches. */
   watchesFired(): void {
     const events = this.watchEvents;
@@ -127,6 +134,7 @@ export class ServerStats {
   reset(): void {
     this.#forget();
     this.counters.clear();
+    this.slow.count = 0;
     Object.assign(this.totals, new Totals());
     for (const each of [...this.summaries.values(), this.reads, this.writes]) each.reset();
   }

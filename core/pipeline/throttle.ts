@@ -61,6 +61,7 @@ export class Throttle {
     const { requestThrottleDropStale: dropStale, throttledOpWaitTime } = this.#state.config;
     if (dropStale && this.#isStale(cx, request)) return this.#next.dropStale(cx, request);
     const waited = cx.now - request.receivedAt;
+    request.queuedFor = waited;
     if (throttledOpWaitTime > 0 && waited > throttledOpWaitTime && !isExempt(request.type)) {
       this.#state.stats.count("throttled_ops");
       this.#state.limits.crossed?.("throttledOpWaitTime");

@@ -294,7 +294,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   /** @deprecated Internal. */
   answerSync(cx: Context, request: Request): void {
     this.#life.inRole.roleState.apply.answerSync(cx, request);
-    this.#port.onAnswered(cx, request);
+    this.#parts.onApplied(cx, request);
   }
   /** @deprecated Internal. */
   released(cx: Context): void {

@@ -46,7 +46,7 @@ export class RoleState {
       anyoneMayRead: (acl) => checkAcl(auth, tree.aclOf(acl), Perms.READ, NO_IDS, config.skipAcl),
       mayRead: (watcher, acl) => checkAcl(auth, tree.aclOf(acl), Perms.READ, (watcher as Origin).ids, config.skipAcl),
     };
-    const watches = new WatchTable(check, bugs);
+    const watches = new WatchTable(check, bugs, config.maxWatchesPerConnection);
     this.state = { config, limits, tree, sessions, watches, auth, stats, bugs, ...bugsByName(bugs) };
     this.apply = new ApplyStage(this.state, undefined, replies);
     this.reads = new Reads(this.state, replies);

@@ -11,6 +11,7 @@ import type { Limits } from "../limits.ts";
 import { limitsOf } from "../limits.ts";
 import type { Bugs } from "../mutants.ts";
 import { Replies } from "../pipeline/replies.ts";
+import { LOCAL_OWNER } from "../pipeline/request.ts";
 import type { Request } from "../pipeline/request.ts";
 import { ServerStats } from "../pipeline/stats.ts";
 import { OpCode } from "../protocol/op-codes.ts";
@@ -24,17 +25,21 @@ export class ServerParts {
   readonly config: ServerConfig;
   readonly limits: Limits;
   readonly bugs: Bugs;
-  readonly stats: ServerStats = new ServerStats();
-  readonly replies: Replies = new Replies(this.stats);
+  readonly stats: ServerStats;
+  readonly replies: Replies;
   readonly disk: DiskRunner = new DiskRunner();
   readonly auth: AuthProviders;
   readonly port: ClientPort;
   readonly monitor: Monitor;
+  readonly #server: PortServer;
 
   constructor(config: ServerConfig, bugs: Bugs, prng: Prng, server: PortServer, describe: () => ServerFacts) {
     this.config = config;
     this.limits = limitsOf(config);
     this.bugs = bugs;
+    this.#server = server;
+    this.stats = new ServerStats(config.slowRequestThreshold);
+    this.replies = new Replies(this.stats);
     this.auth = new AuthProviders(config.auth);
     this.port = new ClientPort(
       config,
@@ -59,6 +64,9 @@ export class ServerParts {
   /** Tells the client port that the txn or sync of `request` has been applied. */
   onApplied(cx: Context, request: Request): void {
     const { txn, session } = request;
+    const { slow } = this.stats;
+    if (slow.isSlow(cx.now - request.receivedAt) && (request.origin !== undefined || request.owner !== LOCAL_OWNER))
+      slow.request(cx, request, this.#server.mode);
     if (txn?.type === OpCode.createSession) {
       cx.facts.sessionOpened(session, txn.timeOut);
       return this.port.onSessionCreated(cx, request);

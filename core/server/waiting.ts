@@ -31,6 +31,8 @@ export interface WaitFacts {
   readonly dataDir: string;
 }
 
+/** Stands in a command that has to be run on another server. */
+export const ANOTHER_DATA_DIR = "DATA_DIR_OF_A_VOTER";
 const START = "vivarium serve zoo.cfg";
 
 /** Undefined if nothing known prevents an election. */
@@ -50,13 +52,17 @@ export function describeWait(facts: WaitFacts): Waiting | undefined {
     const reason = `${unreachable}, and the other voters are no quorum. Start each with the command, first all that have their data. Then start those whose data is gone, one at a time, with empty directories`;
     return { kind: "quorum", reason, command: START };
   }
-  // An observer has no part in the decision.
-  const command = `vivarium data accept-loss ${view.isVoter(view.myId) ? shellQuote(dataDir) : "DATA_DIR_OF_A_VOTER"}`;
+  // An observer has no part in the decision, and some voters may not know a voter of the proposed configuration.
+  const decides = view.current.isVoter(view.myId);
+  const command = `vivarium data accept-loss ${decides ? shellQuote(dataDir) : ANOTHER_DATA_DIR}`;
+  const where = decides
+    ? ""
+    : `. Run the command on one of the voters of the active configuration (${servers(view.current.voters)})`;
   if (!view.containsQuorum(present)) {
     const reason =
       `${unreachable}, so the configuration proposed at ${formatZxid(view.lastSeen.version)} has no quorum. Start them if you can. ` +
       "Only if they are gone for good, the command drops that configuration, and any write that only they have";
-    return { kind: "config", reason, command };
+    return { kind: "config", reason: reason + where, command };
   }
   if (view.containsQuorum(copies.filter(({ isIntact }) => isIntact).map(({ id }) => id))) return undefined;
   const best = bestCopy(view, copies);
@@ -77,7 +83,7 @@ export function describeWait(facts: WaitFacts): Waiting | undefined {
       ? "No voter that is present has any data. The command starts an empty ensemble"
       : `The best copy is that of server ${best.id}, up to ${formatZxid(best.zxid)}. The command goes on from it, and gives up any later write`,
   ].join(". ");
-  return { kind: "data", reason, command };
+  return { kind: "data", reason: reason + where, command };
 }
 
 function whyRefused({ view, leader, followed, acceptedEpoch }: WaitFacts): string | undefined {

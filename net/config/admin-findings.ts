@@ -1,5 +1,5 @@
 /** Warns about `admin.*` settings that are misspelled, or that have no effect because of other settings. */
-import { editDistance } from "../edit-distance.ts";
+import { editDistance } from "../../core/base/edit-distance.ts";
 import type { Findings } from "./findings.ts";
 import { MONITORING } from "./monitoring-keys.ts";
 import type { ConfigDraft } from "./rows.ts";

@@ -2,7 +2,7 @@
  * Applies the lines of zoo.cfg and the `-D` flags to a draft configuration, with Apache's precedence and tolerance.
  * Each known key has a row in a table (keys.ts). A finding of severity `strict` is a warning that fails `--strict`.
  */
-import { editDistance } from "../edit-distance.ts";
+import { editDistance } from "../../core/base/edit-distance.ts";
 import type { Findings } from "./findings.ts";
 import { CONFIG_KEYS } from "./keys.ts";
 import type { Property } from "./properties.ts";

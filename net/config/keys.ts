@@ -71,6 +71,12 @@ const SESSIONS: readonly KeyRow[] = [
   ),
   server("maxCnxns", "maxCnxns", integer("connections", 10_000), "total connections; 0 = no limit"),
   server(
+    "maxWatchesPerConnection",
+    "maxWatchesPerConnection",
+    integer("watches", 1_000_000),
+    "a request for a further watch fails with SYSTEMERROR; 0 = no limit; not in Apache",
+  ),
+  server(
     "nio.sessionlessCnxnTimeout",
     "sessionlessCnxnTimeout",
     milliseconds(10_000, 1),
@@ -137,6 +143,12 @@ const LIMITS: readonly KeyRow[] = [
     "globalOutstandingLimit",
     integer("requests", 1000, 1),
     "requests in process before all connections wait",
+  ),
+  server(
+    "slowRequestThresholdMs",
+    "slowRequestThreshold",
+    milliseconds(1000),
+    "a request that takes this long is logged; 0 = off (not in Apache)",
   ),
   server(
     "request_throttle_max_requests",

@@ -14,6 +14,8 @@ export interface AdminSettings {
   readonly tcpPort: number;
   /** As {@link canonicalHost} returns them. */
   readonly allowedHosts: readonly string[];
+  /** The address of each member's status page, by its id. */
+  readonly memberPages: ReadonlyMap<number, string>;
   readonly commandUrl: string;
   readonly idleTimeout: number;
   readonly forceHttps: boolean;
@@ -35,6 +37,7 @@ export interface MetricsSettings {
 export const ADMIN_DEFAULTS: AdminSettings = {
   tcpPort: 8080,
   allowedHosts: [],
+  memberPages: new Map(),
   commandUrl: "/commands",
   idleTimeout: 30_000,
   forceHttps: false,
@@ -47,7 +50,7 @@ export const ADMIN_DEFAULTS: AdminSettings = {
 };
 export const METRICS_DEFAULTS: MetricsSettings = { tcpPort: 7000, processMetrics: true };
 
-function admin<K extends Exclude<keyof AdminSettings, "tls" | "allowedHosts">>(
+function admin<K extends Exclude<keyof AdminSettings, "tls" | "allowedHosts" | "memberPages">>(
   key: string,
   field: K,
   kind: ValueKind<AdminSettings[K]>,
@@ -75,6 +78,20 @@ const hostNames: ValueKind<readonly string[]> = {
     return names.every((name) => name !== undefined) ? names : undefined;
   },
 };
+const pagesById: ValueKind<ReadonlyMap<number, string>> = {
+  name: "a comma-separated list of id=http[s]://host[:port]",
+  example: "1=http://zk1:8080,2=http://zk2:8080",
+  parse(value) {
+    const pages = new Map<number, string>();
+    for (const item of list("").parse(value)!) {
+      const [, id, origin = ""] = /^(\d{1,15})=(https?:\/\/[^/?#@]+)\/?$/.exec(item) ?? [];
+      const url = URL.parse(origin);
+      if (url === null || canonicalHost(url.hostname) === undefined || pages.has(Number(id))) return undefined;
+      pages.set(Number(id), url.href);
+    }
+    return pages;
+  },
+};
 
 /** A name or address as a browser writes it, without brackets or a final dot. Undefined if `host` is neither. */
 export function canonicalHost(host: string): string | undefined {
@@ -99,6 +116,13 @@ export const MONITORING: readonly KeyRow[] = [
     "none",
     "names of reverse proxies, accepted in Host and Origin (not in Apache)",
     (d, v) => (d.admin.allowedHosts = v),
+  ),
+  row(
+    "admin.memberPages",
+    pagesById,
+    "none",
+    "the members' status pages, which link and stand in for each other (not in Apache)",
+    (d, v) => (d.admin.memberPages = v),
   ),
   admin("commandURL", "commandUrl", urlPath, "prefix of its commands"),
   admin("idleTimeout", "idleTimeout", milliseconds(30_000, 1), "idle HTTP connections are closed"),

@@ -12,14 +12,16 @@ import { crossOriginCheck } from "./cross-origin.ts";
 import { sendJson } from "./json.ts";
 import { reply } from "./listener.ts";
 import type { Handler } from "./listener.ts";
-import { STATUS_COMMAND, statusPage } from "./status-page.ts";
+import { memberOrigins, STATUS_COMMAND, statusPage } from "./status-page.ts";
+import { TOP_COMMAND } from "./top-command.ts";
 
 /** `address` is the IP address that the port is bound to; undefined for every interface. */
 export function adminHandler(instance: Instance, settings: AdminSettings, address: string | undefined): Handler {
   const { commandUrl } = settings;
   const auth = new AuthProviders(instance.config.server.auth);
   const checkOrigin = crossOriginCheck(settings, address);
-  const commands = [...COMMANDS, STATUS_COMMAND, ...backupCommands(settings)];
+  const members = memberOrigins(settings);
+  const commands = [...COMMANDS, STATUS_COMMAND, TOP_COMMAND, ...backupCommands(settings)];
   const index = commands
     .map(({ names: [name] }) => `<a href="${commandUrl}/${name}">${name}</a>\n<br/>\n`)
     .sort()
@@ -30,13 +32,16 @@ export function adminHandler(instance: Instance, settings: AdminSettings, addres
       response.setHeader("Strict-Transport-Security", "max-age=86400; includeSubDomains");
     const name = `${pathname}/`.startsWith(`${commandUrl}/`) ? pathname.slice(commandUrl.length + 1) : undefined;
     const command = commands.find(({ names }) => name !== undefined && names.includes(name));
-    const refusal = checkOrigin(request, command?.privileged ?? false);
+    const { origin = "" } = request.headers;
+    const isMemberPage = command === STATUS_COMMAND && members.includes(origin);
+    if (isMemberPage) response.setHeader("Access-Control-Allow-Origin", origin);
+    const refusal = isMemberPage ? undefined : checkOrigin(request, command?.privileged ?? false);
     if (refusal !== undefined && command === undefined) return reply(response, 403, `${refusal}\n`);
     // Not in Apache: a status code for readiness probes, which cannot read JSON.
     if (pathname === "/ready")
       return status.state ? reply(response, 200, `${status.mode}\n`) : reply(response, 503, "not serving\n");
     if (pathname === "/" && commandUrl !== "")
-      return reply(response, 200, await statusPage(commandUrl), "text/html; charset=utf-8");
+      return reply(response, 200, await statusPage(settings), "text/html; charset=utf-8");
     if (name === undefined) return reply(response, 404, `Not found; see ${commandUrl}\n`);
     if (name === "") return reply(response, 200, index, "text/html; charset=utf-8");
     const send = (code: number, fields: Fields): Promise<void> =>

@@ -8,6 +8,8 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { reply } from "./listener.ts";
 
 const SLICE_LENGTH = 64 * 1024;
+/** Short entries cost far more than their length suggests. */
+const SLICE_PIECES = 1000;
 const TYPE = "application/json";
 
 type Entry = readonly [key: unknown, value: unknown];
@@ -27,6 +29,10 @@ export function* mapLazily<T, U>(items: Iterable<T>, map: (item: T) => U): Gener
 /** Long replies take turns, so that the whole process produces only one slice per turn of the event loop. */
 let lastTurn: Promise<void> = Promise.resolve();
 
+export function takeTurn(): Promise<void> {
+  return (lastTurn = lastTurn.then(() => nextTurn()));
+}
+
 /** The connection is cut once `isCurrent` is false: the data that `value` refers to has been replaced. */
 export async function sendJson(
   response: ServerResponse,
@@ -38,10 +44,11 @@ export async function sendJson(
   let isDone = false;
   const slice = (): string => {
     let text = "";
-    while (!isDone && text.length < SLICE_LENGTH) {
+    for (let i = 0; i < SLICE_PIECES && text.length < SLICE_LENGTH; i++) {
       const next = pieces.next();
-      if (next.done === true) isDone = true;
-      else text += next.value;
+      isDone = next.done === true;
+      if (isDone) break;
+      text += next.value;
     }
     return text;
   };
@@ -51,14 +58,19 @@ export async function sendJson(
     yield first;
     // oxlint-disable-next-line no-unmodified-loop-condition
     while (!isDone) {
-      await (lastTurn = lastTurn.then(() => nextTurn()));
+      await takeTurn();
       if (!isCurrent()) throw new Error("the server stopped serving during the reply");
       yield slice();
     }
   }
   // `nc -N` closes its end after the request. If Node read that now, it would cut the reply short.
   response.socket?.pause();
-  await pipeline(slices(), response.writeHead(status, { "Content-Type": TYPE }));
+  try {
+    await pipeline(slices(), response.writeHead(status, { "Content-Type": TYPE }));
+  } finally {
+    // A list of watches that was not read to its end holds a cursor in the watch table.
+    pieces.return(undefined);
+  }
 }
 
 function scalar(value: unknown): string | undefined {

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { ZooKeeper } from "../../core/client/index.ts";
 import { COMMAND_NAMES } from "../../cli/shell/session.ts";
 import { PAGES, PART_NAMES, partsOf, withTables } from "./tables.ts";
+import { zookeeper } from "../support/node-zookeeper-client.ts";
 
 const read = (page: string): string => readFileSync(new URL(`../../${page}`, import.meta.url), "utf8");
 const readme = read("README.md");
@@ -27,6 +28,14 @@ test("the manual names every method of the client, and none that it does not hav
   expect(own.filter((name) => !named.has(name))).toEqual([]);
   const called = [...section.matchAll(/\bzk\.([a-zA-Z0-9]+)/g)].map((match) => match[1]!);
   expect(called.filter((name) => !own.includes(name))).toEqual([]);
+});
+
+test("the page for other clients maps every method of node-zookeeper-client, to methods that exist", () => {
+  const page = read("docs/migrating-clients.md");
+  const theirs = Object.keys(Object.getPrototypeOf(zookeeper.createClient("127.0.0.1:2181", {})));
+  expect(theirs.filter((name) => !page.includes(`\`${name}(`))).toEqual(["onConnectionManagerState"]);
+  const ours = [...page.matchAll(/\bzk\.(\w+)/g)].map((match) => match[1]!);
+  expect(ours.filter((name) => !(name in ZooKeeper.prototype))).toEqual([]);
 });
 
 test("the manual names every command of the shell", () => {

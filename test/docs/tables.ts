@@ -97,16 +97,18 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   disk: "operation times in microseconds, and capacity in bytes",
   clocks: "per server: `drift` (parts per million), `monotonicOrigin`, `wallOrigin`, `timerSlack`",
   clients:
-    "`client1`, …, 10000 at most: each with `sessionTimeout`, `pipeline` (most requests in flight), `steps` or `plays` (a recipe), `readOnly` (accepts read-only servers), a [`dialect`](#dialects), or `library` ([uses the client library](#library-clients)) with `chroot` and `watchBatch`",
+    "`client1`, …, 10000 at most: each with `sessionTimeout`, `pipeline` (most requests in flight), `steps` or `plays` (a recipe), `readOnly` (accepts read-only servers), a [`dialect`](#dialects), or `library` ([uses the client library](#library-clients)) with `chroot`, `watchBatch` and `fastFailover`",
   faults: "the schedule: each entry has `when` and `fault`",
   calmAt: "the time in milliseconds at which all faults heal",
   sizes:
     "small internal sizes: `bytes` of turns, batches, file reads and the TCP window, `nodes` per slice, committed `txns` in memory",
   limits: "single internal limits of the servers, which prevail over `sizes`; an unknown name lists them",
-  weights: "the weight of each voter",
+  weights: "the weight of each voter, from 0 on",
+  groups: "the group of each voter; a quorum has most of the weight in most of the groups",
+  turn: "`[least, most]`: the microseconds that a server's overdue timer waits, and so each slice of a snapshot",
   quorumSasl: "true: servers authenticate each other with DIGEST-MD5",
   connectionTokens: "turns the connection throttle on, with this many tokens",
-  phases: "the optional [phases](simulator.md#phases) after `calmAt`; without this key, all but `quorum`",
+  phases: "the optional [phases](simulator.md#phases) after `calmAt`; without this key, all but `quorum` and `answers`",
   probes: "[scripted clients](invariants.md#probes) that run after the faults heal",
   strict: "true: [waive no invariant](#waivers), as with `replay --strict`",
   failFast:

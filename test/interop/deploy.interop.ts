@@ -164,7 +164,9 @@ test("the systemd unit hides the data from other users, and does not restart a s
   await eventually(async () => expect(await fourLetterWord(port, "srvr")).toContain("standalone"));
   await eventually(() => expect(readdirSync(`${root}/data/version-2`)).toContain("snapshot.0"));
   const names = ["", ...readdirSync(`${root}/data`, { recursive: true, encoding: "utf8" })];
-  expect(names.filter((name) => statSync(join(root, "data", name)).mode & 0o077)).toEqual([]);
+  // A temporary file may have been renamed meanwhile.
+  const modeOf = (name: string) => statSync(join(root, "data", name), { throwIfNoEntry: false })?.mode ?? 0;
+  expect(names.filter((name) => modeOf(name) & 0o077)).toEqual([]);
   expect(setting("StateDirectoryMode")).toBe("0700");
   const [invalid, inUse] = [await serve("clientPort=x").ended, await serve("clientPort=0").ended];
   expect(setting("RestartPreventExitStatus")).toBe(`${invalid} ${inUse}`);

@@ -111,7 +111,10 @@ test("binding another machine's address is a one-line error", async () => {
 test("startServer takes a zoo.cfg path, and its errors name the line", async () => {
   fs.mkdirSync(root, { recursive: true });
   const file = path.join(root, "zoo.cfg");
-  fs.writeFileSync(file, `dataDir=${fresh()}\nclientPort=0\nclientPortAddress=127.0.0.1\ntickTime=many\n`);
+  fs.writeFileSync(
+    file,
+    `dataDir=${fresh().replaceAll("\\", "/")}\nclientPort=0\nclientPortAddress=127.0.0.1\ntickTime=many\n`,
+  );
   await expect(startServer(file)).rejects.toThrow(
     'zoo.cfg:4: tickTime: "many" is not a whole number of milliseconds of at least 1',
   );

@@ -58,7 +58,10 @@ export class Site {
   }
   /** Values that begin with `./` are relative to the site. */
   add(...lines: string[]): this {
-    fs.appendFileSync(this.file, lines.map((line) => `${line.replace("=./", `=${this.root}/`)}\n`).join(""));
+    fs.appendFileSync(
+      this.file,
+      lines.map((line) => `${line.replace("=./", `=${this.root.replaceAll("\\", "/")}/`)}\n`).join(""),
+    );
     return this;
   }
 

@@ -88,6 +88,7 @@ export class ClientOutput {
 
   forget(link: ClientLink): void {
     if (link.backlog === undefined) return;
+    link.backlog.text?.return?.();
     link.backlog = undefined;
     this.#replies.backlogs.delete(link.conn);
     this.#turns.remove(link);

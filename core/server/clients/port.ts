@@ -138,6 +138,7 @@ export class ClientPort implements ConnectionControl {
     this.#leases.serve(cx, state.bugs);
     this.#sessions.serve(cx, state);
     this.#requests.serve(state, reads);
+    reads.disconnect = (then, origin) => this.close(then, origin as ClientLink);
   }
 
   /** Stops serving, and closes the connections that have or await a session. Pending requests get no reply. */

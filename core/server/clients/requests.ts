@@ -9,7 +9,7 @@ import { ByteArena } from "../../base/arena.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
 import { Reader } from "../../jute/reader.ts";
-import { REQUEST_WORK } from "../../limits.ts";
+import { REQUEST_WORK, TURN_WORK } from "../../limits.ts";
 import type { Reads } from "../../pipeline/reads.ts";
 import type { Replies } from "../../pipeline/replies.ts";
 import { Request } from "../../pipeline/request.ts";
@@ -286,7 +286,7 @@ export class ClientRequests implements ThrottleSink {
       if (isAnsweredHere(next)) {
         // A read with a write behind it cannot wait: it must be answered before that write, and must not see it.
         if (link.inFlight === 0) {
-          if (!this.#mayReply(link, next)) return this.#releaseParked(link);
+          if (!this.#mayReply(link, next)) return this.#releaseParked(cx, link);
         } else if ((link.holds & Hold.drain) !== 0 && unsent(cx, link) > this.#state.limits.replyQueueMaxBytes) {
           this.#state.limits.crossed?.("replyQueueMaxBytes");
           return this.#closeUnread(cx, link);
@@ -322,17 +322,20 @@ export class ClientRequests implements ThrottleSink {
   }
 
   /** Reads blocked by backpressure stop counting as in process, so that they do not throttle other clients. */
-  #releaseParked(link: ClientLink): void {
+  #releaseParked(cx: Context, link: ClientLink): void {
     for (let i = 0; i < link.parked.length; i++) {
       const request = link.parked.at(i)!;
       if (request.done) continue;
       this.#finish(request);
       request.done = true;
+      request.readyAfter = cx.now - request.receivedAt;
     }
   }
 
   #answerHere(cx: Context, link: ClientLink, request: Request): void {
     const { xid, type, body } = request;
+    const { slow } = this.#stats;
+    if (slow.isSlow(cx.now - request.receivedAt)) slow.request(cx, request, this.#server.mode);
     if (xid > 0) link.outstanding--;
     if (request.refusal !== Code.OK || request.ending) {
       this.#reads.refuse(cx, link, xid, type, this.#state.tree.shownZxid, request.refusal);
@@ -434,8 +437,10 @@ export class ClientRequests implements ThrottleSink {
 
 /** The work of a request without its reply. Each entry of a list costs far more than copying its bytes. */
 function workOf(type: number, size: number): number {
-  const isList =
-    type === OpCode.multi || type === OpCode.multiRead || type === OpCode.setWatches || type === OpCode.setWatches2;
+  const isWatches = type === OpCode.setWatches || type === OpCode.setWatches2;
+  // A client that restores many watches sends requests of about 128 KiB. Each takes milliseconds, so one fills a turn.
+  if (isWatches && size >= TURN_WORK / 16) return REQUEST_WORK + size * 16;
+  const isList = isWatches || type === OpCode.multi || type === OpCode.multiRead;
   return REQUEST_WORK + size * (isList ? 8 : 1);
 }
 

@@ -9,6 +9,7 @@ import { quantile, Summary } from "../../pipeline/summary.ts";
 import type { LearnerDescription } from "../../zab/role.ts";
 import type { ServerMode } from "../clients/port.ts";
 import type { ServerStatus } from "./monitor.ts";
+import { highestCounter } from "./sequence-counters.ts";
 
 type Value = number | Summary;
 /** A map holds one value per namespace. Undefined: not applicable now. */
@@ -85,6 +86,9 @@ export const METRICS: readonly Metric[] = [
   gauge("watch_count", "watches", ({ watches }) => watches.count),
   gauge("ephemerals_count", "ephemeral nodes", ({ tree }) => tree.ephemeralCount),
   gauge("approximate_data_size", "bytes of paths and data", ({ tree }) => tree.approximateDataSize),
+  gauge("sequence_counter_max", "highest sequence counter of a parent, or 0 below 2^20 (not in Apache)", ({ tree }) =>
+    highestCounter(tree),
+  ),
   gauge("open_file_descriptor_count", "open files", ({ config }) => config.description.fileDescriptors?.()?.[0]),
   gauge("max_file_descriptor_count", "open file limit", ({ config }) => config.description.fileDescriptors?.()?.[1]),
   gauge("global_sessions", "sessions of the ensemble", ({ sessions }) => sessions.size),
@@ -140,6 +144,11 @@ export const METRICS: readonly Metric[] = [
   counter("stale_sessions_expired", "expired sessions"),
   counter("stale_requests_dropped", "stale requests dropped by the throttle"),
   counter("throttled_ops", "requests answered with THROTTLEDOP"),
+  counter(
+    "slow_requests_count",
+    "requests that took slowRequestThresholdMs (not in Apache)",
+    ({ stats }) => stats.slow.count,
+  ),
   counter("large_requests_rejected", "requests above largeRequestMaxBytes"),
   counter("ensemble_auth_success", "clients that named this ensemble"),
   counter("ensemble_auth_fail", "clients that named another ensemble"),

@@ -1,5 +1,5 @@
 /** A server as monitoring sees it: its status for the HTTP endpoints, and the dispatch of four-letter words. */
-import type { Context, Millis } from "../../actor.ts";
+import type { Context, Facts, Millis } from "../../actor.ts";
 import type { ServerConfig } from "../../config.ts";
 import type { ServerState } from "../../pipeline/state.ts";
 import type { ServerStats } from "../../pipeline/stats.ts";
@@ -14,6 +14,7 @@ import type { ClientPort, ServerMode, WordAnswer } from "../clients/port.ts";
 import { LATER } from "../clients/port.ts";
 import type { Waiting } from "../waiting.ts";
 import { answerWord, isWhitelisted } from "./four-letter-words.ts";
+import { SequenceWarnings } from "./sequence-counters.ts";
 
 /** The part of the status that depends on the server's role. */
 export interface ServerFacts {
@@ -45,6 +46,7 @@ export class Monitor {
   /** The default trace mask of Java's ZooTrace. */
   readonly #trace = { mask: 306n };
   readonly #stats: ServerStats;
+  readonly #sequences = new SequenceWarnings();
 
   constructor(config: ServerConfig, stats: ServerStats, port: ClientPort, disk: DiskRunner, facts: () => ServerFacts) {
     this.#disk = disk;
@@ -56,6 +58,15 @@ export class Monitor {
 
   status(): ServerStatus {
     return { ...this.#facts(), config: this.#config, stats: this.#stats, port: this.#port, trace: this.#trace };
+  }
+
+  /** @internal Logs what no event causes. A real host calls it regularly, and says how late its timer was. */
+  tick(facts: Facts, now: Millis, lag: Millis): void {
+    this.#stats.observe("event_loop_lag_ms", lag);
+    const { state } = this.#facts();
+    // No request waits for a server that is loading its data.
+    this.#stats.slow.tick(facts, now, state === undefined ? 0 : lag);
+    if (state !== undefined) this.#sequences.tick(facts, now, state.tree);
   }
 
   answer(cx: Context, link: ClientLink, word: Word, rest: Uint8Array): WordAnswer {

@@ -24,7 +24,7 @@ function write(lines: readonly string[], { myid = "2", files = {} }: Place = {})
   fs.mkdirSync(path.join(place, "data"), { recursive: true });
   if (myid !== "") fs.writeFileSync(path.join(place, "data/myid"), myid);
   for (const [name, text] of Object.entries(files)) fs.writeFileSync(path.join(place, name), text);
-  fs.writeFileSync(path.join(place, "zoo.cfg"), [`dataDir=${place}/data`, ...lines].join("\n"));
+  fs.writeFileSync(path.join(place, "zoo.cfg"), [`dataDir=${place.replaceAll("\\", "/")}/data`, ...lines].join("\n"));
   return path.join(place, "zoo.cfg");
 }
 function read(lines: readonly string[], place?: Place): ServeConfig {

@@ -198,7 +198,7 @@ describe("the warning about an open ACL on /", () => {
 });
 
 describe("an AdminServer on a loopback address", () => {
-  const READS = ["/", "/ready", "/commands", "ruok", "status", "dump"];
+  const READS = ["/", "/ready", "/commands", "ruok", "status", "dump", "top?seconds=0"];
   const PRIVILEGED = ["snapshot", "snap", "srst", "crst", "orst", "set_trace_mask?traceMask=4"];
   /** The distinct statuses of the reading and of the privileged commands. */
   async function statuses(site: Site, headers: Headers) {
@@ -248,6 +248,20 @@ describe("an AdminServer on a loopback address", () => {
     await send(site, "stmk?traceMask=1", headers);
     expect(await send(site, "gtmk", {})).toEqual(mask);
     expect(await (await site.connect()).getChildren("/")).toContain("a");
+  });
+
+  test("lets the pages in admin.memberPages read status, and nothing else", async () => {
+    const site = await newSite("admin.memberPages=1=http://127.0.0.1:1/, 2=https://ZK2.example:443").start();
+    const ask = async (command: string, origin: string) => {
+      const url = `http://127.0.0.1:${site.server.adminPort!}/commands/${command}`;
+      const { status, headers } = await fetch(url, { headers: { origin } });
+      return [status, headers.get("access-control-allow-origin")];
+    };
+    for (const origin of ["http://127.0.0.1:1", "https://zk2.example"]) {
+      expect(await ask("status", origin)).toEqual([200, origin]);
+      expect(await ask("dump", origin)).toEqual([403, null]);
+    }
+    expect(await ask("status", "http://127.0.0.1:2")).toEqual([403, null]);
   });
 
   test("accepts the Host headers that admin.allowedHosts lists", async () => {
@@ -312,6 +326,8 @@ describe("an admin setting that has no effect", () => {
     [["admin.restore.enable=false"], "admin.restore.enable: unknown key; did you mean admin.restore.enabled?"],
     [["admin.allowedHosts=proxy:443"], 'admin.allowedHosts: "proxy:443" is not a comma-separated list of host names'],
     [["admin.allowedHosts=*"], 'admin.allowedHosts: "*" is not'],
+    [["admin.memberPages=1=javascript:x"], 'admin.memberPages: "1=javascript:x" is not'],
+    [[`admin.memberPages=1=http://a;"b`], "is not a comma-separated list of id=http"],
     [["admin.enableServer=false"], "admin.serverPort has no effect: the AdminServer is off"],
   ])("gets a warning from the server and from vivarium doctor: %j", async (lines, message) => {
     const site = await newSite(...STORES, ...lines).start();
