@@ -2,6 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { formatSession } from "../../core/base/ids.ts";
 import type { SessionId } from "../../core/base/ids.ts";
+import { printable } from "../../core/base/printable.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { opName } from "../../core/protocol/op-codes.ts";
 import type { Txn } from "../../core/protocol/txns.ts";
@@ -11,6 +12,7 @@ import type { LoadedSnapshot } from "../../core/storage/snapshot-loading.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { PreorderCursor } from "../../core/tree/preorder-cursor.ts";
+import { escapeControls } from "../shell/terminal.ts";
 
 export type DataRecord = { readonly type: string } & Readonly<Record<string, unknown>>;
 
@@ -82,8 +84,8 @@ export function recordLine({ type, ...fields }: DataRecord): string {
   ].join(" ");
 }
 
-/** Prints one line, with backpressure. Control characters from a file never reach the terminal. */
+/** Prints one line, with backpressure. A file's control characters, also those of direction, never reach the terminal. */
 export async function say(line: string): Promise<void> {
-  const safe = line.replace(/\p{Cc}/gu, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  const safe = escapeControls(printable(line));
   if (!process.stdout.write(`${safe}\n`)) await new Promise((resolve) => process.stdout.once("drain", resolve));
 }

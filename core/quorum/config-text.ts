@@ -34,6 +34,8 @@ interface Draft {
 
 const EXAMPLE = "10.0.0.1:2888:3888";
 const ENTRY = /^(server|group|weight)\.(\d{1,15})$/;
+/** ASCII only: Apache 3.8 sends and reads this text in the platform's charset. */
+const HOST_NAME = /^[0-9A-Za-z._-]+$/;
 const ID = /^\d{1,15}$/;
 /** Small enough for sums of many to stay exact. */
 const WEIGHT = /^\d{1,9}$/;
@@ -154,11 +156,13 @@ function splitHost(text: string): { readonly host: string; readonly rest: readon
   const v6 = /^\[([0-9A-Za-z:.%_-]+)\]:(.*)$/.exec(text);
   if (v6 !== null) {
     const host = hostAddress(`[${v6[1]}]:0` as Address);
-    return { host: host.includes(":") ? `[${host}]` : host, rest: v6[2]!.split(":") };
+    const rest = v6[2]!.split(":");
+    if (host.includes(":")) return { host: `[${host}]`, rest };
+    // It is printed without brackets, and must be readable so.
+    return HOST_NAME.test(host) ? { host, rest } : undefined;
   }
-  // ASCII only: Apache 3.8 sends and reads this text in the platform's charset.
   const [host, ...rest] = text.split(":");
-  return rest.length > 0 && /^[0-9A-Za-z._-]+$/.test(host!) ? { host: host!, rest } : undefined;
+  return rest.length > 0 && HOST_NAME.test(host!) ? { host: host!, rest } : undefined;
 }
 
 function checkGroups({ members, groups, weights }: Draft): ConfigError | undefined {

@@ -21,6 +21,8 @@ import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 
 export type EpochDone = (cx: Context, ok: boolean) => void;
 
+export const EPOCH_NOT_WRITTEN = "an epoch could not be written";
+
 const ACCEPTED: FileName = fileIn(SNAPSHOT_DIRECTORY, "acceptedEpoch");
 const CURRENT: FileName = fileIn(SNAPSHOT_DIRECTORY, "currentEpoch");
 const CURRENT_TEMPORARY: FileName = temporaryNameOf(CURRENT);
@@ -176,7 +178,7 @@ export class Epochs {
     this.#isBusy = false;
     if (error instanceof StorageError) {
       this.writeFailure = error.message;
-      cx.facts.log("error", "an epoch could not be written", { epoch, failure: error.message });
+      cx.facts.log("error", EPOCH_NOT_WRITTEN, { epoch, failure: error.message });
     } else this.#publish(cx, file, epoch);
     done(cx, error === undefined);
     this.#next(cx);

@@ -81,7 +81,7 @@ export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS)
   }
   yield* markReached(io, files.data, tree.lastProcessedZxid);
   yield* explain(UNUSABLE, removeMarkers(io, markers));
-  return recoveredFrom(io, history);
+  return recoveredFrom(io, config, history);
 }
 
 /** Reads the history again, after a running server has changed it. */
@@ -90,7 +90,7 @@ export function* reload(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS):
   const history = yield* readHistory(io, config, files, bugs);
   yield* makeDurable(io, config, files.logs, history);
   yield* markReached(io, files.data, history.tree.lastProcessedZxid);
-  return recoveredFrom(io, history);
+  return recoveredFrom(io, config, history);
 }
 
 /** Throws if the history is shorter than this server's marker files (`marks`), its lineage or its currentEpoch say that it was. */
@@ -115,7 +115,8 @@ function* checkJumps(io: DiskIo, config: ServerConfig, data: readonly FileEntry[
   if (gap !== undefined) throw gap.report;
 }
 
-function recoveredFrom(io: DiskIo, { tree, sessions, loaded, snapshotLoadTime, replay }: History): Recovered {
+function recoveredFrom(io: DiskIo, config: ServerConfig, history: History): Recovered {
+  const { tree, sessions, loaded, snapshotLoadTime, replay } = history;
   const { txnsReplayed, digestMismatches } = replay;
   if (digestMismatches > 0) {
     io.cx.facts.log("error", "the tree does not have the digest it had when its transactions were logged", {
@@ -124,6 +125,8 @@ function recoveredFrom(io: DiskIo, { tree, sessions, loaded, snapshotLoadTime, r
     });
   }
   const applied = Math.min(loaded?.reader.writtenUntil ?? 0, tree.lastProcessedZxid) as Zxid;
+  // An epoch begins at one of these counters, which no txn has.
+  const isTxn = counterOf(applied) > 0 && counterOf(applied) !== config.ensemble?.initialCounter;
   return {
     tree,
     sessions,
@@ -133,7 +136,7 @@ function recoveredFrom(io: DiskIo, { tree, sessions, loaded, snapshotLoadTime, r
     snapshotLoadTime,
     fuzzyUntil: replay.fuzzyUntil,
     replacedConfig: replay.replacedConfig,
-    knownCommitted: counterOf(applied) > 0 && applied > replay.commits.zxid ? applied : replay.commits.zxid,
+    knownCommitted: isTxn && applied > replay.commits.zxid ? applied : replay.commits.zxid,
     txnsReplayed,
     digestMismatches,
   };

@@ -82,6 +82,8 @@ export function nextConfig(request: ReconfigRequest, context: ReconfigContext): 
   if (wanted.voters.length < (context.standaloneEnabled ? 2 : 1)) return Code.BADARGUMENTS;
   const next = wanted.withVersion(zxid);
   if (utf8Length(next.text()) > TEXT_MAX) return Code.BADARGUMENTS;
+  // Every server reads the configuration from this text, and the leader asserts that it can.
+  if ("error" in QuorumConfig.parse(next.text())) return Code.BADARGUMENTS;
   // A server that has just become an observer is about to reconnect, and will not acknowledge. If it counted, the
   // change might never commit, and no leader could be elected while it is pending.
   const synced = new Set([...context.syncedFollowers].filter((id) => membershipOf(id, current) !== "observer"));

@@ -269,6 +269,7 @@ export class LearnerLog implements LogSink {
 
   #requestOf(cx: Context, { header, txn, digest }: TxnEntry, local: Request | undefined): Request {
     const request = local ?? new Request(undefined, header.clientId, header.cxid, header.type, cx.now);
+    request.proposedAfter = cx.now - request.receivedAt;
     request.txn = txn;
     request.zxid = header.zxid;
     request.time = header.time;

@@ -34,14 +34,19 @@ export class OwnHistory {
   /**
    * Why a leader of `epoch`, whose history ends at `zxid`, is not followed yet. Only a server without a vote gets here with
    * a later epoch of its own. A leader that lacks its commits has then either been replaced, and notices that within
-   * `patience`, or leads another history. Only that is a reason to set files aside.
+   * `patience`, or leads another history. The same holds if this server has txns of a later epoch.
+   * Only another history is a reason to set files aside.
    */
   whyDoubted(now: Millis, epoch: number, zxid: Zxid, patience: Millis): string | undefined {
-    const { lineage, epochs } = this.#host;
-    if (epoch >= epochs.current || zxid >= lineage.committed || lineage.isOther) return undefined;
+    const { lineage, epochs, state } = this.#host;
+    const last = state.tree.lastProcessedZxid;
+    // An interrupted DIFF leaves txns of a later epoch, which is neither current nor known to be committed.
+    const isLater = last > 0 && epochOf(last) > epoch;
+    const lacksCommits = epoch < epochs.current && zxid < lineage.committed;
+    if (!(isLater || lacksCommits) || lineage.isOther) return undefined;
     if (lineage.doubted?.epoch !== epoch) lineage.doubted = { epoch, since: now };
     if (now - lineage.doubted.since > patience) return undefined;
-    return `the leader of epoch ${epoch} lacks ${formatZxid(lineage.committed)}, and may have been replaced`;
+    return `the leader of epoch ${epoch} lacks ${formatZxid(lacksCommits ? lineage.committed : last)}, and may have been replaced`;
   }
 
   /** Why a DIFF, or a TRUNC to `cut`, cannot be accepted. `theirs` is undefined if the leader keeps no lineage. */

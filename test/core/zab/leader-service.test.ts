@@ -427,6 +427,15 @@ describe("reconfiguration", () => {
     expect(codeOf(reconfig(bench, null, "1"))).toBe(Code.RECONFIGINPROGRESS);
   });
 
+  test.each(["server.4=[zk4%eth0]:2888:3888;2181", "server.4=10.0.0.4:2888:3888;[10.0.0.4%1]:2181"])(
+    "a reconfig with a zone on a host that is no IPv6 address is refused, and the leader goes on: %s",
+    (joining) => {
+      const { bench } = prepared();
+      expect(codeOf(reconfig(bench, joining, null))).toBe(Code.BADARGUMENTS);
+      expect(codeOf(reconfig(bench, "server.4=[fe80::4%eth0]:2888:3888;2181", null))).toBe(Code.OK);
+    },
+  );
+
   const OBSERVERS = ["1", "2"].map((id) => `server.${id}=10.0.0.${id}:2888:3888:observer;2181`);
 
   test("proposals after a reconfig need no ack from the voters that it removes", () => {
