@@ -8,7 +8,7 @@ import { SCENARIOS, findScenario, THEMES } from "../scenarios/catalogue.ts";
 import type { NamedScenario } from "../scenarios/catalogue.ts";
 import { writeScenario } from "../sim/scenario/file.ts";
 import { wrap } from "../sim/base/text.ts";
-import { nearest } from "./options/nearest.ts";
+import { nearest } from "../core/base/nearest.ts";
 import { differencesOf } from "../real/world.ts";
 import type { Terminal } from "./replay/command.ts";
 import { TERMINAL } from "./replay/command.ts";

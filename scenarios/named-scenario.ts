@@ -10,6 +10,8 @@ import type { Scenario } from "../sim/scenario/scenario.ts";
 import { serversOf } from "../sim/scenario/scenario.ts";
 import type { ClientHistory } from "../sim/workload/history.ts";
 import { formatResults } from "./client-results.ts";
+import { warnOfUnknownOptions } from "../core/base/warnings.ts";
+import { RUN_OPTIONS } from "../sim/run/report.ts";
 
 /** An entry of the catalogue: a scenario and its expected results. */
 export interface NamedScenario {
@@ -35,6 +37,7 @@ export interface NamedScenarioReport extends Report {
 
 /** Runs the scenario, and also checks the protocol branches and client results that the entry expects. */
 export function runNamedScenario(entry: NamedScenario, options: RunOptions = {}): NamedScenarioReport {
+  warnOfUnknownOptions("runNamedScenario", options, RUN_OPTIONS);
   let history: ClientHistory | undefined;
   const struck = new Set<Fault>();
   const counter: FactListener = { fact() {}, struck: (fault) => void struck.add(fault) };

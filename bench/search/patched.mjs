@@ -33,6 +33,8 @@ if (name === undefined) {
   const exploreSeed = await loadSearch(checkout);
   let [seed, violation] = [0, undefined];
   while (violation === undefined && cpuSeconds() < seconds) ({ violation } = exploreSeed(++seed, {}));
-  console.log(`${name}: ${violation?.invariant ?? "not found"} after ${seed} seeds and ${cpuSeconds().toFixed(1)} s`);
+  console.log(
+    `${name}: ${violation?.invariant ?? "not found"} after ${seed} seeds and ${cpuSeconds().toFixed(1)} s of CPU time (${process.uptime().toFixed(1)} s elapsed)`,
+  );
   if (violation !== undefined) console.log(`  ${violation.what}`);
 }

@@ -1,7 +1,7 @@
 /** The argument of `--mutant`: a bug that is planted on purpose. */
 import type { MutantName } from "../../core/mutants.ts";
 import { MUTANT_NAMES } from "../../core/mutants.ts";
-import { nearest } from "./nearest.ts";
+import { nearest } from "../../core/base/nearest.ts";
 
 export function isMutant(name: string): name is MutantName {
   return (MUTANT_NAMES as readonly string[]).includes(name);

@@ -20,7 +20,7 @@ import { VERSION } from "../../real/version.ts";
 import { readPage } from "../../viewer/html.ts";
 import { importUserModule, MODULE_FILE } from "./user-module.ts";
 import { isMutant, suggestMutants } from "./mutants.ts";
-import { nearest } from "./nearest.ts";
+import { nearest } from "../../core/base/nearest.ts";
 import { quoted, UsageError } from "./usage.ts";
 
 export interface Source {

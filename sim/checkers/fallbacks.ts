@@ -17,16 +17,18 @@ const DISK_ERRORS =
 const PEER_ERRORS =
   /malformed|unreadable configuration|is cut short|which cannot come while|of an unknown type|UPTODATE again|an observer was sent|differs from what its leader predicted/;
 
+/** A clause with the node in which a server's tree is wrong, or nothing. `isReplay`: it is replaying its log. */
+type ExplainDigest = (host: string, isReplay: boolean) => string;
+
 export class Fallbacks implements FactListener {
   readonly hears: readonly FactName[] = [];
   readonly #disks: DiskTruth;
   readonly #report: ReportViolation;
-  readonly #explainDigest: (host: string) => string;
+  readonly #explainDigest: ExplainDigest;
   readonly #diskFailed = new Set<string>();
   #garbled = false;
 
-  /** `explainDigest`: a clause with the node in which a server's tree is wrong, or nothing. */
-  constructor(disks: DiskTruth, report: ReportViolation, explainDigest: (host: string) => string = () => "") {
+  constructor(disks: DiskTruth, report: ReportViolation, explainDigest: ExplainDigest = () => "") {
     this.#explainDigest = explainDigest;
     this.#disks = disks;
     this.#report = report;
@@ -50,7 +52,7 @@ export class Fallbacks implements FactListener {
     if (!DISK_ERRORS.test(text) && !PEER_ERRORS.test(text)) return;
     const isDigest = /digest|predicted/.test(text);
     const where = isDigest && typeof fields["zxid"] === "number" ? ` at ${formatZxid(fields["zxid"])}` : "";
-    const node = isDigest ? this.#explainDigest(host) : "";
+    const node = isDigest ? this.#explainDigest(host, "firstAt" in fields) : "";
     this.#report("L4", `${host} reports "${text}"${where}, which no fault explains${node}`);
   }
 }

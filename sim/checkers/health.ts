@@ -54,6 +54,14 @@ export class Health implements FactListener {
     );
   }
 
+  /** Whether all of `servers` served for the whole period, with no fault on any host or link. */
+  isUndisturbed(servers: readonly string[], { from, to }: Period): boolean {
+    return (
+      servers.every((host) => this.#serving.some((one) => one.host === host && one.from <= from && to <= one.to)) &&
+      !this.#affected.some((one) => one.from <= to && from <= one.to + this.#aftermath)
+    );
+  }
+
   fact(host: string, _name: FactName, role: number | bigint, epoch: number): void {
     this.ended(host);
     if (epoch === 0 || role === ROLE_CODES.readonly) return;

@@ -142,6 +142,7 @@ const TABLE = {
     "a healthy quorum commits",
     "A leader with a healthy quorum commits promptly, whatever is wrong with the other servers.",
   ],
+  L8: ["a healthy ensemble answers", "While nothing fails, no client's connection times out."],
   L2: ["no unexpected exit", "No server exits on its own, whatever it receives."],
 } as const;
 

@@ -189,10 +189,19 @@ export class StandaloneLog implements FactListener {
     const model = isRestored ? this.#stored! : this.#modelAt(recovered);
     const ignored = isRestored || this.#base.lastZxid > 0 ? CONFIG_PATH : undefined;
     // Apache skips zxids, so a gap is a loss only if the digest shows it, and sessions are not in the digest.
+    const known = new Set<bigint>(Array.from(sessions.committed(), ([id]) => id));
+    if (afterLoss !== undefined && !isRestored)
+      for (const id of model.sessions.keys()) if (!known.has(id)) model.dropSession(id);
     const difference =
       model.difference(tree, ignored) ??
       (afterLoss === undefined ? model.sessionDifference(sessions.committed()) : undefined);
     if (difference !== undefined) report("D6", `${found}, but ${difference}`);
+  }
+
+  /** The first node in which the tree of a recovered copy differs from the model, as a clause. */
+  wrongNode(tree: ServerState["tree"]): string | undefined {
+    const zxid = tree.lastProcessedZxid;
+    return (zxid === this.#stored?.lastZxid ? this.#stored : this.#modelAt(zxid)).difference(tree, CONFIG_PATH);
   }
 
   #modelAt(zxid: number): TreeModel {

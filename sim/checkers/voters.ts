@@ -11,7 +11,7 @@ import { intAt } from "../../core/storage/snapshot-body.ts";
 import type { FactListener } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
 import { nameOf } from "../base/names.ts";
-import type { Electorate } from "../ensemble/electorate.ts";
+import type { Electorate, Hierarchy } from "../ensemble/electorate.ts";
 import { majorityOf } from "../ensemble/electorate.ts";
 
 export class Voters implements FactListener {
@@ -21,12 +21,8 @@ export class Voters implements FactListener {
   readonly #payloadOf: (zxid: number) => Uint8Array | undefined;
 
   /** `payloadOf`: looks up any txn that a server has logged. */
-  constructor(
-    names: readonly string[],
-    payloadOf: (zxid: number) => Uint8Array | undefined,
-    weights?: readonly number[],
-  ) {
-    this.current = majorityOf(names, weights);
+  constructor(names: readonly string[], payloadOf: (zxid: number) => Uint8Array | undefined, hierarchy?: Hierarchy) {
+    this.current = majorityOf(names, hierarchy);
     this.#payloadOf = payloadOf;
   }
 

@@ -72,11 +72,16 @@ export class WholeState implements FactListener {
     if (this.isOff || ++this.#explained > EXPLAINED_MAX) return "";
     for (const host of hosts) {
       const tree = this.#checkers.agreement.mayBeFuzzy(host) ? undefined : this.#databaseOf(host)?.tree;
-      const difference = tree && this.#modelAt(tree.lastProcessedZxid)?.difference(tree, CONFIG_PATH);
+      const difference = tree && this.wrongNode(tree);
       if (difference !== undefined) return `: on ${host}, ${difference}`;
     }
     return "";
   };
+
+  /** The first node in which `tree` differs from the model, as a clause. */
+  wrongNode(tree: DataTree): string | undefined {
+    return this.isOff ? undefined : this.#modelAt(tree.lastProcessedZxid)?.difference(tree, CONFIG_PATH);
+  }
 
   /** `event`: what the server did, as a clause that follows its name. */
   compare(

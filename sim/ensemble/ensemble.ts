@@ -12,10 +12,15 @@ import { serversInRole } from "../faults/roles.ts";
 import type { Fault } from "../faults/table.ts";
 import type { SimHost } from "../world/host/host.ts";
 import { address } from "../world/world.ts";
-import { Simulator } from "../faults/simulator.ts";
+import { Simulator, SIMULATOR_OPTIONS } from "../faults/simulator.ts";
 import { nameOf } from "../base/names.ts";
+import type { Range } from "../base/random.ts";
+import type { Hierarchy } from "./electorate.ts";
+import { isHierarchical } from "./electorate.ts";
 import { PORTS } from "../wire/tap.ts";
 import type { Disk } from "../world/disk/disk.ts";
+import { knownOptions, warnOfUnknownOptions } from "../../core/base/warnings.ts";
+import type { OptionNames } from "../../core/base/warnings.ts";
 
 /** Options of an {@link Ensemble}. */
 export interface EnsembleOptions extends SimulatorOptions {
@@ -25,6 +30,10 @@ export interface EnsembleOptions extends SimulatorOptions {
   readonly observers?: number;
   /** The voters' weights, by id from 1; 1 beyond the list. */
   readonly weights?: readonly number[];
+  /** The voters' groups for a hierarchical quorum, by id from 1; 1 beyond the list. */
+  readonly groups?: readonly number[];
+  /** The delay before a server's overdue timer runs, in microseconds. Default: 1 to 40. */
+  readonly turn?: Range;
   /** Creates a server's actor at each start. `config.serverId` says which server. */
   readonly boot: (config: ServerConfig, seed: number, run: number, host: string) => Actor;
   /** Overrides of the server settings. */
@@ -86,7 +95,7 @@ export class Ensemble {
     this.voters = this.names.slice(0, servers);
     this.members = [
       ...ids.map((id) => memberLine(id, id <= servers)),
-      ...weightLines(ids.slice(0, servers), options.weights),
+      ...hierarchyLines(ids.slice(0, servers), options),
     ].join("\n");
     this.oneVolume = options.oneVolume ?? false;
     this.configure(options);
@@ -95,8 +104,9 @@ export class Ensemble {
       ended: (host, power) => void (power && this.#lostPower.add(host)),
       fact: (host, name) => void (name === "recovered" && this.#lostPower.delete(host)),
     };
+    warnOfUnknownOptions("Ensemble", options, ENSEMBLE_OPTIONS);
     this.world = new Simulator({
-      ...options,
+      ...knownOptions(options, SIMULATOR_OPTIONS),
       listeners: [this.roles, powerLosses, ...(options.listeners ?? [])],
       hostsInRole: (role) =>
         serversInRole(role, this.names, this.leader(), (name) => this.roles.of(name).code === ROLE_CODES.following),
@@ -215,6 +225,7 @@ export class Ensemble {
         { address: address(`${name}:${PORTS.election}`), port: "election" },
       ],
       ...(options.disk && { disk: options.disk }),
+      ...(options.turn && { turn: options.turn }),
       ...(options.clockOf && { clock: options.clockOf(id) }),
       oneVolume: this.oneVolume,
     });
@@ -252,9 +263,16 @@ export function clientAddressOf(name: string): Address {
   return address(`${name}:${PORTS.client}`);
 }
 
-function weightLines(voters: readonly number[], weights: readonly number[] | undefined): string[] {
-  if (weights === undefined) return [];
-  return [`group.1=${voters.join(":")}`, ...voters.map((id) => `weight.${id}=${weights[id - 1] ?? 1}`)];
+function hierarchyLines(voters: readonly number[], hierarchy: Hierarchy): string[] {
+  if (!isHierarchical(hierarchy)) return [];
+  const groupOf = (id: number): number => hierarchy.groups?.[id - 1] ?? 1;
+  return [
+    ...Array.from(
+      new Set(voters.map(groupOf)),
+      (n) => `group.${n}=${voters.filter((id) => groupOf(id) === n).join(":")}`,
+    ),
+    ...voters.map((id) => `weight.${id}=${hierarchy.weights?.[id - 1] ?? 1}`),
+  ];
 }
 
 /** A line of the dynamic configuration: `server.1=server1:2888:3888:participant;server1:2181`. */
@@ -262,4 +280,24 @@ export function memberLine(id: number, votes: boolean): string {
   const name = nameOf(id);
   const role = votes ? "participant" : "observer";
   return `server.${id}=${name}:${PORTS.quorum}:${PORTS.election}:${role};${name}:${PORTS.client}`;
+}
+
+const ENSEMBLE_OPTIONS: OptionNames<EnsembleOptions> = {
+  ...SIMULATOR_OPTIONS,
+  servers: true,
+  observers: true,
+  weights: true,
+  groups: true,
+  turn: true,
+  boot: true,
+  config: true,
+  ensemble: true,
+  disk: true,
+  clockOf: true,
+  oneVolume: true,
+};
+
+/** Those fields of a scenario that are options of its ensemble. */
+export function ensembleOptionsIn<T extends object>(scenario: T): Pick<T, keyof EnsembleOptions & keyof T> {
+  return knownOptions(scenario, ENSEMBLE_OPTIONS);
 }

@@ -127,7 +127,7 @@ export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
     ensemble: { snapshotSizeFactor: -1 },
     limits: { committedTxns: 1 + prng.below(8), catchUpBytesPerEvent: 100 },
     isNarrow: true,
-    extraNodes: 5 + prng.below(15),
+    extraNodes: 20 + prng.below(40),
     acts: ["replace", "family"],
     faults: (targets) => fallBehind(prng, targets),
   }),
@@ -167,8 +167,9 @@ export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
     faults: ({ clients, at }) => [faultAt(at, { kind: "cut", from: pick(prng, clients), to: "servers", how: "half" })],
   }),
   "slow learners": (prng) => ({
-    ensemble: { learnerQueueBytes: 500 + prng.below(1000), syncLimit: 4 },
-    limits: { learnerBatchBytes: 64, learnerBacklogBytes: 200 },
+    // As on a real server, the queue holds a batch of a DIFF, and the largest packet: a lineage of up to 1,400 bytes.
+    ensemble: { learnerQueueBytes: 1500 + prng.below(1000), syncLimit: 4 },
+    limits: { learnerBatchBytes: 64, learnerBacklogBytes: 200, catchUpBytesPerEvent: 200, catchUpQueueBytes: 300 },
     isNarrow: true,
     faults: ({ tick, at }) => [
       faultAt(at, { kind: "block", from: "leader", to: "follower", lasts: 3 * tick }),

@@ -1,4 +1,4 @@
-/** Assigns seeds to the conformance probes: scripted protocol tests, which need only one run in 5,000 seeds. */
+/** Assigns seeds to the conformance probes: scripted protocol tests, which need only one run in 1,000 seeds. */
 import { CONFORMANCE_NAMES } from "../scenario/probe-names.ts";
 import { conformanceFits } from "../probes/conformance/table.ts";
 import { allowsProbes, scenario } from "../scenario/scenario.ts";
@@ -6,13 +6,16 @@ import type { Scenario } from "../scenario/scenario.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 
 /** The number of seeds in a default campaign (one run of `vivarium explore`). */
-const PERIOD = 5000;
-/** The probes have consecutive seeds from here, so that a short campaign has them too. */
-const FIRST = 21;
+const PERIOD = 1000;
 
-/** The scenario of the probe that has this seed; undefined if there is none, or the options rule it out. */
-export function drawConformance(seed: number, options: DrawOptions, standalone: boolean): Scenario | undefined {
-  const name = CONFORMANCE_NAMES[(seed % PERIOD) - FIRST];
+/** The probes have consecutive seeds from `first` on. Undefined if this seed has none, or the options rule it out. */
+export function drawConformance(
+  seed: number,
+  first: number,
+  options: DrawOptions,
+  standalone: boolean,
+): Scenario | undefined {
+  const name = CONFORMANCE_NAMES[(seed % PERIOD) - first];
   if (name === undefined) return undefined;
   const probed = scenario({
     name: `${standalone ? "standalone-" : ""}seed-${seed}`,

@@ -8,6 +8,7 @@ import { serversOf } from "../scenario/scenario.ts";
 import type { Dialect } from "../workload/dialect.ts";
 import { isPossibleUnder } from "../workload/library/chroot.ts";
 import type { ModeName, MultiStep, Step } from "../workload/steps.ts";
+import { hasClass } from "../workload/steps.ts";
 import type { Focus } from "./dense-focuses.ts";
 import { onLibrary } from "./draw-library-clients.ts";
 import type { RequestMix } from "./draw-steps.ts";
@@ -24,6 +25,16 @@ const DISRUPTIVE: ReadonlySet<Kind> = new Set<Kind>([
   "watchAndMove",
   "wrongPassword",
 ]);
+const READER_KINDS: readonly Kind[] = [
+  "read",
+  "watch",
+  "otherRead",
+  "sync",
+  "sync",
+  "addWatch",
+  "removeWatch",
+  "manyWatches",
+];
 const CHROOT = "/d0";
 
 /** `periods`: when the clients are busy. */
@@ -32,46 +43,79 @@ export function drawDenseClients(
   base: Scenario,
   periods: readonly (readonly [from: Millis, until: Millis])[],
   focus: Focus,
+  isSaturated: boolean,
 ): ClientPlan[] {
-  const mix = { ...drawMix(prng, base, focus.acts ?? []), ...focus.mix };
+  const mix = { ...drawMix(prng, base, focus.acts ?? [], isSaturated), ...focus.mix };
   const count = 2 + prng.below(3);
   const drawMoment = (): Millis => {
     const [from, until] = pick(prng, periods);
-    return from + prng.below(until - from);
+    return from + prng.below(isSaturated ? ((2 * (until - from)) / 3) >> 0 : until - from);
   };
-  // Half of the bursts are at moments that all clients share, so that their requests race.
-  const bursts = Math.ceil((30 + prng.below(50)) / count);
-  const shared = Array.from({ length: bursts }, drawMoment);
-  return Array.from({ length: count }, (_, i) => {
-    const moments = Array.from({ length: bursts }, () => (prng.chance(1, 2) ? pick(prng, shared) : drawMoment()))
+  // Half of the bursts, or all, are at moments that the clients share, so that their requests race.
+  const bursts = Math.ceil(((isSaturated ? 2 : 1) * (30 + prng.below(50))) / count);
+  const shared = Array.from({ length: isSaturated ? 3 + prng.below(3) : bursts }, drawMoment);
+  const clients = Array.from({ length: count }, (): ClientPlan => {
+    const moments = Array.from({ length: bursts }, () =>
+      isSaturated || prng.chance(1, 2) ? pick(prng, shared) : drawMoment(),
+    )
       .flatMap((moment) => {
         const spread = pick(prng, [1, 3, 12]);
         return Array.from({ length: 1 + prng.below(3) }, () => moment + prng.below(spread));
       })
       .sort((a, b) => a - b);
     const steps = drawSteps(prng, mix, moments, serversOf(base)).map(keepingDirectoriesUsable);
-    if (i === 0 && focus.extraNodes)
-      steps.splice(steps.findLastIndex(({ at }) => at === 0) + 1, 0, createMany(focus.extraNodes));
-    const plan = { sessionTimeout: drawTimeout(prng, base), pipeline: pick(prng, [1, 3, 8, 20]), steps };
+    const plan = {
+      sessionTimeout: drawTimeout(prng, base),
+      pipeline: pick(prng, [isSaturated ? 5 : 1, 3, 8, 20]),
+      steps,
+    };
     return prng.chance(1, 3) ? asLibraryClient(prng, plan) : asRawClient(prng, plan, base);
   });
+  if (prng.chance(1, 2)) {
+    const moments = Array.from({ length: 60 }, () => pick(prng, shared) + prng.below(isSaturated ? 60 : 6));
+    clients.push(
+      drawReader(
+        prng,
+        base,
+        mix,
+        moments.sort((a, b) => a - b),
+      ),
+    );
+  }
+  return withExtraNodes(prng, clients, focus.extraNodes ?? (isSaturated ? prng.below(16) : 0));
 }
 
-function createMany(length: number): Step {
-  return {
-    at: 0,
-    op: "multi",
-    ops: Array.from({ length }, (_, i) => ({ op: "create", path: `/d0/more${i}`, data: 20 })),
-  };
+/** The reads of a client that writes wait for its writes, and so are never stale. This one does not write. */
+function drawReader(prng: Prng, base: Scenario, mix: RequestMix, moments: readonly Millis[]): ClientPlan {
+  const acts = READER_KINDS.flatMap((kind) => Array<Kind>(pick(prng, [1, 1, 4])).fill(kind));
+  const steps = drawSteps(prng, { ...mix, acts }, moments, serversOf(base)).filter((step) => !hasClass(step, "write"));
+  const plan = { sessionTimeout: drawTimeout(prng, base), pipeline: pick(prng, [1, 8]), steps };
+  return prng.chance(1, 2) ? asLibraryClient(prng, plan) : asRawClient(prng, plan, base);
 }
 
-function drawMix(prng: Prng, { config }: Scenario, frequent: readonly Kind[]): RequestMix {
+/** A snapshot visits newer siblings first. So these nodes delay it both before and after the shared directory. */
+function withExtraNodes(prng: Prng, clients: ClientPlan[], length: number): ClientPlan[] {
+  const i = clients.findIndex(({ chroot }) => chroot === undefined);
+  if (i < 0 || length === 0) return clients;
+  const { steps } = clients[i]!;
+  const ops = Array.from({ length }, (_, k): MultiStep => ({
+    op: "create",
+    path: `${pick(prng, ["", "", "/d0"])}/more${k}`,
+    data: 20,
+  }));
+  const after = steps.findLastIndex(({ at }) => at === 0) + 1;
+  return clients.with(i, { ...clients[i]!, steps: steps.toSpliced(after, 0, { at: 0, op: "multi", ops }) });
+}
+
+function drawMix(prng: Prng, { config }: Scenario, frequent: readonly Kind[], isSaturated: boolean): RequestMix {
   const often = (): boolean => prng.chance(2, 3);
   const optional: ModeName[] = ["ephemeral", "ephemeral", "persistentSequential", "ephemeralSequential", "container"];
   if (config.extendedTypesEnabled === true) optional.push("persistentWithTtl", "persistentSequentialWithTtl");
   const acts: Kind[] = ["create", "create", "create", "setData", "setData", "delete", "delete", "multi", "watch"];
   for (const kind of [...REQUEST_KINDS, ...SEQUENCE_KINDS, "wrongPassword"] as const) {
-    const times = DISRUPTIVE.has(kind) ? pick(prng, [0, 0, 1, 1, 2]) : pick(prng, [0, 1, 2, 2, 6]);
+    // A visit waits for its replies. The others would lose most requests of a full pipeline.
+    const rare = isSaturated && kind !== "visit" ? [0, 0, 0, 0, 1] : [0, 0, 1, 1, 2];
+    const times = pick(prng, DISRUPTIVE.has(kind) ? rare : [0, 1, 2, 2, 6]);
     acts.push(...Array<Kind>(times).fill(kind));
   }
   if (config.reconfigEnabled === true) acts.push(...Array<Kind>(2 + prng.below(5)).fill("reconfig"));
@@ -111,7 +155,10 @@ function drawTimeout(prng: Prng, base: Scenario): Millis {
 }
 
 function asLibraryClient(prng: Prng, raw: ClientPlan): ClientPlan {
-  const plan = { ...onLibrary(raw), ...(prng.chance(1, 3) && { watchBatch: 1 + prng.below(30) }) };
+  const steps = raw.steps.map((step) =>
+    step.op === "removeWatches" && prng.chance(1, 2) ? { ...step, oldest: true } : step,
+  );
+  const plan = { ...onLibrary({ ...raw, steps }), ...(prng.chance(1, 3) && { watchBatch: 1 + prng.below(30) }) };
   if (prng.chance(1, 2)) return plan;
   return { ...plan, chroot: CHROOT, steps: plan.steps.filter((step) => isPossibleUnder(CHROOT, step)) };
 }

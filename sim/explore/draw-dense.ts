@@ -37,6 +37,8 @@ const WARM_UP: Millis = 40;
 const READ_ONLY_AFTER: Millis = 2000;
 /** About half the number of focuses, so that neighbouring seeds do not repeat each other's. */
 const FOCUS_STRIDE = 9;
+/** Under a saturating load, clients send as fast as they are answered, so many writes are pending at each moment. */
+const LOADS = ["steady", "saturating", "steady", "saturating, no faults", "saturating"] as const;
 const SLICING_LIMITS: readonly LimitName[] = ["snapshotNodesPerEvent", "catchUpBytesPerEvent"];
 const DISKS: readonly DiskProfile[] = [
   FAST_DISK,
@@ -65,32 +67,40 @@ export function drawDense(seed: number, nth: number, options: DrawOptions = {}):
   const names = Object.keys(FOCUSES);
   const name = names[(Math.abs(seed) + FOCUS_STRIDE * nth) % names.length]!;
   const focus = FOCUSES[name]!(prng.fork("focus"));
-  const settings = drawSettings(prng, focus, options);
+  const load = LOADS[Math.abs(seed + Math.floor(seed / names.length) + nth) % LOADS.length]!;
+  const isSaturated = load !== "steady";
+  const settings = drawSettings(prng, focus, isSaturated, options);
   const tick = tickOf(settings.config);
-  const until = WARM_UP + Math.max(200 + prng.below(700), 8 * tick);
+  const until = WARM_UP + Math.max((isSaturated ? 500 : 200) + prng.below(isSaturated ? 200 : 700), 8 * tick);
   // Clients and faults pause while a server waits for read-only mode.
   const lateStart = until + READ_ONLY_AFTER + settings.ensemble.syncLimit! * tick;
   const isLong = settings.config.readOnlyModeEnabled === true;
   const base = scenario({
     name: `seed-${seed}`,
-    about: `A dense run with the focus "${name}".`,
+    about: `A dense run with the focus "${name}" and a ${isSaturated ? "saturating" : "steady"} load.`,
     seed: prng.next(),
     ...settings,
     calmAt: isLong ? lateStart + 300 : until + 20,
-    phases: prng.chance(1, 10) ? ["quorum", "service", "watches", "expiry"] : ["quorum"],
+    phases: prng.chance(1, 10) ? ["quorum", "service", "watches", "expiry", "answers"] : ["quorum", "answers"],
   });
   const periods = [[WARM_UP, until] as const, ...(isLong ? [[lateStart, base.calmAt - 20] as const] : [])];
   const busy = withFocus(
-    { ...base, clients: drawDenseClients(prng.fork("clients"), base, periods, focus) },
+    { ...base, clients: drawDenseClients(prng.fork("clients"), base, periods, focus, isSaturated) },
     focus,
     prng,
   );
+  if (load === "saturating, no faults" && !isLong)
+    return { scenario: { ...busy, faults: [] }, pace: { faults: 0, from: base.calmAt, until: base.calmAt } };
   const faults = [...busy.faults, ...drawFaults(prng.fork("faults"), base, until)].filter(
     ({ when, fault }) => (options.only?.includes(fault.kind) ?? true) && (!("at" in when) || when.at < base.calmAt),
   );
   return {
     scenario: withRestores({ ...busy, faults }, prng.fork("restores")),
-    pace: { faults: pick(prng, [2, 6, 10, 14, 20]), from: prng.chance(1, 6) ? 0 : WARM_UP, until: base.calmAt },
+    pace: {
+      faults: pick(prng, isSaturated ? [0, 1, 3, 6] : [2, 6, 10, 14, 20]),
+      from: prng.chance(1, 6) ? 0 : WARM_UP,
+      until: base.calmAt,
+    },
   };
 }
 
@@ -98,6 +108,7 @@ export function drawDense(seed: number, nth: number, options: DrawOptions = {}):
 function drawSettings(
   prng: Prng,
   focus: Focus,
+  isSaturated: boolean,
   options: DrawOptions,
 ): Partial<Scenario> & Pick<Scenario, "config" | "ensemble"> {
   const oneIn = (of: number): boolean => prng.chance(1, of);
@@ -107,7 +118,15 @@ function drawSettings(
   const maxCnxns = voters > 2 && oneIn(10) && { maxCnxns: 2 };
   // A campaign's own settings, such as a low initLimit, may not work with the shortest ticks.
   const tick = (options.config ?? options.ensemble) && { tickTime: FAST_ENSEMBLE.tickTime };
-  const config = drawDenseConfig(prng.fork("config"), { ...tick, ...maxCnxns, ...focus.config, ...options.config });
+  // Most events would otherwise be those of snapshots.
+  const rareSnapshots = isSaturated && { snapCount: 30 + prng.below(100) };
+  const config = drawDenseConfig(prng.fork("config"), {
+    ...tick,
+    ...maxCnxns,
+    ...rareSnapshots,
+    ...focus.config,
+    ...options.config,
+  });
   const isStatic = config.reconfigEnabled !== true;
   const leaderServes = voters > 2 && !maxCnxns && isStatic && oneIn(10) && { leaderServes: false };
   const drawn = drawDenseEnsemble(prng.fork("ensemble"), config);
@@ -131,12 +150,19 @@ function drawSettings(
     limits: Object.fromEntries(Object.entries(limits).filter(([name]) => !unwanted.includes(name))),
     oneVolume: oneIn(2),
     network,
-    disk: pick(prng, DISKS),
+    disk: isSaturated ? DISKS[1]! : pick(prng, DISKS),
+    ...((isSaturated || oneIn(3)) && { turn: [1, pick(prng, [100, 400, 1000])] as const }),
     clocks: oneIn(4) ? serversOf({ voters, observers }).map(() => drawClock(prng)) : [],
-    ...(oneIn(8) && isStatic && { weights: Array.from({ length: voters }, () => 1 + prng.below(3)) }),
+    ...(oneIn(6) && isStatic && drawHierarchy(prng, voters)),
     ...(oneIn(30) && { quorumSasl: true }),
     ...(connectionTokens !== undefined && { connectionTokens }),
   };
+}
+
+function drawHierarchy(prng: Prng, voters: number): Pick<Scenario, "weights" | "groups"> {
+  const weighted = prng.below(voters);
+  const weights = Array.from({ length: voters }, (_, i) => (i === weighted ? 1 + prng.below(3) : prng.below(3)));
+  return { weights, ...(prng.chance(2, 3) && { groups: weights.map(() => 1 + prng.below(voters + 2)) }) };
 }
 
 /** Adds the faults and the steps of a focus, at a few moments when clients are busy. */

@@ -18,7 +18,12 @@ export function onLibrary(plan: ClientPlan): ClientPlan {
   const steps = plan.steps.map((step): Step =>
     step.op === "multi" ? { ...step, ops: step.ops.map(withoutStat) } : step,
   );
-  return { ...plan, library: true, steps: steps.filter((step) => whyNotInLibrary(step) === undefined) };
+  return {
+    ...plan,
+    library: true,
+    fastFailover: true,
+    steps: steps.filter((step) => whyNotInLibrary(step) === undefined),
+  };
 }
 
 function withoutStat(part: MultiStep): MultiStep {

@@ -15,7 +15,9 @@ const CALM_AT: Millis = 60_000;
 export function drawProcedure(seed: number): Scenario {
   const prng = new Prng(seed).fork("procedure");
   const rarely = (of: number): boolean => prng.chance(1, of);
-  const kind = pick(prng, Object.keys(PROCEDURES));
+  // Every seventh seed has a procedure, and 7 shares no factor with the number of kinds. So they come in turn.
+  const kinds = Object.keys(PROCEDURES);
+  const kind = kinds[Math.abs(seed) % kinds.length]!;
   const draft = new ProcedureDraft(prng);
   const { servers, clones } = PROCEDURES[kind]!(draft);
   draft.finish(servers);

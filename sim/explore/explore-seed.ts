@@ -58,6 +58,9 @@ const PROCEDURE_EVERY = 7;
 const BUSY_EVERY = 19;
 /** One in this many of the remaining seeds has a random schedule. The others have small scenarios. */
 const RANDOM_ONE_IN = 2;
+/** Probes are cheap, so the first seeds have one each beside their other runs. Where a seed is one run, later ones do. */
+const PROBES_FROM = 1;
+const LONE_PROBES_FROM = 21;
 /** The planner's budget of simulator events: about four runs of a small scenario. */
 const EVENTS_PER_SEED = 10_000;
 /** No dense run starts once a seed's dense runs have had this many events. They then have about two thirds of its time. */
@@ -75,7 +78,7 @@ function generate(
   const { servers, planner = true, ...rest } = choices;
   const prng = new Prng(seed).fork("servers");
   const options = { ...rest, ...drawServers(prng, servers) };
-  const probe = drawConformance(seed, options, choices.standalone === true);
+  const probe = planner ? undefined : drawConformance(seed, LONE_PROBES_FROM, options, choices.standalone === true);
   if (probe !== undefined) return { scenario: probe, from: 0, events: 0 };
   const events = planner ? EVENTS_PER_SEED : 0;
   const isDefault = [servers, choices.only, choices.config, choices.ensemble].every((one) => one === undefined);
@@ -93,6 +96,12 @@ function generate(
   // A random schedule is long, so a derived run spends most of its time before its fault.
   const isDerived = prng.chance(1, 4);
   return { scenario: drawScenario(seed, options), from: OPERATION_FROM, events: isDerived ? events : 0 };
+}
+
+function runProbe(search: SeedSearch, seed: number, { servers, ...rest }: Choices): void {
+  const options = { ...rest, ...drawServers(new Prng(seed).fork("servers"), servers) };
+  const probe = drawConformance(seed, PROBES_FROM, options, rest.standalone === true);
+  if (probe !== undefined && !search.hasFailed) search.runAlone({ ...probe, failFast: true });
 }
 
 /** Adds dense runs to a seed's other runs, until they have spent their budget or one fails. */
@@ -127,6 +136,7 @@ export function exploreSeed(
     const { scenario: first, ...limits } = generate(seed, choices);
     search = new SeedSearch({ ...first, failFast: true }, { ...options, only: choices.only, ...limits });
     search.run();
+    if (choices.planner !== false) runProbe(search, seed, choices);
     if (choices.planner !== false && choices.standalone !== true) runDense(search, seed, choices);
     const { reports, scenario, coverage, triggered } = search;
     const last = reports.at(-1)!;

@@ -45,7 +45,7 @@ const FOLLOWING = [0, 2, 4, 6, 8];
 const LAST_STRETCH: Millis = 200;
 
 /** The ids of the invariants with time limits (liveness, expiry, staleness), which depend on the fault schedule. */
-const TIMED = ["C8", "E2", "L1", "L3", "L5", "L7", "W11"];
+const TIMED = ["C8", "E2", "L1", "L3", "L5", "L7", "L8", "W11"];
 
 export class SeedSearch {
   readonly reports: Report[] = [];
@@ -70,6 +70,12 @@ export class SeedSearch {
 
   get hasFailed(): boolean {
     return this.reports.at(-1)?.violation !== undefined;
+  }
+
+  /** Runs a scenario as it is. */
+  runAlone(scenario: Scenario): void {
+    this.scenario = scenario;
+    this.reports.push(runScenario(scenario, this.#runOptions));
   }
 
   /** Runs a scenario once, and places faults while it lasts. */

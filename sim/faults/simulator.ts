@@ -12,6 +12,8 @@ import type { Traced } from "../world/kernel/trace.ts";
 import type { HostListener } from "../world/host/facts.ts";
 import { World } from "../world/world.ts";
 import type { WorldOptions } from "../world/world.ts";
+import type { OptionNames } from "../../core/base/warnings.ts";
+import { warnOfUnknownOptions } from "../../core/base/warnings.ts";
 
 /** Observes protocol events and faults as they happen. It runs inside an actor's handler, so it must only read. */
 export interface FactListener extends HostListener {
@@ -45,6 +47,7 @@ export class Simulator extends World implements FaultWorld {
 
   constructor(options: SimulatorOptions) {
     super(options);
+    warnOfUnknownOptions("Simulator", options, SIMULATOR_OPTIONS);
     this.#hostsInRole = options.hostsInRole;
     for (const listener of [this.#triggers, ...(options.listeners ?? [])]) this.hear(listener);
     for (const fault of options.faults ?? []) this.arm(fault);
@@ -120,3 +123,13 @@ export class Simulator extends World implements FaultWorld {
     for (const fault of this.#triggers.afterEvent(host.name, event, request)) this.strike(fault);
   }
 }
+
+export const SIMULATOR_OPTIONS: OptionNames<SimulatorOptions> = {
+  seed: true,
+  network: true,
+  latencies: true,
+  onExit: true,
+  listeners: true,
+  faults: true,
+  hostsInRole: true,
+};

@@ -21,14 +21,14 @@ export function timelineOf(scenario: Scenario, options: TimelineOptions = {}): T
     },
     listeners: [...(options.listeners ?? []), log],
   });
-  const { violation, events, lasted, conformance = [] } = report;
+  const { violation, events, lasted, conformance = [], uncheckedSteps = [] } = report;
   const end = `${events} events in ${seconds(lasted * MICROS_PER_MILLI)} s of virtual time`;
   const missed = missedOf(scenario.faults, log);
   const stalled = report.marks.has("too many damaged to repair");
   const timeline = buildTimeline(
     scenario,
     log,
-    { violation, wrongStep: report.wrongStep, end, missed, conformance, stalled },
+    { violation, wrongStep: report.wrongStep, end, missed, conformance, stalled, uncheckedSteps },
     { ...options, ...(report.waived && { budget: scenario.strict === true ? { givesUp: [] } : report.waived }) },
   );
   return { report, ...timeline, opening: [...timeline.opening, ...formatIneffective(scenario)] };

@@ -78,6 +78,7 @@ const RECOVERY_MODES: Table<(scenario: Scenario) => boolean> = [
 const ROLE_MODES: Table<(role: number, scenario: Scenario) => boolean> = [
   ["observer without a log", (role, { ensemble }) => role === ROLE_CODES.observing && ensemble.observerLogs === false],
   ["weighted quorum", (role, { weights }) => role === ROLE_CODES.leading && weights !== undefined],
+  ["hierarchical quorum", (role, { groups }) => role === ROLE_CODES.leading && groups !== undefined],
   ["quorum with SASL", (role, { quorumSasl }) => role === ROLE_CODES.following && quorumSasl === true],
 ];
 
@@ -107,12 +108,20 @@ export class Crossings implements FactListener {
   readonly hears: readonly FactName[] = ["recovered", "role"];
   readonly #scenario: Scenario;
   readonly #seen = new Set<string>();
+  readonly #times = new Map<Threshold, number>();
 
   constructor(scenario: Scenario) {
     this.#scenario = scenario;
   }
 
-  readonly onThreshold = (threshold: Threshold): void => void this.#seen.add(threshold);
+  readonly onThreshold = (threshold: Threshold): void => {
+    this.#seen.add(threshold);
+    this.#times.set(threshold, this.timesOf(threshold) + 1);
+  };
+
+  timesOf(threshold: Threshold): number {
+    return this.#times.get(threshold) ?? 0;
+  }
 
   fact(_host: string, name: FactName, zxidOrRole: number | bigint, epoch: number): void {
     if (name === "recovered" && zxidOrRole > 0) this.#add(RECOVERY_MODES, (isOn) => isOn(this.#scenario));

@@ -30,7 +30,7 @@ import { Admin } from "../workload/admin.ts";
 import { ClientHistory } from "../workload/history.ts";
 import type { ScenarioClient } from "../workload/scenario-client.ts";
 import { startClients } from "./start-clients.ts";
-import { Ensemble } from "../ensemble/ensemble.ts";
+import { Ensemble, ensembleOptionsIn } from "../ensemble/ensemble.ts";
 import { Crossings } from "./crossings.ts";
 import { Marks } from "./marks.ts";
 import { Operator } from "./operator.ts";
@@ -77,7 +77,8 @@ export class EnsembleRun {
   readonly voters: Voters;
   /** The time allowed for electing a leader that all servers follow. */
   readonly recoveryLimit: Millis;
-  readonly #crossings: Crossings;
+  /** The thresholds that the servers have crossed so far. */
+  readonly crossings: Crossings;
   readonly #deadSessions: DeadSessions;
   readonly #wrongStep: WrongStep;
   readonly #phases: readonly PhaseName[];
@@ -97,7 +98,7 @@ export class EnsembleRun {
     const voters = (this.voters = new Voters(
       names.slice(0, scenario.voters),
       (zxid) => this.checkers.truth.payloads.get(zxid),
-      scenario.weights,
+      scenario,
     ));
     const { report } = this;
     this.checkers = ensembleCheckers(
@@ -117,7 +118,7 @@ export class EnsembleRun {
     this.checkers.agreement.explainDigests = this.states.explainDigests;
     this.health = new Health(() => this.ensemble.world.now, aftereffectsOf(scenario));
     this.#deadSessions = new DeadSessions(scenario, () => this.ensemble.world, report);
-    this.#crossings = new Crossings(scenario);
+    this.crossings = new Crossings(scenario);
     const peers = new Map<string, Peer>();
     const peerOf = (host: string): Peer | undefined => peers.get(host);
     const firstCounter = scenario.ensemble.initialCounter ?? 0;
@@ -137,8 +138,8 @@ export class EnsembleRun {
       wrongStep.reportCopy,
     );
     this.ensemble = new Ensemble({
-      ...scenario,
-      ...featureSettings(scenario, this.probes.audit, this.#crossings.onThreshold),
+      ...ensembleOptionsIn(scenario),
+      ...featureSettings(scenario, this.probes.audit, this.crossings.onThreshold),
       servers: scenario.voters,
       listeners: [
         this.waivers,
@@ -150,10 +151,12 @@ export class EnsembleRun {
         this.recoveries,
         this.health,
         this.#deadSessions,
-        new Fallbacks(truth, report, this.states.explainDigests),
+        new Fallbacks(truth, report, (host, isReplay) =>
+          isReplay ? this.recoveries.explainDigest(host) : this.states.explainDigests(host),
+        ),
         voters,
         this.marks,
-        this.#crossings,
+        this.crossings,
         this.setAside,
         this.epochs,
         this.terms,
@@ -201,8 +204,9 @@ export class EnsembleRun {
       lasted: this.now,
       premises: this.premises,
       marks: this.marks.seen,
-      crossed: this.#crossings.list(this.history),
+      crossed: this.crossings.list(this.history),
       waived: { givesUp: this.waivers.givesUp },
+      ...(this.steps.unchecked.length > 0 && { uncheckedSteps: this.steps.unchecked }),
       conformance: this.probes.conformance,
     };
   }

@@ -6,6 +6,7 @@ import type { FactListener, Simulator } from "../faults/simulator.ts";
 import type { ProbeStart } from "./probe-runner.ts";
 import type { ClientHistory } from "../workload/history.ts";
 import type { Mark } from "./marks.ts";
+import type { OptionNames } from "../../core/base/warnings.ts";
 
 /** A violated invariant. */
 export interface Violation {
@@ -51,6 +52,16 @@ export interface Report {
   readonly crossed?: readonly string[];
   /** The guarantees that were not checked, because faults that took effect can break them. */
   readonly waived?: Waivers;
+  /** The parts of the run that were not checked against the specification of Zab. Absent if there are none. */
+  readonly uncheckedSteps?: readonly string[];
   /** The scripted protocol tests that ran. */
   readonly conformance?: readonly ProbeStart[];
 }
+
+export const RUN_OPTIONS: OptionNames<RunOptions> = {
+  mutants: true,
+  attach: true,
+  listeners: true,
+  brief: true,
+  budget: true,
+};

@@ -13,7 +13,7 @@ import type { ReportViolation } from "../base/report-violation.ts";
 import { DeadSessions } from "../checkers/dead-sessions.ts";
 import { DiskTruth } from "../checkers/disk-truth.ts";
 import { StandaloneLog } from "../checkers/standalone-log.ts";
-import { Ensemble } from "../ensemble/ensemble.ts";
+import { Ensemble, ensembleOptionsIn } from "../ensemble/ensemble.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import { STEADY_CLOCK } from "../world/host/clock.ts";
 import { Marks } from "./marks.ts";
@@ -86,7 +86,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     wrongStep.reportStep,
   );
   const ensemble: Ensemble = new Ensemble({
-    ...scenario,
+    ...ensembleOptionsIn(scenario),
     ...featureSettings(scenario, probes.audit),
     servers: 1,
     listeners: [
@@ -94,7 +94,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       files,
       log,
       disks,
-      new Fallbacks(disks, report),
+      new Fallbacks(disks, report, recoveries.explainDigest),
       marks,
       operator,
       admin,

@@ -39,7 +39,7 @@ export function startClients(
     };
     const client =
       library === true
-        ? new LibraryClient({ ...options, chroot, watchBatch })
+        ? new LibraryClient({ ...options, chroot, watchBatch, fastFailover: plan.fastFailover })
         : new SimClient({ ...options, readOnly, dialect, timeouts: sessionTimeoutsOf(scenario) });
     world.addHost({ name, boot: () => client }).start();
     return client;

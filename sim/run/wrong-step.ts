@@ -4,13 +4,11 @@
  */
 import type { Millis } from "../../core/actor.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
+import type { ReportStep } from "../checkers/steps/steps.ts";
 import type { Violation } from "./report.ts";
 
+/** The step itself is what these invariants forbid. Q2 only counts a quorum; its other guards prevent harm. */
 const STEP_RULES: ReadonlySet<string> = new Set(["A3", "D2", "D3", "I9", "Q1"]);
-
-/** Whether the step itself is what the invariant forbids. Q2 counts a quorum; its other guards only prevent harm. */
-const isHarm = (invariant: string, what: string): boolean =>
-  STEP_RULES.has(invariant) || (invariant === "Q2" && what.includes("requires: a quorum "));
 
 interface Run {
   readonly failFast: boolean;
@@ -29,8 +27,8 @@ export class WrongStep {
     this.#run = run;
   }
 
-  readonly reportStep: ReportViolation = (invariant, what) =>
-    isHarm(invariant, what) ? this.#run.report(invariant, what) : this.reportCopy(invariant, what);
+  readonly reportStep: ReportStep = (invariant, what, countsQuorum = false) =>
+    countsQuorum || STEP_RULES.has(invariant) ? this.#run.report(invariant, what) : this.reportCopy(invariant, what);
 
   readonly reportCopy: ReportViolation = (invariant, what) => {
     const run = this.#run;

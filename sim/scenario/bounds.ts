@@ -4,6 +4,7 @@
  * `calmAt`.
  */
 import type { Millis } from "../../core/actor.ts";
+import { isHierarchical } from "../ensemble/electorate.ts";
 import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import type { Waivers } from "../faults/waivers.ts";
 import { waiversOf } from "../faults/waivers.ts";
@@ -43,8 +44,8 @@ function waiversOfFaults(scenario: Scenario, tookEffect: (one: ScheduledFault) =
     return { givesUp: (["memory", "durability"] as const).map((what) => ({ what, because, hosts: servers })) };
   }
   if (config.reconfigEnabled === true) return waiversOf(faults, servers, Infinity, tookEffect);
-  // With weights, the other voters may be no quorum.
-  const within = scenario.weights === undefined ? agreedWithin(scenario) : Infinity;
+  // With weights or groups, the other voters may be no quorum.
+  const within = isHierarchical(scenario) ? Infinity : agreedWithin(scenario);
   return waiversOf(faults, servers.slice(0, voters), within, tookEffect);
 }
 

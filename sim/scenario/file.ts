@@ -10,6 +10,7 @@ import type { Millis } from "../../core/actor.ts";
 import { PROBE_NAMES } from "./probe-names.ts";
 import { STEADY_CLOCK } from "../world/host/clock.ts";
 import type { Scenario } from "./scenario.ts";
+import type { Range } from "../base/random.ts";
 import type { Schema } from "../base/schema.ts";
 import {
   atMost,
@@ -36,13 +37,15 @@ import { stepSchema } from "../workload/steps.ts";
 
 /** One minute, in microseconds. */
 const RANGE_MAX = 60_000_000;
-const range = v.pipe(
-  v.tuple([whole, whole], "expected [least, most]"),
-  v.check(
-    ([least, most]) => 0 <= least && least <= most && most <= RANGE_MAX,
-    `expected [least, most], from 0 to ${RANGE_MAX}`,
-  ),
-);
+const rangeFrom = (min: number): Schema<Range> =>
+  v.pipe(
+    v.tuple([whole, whole], "expected [least, most]"),
+    v.check(
+      ([least, most]) => min <= least && least <= most && most <= RANGE_MAX,
+      `expected [least, most], from ${min} to ${RANGE_MAX}`,
+    ),
+  );
+const range = rangeFrom(0);
 const NETWORK = exactly({
   latency: range,
   segmentation: oneOf(["whole", "some", "bytes"]),
@@ -103,6 +106,7 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
         library: v.exactOptional(flag),
         chroot: v.exactOptional(v.pipe(text, v.regex(/^(\/[\w-]+)+$/, 'expected a path such as "/app"'))),
         watchBatch: v.exactOptional(count),
+        fastFailover: v.exactOptional(v.boolean()),
         dialect: v.exactOptional(dialectSchema),
       }),
     ),
@@ -121,7 +125,9 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
     exactly({ bytes: v.pipe(count, v.minValue(128, "expected 128 or more")), nodes: count, txns: count }),
   ),
   limits: v.exactOptional(limitsSchema),
-  weights: v.exactOptional(v.array(atMost(count, 1000))),
+  weights: v.exactOptional(v.array(atMost(natural, 1000))),
+  groups: v.exactOptional(v.array(atMost(count, 1000))),
+  turn: v.exactOptional(rangeFrom(1)),
   quorumSasl: v.exactOptional(flag),
   connectionTokens: v.exactOptional(count),
   probes: v.exactOptional(v.array(oneOf(PROBE_NAMES))),

@@ -3,6 +3,7 @@ import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import type { ClockProfile } from "../world/host/clock.ts";
 import type { DiskProfile } from "../world/disk/disk.ts";
 import { FAST_DISK } from "../world/disk/disk.ts";
+import type { Range } from "../base/random.ts";
 import { nameOf } from "../base/names.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import type { NetworkProfile } from "../world/network/network.ts";
@@ -33,6 +34,8 @@ export interface ClientPlan {
   readonly chroot?: string;
   /** With `library`: the most path characters in one of its setWatches requests. Default: 131,072. */
   readonly watchBatch?: number;
+  /** With `library`: it fails over without delay, as real clients do. Default: false, as stored scenarios expect. */
+  readonly fastFailover?: boolean;
   /** Without `library`: how its handshake and its re-registration of watches differ from the usual ones. */
   readonly dialect?: Dialect;
 }
@@ -40,8 +43,8 @@ export interface ClientPlan {
 /** The checks after the faults heal, if `phases` is absent. Saved scenarios rely on this list: do not change it. */
 export const DEFAULT_PHASES = ["service", "watches", "pausedLearner", "expiry", "idle"] as const;
 /** In the order in which they run. docs/simulator.md says what each checks. */
-export const PHASE_NAMES: readonly PhaseName[] = ["quorum", ...DEFAULT_PHASES];
-export type PhaseName = "quorum" | (typeof DEFAULT_PHASES)[number];
+export const PHASE_NAMES: readonly PhaseName[] = ["quorum", ...DEFAULT_PHASES, "answers"];
+export type PhaseName = "quorum" | (typeof DEFAULT_PHASES)[number] | "answers";
 
 /** A run as data: servers, clients' steps and faults. Build one with {@link scenario}. See docs/scenarios.md. */
 export interface Scenario {
@@ -75,7 +78,7 @@ export interface Scenario {
   readonly faults: readonly ScheduledFault[];
   /** When all faults heal and the ensemble must start to recover. Default 3000. */
   readonly calmAt: Millis;
-  /** The optional phases that run after `calmAt`. Default: all except `quorum`. */
+  /** The optional phases that run after `calmAt`. Default: all except `quorum` and `answers`. */
   readonly phases?: readonly PhaseName[];
   /** A permanent fault of the leader at the end of the run, after which the others must elect another. */
   readonly trouble?: TroubleName | EarlierTroubleName;
@@ -85,6 +88,10 @@ export interface Scenario {
   readonly limits?: ScenarioLimits;
   /** The voters' weights, by id from 1; 1 beyond the list. */
   readonly weights?: readonly number[];
+  /** The voters' groups for a hierarchical quorum, by id from 1; 1 beyond the list. */
+  readonly groups?: readonly number[];
+  /** How long a server's overdue timer waits, and so each slice of a snapshot, in microseconds. Default: 1 to 40. */
+  readonly turn?: Range;
   /** Servers authenticate each other with DIGEST-MD5. */
   readonly quorumSasl?: boolean;
   /** Turns the connection throttle on, with this many tokens. */
@@ -100,7 +107,16 @@ export interface Scenario {
 }
 
 /** Optional fields that only the simulator honours. */
-export const FEATURES = ["probes", "sizes", "limits", "weights", "quorumSasl", "connectionTokens"] as const;
+export const FEATURES = [
+  "probes",
+  "sizes",
+  "limits",
+  "weights",
+  "groups",
+  "turn",
+  "quorumSasl",
+  "connectionTokens",
+] as const;
 
 /** The time after `calmAt` within which clients must finish. Recipes may have to wait for each other many times. */
 export const DONE_WITHIN: Millis = 60_000;

@@ -12,6 +12,7 @@ const FIXED: ReadonlySet<string> = new Set<keyof ServerConfig | keyof EnsembleCo
   "serverId",
   "members",
   "peerType",
+  "slowRequestThreshold",
   "dbAutocreate",
   "emulate353TTLNodes",
 ]);

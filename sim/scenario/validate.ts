@@ -17,13 +17,16 @@ export function* problemsOf(scenario: Scenario): Iterable<string> {
   const servers = serversOf(scenario);
   if (scenario.standalone === true && servers.length > 1) yield 'standalone: expected "voters": 1 and no observers';
   if (scenario.procedure !== undefined) yield* problemsOfProcedure(scenario, scenario.procedure);
-  if (scenario.weights !== undefined && scenario.config.reconfigEnabled === true)
-    yield "weights: cannot be combined with reconfigEnabled";
+  for (const key of ["weights", "groups"] as const)
+    if (scenario[key] !== undefined && scenario.config.reconfigEnabled === true)
+      yield `${key}: cannot be combined with reconfigEnabled`;
+  if (servers.slice(0, scenario.voters).every((_, i) => scenario.weights?.[i] === 0))
+    yield "weights: expected a voter with a weight above 0";
   if (scenario.probes !== undefined && !allowsProbes(scenario))
     yield "probes: cannot be combined with connectionTokens, or with settings that refuse or delay clients";
   if (scenario.phases !== undefined && scenario.standalone === true) yield "phases: a standalone server has none";
   const needsService = [
-    scenario.phases?.find((name) => name !== "quorum"),
+    scenario.phases?.find((name) => name !== "quorum" && name !== "answers"),
     scenario.probes?.[0],
     scenario.trouble,
   ].some((one) => one !== undefined);
@@ -51,19 +54,21 @@ export function* problemsOf(scenario: Scenario): Iterable<string> {
   const last = calmAt + DONE_WITHIN;
   for (const [
     i,
-    { steps, plays, library = false, readOnly = false, chroot, watchBatch, dialect },
+    { steps, plays, library = false, readOnly = false, chroot, watchBatch, fastFailover, dialect },
   ] of clients.entries()) {
     if (steps.length > 0 && plays !== undefined) yield `clients.${i}: expected either steps or a recipe that it plays`;
     if (library && readOnly) yield `clients.${i}: "library" cannot be combined with "readOnly"`;
     if (library && dialect !== undefined) yield `clients.${i}: "library" cannot be combined with "dialect"`;
     if (!library && (chroot ?? watchBatch) !== undefined)
       yield `clients.${i}: "chroot" and "watchBatch" need "library"`;
+    if (!library && fastFailover !== undefined) yield `clients.${i}: "fastFailover" needs "library"`;
     if (readOnly && dialect?.omitsReadOnly === true)
       yield `clients.${i}: "readOnly" cannot be combined with "omitsReadOnly"`;
     for (const [k, step] of steps.entries()) {
       const where = `clients.${i}.steps.${k}`;
       const refusal = library ? whyNotInLibrary(step) : undefined;
       if (refusal !== undefined) yield `${where}: ${refusal}; change the step, or remove "library"`;
+      if (!library && step.op === "removeWatches" && step.oldest === true) yield `${where}: "oldest" needs "library"`;
       if (step.op === "reconnect" && step.to !== undefined) yield* unknownHosts([step.to], where, servers);
       if (step.at > last)
         yield `${where}.at: clients must finish by ${last} ms; use an earlier time or a later "calmAt"`;
@@ -72,7 +77,7 @@ export function* problemsOf(scenario: Scenario): Iterable<string> {
 }
 
 function* problemsOfProcedure(scenario: Scenario, procedure: Procedure): Iterable<string> {
-  const keys = ["standalone", "phases", "trouble", "probes", "weights", "quorumSasl", "observers"] as const;
+  const keys = ["standalone", "phases", "trouble", "probes", "weights", "groups", "quorumSasl", "observers"] as const;
   const other = scenario.clients.length > 0 ? "clients" : keys.find((key) => Boolean(scenario[key]));
   if (other !== undefined) yield `procedure: cannot be combined with "${other}"`;
   const { reconfigEnabled = false, skipAcl = false } = scenario.config;

@@ -42,7 +42,7 @@ export class DensePlanner {
   /** Call it at every point. Returns the fault to inject there, if any. */
   choose({ kind }: FaultPoint, at: Millis): string | undefined {
     const { faults, from, until } = this.#pace;
-    if (this.#faults.length === 0) return undefined;
+    if (this.#faults.length === 0 || from >= until) return undefined;
     const times = (this.#passed.get(kind) ?? 0) + 1;
     this.#passed.set(kind, times);
     if (times === 1) this.coverage[kind] = { ...this.#untried };

@@ -62,8 +62,9 @@ export function* defaultClients({ scenario }: Failure): Iterable<Scenario> {
     if ((chroot ?? watchBatch ?? client.dialect) !== undefined) yield { ...scenario, clients: clients.with(i, plain) };
     for (const fewer of withoutEach(dialect))
       yield { ...scenario, clients: clients.with(i, { ...plain, dialect: fewer }) };
-    const { library, ...raw } = plain;
-    if (library !== undefined) yield { ...scenario, clients: clients.with(i, raw) };
+    const { library, fastFailover: _fastFailover, ...raw } = plain;
+    if (library !== undefined && !client.steps.some((step) => "oldest" in step))
+      yield { ...scenario, clients: clients.with(i, raw) };
     for (const rounder of rounderThan(client.sessionTimeout)) {
       yield { ...scenario, clients: clients.with(i, { ...client, sessionTimeout: rounder }) };
     }

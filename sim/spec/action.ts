@@ -8,6 +8,8 @@ export interface Guard<Args, State> {
   readonly rule: string;
   /** A guarantee breaks without it, which test/sim/spec shows. */
   readonly isNecessary: boolean;
+  /** It counts the members of a quorum, which is all that Q2 states. */
+  readonly countsQuorum?: true;
   readonly holds: (args: Args, state: State) => boolean;
 }
 
@@ -20,6 +22,10 @@ export interface Action<Args, State> {
 /** A guard that the guarantees depend on. */
 export function needs<A, S>(invariant: string, rule: string, holds: (args: A, state: S) => boolean): Guard<A, S> {
   return { invariant, rule, isNecessary: true, holds };
+}
+
+export function needsQuorum<A, S>(rule: string, holds: (args: A, state: S) => boolean): Guard<A, S> {
+  return { ...needs("Q2", rule, holds), countsQuorum: true };
 }
 
 /** A guard for the order of messages or for progress, or one that other guards back up. */

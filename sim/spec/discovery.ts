@@ -1,6 +1,6 @@
 /** Phase 1, discovery: a prospective leader gets a quorum's promise for a new epoch, and selects the initial history. */
-import { expects, needs } from "./action.ts";
-import { configIn, configKnownTo, deciding, isMoreRecent, isQuorum, votesIn, zxidOf } from "./histories.ts";
+import { expects, needs, needsQuorum } from "./action.ts";
+import { configIn, configKnownTo, contains, deciding, isMoreRecent, isQuorum, votesIn, zxidOf } from "./histories.ts";
 import type { Config, LeaderAction, Link, LinkAction, Server, ServerAction, State, Term, Zxid } from "./state.ts";
 
 /** `config` is the newest configuration that the server knows, committed or not. */
@@ -83,12 +83,17 @@ export const ackE: LinkAction<{ currentEpoch: number | undefined; history: Zxid 
       ({ link, history }) => history === undefined || !link.learner.isDamaged),
     needs("Z1", "ACK-E has the learner's currentEpoch",
       ({ link, currentEpoch }) => currentEpoch === undefined || currentEpoch === link.learner.currentEpoch),
+    // An observer without a log may have dropped its tree for a SNAP that failed, and read its disk again.
     needs("Z1", "ACK-E has the learner's last txn",
-      ({ link, history }) => history === undefined || history === link.learner.history),
+      ({ link: { learner, isLogless }, history }, state) =>
+        history === undefined ||
+        history === learner.history ||
+        (isLogless && history >= learner.durable && contains(state, learner.history, history))),
   ],
   effect({ link, currentEpoch, history }, state) {
     const { term } = link;
     [link.reported, link.last] = [history, "ACK-E"];
+    if (link.isLogless && history !== undefined) link.learner.history = history;
     if (currentEpoch === undefined || history === undefined || term.phase !== "discovery") return;
     term.promises.set(link.learner.name, isMoreRecent(state, [currentEpoch, history], [term.currentEpoch, term.base]));
   },
@@ -102,7 +107,7 @@ export const select: LeaderAction<{ restores: boolean }> = {
       ({ term }) => term.epoch > 0 && term.phase === "discovery"),
     needs("Q2", "the leader uses the newest configuration that it has",
       ({ server, term }, state) => term.config.version >= configKnownTo(state, server).version),
-    needs("Q2", "a quorum has promised the epoch",
+    needsQuorum("a quorum has promised the epoch",
       ({ term }, state) => isQuorum(state, term.config, new Set(term.promises.keys()))),
     needs("Q2", "every quorum has a server that has promised, and is not ahead of the leader",
       ({ term }, state) =>

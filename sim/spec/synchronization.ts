@@ -3,7 +3,7 @@
  * SNAP, and then the missing txns as proposals and commits (broadcast.ts).
  */
 import type { Guard } from "./action.ts";
-import { expects, needs } from "./action.ts";
+import { expects, needs, needsQuorum } from "./action.ts";
 import { commonPrefix, contains, isQuorum, truncated, votesIn } from "./histories.ts";
 import type { LeaderAction, Link, LinkAction, State, Zxid } from "./state.ts";
 import { hasSent } from "./state.ts";
@@ -115,7 +115,7 @@ export const establish: LeaderAction = {
   guards: [
     expects("I2", "a leader is established once, after discovery", ({ term }) => term.phase === "synchronization"),
     needs("Q2", "the leader's currentEpoch is durable", ({ server, term }) => server.currentEpoch === term.epoch),
-    needs("Q2", "a quorum has acknowledged NEWLEADER",
+    needsQuorum("a quorum has acknowledged NEWLEADER",
       ({ term }, state) => isQuorum(state, term.config, new Set([term.leader, ...term.acks.keys()]))),
   ],
   effect({ term }, state) {

@@ -1,6 +1,9 @@
 /** Describes the values in a scenario that the run changes or ignores. They were always accepted, so are no errors. */
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
+import { namesRole } from "../faults/roles.ts";
+import { featureSettings } from "../scenario/features.ts";
+import { FAST_NETWORK } from "../world/network/network.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf, serversOf } from "../scenario/scenario.ts";
 import { list } from "../base/text.ts";
@@ -9,7 +12,13 @@ import { list } from "../base/text.ts";
 const COMMITTED_TXNS_MIN = DEFAULT_SERVER_CONFIG.commitLogCount;
 
 export function formatIneffective(scenario: Scenario): string[] {
-  return [...changedTimeouts(scenario), ...ignoredSettings(scenario), ...ignoredTtls(scenario)];
+  return [
+    ...changedTimeouts(scenario),
+    ...ignoredSettings(scenario),
+    ...ignoredTtls(scenario),
+    ...idleFaults(scenario),
+    ...unwaivedLoss(scenario),
+  ];
 }
 
 function changedTimeouts(scenario: Scenario): string[] {
@@ -26,23 +35,42 @@ function changedTimeouts(scenario: Scenario): string[] {
 }
 
 export function* ignoredSettings(scenario: Scenario): Iterable<string> {
-  const { config, sizes, clocks, weights = [], voters } = scenario;
+  const { config, sizes, limits, network, clocks, voters } = scenario;
   if (config.commitLogCount !== undefined) {
-    if (sizes !== undefined) yield "config.commitLogCount is ignored: sizes.txns replaces it.";
+    if (limits?.committedTxns !== undefined)
+      yield "config.commitLogCount is ignored: limits.committedTxns replaces it.";
+    else if (sizes !== undefined) yield "config.commitLogCount is ignored: sizes.txns replaces it.";
     else if (config.commitLogCount < COMMITTED_TXNS_MIN)
       yield `config.commitLogCount is raised to ${COMMITTED_TXNS_MIN}; sizes.txns can be lower.`;
   }
+  const { window } = featureSettings(scenario, []).network;
+  if (network.window !== window && network.window !== FAST_NETWORK.window)
+    yield `network.window is ${window}, not ${network.window}: it follows sizes.bytes and the limits of send queues.`;
   const servers = serversOf(scenario).length;
   if (clocks.length > servers)
     yield `Entries of clocks after the first ${servers} are ignored: there is one per server.`;
-  if (weights.length > voters)
-    yield `Entries of weights after the first ${voters} are ignored: there is one per voter.`;
+  for (const key of ["weights", "groups"] as const)
+    if ((scenario[key]?.length ?? 0) > voters)
+      yield `Entries of ${key} after the first ${voters} are ignored: there is one per voter.`;
   if (scenario.standalone !== true) return;
   const ignored = [
     ...(Object.keys(scenario.ensemble).length > 0 ? ["ensemble"] : []),
-    ...(["trouble", "weights", "quorumSasl"] as const).filter((key) => Boolean(scenario[key])),
+    ...(["trouble", "weights", "groups", "quorumSasl"] as const).filter((key) => Boolean(scenario[key])),
   ];
   if (ignored.length > 0) yield `A standalone server ignores ${list(ignored)}.`;
+}
+
+function unwaivedLoss({ ensemble, procedure, standalone }: Scenario): string[] {
+  if (ensemble.recoverFromBestCopy !== true || procedure !== undefined || standalone === true) return [];
+  return ['ensemble.recoverFromBestCopy violates R1 when it takes effect; only a "procedure" may accept a loss.'];
+}
+
+function idleFaults({ faults }: Scenario): string[] {
+  return faults.flatMap(({ fault }, i) =>
+    "from" in fault && fault.from === fault.to && !namesRole(fault)
+      ? [`faults.${i} has no effect: "from" and "to" are both ${fault.from}.`]
+      : [],
+  );
 }
 
 function ignoredTtls({ clients }: Scenario): string[] {

@@ -65,6 +65,8 @@ export interface Ending {
   readonly conformance?: readonly ProbeStart[];
   /** The run ended early without a violation, because too many servers were damaged. */
   readonly stalled?: boolean;
+  /** See {@link Report.uncheckedSteps}. */
+  readonly uncheckedSteps?: readonly string[];
   /** The number of faults for the heading. Default: those of the scenario. */
   readonly struck?: number;
   /** Picks, from all txns, more that are always listed. */
@@ -108,6 +110,7 @@ export function buildTimeline(
       subjects === undefined
         ? [
             ...formatPassed(end, budget, stalled),
+            ...(ending.uncheckedSteps ?? []).map((part) => `Not checked against the specification: ${part}.`),
             ...formatProbes(scenario, conformance),
             ...formatMissed(missed),
             ...formatUnsent(steps, log),

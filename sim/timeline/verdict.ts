@@ -6,6 +6,7 @@ import { formatZxid } from "../base/names.ts";
 import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import { invariantOf, labelOf } from "../checkers/invariants.ts";
+import { copyIn } from "../checkers/recovery-check/copy-in.ts";
 import type { Violation } from "../run/report.ts";
 import type { EventLog, RunEvent } from "./event-log.ts";
 import type { Call } from "../workload/history.ts";
@@ -81,6 +82,9 @@ export function formatVerdict(
     holds === undefined
       ? [sentence(`${invariant}: ${what}`, [invariant])]
       : [`${labelOf(invariant)} is violated: ${sentence(what)}`, `Invariant: ${holds}`];
+  const copy = copyIn(what);
+  if (copy !== undefined)
+    lines.push(`The run has no such crash: recovery was tried on a crashed copy of ${copy.host}'s disk.`);
   for (const operation of subjects.operations.slice(0, TXNS_MAX)) {
     const holders = servers.filter((server) => truth.holds(server, operation.zxid));
     const disks = holders.length === 0 ? "It is not durable on any server." : `It is now durable on ${list(holders)}.`;

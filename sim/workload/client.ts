@@ -175,8 +175,10 @@ export class SimClient implements ScenarioClient {
   onDeadline(cx: Context): void {
     if (this.#conn === undefined) return this.#connect(cx);
     const waits = !this.#ready || this.#sent.length > 0 || this.#sentAt > this.#receivedAt;
-    if (waits && cx.now - this.#receivedAt > this.#readTimeout) return this.#disconnect(cx);
-    this.#runDueSteps(cx);
+    const silence = cx.now - this.#receivedAt;
+    if (!waits || silence <= this.#readTimeout) return this.#runDueSteps(cx);
+    if (this.#connection !== undefined) this.#options.history.timedOut(this.#connection, silence);
+    this.#disconnect(cx);
   }
 
   /** Two thirds of the session timeout, as in Java's client. */

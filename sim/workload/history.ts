@@ -4,6 +4,7 @@ import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import { Code, codeName } from "../../core/protocol/codes.ts";
 import type { Micros } from "../base/time.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { CallerLog } from "./library/caller-log.ts";
 import type { Request } from "./steps.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
@@ -73,6 +74,12 @@ export interface Visit {
   readonly at: Micros;
 }
 
+/** A client has left a connection on which nothing arrived from `from` to `to`, although it waited for a reply. */
+export interface Timeout extends Pick<Connection, "client" | "server"> {
+  readonly from: Micros;
+  readonly to: Micros;
+}
+
 export interface InSession {
   readonly client: string;
   readonly session: bigint;
@@ -113,6 +120,7 @@ export class ClientHistory {
   readonly connections: Connection[] = [];
   readonly visits: Visit[] = [];
   readonly keepAlives: KeepAlive[] = [];
+  readonly timeouts: Timeout[] = [];
   readonly modes: Set<ClientMode> = new Set();
   /** One log for each session of a client that uses the client library. */
   readonly callers: CallerLog[] = [];
@@ -147,6 +155,10 @@ export class ClientHistory {
 
   visited(client: string, server: string): void {
     this.visits.push({ client, server, at: this.#now() });
+  }
+
+  timedOut({ client, server }: Connection, after: Millis): void {
+    this.timeouts.push({ client, server, from: this.#now() - after * MICROS_PER_MILLI, to: this.#now() });
   }
 
   /** The client sets `answered` when the server accepts the packet. */

@@ -73,6 +73,8 @@ export type Request =
       readonly op: "removeWatches" | "checkWatches";
       readonly path: string;
       readonly type: (typeof WATCHER_TYPES)[number];
+      /** With the client library: removes only the oldest of the listeners. */
+      readonly oldest?: boolean;
     }
   | { readonly op: "reconfig"; readonly joining?: string; readonly leaving?: string }
   | { readonly op: "whoAmI" }
@@ -195,7 +197,7 @@ const STEPS = {
   getEphemerals: { path },
   sync: { path },
   addWatch: { path, recursive: v.exactOptional(flag) },
-  removeWatches: { path, type: oneOf(WATCHER_TYPES) },
+  removeWatches: { path, type: oneOf(WATCHER_TYPES), oldest: v.exactOptional(flag) },
   checkWatches: { path, type: oneOf(WATCHER_TYPES) },
   reconfig: { joining: v.exactOptional(text), leaving: v.exactOptional(text) },
   whoAmI: {},
@@ -292,7 +294,7 @@ export function formatAct(act: Act | MultiStep): string {
     case "addWatch":
       return `watches ${act.path} ${act.recursive === true ? "and all below it" : "persistently"}`;
     case "removeWatches":
-      return `removes its watches on ${act.path} (${act.type})`;
+      return `removes its ${act.oldest === true ? "oldest listener" : "watches"} on ${act.path} (${act.type})`;
     case "checkWatches":
       return `checks its watches on ${act.path} (${act.type})`;
     case "reconfig":

@@ -77,6 +77,15 @@ export class ClientWatches {
     if (type === EventType.nodeChildrenChanged || type === EventType.nodeDeleted) this.#forget(["child"], path);
   }
 
+  onRearmed({ data, exist, child, persistent, recursive }: Rearmed): void {
+    const lists = { data, exists: exist, child, persistent, "persistent recursive": recursive };
+    for (const kind of REMOVES.any) for (const path of lists[kind]) this.#paths[kind].add(path);
+  }
+
+  has(kind: Watch["kind"], path: string): boolean {
+    return this.#paths[kind].has(path);
+  }
+
   toRearm(seen: number): Rearmed | undefined {
     if (Object.values(this.#paths).every((paths) => paths.size === 0)) return undefined;
     const of = (kind: Watch["kind"]): string[] => [...this.#paths[kind]];

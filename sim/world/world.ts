@@ -20,6 +20,7 @@ import { Trace } from "./kernel/trace.ts";
 import type { Traced } from "./kernel/trace.ts";
 import { invariant } from "../../core/invariant.ts";
 import { withTripwires } from "./kernel/tripwires.ts";
+import { warnOfUnknownOptions } from "../../core/base/warnings.ts";
 
 export interface WorldOptions {
   /** Any safe integer. There is no unseeded mode. */
@@ -119,6 +120,15 @@ export class World implements Subject {
 
   /** Adds a host; call its `start` to boot it. Throws if the name is taken. */
   addHost(options: HostOptions): SimHost {
+    warnOfUnknownOptions("addHost", options, {
+      name: true,
+      boot: true,
+      listens: true,
+      clock: true,
+      disk: true,
+      oneVolume: true,
+      turn: true,
+    });
     const { name } = options;
     invariant(!this.#hosts.has(name), "a host's name is its own");
     const prng = this.#prng.fork(`host ${name}`);
@@ -166,6 +176,7 @@ export class World implements Subject {
 
   /** Runs events until a limit is reached, and returns which; `quiet` if no events are left. */
   run(limits: RunLimits = {}): "quiet" | "time" | "events" | "when" {
+    warnOfUnknownOptions("A simulator's run", limits, { until: true, events: true, when: true });
     const { when } = limits;
     const until = (limits.until ?? Infinity) * MICROS_PER_MILLI;
     let left = limits.events ?? Infinity;

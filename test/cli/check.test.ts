@@ -105,6 +105,6 @@ test("check --to: a violation survives the conversion to the other format", () =
 test("check: exits quietly when the reader closes the pipe", () => {
   writeFileSync(path.join(place, "history"), RIGHT);
   const command = `"${process.execPath}" "${COMMAND}" check history --to json; echo "exit code $?" >&2`;
-  const { stderr } = spawnSync(`{ ${command}; } | true`, { cwd: place, encoding: "utf8", shell: true });
+  const { stderr } = spawnSync(`{ ${command}; } | true`, { cwd: place, encoding: "utf8", shell: "sh" });
   expect(stderr).toBe("exit code 0\n");
 });

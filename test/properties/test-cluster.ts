@@ -44,6 +44,8 @@ export class TestCluster {
   readonly violations: string[] = [];
   /** The servers' log lines, as `host: message`. */
   readonly logLines: string[] = [];
+  /** The fields of those lines. */
+  readonly logFields: [host: string, fields: Readonly<Record<string, unknown>>][] = [];
   #clients = 0;
 
   constructor(options: TestClusterOptions = {}) {
@@ -68,6 +70,7 @@ export class TestCluster {
       listeners: [
         this.checkers.listener,
         { fact() {}, log: (host, _, text) => void this.logLines.push(`${host}: ${text}`) },
+        { fact() {}, log: (host, _level, _text, fields = {}) => void this.logFields.push([host, fields]) },
       ],
       boot: (config, bootSeed) => new Peer(config, bootSeed, { mutants }),
     });

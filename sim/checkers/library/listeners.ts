@@ -84,9 +84,14 @@ function checkListener(
   let hasGap = false;
   /** A change that the caller may not read uses up a one-shot watch without an event. */
   let mustHold = true;
+  /** Since the last result, the watches were set again. Another watch's packet may then come first, and bring the event. */
+  let isResuming = false;
   for (const one of observations) {
-    if (one.kind === "disconnected") hasGap ||= listener.kind === "exists";
-    else if (one.kind === "result") {
+    if (one.kind === "disconnected") {
+      isResuming = true;
+      hasGap ||= listener.kind === "exists";
+    } else if (one.kind === "result") {
+      isResuming = false;
       let due = undelivered.filter(({ zxid }) => zxid <= one.zxid);
       undelivered = undelivered.slice(due.length);
       // As in Java, an exists watch misses a node that is created and deleted in a gap. A persistent watch misses all.
@@ -101,9 +106,11 @@ function checkListener(
     else if (one.kind === "gap") hasGap = true;
     else if (one.kind !== "event") return;
     else {
-      const at = undelivered.findIndex(
-        ({ zxid, type, path }) => zxid === one.zxid && type === one.type && path === one.path,
-      );
+      const isSame = ({ zxid, type, path }: Change): boolean =>
+        zxid === one.zxid && type === one.type && path === one.path;
+      // A multi can cause the same event twice, under different ACLs.
+      const visible = undelivered.findIndex((change) => isSame(change) && isVisible(change));
+      const at = visible >= 0 ? visible : undelivered.findIndex(isSame);
       // An event without a zxid gets its type from the node's current state, which may be several changes later. A
       // watch whose event an ACL suppressed is still set again, and its late event also reaches the path's other
       // listeners.
@@ -119,7 +126,8 @@ function checkListener(
       if (one.zxid === undefined && isPersistent(listener)) continue;
       const skipped = undelivered.filter(({ zxid }) => zxid < (one.zxid ?? 0));
       const mayMiss = hasGap || !mustHold || (!isPersistent(listener) && !skipped.every(isVisible));
-      const missed = mayMiss ? undefined : skipped.find(isVisible);
+      const isCovered = ({ type }: Change): boolean => isResuming && !isPersistent(listener) && type === one.type;
+      const missed = mayMiss ? undefined : skipped.find((change) => isVisible(change) && !isCovered(change));
       if (missed !== undefined)
         return report("K2", `did not get ${formatEvent(missed)} before ${formatEvent(one)}`, one.at);
       if (!isPersistent(listener)) return;

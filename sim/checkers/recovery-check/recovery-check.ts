@@ -13,21 +13,25 @@ import type { Ensemble } from "../../ensemble/ensemble.ts";
 import type { FactListener } from "../../faults/simulator.ts";
 import type { DiskRequest } from "../../world/disk/disk.ts";
 import type { FactName } from "../../world/host/facts.ts";
+import { Prng } from "../../../core/base/prng.ts";
 import type { ServerConfig } from "../../../core/config.ts";
 import type { DiskTruth } from "../disk-truth.ts";
 import type { Activity, Crash } from "./sampling.ts";
 import { formatCrash, Sampling } from "./sampling.ts";
-import type { Trial } from "./trial.ts";
+import type { Original, Trial } from "./trial.ts";
 import { tryRecovery } from "./trial.ts";
 import { SYNC_CODES } from "../../world/host/facts.ts";
 
 export const RECOVERY_PREMISE = "recovery of copies";
 
 export interface Subject<Server> {
+  readonly isStandalone: boolean;
   boot(config: ServerConfig): Server;
   /** Whether the running server waits for a repair or receives one. Undefined while it does not know yet. */
   isInRepair(host: string): boolean | undefined;
   isReplacingHistory(host: string): boolean;
+  /** The first node in which the tree of a recovered copy differs from the model, as a clause. */
+  wrongNode(server: Server): string | undefined;
   /** `least`: after the loss of a file, the txns up to this one are all that the server has to find. */
   check(host: string, server: Server, did: string, least: number | undefined): void;
 }
@@ -93,19 +97,34 @@ export class RecoveryCheck<Server extends Actor> implements FactListener {
     if (sample === undefined) return;
     const mayLoseFile = activity === "running" && !status.hadDiskError;
     const crash: Crash = mayLoseFile ? sample.crash : { ...sample.crash, losesFile: false };
-    const trial = tryRecovery(
-      {
-        disk: ensemble.host(host).disk,
-        oneVolume: ensemble.oneVolume,
-        // After a power loss, damage to the last txn cannot be told from a torn write.
-        boot: (disk, lostPower) => this.#subject.boot(ensemble.configOf(host, disk, lostPower && !status.isInRepair)),
-      },
-      crash,
-      sample.prng,
-    );
+    const trial = this.#try(host, crash, sample.prng);
     this.premises++;
+    // `copyIn` reads this.
     const when = `${formatCrash(crash, trial.lostFile)} right after the ${request.verb} of ${request.name}`;
-    this.#judge(host, status, crash, trial, when);
+    this.#judge(host, status, trial, when);
+  }
+
+  /**
+   * A clause to append to the digest mismatch of a server that is recovering, with the first wrong node. Its own tree
+   * cannot be read yet, so that of a copy is.
+   */
+  readonly explainDigest = (host: string): string => {
+    const { server, zxid } = this.#try(host, { power: undefined }, new Prng(0));
+    const node = zxid < 0 ? undefined : this.#subject.wrongNode(server);
+    return node === undefined ? "" : `: on ${host}, ${node}`;
+  };
+
+  #try(host: string, crash: Crash, prng: Prng): Trial<Server> {
+    const ensemble = this.#ensemble();
+    const { isInRepair } = this.#servers.of(host);
+    const original: Original<Server> = {
+      disk: ensemble.host(host).disk,
+      oneVolume: ensemble.oneVolume,
+      isStandalone: this.#subject.isStandalone,
+      // After a power loss, damage to the last txn cannot be told from a torn write.
+      boot: (disk, lostPower) => this.#subject.boot(ensemble.configOf(host, disk, lostPower && !isInRepair)),
+    };
+    return tryRecovery(original, crash, prng);
   }
 
   #activityOf(host: string, { hasRecovered, isInRepair }: Status): Activity {
@@ -115,21 +134,29 @@ export class RecoveryCheck<Server extends Actor> implements FactListener {
     return hasRecovered ? "running" : runs === 1 ? "first start" : "start";
   }
 
-  #judge(host: string, status: Status, crash: Crash, trial: Trial<Server>, when: string): void {
-    const { zxid, before = zxid, complaint, lostFile } = trial;
+  #judge(host: string, status: Status, trial: Trial<Server>, when: string): void {
+    const { zxid, before = zxid, lostFile } = trial;
+    // The specification lets a server restart without a history, so one that does so silently would pass.
+    const isSilentLoss = zxid < 0 && status.reported > 0;
+    const complaint =
+      trial.complaint ??
+      (isSilentLoss ? `it finds no history, although it had txns up to ${formatZxid(status.reported)}` : undefined);
     const would = `${host} would, after ${when},`;
     if (trial.hasThrown) return this.#report("L2", `${would} end with: ${complaint}`);
     if (trial.isStuck) return this.#report("L2", `${would} never finish its recovery`);
     if (trial.hasExited || (zxid < 0 && complaint !== undefined)) {
-      // A later write may have survived without an earlier one, which looks like damage. Nothing durable is missing then.
-      const mayBeTorn = status.mayBeTorn || crash.power === "sectors" || crash.power === "mixed";
+      // A torn write can look like damage. Nothing durable is missing then.
+      const mayBeTorn = status.mayBeTorn || trial.looksDamaged;
       const isRight =
         status.isInRepair || lostFile !== undefined || (mayBeTorn && !complaint?.startsWith(HISTORY_ENDS_EARLY));
       return isRight
         ? undefined
         : this.#report(trial.hasExited ? "L2" : "R2", `${would} refuse its files: ${complaint}`);
     }
-    if (complaint !== undefined && lostFile === undefined) return this.#report("L4", `${would} report "${complaint}"`);
+    if (complaint !== undefined && lostFile === undefined) {
+      const node = complaint.includes("digest") ? this.#subject.wrongNode(trial.server) : undefined;
+      return this.#report("L4", `${would} report "${complaint}"${node === undefined ? "" : `: ${node}`}`);
+    }
     if (zxid < before)
       return this.#report("D4", `${would} recover ${formatZxid(before)} first, and then only ${formatZxid(zxid)}`);
     this.#subject.check(

@@ -69,7 +69,8 @@ export class Sampling {
       const prng = this.#prng.fork(key);
       const changesHistory =
         /\/(log|snapshot)(\.gz|\.snappy)?$/.test(file) && (verb === "remove" || verb === "truncate");
-      const isSelected = prng.chance(1, ONE_IN[changesHistory ? "rare" : activity]);
+      const publishesSnapshot = activity === "running" && verb === "rename" && file.includes("/snapshot");
+      const isSelected = prng.chance(1, ONE_IN[changesHistory || publishesSnapshot ? "rare" : activity]);
       this.#kinds.set(key, (kind = { crash: isSelected ? pick(prng, CRASHES) : undefined, prng, count: 0 }));
     }
     const { crash, prng } = kind;

@@ -16,12 +16,14 @@ export function memberRecovery(
   report: ReportViolation,
 ): Subject<Peer> {
   return {
+    isStandalone: false,
     boot: (config) => new Peer(config, 0, mutants && { mutants }),
     isInRepair(host) {
       const peer = zab.setup.peerOf(host)!;
       return peer.database && peer.repair.isNeeded;
     },
     isReplacingHistory: (host) => zab.installing.has(host),
+    wrongNode: (peer) => states.wrongNode(peer.database!.tree),
     check(host, peer, did, least) {
       servers.checkRestart(host, peer, did, least, report);
       // A snapshot may be ahead of the log, until a leader has sent the rest.
@@ -37,9 +39,11 @@ export function standaloneRecovery(
   report: ReportViolation,
 ): Subject<StandaloneServer> {
   return {
+    isStandalone: true,
     boot: (config) => new StandaloneServer({ ...config, ensemble: undefined }, 0, mutants && { mutants }),
     isInRepair: () => false,
     isReplacingHistory: () => false,
+    wrongNode: (server) => log.wrongNode(server.state!.tree),
     check: (_host, server, did, least) => log.checkCopy(server.state!, did, least, report),
   };
 }

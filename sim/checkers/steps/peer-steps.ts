@@ -33,6 +33,9 @@ export class PeerSteps {
   /** By the leader's end, from the learner's first packet on. */
   readonly #links = new WeakMap<TappedEnd, Link>();
 
+  /** The latest round in which each process has voted. */
+  readonly #rounds = new WeakMap<object, number>();
+
   constructor(steps: ZabSteps) {
     this.#steps = steps;
   }
@@ -69,8 +72,11 @@ export class PeerSteps {
       ]);
     if (zxid < 0) return;
     const args = { server, candidate, round, currentEpoch: peerEpoch, history: steps.historyOf(zxid) };
-    // The last vote of an election may leave when its server already has a role.
-    if (!steps.looking.has(server.name)) return vote.effect!(args, steps.state);
+    const peer = steps.setup.peerOf(server.name)!;
+    const latest = this.#rounds.get(peer) ?? 0;
+    this.#rounds.set(peer, Math.max(latest, round));
+    // The last vote of an election may leave when its server already has a role, or has begun a later round.
+    if (!steps.looking.has(server.name) || round < latest) return vote.effect!(args, steps.state);
     const did = `votes for ${candidate} with currentEpoch ${peerEpoch} and ${formatZxid(zxid)}`;
     steps.take(server.name, vote, args, () => [did, formatServer(server)]);
   }

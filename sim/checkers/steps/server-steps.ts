@@ -1,6 +1,7 @@
 /** Takes the specification's action for each transition (`fact`, `log`) and each durable write (`did`) of a server. */
 import type { DiskOutcome } from "../../../core/actor.ts";
 import { LOSS_ACCEPTED } from "../../../core/server/accepted-loss.ts";
+import { EPOCH_NOT_WRITTEN } from "../../../core/storage/epochs.ts";
 import { RESTORE_STORED } from "../../../core/storage/restore-files.ts";
 import { formatZxid, nameOf } from "../../base/names.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
@@ -18,6 +19,7 @@ import { ROLE_CODES, SYNC_CODES } from "../../world/host/facts.ts";
 import type { ZabSteps } from "./zab-steps.ts";
 import { formatLink, formatServer } from "./zab-steps.ts";
 import type { Peer } from "../../../core/server/peer.ts";
+import type { ReportStep } from "./steps.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import { Steps } from "./steps.ts";
 
@@ -44,7 +46,9 @@ export class ServerSteps implements FactListener {
   /** The last currentEpoch that each server has put in place. It is checked then, since it may be durable at once. */
   readonly #adopting = new Map<string, number>();
   /** The violation of such a write waits until the write has ended, so that a timeline shows it. */
-  readonly #held = new Map<string, Parameters<ReportViolation>>();
+  readonly #held = new Map<string, Parameters<ReportStep>>();
+  /** The epoch files of each server that it has not replaced since a write failed. See {@link #onWriteFailed}. */
+  readonly #uncertain = new Map<string, Set<string>>();
 
   constructor(steps: ZabSteps) {
     this.#steps = steps;
@@ -90,8 +94,9 @@ export class ServerSteps implements FactListener {
       const [candidate, round] = [nameOf(Number(fields["leader"])), Number(fields["round"])];
       steps.take(host, elect, { server, candidate, round }, () => [`elects ${candidate} in round ${round}`]);
     } else if (message === RESTORE_STORED) steps.select(server.term!, epochOf(Number(fields["zxid"])), true);
+    else if (message === EPOCH_NOT_WRITTEN) this.#onWriteFailed(server);
     // Zab ends where a loss of committed txns is accepted.
-    else if (message === LOSS_ACCEPTED) steps.isOff = true;
+    else if (message === LOSS_ACCEPTED) steps.stopAfter(`${host} accepted a loss of data`);
   }
 
   did(host: string, { verb, name, otherName }: DiskRequest, outcome: DiskOutcome): void {
@@ -99,20 +104,20 @@ export class ServerSteps implements FactListener {
     const server = this.#steps.server(host);
     if (verb === "rename" && otherName.endsWith("/currentEpoch")) this.#onAdopting(server);
     const { disks } = this.#steps.setup;
-    if (verb === "syncDirectory")
-      this.#onEpochs(
-        this.#steps,
-        server,
-        disks.epochOf(host, "acceptedEpoch"),
-        disks.epochOf(host, "currentEpoch"),
-        "writes",
-      );
+    const uncertain = this.#uncertain.get(host);
+    if (verb === "rename") uncertain?.delete(otherName.slice(otherName.lastIndexOf("/") + 1));
+    if (verb === "syncDirectory") {
+      const epochIn = (file: "acceptedEpoch" | "currentEpoch"): number =>
+        uncertain?.has(file) === true ? server[file] : disks.epochOf(host, file);
+      this.#onEpochs(this.#steps, server, epochIn("acceptedEpoch"), epochIn("currentEpoch"), "writes");
+    }
     if (verb === "syncDirectory" || (verb === "sync" && name.includes("/log."))) this.#persist(server);
   }
 
   ended(host: string): void {
     this.#reportHeld(host);
     this.#running.delete(host);
+    this.#uncertain.delete(host);
     this.#serving.delete(host);
   }
 
@@ -128,7 +133,8 @@ export class ServerSteps implements FactListener {
     );
     if (steps.installing.has(host) && steps.hasInstalled(server, history))
       install.effect!({ link: { ...server.link!, learner: server }, isDurable: true }, steps.state);
-    if (!steps.isOff) this.#restart(new Steps(steps.state, report), server, copy, did);
+    if (!steps.isOff)
+      this.#restart(new Steps(steps.state, (invariant, what) => report(invariant, what)), server, copy, did);
   }
 
   #reportHeld(host: string): void {
@@ -177,6 +183,14 @@ export class ServerSteps implements FactListener {
     const isChecked = currentEpoch > server.currentEpoch && currentEpoch === this.#adopting.get(name);
     if (isChecked) writeCurrentEpoch.effect!(args, steps.state);
     else steps.take(name, writeCurrentEpoch, args, () => [`${did} currentEpoch ${currentEpoch}`, formatServer(server)]);
+  }
+
+  /** A failed write may reach the disk anyway. No peer has heard of it, so it is a step only if a restart finds it. */
+  #onWriteFailed(server: Server): void {
+    const { accepted, current } = this.#steps.setup.peerOf(server.name)!.epochs;
+    server.acceptedEpoch = Math.min(server.acceptedEpoch, accepted);
+    server.currentEpoch = Math.min(server.currentEpoch, current);
+    this.#uncertain.set(server.name, new Set(["acceptedEpoch", "currentEpoch"]));
   }
 
   #onAdopting(server: Server): void {

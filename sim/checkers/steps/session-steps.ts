@@ -10,7 +10,6 @@ import { RESTORE_STORED } from "../../../core/storage/restore-files.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../../core/tree/node-table.ts";
 import { formatSession, formatZxid } from "../../base/names.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Micros } from "../../base/time.ts";
 import type { FactListener } from "../../faults/simulator.ts";
 import { epochOf } from "../../spec/histories.ts";
@@ -19,6 +18,7 @@ import { grant, refuse, rewatch } from "../../spec/sessions.ts";
 import { ClientDecoder } from "../../wire/client-decoder.ts";
 import type { FactName } from "../../world/host/facts.ts";
 import { ROLE_CODES } from "../../world/host/facts.ts";
+import type { ReportStep } from "./steps.ts";
 import { Steps } from "./steps.ts";
 
 /** The events that each kind of watch can get. */
@@ -49,7 +49,7 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
   /** A restore brings back the sessions of its backup, so all that is known of earlier epochs is forgotten. */
   #restoredIn = 0;
 
-  constructor(setup: SessionSetup, report: ReportViolation) {
+  constructor(setup: SessionSetup, report: ReportStep) {
     super(new Map(), report);
     this.#setup = setup;
   }

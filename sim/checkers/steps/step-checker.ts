@@ -1,5 +1,5 @@
 /** Checks that each message, durable write and transition of a server is an enabled action of the specification. */
-import type { ReportViolation } from "../../base/report-violation.ts";
+import type { ReportStep } from "./steps.ts";
 import type { Micros } from "../../base/time.ts";
 import type { FactListener } from "../../faults/simulator.ts";
 import type { Tappable, TappedEnd } from "../../wire/tap.ts";
@@ -27,11 +27,12 @@ export class StepChecker {
   readonly zab: ZabSteps;
   readonly servers: ServerSteps;
   readonly #sessions: SessionSteps;
+  #hasTwin = false;
 
-  constructor(setup: ZabSetup, now: () => Micros, report: ReportViolation) {
+  constructor(setup: ZabSetup, now: () => Micros, report: ReportStep) {
     // Ids in messages no longer identify servers once one runs with another's id. The rules about quorums still hold.
-    let hasTwin = false;
-    const reportUnlessTwin: ReportViolation = (id, what) => (hasTwin && id === "Z1" ? undefined : report(id, what));
+    const reportUnlessTwin: ReportStep = (id, ...rest) =>
+      this.#hasTwin && id === "Z1" ? undefined : report(id, ...rest);
     this.zab = new ZabSteps(setup, reportUnlessTwin);
     this.servers = new ServerSteps(this.zab);
     const serverOf = (host: string) => {
@@ -39,12 +40,22 @@ export class StepChecker {
       return peer?.database && { tree: peer.database.tree, config: peer.config };
     };
     this.#sessions = new SessionSteps({ now, isStandalone: false, serverOf }, reportUnlessTwin);
-    const twins: FactListener = { hears: [], fact() {}, struck: ({ kind }) => void (hasTwin ||= kind === "twin") };
+    const twins: FactListener = {
+      hears: [],
+      fact() {},
+      struck: ({ kind }) => void (this.#hasTwin ||= kind === "twin"),
+    };
     this.listeners = [this.servers, this.#sessions, twins];
   }
 
   get premises(): number {
     return this.zab.premises + this.#sessions.premises;
+  }
+
+  /** The parts of the run that were not checked, because the specification does not describe them. */
+  get unchecked(): string[] {
+    const twin = this.#hasTwin ? "the guards of Z1, once a server ran with another's id" : undefined;
+    return [twin, this.zab.unchecked].filter((part) => part !== undefined);
   }
 
   /** Call it before the servers start. */
@@ -53,7 +64,7 @@ export class StepChecker {
   }
 
   /** For an ensemble without SASL between its servers, which have not started. `disks` must be listening already. */
-  static attach(ensemble: Ensemble, disks: DiskTruth, report: ReportViolation): void {
+  static attach(ensemble: Ensemble, disks: DiskTruth, report: ReportStep): void {
     const { names, voters, world } = ensemble;
     const peerOf = (host: string): Peer | undefined => ensemble.host(host).actor as Peer | undefined;
     const firstCounter = ensemble.configOf(names[0]!, world.host(names[0]!).disk).ensemble!.initialCounter;

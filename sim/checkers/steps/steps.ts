@@ -1,9 +1,10 @@
 /** Takes actions of the specification (sim/spec) on behalf of servers, and reports each guard that does not hold. */
 import type { Action } from "../../spec/action.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
 
 /** What a server did, as a clause that follows its name, and the variables that help to understand the violation. */
 export type Describe = () => readonly [did: string, variables?: string | undefined];
+
+export type ReportStep = (invariant: string, what: string, countsQuorum?: boolean) => void;
 
 /** Violations of these concern one server's disk. After any other, the specification's state has no meaning. */
 const SURVIVED: ReadonlySet<string> = new Set(["D2", "D3", "D4", "Z1"]);
@@ -13,10 +14,12 @@ export class Steps<State> {
   /** How many steps were checked. */
   premises = 0;
   isOff = false;
-  readonly #report: ReportViolation;
-  #captured: Parameters<ReportViolation>[] | undefined;
+  /** Which steps of the run were not checked, for its verdict. */
+  unchecked: string | undefined;
+  readonly #report: ReportStep;
+  #captured: Parameters<ReportStep>[] | undefined;
 
-  constructor(state: State, report: ReportViolation) {
+  constructor(state: State, report: ReportStep) {
     this.state = state;
     this.#report = report;
   }
@@ -30,27 +33,33 @@ export class Steps<State> {
   check<Args>(host: string, action: Action<Args, State>, args: NoInfer<Args>, describe: Describe): void {
     if (this.isOff) return;
     this.premises++;
-    for (const { invariant, rule, holds } of action.guards) {
+    for (const { invariant, rule, holds, countsQuorum } of action.guards) {
       if (holds(args, this.state)) continue;
       const [did, variables] = describe();
       const context = variables === undefined ? "" : ` (${variables})`;
-      this.fail(invariant, `${host} ${did}${context}, but the action ${action.name} requires: ${rule}`);
+      this.fail(invariant, `${host} ${did}${context}, but the action ${action.name} requires: ${rule}`, countsQuorum);
       // Later guards assume the earlier ones.
       if (invariant !== "Z1") return;
     }
   }
 
   /** Returns the violation instead of reporting it. */
-  firstViolationOf(takeSteps: () => void): Parameters<ReportViolation> | undefined {
+  firstViolationOf(takeSteps: () => void): Parameters<ReportStep> | undefined {
     const captured = (this.#captured = []);
     takeSteps();
     this.#captured = undefined;
     return captured[0];
   }
 
-  fail(invariant: string, what: string): void {
-    if (this.#captured !== undefined) return void this.#captured.push([invariant, what]);
-    this.#report(invariant, what);
-    this.isOff ||= !SURVIVED.has(invariant);
+  fail(invariant: string, what: string, countsQuorum = false): void {
+    if (this.#captured !== undefined) return void this.#captured.push([invariant, what, countsQuorum]);
+    this.#report(invariant, what, countsQuorum);
+    if (!SURVIVED.has(invariant)) this.stopAfter(`a waived violation of ${invariant}`);
+  }
+
+  /** The specification does not describe what follows `event`. */
+  stopAfter(event: string): void {
+    if (!this.isOff) this.unchecked = `the steps after ${event}`;
+    this.isOff = true;
   }
 }

@@ -3,7 +3,6 @@ import { counterOf } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import type { Peer } from "../../../core/server/peer.ts";
 import { formatZxid } from "../../base/names.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Electorate } from "../../ensemble/electorate.ts";
 import { chooseEpoch, select } from "../../spec/discovery.ts";
 import { epochOf, truncated } from "../../spec/histories.ts";
@@ -11,6 +10,7 @@ import type { Config, Link, Server, State, Term } from "../../spec/state.ts";
 import { hasSent, initialState } from "../../spec/state.ts";
 import { install } from "../../spec/synchronization.ts";
 import type { DiskTruth } from "../disk-truth.ts";
+import type { ReportStep } from "./steps.ts";
 import { Steps } from "./steps.ts";
 
 export interface ZabSetup {
@@ -32,7 +32,7 @@ export class ZabSteps extends Steps<State> {
   /** Each server's term before its present one. Its last packets leave after the next term has begun. */
   readonly lastTerms: Map<string, Term> = new Map();
 
-  constructor(setup: ZabSetup, report: ReportViolation) {
+  constructor(setup: ZabSetup, report: ReportStep) {
     super(initialState(setup.names, { ...setup.voters, version: 0, base: undefined }), report);
     this.setup = setup;
   }
@@ -79,7 +79,7 @@ export class ZabSteps extends Steps<State> {
       ];
     });
     // Only a server that has lost data can have txns of its new epoch, and the histories would then form a cycle.
-    this.isOff ||= epochOf(term.base) >= term.epoch;
+    if (epochOf(term.base) >= term.epoch) this.stopAfter(`${server.name} led an epoch of which it had txns already`);
   }
 
   /** The learner goes on with its leader's txns, so a TRUNC or SNAP that it began is done. */

@@ -67,7 +67,7 @@ export class WaiverTracker implements Waivers, FactListener {
     this.#scenario = { ...scenario, strict: false, faults: scenario.faults.filter(({ fault }) => !namesRole(fault)) };
     this.#diskOf = diskOf;
     this.#fixed = fixed;
-    this.#wipes = new Wipes(majorityOf(serversOf({ ...scenario, observers: 0 }), scenario.weights), diskOf);
+    this.#wipes = new Wipes(majorityOf(serversOf({ ...scenario, observers: 0 }), scenario), diskOf);
   }
 
   get givesUp(): readonly Waiver[] {

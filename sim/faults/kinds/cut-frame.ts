@@ -27,7 +27,7 @@ export const cutFrame: FaultKind<CutFrame> = {
       if (side.host.name === from && side.peer?.host.name === to) side.cutShort(lost, how);
   },
   format: ({ from, to, lost, how }) =>
-    `connections from ${from} to ${to} are ${how === "reset" ? "reset" : "closed"} ${lost} ${lost === 1 ? "byte" : "bytes"} before the end of what was sent`,
+    `connections with bytes in flight from ${from} to ${to} are ${how === "reset" ? "reset" : "closed"} ${lost} ${lost === 1 ? "byte" : "bytes"} before the end of what was sent`,
   *simpler(fault) {
     if (fault.lost > 1) yield { ...fault, lost: 1 };
   },

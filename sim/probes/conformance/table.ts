@@ -2,6 +2,7 @@
  * The table of conformance probes: scripted protocol tests. Each gets the servers to itself, with an empty tree and its
  * own settings, so it can predict exact counts, times and packets.
  */
+import { isHierarchical } from "../../ensemble/electorate.ts";
 import { FAST_NETWORK } from "../../world/network/network.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import { probeAsLeader } from "./as-leader.ts";
@@ -34,7 +35,7 @@ interface Conformance {
 
 const isFixed = ({ config }: Scenario): boolean => config.reconfigEnabled !== true;
 const survivesOne = (scenario: Scenario): boolean =>
-  isFixed(scenario) && scenario.voters >= 3 && scenario.weights === undefined;
+  isFixed(scenario) && scenario.voters >= 3 && !isHierarchical(scenario);
 const admitsPeers = (scenario: Scenario): boolean => survivesOne(scenario) && scenario.quorumSasl !== true;
 
 export const CONFORMANCE: Readonly<Record<ConformanceName, Conformance>> = {

@@ -78,6 +78,7 @@ function sendRequests(
 ): string | undefined {
   if (run.isOver) return undefined;
   const term = termOf(run);
+  const refusals = run.crossings.timesOf("largeRequestMaxBytes");
   const expected = asking.map((i) => {
     const client = run.clients[i]!;
     const steps = given ?? livenessSteps(i, run.scenario.ensemble);
@@ -87,7 +88,10 @@ function sendRequests(
   });
   run.runUntil(within, () => asking.every((i) => run.clients[i]!.settled));
   const missed = asking.find((i, k) => run.clients[i]!.answered < expected[k]!);
-  return missed === undefined || termOf(run) !== term ? undefined : `client${missed + 1}`;
+  if (missed === undefined || termOf(run) !== term) return undefined;
+  if (asking.length === 1 || run.crossings.timesOf("largeRequestMaxBytes") === refusals) return `client${missed + 1}`;
+  // A server refuses large requests that arrive together, as configured. It must serve each client alone.
+  return asking.map((i) => sendRequests(run, [i], within, given)).find((client) => client !== undefined);
 }
 
 /** Changes when an epoch begins or runs out of zxids, which may leave a request without a reply. */

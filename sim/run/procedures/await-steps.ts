@@ -5,9 +5,19 @@
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { ACCEPT_LOSS_REQUEST } from "../../../core/server/loss-request.ts";
 import type { ServerStatus } from "../../../core/server/monitoring/monitor.ts";
+import type { Waiting } from "../../../core/server/waiting.ts";
+import { ANOTHER_DATA_DIR } from "../../../core/server/waiting.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
+import { nameOf } from "../../base/names.ts";
 import type { ProcedureRun } from "./procedure-run.ts";
 import type { ProcedureStep } from "../../scenario/procedure.ts";
+
+/** The operator follows the advice to let a server be heard first, if it is one of those that run. */
+function asksForCommand({ kind, reason, command }: Waiting, running: readonly string[]): boolean {
+  const unheard = /no answer from servers? ([\d, ]+), which may have later writes/.exec(reason)?.[1]!.split(", ") ?? [];
+  if (unheard.some((id) => running.includes(nameOf(Number(id))))) return false;
+  return (kind === "data" || kind === "config") && !command.endsWith(ANOTHER_DATA_DIR);
+}
 
 export function awaitLeader(run: ProcedureRun, step: ProcedureStep & { readonly op: "awaitLeader" }): void {
   const { deployment, histories } = run;
@@ -20,7 +30,7 @@ export function awaitLeader(run: ProcedureRun, step: ProcedureStep & { readonly 
   const mayAccept = (): boolean => acceptedAt === "never" || (acceptedAt === "during faults" && run.isHealed);
   const asking = (): string[] =>
     acceptLoss && mayAccept() && servers.every((server) => waitingOf(run, server) !== undefined)
-      ? servers.filter((server) => ["data", "config"].includes(waitingOf(run, server)!.kind))
+      ? servers.filter((server) => asksForCommand(waitingOf(run, server)!, servers))
       : [];
   while (run.waitFor(() => isSettled() || asking().length > 0) && !isSettled()) {
     const candidates = asking();

@@ -13,7 +13,7 @@ import type { SimHost } from "../../world/host/host.ts";
 import type { Exit } from "../../world/host/types.ts";
 import type { FactListener } from "../../faults/simulator.ts";
 import { configOnDisk } from "../../ensemble/config-files.ts";
-import { Ensemble, memberLine } from "../../ensemble/ensemble.ts";
+import { Ensemble, ensembleOptionsIn, memberLine } from "../../ensemble/ensemble.ts";
 import { formatExit } from "../operator.ts";
 import { featureSettings } from "../../scenario/features.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
@@ -37,7 +37,7 @@ export class Deployment {
   ) {
     this.#clones = scenario.procedure!.clones ?? [];
     this.ensemble = new Ensemble({
-      ...scenario,
+      ...ensembleOptionsIn(scenario),
       ...featureSettings(scenario, []),
       servers: scenario.voters,
       listeners,

@@ -22,6 +22,7 @@ import type { Caller, Traffic } from "./traffic.ts";
 export interface LibraryClientOptions extends ScenarioClientOptions {
   readonly chroot?: string | undefined;
   readonly watchBatch?: number | undefined;
+  readonly fastFailover?: boolean | undefined;
 }
 
 const REOPEN_DELAY_MAX: Millis = 30;
@@ -196,6 +197,7 @@ export class LibraryClient implements ScenarioClient {
       ...DEFAULT_CLIENT_CONFIG,
       servers: [...servers.values()],
       watchBatchCharacters: this.#options.watchBatch,
+      delaysFailover: this.#options.fastFailover !== true,
       chroot: this.#chroot || "/",
       sessionTimeout,
       connectTimeout: Infinity,

@@ -2,17 +2,19 @@
  * The watch listeners of one library session. Logs their calls, and checks their life cycle (K2): a listener is called only
  * while its watch is set, and is told of its removal or of the session's end.
  */
-import type { WatchEvent, WatcherType } from "../../../core/client/events.ts";
+import type { WatchEvent, WatcherType, WatchListener } from "../../../core/client/events.ts";
 import { isFinal } from "../../../core/client/events.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
 import { formatWatch, isPersistent, REMOVES } from "../watches.ts";
 import type { Listener, Observation } from "./caller-log.ts";
+import type { ServerWatches } from "./server-watches.ts";
 import type { Caller } from "./traffic.ts";
 
 export class Listeners {
   readonly #caller: Caller;
   readonly #log: Observation[];
-  readonly #active: Set<Listener> = new Set();
+  /** With the function that the library was given for each. */
+  readonly #active: Map<Listener, WatchListener> = new Map();
   /** The listeners that a removeWatches in progress covers, once per call. */
   readonly #leaving: Listener[] = [];
 
@@ -21,8 +23,8 @@ export class Listeners {
     this.#log = log;
   }
 
-  add(listener: Listener): void {
-    this.#active.add(listener);
+  add(listener: Listener, given: WatchListener): void {
+    this.#active.set(listener, given);
     this.#log.push({ kind: "set", listener });
   }
 
@@ -51,11 +53,16 @@ export class Listeners {
     return EventType[type];
   }
 
-  /** The caller removes watches. Call the result when that has settled. */
-  remove(path: string, type: WatcherType): (isRemoved: boolean) => void {
-    const named = [...this.#active].filter((one) => one.path === path && REMOVES[type].includes(one.kind));
+  /** The caller removes watches: those of `only`, if that is defined. Call `settled` when the call has settled. */
+  remove(
+    path: string,
+    type: WatcherType,
+    oldest: boolean,
+  ): { only: WatchListener | undefined; settled: (isRemoved: boolean) => void } {
+    const all = [...this.#active.keys()].filter((one) => one.path === path && REMOVES[type].includes(one.kind));
+    const named = oldest ? all.slice(0, 1) : all;
     this.#leaving.push(...named);
-    return (isRemoved) => {
+    const settled = (isRemoved: boolean): void => {
       for (const one of named) this.#leaving.splice(this.#leaving.indexOf(one), 1);
       const left = named.find((one) => this.#active.has(one));
       if (left !== undefined)
@@ -63,10 +70,17 @@ export class Listeners {
       if (isRemoved && named.length === 0)
         this.#caller.report("K2", `removed a watch on ${path} that it does not have`);
     };
+    return { only: oldest ? named[0] && this.#active.get(named[0]) : undefined, settled };
+  }
+
+  /** A watch that the server lacks is wrong at once, although a later call may set it again before any change. */
+  checkAllSet(watches: ServerWatches): void {
+    const missing = watches.findMissing(this.#active.keys());
+    if (missing !== undefined) this.#caller.report("K2", `has a ${formatWatch(missing)} that its server does not have`);
   }
 
   checkAllEnded(): void {
-    const [left] = this.#active;
+    const [left] = this.#active.keys();
     if (left !== undefined) this.#caller.report("K2", `ended its session, but its ${formatWatch(left)} was not told`);
   }
 }

@@ -8,7 +8,7 @@ import type { Completion } from "../../../core/client/calls.ts";
 import { Client } from "../../../core/client/client.ts";
 import type { ClientConfig, Credentials } from "../../../core/client/config.ts";
 import { ZooKeeperError } from "../../../core/client/errors.ts";
-import type { ClientState } from "../../../core/client/events.ts";
+import type { ClientState, WatchListener } from "../../../core/client/events.ts";
 import { isFinal } from "../../../core/client/events.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { Code } from "../../../core/protocol/codes.ts";
@@ -118,6 +118,8 @@ export class LibrarySession {
     }
     this.run(cx, (tapped) => this.client.onReceived(tapped, conn, bytes));
     if (traffic?.conn !== conn || this.#state !== "connected") return;
+    const watches = traffic.settledWatches;
+    if (watches !== undefined) this.#listeners.checkAllSet(watches);
     const { history, name: client } = this.#caller;
     history.onHeard?.({ client, session: this.id!, server: traffic.server, timeout: this.client.sessionTimeout });
   }
@@ -127,8 +129,10 @@ export class LibrarySession {
   }
 
   onDeadline(cx: Context): void {
-    const before = this.#state;
+    const [before, connection] = [this.#state, this.traffic?.connection];
     this.run(cx, (tapped) => this.client.onDeadline(tapped));
+    if (before === "connected" && this.#state !== before && this.#isSilentFor(2))
+      this.#caller.history.timedOut(connection!, cx.now - this.#receivedAt);
     if (this.#state === before && this.#isSilentFor(before === "connected" ? 2 : 4))
       this.#caller.report("K3", `is still ${before} after ${cx.now - this.#receivedAt} ms without a packet`);
   }
@@ -139,13 +143,13 @@ export class LibrarySession {
         case "addAuth":
           return this.#addAuth(tapped, request);
         case "removeWatches": {
-          const settled = this.#listeners.remove(request.path, request.type);
+          const { only, settled } = this.#listeners.remove(request.path, request.type, request.oldest === true);
           const completion = this.#track(this.#local, request, (outcome) => settled(outcome === undefined));
           return this.client.removeWatches(
             tapped,
             callerPath(this.#root, request.path),
             request.type,
-            undefined,
+            only,
             completion,
           );
         }
@@ -182,12 +186,13 @@ export class LibrarySession {
 
   #submit(cx: Context, request: Request): void {
     let listener: Listener | undefined;
-    const operation = operationOf(callerRequest(this.#root, request), (given) => {
+    const onEvent: WatchListener = (given) => {
       const event = typeof given.path === "string" ? { ...given, path: fullPath(this.#root, given.path) } : given;
       if (event.path !== given.path) this.#caller.history.modes.add("event under a chroot");
       const type = this.#listeners.onEvent(listener, event);
       if (type !== undefined) this.#observer.onEvent(type, event.path!);
-    });
+    };
+    const operation = operationOf(callerRequest(this.#root, request), onEvent);
     const completion = this.#track(this.#pending, request, (outcome, sent) => {
       const wrong = explainOutcome(outcome, sent, this.#root);
       if (wrong !== undefined) this.#reportCall(request, wrong);
@@ -197,7 +202,8 @@ export class LibrarySession {
       }
       if (sent.zxid > 0) this.#log.push({ kind: "result", at: sent.answered, zxid: sent.zxid });
       const watch = watchOf({ ...sent, request });
-      if (watch !== undefined) this.#listeners.add((listener = { ...watch, since: sent.zxid, users: sent.users }));
+      if (watch !== undefined)
+        this.#listeners.add((listener = { ...watch, since: sent.zxid, users: sent.users }), onEvent);
     });
     this.client.submit(cx, operation, completion);
   }

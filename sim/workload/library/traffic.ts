@@ -21,6 +21,7 @@ import { typeOf, writeBody } from "../encode.ts";
 import type { Call, ClientHistory, Connection, KeepAlive, Rearmed } from "../history.ts";
 import type { Request } from "../steps.ts";
 import { formatAct, WATCHER_TYPES } from "../steps.ts";
+import { ServerWatches } from "./server-watches.ts";
 import { ClientDecoder } from "../../wire/client-decoder.ts";
 import type { ClientPackets } from "../../wire/client-decoder.ts";
 import type {
@@ -55,6 +56,7 @@ export class Traffic implements ClientPackets {
   readonly decoder: ClientDecoder = new ClientDecoder(this);
   /** Set once the server has accepted the session. */
   connection: Connection | undefined;
+  #watches: ServerWatches | undefined;
   isExpired = false;
   /** The library must end the connection, and reads no further. */
   #isOver = false;
@@ -71,6 +73,12 @@ export class Traffic implements ClientPackets {
     this.server = server;
     this.#caller = caller;
     this.#pending = pending;
+  }
+
+  /** The server's watches, unless a request is in flight that may change them. */
+  get settledWatches(): ServerWatches | undefined {
+    const changesWatches = this.#inFlight.some((one) => "watches" in one || one.request.op === "removeWatches");
+    return changesWatches || this.#isOver ? undefined : this.#watches;
   }
 
   request({ xid, type }: RequestHeader, r: Reader): void {
@@ -120,6 +128,7 @@ export class Traffic implements ClientPackets {
     if (this.isExpired) return;
     if (this.#resume !== undefined) this.#resume.answered = history.now;
     this.connection = history.connected(name, sessionId, this.server);
+    this.#watches = new ServerWatches(this.connection);
   }
 
   notification({ type, path }: WatcherEvent, { zxid }: ReplyHeader): void {

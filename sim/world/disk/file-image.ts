@@ -26,7 +26,7 @@ export function drawSurvival(survival: Survival, prng: Prng): Exclude<Survival, 
   return survival === "mixed" ? MIXED_CHOICES[prng.below(MIXED_CHOICES.length)]! : survival;
 }
 
-const SECTOR_BYTES = 512;
+export const SECTOR_BYTES = 512;
 const NO_BYTES = new Uint8Array(0);
 
 type Change =

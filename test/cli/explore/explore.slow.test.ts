@@ -13,7 +13,7 @@ const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-explore-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
 // Each test starts several CPU-bound processes, which are slow on a busy machine.
-vi.setConfig({ testTimeout: 120_000 });
+vi.setConfig({ testTimeout: 300_000 });
 
 interface Ended {
   readonly code: number | null;

@@ -41,7 +41,8 @@ function run(what: string, options: Partial<ShrinkCommandOptions> = {}) {
 test("shrink: prints the failure, and writes it as a failing scenario and as a test", async () => {
   const mutant = ["commit-without-quorum"];
   const found = path.join(directory, "not", "there", "yet");
-  expect(await run("1", { mutant, out: found })).toBe(0);
+  // The result is checked below, so the search must end by itself.
+  expect(await run("1", { mutant, out: found, seconds: 1000 })).toBe(0);
   expect(out).toMatch(/^q1-seed-1: 3 servers, /);
   expect(out).toMatch(/\nQ1 \(commits need a quorum\) is violated: /);
   expect(out).toMatch(/\n\d+ requests and \d+ faults? became \d and \d, in \d+ runs/);

@@ -2,6 +2,8 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Peer } from "../../../core/server/peer.ts";
 import { PeerLifecycle } from "../../../core/server/peer-lifecycle.ts";
+import { Repair } from "../../../core/server/repair.ts";
+import { ZXID_NONE } from "../../../core/protocol/quorum-packets.ts";
 import { Membership } from "../../../core/server/membership.ts";
 import { SessionTracker } from "../../../core/session/tracker.ts";
 import { findScenario } from "../../../scenarios/catalogue.ts";
@@ -102,6 +104,36 @@ test("recovery check: a recovery that hangs is reported as such, and not taken f
     invariant: "L2",
     what: expect.stringMatching(/would, after .* never finish its recovery/),
   });
+});
+
+test("recovery check: a recovery that finds no history and logs no error is reported", () => {
+  let isCopy = false;
+  around(Repair, "recover", function* (recover, _repair, ...args) {
+    const recovered = yield* recover(...args);
+    if (isCopy) recovered.tree.lastProcessedZxid = ZXID_NONE;
+    return recovered;
+  })();
+  onTestFinished(() => void vi.restoreAllMocks());
+  const given = scenario({ clients: [{ steps: WRITES }], config: { snapCount: 6 }, phases: [], calmAt: 200 });
+  const run = (seed: number) => {
+    isCopy = false;
+    return runScenario({ ...given, seed }, { attach: (world) => world.at(60, () => void (isCopy = true)) }).violation;
+  };
+  expect(run(SEEDS.find((seed) => run(seed) !== undefined) ?? 1)).toMatchObject({
+    invariant: "R2",
+    what: expect.stringContaining("refuse its files: it finds no history, although it had txns up to 1:"),
+  });
+});
+
+test("recovery check: a server that takes a torn write for damage is reported", () => {
+  const steps = WRITES.map((step) => ({ ...step, data: 3000 }));
+  const run = (seed: number, config: Scenario["config"]) =>
+    runScenario(scenario({ seed, config, clients: [{ steps }], phases: [], calmAt: 200, failFast: true })).violation;
+  const unaware = { description: { lostPower: () => false } };
+  // It samples a power loss that leaves a hole in the log.
+  const seed = 112;
+  expect(run(seed, unaware)).toMatchObject({ invariant: "R2", what: expect.stringContaining("refuse its files") });
+  expect(run(seed, {})).toBeUndefined();
 });
 
 function isSnapshotting(): boolean {

@@ -1,7 +1,8 @@
 /** What the generators draw takes place, and has an effect. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { drawSmall } from "../../../sim/explore/draw-small.ts";
 import { exploreSeed, scenarioOf, scenarioToReplay } from "../../../sim/explore/explore-seed.ts";
+import { SeedSearch } from "../../../sim/explore/search-seed.ts";
 import { OPERATIONS } from "../../../sim/explore/operations.ts";
 import type { Scenario } from "../../../sim/index.ts";
 import { drawScenario, readScenario, runScenario, writeScenario } from "../../../sim/index.ts";
@@ -80,8 +81,20 @@ test.each(SETTINGS.filter(([, key]) => key !== "minSessionTimeout"))(
   },
 );
 
-test("a default campaign runs each check of conformance with Apache exactly once", () => {
-  const probes = seeds(5000).flatMap((seed) => scenarioOf(seed, {}).probes ?? []);
+test("the first seeds run each conformance probe once, beside their other runs", () => {
+  const alone = vi.spyOn(SeedSearch.prototype, "runAlone").mockImplementation(() => {});
+  const report = { ...runScenario(SMALL[0]!), events: Infinity };
+  for (const other of ["run", "runDense"] as const)
+    vi.spyOn(SeedSearch.prototype, other).mockImplementation(function (this: SeedSearch) {
+      this.reports.push(report);
+    });
+  onTestFinished(() => void vi.restoreAllMocks());
+  for (const seed of seeds(99)) exploreSeed(seed, {});
+  expect(alone.mock.calls.flatMap(([{ probes }]) => probes)).toEqual(CONFORMANCE_NAMES);
+});
+
+test("a campaign without the planner runs each conformance probe once in 1,000 seeds", () => {
+  const probes = seeds(1000).flatMap((seed) => scenarioOf(seed, { planner: false }).probes ?? []);
   expect(probes.filter((name) => CONFORMANCE_NAMES.some((one) => one === name))).toEqual(CONFORMANCE_NAMES);
 });
 

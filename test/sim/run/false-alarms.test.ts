@@ -1,12 +1,27 @@
 /** Runs of a correct ensemble in which a checker could mistake a passing state for a violation. */
+import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { findScenario } from "../../../scenarios/catalogue.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import { crashAt, faultAt } from "../../../sim/faults/records.ts";
 import type { Scenario, Step } from "../../../sim/index.ts";
-import { FAST_DISK, runScenario, scenario } from "../../../sim/index.ts";
+import { FAST_DISK, readScenario, runScenario, scenario } from "../../../sim/index.ts";
 import { runWithHistory } from "../../support/simulated.ts";
+import { EPOCH_NOT_WRITTEN } from "../../../core/storage/epochs.ts";
 import { Code } from "../../../core/protocol/codes.ts";
+
+test.each([
+  "observer-without-log-reads-its-disk-again",
+  "queued-vote-of-an-earlier-round",
+  "lost-log-held-only-a-session",
+  "restored-snapshot-is-the-only-file",
+  "persistent-watch-is-set-again-first",
+  "multi-causes-one-event-twice",
+  "best-copy-is-not-heard-yet",
+])("the shrunk run %s violates nothing", (name) => {
+  const text = readFileSync(new URL(`${name}.json`, import.meta.url), "utf8");
+  expect(runScenario(readScenario(text)).violation).toBeUndefined();
+});
 
 test("D6: the final comparison waits for a learner that is in the middle of a TRUNC", () => {
   // server1 truncates a txn that the leader commits meanwhile, so both show the same zxid while server1 has no tree.
@@ -32,6 +47,50 @@ test("D6: the final comparison waits for a learner that is in the middle of a TR
   expect(report.violation).toBeUndefined();
   expect(report.marks.has("TRUNC")).toBe(true);
   expect(report.crossed).toContain("staleTreeKeptBytes");
+});
+
+test("L1: clients whose large requests are refused together are served one at a time", () => {
+  const given = (largeRequestMaxBytes: number) =>
+    scenario({
+      config: { largeRequestThreshold: 49, largeRequestMaxBytes, flushDelay: 20 },
+      clients: Array.from({ length: 8 }, () => clientAt("server1", [{ at: 100, op: "exists", path: "/" }])),
+      calmAt: 300,
+      phases: ["service"],
+    });
+  const report = runScenario(given(100));
+  expect(report.violation).toBeUndefined();
+  expect(report.crossed).toContain("largeRequestMaxBytes");
+  // No create fits.
+  expect(runScenario(given(50)).violation?.invariant).toBe("L1");
+});
+
+test("L8: a client may time out behind a backlog that the leader is committing", () => {
+  const writes = Array.from({ length: 100 }, (_, i): Step => ({ at: 2000, op: "create", path: `/n${i}` }));
+  const { violation, history } = runWithHistory(
+    scenario({
+      network: { latency: [5000, 5000], window: 100 },
+      clients: [
+        ...Array.from({ length: 4 }, () => ({ ...clientAt("server3", writes), pipeline: 100 })),
+        { ...clientAt("server3", [{ at: 2400, op: "sync", path: "/" }]), sessionTimeout: 600 },
+      ],
+      calmAt: 4000,
+      phases: ["answers"],
+    }),
+  );
+  expect(violation).toBeUndefined();
+  expect(history.timeouts.map(({ client }) => client)).toContain("client5");
+});
+
+test.each(["acceptedEpoch", "currentEpoch"])("Z1: a failed write of %s may reach the disk", (name) => {
+  const logged: string[] = [];
+  const listeners = [{ hears: [], fact() {}, log: (_host, _level, message) => void logged.push(message) }];
+  for (const host of ["server1", "server2", "server3"]) {
+    const fault = { kind: "diskError", host, verb: "syncDirectory", name: "", error: "full", times: 1 } as const;
+    const faults = [crashAt(100, "server3", { down: 300 }), { when: { host, disk: "rename", name, nth: 3 }, fault }];
+    const given = scenario({ faults, calmAt: 1500, phases: ["quorum"] });
+    expect(runScenario(given, { listeners }).violation).toBeUndefined();
+  }
+  expect(logged).toContain(EPOCH_NOT_WRITTEN);
 });
 
 /** A learner gets a SNAP under steady writes, and is killed after this operation of its disk. */

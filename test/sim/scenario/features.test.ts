@@ -1,6 +1,12 @@
 /** Optional scenario features, probes, and waivers that follow what happened. */
 import { expect, test } from "vitest";
-import { readScenario, runScenario, scenario, writeScenario } from "../../../sim/index.ts";
+import { Peer } from "../../../core/server/peer.ts";
+import { Forwarding } from "../../../core/zab/learner/forwarding.ts";
+import { clientAt } from "../../../scenarios/client-at.ts";
+import { majorityOf } from "../../../sim/ensemble/electorate.ts";
+import { returning, violationWith } from "../../support/planted-bugs.ts";
+import { runWithHistory } from "../../support/simulated.ts";
+import { Ensemble, readScenario, runScenario, scenario, writeScenario } from "../../../sim/index.ts";
 import { WaiverTracker } from "../../../sim/checkers/waivers/tracker.ts";
 import { PROBE_NAMES } from "../../../sim/scenario/probe-names.ts";
 import { crashAt, faultAt } from "../../../sim/faults/records.ts";
@@ -15,6 +21,44 @@ test.each([
   const given = scenario({ ...more, sizes, probes: PROBE_NAMES, calmAt: 100 });
   expect(readScenario(writeScenario(given))).toEqual(given);
   expect(runScenario(given, { brief }).violation).toBeUndefined();
+});
+
+test.each([
+  ["has a quorum without one of three groups that have weight", [1, 1, 1, 0], true],
+  ["has none without one of two", [1, 1, 0, 0], false],
+])("a hierarchical ensemble %s", (_, weights, isServed) => {
+  const hierarchy = { weights, groups: [1, 2, 3, 4] };
+  const ensemble = new Ensemble({ seed: 1, servers: 4, ...hierarchy, boot: (config, seed) => new Peer(config, seed) });
+  const running = ensemble.names.slice(1);
+  ensemble.start(...running);
+  expect(ensemble.settle(2000, running)).toBe(isServed);
+  expect(majorityOf(ensemble.voters, hierarchy).isQuorum(new Set(running))).toBe(isServed);
+});
+
+test("a scenario with groups and late timers passes, and can be saved", () => {
+  const plain = scenario({ voters: 4, weights: [1, 0, 2, 1], groups: [1, 2, 3, 3], phases: ["service"], calmAt: 100 });
+  const given = { ...plain, turn: [1, 300] as const };
+  expect(readScenario(writeScenario(given))).toEqual(given);
+  const { violation, hash } = runScenario(given);
+  expect(violation).toBeUndefined();
+  expect(hash).not.toBe(runScenario(plain).hash);
+});
+
+test("a scenario is refused if no voter has weight", () => {
+  expect(() => readScenario('{ "weights": [0, 0, 0] }')).toThrow("expected a voter with a weight above 0");
+});
+
+test.each([false, true])("a timeout violates L8 only if no fault explains it (library: %s)", (library) => {
+  const steps = [{ at: 400, op: "sync", path: "/" } as const];
+  const given = scenario({ clients: [{ steps, library, sessionTimeout: 400 }], phases: ["answers"], calmAt: 900 });
+  const blocked = faultAt(390, { kind: "block", from: "client1", to: "servers", lasts: 400 });
+  const { violation, history } = runWithHistory({ ...given, faults: [blocked] });
+  expect(history.timeouts).not.toEqual([]);
+  expect(violation).toBeUndefined();
+  const ignoresSyncs = returning(Forwarding, "takeSync", undefined);
+  expect(
+    violationWith(ignoresSyncs, { ...given, clients: [clientAt("server1", steps, given.clients[0])] }),
+  ).toMatchObject({ invariant: "L8" });
 });
 
 test("an end-of-run check catches a server that accepts a client with a newer zxid than its own", () => {

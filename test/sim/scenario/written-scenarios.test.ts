@@ -108,6 +108,28 @@ test("a timeline names the scenario's values that the run overrides or ignores",
   ]);
 });
 
+test("a timeline names the values that limits replace, and a fault of a link from a host to itself", () => {
+  const faults = [at(100, { kind: "cutFrame", from: "server1", to: "server1", lost: 1, how: "close" })];
+  const limits = { committedTxns: 1, sendQueueHighBytes: 128 };
+  const given = { limits, config: { commitLogCount: 900 }, network: { window: 9999 }, faults, phases: [], calmAt: 200 };
+  expect(run(given).opening.slice(1)).toEqual([
+    "config.commitLogCount is ignored: limits.committedTxns replaces it.",
+    "network.window is 128, not 9999: it follows sizes.bytes and the limits of send queues.",
+    'faults.0 has no effect: "from" and "to" are both server1.',
+  ]);
+});
+
+test("a timeline warns that recoverFromBestCopy violates R1 outside a procedure, as it then does", () => {
+  const faults = ["server1", "server2"].map((host) => at(100, { kind: "loseDisk", host, down: 20 }));
+  const { opening, report } = run({ ensemble: { recoverFromBestCopy: true }, faults, phases: [], calmAt: 300 });
+  expect(opening[1]).toContain("ensemble.recoverFromBestCopy violates R1");
+  expect(report.violation?.invariant).toBe("R1");
+});
+
+test.each([[[0, 5]], [[5, 1]]])("a turn of %j is refused with the range that is allowed", (turn) => {
+  expect(() => run({ turn })).toThrow("turn: expected [least, most], from 1 to 60000000");
+});
+
 describe("invariants that are waived because a fault destroys data", () => {
   const wipe = (host: string): object => at(600, { kind: "loseDisk", host, down: 50 });
   const create = { op: "create", path: "/controller" };

@@ -16,13 +16,14 @@ import type { ProbeHost } from "../../../sim/probes/host.ts";
 import { runScenario } from "../../../sim/replay/run-scenario.ts";
 import { timelineOf } from "../../../sim/replay/timeline-of.ts";
 import { readScenario } from "../../../sim/scenario/file.ts";
+import type { Scenario } from "../../../sim/scenario/scenario.ts";
 import { scenario } from "../../../sim/scenario/scenario.ts";
 import { shrink } from "../../../sim/shrink/shrink.ts";
 import { EventLog } from "../../../sim/timeline/event-log.ts";
 import { buildTimeline, formatTimeline } from "../../../sim/timeline/timeline.ts";
 import { NO_CONN } from "../../../sim/world/network/endpoint.ts";
 import { countFrom } from "../../../testing/tree.ts";
-import { recordScenario } from "../../../viewer/record/scenario.ts";
+import { recordScenario, withCauses } from "../../../viewer/record/scenario.ts";
 
 const POWER_LOSS = findScenario("power-loss-at-current-epoch-write")!.scenario;
 const planted = (name: MutantName) => new Set([name]);
@@ -100,6 +101,54 @@ test.each(["server1", "server3"])("digest: a mismatch names the node that is wro
       }),
   });
   expect(violation?.what).toMatch(new RegExp(`(digest|predicted).*: on ${host}, the \\w+ of /a is `));
+});
+
+test("recovery check: a digest mismatch names the node, and the last cause is the disk operation", () => {
+  const mutants = planted("close-not-replayed");
+  const steps = [
+    { at: 50, op: "create", path: "/e", mode: "ephemeral" },
+    { at: 60, op: "closeSession" },
+    { at: 70, op: "create", path: "/a" },
+  ] as const;
+  const given = scenario({ phases: [], clients: [{ steps }], calmAt: 150, failFast: true });
+  const failing = findFailingSeed(given, mutants, 100)!;
+  const { verdict, causes } = withCauses(timelineOf(failing, { mutants }), failing, mutants);
+  expect(verdict[0]).toMatch(/would, after .* does not have the digest .*": (the \w+ of \/ is|\/e should not exist) /);
+  expect(verdict).toContainEqual(expect.stringMatching(/^The run has no such crash: .* copy of server\d's disk/));
+  expect(causes!.at(-1)!.text).toMatch(/^server\d completes the \w+ of \S+, and its disk is copied$/);
+});
+
+test.each([false, true])("digest: a mismatch at a restart names the node (standalone: %s)", (standalone) => {
+  const servers = standalone ? { standalone, voters: 1 } : { phases: [] };
+  const faults = [{ when: { at: 120 }, fault: { kind: "crash", host: "server1", down: 10 } } as const];
+  const failingMulti = [
+    { op: "create", path: "/m" },
+    { op: "delete", path: "/absent" },
+  ] as const;
+  const steps = [
+    { at: 50, op: "multi", ops: failingMulti },
+    { at: 70, op: "create", path: "/a" },
+  ] as const;
+  const given = scenario({ ...servers, clients: [{ steps }], faults, calmAt: 200 });
+  const { violation } = runScenario(given, { mutants: planted("misreplay-multi") });
+  expect(violation?.what).toMatch(
+    /^server1 reports .* digest .*: on server1, (the \w+ of \/ is|\/m should not exist) /,
+  );
+});
+
+test("timeline: a pass says which steps were not checked against the specification", () => {
+  const faults = [{ when: { at: 100 }, fault: { kind: "twin", host: "server1", id: 2, lasts: 50 } } as const];
+  const verdictWith = (more: Partial<Scenario>) => timelineOf(scenario({ phases: [], calmAt: 300, ...more })).verdict;
+  expect(verdictWith({}).join()).not.toContain("specification");
+  expect(verdictWith({ faults })).toContain(
+    "Not checked against the specification: the guards of Z1, once a server ran with another's id.",
+  );
+  const wipes = ["server1", "server2", "server3"].map(
+    (host) => ({ when: { at: 100 }, fault: { kind: "loseDisk", host, down: 20 } }) as const,
+  );
+  expect(verdictWith({ faults: wipes })).toContain(
+    "Not checked against the specification: the steps after a waived violation of Q2.",
+  );
 });
 
 test("probes: a wrong packet is reported decoded, and other bytes from their first difference", () => {

@@ -6,6 +6,7 @@ import { CredentialStore } from "../../../core/client/credentials.ts";
 import { PacketWriter } from "../../../core/client/packets.ts";
 import { Chroot } from "../../../core/client/paths.ts";
 import { SessionTimes } from "../../../core/client/session-times.ts";
+import { WatchRegistry } from "../../../core/client/watches.ts";
 import { Watching } from "../../../core/client/watching.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import { READS } from "../../../scenarios/reads.ts";
@@ -40,6 +41,7 @@ const missesChange = (watch: Act, more: Partial<Scenario> = {}): Scenario =>
     { faults: [away], ...more },
   );
 const watchedRead = { op: "getData", path, watch: true } as const;
+const removeOldest = { op: "removeWatches", path, type: "data", oldest: true } as const;
 const deposed = READS.find(({ scenario: { name } }) => name === "deposed-leader-refuses-newer-client")!.scenario;
 const interrupted = plan(at(300, { op: "create", path }, { op: "reconnect" }));
 const forgetsWatches = returning(Watching, "batches", []);
@@ -48,6 +50,12 @@ test.each<[string, string, Scenario, () => unknown]>([
   ["does not set its watches again", "K2", missesChange(watchedRead), forgetsWatches],
   ["does not set them again on a standalone server", "K2", missesChange(watchedRead, STANDALONE), forgetsWatches],
   ["does not report a gap", "K2", missesChange({ op: "addWatch", path }), returning(Watching, "notifyGap")],
+  [
+    "removes a watch that another listener needs, on a node that never changes",
+    "K2",
+    plan([...at(300, { op: "create", path }, watchedRead, watchedRead), ...at(400, removeOldest)]),
+    around(WatchRegistry, "planRemoval", (planRemoval, _, where, type) => planRemoval(where, type, undefined)),
+  ],
   [
     "does not notify watches of the session's end",
     "K2",
@@ -92,6 +100,10 @@ describe("one-shot and persistent watches on one path", () => {
     [
       "a getChildren that fails causes no nodeDeleted",
       at(300, { ...persistent, recursive: true }, persistent, children),
+    ],
+    [
+      "a listener gets its event after an older one is removed",
+      [...at(300, create, watchedRead, watchedRead), ...at(400, removeOldest, write, read)],
     ],
     ["a change is not reported again to a later watch", at(300, create, persistent, watchedRead, write, watchedRead)],
     [
