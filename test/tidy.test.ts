@@ -1,6 +1,6 @@
 /** The repository's own rules. Each is small enough to read, and to change when it stops being right. */
 import { readFileSync } from "node:fs";
-import { dirname, join, normalize } from "node:path";
+import { dirname, join, normalize } from "node:path/posix";
 import { expect, test } from "vitest";
 import { projectFiles, ROOT } from "./support/project.ts";
 import { bannedNames, importsOf, withoutComments } from "./support/tidy.ts";
@@ -73,10 +73,13 @@ const SIM_ROWS: readonly (readonly string[])[] = [
   ["replay"],
   ["shrink", "search"],
   ["explore"],
+  ["api"],
 ];
 const CLIENT_MAY_IMPORT = ["base", "jute", "protocol", "client"];
 /** Where promises begin, and the asynchronous iterations over them. */
-const PROMISES_ALLOWED = ["core/client/zookeeper.ts", "core/client/following.ts"];
+const PROMISES_ALLOWED = "zookeeper dispatcher delivery lifecycle following parents subtree transaction-builder"
+  .split(" ")
+  .map((name) => `core/client/${name}.ts`);
 
 test("the specification imports nothing but itself", () => {
   const files = SOURCES.filter((file) => file.startsWith("sim/spec/"));

@@ -239,6 +239,30 @@ test.each([
   await sameTrees();
 });
 
+// With an Apache leader or follower, the late write often wins; roaming-session.ts excuses that.
+test("an unanswered write does not follow a later one, if its session returns to a stalled follower", async () => {
+  const { members } = await start([V, V, V], { proxied: false, config: { ...QUICK, syncLimit: 40 } });
+  const leader = await ensemble!.awaitLeader(TIMEOUT);
+  const follower = members.find((member) => member !== leader)!;
+  for (let round = 0; round < 10; round++) {
+    const path = `/late${round}`;
+    const first = await RawClient.connect(follower.clientPort);
+    await first.ask(create(path));
+    follower.pause();
+    void first.send({ type: 5, path, data: "unanswered", version: -1 });
+    const second = await RawClient.connect(leader.clientPort, TIMEOUT, first.session);
+    await second.ask({ type: 5, path, data: "later", version: -1 });
+    const returning = RawClient.connect(follower.clientPort, TIMEOUT, first.session);
+    await second.ask({ type: 9, path });
+    follower.resume();
+    const third = await returning;
+    await third.ask({ type: 9, path });
+    const { body } = await third.ask({ type: 4, path, watch: false });
+    expect(Buffer.from(body.buffer()!).toString()).toBe("later");
+    for (const client of [first, second, third]) client.drop();
+  }
+}, 60_000);
+
 test.each([
   { kinds: [V, A, A] as const, at: 1 },
   { kinds: [A, V, V] as const, at: 1 },

@@ -44,7 +44,8 @@ export class Load {
       load.#workers.push(await Worker.start(name, ensemble.connectString, load.ledger, prng.fork(name), own));
     }
     const ports = ensemble.members.map(({ publicPort }) => publicPort);
-    load.#roaming = new RoamingSession("wanderer", ports, load.ledger, SESSION_TIMEOUT);
+    const hasApache = () => ensemble.members.some(({ kind }) => kind === "apache");
+    load.#roaming = new RoamingSession("wanderer", ports, load.ledger, SESSION_TIMEOUT, hasApache);
     return load;
   }
 

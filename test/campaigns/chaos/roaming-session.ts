@@ -1,6 +1,9 @@
 /**
  * A session that keeps moving between servers. On each, the zxid in reply headers must never decrease, and its earlier
  * writes must be visible.
+ *
+ * Apache can execute an unanswered write after later ones, if the session returns to the server that still holds it:
+ * its leader and its followers let a revalidation overtake their queued requests. Only that is excused.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { type Answer, RawClient, type Session } from "../../interop/support/raw-client.ts";
@@ -18,6 +21,9 @@ export class RoamingSession {
   readonly #all: Ledger;
   readonly #name: string;
   readonly #timeout: number;
+  readonly #hasApache: () => boolean;
+  /** Values of writes that got no reply from an ensemble with an Apache server. */
+  readonly #mayBeLate = new Set<number>();
   #session: Session | undefined;
   #zxid = 0;
   #sent = 0;
@@ -27,11 +33,12 @@ export class RoamingSession {
   #idle = false;
   #loop: Promise<void> = Promise.resolve();
 
-  constructor(name: string, ports: readonly number[], all: Ledger, timeout: number) {
+  constructor(name: string, ports: readonly number[], all: Ledger, timeout: number, hasApache: () => boolean) {
     this.#name = name;
     this.#ports = ports;
     this.#all = all;
     this.#timeout = timeout;
+    this.#hasApache = hasApache;
     this.#loop = this.#roam();
   }
 
@@ -109,7 +116,7 @@ export class RoamingSession {
       const read = await this.#ask(client, client.send({ type: 4, path, watch: false }));
       if (read === undefined) return;
       const value = read.err === 0 ? Number(Buffer.from(read.body.buffer()!).toString()) : 0;
-      if (value < this.#acked || value > this.#sent) {
+      if ((value < this.#acked && !this.#mayBeLate.has(value)) || value > this.#sent) {
         this.#all.problem(`${this.#name}: read ${value} (error ${read.err}), acknowledged ${this.#acked}`);
       }
       const n = ++this.#sent;
@@ -118,7 +125,10 @@ export class RoamingSession {
       const op = read.err === 0 ? { type: 5 as const, path, data, version: -1 } : undefined;
       const write = client.send(op ?? { type: 1, path, data, acl: OPEN, flags: 0 });
       const written = await this.#ask(client, write);
-      if (written === undefined) return;
+      if (written === undefined) {
+        if (this.#hasApache()) this.#mayBeLate.add(n);
+        return;
+      }
       if (written.err === 0) {
         this.#acked = n;
         this.#all.wrote(began);

@@ -25,7 +25,7 @@ export function damageScenario(seed: number): Scenario {
   for (const left = [...servers]; left.length > 0;) {
     const host = left.splice(prng.below(left.length), 1)[0]!;
     intact.delete(host);
-    if (!majorityOf(voters, base.weights).isQuorum(intact)) intact.add(host);
+    if (!majorityOf(voters, base).isQuorum(intact)) intact.add(host);
   }
   // Near the clients' steps, so that repairs meet writes.
   const busy = [base.calmAt >> 1, ...base.clients.flatMap(({ steps }) => steps.map(({ at }) => at))];
