@@ -201,10 +201,11 @@ test("a watch iterator throws when the session expires or a read fails", async (
   await expect(zk.watchData("/closed").next()).rejects.toMatchObject({ code: "NOAUTH" });
   const states = zk.watch("/");
   await states.next();
-  const next = states.next();
+  // The read can fail before close() resolves.
+  const failure = states.next().catch((error: unknown) => error);
   const thief = await client({ session: zk.session });
   await thief.close();
-  await expect(next).rejects.toMatchObject({ code: "SESSIONEXPIRED" });
+  expect(await failure).toMatchObject({ code: "SESSIONEXPIRED" });
   expect(zk.state).toBe("expired");
 });
 

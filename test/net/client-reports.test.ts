@@ -103,10 +103,10 @@ test("close: a signal ends the wait for a silent server, and closing Sessions en
 
   const second = await silentServer();
   const sessions = new Sessions(() => connect(second.hosts));
-  const current = sessions.current();
+  const current = sessions.current().catch((error: Error) => error.message);
   const ended = once(await second.request, "end").catch(() => {});
   await sessions.close();
-  await expect(current).rejects.toThrow("the sessions are closed");
+  expect(await current).toContain("the sessions are closed");
   await ended;
   expect(sessions.newest!.state).toBe("closed");
 });
