@@ -170,8 +170,9 @@ export class AuthenticatedPeer implements Actor {
     if (!result.ok && (port === undefined || this.#auth.required)) return this.#fail(cx, conn, pending, result.reason);
     handshake.dispose();
     this.#pending.delete(conn);
-    if (port === undefined) for (const bytes of held.splice(0)) cx.send(conn, bytes);
+    // Held bytes are dropped: they may be the FOLLOWERINFO of a role that has ended.
     if (pending.closing) return cx.close(conn);
+    if (port === undefined) for (const bytes of held.splice(0)) cx.send(conn, bytes);
     this.#readAhead.set(conn, { chunks: [...held, handshake.input.unread()], paused: false });
     if (port !== undefined) this.#peer.onAccepted(this.#inner(cx), conn, port, remote);
     this.#deliver(cx);
