@@ -26,6 +26,7 @@ const NEWER_CONFIG_IN_DATA =
   "the data has a later configuration of this ensemble than the configuration files, and it counts";
 const OTHER_CONFIG_IN_DATA =
   "the data comes from an ensemble with other members; those in the configuration files count";
+const OTHER_CONFIG_AT_LEADER = "the configuration belongs to the history that is set aside; the leader's replaces it";
 
 export class Membership {
   readonly view: QuorumView;
@@ -136,6 +137,27 @@ export class Membership {
     this.withdraw(cx);
     this.#own.disown(cx);
     this.#initConfigNode(cx, tree);
+  }
+
+  /**
+   * Called before this server's history is set aside for the tree `received`. Versions are zxids, so they do not order
+   * the configurations of two histories. A pending one that the leader lacks is dropped. An active one with the version
+   * of the leader's, but other members, gets version 0, so that the leader's replaces it. Returns true if either happens.
+   */
+  dropDiverged(cx: Context, received: DataTree): boolean {
+    const { view } = this;
+    const theirs = configIn(received);
+    if (!this.#enabled || theirs === undefined) return false;
+    const differs = (own: QuorumConfig): boolean => own.version === theirs.version && !own.sameMembers(theirs);
+    if (view.current.version > ZXID_ZERO && differs(view.current)) {
+      cx.facts.log("warn", OTHER_CONFIG_AT_LEADER, { members: theirs.linesForFile().join(",") });
+      view.current = view.lastSeen = view.current.withVersion(ZXID_ZERO);
+      this.#files.activate(cx, view.current);
+      this.#files.propose(cx, view.current);
+    } else if (view.pending && (view.lastSeen.version > theirs.version || differs(view.lastSeen))) this.withdraw(cx);
+    else return false;
+    this.#replaced = undefined;
+    return true;
   }
 
   /**

@@ -31,6 +31,7 @@ import { lastTxnAt, spanOf } from "../storage/lineage.ts";
 import { Lineage } from "../storage/lineage-file.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
+import type { DataTree } from "../tree/data-tree.ts";
 import type { CommittedLog } from "../zab/committed-log.ts";
 import { Leader } from "../zab/leader/leader.ts";
 import type { RestoreRequest } from "../zab/restore.ts";
@@ -358,6 +359,12 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   withdrawConfig(cx: Context): void {
     this.#membership.withdraw(cx);
     this.#life.election.viewChanged(cx);
+  }
+  /** @deprecated Internal. */
+  dropDivergedConfig(cx: Context, received: DataTree): boolean {
+    if (!this.#membership.dropDiverged(cx, received)) return false;
+    this.#life.election.viewChanged(cx);
+    return true;
   }
   /** @deprecated Internal. */
   activateConfig(cx: Context, config: QuorumConfig, designated: number | undefined): boolean {

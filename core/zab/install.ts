@@ -88,6 +88,8 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
     lineage.reset([]);
     yield* adoptLineage(io, host, spans);
   }
+  // Without its configuration the old history must not be used again, except by a start, which finds it in the log.
+  const isConfigDropped = keepsFiles && host.dropDivergedConfig(cx, tree);
   const job = run(cx, host, done, function* (io) {
     // The tree may have a pending configuration. Only the files then tell a restart which one that replaces.
     while (host.isWritingConfig) yield* io.sleep(CONFIG_POLL);
@@ -95,7 +97,7 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
     host.replaceDatabase(io.cx, { ...databaseOf(tree, sessions), snapshot: writer.file, fuzzyUntil });
     return { how: "snap", zxid };
   });
-  return writing(job, writer, !isDamaged);
+  return writing(job, writer, !isDamaged && !isConfigDropped);
 }
 
 /** Writes the lineage before a DIFF, so that no txn is on disk without the record of its leader. */

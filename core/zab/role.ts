@@ -18,6 +18,7 @@ import type { Epochs } from "../storage/epochs.ts";
 import type { Lineage } from "../storage/lineage-file.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
+import type { DataTree } from "../tree/data-tree.ts";
 import type { Prng } from "../base/prng.ts";
 import type { CommittedLog } from "./committed-log.ts";
 import type { Restore } from "./restore.ts";
@@ -92,6 +93,8 @@ export interface RoleHost {
   readonly isWritingConfig: boolean;
   /** Drops the pending configuration, which will never be committed. */
   withdrawConfig(cx: Context): void;
+  /** The history is about to be set aside for `received`. True if a configuration of that history was dropped. */
+  dropDivergedConfig(cx: Context, received: DataTree): boolean;
   /**
    * Activates `config`. `designated` is the leader that a committed reconfig named. True if this server's role or its
    * leader changes: the role then ends through {@link leaveForConfig}, once it has passed the commit on.

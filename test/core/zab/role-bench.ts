@@ -191,6 +191,9 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
   released(): void {
     this.releases++;
   }
+  dropDivergedConfig(): boolean {
+    return false;
+  }
   withdrawConfig(): void {
     this.view.lastSeen = this.view.current;
   }

@@ -3,7 +3,8 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { readScenario, runScenario } from "../../../sim/index.ts";
 
-const run = (name: string) => runScenario(readScenario(readFileSync(new URL(`${name}.json`, import.meta.url), "utf8")));
+const read = (name: string) => readScenario(readFileSync(new URL(`${name}.json`, import.meta.url), "utf8"));
+const run = (name: string) => runScenario(read(name));
 
 test("H5: a voter of only the proposed configuration sends the operator to a voter that the others know", () => {
   const { violation, marks } = run("accept-loss-on-a-proposed-voter");
@@ -15,4 +16,24 @@ test("H6: the initial counter in a snapshot is no committed txn, for which files
   const { violation, marks } = run("initial-counter-in-a-snapshot");
   expect(violation).toBeUndefined();
   expect(marks.has("SNAP")).toBe(true);
+});
+
+test("H5: a member that sets its history aside takes the leader's configuration, although the versions are equal", () => {
+  const given = read("configuration-of-a-history-set-aside");
+  const logged: string[] = [];
+  const listeners = [{ hears: [], fact() {}, log: (_host, _level, message) => void logged.push(message) }];
+  expect(runScenario(given, { listeners }).violation).toBeUndefined();
+  expect(logged).toContainEqual(expect.stringContaining("the leader's replaces it"));
+  // A power loss at each rename, from the member's start with the old data until it has the leader's configuration.
+  const fault = { kind: "crash", host: "server2", power: "nothing", seed: 0, down: 5 } as const;
+  for (let nth = 21; nth <= 35; nth++) {
+    const faults = [...given.faults, { when: { host: "server2", disk: "rename", name: "", nth } as const, fault }];
+    const { violation, marks } = runScenario({ ...given, faults });
+    expect(violation).toBeUndefined();
+    expect(marks.has("history set aside")).toBe(true);
+  }
+});
+
+test("Z1: a learner whose role ends during quorum SASL does not send its FOLLOWERINFO afterwards", () => {
+  expect(run("role-ends-during-quorum-sasl").violation).toBeUndefined();
 });
