@@ -137,6 +137,13 @@ function drawSettings(
   // Recovery reads the preallocated zeros of every log, which in tiny pieces would take seconds.
   if (limits.logChunkBytes !== undefined)
     limits.logChunkBytes = Math.max(limits.logChunkBytes, (config.preAllocSize ?? 0) >> 3);
+  const ensemble = { ...drawn, ...leaderServes, ...focus.ensemble };
+  // As on a real server, a learner's queue must hold what a synchronization sends at once. A wide window takes it all.
+  if (ensemble.learnerQueueBytes !== undefined && !mayBeFuzzy) delete ensemble.learnerQueueBytes;
+  if (ensemble.learnerQueueBytes !== undefined && network.window < FAST_NETWORK.window) {
+    limits.catchUpBytesPerEvent = Math.min(limits.catchUpBytesPerEvent ?? Infinity, 200);
+    limits.catchUpQueueBytes ??= network.window;
+  }
   const unwanted = [
     ...(mayBeFuzzy ? [] : SLICING_LIMITS),
     ...(config.commitLogCount === undefined ? [] : ["committedTxns"]),
@@ -146,7 +153,7 @@ function drawSettings(
     voters,
     observers,
     config,
-    ensemble: { ...drawn, ...leaderServes, ...focus.ensemble, ...options.ensemble },
+    ensemble: { ...ensemble, ...options.ensemble },
     limits: Object.fromEntries(Object.entries(limits).filter(([name]) => !unwanted.includes(name))),
     oneVolume: oneIn(2),
     network,
