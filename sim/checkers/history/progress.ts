@@ -2,11 +2,13 @@
 import type { Millis } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
+import type { TxnEntry } from "../../../core/protocol/txns.ts";
+import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Electorate } from "../../ensemble/electorate.ts";
 import { formatZxid } from "../../base/names.ts";
-import type { Timeout } from "../../workload/history.ts";
+import type { Call, Timeout } from "../../workload/history.ts";
 import type { Health } from "../health.ts";
 import type { Terms } from "./expiry.ts";
 
@@ -35,18 +37,29 @@ export function checkProgress(
   return proposed.size;
 }
 
-/** `isThrottled`: a server has held requests back, because as many were in process as a setting allows. */
+/** When the client sent the request of each txn, by zxid. */
+export function sendTimesOf(txns: readonly TxnEntry[], calls: readonly Call[]): Map<number, Micros> {
+  const byXid = new Map(calls.map(({ session, xid, asked }) => [`${session} ${xid}`, asked]));
+  return new Map(
+    txns.flatMap(({ header: { clientId, cxid, zxid } }) => {
+      const asked = byXid.get(`${clientId} ${cxid}`);
+      return asked === undefined ? [] : [[zxid, asked]];
+    }),
+  );
+}
+
+/** `sent`: {@link sendTimesOf} if a server has throttled requests, and otherwise empty. */
 export function checkAnswers(
   timeouts: readonly Timeout[],
   terms: Terms,
-  isThrottled: boolean,
+  sent: ReadonlyMap<number, Micros>,
   health: Health,
   servers: readonly string[],
   report: ReportViolation,
 ): void {
   for (const timeout of timeouts) {
     const { client, server, from, to } = timeout;
-    if (!health.isUndisturbed(servers, timeout) || isBehindBacklog(terms, timeout, isThrottled)) continue;
+    if (!health.isUndisturbed(servers, timeout) || isBehindBacklog(terms, timeout, sent)) continue;
     report(
       "L8",
       `${server} left ${client} without a reply for ${(to - from) / MICROS_PER_MILLI} ms, although nothing failed`,
@@ -55,10 +68,13 @@ export function checkAnswers(
   }
 }
 
-/** Whether the leader was still committing earlier requests in the last quarter of the wait: it was only overloaded. */
-function isBehindBacklog({ proposed, committed }: Terms, { from, to }: Timeout, isThrottled: boolean): boolean {
-  const late = to - (to - from) / 4;
-  return [...committed].some(
-    ([zxid, at]) => late <= at && at <= to && (isThrottled || (proposed.get(zxid) ?? Infinity) <= from),
-  );
+/**
+ * Whether the leader was still committing earlier requests in the last quarter of the wait: it was only overloaded. A
+ * throttled request is proposed late, so it is earlier if it was sent before the client's ping, at half of the wait.
+ */
+function isBehindBacklog(terms: Terms, { from, to }: Timeout, sent: ReadonlyMap<number, Micros>): boolean {
+  const [pinged, late] = [to - (to - from) / 2, to - (to - from) / 4];
+  const isEarlier = (zxid: number): boolean =>
+    (terms.proposed.get(zxid) ?? Infinity) <= from || (sent.get(zxid) ?? Infinity) <= pinged;
+  return [...terms.committed].some(([zxid, at]) => late <= at && at <= to && isEarlier(zxid));
 }

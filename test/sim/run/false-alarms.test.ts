@@ -81,6 +81,24 @@ test("L8: a client may time out behind a backlog that the leader is committing",
   expect(history.timeouts.map(({ client }) => client)).toContain("client5");
 });
 
+test("L8: a client may time out behind requests that wait in the throttler", () => {
+  const writes = Array.from({ length: 100 }, (_, i): Step => ({ at: 2000, op: "create", path: `/n${i}` }));
+  const { violation, history } = runWithHistory(
+    scenario({
+      config: { requestThrottleLimit: 1 },
+      network: { latency: [5000, 5000], window: 65_536 },
+      clients: [
+        { ...clientAt("server3", writes), pipeline: 100 },
+        { ...clientAt("server3", [{ at: 2100, op: "sync", path: "/" }]), sessionTimeout: 600 },
+      ],
+      calmAt: 4000,
+      phases: ["answers"],
+    }),
+  );
+  expect(violation).toBeUndefined();
+  expect(history.timeouts.map(({ client }) => client)).toContain("client2");
+});
+
 test.each(["acceptedEpoch", "currentEpoch"])("Z1: a failed write of %s may reach the disk", (name) => {
   const logged: string[] = [];
   const listeners = [{ hears: [], fact() {}, log: (_host, _level, message) => void logged.push(message) }];

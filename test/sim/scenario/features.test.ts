@@ -61,6 +61,21 @@ test.each([false, true])("a timeout violates L8 only if no fault explains it (li
   ).toMatchObject({ invariant: "L8" });
 });
 
+test("L8: later writes of other clients do not excuse a lost request in a throttled run", () => {
+  const writes = Array.from({ length: 120 }, (_, i) => ({ at: 300 + 20 * (i >> 2), op: "create", path: `/n${i}` }));
+  const given = scenario({
+    config: { requestThrottleLimit: 1, requestThrottleStallTime: 1 },
+    clients: [
+      clientAt("server1", [{ at: 400, op: "sync", path: "/" }], { sessionTimeout: 400 }),
+      clientAt("server2", writes, { pipeline: 4 }),
+    ],
+    phases: ["answers"],
+    calmAt: 1000,
+  });
+  expect(runScenario(given).violation).toBeUndefined();
+  expect(violationWith(returning(Forwarding, "takeSync", undefined), given)).toMatchObject({ invariant: "L8" });
+});
+
 test("an end-of-run check catches a server that accepts a client with a newer zxid than its own", () => {
   const { violation } = runScenario(scenario({ probes: ["resume"], calmAt: 100 }), {
     mutants: new Set(["newer-clients-accepted"]),
