@@ -5,7 +5,7 @@
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
-import { REPAIR_STARTED } from "../../../core/server/repair.ts";
+import { REPAIR_OF_SEEDED, REPAIR_STARTED } from "../../../core/server/repair.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { TORN_TAIL_CUT } from "../../../core/storage/torn-tail.ts";
 import { pick } from "../../base/random.ts";
@@ -15,8 +15,11 @@ import type { Testbed } from "./testbed.ts";
 import { SETTLING } from "./testbed.ts";
 import type { ProbeConnection } from "../connection.ts";
 
-/** `tolerated`: it starts from its own files. `refused`: it exits, and leaves them as they are. */
-type Outcome = "tolerated" | "repaired" | "refused";
+/**
+ * `tolerated`: it starts from its own files. `refused`: it exits, and leaves them as they are. `seeded`: it starts, and
+ * is repaired once it hears that it has been a member.
+ */
+type Outcome = "tolerated" | "repaired" | "refused" | "seeded";
 
 interface Target {
   readonly bed: Testbed;
@@ -112,7 +115,7 @@ const CASES: readonly Case[] = [
   ],
   ["no snapshot", "repaired", inSnapshots(() => undefined)],
   ["an unreadable rewriting marker", "repaired", () => ({ [REWRITE_NOTE]: "truncate all" })],
-  ["no epoch files", "tolerated", () => ({ [ACCEPTED]: undefined, [CURRENT]: undefined })],
+  ["no epoch files", "seeded", () => ({ [ACCEPTED]: undefined, [CURRENT]: undefined }), REPAIR_OF_SEEDED],
   ["epochs with line ends", "tolerated", ({ epoch }) => ({ [ACCEPTED]: `${epoch}\r\n`, [CURRENT]: `${epoch}\n` })],
   ["an unusable currentEpoch", "tolerated", ({ bed }) => ({ [CURRENT]: pick(bed.prng, ["", "x", "-1"]) })],
   ["an unknown currentEpoch", "refused", ({ epoch }) => ({ [CURRENT]: "x", [ACCEPTED]: `${epoch + 1}` })],
@@ -157,12 +160,13 @@ export function probeDamage(bed: Testbed): void {
     const damaged = [...bed.files("snapshot"), ...bed.files("log")].map(
       (file) => [file.name, bed.read(file.name)] as const,
     );
-    if (outcome !== "tolerated") expectRefusal(bed, name, outcome === "refused");
+    if (outcome === "repaired" || outcome === "refused") expectRefusal(bed, name, outcome === "refused");
     if (outcome === "refused") apply(bed, undo);
     bed.ensemble.start(bed.server);
     bed.awaitServing();
-    const repairs = Number(outcome === "repaired");
-    expectEqual(`repairs after ${name}`, bed.warnings.filter((text) => text === REPAIR_STARTED).length, repairs);
+    const found = bed.warnings.filter((text) => text === REPAIR_STARTED).length;
+    expectEqual(`repairs after ${name}`, found, Number(outcome === "repaired"));
+    const repairs = found + Number(outcome === "seeded");
     bed.expectMetrics({ repairs_started: repairs, repairs_finished: repairs });
     if (warning !== undefined) bed.expectWarning(warning);
     const reader = bed.session();
