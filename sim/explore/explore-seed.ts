@@ -143,7 +143,7 @@ export function exploreSeed(
     const violation =
       (seed % REPEAT_EVERY === 0 ? findNondeterminism(scenario, runScenario(scenario, options), options) : undefined) ??
       last.violation;
-    const runs = reports.map(({ hash, events, lasted, premises, marks, crossed, waived }) => ({
+    const runs = reports.map(({ hash, events, lasted, premises, marks, crossed, waived, uncheckedSteps }) => ({
       hash,
       events,
       lasted,
@@ -151,6 +151,7 @@ export function exploreSeed(
       marks,
       ...(crossed && { crossed }),
       ...(waived && { waived }),
+      ...(uncheckedSteps && { uncheckedSteps }),
     }));
     return { seed, runs, hash: last.hash, violation, coverage, triggered, ...(violation && { scenario }) };
   } catch (error) {

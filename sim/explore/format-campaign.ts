@@ -55,6 +55,7 @@ export function formatCampaign(report: CampaignReport): string[] {
             : [`faults at protocol points: ${grouped(search.struck)} of ${grouped(search.triggers)} struck`]),
           ...(procedures.length === 0 ? [] : [`runs of procedures: ${procedures.join(", ")}`]),
           ...(waivers.length === 0 ? [] : [`runs under a waiver: ${waivers.join(", ")}`]),
+          ...(search?.partlyChecked === undefined ? [] : [`runs checked in part: ${grouped(search.partlyChecked)}`]),
           ...idle.map((name) => `never exercised: ${[name, meaningOf(name)].filter(Boolean).join(": ")}`),
         ]
       : []),

@@ -50,6 +50,8 @@ export interface SearchSums {
   readonly faultPoints: Coverage;
   /** For each threshold and mode, the runs that crossed it. Absent in reports of older releases. */
   crossed?: Record<string, number>;
+  /** The runs of which a part was not checked against the specification. Absent if there are none. */
+  partlyChecked?: number;
 }
 
 export interface CampaignReport {
@@ -114,6 +116,7 @@ const REPORT = v.strictObject({
       excused: tallies,
       faultPoints: v.record(v.string(), tallies),
       crossed: v.exactOptional(tallies),
+      partlyChecked: v.exactOptional(whole),
     }),
   ),
   failures: v.array(

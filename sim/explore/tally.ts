@@ -79,7 +79,7 @@ export class Tally {
 
   #addRun(
     seed: number,
-    { hash, events, lasted, premises, marks, crossed = [], waived }: Outcome["runs"][number],
+    { hash, events, lasted, premises, marks, crossed = [], waived, uncheckedSteps }: Outcome["runs"][number],
   ): void {
     this.#hash = addHash(this.#hash, digestOf(seed, hash));
     this.#events += events;
@@ -87,6 +87,7 @@ export class Tally {
     for (const [name, times] of premises) this.#premises.set(name, (this.#premises.get(name) ?? 0) + times);
     for (const [mark, times] of marks) this.#marks.set(mark, (this.#marks.get(mark) ?? 0) + times);
     for (const name of crossed) countCrossed(this.#search, name, 1);
+    if (uncheckedSteps !== undefined) this.#search.partlyChecked = (this.#search.partlyChecked ?? 0) + 1;
     const givesUp = waived?.givesUp ?? [];
     for (const name of new Set(givesUp.map(({ what }) => what))) this.#waivers[name] = (this.#waivers[name] ?? 0) + 1;
     for (const id of new Set(givesUp.flatMap(({ excused = [] }) => excused.map(({ invariant }) => invariant))))
@@ -118,6 +119,7 @@ export function addSearch(...parts: readonly (SearchSums | undefined)[]): Search
     if (part === undefined) continue;
     for (const key of ["runs", "triggers", "struck"] as const) sum[key] += part[key];
     for (const [id, runs] of Object.entries(part.excused)) sum.excused[id] = (sum.excused[id] ?? 0) + runs;
+    if (part.partlyChecked !== undefined) sum.partlyChecked = (sum.partlyChecked ?? 0) + part.partlyChecked;
     addCoverage(sum.faultPoints, part.faultPoints);
     for (const [name, runs] of Object.entries(part.crossed ?? {})) countCrossed(sum, name, runs);
   }

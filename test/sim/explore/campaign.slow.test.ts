@@ -80,6 +80,17 @@ test("a campaign's summary gives its fault coverage, and does not claim that unc
   ]);
 });
 
+test("a campaign counts the runs that were checked against the specification only in part, over all shards", () => {
+  const shards = [1, 2].map((number) => {
+    const tally = new Tally(newReport({}, number, 2));
+    const outcome = OUTCOMES[number - 1]!;
+    const [first, ...rest] = outcome.runs;
+    tally.add({ ...outcome, runs: [{ ...first!, uncheckedSteps: ["the rest"] }, ...rest] });
+    return named(readReport(JSON.stringify(tally.report(1, true))), `shard ${number}`);
+  });
+  expect(formatCampaign(joinReports(shards))).toContain("runs checked in part: 2");
+});
+
 test("a campaign's summary names the thresholds and modes that no run crossed", () => {
   const report = shard(1, 1);
   const { snapCount: runs, ...rest } = report.search!.crossed!;
