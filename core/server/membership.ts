@@ -163,11 +163,13 @@ export class Membership {
   /**
    * Writes the active configuration into the config node, since no txn carries the first one, or one learned in an
    * election. A newer, pending one in the node stays: a learner that gets this tree has no other way to learn it.
+   * Another ensemble's must not stay, because an empty learner would take it for this ensemble's.
    */
   #initConfigNode(cx: Context, tree: DataTree): void {
     const { current, lastSeen } = this.view;
-    const logged = configIn(tree)?.version ?? ZXID_ZERO;
-    if (this.#enabled && logged > current.version && (logged <= lastSeen.version || this.isOwn(logged))) return;
+    const logged = this.#enabled ? configIn(tree) : undefined;
+    const isNewer = logged !== undefined && logged.version > current.version;
+    if (isNewer && (logged.text() === lastSeen.text() || this.isOwn(logged.version))) return;
     tree.fillConfig(encodeUtf8(current.text()), current.version, cx.wall);
   }
 

@@ -37,3 +37,8 @@ test("H5: a member that sets its history aside takes the leader's configuration,
 test("Z1: a learner whose role ends during quorum SASL does not send its FOLLOWERINFO afterwards", () => {
   expect(run("role-ends-during-quorum-sasl").violation).toBeUndefined();
 });
+
+test("H3: a clone's leader that restarts before it serves does not send the source's configuration in a SNAP", () => {
+  const given = read("seeded-leader-of-a-clone-restarts");
+  for (const seed of [given.seed, 1, 2, 3]) expect(runScenario({ ...given, seed }).violation).toBeUndefined();
+});
