@@ -142,7 +142,7 @@ export class Membership {
   /**
    * Called before this server's history is set aside for the tree `received`. Versions are zxids, so they do not order
    * the configurations of two histories. A pending one that the leader lacks is dropped. An active one with the version
-   * of the leader's, but other members, gets version 0, so that the leader's replaces it. Returns true if either happens.
+   * of the leader's, but other members, gets version 0, and the leader's is pending. Returns true if either happens.
    */
   dropDiverged(cx: Context, received: DataTree): boolean {
     const { view } = this;
@@ -151,9 +151,9 @@ export class Membership {
     const differs = (own: QuorumConfig): boolean => own.version === theirs.version && !own.sameMembers(theirs);
     if (view.current.version > ZXID_ZERO && differs(view.current)) {
       cx.facts.log("warn", OTHER_CONFIG_AT_LEADER, { members: theirs.linesForFile().join(",") });
-      view.current = view.lastSeen = view.current.withVersion(ZXID_ZERO);
+      [view.current, view.lastSeen] = [view.current.withVersion(ZXID_ZERO), theirs];
+      this.#files.propose(cx, theirs);
       this.#files.activate(cx, view.current);
-      this.#files.propose(cx, view.current);
     } else if (view.pending && (view.lastSeen.version > theirs.version || differs(view.lastSeen))) this.withdraw(cx);
     else return false;
     this.#replaced = undefined;
