@@ -12,6 +12,9 @@ import { QuorumConfig } from "../../quorum/config.ts";
 import type { Request } from "../../pipeline/request.ts";
 import type { RoleHost } from "../role.ts";
 
+const OTHER_MEMBERS =
+  "the leader's configuration has this server's version and other members: an election can fail until the files agree";
+
 export class LearnerConfig {
   readonly #host: RoleHost;
   /** NEWLEADER's configuration, which becomes active at UPTODATE. */
@@ -46,7 +49,12 @@ export class LearnerConfig {
     if (!this.#host.config.reconfigEnabled || data === null) return undefined;
     const config = QuorumConfig.parse(readTextData(data));
     if ("error" in config) return `the leader's configuration is invalid: ${config.error}`;
-    const { lastSeen } = this.#host.view;
+    const { current, lastSeen } = this.#host.view;
+    // Not replaced, because an operator may be editing the dynamic files one by one, as Apache allows.
+    if (config.version === current.version && !config.sameMembers(current)) {
+      const [own, leaders] = [current, config].map((each) => each.linesForFile().join(","));
+      cx.facts.log("error", OTHER_MEMBERS, { own: own!, leaders: leaders! });
+    }
     if (lastSeen.version > config.version && epochOf(lastSeen.version) < epoch) this.#host.withdrawConfig(cx);
     this.#ofLeader = config;
     this.#propose(cx, config);

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { PacketType } from "../../../core/protocol/quorum-packets.ts";
-import { LearnerBench, MEMBERS } from "./learner-bench.ts";
+import { LearnerBench, MEMBERS, membersWith } from "./learner-bench.ts";
 import { inDiff, serving } from "./learner-scenes.ts";
 import {
   History,
@@ -417,6 +417,17 @@ test("learner: the leader's config is ignored with reconfig off; else used at on
   const bad = inDiff(new LearnerBench({ config: { reconfigEnabled: true } }), 1);
   bad.say(newLeader(1, "nonsense"));
   expect(bad.left).toContain("the leader's configuration is invalid");
+});
+
+test.each([
+  ["participant", 0],
+  ["observer", 1],
+] as const)("learner: a leader's config of its own version that lists it as %s logs %d errors", (role, errors) => {
+  const bench = inDiff(new LearnerBench({ config: { reconfigEnabled: true } }), 1);
+  bench.view.current = bench.view.lastSeen = membersWith("participant", "100000000");
+  bench.say(newLeader(1, membersWith(role, "100000000").text()));
+  expect(bench.trace.filter((line) => /^error: .* version and other members/.test(line))).toHaveLength(errors);
+  expect(bench.left).toBeUndefined();
 });
 
 test("learner: if the leader's config changes this server's role, it returns to election at UPTODATE", () => {
