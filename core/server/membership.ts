@@ -100,13 +100,17 @@ export class Membership {
 
   /**
    * At a start, the file of the pending configuration may have outlived its txn. The one in `tree` is then committed if
-   * the same leader went on to propose the pending one, or if a later leader has continued the history.
+   * the same leader went on to propose the pending one, or if a later leader has continued the history. If it is
+   * committed and the files list its members, an older one in the log is not needed. `committed`: the last known commit.
    */
-  onStarted(tree: DataTree, replacedInLog: Uint8Array | undefined): void {
-    const [logged, pending] = [configIn(tree)?.version ?? Infinity, this.view.lastSeen.version];
+  onStarted(tree: DataTree, replacedInLog: Uint8Array | undefined, committed: Zxid): void {
+    const config = configIn(tree);
+    const [logged, pending] = [config?.version ?? Infinity, this.view.lastSeen.version];
     const epoch = epochOf(logged as Zxid);
-    const isReplaced = logged < pending && (epoch === epochOf(pending) || epoch < epochOf(tree.lastProcessedZxid));
-    this.onReplaced(isReplaced ? tree.configData() : replacedInLog);
+    const isContinued = epoch < epochOf(tree.lastProcessedZxid);
+    if (logged < pending && (epoch === epochOf(pending) || isContinued)) this.onReplaced(tree.configData());
+    else if (!((isContinued || logged <= committed) && config?.sameMembers(this.view.current) === true))
+      this.onReplaced(replacedInLog);
   }
 
   /**

@@ -140,7 +140,7 @@ export class PeerLifecycle {
     this.#membership.onRecovered(cx, tree);
     // The election reads this server's address first, because the replaced configuration may lack it.
     this.election.viewChanged(cx);
-    this.#membership.onStarted(tree, result.replacedConfig);
+    this.#membership.onStarted(tree, result.replacedConfig, this.#host.lineage.committed);
     this.#activateReplaced(cx);
     cx.facts.recovered(tree.lastProcessedZxid, tree.treeDigest.to53());
     const milliseconds = cx.now - stats.startedAt;

@@ -42,3 +42,7 @@ test("H3: a clone's leader that restarts before it serves does not send the sour
   const given = read("seeded-leader-of-a-clone-restarts");
   for (const seed of [given.seed, 1, 2, 3]) expect(runScenario({ ...given, seed }).violation).toBeUndefined();
 });
+
+test("H5: a seeded member whose files list the members of its committed reconfig does not go back to those before", () => {
+  expect(run("seed-has-a-committed-reconfig").violation).toBeUndefined();
+});
