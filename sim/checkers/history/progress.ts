@@ -8,7 +8,7 @@ import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Electorate } from "../../ensemble/electorate.ts";
 import { formatZxid } from "../../base/names.ts";
-import type { Call, Timeout } from "../../workload/history.ts";
+import type { Call, ClientHistory, Timeout } from "../../workload/history.ts";
 import type { Health } from "../health.ts";
 import type { Terms } from "./expiry.ts";
 
@@ -38,7 +38,7 @@ export function checkProgress(
 }
 
 /** When the client sent the request of each txn, by zxid. */
-export function sendTimesOf(txns: readonly TxnEntry[], calls: readonly Call[]): Map<number, Micros> {
+function sendTimesOf(txns: readonly TxnEntry[], calls: readonly Call[]): Map<number, Micros> {
   const byXid = new Map(calls.map(({ session, xid, asked }) => [`${session} ${xid}`, asked]));
   return new Map(
     txns.flatMap(({ header: { clientId, cxid, zxid } }) => {
@@ -48,18 +48,17 @@ export function sendTimesOf(txns: readonly TxnEntry[], calls: readonly Call[]): 
   );
 }
 
-/** `sent`: {@link sendTimesOf} if a server has throttled requests, and otherwise empty. */
 export function checkAnswers(
-  timeouts: readonly Timeout[],
+  { timeouts, calls }: Pick<ClientHistory, "timeouts" | "calls">,
+  txns: readonly TxnEntry[],
   terms: Terms,
-  sent: ReadonlyMap<number, Micros>,
   health: Health,
   servers: readonly string[],
   report: ReportViolation,
 ): void {
   for (const timeout of timeouts) {
     const { client, server, from, to } = timeout;
-    if (!health.isUndisturbed(servers, timeout) || isBehindBacklog(terms, timeout, sent)) continue;
+    if (!health.isUndisturbed(servers, timeout) || isBehindBacklog(terms, timeout, sendTimesOf(txns, calls))) continue;
     report(
       "L8",
       `${server} left ${client} without a reply for ${(to - from) / MICROS_PER_MILLI} ms, although nothing failed`,
@@ -70,7 +69,7 @@ export function checkAnswers(
 
 /**
  * Whether the leader was still committing earlier requests in the last quarter of the wait: it was only overloaded. A
- * throttled request is proposed late, so it is earlier if it was sent before the client's ping, at half of the wait.
+ * request can queue before it is proposed, so it is earlier if it was sent before the client's ping, at half of the wait.
  */
 function isBehindBacklog(terms: Terms, { from, to }: Timeout, sent: ReadonlyMap<number, Micros>): boolean {
   const [pinged, late] = [to - (to - from) / 2, to - (to - from) / 4];

@@ -10,7 +10,7 @@ import { formatZxid } from "../../base/names.ts";
 import { checkHistory, rulesOf } from "../../checkers/history/check-history.ts";
 import { checkExpiry } from "../../checkers/history/expiry.ts";
 import { checkSessionMoves } from "../../checkers/history/session-moves.ts";
-import { checkAnswers, checkProgress, sendTimesOf } from "../../checkers/history/progress.ts";
+import { checkAnswers, checkProgress } from "../../checkers/history/progress.ts";
 import { checkReaping } from "../../checkers/history/reaping.ts";
 import { checkRestores } from "../../checkers/history/restores.ts";
 import { checkTimeliness } from "../../checkers/history/timeliness.ts";
@@ -61,10 +61,7 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   const configs = [...payloads.values()].flatMap((txn) => votersIn(txn) ?? []);
   const electorates = [majorityOf(run.ensemble.voters, run.scenario), ...configs];
   run.premises.set("L7", checkProgress(run.terms, run.health, electorates, report));
-  const isThrottled =
-    run.crossings.timesOf("requestThrottleLimit") + run.crossings.timesOf("globalOutstandingLimit") > 0;
-  const sent = isThrottled ? sendTimesOf(txns, calls) : new Map<number, number>();
-  if (run.has("answers")) checkAnswers(run.history.timeouts, run.terms, sent, run.health, run.ensemble.names, report);
+  if (run.has("answers")) checkAnswers(run.history, txns, run.terms, run.health, run.ensemble.names, report);
   if (!compare) return;
   const since = run.terms.leaders.get(run.epochs.newest)?.since ?? Infinity;
   const { now } = run.ensemble.world;
