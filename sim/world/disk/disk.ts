@@ -378,6 +378,8 @@ export class Disk implements Subject {
     } else {
       source.change({ kind: "unlink", name: from.name });
       target.change({ kind: "link", name: to.name, file });
+      // With a journal, no power loss leaves a moved file without a name. It may keep the old one too.
+      target.sync();
     }
     return { kind: "renamed" };
   }

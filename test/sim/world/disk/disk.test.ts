@@ -99,6 +99,17 @@ test("power loss: before the directory is synced, a renamed file has its old or 
   expect([...seen].toSorted()).toEqual([JSON.stringify({ [A]: "new", [B]: "old" }), JSON.stringify({ [B]: "new" })]);
 });
 
+test("power loss: a file that is moved to another directory may have both names, but never none", () => {
+  const seen = new Set<string>();
+  const moved = "log/aside/a";
+  for (let seed = 0; seed < 40; seed++) {
+    const bench = new Bench().append(A, "new").ask("sync", A).ask("syncDirectory", DIRECTORY).settle();
+    const files = bench.ask("rename", A, { otherName: moved }).settle().losePower("mixed", seed);
+    seen.add(Object.keys(files).toSorted().join());
+  }
+  expect([...seen].toSorted()).toEqual([moved, `${moved},${A}`]);
+});
+
 test("power loss: a removed file may reappear until its directory is synced", () => {
   const bench = new Bench().append(A, "x").persist(A);
   bench.settle().ask("remove", A).settle();
