@@ -8,13 +8,19 @@ import { readConfigFile } from "../../net/config/file.ts";
 import { runJobWriting } from "../../net/data/writing-host.ts";
 import { claimDirectory } from "../../net/directories.ts";
 import { Disk } from "../../net/host/disk.ts";
+import { exportBuiltins } from "../../testing/runtime/process.ts";
 import { Site } from "./site.ts";
 
 const [A, B] = ["data/a", "data/b"] as FileName[] as [FileName, FileName];
 
 function likeWindows(): void {
   const imitate = createRequire(import.meta.url)("../support/like-windows.cjs") as () => () => void;
-  onTestFinished(imitate());
+  const restore = imitate();
+  onTestFinished(() => {
+    restore();
+    // That has also reset the named imports of node:process, which the kit's tests in this thread need.
+    exportBuiltins();
+  });
 }
 
 function failDirectorySyncs(code: string): void {
