@@ -1,18 +1,10 @@
 /** What users stored with commit ed0b5ce opens whole. That commit wrote fixtures/ed0b5ce; never regenerate it. */
-import { spawnSync } from "node:child_process";
 import fs from "node:fs";
-import { tmpdir } from "node:os";
-import path from "node:path";
-import { describe, expect, onTestFinished, test } from "vitest";
-import { formatSchedule, readSchedule } from "../../real/chaos/schedule.ts";
-import { readFailure } from "../../sim/explore/failure-file.ts";
-import { writeScenario } from "../../sim/index.ts";
-import { ADMIN, eventually, leaderFirst, Site, threeSites } from "../net/site.ts";
-import { COMMAND } from "../support/project.ts";
+import { describe, expect, test } from "vitest";
+import { eventually, leaderFirst, Site, threeSites } from "../net/site.ts";
+import { Release, startAll } from "./release.ts";
 
-const fixture = (name: string) => path.join(import.meta.dirname, "fixtures/ed0b5ce", name);
-const read = (name: string) => fs.readFileSync(fixture(name), "utf8");
-const vivarium = (...args: string[]) => spawnSync(process.execPath, [COMMAND, ...args], { encoding: "utf8" });
+const release = new Release("ed0b5ce");
 
 const BEFORE = ["before0", "before1", "before2"];
 const ALL = ["after0", "after1", "after2", ...BEFORE];
@@ -26,24 +18,17 @@ async function nodesOf(site: Site) {
 }
 
 async function threeMembers() {
-  const sites = await threeSites(["dataLogDir=./log"]);
-  for (const site of sites) fs.cpSync(fixture("member"), site.root, { recursive: true });
-  return sites;
+  return (await threeSites(["dataLogDir=./log"])).map((site) => release.fill("member", site));
 }
 
 test("a failing run saved by release ed0b5ce replays with the same failure", () => {
-  // Another first seed, so that a search that ignored the file would not find the same run.
-  const env = { ...process.env, VIVARIUM_REPLAY: fixture("saved-run.json"), VIVARIUM_SEED: "500" };
-  const cwd = fs.mkdtempSync(path.join(tmpdir(), "vivarium-compat-"));
-  onTestFinished(() => fs.rmSync(cwd, { recursive: true }));
-  const { stdout } = spawnSync(process.execPath, [fixture("../0.1.0/lock.mjs")], { cwd, env, encoding: "utf8" });
   const violation = { property: "one at a time: the lock", at: expect.closeTo(1131, -1) };
-  expect(JSON.parse(stdout)).toMatchObject({ seed: 1, violation });
+  expect(release.replayRun("saved-run.json", "../0.1.0/lock.mjs")).toMatchObject({ seed: 1, violation });
 });
 
 test("two data directories written by release ed0b5ce form an ensemble that serves all znodes", async () => {
   const sites = (await threeMembers()).slice(1);
-  await leaderFirst(await Promise.all(sites.map((site) => site.start())));
+  await startAll(sites);
   for (const site of sites) expect(await nodesOf(site)).toEqual(ALL);
 });
 
@@ -51,42 +36,27 @@ test.each(["repair-requested", "repair-receiving"])(
   "a member with release ed0b5ce's repair marker file %s finishes its repair from the leader",
   async (note) => {
     const sites = await threeMembers();
-    sites[2]!.write("data/version-2/rewriting", read(note));
-    await leaderFirst(await Promise.all(sites.map((site) => site.start())));
+    sites[2]!.write("data/version-2/rewriting", release.read(note));
+    await startAll(sites);
     expect(await nodesOf(sites[2]!)).toEqual(ALL);
     expect(sites[2]!.log).toContain("repaired from the leader");
   },
 );
 
 test("a backup taken by release ed0b5ce can still be restored", async () => {
-  const site = await new Site(...ADMIN).start();
-  const body = fs.readFileSync(fixture("backup"));
-  const response = await site.http("restore", { method: "POST", body, headers: { authorization: "digest a:b" } });
-  expect(response.status).toBe(200);
-  expect(await nodesOf(site)).toEqual(BEFORE);
+  expect(await nodesOf(await release.restoreBackup())).toEqual(BEFORE);
 });
 
 test("a failure file from release ed0b5ce keeps every field, and still violates its invariant", () => {
-  const file = "failed-campaign/commit-without-quorum-seed-1.json";
-  const { version: _version, failure: stored, ...fields } = JSON.parse(read(file));
-  const { scenario, failure } = readFailure(read(file));
-  expect(failure).toEqual(stored);
-  expect(JSON.parse(writeScenario(scenario))).toMatchObject(fields);
-  const { status, stdout } = vivarium("replay", fixture(file));
-  expect(stdout).toContain("Q1");
-  expect(status).toBe(1);
+  release.expectFailureReplays("failed-campaign/commit-without-quorum-seed-1.json", "Q1");
 });
 
 test("a simulation campaign's report from release ed0b5ce keeps every field when merged", () => {
-  const out = new Site().path("merged");
-  expect(vivarium("explore", "merge", fixture("failed-campaign"), "--out", out).status).toBe(1);
-  const merged = JSON.parse(fs.readFileSync(path.join(out, "report.json"), "utf8"));
-  expect(merged).toMatchObject(JSON.parse(read("failed-campaign/report.json")));
+  release.expectReportMerges();
 });
 
 test("a chaos fault schedule from release ed0b5ce is read with every field", () => {
-  const schedule = readSchedule(fixture("chaos-schedule.json"), {});
-  expect(JSON.parse(formatSchedule(schedule))).toMatchObject(JSON.parse(read("chaos-schedule.json")));
+  release.expectScheduleReads();
 });
 
 describe("a restore from backup that was interrupted under release ed0b5ce", () => {
@@ -103,7 +73,7 @@ describe("a restore from backup that was interrupted under release ed0b5ce", () 
     (site) => move(site, LEFTOVER, "data/version-2/snapshot.6500000001"),
   ];
   function interrupt(site: Site, steps: number) {
-    fs.cpSync(fixture("interrupted-restore"), site.root, { recursive: true });
+    release.fill("interrupted-restore", site);
     for (const step of STEPS.slice(0, steps)) step(site);
   }
 

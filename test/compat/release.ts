@@ -1,0 +1,125 @@
+/** The checks that the tests of all releases share. A release wrote its folder in fixtures; never regenerate one. */
+import { spawnSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { expect } from "vitest";
+import { formatSchedule, readSchedule } from "../../real/chaos/schedule.ts";
+import { freePort } from "../../real/servers/free-port.ts";
+import { readFailure } from "../../sim/explore/failure-file.ts";
+import { writeScenario } from "../../sim/index.ts";
+import { ADMIN, leaderFirst, Site, threeSites } from "../net/site.ts";
+import { COMMAND } from "../support/project.ts";
+
+/** What the servers that wrote the data directories had in their zoo.cfg. */
+export const SETTINGS: readonly string[] = ["dataLogDir=./log", "extendedTypesEnabled=true"];
+
+/** The files that one release wrote. Names are relative to its folder. */
+export class Release {
+  readonly #folder: string;
+
+  constructor(name: string) {
+    this.#folder = path.join(import.meta.dirname, "fixtures", name);
+  }
+
+  path(name: string): string {
+    return path.join(this.#folder, name);
+  }
+  read(name: string): string {
+    return fs.readFileSync(this.path(name), "utf8");
+  }
+
+  /** Copies a directory into a site, by default that of a standalone server. */
+  fill(name: string, site: Site = new Site(...SETTINGS)): Site {
+    fs.cpSync(this.path(name), site.root, { recursive: true });
+    return site;
+  }
+
+  /** The named directories as servers 1, 2 and 3, without those that are down. */
+  async members(...names: (string | undefined)[]): Promise<Site[]> {
+    const sites = await threeSites([...SETTINGS]);
+    return sites.flatMap((site, i) => (names[i] === undefined ? [] : [this.fill(names[i], site)]));
+  }
+
+  /** A dynamic configuration file with free ports, because its own may be in use. */
+  async withFreePorts(file: string): Promise<string> {
+    const [start, ...parts] = this.read(file).split(/(?<=:)\d{5}/);
+    let text = start!;
+    for (const part of parts) text += `${await freePort()}${part}`;
+    return text;
+  }
+
+  /** A standalone server that has accepted the release's backup. */
+  async restoreBackup(): Promise<Site> {
+    const site = await new Site(...ADMIN, ...SETTINGS).start();
+    const body = fs.readFileSync(this.path("backup"));
+    const response = await site.http("restore", { method: "POST", body, headers: { authorization: "digest a:b" } });
+    expect(response.status).toBe(200);
+    return site;
+  }
+
+  /** Replays a saved run, and returns the seed and the violation that `program` prints. */
+  replayRun(file: string, program: string): unknown {
+    // Another first seed, so that a search that ignored the file would not find the same run.
+    const env = { ...process.env, VIVARIUM_REPLAY: this.path(file), VIVARIUM_SEED: "500" };
+    const options = { cwd: new Site().root, env, encoding: "utf8" } as const;
+    return JSON.parse(spawnSync(process.execPath, [this.path(program)], options).stdout);
+  }
+
+  /** Compares the data, stat and ACL of `/app` and its children with what the release served. */
+  async expectTree(site: Site, file: string): Promise<void> {
+    const zk = await site.connect();
+    await zk.addAuth("digest", "ann:secret");
+    await zk.sync("/");
+    const tree: Record<string, unknown> = {};
+    for (const each of ["/app", ...(await zk.getChildren("/app")).map((name) => `/app/${name}`)]) {
+      const { data, stat } = await zk.getData(each);
+      tree[each] = { data: data && Buffer.from(data).toString("hex"), stat, acl: (await zk.getACL(each)).acl };
+    }
+    await zk.close();
+    const json = JSON.stringify(tree, (_, value) => (typeof value === "bigint" ? String(value) : value));
+    expect(JSON.parse(json)).toEqual(JSON.parse(this.read(file)));
+  }
+
+  expectVerifies(name: string): void {
+    const [data, log] = [this.path(`${name}/data`), this.path(`${name}/log`)];
+    const { status, stdout } = vivarium("data", "verify", data, "--log-dir", log);
+    expect(stdout).toContain("Recovery succeeds");
+    expect(status).toBe(0);
+  }
+
+  /** A failure file is read with every field, and its replay violates `invariant`. */
+  expectFailureReplays(file: string, invariant: string): void {
+    const { version: _version, failure: stored, ...fields } = JSON.parse(this.read(file));
+    const { scenario, failure } = readFailure(this.read(file));
+    expect(failure).toEqual(stored);
+    expect(JSON.parse(writeScenario(scenario))).toMatchObject(fields);
+    const { status, stdout } = vivarium("replay", this.path(file));
+    expect(stdout).toMatch(new RegExp(`^${invariant} .* is violated`, "m"));
+    expect(status).toBe(1);
+  }
+
+  expectReportMerges(): void {
+    const out = new Site().path("merged");
+    expect(vivarium("explore", "merge", this.path("failed-campaign"), "--out", out).status).toBe(1);
+    const merged = JSON.parse(fs.readFileSync(path.join(out, "report.json"), "utf8"));
+    expect(merged).toMatchObject(JSON.parse(this.read("failed-campaign/report.json")));
+  }
+
+  expectScheduleReads(): void {
+    const schedule = readSchedule(this.path("chaos-schedule.json"), {});
+    expect(JSON.parse(formatSchedule(schedule))).toMatchObject(JSON.parse(this.read("chaos-schedule.json")));
+  }
+}
+
+/** Starts the members, and waits until all serve. */
+export async function startAll(sites: readonly Site[]): Promise<void> {
+  await leaderFirst(await Promise.all(sites.map((site) => site.start())));
+}
+
+export async function metricOf(site: Site, name: string): Promise<number> {
+  return Number(new RegExp(`^zk_${name}\\t(\\d+)$`, "m").exec(await site.word("mntr"))?.[1]);
+}
+
+function vivarium(...args: string[]): { status: number | null; stdout: string } {
+  return spawnSync(process.execPath, [COMMAND, ...args], { encoding: "utf8" });
+}
