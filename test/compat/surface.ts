@@ -1,25 +1,38 @@
 /** What programs can rely on in a built package: exports, class members, commands, flags and names given as values. */
 import { execFile } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { COMMAND_NAMES } from "../../cli/shell/session.ts";
+import { CALL_OPTIONS, CLIENT_OPTIONS } from "../../core/client/options.ts";
 import { MUTANT_NAMES } from "../../core/mutants.ts";
+import { FOUR_LETTER_WORDS } from "../../core/protocol/words.ts";
+import { METRICS } from "../../core/server/monitoring/metrics.ts";
 import { CONFIG_KEYS } from "../../net/config/keys.ts";
+import { ADMIN_DEFAULTS } from "../../net/config/monitoring-keys.ts";
+import { backupCommands } from "../../net/http/backup-commands.ts";
+import { COMMANDS } from "../../net/http/commands.ts";
+import { STATUS_COMMAND } from "../../net/http/status-page.ts";
+import { TOP_COMMAND } from "../../net/http/top-command.ts";
+import { ExitCode } from "../../net/start-error.ts";
+import { CATEGORIES } from "../../real/chaos/faults.ts";
 import { findScenario, SCENARIOS } from "../../scenarios/catalogue.ts";
 import { FORMER_NAMES } from "../../scenarios/former-names.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { INVARIANTS } from "../../sim/checkers/invariants.ts";
+import { STEP_SCHEMAS } from "../../sim/workload/steps.ts";
+import { MODES } from "../../torture/modes.ts";
 
 /** Names by where they are found, such as `vivarium/sim` or `vivarium replay`. */
 export type Surface = Record<string, string[]>;
 
 const run = promisify(execFile);
+const VARIABLE = /\b(?:VIVARIUM|ZOOKEEPER|ZOO)_[A-Z_]+/g;
 
 export async function surfaceOf(root: string): Promise<Surface> {
   const manifest = JSON.parse(readFileSync(path.join(root, "package.json"), "utf8"));
-  const surface: Surface = { "npm run": Object.keys(manifest.scripts) };
+  const surface: Surface = { "npm run": Object.keys(manifest.scripts), environment: variables(root) };
   const entries = Object.entries<string | { default: string }>(manifest.exports)
     .filter(([name]) => name !== "./package.json")
     .map(([name, target]) => [`vivarium${name.slice(1)}`, typeof target === "string" ? target : target.default]);
@@ -42,6 +55,16 @@ function declaredNames(module: string): string[] {
   ];
 }
 
+/** The environment variables that both the manual and the built code name. */
+function variables(root: string): string[] {
+  const namesIn = (folder: string, extension: string): string[] =>
+    readdirSync(path.join(root, folder), { recursive: true, encoding: "utf8" })
+      .filter((file) => file.endsWith(extension) && !/^(internals|test|api)\b/.test(file))
+      .flatMap((file) => readFileSync(path.join(root, folder, file), "utf8").match(VARIABLE) ?? []);
+  const built = new Set(namesIn("dist", ".js"));
+  return [...new Set(namesIn("docs", ".md"))].filter((name) => built.has(name));
+}
+
 async function commands(program: string, words: string[]): Promise<Surface> {
   const { stdout } = await run(process.execPath, [program, ...words, "--help"]);
   const flags = [...stdout.matchAll(/^ {2}(--?[\w-]+)(?:, (--[\w-]+))?/gm)].flatMap((match) => match.slice(1));
@@ -50,8 +73,9 @@ async function commands(program: string, words: string[]): Promise<Surface> {
   return Object.assign({ [["$ vivarium", ...words].join(" ")]: flags.filter(Boolean) }, ...below);
 }
 
-/** Names that users write into files and command lines. */
+/** Names and numbers that users write into files, programs, command lines and dashboards. */
 export function vocabulary(): Surface {
+  const routes = [...COMMANDS, STATUS_COMMAND, TOP_COMMAND, ...backupCommands(ADMIN_DEFAULTS)];
   return {
     "zoo.cfg": CONFIG_KEYS.map(({ key }) => key),
     faults: FAULT_KINDS.map(({ kind }) => kind),
@@ -59,5 +83,14 @@ export function vocabulary(): Surface {
     mutants: [...MUTANT_NAMES],
     scenarios: [...SCENARIOS.map(({ scenario }) => scenario.name), ...FORMER_NAMES.keys()].filter(findScenario),
     shell: [...COMMAND_NAMES],
+    steps: Array.from(STEP_SCHEMAS, ([op]) => op),
+    "chaos faults": [...CATEGORIES],
+    "torture modes": MODES.map(({ number, breaks }) => `${number} ${breaks}`),
+    "client options": Object.keys(CLIENT_OPTIONS),
+    "call options": [...new Set(Object.values(CALL_OPTIONS).flatMap((options) => Object.keys(options)))],
+    "admin commands": routes.flatMap(({ names, method = "GET" }) => names.map((name) => `${method} ${name}`)),
+    "four-letter words": [...FOUR_LETTER_WORDS],
+    metrics: METRICS.map(({ name }) => name),
+    "exit codes of a server": Object.values(ExitCode).map(String),
   };
 }
