@@ -2,6 +2,7 @@
 import type { Command } from "commander";
 import { Option } from "commander";
 import { ExitCode, StartError } from "../../net/start-error.ts";
+import { hasStandaloneFault } from "../../sim/explore/draw-standalone.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import { joinReports } from "../../sim/explore/join-reports.ts";
 import type { CampaignReport, Seeds } from "../../sim/explore/report.ts";
@@ -11,7 +12,7 @@ import { scenario } from "../../sim/scenario/scenario.ts";
 import { ignoredSettings } from "../../sim/timeline/ineffective.ts";
 import { CampaignDirectory, readReportOf } from "./directory.ts";
 import type { ExploreOptions } from "./options.ts";
-import { addOptions, choicesOf, seedsOf } from "./options.ts";
+import { addOptions, choicesOf, formatEmptyShard, seedsOf } from "./options.ts";
 import { list } from "../../sim/base/text.ts";
 import { Exploration } from "./run.ts";
 
@@ -43,6 +44,8 @@ async function withErrorExit(run: () => number | Promise<number>): Promise<numbe
 function merge(directories: readonly string[], out: string | undefined): number {
   const parts = directories.map((name) => ({ name, report: readReportOf(name) }));
   const report = joinReports(parts);
+  if (report.seeds.every(({ count }) => count === 0))
+    throw new StartError(`no seed has run in ${list(directories)}`, ExitCode.invocation);
   if (out !== undefined) {
     const directory = new CampaignDirectory(out);
     try {
@@ -67,6 +70,11 @@ function merge(directories: readonly string[], out: string | undefined): number 
 async function explore(options: ExploreOptions): Promise<number> {
   const choices = choicesOf(options);
   const seeds = seedsOf(options);
+  const { standalone, only, planner = true } = choices;
+  if (standalone && only !== undefined && !hasStandaloneFault(only, planner))
+    throw new StartError("--only: a standalone server gets no fault of these kinds", ExitCode.invocation);
+  if (seeds.count === 0 && options.out === undefined)
+    throw new StartError(formatEmptyShard(options), ExitCode.invocation);
   for (const note of ignoredSettings(scenario({ config: choices.config ?? {} })))
     process.stderr.write(`vivarium: --set: ${note}\n`);
   const directory = options.out === undefined ? undefined : new CampaignDirectory(options.out);

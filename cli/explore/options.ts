@@ -122,7 +122,7 @@ Examples:
   vivarium explore --shard 2/2 --out two            on another, and then
   vivarium explore merge one two
 
-Exit code: 0 all invariants held, 1 one was violated, 2 invalid options or unusable --out.`,
+Exit code: 0 all invariants held, 1 one was violated, 2 invalid options, no seed to run or unusable --out.`,
     );
 }
 
@@ -141,6 +141,10 @@ export function choicesOf({ servers, only, set, mutant, standalone, planner }: E
 export function seedsOf({ seeds, minutes, from, shard }: ExploreOptions): Seeds {
   const count = minutes === undefined ? Math.max(0, Math.ceil((seeds - shard.number + 1) / shard.of)) : Infinity;
   return { first: from + shard.number - 1, every: shard.of, count };
+}
+
+export function formatEmptyShard({ shard, seeds }: ExploreOptions): string {
+  return `shard ${shard.number}/${shard.of} has no seed with --seeds ${seeds}`;
 }
 
 function minutes(text: string): number {

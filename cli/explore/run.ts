@@ -10,6 +10,7 @@ import type { CampaignDirectory } from "./directory.ts";
 import { formatPlantedBugs } from "../../sim/timeline/planted-bugs.ts";
 import { reportFailure } from "./failures.ts";
 import type { ExploreOptions } from "./options.ts";
+import { formatEmptyShard } from "./options.ts";
 import { ProgressLine } from "./progress.ts";
 import { HAS_TERMINAL, isEcho } from "../../real/servers/signals.ts";
 
@@ -66,6 +67,7 @@ export class Exploration {
     clearInterval(saving);
     this.#line.end();
     this.#save();
+    if (this.#tally.count === 0) return this.#endWithoutSeeds();
     const report = this.#report();
     await this.#explainFailures();
     if (hadNothingToDo) printLines(["this campaign is already complete; ask for more seeds to extend it"]);
@@ -73,6 +75,14 @@ export class Exploration {
     if (this.#stopping && !report.finished) printLines([this.#formatResumeHint()]);
     if (this.#saveError !== undefined) throw new StartError(this.#saveError, ExitCode.invocation);
     return report.failures.length === 0 ? 0 : 1;
+  }
+
+  /** Only an empty shard passes: a fixed number of shards may exceed the seeds, and the merge needs each report. */
+  #endWithoutSeeds(): number {
+    const error = this.#seeds.count > 0 ? "no seed has run: --minutes is too short" : this.#saveError;
+    if (error !== undefined) throw new StartError(error, ExitCode.invocation);
+    printLines([`${formatEmptyShard(this.#options)}; its empty report can be merged`]);
+    return 0;
   }
 
   /** After a signal, the remaining failures are not shrunk. An error here must not hide the campaign's result. */

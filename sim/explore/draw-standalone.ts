@@ -13,6 +13,7 @@ import type { RequestMix } from "./draw-steps.ts";
 import { drawSteps, drawRequestMix } from "./draw-steps.ts";
 import { withFeatures } from "./draw-features.ts";
 import { faultAt, reset } from "../faults/records.ts";
+import { faultNames } from "../search/server-faults.ts";
 
 const SERVER = "server1";
 const WRITES: RequestMix["acts"] = [
@@ -31,6 +32,25 @@ const RESTART_TIME = 200;
 /** Upper bounds for the number of the server's events between two crashes. */
 const GAPS = [12, 90, 400, 900];
 const SURVIVALS: readonly Survival[] = ["nothing", "everything", "prefix", "suffix", "sectors", "mixed", "mixed"];
+
+/** The kinds of fault in a standalone scenario. The last two belong to its dead session. */
+const DRAWN_KINDS: readonly string[] = [
+  "crash",
+  "diskFull",
+  "diskError",
+  "pause",
+  "stepWall",
+  "cut",
+  "block",
+  "slowReader",
+];
+
+/** Whether a standalone server can get a fault of one of these kinds, from its scenario or from the planner. */
+export function hasStandaloneFault(only: readonly string[], planner: boolean): boolean {
+  if (only.some((kind) => DRAWN_KINDS.includes(kind))) return true;
+  const { atDisk, elsewhere } = faultNames(1, only);
+  return planner && atDisk.length + elsewhere.length > 0;
+}
 
 export function drawStandalone(seed: number, options: Pick<DrawOptions, "only" | "config">): Scenario {
   const prng = new Prng(seed).fork("plan");

@@ -5,6 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
+import { drawStandalone, hasStandaloneFault } from "../../../sim/explore/draw-standalone.ts";
 import type { CampaignReport } from "../../../sim/explore/report.ts";
 import { until } from "../../support/until.ts";
 import { COMMAND } from "../../support/project.ts";
@@ -62,6 +63,25 @@ test("explore: a shard of the seeds resumes where it stopped, and shard reports 
   expect((await explore("merge", "one", "two", "--out", "both")).code).toBe(0);
   const again = await explore("--seeds", "5", "--shard", "2/2", "--out", "two");
   expect(again.out).toContain("this campaign is already complete");
+});
+
+test("explore: an empty shard saves a report to merge, and a merge of only such reports fails", async () => {
+  const shard = (i: number) => explore("--seeds", "1", "--workers", "0", "--shard", `${i}/2`, "--out", `shard${i}`);
+  const [full, empty] = await Promise.all([shard(1), shard(2)]);
+  expect(empty).toMatchObject({
+    code: 0,
+    out: "shard 2/2 has no seed with --seeds 1; its empty report can be merged\n",
+  });
+  const [both, alone] = await Promise.all([explore("merge", "shard1", "shard2"), explore("merge", "shard2")]);
+  expect([both.code, hashOf(both)]).toEqual([0, hashOf(full)]);
+  expect(alone).toEqual({ code: 2, out: "", err: "vivarium: no seed has run in shard2\n" });
+});
+
+test("explore --standalone: --only accepts every kind of fault that its seeds draw", () => {
+  const faults = Array.from({ length: 100 }, (_, seed) => drawStandalone(seed, {}).faults).flat();
+  const kinds = [...new Set(faults.map(({ fault }) => fault.kind))];
+  expect(kinds).toContain("diskFull");
+  expect(kinds.filter((kind) => !hasStandaloneFault([kind], false))).toEqual([]);
 });
 
 test("explore: a failure is printed, saved as a scenario, and reproduced by the printed command", async () => {
@@ -135,6 +155,9 @@ const unusable: readonly (readonly [args: string, complaint: string])[] = [
   ["--seeds abc", "argument 'abc' is invalid. Write a whole number, 1 or more."],
   ["--shard 3/2", "argument '3/2' is invalid. Write i/n with i from 1 to n, e.g. 1/4 for the first of four."],
   ["--seeds 5 --minutes 1", "option '-m, --minutes <m>' cannot be used with option '-n, --seeds <n>'"],
+  ["--seeds 2 --shard 3/4", "vivarium: shard 3/4 has no seed with --seeds 2"],
+  ["--minutes 0.00000000001", "vivarium: no seed has run: --minutes is too short"],
+  ["--standalone --only partition,rot --seeds 1", "vivarium: --only: a standalone server gets no fault of these kinds"],
   ["--minutes soon", "Write a number of minutes, e.g. 10 or 0.5."],
   ["--servers 7..3", "Write a number from 1 to 9, or a range such as 3..7."],
   ["--only crash,flood", 'Unknown fault kind "flood"; there are crash, '],
