@@ -53,7 +53,7 @@ Examples:
   vivarium torture --client ./my-adapter.mjs   another client; docs/torture.md shows how
 
 Exit code: 0 the client passes, 1 it fails or the adapter throws, 2 the arguments or the module
-cannot be used.`,
+cannot be used, or the client has no recipe for any selected mode.`,
     )
     .action(async (options: TortureOptions) => {
       const code = await runTorture(options, TERMINAL);
@@ -86,7 +86,9 @@ export async function runTorture(options: TortureOptions, terminal: Terminal): P
     print(`${number.padStart(2)}  ${title.padEnd(width)}  ${naive.padEnd(16)}  ${careful}`);
   line("", "", "a naive client", client.name);
   const failures: string[] = [];
+  let tested = 0;
   const report = ({ number, title, breaks }: Mode, { naive, careful, timelines, pages }: Verdict): void => {
+    if (careful !== "none") tested++;
     const labels = { none: "no recipe", survives: `survives ${seeds}` };
     line(
       String(number),
@@ -117,9 +119,13 @@ export async function runTorture(options: TortureOptions, terminal: Terminal): P
   } finally {
     pool.close();
   }
-  if (failures.length === 0) return 0;
-  print(`\n${failures.join("\n")}`);
-  return 1;
+  if (failures.length > 0) {
+    print(`\n${failures.join("\n")}`);
+    return 1;
+  }
+  if (tested > 0) return 0;
+  terminal.complain(`${client.name} has no recipe for any selected mode, so it was not tested`);
+  return 2;
 }
 
 function formatFailure(failure: Failure | undefined): string | undefined {

@@ -50,6 +50,11 @@ test("torture runs node-zookeeper-client unchanged, and finds that it misses an 
   expect(out).toContain("--only 12 --from 1 --seeds 1 --timeline\n");
 });
 
+test("torture: exits with 2 if the client has a recipe for none of the selected modes", async () => {
+  expect(await run([3], { client: OTHERS })).toBe(2);
+  expect(err).toContain("has no recipe for any selected mode, so it was not tested");
+});
+
 test("the timeline attributes requests correctly for a client whose xids start at 0", async () => {
   await run([1], { client: OTHERS, timeline: true });
   expect(out).toMatch(/ann creates \/lock\/lock- \(ephemeralSequential\) at server1; server3 proposes it as 1:\d;/);
