@@ -61,7 +61,7 @@ export function register(command: Command): void {
     .addOption(
       new Option("--to <format>", "do not check: print the history in this format")
         .choices(["json", "edn"])
-        .conflicts(["html", "open"]),
+        .conflicts(["html", "open", "claimed"]),
     )
     .option("--html <file>", "draw the history as a self-contained page")
     .option("--open", "open that page in the browser")
@@ -88,6 +88,8 @@ async function check(file: string, options: CheckOptions): Promise<number> {
     }
     const problem = findInvalidOperation(recorded, known.model);
     if (problem !== undefined) return printError(name, problem);
+    if (recorded.operations.every(({ returned }) => returned === Infinity))
+      return printError(name, "no operation in it returned, so there is nothing to check");
     for (const warning of findIgnored(recorded, modelName!))
       process.stderr.write(`vivarium check: ${name}: warning: ${warning}\n`);
     const limits = options.steps === undefined ? {} : { steps: options.steps };

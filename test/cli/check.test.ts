@@ -62,6 +62,16 @@ test("check: exits with 2 for an invalid file or command line, and names the pos
   expect([missing.status, missing.stderr]).toEqual([2, expect.stringMatching(/nowhere.edn: cannot be read: ENOENT/)]);
 });
 
+test("check: exits with 2 if it would check nothing", () => {
+  const pending = `{"process": "ann", "called": 1, "input": {"f": "write", "value": 7}}`;
+  expect(check(pending)).toEqual([
+    2,
+    "! vivarium check: history: no operation in it returned, so there is nothing to check",
+  ]);
+  expect(check(pending, "--to", "edn")[0]).toBe(0);
+  expect(check(WRONG, "--claimed", "--to", "json")).toEqual([2, expect.stringContaining("cannot be used with")]);
+});
+
 test("check: exits with 3 if undecided within the step limit", () => {
   const writes = Array.from(
     { length: 24 },
