@@ -18,5 +18,6 @@ const command = campaign.options(script(name, campaign.about)).parse(args, { fro
 const runner = new Runner(name, command.opts<{ workers?: number }>().workers);
 await campaign
   .run(command.opts(), runner, command.args)
+  .then((checked) => runner.requireWork(checked))
   .catch((error: Error) => runner.fail(error.stack ?? error.message));
 await runner.finish();

@@ -8,9 +8,13 @@ import { WorkerPool } from "../../cli/workers/pool.ts";
 /** A folder's campaign.ts exports one as `campaign`. */
 export interface Campaign<Options = object> {
   readonly about: string;
+  /** Adds the options. Their parsers and the command's action refuse what would check nothing, or be ignored. */
   options(command: Command): Command;
-  run(options: Options, runner: Runner, args: readonly string[]): Promise<void>;
+  run(options: Options, runner: Runner, args: readonly string[]): Promise<Checked>;
 }
+
+/** How much a campaign has checked, such as `{ seeds: 20, repairs: 31 }`. It fails if a count is 0. */
+export type Checked = Readonly<Record<string, number>>;
 
 export interface SeedRange {
   readonly from: number;
@@ -28,14 +32,17 @@ export const seedRange = (command: Command, seeds: number, fromMin = 0): Command
     .option("--from <seed>", "the first seed", whole(fromMin), 1)
     .addOption(workersOption());
 
-export function onlyOption(names: readonly string[]): Option {
+/** An option parser for a comma-separated list of these names. */
+export function someOf(names: readonly string[]): (text: string) => string[] {
   const known = (name: string): string => {
     if (names.includes(name)) return name;
     throw new InvalidArgumentError(`There is no ${name}; there are ${names.join(", ")}.`);
   };
-  const option = new Option("--only <names>", "some of them, comma-separated");
-  return option.argParser((text) => text.split(",").map(known)).default(names, "all");
+  return (text) => text.split(",").map(known);
 }
+
+export const onlyOption = (names: readonly string[]): Option =>
+  new Option("--only <names>", "some of them, comma-separated").argParser(someOf(names)).default(names, "all");
 
 export const range = (from: number, length: number): number[] => Array.from({ length }, (_, i) => from + i);
 
@@ -88,6 +95,12 @@ export class Runner {
     this.#failures++;
     process.exitCode ||= exitCode;
     console.error(text);
+  }
+
+  /** Fails if a count is 0, unless another failure explains that. */
+  requireWork(checked: Checked): void {
+    const none = Object.keys(checked).find((what) => checked[what] === 0);
+    if (none !== undefined && this.#failures === 0) this.fail(`${this.#name}: nothing was checked: 0 ${none}`);
   }
 
   /** Ends the process, which workers and clients of killed servers would keep alive. */

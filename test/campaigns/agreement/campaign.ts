@@ -23,12 +23,22 @@ export const campaign: Campaign<{ from: number; histories: number }> = {
   options: (command) =>
     command
       .argument("[files...]", "histories to time the search on, instead")
-      .option("--histories <n>", "how many", whole(0), 100_000)
+      .option("--histories <n>", "how many; with 0 the checkers are only timed", whole(0), 100_000)
       .option("--from <seed>", "the first seed", whole(0), 0)
-      .addOption(workersOption()),
+      .addOption(workersOption())
+      .action((files: readonly string[], { histories }: { histories: number }) => {
+        if (files.length === 0 && histories > 0) return;
+        const unused = ["from", "workers", ...(histories > 0 ? ["histories"] : [])];
+        const given = unused.find((name) => command.getOptionValueSource(name) === "cli");
+        if (given !== undefined)
+          command.error(`error: --${given} does not apply to ${files.length > 0 ? "files" : "--histories 0"}`);
+      }),
   async run({ from, histories }, runner, files) {
     const total = files.map(measureFile).reduce((a, b) => a + b, 0);
-    if (files.length > 0) return console.log(`${files.length} files, ${total.toFixed(1)} ms`);
+    if (files.length > 0) {
+      console.log(`${files.length} files, ${total.toFixed(1)} ms`);
+      return { files: files.length };
+    }
     // Before the workers compete for the CPU.
     measure();
     const counts = new Map<string, [right: number, wrong: number]>();
@@ -40,6 +50,7 @@ export const campaign: Campaign<{ from: number; histories: number }> = {
       if (outcome.disagreement) runner.fail(`seed ${seed} (${kind}, ${outcome.fault}): ${outcome.disagreement}`);
     });
     for (const [kind, [right, wrong]] of counts) console.log(`${kind}: ${right} linearizable, ${wrong} not`);
+    return { "timed or compared histories": SIZES.length + histories };
   },
 };
 

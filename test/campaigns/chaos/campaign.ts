@@ -2,10 +2,11 @@
  * Kills, pauses and partitions real servers, while sessions of our client, kazoo, Curator and the Java client check
  * that no write is lost, no read goes back in time, and the ensemble recovers.
  */
+import { InvalidArgumentError } from "commander";
 import { whole } from "../../../cli/options/integer.ts";
 import { Ensemble } from "../../interop/support/ensemble.ts";
 import type { Campaign } from "../runner.ts";
-import { CHAOS_ENSEMBLE, runRounds } from "./rounds.ts";
+import { CHAOS_ENSEMBLE, faultsFor, runRounds } from "./rounds.ts";
 
 type Options = { rounds: number; seconds: number; seed: number; kinds?: string; mixed: boolean; only?: string };
 
@@ -16,20 +17,38 @@ const PARTS = [
   { kinds: "vav", mixed: true, share: 0.15 },
 ];
 
+function letters(text: string): string {
+  if (/^[va]+$/.test(text)) return text;
+  throw new InvalidArgumentError("Write v or a for each server, as in vav.");
+}
+
+function partsOf({ kinds, mixed }: Options): typeof PARTS {
+  return kinds === undefined ? PARTS : [{ kinds, mixed, share: 1 }];
+}
+
 export const campaign: Campaign<Options> = {
   about: "kills, pauses and cuts off real servers under load, and checks the clients' replies",
   options: (command) =>
     command
-      .option("--rounds <n>", "altogether, shared out among the ensembles", whole(0), 200)
-      .option("--seconds <n>", "begin no round after so long", whole(0), 3600)
+      .option("--rounds <n>", "altogether, shared out among the ensembles", whole(1), 200)
+      .option("--seconds <n>", "begin no round after so long", whole(1), 3600)
       .option("--seed <n>", "what the rounds are drawn with", whole(0), 1)
-      .option("--kinds <letters>", "only this ensemble: v for our servers, a for Apache's, as in vvv or vav")
+      .option("--kinds <letters>", "only this ensemble: v for our servers, a for Apache's, as in vvv or vav", letters)
       .option("--mixed", "with --kinds: members come back as the one or the other by chance", false)
-      .option("--only <text>", "only faults whose name contains this"),
+      .option("--only <text>", "only faults whose name contains this")
+      .action((options: Options) => {
+        if (options.mixed && options.kinds === undefined) command.error("error: --mixed needs --kinds");
+        const servers = Math.min(...partsOf(options).map(({ kinds }) => kinds.length));
+        if (faultsFor(servers, options.only).length > 0) return;
+        const names = faultsFor(servers).map(({ name }) => name);
+        command.error(
+          `error: --only: no fault for ${servers} servers has "${options.only}" in its name; there are: ${names.join("; ")}`,
+        );
+      }),
   async run(options, runner) {
     const { rounds } = options;
     const until = Date.now() + options.seconds * 1000;
-    const parts = options.kinds === undefined ? PARTS : [{ kinds: options.kinds, mixed: options.mixed, share: 1 }];
+    const parts = partsOf(options);
     let done = 0;
     for (const [index, { kinds, mixed, share }] of parts.entries()) {
       const last = index === parts.length - 1;
@@ -61,5 +80,6 @@ export const campaign: Campaign<Options> = {
     }
     console.log(`${done} of ${rounds} rounds`);
     if (done < rounds) runner.fail(`--seconds ${options.seconds} was not enough`);
+    return { rounds: done };
   },
 };

@@ -11,7 +11,7 @@ export interface RoundsOptions {
   readonly seed: number;
   /** Members restart as our server or Apache's, at random. */
   readonly mixed?: boolean;
-  /** Only faults whose name contains this. */
+  /** Only faults whose name contains this. At least one must. */
   readonly only?: string;
   /** Exactly these faults, in this order. */
   readonly faults?: readonly string[];
@@ -45,7 +45,9 @@ export async function runRounds(ensemble: Ensemble, options: RoundsOptions): Pro
     return prng.chance(1, 2) ? "vivarium" : "apache";
   };
   const world: World = { ensemble, load, prng, kindOf, progress: PROGRESS_TIMEOUT };
-  const faults = faultsFor(ensemble, options.only, options.faults);
+  const faults =
+    options.faults?.map((name) => FAULTS.find((fault) => fault.name === name)!) ??
+    faultsFor(ensemble.members.length, options.only);
   let clients: RealClients | undefined;
   let round = 0;
   let name = "start";
@@ -92,10 +94,7 @@ async function compare({ ensemble, load }: World, clients: RealClients | undefin
   if (alarms.length > 0) throw new Error(alarms.slice(0, 10).join("\n"));
 }
 
-function faultsFor(ensemble: Ensemble, only?: string, names?: readonly string[]): readonly Fault[] {
-  if (names !== undefined) return names.map((name) => FAULTS.find((fault) => fault.name === name)!);
-  const fitting = FAULTS.filter(({ votersMin }) => ensemble.members.length >= (votersMin ?? 0));
-  const chosen = fitting.filter(({ name }) => only === undefined || name.includes(only));
-  if (chosen.length === 0) throw new Error(`no fault is called ${only}`);
-  return chosen;
+/** The faults for an ensemble of this size whose name contains `only`. */
+export function faultsFor(servers: number, only: string = ""): readonly Fault[] {
+  return FAULTS.filter(({ name, votersMin = 0 }) => servers >= votersMin && name.includes(only));
 }

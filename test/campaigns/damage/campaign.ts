@@ -21,5 +21,6 @@ export const campaign: Campaign<SeedRange> = {
       runner.fail(`${file}: ${result.failure}`);
     });
     console.log(`${seeds} seeds, ${repairs} repairs in ${repairing} of them`);
+    return { repairs };
   },
 };

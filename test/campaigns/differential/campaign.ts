@@ -1,11 +1,12 @@
-import { Option } from "commander";
+import { InvalidArgumentError, Option } from "commander";
 import { whole } from "../../../cli/options/integer.ts";
 import type { ServerKind } from "../../interop/support/servers.ts";
-import type { Campaign, Runner } from "../runner.ts";
+import type { Campaign, Checked, Runner } from "../runner.ts";
+import { someOf } from "../runner.ts";
 import type { Difference } from "./compare.ts";
 import { type Outcome, randomEpisode, replay, type Target } from "./episode.ts";
 import { EXPLAINED, NOT_SENT } from "./explained.ts";
-import { type Profile, PROFILES } from "./generate.ts";
+import { OPERATION_NAMES, type Profile, PROFILES } from "./generate.ts";
 import { nameOf } from "./ops.ts";
 import { shrink } from "./shrink.ts";
 import type { Step } from "./side.ts";
@@ -23,7 +24,7 @@ interface Options {
   readonly first: number;
   readonly shrinkMs: number;
   readonly profile?: string;
-  readonly without: string;
+  readonly without?: readonly string[];
   readonly coverage?: true;
 }
 
@@ -44,21 +45,30 @@ export const campaign: Campaign<Options> = {
       .option("--first <n>", "stop after so many differences", whole(1), 3)
       .option("--shrink-ms <n>", "time to cut one difference down", whole(0), 60_000)
       .addOption(new Option("--profile <name>", "only episodes of this kind").choices(PROFILES.map(({ name }) => name)))
-      .option("--without <names>", 'leave out these operations, or "null paths", to look behind a known difference', "")
-      .option("--coverage", "print how often each operation gave each result"),
+      .option(
+        "--without <names>",
+        'leave out these operations, or "null paths", to look behind a known difference',
+        someOf([...OPERATION_NAMES, "null paths"]),
+      )
+      .option("--coverage", "print how often each operation gave each result")
+      .action(({ without = [] }: Options) => {
+        if (OPERATION_NAMES.every((name) => without.includes(name)))
+          command.error("error: --without leaves no operation");
+      }),
   run,
 };
 
 function lines(text: string, before: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
   const at = text.indexOf("=");
+  if (at < 1) throw new InvalidArgumentError("Write key=value, as in skipACL=yes.");
   return { ...before, [text.slice(0, at)]: text.slice(at + 1) };
 }
 
-async function run(options: Options, runner: Runner): Promise<void> {
+async function run(options: Options, runner: Runner): Promise<Checked> {
   const { ops: opsWanted, seed: from, reference, subject, subjectConfig } = options;
   const profiles = PROFILES.filter(({ name }) => options.profile === undefined || name === options.profile);
   const targets: readonly [Target, Target] = [{ kind: reference }, { kind: subject, config: subjectConfig }];
-  const without = new Set(options.without.split(","));
+  const without = new Set(options.without);
   const explained = new Map<string, number>();
   const coverage = new Map<string, number>();
   let ops = 0;
@@ -84,6 +94,7 @@ async function run(options: Options, runner: Runner): Promise<void> {
   for (const { what, reason } of NOT_SENT) console.log(`not sent: ${what} (${reason})`);
   if (options.coverage) for (const key of [...coverage.keys()].sort()) console.log(`  ${key}: ${coverage.get(key)}`);
   console.log(`${ops} operations, ${differences} unexplained differences`);
+  return { operations: ops };
 }
 
 async function report(

@@ -3,6 +3,7 @@
  * lasting, intended difference: see NOT_SENT in explained.ts.
  */
 import type { Prng } from "../../../core/base/prng.ts";
+import { OpCode, opName } from "../../../core/protocol/op-codes.ts";
 import type { World } from "./world.ts";
 import { type AclList, type CreateOp, nameOf, type Op, type Paths } from "./ops.ts";
 import {
@@ -86,6 +87,23 @@ const PERSISTENT = 4;
 const PERSISTENT_RECURSIVE = 5;
 /** Malformed bodies are sent only with these reads (see NOT_SENT). */
 const SIMPLE_READS = [3, 4, 6, 8, 9, 12, 17, 18, 22, 101, 103, 104, 105, 106] as const;
+/** The types that are never drawn as an operation. A `check` is raw or part of a multi, and sessions have their own steps. */
+const NEVER_ENCODED: readonly number[] = [
+  OpCode.notification,
+  OpCode.check,
+  OpCode.deleteContainer,
+  OpCode.createSession,
+  OpCode.closeSession,
+  OpCode.error,
+];
+
+/** The names of the requests that a {@link Generator} draws, as `nameOf` gives them. */
+export const OPERATION_NAMES: readonly string[] = [
+  ...Object.values(OpCode)
+    .filter((code) => !NEVER_ENCODED.includes(code))
+    .map(opName),
+  ...[...SIMPLE_READS, ...UNKNOWN_OPCODES, BARE_CHECK].map((code) => nameOf({ type: "raw", code, body: "" })),
+];
 
 export class Generator {
   readonly #prng: Prng;

@@ -1,7 +1,7 @@
 import { whole } from "../../../cli/options/integer.ts";
 import type { Campaign } from "../runner.ts";
 import type { FuzzOptions, FuzzReport } from "./fuzzer.ts";
-import { Finding, fuzz } from "./fuzzer.ts";
+import { Finding, FRAMES_PER_EPISODE, fuzz } from "./fuzzer.ts";
 
 /** Milliseconds that one frame, or the end of an episode, may take. */
 const HANG_MS = 60_000;
@@ -32,7 +32,12 @@ export const campaign: Campaign<FuzzOptions> = {
     command
       .option("--frames <n>", "how many", whole(1), 1_000_000)
       .option("--seed <n>", "what they are drawn with", whole(0), 1)
-      .option("--episode <n>", "only this one of them", whole(0)),
+      .option("--episode <n>", `only this episode of ${FRAMES_PER_EPISODE} frames, counted from 0`, whole(0))
+      .action(({ frames, episode = 0 }: FuzzOptions) => {
+        const last = Math.ceil(frames / FRAMES_PER_EPISODE) - 1;
+        if (episode > last)
+          command.error(`error: --episode ${episode}: the last episode of ${frames} frames is ${last}`);
+      }),
   async run(options, runner) {
     console.log(`seed ${options.seed}`);
     // A handler that never returns cannot be interrupted from within its thread.
@@ -51,6 +56,7 @@ export const campaign: Campaign<FuzzOptions> = {
     ]);
     if (typeof report === "string") runner.fail(`found: npm run fuzz -- --frames ${options.frames} ${report}`);
     else console.log(summary(report));
+    return { frames: typeof report === "string" ? position[1]! : report.frames };
   },
 };
 

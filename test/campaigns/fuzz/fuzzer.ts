@@ -59,6 +59,7 @@ export class Finding extends Error {
   override readonly name: string = "Finding";
 }
 
+export const FRAMES_PER_EPISODE = 20_000;
 /** A frame, or a blob of noise, may not keep the server busy for longer than this; in milliseconds. */
 const EVENT_MS_MAX = 3000;
 const MEMORY_MAX = 1_500 * 1024 * 1024;
@@ -83,7 +84,7 @@ export function fuzz(options: FuzzOptions): FuzzReport {
     longestEvent: 0,
     memoryMax: 0,
   };
-  const perEpisode = options.framesPerEpisode ?? 20_000;
+  const perEpisode = options.framesPerEpisode ?? FRAMES_PER_EPISODE;
   const episodes = Math.ceil(options.frames / perEpisode);
   for (let episode = 0; episode < episodes; episode++) {
     if (options.episode !== undefined && options.episode !== episode) continue;

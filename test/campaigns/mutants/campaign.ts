@@ -52,5 +52,6 @@ export const campaign: Campaign<Omit<HuntTask, "mutant"> & { only: readonly stri
     const sizes = results.flatMap(({ shrunk }) => shrunk ?? []);
     const small = sizes.filter(({ requests, faults }) => requests <= 10 && faults <= 4);
     if (shrink) console.log(`${small.length} of ${sizes.length} shrunk to at most 10 requests and 4 faults`);
+    return { "planted bugs": results.length };
   },
 };

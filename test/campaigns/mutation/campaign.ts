@@ -2,15 +2,16 @@
  * Mutation testing of the server by the simulator. A first campaign records which seeds reach each mutation, and only
  * those are rerun with it.
  */
+import { InvalidArgumentError } from "commander";
 import { whole } from "../../../cli/options/integer.ts";
 import { temporaryDirectory } from "../../interop/support/processes.ts";
-import type { Campaign } from "../runner.ts";
+import type { Campaign, Checked } from "../runner.ts";
 import { range, workersOption } from "../runner.ts";
 import { Child } from "./child.ts";
-import { buildSample } from "./sample.ts";
+import { buildSample, serverFiles } from "./sample.ts";
 import type { Result } from "./worker.ts";
 
-type Options = { sample: number; size: number; seeds: number; tries: number; only: string; workers: number };
+type Options = { sample: number; size: number; seeds: number; tries: number; only?: RegExp; workers: number };
 
 const VERDICTS = ["found", "missed", "same trace", "not reached"] as const;
 type Verdict = readonly [(typeof VERDICTS)[number], detail: string];
@@ -23,20 +24,27 @@ export const campaign: Campaign<Options> = {
       .option("--size <n>", "mutations in it", whole(1), 100)
       .option("--seeds <n>", "seeds of the campaign", whole(1), 600)
       .option("--tries <n>", "run at most so many of the seeds that reach a mutation", whole(1), 600)
-      .option("--only <pattern>", "only files of core that match, such as storage|zab", "")
+      .option("--only <pattern>", "only files of core that match, such as storage|zab", filePattern)
       .addOption(workersOption()),
   run,
 };
 
-async function run(options: Options): Promise<void> {
+function filePattern(text: string): RegExp {
+  let pattern: RegExp;
+  try {
+    pattern = new RegExp(text);
+  } catch (error) {
+    throw new InvalidArgumentError(`${(error as Error).message}.`);
+  }
+  if (serverFiles(pattern).length > 0) return pattern;
+  throw new InvalidArgumentError("No file of the server matches. The names look like zab/leader/leader.js.");
+}
+
+async function run(options: Options): Promise<Checked> {
   const directory = temporaryDirectory("mutation");
-  const { population, mutations } = await buildSample(
-    directory,
-    options.sample,
-    options.size,
-    new RegExp(options.only),
-  );
+  const { population, mutations } = await buildSample(directory, options.sample, options.size, options.only ?? /./);
   console.log(`sample ${options.sample}: ${mutations.length} of ${population} mutations`);
+  if (mutations.length === 0) return { mutations: 0 };
 
   const children = Array.from({ length: options.workers }, () => new Child());
   async function forEach<T>(items: readonly T[], work: (item: T, child: Child) => Promise<unknown>): Promise<void> {
@@ -97,4 +105,5 @@ async function run(options: Options): Promise<void> {
   });
   for (const child of children) child.close();
   console.log(VERDICTS.map((verdict) => `${verdicts.filter((one) => one === verdict).length} ${verdict}`).join(", "));
+  return { "mutations that a seed reaches": verdicts.filter((verdict) => verdict !== "not reached").length };
 }

@@ -1,7 +1,6 @@
 /** A copy of the build in which a seeded sample of Stryker's mutations can be switched on, one at a time. */
 import fs from "node:fs";
 import path from "node:path";
-import { Instrumenter } from "@stryker-mutator/instrumenter";
 import { Prng } from "../../../core/base/prng.ts";
 import { ROOT } from "../../support/project.ts";
 
@@ -41,19 +40,27 @@ const OPTIONS = {
   ],
 };
 
+/** The server's built files, relative to dist/core. They are named after the sources: dist may hold an older build's too. */
+export function serverFiles(only: RegExp): string[] {
+  return fs
+    .readdirSync(path.join(ROOT, "core"), { recursive: true, encoding: "utf8" })
+    .map((name) => name.replace(/\.ts$/, ".js"))
+    .filter((name) => SERVER.test(name) && only.test(name))
+    .toSorted();
+}
+
 export async function buildSample(directory: string, seed: number, size: number, only: RegExp) {
+  // Slow to load, and not needed to check the options.
+  const { Instrumenter } = await import("@stryker-mutator/instrumenter");
   fs.cpSync(path.join(ROOT, "dist"), path.join(directory, "dist"), { recursive: true });
   fs.copyFileSync(path.join(ROOT, "package.json"), path.join(directory, "package.json"));
   fs.symlinkSync(path.join(ROOT, "node_modules"), path.join(directory, "node_modules"));
   const core = path.join(directory, "dist/core");
-  // From the sources, since dist may hold files of an older build.
-  const names = fs
-    .readdirSync(path.join(ROOT, "core"), { recursive: true, encoding: "utf8" })
-    .map((name) => name.replace(/\.ts$/, ".js"));
-  const files = names
-    .filter((name) => SERVER.test(name) && only.test(name))
-    .toSorted()
-    .map((name) => ({ name, content: fs.readFileSync(path.join(core, name), "utf8"), mutate: true }));
+  const files = serverFiles(only).map((name) => ({
+    name,
+    content: fs.readFileSync(path.join(core, name), "utf8"),
+    mutate: true,
+  }));
   const instrumenter = new Instrumenter(quiet as never);
   const all = (await instrumenter.instrument(files, OPTIONS)).mutants.filter(({ status }) => status !== "Ignored");
   const population = all.length;

@@ -7,10 +7,10 @@ import { LOCKS } from "./locks.ts";
 
 export const CLAIMS = [...LOCKS, ...EXACTLY_ONCE, ...CONVERGING];
 
-/** Resolves with the report of the first failure, if any. */
-export function work(options: { name: string; seed: number; runs: number }): Promise<string | undefined> {
+/** Resolves with the number of runs, or with the report of the first failure. */
+export function work(options: { name: string; seed: number; runs: number }): Promise<number | string> {
   return simulate(options, CLAIMS.find(({ name }) => name === options.name)!.body).then(
-    () => undefined,
+    ({ runs }) => runs,
     (error: Error) => error.message,
   );
 }
@@ -20,14 +20,18 @@ export const campaign: Campaign<SeedRange & { only: readonly string[] }> = {
   options: (command) => seedRange(command, 1000, 1).addOption(onlyOption(CLAIMS.map(({ name }) => name))),
   async run({ seeds, from, workers, only }, runner) {
     const cut = (index: number): number => from + Math.floor((seeds * index) / workers);
+    let passed = 0;
     for (const name of only) {
       const shares = range(0, workers).map((i) => ({ name, seed: cut(i), runs: cut(i + 1) - cut(i) }));
       const work = shares
         .filter(({ runs }) => runs > 0)
-        .map((share) => runner.work<string>(new URL(import.meta.url), share));
-      const report = (await Promise.all(work)).find(Boolean);
-      console.log(`${name}: seeds ${from} to ${from + seeds - 1}: ${report ? "FAILED" : "passed"}`);
-      if (report) runner.fail(report);
+        .map((share) => runner.work<number | string>(new URL(import.meta.url), share));
+      const results = await Promise.all(work);
+      for (const result of results) if (typeof result === "number") passed += result;
+      const report = results.find((result) => typeof result === "string");
+      console.log(`${name}: seeds ${from} to ${from + seeds - 1}: ${report === undefined ? "passed" : "FAILED"}`);
+      if (report !== undefined) runner.fail(report);
     }
+    return { runs: passed };
   },
 };
