@@ -8,6 +8,9 @@ import { Ensemble } from "../test/interop/support/ensemble.ts";
 import { until } from "../test/support/until.ts";
 import { Process, temporaryDirectory } from "../test/interop/support/processes.ts";
 import { COMMAND } from "../test/support/project.ts";
+import { script } from "../test/support/script.ts";
+
+script("bench/chaos-ready.ts", "time until the ensemble of `vivarium chaos` is ready, against Apache's").parse();
 
 const ROUNDS = 7;
 const RATIO_MAX = 0.5;

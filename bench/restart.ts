@@ -4,16 +4,22 @@ import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
 import { createInterface } from "node:readline";
+import { InvalidArgumentError } from "commander";
 import { whole } from "../cli/options/integer.ts";
 import { temporaryDirectory } from "../test/interop/support/processes.ts";
 import { ROOT } from "../test/support/project.ts";
 import { script } from "../test/support/script.ts";
 
+function builtCheckout(checkout: string): string {
+  if (checkout !== "" && fs.existsSync(path.join(checkout, "dist/cli/main.js"))) return checkout;
+  throw new InvalidArgumentError(`${checkout} is not a built checkout: it has no dist/cli/main.js.`);
+}
+
 const options = script("bench:restart", "time from the start of a server until it serves")
   .option("--nodes <n>", "nodes of 100 bytes in the snapshot", whole(1000), 1_000_000)
   .option("--logged <n>", "more nodes, in the log after it; the default is half of snapCount", whole(0), 50_000)
   .option("--runs <n>", "starts of each side", whole(1), 3)
-  .option("--against <checkout>", "another built checkout, started in turns with this one")
+  .option("--against <checkout>", "another built checkout, started in turns with this one", builtCheckout)
   .parse()
   .opts<{ nodes: number; logged: number; runs: number; against?: string }>();
 

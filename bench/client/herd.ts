@@ -24,7 +24,10 @@ const QUORUM_LOST_FOR = 1000;
 const CONNECTS_AT_ONCE = 50;
 const MILLIS_PER_TICK = 10;
 
-const { clients, policy: only } = script("herd", "many clients fail over, with and without a random delay")
+const { clients, policy: only } = script(
+  "bench/client/herd.ts",
+  "many clients fail over, with and without a random delay",
+)
   .option("--clients <n>", "how many", whole(1), 1000)
   .addOption(new Option("--policy <name>", "only this one").choices(POLICIES))
   .parse()

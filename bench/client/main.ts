@@ -7,9 +7,12 @@
 import { fork } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
+import { existsSync } from "node:fs";
 import net from "node:net";
+import path from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { InvalidArgumentError } from "commander";
 import { whole } from "../../cli/options/integer.ts";
 import { connect } from "../../net/client.ts";
 import { startServer } from "../../test/interop/support/servers.ts";
@@ -28,9 +31,18 @@ const ROUND_SECONDS = 0.5;
 const OUTAGE_MAX = 10_000;
 const REST = 1500;
 
+function nativeProject(directory: string): string {
+  if (existsSync(path.join(directory, "node_modules/zookeeper"))) return path.resolve(directory);
+  throw new InvalidArgumentError("The npm package `zookeeper` is not installed there.");
+}
+
 const { rounds, native } = script("client-speed", "our client against others for Node")
   .option("--rounds <n>", "of which the fastest counts", whole(1), 6)
-  .option("--native <directory>", "a project in which the npm package `zookeeper` is installed: tries that one as well")
+  .option(
+    "--native <directory>",
+    "a project in which the npm package `zookeeper` is installed: tries that one as well",
+    nativeProject,
+  )
   .parse()
   .opts<{ rounds: number; native?: string }>();
 const names = Object.keys(SUBJECTS).filter((name) => name !== "zookeeper" || native !== undefined);

@@ -2,6 +2,7 @@
 // CPU time of one lock test with the default options in this build and in another, run alternately.
 import { execFileSync } from "node:child_process";
 import path from "node:path";
+import { builtCheckout, refuse } from "../arguments.mjs";
 
 const TEST = `
   import { Mutex } from "vivarium/recipes";
@@ -19,8 +20,8 @@ const TEST = `
   });
   console.log((process.cpuUsage().user + process.cpuUsage().system) / 1e6);`;
 
-if (process.argv[2] === undefined) throw new Error("name a built checkout to compare with");
-const builds = [path.join(import.meta.dirname, "../.."), process.argv[2]];
+if (process.argv.length !== 3) refuse("usage: node bench/kit/compare.mjs OTHER_CHECKOUT");
+const builds = [path.join(import.meta.dirname, "../.."), builtCheckout(process.argv[2])];
 const seconds = (cwd) => Number(execFileSync(process.execPath, ["--input-type=module", "-e", TEST], { cwd }));
 const rounds = Array.from({ length: 3 }, () => builds.map(seconds));
 const [own, other] = builds.map((_, i) => Math.min(...rounds.map((round) => round[i])));

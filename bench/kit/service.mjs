@@ -1,8 +1,11 @@
 // node --expose-gc bench/kit/service.mjs [SEEDS]
 // Runs an Express service twice for each seed, under generated faults. Prints determinism, memory and the cost of a start.
 import { simulate } from "vivarium/testing";
+import { count, refuse } from "../arguments.mjs";
 
-const seeds = Number(process.argv[2] ?? 200);
+const seeds = count("SEEDS", process.argv[2] ?? "200");
+if (process.argv.length > 3 || globalThis.gc === undefined)
+  refuse("usage: node --expose-gc bench/kit/service.mjs [SEEDS]");
 const app = new URL("express-app.mjs", import.meta.url);
 let created = 0;
 
@@ -25,8 +28,8 @@ const run = (seed) =>
 let same = 0;
 for (let seed = 1; seed <= seeds; seed++) {
   if ((await run(seed)).hash === (await run(seed)).hash) same++;
-  if (seed % 50 > 0) continue;
-  globalThis.gc?.();
+  if (seed % 50 > 0 && seed < seeds) continue;
+  globalThis.gc();
   console.log(`after ${2 * seed} runs: heap ${process.memoryUsage().heapUsed >> 20} MiB`);
 }
 console.log(`${same} of ${seeds} seeds gave the same trace twice; ${created} requests succeeded`);

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { register } from "node:module";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { builtCheckout, positive, refuse } from "../arguments.mjs";
 import { cpuSeconds, loadSearch } from "./search.mjs";
 
 const { values, positionals } = parseArgs({
@@ -15,9 +16,11 @@ const { values, positionals } = parseArgs({
   },
 });
 const [checkout = ".", name] = positionals;
-const seconds = Number(values.seconds);
-if (!(seconds > 0)) throw new Error(`--seconds must be a positive number, not "${values.seconds}"`);
+if (positionals.length > 2) refuse("usage: node bench/search/patched.mjs CHECKOUT [BUG] [--seconds N] [--bugs FILE]");
+builtCheckout(checkout);
+const seconds = positive("--seconds", values.seconds);
 const bugs = JSON.parse(readFileSync(values.bugs, "utf8"));
+if (bugs.length === 0) refuse(`${values.bugs} has no bugs`);
 
 if (name === undefined) {
   const options = ["--seconds", values.seconds, "--bugs", values.bugs];
@@ -28,11 +31,17 @@ if (name === undefined) {
     });
 } else {
   const bug = bugs.find((one) => one.name === name);
-  if (bug === undefined) throw new Error(`${values.bugs} has no ${name}`);
-  register("./plant.mjs", import.meta.url, { data: bug });
+  if (bug === undefined) refuse(`${values.bugs} has no ${name}`);
+  const { edits } = bug;
+  if (edits.length === 0) refuse(`${name} has no edits`);
+  const applied = new Uint8Array(new SharedArrayBuffer(edits.length));
+  register("./plant.mjs", import.meta.url, { data: { edits, applied } });
   const exploreSeed = await loadSearch(checkout);
+  const missed = edits.find((_, i) => applied[i] === 0);
+  if (missed !== undefined) refuse(`${name} is not planted: the search does not load dist/${missed.file}`);
   let [seed, violation] = [0, undefined];
   while (violation === undefined && cpuSeconds() < seconds) ({ violation } = exploreSeed(++seed, {}));
+  if (seed === 0) refuse(`no seed ran: loading the search took more than --seconds ${seconds}`);
   console.log(
     `${name}: ${violation?.invariant ?? "not found"} after ${seed} seeds and ${cpuSeconds().toFixed(1)} s of CPU time (${process.uptime().toFixed(1)} s elapsed)`,
   );

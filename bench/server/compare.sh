@@ -29,7 +29,7 @@ U
 }
 die() { echo "compare: $*" >&2; exit 1; }
 
-cmd_A= cmd_B= name_A=A name_B=B list=standard n=1 k=3 secs=5 warm=1 pre=30 fresh=no port=22810 work= tsv= md= extra=
+cmd_A= cmd_B= name_A=A name_B= list=standard n=1 k=3 secs=5 warm=1 pre=30 fresh=no port=22810 work= tsv= md= extra=
 while getopts A:B:a:b:w:n:k:s:u:W:fp:d:o:m:x: o; do
   case $o in
     A) cmd_A=$OPTARG ;; B) cmd_B=$OPTARG ;; a) name_A=$OPTARG ;; b) name_B=$OPTARG ;;
@@ -39,11 +39,25 @@ while getopts A:B:a:b:w:n:k:s:u:W:fp:d:o:m:x: o; do
   esac
 done
 [ -n "$cmd_A" ] || usage
+[ "$OPTIND" -gt $# ] || die "unexpected argument ${!OPTIND}; workloads follow -w, as in -w W1,W3"
+[ -z "$name_B" ] || [ -n "$cmd_B" ] || die "-b needs -B"
+name_B=${name_B:-B}
+[[ $n == [135] ]] || die "-n must be 1, 3 or 5, not \"$n\""
+[[ $k =~ ^[1-9][0-9]*$ ]] || die "-k must be a whole number, 1 or more, not \"$k\""
+require_seconds() { [[ $2 =~ ^(0|[1-9][0-9]*)(\.[0-9]+)?$ ]] || die "$1 must be a number of seconds, not \"$2\""; }
+require_seconds -s "$secs"
+require_seconds -u "$warm"
+require_seconds -W "$pre"
+[[ $secs == *[1-9]* ]] || die "-s must be more than 0 seconds, not \"$secs\""
+[[ $pre == *[1-9]* ]] || pre=0
+case $extra in *--seconds* | *--warmup*) die "-x cannot set --seconds or --warmup; -s and -u do" ;; esac
 case $list in all) list="$STANDARD_WORKLOADS $EXTRA_WORKLOADS" ;; standard) list=$STANDARD_WORKLOADS ;; esac
 list=${list//,/ }
+[ -n "${list// /}" ] || die "-w names no workload"
 for w in $list; do workload "$w" || die "unknown workload $w"; done
+for file in "$tsv" "$md"; do [ -z "$file" ] || true 2> /dev/null >> "$file" || die "$file cannot be written"; done
 zkload=$here/zkload
-[ -x "$zkload" ] || make -s -C "$here" >&2 || die "cannot build zkload"
+make -s -C "$here" zkload >&2 || die "cannot build zkload"
 sides=A
 [ -z "$cmd_B" ] || sides="A B"
 
@@ -92,10 +106,11 @@ put() {   # workload side rep key value
   [ -z "$tsv" ] || printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\n' "$(date +%s)" "$1" "$n" "$2" "$3" "$4" "$5" >> "$tsv"
 }
 load() {   # workload side rep seconds warm; rep 0 is not recorded
-  local w=$1 s=$2 rep=$3 rc key val
+  local w=$1 s=$2 rep=$3 rc key val times="--seconds $4 --warmup $5"
+  [ "$W_KIND" != memory ] || times=
   # shellcheck disable=SC2086
   timeout $((${4%.*} + ${5%.*} + 400)) "$zkload" --hosts "${hosts[$s]}" --pids "${pids[$s]}" --kv \
-    $W_ARGS $extra --seconds "$4" --warmup "$5" > "$scratch/kv" 2> "$scratch/err"
+    $W_ARGS $extra $times > "$scratch/kv" 2> "$scratch/err"
   rc=$?
   grep -v '^$' "$scratch/err" | sed "s/^/  [$w $s$rep] /" >&2
   if [ $rc -ne 0 ]; then

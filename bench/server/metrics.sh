@@ -3,7 +3,6 @@
 # Takes the options of compare.sh except -n, for example -k 9.
 set -eu
 cd "$(dirname "$0")"
-make -s zkload
 port=${METRICS_PORT:-22999}
 keys="metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
 keys="$keys;metricsProvider.httpHost=127.0.0.1;metricsProvider.httpPort=$port"

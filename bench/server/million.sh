@@ -7,8 +7,11 @@
 set -u
 here=$(cd "$(dirname "$0")/../.." && pwd)
 tools=$here/bench/server
+refuse() { echo "million: $*" >&2; exit 2; }
+nodes=${1-1000000}
+[ $# -le 1 ] || refuse "usage: bench/server/million.sh [NODES]"
+[[ $nodes =~ ^[1-9][0-9]*$ ]] || refuse "NODES must be a whole number, 1 or more, not \"$nodes\""
 make -s -C "$tools" zkload || exit 1
-nodes=${1:-1000000}
 work=$(mktemp -d "${TMPDIR:-/tmp}/vivarium-million.XXXXXX") || exit 1
 trap 'stop_all; rm -rf "$work"' EXIT
 export BENCH_HEAP_MB=2048
@@ -26,14 +29,17 @@ value() { sed -n "s/^$1=//p" <<< "$2"; }
 for name in ours apache; do
   side "$name" start || exit 1
   hosts=$(side "$name" connect-string)
-  load "$hosts" --preload "$nodes" --value 100 --sessions 8 --depth 100 --fanout 1000 --keep > "$work/out" || cat "$work/out"
+  load "$hosts" --preload "$nodes" --value 100 --sessions 8 --depth 100 --fanout 1000 --keep > "$work/out" || { cat "$work/out" >&2; exit 1; }
   sleep 5
   for mix in read=90,write=10 write=100; do
-    out=$(load "$hosts" --sessions 16 --depth 64 --value 1024 --nodes 1000 --mix "$mix" --seconds 20 --warmup 3)
+    out=$(load "$hosts" --sessions 16 --depth 64 --value 1024 --nodes 1000 --mix "$mix" --seconds 20 --warmup 3) ||
+      { echo "$out" >&2; exit 1; }
     echo "S1 $name, $nodes nodes, $mix: $(value primary_per_s "$out") ops/s, p50 $(value p50_us "$out") us," \
       "p99 $(value p99_us "$out") us, p999 $(value p999_us "$out") us, max $(value max_us "$out") us"
   done
-  [ "$name" = ours ] && kill -0 "$(side ours pids)" && cp -r "$work/ours/1/data" "$work/saved-data" && cp -r "$work/ours/1/log" "$work/saved-log"
+  if [ "$name" = ours ]; then
+    kill -0 "$(side ours pids)" && cp -r "$work/ours/1/data" "$work/saved-data" && cp -r "$work/ours/1/log" "$work/saved-log" || exit 1
+  fi
   side "$name" stop
 done
 
@@ -42,7 +48,7 @@ serves() { timeout 3 bash -c 'exec 3<>"/dev/tcp/127.0.0.1/$1" && printf srvr >&3
 for round in 1 2 3; do
   for name in ours apache; do
     rm -rf "$work/run" && mkdir "$work/run"
-    cp -r "$work/saved-data" "$work/run/data" && cp -r "$work/saved-log" "$work/run/log"
+    cp -r "$work/saved-data" "$work/run/data" && cp -r "$work/saved-log" "$work/run/log" || exit 1
     printf '%s\n' "dataDir=$work/run/data" "dataLogDir=$work/run/log" clientPort=23810 clientPortAddress=127.0.0.1 \
       tickTime=2000 '4lw.commands.whitelist=*' admin.enableServer=false > "$work/run/zoo.cfg"
     sync

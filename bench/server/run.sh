@@ -34,5 +34,4 @@ case $against in
     [ -f "$BENCH_CHECKOUT/dist/cli/main.js" ] || die "$against is not a built checkout: it has no dist/cli/main.js"
     sides=(-A ./vivarium-ensemble.sh -a "$against" -B "env -u BENCH_CHECKOUT ./vivarium-ensemble.sh" -b "this checkout") ;;
 esac
-make -s zkload || die "the load generator cannot be built"
 exec ./compare.sh "${sides[@]}" -w W2,W3,W4 "${options[@]}"

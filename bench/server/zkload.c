@@ -9,7 +9,8 @@
  * Modes: load (default), --watchers, --connect-storm, --preload, --rm-root.
  * See docs/benchmarks.md. Exit codes:
  *   0 good   1 usage   2 connection failed or closed by the server
- *   3 replies that were wrong (errors or protocol violations)   4 time-out
+ *   3 replies that were wrong (errors or protocol violations)
+ *   4 time-out, or nothing was measured
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -1853,7 +1854,7 @@ static void usage(FILE *o)
 "  --stall S           give up after S seconds without any reply (20)\n"
 "  --no-final-check    skip: every node's version = acknowledged writes, on every host\n"
 "  --json | --kv       one JSON object, or key=value lines, instead of text\n"
-"exit: 0 good, 1 usage, 2 connection failed or closed, 3 wrong replies, 4 time-out\n");
+"exit: 0 good, 1 usage, 2 connection failed or closed, 3 wrong replies, 4 time-out or nothing measured\n");
 }
 
 static double num(const char *name, const char *s, double lo, double hi)
@@ -1861,7 +1862,7 @@ static double num(const char *name, const char *s, double lo, double hi)
     char *e;
     errno = 0;
     double v = strtod(s, &e);
-    if (e == s || *e || errno || v < lo || v > hi) {
+    if (e == s || *e || errno || !(v >= lo && v <= hi)) {
         fprintf(stderr, "zkload: --%s: want a number from %g to %g, got '%s'\n", name, lo, hi, s);
         exit(1);
     }
@@ -1936,8 +1937,21 @@ int main(int argc, char **argv)
         { "poke", 1, 0, OPT_POKE }, { "connect-timeout", 1, 0, OPT_CTIMEOUT }, { "stall", 1, 0, OPT_STALL }, { "no-final-check", 0, 0, OPT_NOFINAL },
         { "json", 0, 0, OPT_JSON }, { "kv", 0, 0, OPT_KV }, { "help", 0, 0, OPT_HELP }, { 0, 0, 0, 0 }
     };
+    /* The modes that read an option. An option without an entry is for all of them. */
+    enum { LOAD = 1 << M_LOAD, WATCH = 1 << M_WATCH, STORM = 1 << M_STORM, PRELOAD = 1 << M_PRELOAD, RMROOT = 1 << M_RMROOT };
+    static const unsigned char modes_of[OPT_HELP + 1] = {
+        [OPT_SESSIONS] = LOAD | PRELOAD, [OPT_DEPTH] = LOAD | PRELOAD,
+        [OPT_SECONDS] = LOAD | WATCH | STORM, [OPT_WARMUP] = LOAD | WATCH | STORM,
+        [OPT_VALUE] = LOAD | WATCH | PRELOAD, [OPT_KEEP] = LOAD | WATCH | PRELOAD, [OPT_ROOT] = LOAD | WATCH | PRELOAD,
+        [OPT_NODES] = LOAD, [OPT_MIX] = LOAD, [OPT_SYNC] = LOAD, [OPT_MULTIOPS] = LOAD, [OPT_EPH] = LOAD, [OPT_RATE] = LOAD,
+        [OPT_NOFINAL] = LOAD, [OPT_WATCHERS] = WATCH, [OPT_WNODES] = WATCH, [OPT_WPERS] = WATCH,
+        [OPT_STORM] = STORM, [OPT_SCONC] = STORM, [OPT_PRELOAD] = PRELOAD, [OPT_MULTI] = PRELOAD, [OPT_FANOUT] = PRELOAD,
+        [OPT_RMROOT] = RMROOT,
+    };
+    bool given[OPT_HELP + 1] = { false };
     int o;
     while ((o = getopt_long(argc, argv, "h", lo, NULL)) != -1) {
+        given[o] = true;
         switch (o) {
         case OPT_HOSTS: parse_hosts(optarg); break;
         case OPT_SESSIONS: opt.sessions = (int)num("sessions", optarg, 1, 1000000); break;
@@ -1982,7 +1996,14 @@ int main(int argc, char **argv)
         }
     }
     if (optind != argc || !nhosts) { usage(stderr); return 1; }
+    for (const struct option *p = lo; p->name; p++) {
+        if (!given[p->val] || !modes_of[p->val] || modes_of[p->val] & (1 << mode)) continue;
+        fprintf(stderr, "zkload: --%s does not apply to the mode %s\n", p->name, mode_name[mode]);
+        return 1;
+    }
     parse_mix(opt.mix);
+    if (given[OPT_MULTIOPS] && !opt.w[K_MULTI]) { fprintf(stderr, "zkload: --multi-ops needs multi in --mix\n"); return 1; }
+    if (opt.ephemeral && !opt.w[K_CREATE]) { fprintf(stderr, "zkload: --ephemeral needs create in --mix\n"); return 1; }
     if (opt.root && (opt.root[0] != '/' || strlen(opt.root) < 2 || strlen(opt.root) > 200 ||
                      opt.root[strlen(opt.root) - 1] == '/')) {
         fprintf(stderr, "zkload: --root: want an absolute path of at most 200 bytes\n");
@@ -2072,6 +2093,10 @@ int main(int argc, char **argv)
         fprintf(stderr, "zkload: error: %llu violations, %llu error replies%s%s\n", (unsigned long long)viol_total(),
                 (unsigned long long)err_total, first_viol[0] ? "; first violation: " : "", first_viol);
         return 3;
+    }
+    if (!per_second_n) {
+        fprintf(stderr, "zkload: error: no %s were measured\n", primary_unit());
+        return 4;
     }
     if (close_no_reply) fprintf(stderr, "zkload: note: %llu sessions were closed without a reply\n", (unsigned long long)close_no_reply);
     return 0;

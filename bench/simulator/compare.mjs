@@ -2,21 +2,20 @@
 // campaign, and both checkouts run them in turns on one thread.
 import path from "node:path";
 import { pathToFileURL } from "node:url";
+import { builtCheckout, count, refuse } from "../arguments.mjs";
 
-const [other, count = "500"] = process.argv.slice(2);
-if (other === undefined || !(Number(count) > 0)) {
-  console.error("usage: node bench/simulator/compare.mjs CHECKOUT [SEEDS]");
-  process.exit(2);
-}
+const [other, wanted = "500", ...more] = process.argv.slice(2);
+if (other === undefined || more.length > 0) refuse("usage: node bench/simulator/compare.mjs CHECKOUT [SEEDS]");
+const seeds = count("SEEDS", wanted);
 const WARM_UP = 100;
 const BATCH = 20;
 const sides = [];
-for (const checkout of [other, path.join(import.meta.dirname, "../..")]) {
+for (const checkout of [builtCheckout(other), path.join(import.meta.dirname, "../..")]) {
   sides.push({ checkout, sim: await import(pathToFileURL(path.resolve(checkout, "dist/sim/index.js"))), seconds: 0 });
 }
 const { drawScenario, writeScenario } = sides[0].sim;
 let measured = 0;
-for (let first = 1; measured < Number(count); first += BATCH) {
+for (let first = 1; measured < seeds; first += BATCH) {
   const saved = Array.from({ length: BATCH }, (_, i) => writeScenario(drawScenario(first + i)));
   for (const side of sides) {
     const scenarios = saved.map((text) => side.sim.readScenario(text));

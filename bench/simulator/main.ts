@@ -14,7 +14,7 @@ const FIRST_LOOK = 1000;
 
 const options = script("speed", "how fast the simulator is on one core")
   .option("--seconds <n>", "for how long each figure is measured", whole(0), 15)
-  .option("--seeds <n>", "after how many ensembles, one after the other, memory must not have grown", whole(0), 100_000)
+  .option("--seeds <n>", "ensembles to run in a row, while memory is printed; 0 for none", whole(0), 100_000)
   .parse()
   .opts<{ seconds: number; seeds: number }>();
 
@@ -87,7 +87,7 @@ print("30 s with a fail-over, short times", failOver(SHORT));
 const life = lightLoad(USUAL, 1);
 for (let seed = 1, look = FIRST_LOOK; seed <= options.seeds; seed++) {
   life(seed, true);
-  if (seed !== look) continue;
-  console.log(`memory after ${look.toLocaleString("en")} ensembles: ${heapMegabytes()} MB`);
+  if (seed !== look && seed !== options.seeds) continue;
+  console.log(`memory after ${seed.toLocaleString("en")} ensembles: ${heapMegabytes()} MB`);
   look *= 10;
 }

@@ -6,8 +6,11 @@ import { pathToFileURL } from "node:url";
 import { scenario } from "../../sim/index.ts";
 import type { Step } from "../../sim/index.ts";
 import { launchBrowser } from "../../test/support/browser.ts";
+import { script } from "../../test/support/script.ts";
 import { renderPage } from "../../viewer/html.ts";
 import { recordScenario } from "../../viewer/record/scenario.ts";
+
+script("page-speed", "opening and scrolling a run page of 100,000 events in Chromium").parse();
 
 const steps = Array.from({ length: 2650 }, (_, i): Step => {
   const node = { at: 100 + 5 * i, path: `/n${i % 50}` };

@@ -4,8 +4,8 @@ import { isZooKeeperError } from "vivarium/client";
 import { simulate } from "vivarium/testing";
 
 const mode = process.argv[2];
-if (!["buggy", "fixed", "control", "control-fixed"].includes(mode)) {
-  console.log("usage: node lock-parent-cleanup.mjs buggy|fixed|control|control-fixed");
+if (!["buggy", "fixed", "control", "control-fixed"].includes(mode) || process.argv.length > 3) {
+  console.error("usage: node lock-parent-cleanup.mjs buggy|fixed|control|control-fixed");
   process.exit(2);
 }
 const fixed = mode.endsWith("fixed");
