@@ -1,9 +1,12 @@
 /**
  * `vivarium spread`: runs a test command that uses `vivarium/testing` once on each core, each with its own seeds, until
- * one fails. The command gets its seeds in `VIVARIUM_RUNS`, `VIVARIUM_SEED` and `VIVARIUM_SHARD`.
+ * one fails. The command gets its seeds in `VIVARIUM_RUNS`, `VIVARIUM_SEED` and `VIVARIUM_SHARD`. The kit creates the
+ * file that `VIVARIUM_STARTED` names, because a test runner whose filter selects no simulation exits with 0.
  */
 import type { ChildProcess } from "node:child_process";
-import { availableParallelism } from "node:os";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
+import path from "node:path";
 import type { Command } from "commander";
 import { spawn } from "cross-spawn";
 import { isWindows } from "../net/platform.ts";
@@ -36,16 +39,23 @@ export function register(command: Command): void {
 Example:
   vivarium spread --runs 100000 npx vitest run lock.test.js --testTimeout 0
 
-Exit code: 0 when every seed passed, otherwise that of the first run that failed.`,
+Exit code: 0 when every seed passed, 2 when the command started no simulation,
+otherwise that of the first run that failed.`,
     )
     .action(async (words: readonly string[], options: SpreadOptions) => {
-      process.exitCode = await spread(words, options);
+      const directory = mkdtempSync(path.join(tmpdir(), "vivarium-spread-"));
+      try {
+        process.exitCode = await spread(words, options, path.join(directory, "started"));
+      } finally {
+        rmSync(directory, { recursive: true, force: true });
+      }
     });
 }
 
 async function spread(
   [file = "", ...words]: readonly string[],
   { workers, runs, seed }: SpreadOptions,
+  started: string,
 ): Promise<number> {
   const children = new Set<ChildProcess>();
   const stop = (): void => children.forEach(endGroup);
@@ -57,7 +67,7 @@ async function spread(
   for (const signal of SIGNALS) process.once(signal, interrupt);
   const ends = Array.from({ length: workers }, (_, i) => {
     const own = { VIVARIUM_RUNS: String(runs), VIVARIUM_SEED: String(seed), VIVARIUM_SHARD: `${i + 1}/${workers}` };
-    const env = { ...process.env, ...own };
+    const env = { ...process.env, ...own, VIVARIUM_STARTED: started };
     const child = spawn(file, words, { env, stdio: ["ignore", "pipe", "pipe"], detached: !isWindows() });
     children.add(child);
     return endOf(child).finally(() => children.delete(child));
@@ -69,6 +79,10 @@ async function spread(
   // An interrupted command may exit with code 0, which must not count as a pass.
   if (isInterrupted) return INTERRUPTED;
   if (failed !== undefined) return failed.code;
+  if (!existsSync(started)) {
+    console.error("vivarium: the command passed without calling simulate or forAll, so no seed was tested");
+    return 2;
+  }
   console.log(`seeds ${seed} to ${seed + runs - 1}: every test passed`);
   return 0;
 }

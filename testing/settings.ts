@@ -18,6 +18,8 @@ export interface Settings {
   readonly slower: number | undefined;
   /** The seeds are split into `of` shards, and this process runs the `nth`. */
   readonly shard: { readonly nth: number; readonly of: number };
+  /** The file by which `vivarium spread` learns that its command has started a simulation. */
+  readonly startedFile: string | undefined;
 }
 
 const REAL: Readonly<Record<string, RealKind | undefined>> = {
@@ -38,6 +40,7 @@ export function readSettings(env: Readonly<Record<string, string | undefined>>):
     real: realKind(env["VIVARIUM_REAL"] ?? ""),
     slower: wholeNumber(env, "VIVARIUM_SLOWER", 1),
     shard: shardOf(env["VIVARIUM_SHARD"] || "1/1"),
+    startedFile: env["VIVARIUM_STARTED"] || undefined,
   };
 }
 

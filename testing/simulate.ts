@@ -28,7 +28,7 @@ import { SimulationError } from "./report/simulation-error.ts";
 import type { Body, RunObserver, RunPlan } from "./run.ts";
 import { FAULT_PERIOD } from "./run.ts";
 import { keepDate } from "./runtime/globals.ts";
-import { callers } from "./runtime/platform.ts";
+import { callers, realProcess } from "./runtime/platform.ts";
 import { running } from "./runtime/runtime.ts";
 import { toSeed } from "./seeds.ts";
 import type { RealKind, Settings } from "./settings.ts";
@@ -124,6 +124,9 @@ export async function runTest<Values>(
   if (typeof plan.faults?.[0] === "string")
     plan.faults = (plan.faults as string[]).flatMap((fault) => KINDS_BY_NAME.get(fault) ?? fault);
   const settings = readSettings(process.env);
+  // Not an import, which jest would replace by a test's mock.
+  if (settings.startedFile !== undefined)
+    realProcess.getBuiltinModule("node:fs").writeFileSync(settings.startedFile, "");
   const from = settings.seed ?? toSeed(first);
   const requested = options.runs === 1 ? undefined : settings.runs;
   const kind = settings.real ?? real;

@@ -45,6 +45,13 @@ test("vivarium spread gives each worker seeds of its own, and prints the first f
   expect(spread('if (seed === 10) throw new Error("ten")')).toEqual({ code: 1, output: "Error: ten\n" });
 });
 
+test("vivarium spread fails if its command passes without starting a simulation", () => {
+  expect(node("dist/cli/main.js", "spread", "--workers", "2", "node", "-e", "")).toEqual({
+    code: 2,
+    output: "vivarium: the command passed without calling simulate or forAll, so no seed was tested\n",
+  });
+});
+
 test("vivarium spread exits at the first failure, even if other workers have children running", () => {
   // As npx does, this shell waits for another program and passes no signal on.
   const script = "[ $VIVARIUM_SHARD = 1/2 ] && exit 3; sleep 60; true";
