@@ -1,17 +1,35 @@
-/** Builds a release from this repository's history. */
+/** Builds a release from this repository's history, once for each machine. */
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
+import { homedir } from "node:os";
 import path from "node:path";
 import { ROOT } from "../../support/project.ts";
-import { temporaryDirectory } from "./processes.ts";
+import { removeDirectory, temporaryDirectory } from "./processes.ts";
 
-/** Returns the path of its command. */
+const CACHE = path.join(homedir(), ".cache/vivarium/releases");
+
+/** Returns the path of its command, in a copy that uses this checkout's dependencies. */
 export function buildRelease(commit: string): string {
-  const checkout = temporaryDirectory("release");
-  const archive = path.join(checkout, "source.tar");
+  const cached = path.join(CACHE, `${commit}.tar`);
+  if (!fs.existsSync(cached)) build(commit, cached);
+  return path.join(unpack(cached), "dist/cli/main.js");
+}
+
+function build(commit: string, cached: string): void {
+  // A name of its own until it is complete, so that an interrupted or concurrent build leaves no partial release.
+  const archive = `${cached}.${process.pid}`;
+  fs.mkdirSync(CACHE, { recursive: true });
   execFileSync("git", ["archive", "--output", archive, commit], { cwd: ROOT });
-  execFileSync("tar", ["-xf", archive], { cwd: checkout });
-  fs.symlinkSync(path.join(ROOT, "node_modules"), path.join(checkout, "node_modules"));
+  const checkout = unpack(archive);
   execFileSync("npm", ["run", "build"], { cwd: checkout });
-  return path.join(checkout, "dist/cli/main.js");
+  execFileSync("tar", ["-cf", archive, "package.json", "dist"], { cwd: checkout });
+  fs.renameSync(archive, cached);
+  removeDirectory(checkout);
+}
+
+function unpack(archive: string): string {
+  const directory = temporaryDirectory("release");
+  execFileSync("tar", ["-xf", archive], { cwd: directory });
+  fs.symlinkSync(path.join(ROOT, "node_modules"), path.join(directory, "node_modules"));
+  return directory;
 }
