@@ -187,15 +187,29 @@ test("every folder of tests mirrors a folder of the source, or is one of the sui
   expect(strays).toEqual([]);
 });
 
-/** What not every machine has: zombies under /proc, and an address that is called localhost. */
-const CONDITIONAL = ["test/net/data-directory.test.ts", "test/net/tls/quorum-tls.test.ts"];
+const TESTS = SOURCES.filter((file) => /\.(test|interop|package)\.ts$/.test(file));
+
+test("npm test has tests for every top-level folder of the product", () => {
+  const quick = TESTS.filter((file) => /(?<!\.slow)\.test\.ts$/.test(file));
+  const product = Object.keys(FOLDERS).filter((folder) => folder !== "test" && folder !== "bench");
+  expect(product.filter((folder) => !quick.some((file) => file.startsWith(`test/${folder}/`)))).toEqual([]);
+});
+
+test("a file with tests of the full size also has a test that .ci/run runs", () => {
+  const onlyFull = TESTS.filter((file) => /\bfullTest\b/.test(read(file)) && !/^\s*test[.(]/m.test(read(file)));
+  expect(onlyFull).toEqual([]);
+});
+
+/** What not every machine has (zombies under /proc, an address that is called localhost), and the full size. */
+const CONDITIONAL = ["test/net/data-directory.test.ts", "test/net/tls/quorum-tls.test.ts", "test/support/size.ts"];
 
 test("no test is skipped or exclusive, and no file has a FIXME", () => {
   const wrong: string[] = [];
   for (const file of SOURCES.filter((name) => name !== "test/tidy.test.ts")) {
     const text = read(file);
     if (/\b(FIXME|XXX|HACK)\b/.test(text)) wrong.push(`${file}: leftover`);
-    if (/\b(test|it|describe)\.(only|skip|todo)\b/.test(text)) wrong.push(`${file}: skipped or exclusive test`);
+    if (/\b(test|fullTest|it|describe)\.(only|skip|todo)\b/.test(text))
+      wrong.push(`${file}: skipped or exclusive test`);
     const conditions = text.match(/\b(runIf|skipIf)\b/g)?.length ?? 0;
     if (conditions !== (CONDITIONAL.includes(file) ? 1 : 0)) wrong.push(`${file}: ${conditions} conditional tests`);
   }

@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { REPAIR_FINISHED, REPAIR_OF_EMPTY, REPAIR_STARTED } from "../../core/server/repair.ts";
 import { COMMAND } from "../support/project.ts";
 import { ADMIN, eventually, leaderFirst, Site, startThree, threeSites } from "./site.ts";
+import { sample } from "../support/size.ts";
 
 const remove = (site: Site, ...names: string[]) =>
   names.forEach((name) => fs.rmSync(site.path(name), { recursive: true }));
@@ -72,7 +73,7 @@ test.each(LOSSES)("a member that lost %s waits for the other member that has a w
   expect(victim.log).toContain(REPAIR_FINISHED);
 });
 
-test.each(LOSSES)("the operator can let a member that lost %s vote", async (_, lose, message) => {
+test.each(sample(LOSSES, 3))("the operator can let a member that lost %s vote", async (_, lose, message) => {
   const { victim, lagging } = await withLaggingMember();
   lose(victim);
   await Promise.all([victim.start(), lagging.start()]);

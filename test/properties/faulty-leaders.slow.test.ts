@@ -8,6 +8,7 @@ import { FAST_NETWORK } from "../../sim/world/network/network.ts";
 import type { TroubleName } from "../../sim/scenario/troubles.ts";
 import { faultsOf, TROUBLE_NAMES } from "../../sim/scenario/troubles.ts";
 import { newEnsemble, settledEnsemble } from "../support/simulated.ts";
+import { fullOnly, sized } from "../support/size.ts";
 
 /** Whether a new ensemble elects a leader although its highest ids, which are elected first, have permanent faults. */
 function findsLeader(servers: number, troubles: readonly TroubleName[]): boolean {
@@ -149,7 +150,7 @@ const BLOCKED_LINKS = "2>4 4>2 3>4 4>5 1>5 5>1 5>3";
 
 test("a quorum forms although each of two candidates can be followed by only one other server (L3)", () => {
   const lost: number[] = [];
-  for (let seed = 1; seed <= 40; seed++) {
+  for (let seed = 1; seed <= sized(15, 40); seed++) {
     const ensemble = settledEnsemble({
       seed,
       servers: 5,
@@ -195,7 +196,10 @@ function recovers(seed: number): boolean {
   return ensemble.settle(25_000, healthy) || faulty.includes(ensemble.leader() ?? "");
 }
 
-test.each([0, 100])("healthy servers elect a leader after restarts at random times (L3, from seed %i)", (first) => {
-  const lost = Array.from({ length: 100 }, (_, i) => first + i).filter((seed) => !recovers(seed));
-  expect(lost).toEqual([]);
-});
+test.each([0, ...fullOnly(100)])(
+  "healthy servers elect a leader after restarts at random times (L3, from seed %i)",
+  (first) => {
+    const lost = Array.from({ length: sized(40, 100) }, (_, i) => first + i).filter((seed) => !recovers(seed));
+    expect(lost).toEqual([]);
+  },
+);

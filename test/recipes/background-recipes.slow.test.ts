@@ -14,6 +14,7 @@ import {
 } from "../../recipes/index.ts";
 import { simulate } from "../../testing/index.ts";
 import { childrenCount, TestServer } from "./server.ts";
+import { fullTest } from "../support/size.ts";
 
 const server = new TestServer();
 const sessions = (): Sessions => new Sessions((carried) => server.client(carried));
@@ -256,7 +257,7 @@ test("a tree cache omits the descendants of an unreadable node, even when they c
   await cache.close();
 });
 
-test("a tree cache of many nodes finishes reloading within one session", async () => {
+fullTest("a tree cache of many nodes finishes reloading within one session", async () => {
   const zk = await server.client();
   await zk.create("/large");
   for (let first = 0; first < 30_000; first += 1000) {

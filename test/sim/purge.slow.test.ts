@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import type { FactListener, ScheduledFault, Simulator } from "../../sim/index.ts";
 import { runScenario, scenario } from "../../sim/index.ts";
+import { sample } from "../support/size.ts";
 
 type When = ScheduledFault["when"];
 type Kind = "at start" | "periodic";
@@ -82,7 +83,7 @@ test.each([
     expect(removed).toBeGreaterThan(4);
     expect(points.length).toBeGreaterThan(removed);
     const hosts = ["server1", "server2", "server3"].slice(0, voters);
-    for (const [seed, when] of points.entries()) {
+    for (const [seed, when] of sample([...points.entries()], 5)) {
       for (const faults of [
         [{ when, fault: { kind: "crash", host: "server1", seed, down: 20 } }],
         hosts.map((host) => ({ when, fault: { kind: "crash", host, seed, down: 20, power: "mixed" } }) as const),

@@ -5,6 +5,7 @@ import { findScenario } from "../../scenarios/catalogue.ts";
 import type { FactListener, Scenario, ScheduledFault, Simulator } from "../../sim/index.ts";
 import { FAST_DISK, runScenario, scenario } from "../../sim/index.ts";
 import { crashAt } from "../../sim/faults/records.ts";
+import { sample } from "../support/size.ts";
 
 const corrupt = (host: string, name = "/log."): ScheduledFault[] => [
   { when: { at: 500 }, fault: { kind: "rot", host, name, offset: 40, mask: 1 } },
@@ -50,7 +51,7 @@ test.each([undefined, "nothing", "mixed"] as const)(
   (power) => {
     const { points } = run({ faults: corrupt("server1") });
     expect(points.length).toBeGreaterThan(35);
-    for (const [seed, when] of points.entries()) {
+    for (const [seed, when] of sample([...points.entries()], 4)) {
       const fault = { kind: "crash", host: "server1", seed, down: 20, ...(power && { power }) } as const;
       const { violation, marks, aside } = run({ faults: [...corrupt("server1"), { when, fault }] });
       expect(violation, JSON.stringify(when)).toBeUndefined();

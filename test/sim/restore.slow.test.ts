@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { clientAt } from "../../scenarios/client-at.ts";
 import type { Fault, Report, Scenario, Step } from "../../sim/index.ts";
 import { runScenario, scenario } from "../../sim/index.ts";
-import { atEveryEvent, CRASHES } from "../support/every-point.ts";
+import { atEveryEvent, CRASHES, STEP } from "../support/every-point.ts";
 import { faultAt } from "../../sim/faults/records.ts";
 
 const SERVERS = ["server1", "server2", "server3"];
@@ -51,13 +51,13 @@ describe.each([
 
   test.each(SERVERS)("survives a kill of %s at each step of the restore", (host) => {
     const reports = atEveryEvent(restoring([at]), { host, ...DURING }, CRASHES.kill(host), { budget });
-    expect(reports.length).toBeGreaterThan(40);
+    expect(reports.length).toBeGreaterThan(40 / STEP);
     expect(restored(reports)).toBeGreaterThan(0);
   });
 
   test.each([at, "server2"])("survives a total power loss at each step of %s", (host) => {
     const reports = atEveryEvent(restoring([at]), { host, ...DURING }, CRASHES.powerLoss(SERVERS), { budget });
-    expect(reports.length).toBeGreaterThan(40);
+    expect(reports.length).toBeGreaterThan(40 / STEP);
   });
 
   test("survives a partition at each step of the restore", () => {
@@ -96,7 +96,7 @@ test.each([
   ["power loss", CRASHES.powerLoss(["server1"])],
 ])("a standalone server's restore survives a %s at each step", (_, faults) => {
   const plan = restoring(["server1"], { standalone: true, voters: 1 });
-  expect(atEveryEvent(plan, { host: "server1", ...DURING }, faults, { budget }).length).toBeGreaterThan(40);
+  expect(atEveryEvent(plan, { host: "server1", ...DURING }, faults, { budget }).length).toBeGreaterThan(40 / STEP);
 });
 
 test("the checkers catch the planted bug of storing a restore before a quorum accepts its epoch", () => {
@@ -107,7 +107,7 @@ test("the checkers catch the planted bug of storing a restore before a quorum ac
     CRASHES.kill("server1"),
     options,
   );
-  expect(reports.filter(({ violation }) => violation !== undefined).length).toBeGreaterThan(10);
+  expect(reports.filter(({ violation }) => violation !== undefined).length).toBeGreaterThan(10 / STEP);
 });
 
 test.each(["append", "sync"] as const)("a restore whose %s hits a full disk fails; writes continue", (verb) => {
@@ -154,7 +154,7 @@ describe("the repair of a wiped member", () => {
     ["a power loss of all", "server3", CRASHES.powerLoss(SERVERS)],
   ])("survives %s at each step of %s", (_, host, faults) => {
     const reports = atEveryEvent(plan, { host, from: 499, to: 510 }, faults);
-    expect(reports.length).toBeGreaterThan(40);
+    expect(reports.length).toBeGreaterThan(40 / STEP);
     for (const { waived, marks } of reports) {
       expect(waived!.givesUp.map(({ what }) => what)).toEqual(["memory"]);
       expect(marks.has("too many damaged to repair")).toBe(false);

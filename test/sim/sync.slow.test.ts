@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { clientAt } from "../../scenarios/client-at.ts";
 import type { Fault, Step } from "../../sim/index.ts";
 import { scenario } from "../../sim/index.ts";
-import { atEveryEvent } from "../support/every-point.ts";
+import { atEveryEvent, STEP } from "../support/every-point.ts";
 import { crashAt } from "../../sim/faults/records.ts";
 
 const creates = [1, 2, 3, 4, 5].map((i): Step => ({ at: 300 + i, op: "create", path: `/n${i}` }));
@@ -19,6 +19,6 @@ test.each(["nothing", "everything", "prefix"] as const)(
   (power) => {
     const faults = (): Fault[] => [{ kind: "crash", host: "server1", seed: 1, down: 20, power }];
     const reports = atEveryEvent(plan, { host: "server1", from: 699, to: 730 }, faults, { budget: { givesUp: [] } });
-    expect(reports.length).toBeGreaterThan(40);
+    expect(reports.length).toBeGreaterThan(40 / STEP);
   },
 );

@@ -2,6 +2,7 @@
 import { expect } from "vitest";
 import type { Fault, Report, RunOptions, Scenario } from "../../sim/index.ts";
 import { runScenario } from "../../sim/index.ts";
+import { sized } from "./size.ts";
 
 export interface Interval {
   readonly host: string;
@@ -9,6 +10,9 @@ export interface Interval {
   readonly from: number;
   readonly to: number;
 }
+
+/** The distance between the events that get faults. A prime, because callers choose among faults by the event's number. */
+export const STEP: number = sized(7, 1);
 
 /** Events are messages, timers and disk operations. Returns the reports, which have violations only with mutants. */
 export function atEveryEvent(
@@ -18,7 +22,7 @@ export function atEveryEvent(
   options: RunOptions = {},
 ): Report[] {
   const reports: Report[] = [];
-  for (let nth = 1; ; nth++) {
+  for (let nth = 1; ; nth += STEP) {
     const faults = faultsAt(nth);
     let struckAt = Infinity;
     const report = runScenario(plan, {

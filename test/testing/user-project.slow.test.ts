@@ -6,6 +6,7 @@ import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { toSeed } from "../../testing/seeds.ts";
 import { ROOT } from "../support/project.ts";
+import { fullOnly } from "../support/size.ts";
 
 const project = mkdtempSync(path.join(tmpdir(), "vivarium-project-"));
 const write = (name: string, text: string) => writeFileSync(path.join(project, name), text);
@@ -33,7 +34,7 @@ function node(words: string, code = 0) {
 }
 const vivarium = (words: string, code = 0) => node(`node_modules/vivarium/dist/cli/main.js ${words}`, code);
 
-test.each(["lock", "model", "fencing/fencing"])("the example %s finds its bug and passes", (name) => {
+test.each(["lock", "model", ...fullOnly("fencing/fencing")])("the example %s finds its bug and passes", (name) => {
   expect(node(`node_modules/vivarium/examples/${name}.test.js`)).toMatch(/VIVARIUM_REPLAY=[^]*pass 2/);
 });
 
@@ -164,7 +165,7 @@ test("vivarium replay and shrink load scenarios that are written as code", () =>
   expect(vivarium("replay empty.cjs", 2)).toContain("exports no scenario");
 });
 
-test.each(["ts", "mts"])("torture loads a client adapter in %s, in workers", (type) => {
+test.each(["ts", ...fullOnly("mts")])("torture loads a client adapter in %s, in workers", (type) => {
   write(
     `adapter.${type}`,
     'import { VIVARIUM, type Adapter } from "vivarium/torture"; export const adapter: Adapter = { ...VIVARIUM, name: "typed" };',
@@ -174,8 +175,9 @@ test.each(["ts", "mts"])("torture loads a client adapter in %s, in workers", (ty
 
 test("a seed given as text maps to the same number in every command", () => {
   expect(toSeed("9c2241f")).toBe(189983908074451);
-  expect(vivarium("replay --seed 9c2241f")).toBe(vivarium("replay 189983908074451"));
-  const hashFrom = (seed: string) => /^hash .*/m.exec(vivarium(`explore --from ${seed} --seeds 1 --workers 0`))![0];
+  expect(vivarium("replay --standalone --seed 9c2241f")).toBe(vivarium("replay --standalone 189983908074451"));
+  const hashFrom = (seed: string) =>
+    /^hash .*/m.exec(vivarium(`explore --standalone --from ${seed} --seeds 1 --workers 0`))![0];
   expect(hashFrom("9c2241f")).toBe(hashFrom("189983908074451"));
   expect(vivarium("replay 1 --seed 2", 2)).toContain("not both");
   expect(vivarium("replay --seed=", 2)).toContain("or text");

@@ -13,23 +13,6 @@ test.each(MODES)("failure mode $number ($title) does not break Vivarium's client
   expect(failure).toBe(undefined);
 });
 
-test("failure mode 25 reaches a verdict for a client that rejects calls at once while it is disconnected", async () => {
-  const failFast: Adapter = {
-    ...VIVARIUM,
-    async connect(environment, options) {
-      let isConnected = true;
-      const onState = (state: string): void => void (isConnected = state === "connected");
-      const session = await VIVARIUM.connect(environment, { ...options, onState });
-      const loss = Object.assign(new Error("disconnected"), { code: "CONNECTIONLOSS" });
-      return { ...session, get: (...args) => (isConnected ? session.get(...args) : Promise.reject(loss)) };
-    },
-  };
-  const mode = MODES.find(({ number }) => number === 25)!;
-  const failure = await torture(mode, mode.naive(failFast), { first: 1, count: 1 });
-  expect(failure?.violation).toMatchObject({ property: mode.breaks, what: expect.stringContaining("calls so far") });
-  expect(await torture(mode, mode.careful(failFast)!, { first: 1, count: 1 })).toBe(undefined);
-});
-
 test("node-zookeeper-client fails exactly the failure modes that docs/torture.md lists", async () => {
   const file = new URL("./node-zookeeper-client.mjs", import.meta.url).href;
   const { adapter } = (await import(file)) as { readonly adapter: Adapter };

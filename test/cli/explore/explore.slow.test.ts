@@ -9,6 +9,7 @@ import { drawStandalone, hasStandaloneFault } from "../../../sim/explore/draw-st
 import type { CampaignReport } from "../../../sim/explore/report.ts";
 import { until } from "../../support/until.ts";
 import { COMMAND } from "../../support/project.ts";
+import { fullTest, sized } from "../../support/size.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-explore-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
@@ -31,11 +32,14 @@ function start(...args: readonly string[]): { readonly child: ChildProcess; read
   return { child, ended: new Promise((resolve) => child.on("close", (code) => resolve({ code, out, err }))) };
 }
 const explore = (...args: readonly string[]): Promise<Ended> => start("explore", ...args).ended;
+/** For tests of what the command does with any seeds. A standalone server's seed takes far less time. */
+const ANY_SEEDS = sized(["--standalone"], []);
+const exploreAny = (...args: readonly string[]): Promise<Ended> => explore(...ANY_SEEDS, ...args);
 const hashOf = ({ out }: Ended): string | undefined => /^hash ([0-9a-f]{16})$/m.exec(out)?.[1];
 const reportIn = (name: string): CampaignReport =>
   JSON.parse(fs.readFileSync(path.join(root, name, "report.json"), "utf8")) as CampaignReport;
 
-test("explore: worker threads give the same result as the main thread", async () => {
+fullTest("explore: worker threads give the same result as the main thread", async () => {
   const [threads, main] = await Promise.all([
     explore("--seeds", "6", "--workers", "2"),
     explore("--seeds", "6", "--workers", "0"),
@@ -49,11 +53,11 @@ test("explore: worker threads give the same result as the main thread", async ()
 
 test("explore: a shard of the seeds resumes where it stopped, and shard reports can be merged", async () => {
   const [whole] = await Promise.all([
-    explore("--seeds", "5", "--workers", "0"),
-    explore("--seeds", "5", "--workers", "0", "--shard", "1/2", "--out", "one"),
-    explore("--seeds", "3", "--workers", "0", "--shard", "2/2", "--out", "two"),
+    exploreAny("--seeds", "5", "--workers", "0"),
+    exploreAny("--seeds", "5", "--workers", "0", "--shard", "1/2", "--out", "one"),
+    exploreAny("--seeds", "3", "--workers", "0", "--shard", "2/2", "--out", "two"),
   ]);
-  const rest = await explore("--seeds", "5", "--workers", "0", "--shard", "2/2", "--out", "two");
+  const rest = await exploreAny("--seeds", "5", "--workers", "0", "--shard", "2/2", "--out", "two");
   expect(rest.out).toContain("2 seeds from 2 to 4 in");
   const merged = await explore("merge", "one", "two", "--out", "both");
   expect(merged).toMatchObject({ code: 0, err: "" });
@@ -61,12 +65,12 @@ test("explore: a shard of the seeds resumes where it stopped, and shard reports 
   expect(reportIn("both").hash).toBe(hashOf(whole));
   expect(fs.readFileSync(path.join(root, "both/junit.xml"), "utf8")).toContain("5 seeds passed");
   expect((await explore("merge", "one", "two", "--out", "both")).code).toBe(0);
-  const again = await explore("--seeds", "5", "--shard", "2/2", "--out", "two");
+  const again = await exploreAny("--seeds", "5", "--shard", "2/2", "--out", "two");
   expect(again.out).toContain("this campaign is already complete");
 });
 
 test("explore: an empty shard saves a report to merge, and a merge of only such reports fails", async () => {
-  const shard = (i: number) => explore("--seeds", "1", "--workers", "0", "--shard", `${i}/2`, "--out", `shard${i}`);
+  const shard = (i: number) => exploreAny("--seeds", "1", "--workers", "0", "--shard", `${i}/2`, "--out", `shard${i}`);
   const [full, empty] = await Promise.all([shard(1), shard(2)]);
   expect(empty).toMatchObject({
     code: 0,
@@ -130,9 +134,9 @@ test("explore: with --keep-going the first failure of each kind is saved, and th
 });
 
 test("explore: Ctrl-C finishes the running seeds, and saves the results so far", async () => {
-  const { child, ended } = start("explore", "--seeds", "1000000", "--out", "long");
+  const { child, ended } = start("explore", ...ANY_SEEDS, "--seeds", "1000000", "--out", "long");
   await until("a report", () => fs.existsSync(path.join(root, "long/report.json")));
-  const clash = await explore("--seeds", "1000000", "--out", "long");
+  const clash = await exploreAny("--seeds", "1000000", "--out", "long");
   expect(clash).toMatchObject({ code: 2, out: "" });
   expect(clash.err).toMatch(/^vivarium: --out: long is in use by process \d+; stop it or choose another directory\n$/);
   child.kill("SIGINT");
@@ -175,7 +179,7 @@ const unusable: readonly (readonly [args: string, complaint: string])[] = [
   ["merge small small", "vivarium: small and small are not parts of one campaign: both have seed 1"],
 ];
 test("explore: invalid input prints one sentence, exits with 2, and overwrites nothing", async () => {
-  await explore("--seeds", "2", "--out", "small");
+  await explore("--seeds", sized("1", "2"), "--out", "small");
   fs.cpSync(path.join(root, "small"), path.join(root, "torn"), { recursive: true });
   fs.truncateSync(path.join(root, "torn/report.json"), 100);
   fs.mkdirSync(path.join(root, "other"));

@@ -19,8 +19,9 @@ import { SeedSearch } from "../../../sim/explore/search-seed.ts";
 import { CROSSINGS } from "../../../sim/run/crossings.ts";
 import { MARKS, LOG_MARKS } from "../../../sim/run/marks.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
+import { fullTest, sized } from "../../support/size.ts";
 
-const SEEDS = 12;
+const SEEDS = sized(6, 12);
 const OUTCOMES = Array.from({ length: SEEDS }, (_, index) => exploreSeed(index + 1, {}));
 
 /** As one machine of `of` would report of the seeds 1 to {@link SEEDS}. */
@@ -99,16 +100,20 @@ test("a campaign's summary names the thresholds and modes that no run crossed", 
   expect(summary).toMatch(/^thresholds and modes crossed: \d+ of \d+\nnever crossed: .*\bsnapCount\b/m);
 });
 
-test("the dense runs of the first seeds cross every threshold and mode, and violate nothing", () => {
-  const { crossed } = shard(1, 1).search!;
-  const missing = new Set(CROSSINGS.filter((name) => crossed![name] === undefined));
-  for (let seed = SEEDS + 1; seed <= 400 && missing.size > 0; seed++) {
-    const search = denseRun(seed);
-    expect(search.reports[0]!.violation, `seed ${seed}`).toBeUndefined();
-    for (const name of search.reports[0]!.crossed!) missing.delete(name);
-  }
-  expect([...missing]).toEqual([]);
-}, 1_200_000);
+fullTest(
+  "the dense runs of the first seeds cross every threshold and mode, and violate nothing",
+  () => {
+    const { crossed } = shard(1, 1).search!;
+    const missing = new Set(CROSSINGS.filter((name) => crossed![name] === undefined));
+    for (let seed = SEEDS + 1; seed <= 400 && missing.size > 0; seed++) {
+      const search = denseRun(seed);
+      expect(search.reports[0]!.violation, `seed ${seed}`).toBeUndefined();
+      for (const name of search.reports[0]!.crossed!) missing.delete(name);
+    }
+    expect([...missing]).toEqual([]);
+  },
+  1_200_000,
+);
 
 test("a dense run's faults are saved with their triggers, and its file gives the same run", () => {
   // These have faults, and no `service` phase, whose wait depends on the faults known at the start.

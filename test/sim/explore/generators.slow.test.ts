@@ -10,6 +10,7 @@ import { CONFORMANCE_NAMES } from "../../../sim/scenario/probe-names.ts";
 import type { Mark } from "../../../sim/run/marks.ts";
 import { formatIneffective } from "../../../sim/timeline/ineffective.ts";
 import { runWithHistory } from "../../support/simulated.ts";
+import { sample, sized } from "../../support/size.ts";
 
 const seeds = (length: number) => Array.from({ length }, (_, i) => i + 1);
 const SMALL = seeds(250).map((seed) => drawSmall(seed)!);
@@ -43,7 +44,7 @@ function upgrades(one: Scenario): boolean {
   return one.ensemble.localSessionsEnabled === true && owns;
 }
 
-test.each(Object.keys(OPERATIONS))("the operation %s occurs in most scenarios generated for it", (name) => {
+test.each(sample(Object.keys(OPERATIONS), 2))("the operation %s occurs in most scenarios generated for it", (name) => {
   const takesPlace =
     name === "session-upgrade" ? upgrades : (one: Scenario) => runScenario(one).marks.has(SHOWS[name]!);
   const own = SMALL.filter(({ about }) => about.includes(`"${name}"`)).slice(0, 7);
@@ -65,21 +66,17 @@ const SETTINGS = GROUPS.flatMap((group) =>
 );
 
 // minSessionTimeout only follows tickTime, and no generated client asks for less.
-test.each(SETTINGS.filter(([, key]) => key !== "minSessionTimeout"))(
-  "the generated setting %s.%s affects at least one run",
-  (group, key) => {
-    const changesRun = (one: Scenario) => {
-      const { [key]: value, ...rest } = { ...one[group] } as Record<string, unknown>;
-      if (value === undefined) return false;
-      const without = { ...one, [group]: group === "sizes" ? { ...rest, [key]: 65_536 } : rest };
-      return runScenario(without).hash !== runScenario(one).hash;
-    };
-    const drawn = SMALL.flatMap((one, i) => [one, ...RANDOM.slice(i, i + 1)]).filter(
-      (one) => key in (one[group] ?? {}),
-    );
-    expect(drawn.slice(0, 30).some(changesRun)).toBe(true);
-  },
-);
+const EFFECTIVE = SETTINGS.filter(([, key]) => key !== "minSessionTimeout");
+test.each(sample(EFFECTIVE, 4))("the generated setting %s.%s affects at least one run", (group, key) => {
+  const changesRun = (one: Scenario) => {
+    const { [key]: value, ...rest } = { ...one[group] } as Record<string, unknown>;
+    if (value === undefined) return false;
+    const without = { ...one, [group]: group === "sizes" ? { ...rest, [key]: 65_536 } : rest };
+    return runScenario(without).hash !== runScenario(one).hash;
+  };
+  const drawn = SMALL.flatMap((one, i) => [one, ...RANDOM.slice(i, i + 1)]).filter((one) => key in (one[group] ?? {}));
+  expect(drawn.slice(0, 30).some(changesRun)).toBe(true);
+});
 
 test("the first seeds run each conformance probe once, beside their other runs", () => {
   const alone = vi.spyOn(SeedSearch.prototype, "runAlone").mockImplementation(() => {});
@@ -112,7 +109,7 @@ test("a failure that needed an added, targeted fault is reproduced by its seed a
 });
 
 test("the fault planner injects only the requested kinds of fault, and none when it is off", () => {
-  const placed = seeds(12).flatMap((seed) => Object.values(exploreSeed(seed, { only: ["pause"] }).coverage));
+  const placed = seeds(sized(3, 12)).flatMap((seed) => Object.values(exploreSeed(seed, { only: ["pause"] }).coverage));
   expect(new Set(placed.flatMap((row) => Object.keys(row)))).toEqual(new Set(["pause", "pause of a peer"]));
   expect(exploreSeed(1, { planner: false })).toMatchObject({ hash: runScenario(drawScenario(1)).hash, coverage: {} });
 });

@@ -4,7 +4,9 @@ import type { MutantName } from "../../../core/mutants.ts";
 import { exploreSeed, scenarioOf } from "../../../sim/explore/explore-seed.ts";
 import { PROCEDURES } from "../../../sim/explore/procedures.ts";
 import { readScenario, writeScenario } from "../../../sim/index.ts";
+import { sized } from "../../support/size.ts";
 
+const SEEDS_EACH = sized(1, 3);
 const DRAWN = Array.from({ length: 1500 }, (_, i) => scenarioOf(i + 1, {}));
 
 test("about one seed in eight generates an operator procedure, and each is a valid scenario file", () => {
@@ -14,9 +16,9 @@ test("about one seed in eight generates an operator procedure, and each is a val
 });
 
 test.each(Object.keys(PROCEDURES))("the operator procedure %s is safe under faults", (kind) => {
-  const own = DRAWN.filter(({ procedure }) => procedure?.kind === kind).slice(0, 3);
+  const own = DRAWN.filter(({ procedure }) => procedure?.kind === kind).slice(0, SEEDS_EACH);
   const outcomes = own.map(({ seed }) => exploreSeed(seed, {}));
-  expect(outcomes.map(({ violation }) => violation)).toEqual([undefined, undefined, undefined]);
+  expect(outcomes.map(({ violation }) => violation)).toEqual(Array.from({ length: SEEDS_EACH }));
   expect(outcomes.some(({ triggered }) => triggered.struck > 0)).toBe(true);
 });
 

@@ -9,6 +9,7 @@ import { findScenario } from "../../../scenarios/catalogue.ts";
 import { formatZxid } from "../../../sim/base/names.ts";
 import type { FactListener, RunOptions } from "../../../sim/index.ts";
 import { drawScenario, runScenario, scenario, timelineOf } from "../../../sim/index.ts";
+import { sized } from "../../support/size.ts";
 
 test("a timeline states every write's outcome, watch event, leader and reconfig as it really happened", () => {
   const seen = new Set<string>();
@@ -55,7 +56,7 @@ test("a timeline states every write's outcome, watch event, leader and reconfig 
       else if (outcome !== "OK" && txn.type === OpCode.multi) seen.add("failed multi");
     }
   });
-  fc.assert(property, { numRuns: 60, seed: 1, endOnFailure: true });
+  fc.assert(property, { numRuns: sized(20, 60), seed: 1, endOnFailure: true });
   expect(seen).toEqual(new Set(["reconfig", "no reply", "failed multi"]));
 });
 
