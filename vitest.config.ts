@@ -6,13 +6,13 @@ const ROOT = import.meta.dirname;
 const DIST = path.join(ROOT, "dist");
 
 /**
- * With CI set, an import of the product gets the built module, and Node loads it. Through vitest's module runner the
- * simulator takes half as long again. Not the default, because `npx vitest` does not build first.
+ * With CI set, and in the npm scripts that build first, an import of the product gets the built module, and Node loads
+ * it. Through vitest's module runner the simulator takes half as long again. `npx vitest` gets the sources.
  */
-export const builtInCi: Plugin = {
-  name: "built-in-ci",
+export const builtModules: Plugin = {
+  name: "built-modules",
   enforce: "pre",
-  apply: () => Boolean(process.env["CI"]),
+  apply: () => Boolean(process.env["CI"]) || /^test\b/.test(process.env["npm_lifecycle_event"] ?? ""),
   config: () => ({ test: { server: { deps: { external: [/\/dist\//] } } } }),
   resolveId(source, importer) {
     if (importer === undefined || !/^\..*\.ts$/.test(source)) return undefined;
@@ -40,7 +40,7 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        plugins: [builtInCi],
+        plugins: [builtModules],
         test: {
           name: "test",
           // Those that `vivarium shrink` writes are wherever it was told to.
@@ -55,7 +55,7 @@ export default defineConfig({
       { extends: true, test: { name: "first", include: [FIRST] } },
       {
         extends: true,
-        plugins: [builtInCi],
+        plugins: [builtModules],
         test: { name: "slow", include: [SLOW], isolate: false, testTimeout: 120_000 },
       },
     ],

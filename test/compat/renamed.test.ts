@@ -1,4 +1,4 @@
-/** Deprecated options and members still do what they did; surface.test.ts only checks that names exist. */
+/** Deprecated options and members still do what they did; surface.slow.test.ts only checks that names exist. */
 import { expect, test } from "vitest";
 import { showScenarios } from "../../cli/scenarios.ts";
 import { scenarioFrom } from "../../cli/options/scenario-source.ts";

@@ -169,18 +169,17 @@ test("TLS takes Node's options: the server must be trusted, and the client can p
 
   const failure = (hosts: string, options: ConnectOptions): Promise<unknown> =>
     client(hosts, { connectTimeout: 1000, ...options }).catch((error: unknown) => error);
-  expect(await failure(`localhost:${secure}`, { tls: {} })).toMatchObject({
-    code: "CONNECTIONLOSS",
-    message: expect.stringMatching(/certificate/),
-  });
-  expect(await failure(`localhost:${secure}`, { tls: { ca } })).toMatchObject({
-    code: "CONNECTIONLOSS",
-    message: expect.stringMatching(/certificate required$/),
-  });
-  const stranger = names("127.0.0.1").lookup;
-  expect(await failure(`other.example:${secure}`, { tls: { ca }, lookup: stranger })).toMatchObject({
-    message: expect.stringMatching(/other\.example.*altnames/i),
-  });
+  // Together, because each waits for its connect timeout.
+  const failures = await Promise.all([
+    failure(`localhost:${secure}`, { tls: {} }),
+    failure(`localhost:${secure}`, { tls: { ca } }),
+    failure(`other.example:${secure}`, { tls: { ca }, lookup: names("127.0.0.1").lookup }),
+  ]);
+  expect(failures).toMatchObject([
+    { code: "CONNECTIONLOSS", message: expect.stringMatching(/certificate/) },
+    { code: "CONNECTIONLOSS", message: expect.stringMatching(/certificate required$/) },
+    { message: expect.stringMatching(/other\.example.*altnames/i) },
+  ]);
 });
 
 test("a client certificate becomes the client's x509 identity", async () => {
