@@ -1,19 +1,23 @@
 import { defineConfig } from "vitest/config";
-import { builtInCi } from "./vitest.config.ts";
+import { builtModules } from "./vitest.config.ts";
 
 /** These run one at a time: `chaos` fills two cores by itself, and the others have ticks shorter than half a second. */
 const ALONE = ["test/interop/{chaos,kerberos,probes,replay-real,testing}.interop.ts"];
 
 /** Real clients, real data and real crashes: `npm run test:interop`. Needs what `.ci/packages` installs. */
 export default defineConfig({
-  plugins: [builtInCi],
+  plugins: [builtModules],
   test: {
     testTimeout: 240_000,
     hookTimeout: 120_000,
     projects: [
       // A file waits for its servers about half of the time.
       { extends: true, test: { name: "paired", include: ["test/**/*.interop.ts"], exclude: ALONE, maxWorkers: 2 } },
-      { extends: true, test: { name: "alone", include: ALONE, maxWorkers: 1, sequence: { groupOrder: 1 } } },
+      // More ensembles that start at once stall a client for its whole session timeout, in a run without faults.
+      {
+        extends: true,
+        test: { name: "alone", include: ALONE, maxWorkers: 1, maxConcurrency: 2, sequence: { groupOrder: 1 } },
+      },
     ],
   },
 });

@@ -13,6 +13,7 @@ import { until } from "../support/until.ts";
 import { freePort, type Process, temporaryDirectory } from "./support/processes.ts";
 import { RawClient } from "./support/raw-client.ts";
 import { type ServerKind, launchServer } from "./support/servers.ts";
+import { fullTest, sample } from "../support/size.ts";
 
 const TIMEOUT = 30_000;
 const OURS: readonly ServerKind[] = ["vivarium", "vivarium", "vivarium"];
@@ -131,7 +132,7 @@ async function startStranger(id: number, lines: readonly string[]): Promise<Proc
   return launchServer("vivarium", directory);
 }
 
-test.each([
+fullTest.each([
   { what: "a second server with the id of one that runs", id: 1 },
   { what: "a server that is not in the others' configuration", id: 9 },
 ])("$what does not disturb the ensemble", { timeout: 120_000 }, async ({ id }) => {
@@ -153,25 +154,29 @@ test.each([
   await load!.stop();
 });
 
-test("a member with wrong addresses for its peers does not disturb the ensemble", { timeout: 120_000 }, async () => {
-  const { members } = await start();
-  const odd = members[0]!;
-  await odd.kill();
-  const proper = readFileSync(odd.configFile, "utf8");
-  const [quorum, election] = [await freePort(), await freePort()];
-  writeFileSync(
-    odd.configFile,
-    proper.replaceAll(/^(server\.[23]=127\.0\.0\.1):\d+:\d+/gm, `$1:${quorum}:${election}`),
-  );
-  odd.launch();
-  await until("it looks for a leader", () => (odd.log().match(/looking for a leader/g)?.length ?? 0) > 1, TIMEOUT);
-  await load!.awaitProgress(TIMEOUT);
-  await odd.kill();
-  writeFileSync(odd.configFile, proper);
-  await ensemble!.restart(odd);
-  await verify();
-  await load!.stop();
-});
+fullTest(
+  "a member with wrong addresses for its peers does not disturb the ensemble",
+  { timeout: 120_000 },
+  async () => {
+    const { members } = await start();
+    const odd = members[0]!;
+    await odd.kill();
+    const proper = readFileSync(odd.configFile, "utf8");
+    const [quorum, election] = [await freePort(), await freePort()];
+    writeFileSync(
+      odd.configFile,
+      proper.replaceAll(/^(server\.[23]=127\.0\.0\.1):\d+:\d+/gm, `$1:${quorum}:${election}`),
+    );
+    odd.launch();
+    await until("it looks for a leader", () => (odd.log().match(/looking for a leader/g)?.length ?? 0) > 1, TIMEOUT);
+    await load!.awaitProgress(TIMEOUT);
+    await odd.kill();
+    writeFileSync(odd.configFile, proper);
+    await ensemble!.restart(odd);
+    await verify();
+    await load!.stop();
+  },
+);
 
 const EPOCHS = [
   { what: "acceptedEpoch is torn", file: "acceptedEpoch", content: "", serves: false },
@@ -183,30 +188,34 @@ const EPOCHS = [
   { what: "acceptedEpoch is from the future", file: "acceptedEpoch", content: "999", serves: true },
 ] as const;
 
-test.each(EPOCHS)("a member rejoins or exits if its $what", { timeout: 120_000 }, async ({ file, content, serves }) => {
-  const { members } = await start();
-  const member = members[0]!;
-  await member.kill();
-  await load!.awaitProgress(TIMEOUT);
-  const path = join(member.dataDir, "version-2", file);
-  const proper = readFileSync(path, "utf8");
-  if (content === undefined) rmSync(path);
-  else writeFileSync(path, content);
-  member.launch();
-  if (!serves) {
-    await until("it refuses", () => !member.running, TIMEOUT);
-    expect(member.exitCode).not.toBe(0);
-    // It says which file, and what to write into it.
-    expect(member.log()).toMatch(/^vivarium: .*\/acceptedEpoch (is unusable|holds \d).*write into it/im);
+test.each(sample(EPOCHS))(
+  "a member rejoins or exits if its $what",
+  { timeout: 120_000 },
+  async ({ file, content, serves }) => {
+    const { members } = await start();
+    const member = members[0]!;
+    await member.kill();
     await load!.awaitProgress(TIMEOUT);
-    writeFileSync(path, proper);
+    const path = join(member.dataDir, "version-2", file);
+    const proper = readFileSync(path, "utf8");
+    if (content === undefined) rmSync(path);
+    else writeFileSync(path, content);
     member.launch();
-  }
-  await verify();
-  await load!.stop();
-});
+    if (!serves) {
+      await until("it refuses", () => !member.running, TIMEOUT);
+      expect(member.exitCode).not.toBe(0);
+      // It says which file, and what to write into it.
+      expect(member.log()).toMatch(/^vivarium: .*\/acceptedEpoch (is unusable|holds \d).*write into it/im);
+      await load!.awaitProgress(TIMEOUT);
+      writeFileSync(path, proper);
+      member.launch();
+    }
+    await verify();
+    await load!.stop();
+  },
+);
 
-test("a member whose data directory was copied from another member rejoins", { timeout: 120_000 }, async () => {
+fullTest("a member whose data directory was copied from another member rejoins", { timeout: 120_000 }, async () => {
   const { members } = await start();
   const [one, two] = members as [Member, Member];
   await one.kill();
@@ -219,7 +228,7 @@ test("a member whose data directory was copied from another member rejoins", { t
   await load!.stop();
 });
 
-test(
+fullTest(
   "a follower that stops reading is dropped before it uses much of the leader's memory, and then catches up",
   { timeout: 180_000 },
   async () => {
@@ -251,7 +260,7 @@ function residentMiB(member: Member): number {
   return Number(/^VmRSS:\s+(\d+)/m.exec(status)?.[1]) / 1024;
 }
 
-test(
+fullTest(
   "without a quorum no server serves, and sessions survive until the quorum returns",
   { timeout: 120_000 },
   async () => {

@@ -7,6 +7,7 @@ import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { COMMAND, ROOT } from "../support/project.ts";
 import { removeDirectory, run, temporaryDirectory } from "./support/processes.ts";
+import { fullOnly, fullTest } from "../support/size.ts";
 
 /** Also the repeats of a failure. Five seeds have each long fault once. */
 const RUNS = Number(process.env["CHAOS_RUNS"] ?? 5);
@@ -54,9 +55,11 @@ const LOCK = {
 // Concurrent, because the runs mostly wait for timeouts. It also shows that invocations do not collide.
 test.concurrent.each([
   { name: "kazoo queue", command: pytest("test_queue.py"), ...QUEUE },
-  { name: "kazoo lock", command: pytest("test_lock.py"), ...LOCK },
-  { name: "Curator queue", command: java("QueueExample"), ...QUEUE },
-  { name: "Curator lock", command: java("LockExample"), ...LOCK },
+  ...fullOnly(
+    { name: "kazoo lock", command: pytest("test_lock.py"), ...LOCK },
+    { name: "Curator queue", command: java("QueueExample"), ...QUEUE },
+    { name: "Curator lock", command: java("LockExample"), ...LOCK },
+  ),
 ])(
   "chaos on $name: a naive program fails reproducibly, and a correct one passes",
   { timeout },
@@ -107,13 +110,28 @@ test.concurrent.each([
   },
 );
 
-test.concurrent("chaos finds two Curator LeaderLatch leaders after an outage (CURATOR-696)", { timeout }, async () => {
-  const options = ["--servers", "1", "--clients", "2", "--faults", "outage", "--shrink-seconds", "0", "--repeat", "0"];
-  const words = [COMMAND, "chaos", ...options, "--", ...java("LatchExample")];
-  const { code, output } = await run(process.execPath, words, { env, cwd: directory, timeout });
-  expect(code, output).toBe(1);
-  expect(output).toMatch(/FAILED .*struck: 1 outage[^]*are both in "leader"/);
-});
+fullTest.concurrent(
+  "chaos finds two Curator LeaderLatch leaders after an outage (CURATOR-696)",
+  { timeout },
+  async () => {
+    const options = [
+      "--servers",
+      "1",
+      "--clients",
+      "2",
+      "--faults",
+      "outage",
+      "--shrink-seconds",
+      "0",
+      "--repeat",
+      "0",
+    ];
+    const words = [COMMAND, "chaos", ...options, "--", ...java("LatchExample")];
+    const { code, output } = await run(process.execPath, words, { env, cwd: directory, timeout });
+    expect(code, output).toBe(1);
+    expect(output).toMatch(/FAILED .*struck: 1 outage[^]*are both in "leader"/);
+  },
+);
 
 test.concurrent.each(["QueueExample", "LockExample"])(
   "%s passes chaos that drops a protected create and its retry",

@@ -21,6 +21,7 @@ import { CuratorPeer } from "./support/curator-peer.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { until } from "../support/until.ts";
 import { serverUnderTest } from "./support/servers.ts";
+import { fullTest } from "../support/size.ts";
 
 const ROUNDS = Number(process.env["ROUNDS"] ?? "30");
 const KILL_EVERY = 15;
@@ -118,7 +119,7 @@ test("our Mutex and Curator's exclude each other", { timeout: TIMEOUT }, () =>
   ),
 );
 
-test("our read-write lock and semaphore exclude Curator's", { timeout: TIMEOUT }, () =>
+fullTest("our read-write lock and semaphore exclude Curator's", { timeout: TIMEOUT }, () =>
   rounds(async (count) => {
     const reads = new ReadWriteLock(zk, "/shelf").read;
     const seats = new Semaphore(zk, "/seats", 1);
@@ -164,7 +165,7 @@ test("our queue and Curator's can take each other's elements", { timeout: TIMEOU
   expect(taken).toHaveLength(offered.length);
 });
 
-test("our members and Curator's pass one double barrier together", { timeout: TIMEOUT }, async () => {
+fullTest("our members and Curator's pass one double barrier together", { timeout: TIMEOUT }, async () => {
   const barrier = new DoubleBarrier(zk, "/barrier", 2);
   await rounds(async () => {
     let [theyAskedFor, weAskedFor] = ["nothing", "nothing"];
@@ -188,7 +189,7 @@ test("our members and Curator's pass one double barrier together", { timeout: TI
   }, "before");
 });
 
-test("our counter and Curator's both add to one shared value", { timeout: TIMEOUT }, async () => {
+fullTest("our counter and Curator's both add to one shared value", { timeout: TIMEOUT }, async () => {
   const counter = new Counter(zk, "/counter");
   const sums: number[] = [];
   await rounds(async () => {
@@ -199,26 +200,30 @@ test("our counter and Curator's both add to one shared value", { timeout: TIMEOU
   expect(await counter.get()).toBe(2 * ROUNDS);
 });
 
-test("our group and shared value recipes see the members and values of Curator's", { timeout: TIMEOUT }, async () => {
-  const sessions = new Sessions((carried) => connect(ensemble.connectString, { sessionTimeout: 10_000, ...carried }));
-  const number = new SharedValue(sessions, "/number", new Uint8Array(4));
-  await rounds(async (count) => {
-    const member = new GroupMember(sessions, "/group", "node", "here");
-    await Promise.all([member.ready(), retry(() => curator.ask("join", "/group", "java"))]);
-    const theirs = (): Promise<string> => curator.ask("members", "/group");
-    await until(
-      "both see both",
-      async () => {
-        return member.members.size === 2 && (await theirs()) === "{java=java, node=here}";
-      },
-      20_000,
-    );
-    await member.close();
-    await until("Curator is alone", async () => (await theirs()) === "{java=java}", 20_000);
-    await curator.ask("release", "/group");
-    await retry(() => curator.ask("count", "/number", count));
-    const seen = (): number => new DataView((number.value ?? new Uint8Array(4)).buffer).getInt32(0);
-    await until("we see Curator's number", () => seen() === count, 20_000);
-  }, "before");
-  await sessions.close();
-});
+fullTest(
+  "our group and shared value recipes see the members and values of Curator's",
+  { timeout: TIMEOUT },
+  async () => {
+    const sessions = new Sessions((carried) => connect(ensemble.connectString, { sessionTimeout: 10_000, ...carried }));
+    const number = new SharedValue(sessions, "/number", new Uint8Array(4));
+    await rounds(async (count) => {
+      const member = new GroupMember(sessions, "/group", "node", "here");
+      await Promise.all([member.ready(), retry(() => curator.ask("join", "/group", "java"))]);
+      const theirs = (): Promise<string> => curator.ask("members", "/group");
+      await until(
+        "both see both",
+        async () => {
+          return member.members.size === 2 && (await theirs()) === "{java=java, node=here}";
+        },
+        20_000,
+      );
+      await member.close();
+      await until("Curator is alone", async () => (await theirs()) === "{java=java}", 20_000);
+      await curator.ask("release", "/group");
+      await retry(() => curator.ask("count", "/number", count));
+      const seen = (): number => new DataView((number.value ?? new Uint8Array(4)).buffer).getInt32(0);
+      await until("we see Curator's number", () => seen() === count, 20_000);
+    }, "before");
+    await sessions.close();
+  },
+);

@@ -12,9 +12,10 @@ import { until } from "../support/until.ts";
 import { temporaryDirectory } from "./support/processes.ts";
 import { dumpTree, RawClient, type Session } from "./support/raw-client.ts";
 import { classPathWith, type RunningServer, type ServerKind, serverUnderTest, startServer } from "./support/servers.ts";
+import { fullOnly, fullTest } from "../support/size.ts";
 
 const OURS = serverUnderTest();
-const COMPRESSIONS = ["none", "gz", "snappy"] as const;
+const COMPRESSIONS = ["none", ...fullOnly("gz", "snappy")] as const;
 const WORLD = { scheme: "world", id: "anyone" } as const;
 const OPEN = [{ perms: 31, ...WORLD }];
 const BOB = "bob:ikIaKsbtGweaHnb/jKn7OHqbunM=";
@@ -220,7 +221,7 @@ function zxidOf(name: string): number {
   return Number.parseInt(name.split(".")[1]!, 16);
 }
 
-test.each(COMPRESSIONS)("Apache's tools read our data files, with snapshot compression %s", async (compression) => {
+fullTest.each(COMPRESSIONS)("Apache's tools read our data files, with snapshot compression %s", async (compression) => {
   const server = await start(OURS, temporaryDirectory("data"), compression);
   await populate(server.port);
   await server.stop();

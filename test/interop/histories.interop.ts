@@ -28,6 +28,7 @@ import {
 import { Ensemble, type Member, QUICK } from "./support/ensemble.ts";
 import { serverUnderTest, startServer, type ServerKind, type Settings } from "./support/servers.ts";
 import { run } from "./support/processes.ts";
+import { fullTest, sample } from "../support/size.ts";
 
 const KIND = serverUnderTest();
 const IS_OURS = KIND === "vivarium";
@@ -123,7 +124,7 @@ test("the log message about archiving a diverged member's data names a section o
 });
 
 describe.each(LEADERS)("under a leader of %s", (leader) => {
-  test.each(MEETINGS)("a member with old data keeps it apart from a new ensemble's: %s", async (_, meeting) => {
+  test.each(sample(MEETINGS))("a member with old data keeps it apart from a new ensemble's: %s", async (_, meeting) => {
     const site = await meet(leader, meeting);
     const [old] = site.members;
     if (!IS_OURS) return expectOfApache(site, meeting);
@@ -157,7 +158,7 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
     expect(stored(member)).toEqual({ "version-2": { kept: 40, later: 5 } });
   });
 
-  test("a TRUNC sync within the same history archives none of the member's files", async () => {
+  fullTest("a TRUNC sync within the same history archives none of the member's files", async () => {
     const site = await Deployment.prepare([leader, leader, KIND], { syncLimit: 100 });
     const [one, two, member] = site.members;
     await site.start(member);
@@ -189,7 +190,7 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
   });
 });
 
-test("a diverged member's archived data opens in Apache's server, and can restore the ensemble", async () => {
+fullTest("a diverged member's archived data opens in Apache's server, and can restore the ensemble", async () => {
   const site = await Deployment.prepare(["vivarium", "vivarium", "vivarium"], { snapCount: 20 });
   const [old, two, three] = site.members;
   await site.serve(old, two);
@@ -212,60 +213,63 @@ test("a diverged member's archived data opens in Apache's server, and can restor
   expect(stored(two)).toEqual({ "version-2": { old: 40 }, old: { new: 5 } });
 });
 
-test("a member that is killed after a SNAP under writes votes again, and Apache's server opens its files", async () => {
-  const config = { ...QUICK, initLimit: 120, forceSnapshotSync: true };
-  const ensemble = await Ensemble.start({ kinds: ["vivarium", "vivarium", "vivarium"], config });
-  onTestFinished(() => ensemble.close());
-  const proxy = ensemble.proxy!;
-  const leader = await ensemble.awaitLeader(TIMEOUT);
-  const [other, lagging] = ensemble.members.filter((member) => member !== leader) as [Member, Member];
-  await lagging.stop();
-  // More than the sockets' buffers hold, so the leader is still reading its tree when the transfer stalls.
-  const paths = Array.from({ length: 300 }, (_, i) => `/large-node-${String(i).padStart(3, "0")}`);
-  await withClient(leader, (zk) => Promise.all(paths.map((each) => zk.create(each, Buffer.alloc(100_000, 1)))));
-  await other.stop();
-  await until("the leader steps down", async () => (await leader.mode()) === undefined);
+fullTest(
+  "a member that is killed after a SNAP under writes votes again, and Apache's server opens its files",
+  async () => {
+    const config = { ...QUICK, initLimit: 120, forceSnapshotSync: true };
+    const ensemble = await Ensemble.start({ kinds: ["vivarium", "vivarium", "vivarium"], config });
+    onTestFinished(() => ensemble.close());
+    const proxy = ensemble.proxy!;
+    const leader = await ensemble.awaitLeader(TIMEOUT);
+    const [other, lagging] = ensemble.members.filter((member) => member !== leader) as [Member, Member];
+    await lagging.stop();
+    // More than the sockets' buffers hold, so the leader is still reading its tree when the transfer stalls.
+    const paths = Array.from({ length: 300 }, (_, i) => `/large-node-${String(i).padStart(3, "0")}`);
+    await withClient(leader, (zk) => Promise.all(paths.map((each) => zk.create(each, Buffer.alloc(100_000, 1)))));
+    await other.stop();
+    await until("the leader steps down", async () => (await leader.mode()) === undefined);
 
-  // The SNAP begins before the next epoch is established, and ends after its first writes.
-  let received = 0;
-  const stalled = new Promise<void>((resolve) => {
-    const end = proxy.onForward((from, to, bytes) => {
-      if (from.host.name !== leader.name || to !== lagging.name || (received += bytes.length) < 200_000) return;
-      end();
-      proxy.block(leader.name, lagging.name);
-      resolve();
+    // The SNAP begins before the next epoch is established, and ends after its first writes.
+    let received = 0;
+    const stalled = new Promise<void>((resolve) => {
+      const end = proxy.onForward((from, to, bytes) => {
+        if (from.host.name !== leader.name || to !== lagging.name || (received += bytes.length) < 200_000) return;
+        end();
+        proxy.block(leader.name, lagging.name);
+        resolve();
+      });
     });
-  });
-  lagging.launch();
-  await stalled;
-  other.launch();
-  await ensemble.awaitServing(TIMEOUT, [leader, other]);
-  const changed = paths.filter((_, i) => i % 10 === 0);
-  await withClient(leader, (zk) => Promise.all(changed.map((each) => zk.setData(each, "changed"))));
-  await write(leader, "later", 5);
+    lagging.launch();
+    await stalled;
+    other.launch();
+    await ensemble.awaitServing(TIMEOUT, [leader, other]);
+    const changed = paths.filter((_, i) => i % 10 === 0);
+    await withClient(leader, (zk) => Promise.all(changed.map((each) => zk.setData(each, "changed"))));
+    await write(leader, "later", 5);
 
-  // It is killed with the first txns of that epoch in its log, before it can take a snapshot of its own.
-  const epoch = Number(fs.readFileSync(path.join(leader.dataDir, "version-2/currentEpoch"), "utf8"));
-  const mark = new RegExp(`^newestLog\\.${epoch.toString(16)}[0-9a-f]{8}$`);
-  const watcher = fs.watch(
-    path.join(lagging.dataDir, "version-2"),
-    (_, name) => void (mark.test(name ?? "") && lagging.kill()),
-  );
-  onTestFinished(() => watcher.close());
-  proxy.unblock(leader.name, lagging.name);
-  await until("the lagging member logs a txn of the new epoch", () => !lagging.running, TIMEOUT);
-  watcher.close();
+    // It is killed with the first txns of that epoch in its log, before it can take a snapshot of its own.
+    const epoch = Number(fs.readFileSync(path.join(leader.dataDir, "version-2/currentEpoch"), "utf8"));
+    const mark = new RegExp(`^newestLog\\.${epoch.toString(16)}[0-9a-f]{8}$`);
+    const watcher = fs.watch(
+      path.join(lagging.dataDir, "version-2"),
+      (_, name) => void (mark.test(name ?? "") && lagging.kill()),
+    );
+    onTestFinished(() => watcher.close());
+    proxy.unblock(leader.name, lagging.name);
+    await until("the lagging member logs a txn of the new epoch", () => !lagging.running, TIMEOUT);
+    watcher.close();
 
-  const verified = await run(process.execPath, [COMMAND, "data", "verify", lagging.configFile]);
-  expect(verified.code, verified.output).toBe(0);
-  const copy = path.join(lagging.directory, "copy");
-  fs.cpSync(path.join(lagging.dataDir, "version-2"), path.join(copy, "version-2"), { recursive: true });
-  expect(await servedByApache(copy)).toMatchObject({ large: 300 });
+    const verified = await run(process.execPath, [COMMAND, "data", "verify", lagging.configFile]);
+    expect(verified.code, verified.output).toBe(0);
+    const copy = path.join(lagging.directory, "copy");
+    fs.cpSync(path.join(lagging.dataDir, "version-2"), path.join(copy, "version-2"), { recursive: true });
+    expect(await servedByApache(copy)).toMatchObject({ large: 300 });
 
-  await leader.kill();
-  lagging.launch();
-  await ensemble.awaitServing(TIMEOUT, [other, lagging]);
-  expect(await served(lagging)).toEqual({ large: 300, later: 5 });
-  expect(Object.keys(stored(lagging))).toEqual(["version-2"]);
-  expect(ensemble.alarms()).toEqual([]);
-});
+    await leader.kill();
+    lagging.launch();
+    await ensemble.awaitServing(TIMEOUT, [other, lagging]);
+    expect(await served(lagging)).toEqual({ large: 300, later: 5 });
+    expect(Object.keys(stored(lagging))).toEqual(["version-2"]);
+    expect(ensemble.alarms()).toEqual([]);
+  },
+);

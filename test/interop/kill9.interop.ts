@@ -10,8 +10,9 @@ import type { CreateOp, Op } from "../campaigns/differential/ops.ts";
 import { freePort, temporaryDirectory } from "./support/processes.ts";
 import { type Answer, RawClient } from "./support/raw-client.ts";
 import { type RunningServer, serverUnderTest, startServer } from "./support/servers.ts";
+import { sized } from "../support/size.ts";
 
-const ROUNDS = Number(process.env["KILL9_ROUNDS"] ?? "10");
+const ROUNDS = Number(process.env["KILL9_ROUNDS"] ?? sized(3, 10));
 const SEED = Number(process.env["KILL9_SEED"] ?? "1");
 const WRITERS = 4;
 /** Requests that each writer keeps in flight. */

@@ -8,6 +8,7 @@ import { Ensemble, type EnsembleOptions, type Member, QUICK } from "./support/en
 import { until } from "../support/until.ts";
 import { RawClient } from "./support/raw-client.ts";
 import type { ServerKind } from "./support/servers.ts";
+import { fullOnly, fullTest } from "../support/size.ts";
 
 const V: ServerKind = "vivarium";
 const A: ServerKind = "apache";
@@ -71,10 +72,9 @@ function lastSync(leader: Member): string | undefined {
 }
 
 test.each([
-  { kinds: [V, A, A] as const, leads: A },
   { kinds: [A, A, V] as const, leads: V },
-  { kinds: [A, V, V] as const, leads: V },
   { kinds: [V, V, A] as const, leads: A },
+  ...fullOnly({ kinds: [V, A, A], leads: A }, { kinds: [A, V, V], leads: V }),
 ])("$kinds under $leads lose no write when leaders are killed", { timeout: 180_000 }, async ({ kinds, leads }) => {
   const { members } = await start(kinds, { first: 3 });
   expect((await ensemble!.awaitLeader(TIMEOUT)).kind).toBe(leads);
@@ -172,7 +172,7 @@ test.each([
   },
 );
 
-test.each([
+fullTest.each([
   { kinds: [A, A, V] as const, leads: V },
   { kinds: [V, V, A] as const, leads: A },
 ])("no write is lost when followers restart under load while $leads leads", { timeout: 180_000 }, async ({ kinds }) => {
@@ -193,7 +193,7 @@ test.each([
   await load.stop();
 });
 
-test.each([
+fullTest.each([
   { kinds: [A, A, A, V] as const, observer: V },
   { kinds: [V, V, V, A] as const, observer: A },
 ])("an observer ($observer) follows a leader of the other implementation", { timeout: 180_000 }, async ({ kinds }) => {
@@ -218,9 +218,8 @@ test.each([
 
 test.each([
   { kinds: [V, A, A] as const, from: 1, to: 2 },
-  { kinds: [V, A, A] as const, from: 2, to: 1 },
   { kinds: [A, V, V] as const, from: 1, to: 3 },
-  { kinds: [A, V, V] as const, from: 3, to: 1 },
+  ...fullOnly({ kinds: [V, A, A], from: 2, to: 1 }, { kinds: [A, V, V], from: 3, to: 1 }),
 ])("a session and its node move in $kinds from $from to $to", { timeout: 60_000 }, async ({ kinds, from, to }) => {
   const { members } = await start(kinds);
   const [old, next] = [members[from - 1]!, members[to - 1]!];
@@ -263,7 +262,7 @@ test("an unanswered write does not follow a later one, if its session returns to
   }
 }, 60_000);
 
-test.each([
+fullTest.each([
   { kinds: [V, A, A] as const, at: 1 },
   { kinds: [A, V, V] as const, at: 1 },
 ])(
@@ -303,19 +302,23 @@ test.each([
   },
 );
 
-test("a rolling switch from Apache 3.8 to our server and back keeps every session", { timeout: 240_000 }, async () => {
-  const { members } = await start([A, A, A], { apache38: true });
-  load = await Load.start(ensemble!, { seed: 4 });
-  for (const kind of [V, A] as const) {
-    for (const member of members) {
-      await ensemble!.restart(member, kind);
-      await verify();
+fullTest(
+  "a rolling switch from Apache 3.8 to our server and back keeps every session",
+  { timeout: 240_000 },
+  async () => {
+    const { members } = await start([A, A, A], { apache38: true });
+    load = await Load.start(ensemble!, { seed: 4 });
+    for (const kind of [V, A] as const) {
+      for (const member of members) {
+        await ensemble!.restart(member, kind);
+        await verify();
+      }
     }
-  }
-  await load.stop();
-});
+    await load.stop();
+  },
+);
 
-test.each([
+fullTest.each([
   { kinds: [V, A, V] as const, writes: 12_000 * SCALE },
   { kinds: [A, V, A] as const, writes: 8000 * SCALE },
 ])("$kinds: the trees are equal after $writes mixed writes with kills", { timeout: 300_000 * SCALE }, async (world) => {

@@ -30,6 +30,7 @@ import {
 import { Ensemble, type Member } from "./support/ensemble.ts";
 import { serverUnderTest, type Settings } from "./support/servers.ts";
 import { freePort, run, temporaryDirectory } from "./support/processes.ts";
+import { fullOnly, fullTest } from "../support/size.ts";
 
 const KIND = serverUnderTest();
 const IS_OURS = KIND === "vivarium";
@@ -122,58 +123,62 @@ test("these tests run every command block of docs/procedures.md", () => {
 });
 
 describe("starting an ensemble from a backup", () => {
-  test.each([
-    ["snapshot", 1],
-    ["snapshot", 3],
-    ["directory", 1],
-    ["directory", 3],
-  ] as const)("a %s on %i of 3 members is served; the replaced files are kept", async (from, seeded) => {
-    const site = await running({ snapCount: 10 });
-    const { members } = site;
-    const backup = await BACKUPS[from](site, members[1]);
-    await write(members[0], "later", 5);
-    await site.empty(...members);
-    await site.seed(backup, members.slice(0, seeded), members.slice(seeded));
-    await site.expectServed(members, { kept: 20 });
-    expect(members.map((member) => stored(member)["old"])).toContainEqual({ kept: 20, later: 5 });
-    expectNothingSetAside(members);
-  });
+  test.each([["snapshot", 1], ...fullOnly(["snapshot", 3], ["directory", 1], ["directory", 3])] as const)(
+    "a %s on %i of 3 members is served; the replaced files are kept",
+    async (from, seeded) => {
+      const site = await running({ snapCount: 10 });
+      const { members } = site;
+      const backup = await BACKUPS[from](site, members[1]);
+      await write(members[0], "later", 5);
+      await site.empty(...members);
+      await site.seed(backup, members.slice(0, seeded), members.slice(seeded));
+      await site.expectServed(members, { kept: 20 });
+      expect(members.map((member) => stored(member)["old"])).toContainEqual({ kept: 20, later: 5 });
+      expectNothingSetAside(members);
+    },
+  );
 
-  test("a downloaded snapshot, saved under the name of its last_zxid, starts an ensemble with its data", async () => {
-    const port = await freePort();
-    const admin = { "admin.enableServer": true, "admin.serverAddress": "127.0.0.1", "admin.serverPort": port };
-    const source = await Deployment.prepare(["vivarium"], admin);
-    await source.serve(...source.members);
-    await write(source.members[0], "kept", 20);
-    const headers = { authorization: "digest super:adm" };
-    const response = await fetch(`http://127.0.0.1:${port}/commands/snapshot`, { headers });
-    const directory = temporaryDirectory("backup");
-    const name = (await run("printf", ["snapshot.%x", response.headers.get("last_zxid")!])).output;
-    fs.writeFileSync(path.join(directory, name), Buffer.from(await response.arrayBuffer()));
+  fullTest(
+    "a downloaded snapshot, saved under the name of its last_zxid, starts an ensemble with its data",
+    async () => {
+      const port = await freePort();
+      const admin = { "admin.enableServer": true, "admin.serverAddress": "127.0.0.1", "admin.serverPort": port };
+      const source = await Deployment.prepare(["vivarium"], admin);
+      await source.serve(...source.members);
+      await write(source.members[0], "kept", 20);
+      const headers = { authorization: "digest super:adm" };
+      const response = await fetch(`http://127.0.0.1:${port}/commands/snapshot`, { headers });
+      const directory = temporaryDirectory("backup");
+      const name = (await run("printf", ["snapshot.%x", response.headers.get("last_zxid")!])).output;
+      fs.writeFileSync(path.join(directory, name), Buffer.from(await response.arrayBuffer()));
 
-    const site = await prepare(3);
-    const [one, two, three] = site.members;
-    await site.seed({ FROM_DATA: directory, FROM_LOGS: directory }, [one], [two, three]);
-    await site.expectServed(site.members, { kept: 20 });
-  });
+      const site = await prepare(3);
+      const [one, two, three] = site.members;
+      await site.seed({ FROM_DATA: directory, FROM_LOGS: directory }, [one], [two, three]);
+      await site.expectServed(site.members, { kept: 20 });
+    },
+  );
 
-  test("a backup older than the last reconfig is served by the current members, and reconfig still works", async () => {
-    const site = await prepare(3, RECONFIG);
-    const [one, two, three] = site.members;
-    for (const member of [one, two]) site.configure(member, [one, two]);
-    await site.serve(one, two);
-    await write(one, "kept", 20);
-    const backup = await BACKUPS.directory(site, one);
-    // The reconfig gets a later epoch than the first one that follows the backup.
-    await site.ensemble.restart(one);
-    await reconfig(site, "add", three, site.members);
-    await site.empty(one, two, three);
-    await site.seed(backup, [one], [two, three]);
-    await site.expectServed(site.members, { kept: 20 });
-    await reconfig(site, "remove", two, [one, three]);
-    await site.ensemble.restart(one);
-    await site.expectServed([one, three], { kept: 20 });
-  });
+  fullTest(
+    "a backup older than the last reconfig is served by the current members, and reconfig still works",
+    async () => {
+      const site = await prepare(3, RECONFIG);
+      const [one, two, three] = site.members;
+      for (const member of [one, two]) site.configure(member, [one, two]);
+      await site.serve(one, two);
+      await write(one, "kept", 20);
+      const backup = await BACKUPS.directory(site, one);
+      // The reconfig gets a later epoch than the first one that follows the backup.
+      await site.ensemble.restart(one);
+      await reconfig(site, "add", three, site.members);
+      await site.empty(one, two, three);
+      await site.seed(backup, [one], [two, three]);
+      await site.expectServed(site.members, { kept: 20 });
+      await reconfig(site, "remove", two, [one, three]);
+      await site.ensemble.restart(one);
+      await site.expectServed([one, three], { kept: 20 });
+    },
+  );
 
   test("the step that copies the backup refuses a member whose data directory is not empty", async () => {
     const site = await prepare(1);
@@ -187,7 +192,7 @@ describe("starting an ensemble from a backup", () => {
     await site.expectServed([only], { later: 5 });
   });
 
-  test("copying a backup to one member of a running ensemble does not change the ensemble's data", async () => {
+  fullTest("copying a backup to one member of a running ensemble does not change the ensemble's data", async () => {
     const site = await running();
     const [one, two] = site.members;
     const backup = await BACKUPS.directory(site, one);
@@ -198,26 +203,29 @@ describe("starting an ensemble from a backup", () => {
     await site.expectServed(site.members, { kept: 20, later: 5 });
   });
 
-  test("a data directory copied to just one member of an empty ensemble is served only after accept-loss", async () => {
-    const site = await running();
-    const [one, two, three] = site.members;
-    const backup = await BACKUPS.directory(site, one);
-    await site.replaceVolumes(one, two, three);
-    copyFiles(backup, filesOf(one));
-    await site.start(one);
-    await site.start(two);
-    if (IS_OURS) {
-      await awaitReason(one, ACCEPT_LOSS);
-      await site.run("acceptLoss", one);
-    }
-    await site.serve(one, two);
-    await site.serve(three);
-    await site.expectServed(site.members, { kept: 20 });
-  });
+  fullTest(
+    "a data directory copied to just one member of an empty ensemble is served only after accept-loss",
+    async () => {
+      const site = await running();
+      const [one, two, three] = site.members;
+      const backup = await BACKUPS.directory(site, one);
+      await site.replaceVolumes(one, two, three);
+      copyFiles(backup, filesOf(one));
+      await site.start(one);
+      await site.start(two);
+      if (IS_OURS) {
+        await awaitReason(one, ACCEPT_LOSS);
+        await site.run("acceptLoss", one);
+      }
+      await site.serve(one, two);
+      await site.serve(three);
+      await site.expectServed(site.members, { kept: 20 });
+    },
+  );
 });
 
 describe("cloning an ensemble", () => {
-  test.each(["snapshot", "directory"] as const)(
+  test.each([...fullOnly("snapshot"), "directory"] as const)(
     "an ensemble cloned from a %s serves, and never contacts the original",
     async (from) => {
       const source = await running({ ...RECONFIG, snapCount: 10 });
@@ -271,7 +279,7 @@ describe("replacing members' disks", () => {
     expectNothingSetAside(site.members);
   });
 
-  test("a wiped member waits for a voter that is down, and serves when that voter returns", async () => {
+  fullTest("a wiped member waits for a voter that is down, and serves when that voter returns", async () => {
     const site = await prepare(5, { initLimit: 200 });
     const [one, two, , , five] = site.members;
     await site.serve(...site.members);
@@ -285,7 +293,7 @@ describe("replacing members' disks", () => {
     await site.expectServed(site.members, { kept: 20 });
   });
 
-  test("wiping each member in turn loses no data, even with a zoo.cfg older than the last reconfig", async () => {
+  fullTest("wiping each member in turn loses no data, even with a zoo.cfg older than the last reconfig", async () => {
     const site = await prepare(4, RECONFIG);
     const [one, two, three, four] = site.members;
     for (const member of [one, two, three]) site.configure(member, [one, two, three]);
@@ -341,7 +349,7 @@ describe("resizing an ensemble", () => {
     expectNothingSetAside(members);
   }
 
-  test("resizing to 1, 3, 5, 3 and 1 members by editing zoo.cfg loses no write", { timeout: 480_000 }, async () => {
+  fullTest("resizing to 1, 3, 5, 3 and 1 members by editing zoo.cfg loses no write", { timeout: 480_000 }, async () => {
     const site = await prepare(5);
     site.configure(site.members[0], []);
     await resize(site, async (step, member, after) => {
@@ -395,7 +403,7 @@ describe("recovering after a quorum lost its data", () => {
     expectNothingSetAside(site.members);
   });
 
-  test("with recoverFromBestCopy, the surviving member's data is served once every voter is running", async () => {
+  fullTest("with recoverFromBestCopy, the surviving member's data is served once every voter is running", async () => {
     const site = await withOneSurvivor({ recoverFromBestCopy: true });
     const [one, two, three] = site.members;
     await site.start(two);
@@ -404,7 +412,7 @@ describe("recovering after a quorum lost its data", () => {
     await site.expectServed(site.members, { kept: 20 });
   });
 
-  test("the surviving member's data can start an ensemble with new members at other addresses", async () => {
+  fullTest("the surviving member's data can start an ensemble with new members at other addresses", async () => {
     const site = await prepare(5, RECONFIG);
     const [one, two, three, four, five] = site.members;
     for (const member of [one, two, three]) site.configure(member, [one, two, three]);
@@ -417,7 +425,7 @@ describe("recovering after a quorum lost its data", () => {
     await site.expectServed([one, four, five], { kept: 20 });
   });
 
-  test("the surviving member serves alone once its configuration lists no other member", async () => {
+  fullTest("the surviving member serves alone once its configuration lists no other member", async () => {
     const site = await running(RECONFIG);
     const [one] = site.members;
     await stop(...site.members);
@@ -426,7 +434,7 @@ describe("recovering after a quorum lost its data", () => {
     await site.expectServed([one], { kept: 20 });
   });
 
-  test("members that were all wiped while they waited serve an empty tree after accept-loss", async () => {
+  fullTest("members that were all wiped while they waited serve an empty tree after accept-loss", async () => {
     const site = await withOneSurvivor();
     const [one, two, three] = site.members;
     for (const member of [two, three, one]) {
@@ -439,7 +447,7 @@ describe("recovering after a quorum lost its data", () => {
     await site.expectServed(site.members, IS_OURS ? {} : { kept: 20 });
   });
 
-  test("the ensemble recovers from a reconfig that its new voter never acknowledged", async () => {
+  fullTest("the ensemble recovers from a reconfig that its new voter never acknowledged", async () => {
     const site = await prepare(2, { ...RECONFIG, syncLimit: 100 });
     const [one, two] = site.members;
     site.configure(one, [one]);

@@ -4,6 +4,7 @@ import { afterEach, expect, test } from "vitest";
 import { Load } from "../campaigns/chaos/load.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { repositoryPath, type ServerKind } from "./support/servers.ts";
+import { fullOnly, fullTest } from "../support/size.ts";
 
 const V: ServerKind = "vivarium";
 const A: ServerKind = "apache";
@@ -37,7 +38,7 @@ async function verify(): Promise<void> {
   expect(ensemble!.alarms()).toEqual([]);
 }
 
-test.each([{ kinds: [A, A, V] as const }, { kinds: [V, V, A] as const }])(
+test.each([...fullOnly({ kinds: [A, A, V] }), { kinds: [V, V, A] as const }])(
   "$kinds form an ensemble over TLS under each leader",
   { timeout: 120_000 },
   async ({ kinds }) => {
@@ -55,7 +56,7 @@ test.each([{ kinds: [A, A, V] as const }, { kinds: [V, V, A] as const }])(
   },
 );
 
-test("a rolling restart switches the quorum from plain text to TLS", async () => {
+fullTest("a rolling restart switches the quorum from plain text to TLS", async () => {
   ensemble = await Ensemble.start({ kinds: [A, V, V], proxied: false, config: { ...QUICK, ...TLS } });
   load = await Load.start(ensemble, { seed: 1 });
   for (const lines of [{ portUnification: true }, { portUnification: true, sslQuorum: true }, { sslQuorum: true }]) {

@@ -6,6 +6,7 @@ import { Load } from "../campaigns/chaos/load.ts";
 import { Ensemble, type Member, QUICK } from "./support/ensemble.ts";
 import { until } from "../support/until.ts";
 import type { ServerKind } from "./support/servers.ts";
+import { fullOnly } from "../support/size.ts";
 
 const V: ServerKind = "vivarium";
 const A: ServerKind = "apache";
@@ -53,8 +54,10 @@ async function verify(members: readonly Member[]): Promise<void> {
 
 test.each([
   { kinds: [A, A, V, V] as const, leads: A, what: "ours joins Java's" },
-  { kinds: [V, V, A, A] as const, leads: V, what: "Java's joins ours" },
-  { kinds: [V, V, V, V] as const, leads: V, what: "ours joins ours" },
+  ...fullOnly(
+    { kinds: [V, V, A, A], leads: V, what: "Java's joins ours" },
+    { kinds: [V, V, V, V], leads: V, what: "ours joins ours" },
+  ),
 ])(
   "reconfig of a server in a running ensemble: $what, survives a leader crash, becomes an observer, and leaves",
   { timeout: 180_000 },

@@ -9,6 +9,7 @@ import { Load } from "../campaigns/chaos/load.ts";
 import type { Member } from "./support/ensemble.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { until } from "../support/until.ts";
+import { sized } from "../support/size.ts";
 
 function filesOf({ dataDir }: Member) {
   const directory = path.join(dataDir, "version-2");
@@ -35,7 +36,7 @@ const DAMAGE: ((files: ReturnType<typeof filesOf>, prng: Prng) => void)[] = [
 ];
 
 /** REPAIR_ROUNDS=50 is the full campaign. */
-const ROUNDS = Number(process.env["REPAIR_ROUNDS"] ?? 6);
+const ROUNDS = Number(process.env["REPAIR_ROUNDS"] ?? sized(2, 6));
 
 test.each([
   { leader: "vivarium", rounds: Math.ceil(ROUNDS / 2) },

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { run } from "./support/processes.ts";
 import { repositoryPath } from "./support/servers.ts";
+import { sample } from "../support/size.ts";
 
 const SCENARIOS = ["two-leaders", "leader-crashes-before-reply", "uncommitted-write-truncated", "diff-from-disk"];
 /** On a busy machine the timing can differ, and the run then takes another path. It must still violate no invariant. */
@@ -16,7 +17,7 @@ async function replay(name: string, slower: number): Promise<string> {
   return output;
 }
 
-test.each(SCENARIOS)("replay --real runs the scenario %s, and all invariants hold", async (name) => {
+test.each(sample(SCENARIOS))("replay --real runs the scenario %s, and all invariants hold", async (name) => {
   let output = await replay(name, 3);
   if (output.includes(OTHER)) output = await replay(name, 6);
   if (!output.includes("This machine was busy")) expect(output).not.toContain(OTHER);

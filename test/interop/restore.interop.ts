@@ -9,9 +9,10 @@ import { addAdminServers } from "./support/admin.ts";
 import type { EnsembleOptions, Member } from "./support/ensemble.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { until } from "../support/until.ts";
+import { fullTest, sized } from "../support/size.ts";
 
 /** RESTORE_NODES=1000000 is the full size. */
-const NODES = Number(process.env["RESTORE_NODES"] ?? 100_000);
+const NODES = Number(process.env["RESTORE_NODES"] ?? sized(5000, 100_000));
 const OURS = ["vivarium", "vivarium", "vivarium"] as const;
 
 async function start(options: EnsembleOptions, first: readonly number[] = []) {
@@ -123,7 +124,7 @@ test("a restore that the other members adopt while its receiving server is pause
   expect(first.log().split(RESTORE_STORED).length - 1).toBe(1);
 });
 
-test.each([
+fullTest.each([
   ["leads", ["vivarium", "apache", "apache"], [2, 3]],
   ["follows", ["vivarium", "vivarium", "apache"], [1, 2]],
 ] as const)("a restore is refused if an Apache voter %s, even after it stops", async (_, kinds, first) => {

@@ -12,6 +12,7 @@ import { renderPage } from "../../viewer/html.ts";
 import { ITEMS_MAX } from "../../viewer/recording.ts";
 import { launchBrowser } from "../support/browser.ts";
 import { ROOT } from "../support/project.ts";
+import { sized } from "../support/size.ts";
 
 const cwd = mkdtempSync(path.join(tmpdir(), "vivarium-page-"));
 const node = (args: string[], env = {}) =>
@@ -150,10 +151,10 @@ test("run viewer: planted bugs and faults can be edited, are kept in the URL, an
   await text("h1").toContain("E1");
 });
 
-test("a simulation gives the same trace hash in the browser as in Node, for 15 seeds", async () => {
+test("a simulation gives the same trace hash in the browser as in Node", async () => {
   await open("4643.html", { tab: "what if", scenario: "{}" });
   await text("header").toContain("unnamed");
-  for (let seed = 1; seed <= 15; seed++) {
+  for (let seed = 1; seed <= sized(3, 15); seed++) {
     await enter("Generate from seed", String(seed));
     await text("header [role=status]").toBe(`trace hash ${runScenario(scenarioOf(seed, {})).hash.toString(16)}`);
   }

@@ -8,6 +8,7 @@ import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { startKdc } from "./support/kdc.ts";
 import { run, temporaryDirectory } from "./support/processes.ts";
 import { classPathWith, repositoryPath } from "./support/servers.ts";
+import { fullOnly } from "../support/size.ts";
 
 const kdc = await startKdc(["bob", "zookeeper/localhost", "zk/127.0.0.1"]);
 afterAll(() => kdc.process.stop());
@@ -28,7 +29,7 @@ function properties(jaas: string) {
 }
 
 test.each([
-  { jaas: JAAS, user: "bob", kazoo: { mechanism: "DIGEST-MD5", username: "bob", password: "hunter2é" } },
+  ...fullOnly({ jaas: JAAS, user: "bob", kazoo: { mechanism: "DIGEST-MD5", username: "bob", password: "hunter2é" } }),
   { jaas: kerberos("zk/127.0.0.1"), user: "bob@EXAMPLE.TEST", kazoo: { mechanism: "GSSAPI" } },
 ])(
   "$kazoo.mechanism: a mixed ensemble forms under either leader, and clients log in",

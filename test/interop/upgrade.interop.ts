@@ -10,10 +10,11 @@ import { addAdminServers } from "./support/admin.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { until } from "../support/until.ts";
 import { buildRelease } from "./support/release.ts";
+import { fullOnly, fullTest } from "../support/size.ts";
 
-const RELEASES = ["9c2241f", "ed0b5ce", "ecc76f8"];
+const RELEASES = [...fullOnly("9c2241f", "ed0b5ce", "ecc76f8"), "00d93169"];
 const built = new Map<string, string>();
-beforeAll(() => RELEASES.forEach((commit) => built.set(commit, buildRelease(commit))), 300_000);
+beforeAll(() => RELEASES.forEach((commit) => built.set(commit, buildRelease(commit))), 400_000);
 
 test.each(RELEASES)("upgrading from %s and back loses no write and no session", async (release) => {
   const RELEASED = built.get(release)!;
@@ -52,7 +53,7 @@ test.each(RELEASES)("upgrading from %s and back loses no write and no session", 
   expect(ensemble.alarms()).toEqual([]);
 });
 
-test("a restore is refused until the last voter is upgraded, and earlier releases open its result", async () => {
+fullTest("a restore is refused until the last voter is upgraded, and earlier releases open its result", async () => {
   const ensemble = await Ensemble.prepare({ kinds: ["vivarium", "vivarium", "vivarium"], config: QUICK });
   onTestFinished(() => ensemble.close());
   const { backup, restore } = await addAdminServers(ensemble);

@@ -8,6 +8,7 @@ import { gzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { copyOfRepository, must, npmStart, projectWith, reachable, ROOT, run } from "./checkout.ts";
 import type { Done } from "./checkout.ts";
+import { sized } from "../support/size.ts";
 
 interface Packed {
   readonly filename: string;
@@ -61,8 +62,8 @@ test("npm start runs an ensemble with its data in the printed directory, and npx
   }
 });
 
-test("npx vivarium also works after a build into an empty dist", () => {
-  rmSync(path.join(checkout, "dist"), { recursive: true });
+test("npx vivarium also works after a build that writes the command anew", () => {
+  rmSync(path.join(checkout, sized("dist/cli", "dist")), { recursive: true });
   must(run(checkout, "npm", "run", "build"));
   expect(must(run(checkout, "npx", "vivarium", "--version")).stdout).toMatch(/^\d+\.\d+\.\d+\n$/);
 });
