@@ -43,7 +43,15 @@ Exit code: 0 when every seed passed, 2 when the command started no simulation,
 otherwise that of the first run that failed.`,
     )
     .action(async (words: readonly string[], options: SpreadOptions) => {
-      const directory = mkdtempSync(path.join(tmpdir(), "vivarium-spread-"));
+      let directory: string;
+      try {
+        // Absolute, because the command may change its working directory.
+        directory = mkdtempSync(path.resolve(tmpdir(), "vivarium-spread-"));
+      } catch (error) {
+        console.error(`vivarium: no temporary directory can be created: ${(error as Error).message}`);
+        process.exitCode = 2;
+        return;
+      }
       try {
         process.exitCode = await spread(words, options, path.join(directory, "started"));
       } finally {
@@ -80,7 +88,9 @@ async function spread(
   if (isInterrupted) return INTERRUPTED;
   if (failed !== undefined) return failed.code;
   if (!existsSync(started)) {
-    console.error("vivarium: the command passed without calling simulate or forAll, so no seed was tested");
+    console.error(
+      "vivarium: the command passed, but no simulation reported its start: check that the command selects a test that calls simulate or forAll, and passes VIVARIUM_STARTED on",
+    );
     return 2;
   }
   console.log(`seeds ${seed} to ${seed + runs - 1}: every test passed`);

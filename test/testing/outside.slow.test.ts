@@ -48,7 +48,7 @@ test("vivarium spread gives each worker seeds of its own, and prints the first f
 test("vivarium spread fails if its command passes without starting a simulation", () => {
   expect(node("dist/cli/main.js", "spread", "--workers", "2", "node", "-e", "")).toEqual({
     code: 2,
-    output: "vivarium: the command passed without calling simulate or forAll, so no seed was tested\n",
+    output: expect.stringMatching(/^vivarium: the command passed, but no simulation reported its start: .*\n$/),
   });
 });
 
