@@ -4,8 +4,7 @@ import { simulate } from "vivarium/testing";
 import { count, refuse } from "../arguments.mjs";
 
 const seeds = count("SEEDS", process.argv[2] ?? "200");
-if (process.argv.length > 3 || globalThis.gc === undefined)
-  refuse("usage: node --expose-gc bench/kit/service.mjs [SEEDS]");
+if (process.argv.length > 3) refuse("usage: node --expose-gc bench/kit/service.mjs [SEEDS]");
 const app = new URL("express-app.mjs", import.meta.url);
 let created = 0;
 
@@ -29,7 +28,7 @@ let same = 0;
 for (let seed = 1; seed <= seeds; seed++) {
   if ((await run(seed)).hash === (await run(seed)).hash) same++;
   if (seed % 50 > 0 && seed < seeds) continue;
-  globalThis.gc();
+  globalThis.gc?.();
   console.log(`after ${2 * seed} runs: heap ${process.memoryUsage().heapUsed >> 20} MiB`);
 }
 console.log(`${same} of ${seeds} seeds gave the same trace twice; ${created} requests succeeded`);
