@@ -11,7 +11,7 @@ const VITEST_OUTPUT = [
   "      Tests  12 passed | 12 skipped (24)",
 ].join("\n");
 
-function ci(line: string, { failing = "" } = {}) {
+function ci(line: string, { failing = "", lane = "real" } = {}) {
   const root = fs.mkdtempSync(path.join(tmpdir(), "vivarium-ci-test-"));
   onTestFinished(() => fs.rmSync(root, { recursive: true }));
   fs.cpSync(path.join(ROOT, ".ci"), path.join(root, ".ci"), { recursive: true });
@@ -21,7 +21,7 @@ function ci(line: string, { failing = "" } = {}) {
     "build   need  -   9 install true",
     "slow    first one 9 build   cat output",
     "explore spare two 9 build   echo seeds $(size 3 20), CI_FULL=${CI_FULL:-0}",
-    "chaos   real  two 9 build   true",
+    `chaos ${lane} two 9 build   true`,
   ].map((row) => (row.startsWith(`${failing} `) ? `${row}; echo the reason; exit 3` : row));
   fs.writeFileSync(path.join(root, ".ci/stages"), `STAGES="\n${rows.join("\n")}\n"\n`);
   const { CI_FULL: _, ...env } = process.env;
@@ -65,6 +65,19 @@ test.each(["slow", "explore", "chaos"])(
 test("named stages and parts run once, after what they need", () => {
   expect(ci(".ci/full two chaos").stages).toEqual(["install", "build", "explore", "chaos"]);
   expect(ci(".ci/run two", { failing: "build" })).toMatchObject({ status: 1, stages: ["install", "build"] });
+});
+
+test("CI refuses a table with a stage in an unknown lane, which would never run", () => {
+  expect(ci(".ci/run", { lane: "raal" })).toMatchObject({ status: 2, stderr: ".ci/stages: unknown lane of chaos\n" });
+});
+
+test("the table has every released stage, each in a part, or the parts would not add up to .ci/full", () => {
+  const { stderr } = spawnSync("bash", [".ci/full", "list"], { cwd: ROOT, encoding: "utf8" });
+  const inParts = stderr.match(/(?<=^ {2})[a-z]+(?= +(tests|peers|campaigns|tools) )/gm);
+  const released = `install test packages slow interop package versions bench failover chaos differential fuzz explore
+    seeds damage recipes agreement hashes check api workflow`;
+  expect(inParts).toEqual(expect.arrayContaining(released.split(/\s+/)));
+  expect(stderr.match(/(?<=^ {2})[a-z]+/gm)!.filter((name) => !inParts!.includes(name))).toEqual(["build"]);
 });
 
 test.each(["slwo", "-", "spare"])("CI refuses the name %s before any stage runs, and lists the stages", (name) => {
