@@ -54,6 +54,7 @@ describe("an ensemble's data directories written by 0.2.0", () => {
       expect(setAsideIn(site)).toEqual([]);
       const spans = spansIn(fs.readFileSync(site.path("data/version-2/lineage"), "utf8"));
       expect(spans.slice(0, stored.length)).toEqual(stored);
+      expect(spans.length).toBeGreaterThan(stored.length);
     }
   });
 
