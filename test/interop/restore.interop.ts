@@ -12,7 +12,7 @@ import { until } from "../support/until.ts";
 import { fullTest, sized } from "../support/size.ts";
 
 /** RESTORE_NODES=1000000 is the full size. */
-const NODES = Number(process.env["RESTORE_NODES"] ?? sized(5000, 100_000));
+const NODES = Number(process.env["RESTORE_NODES"] ?? sized(10_000, 100_000));
 const OURS = ["vivarium", "vivarium", "vivarium"] as const;
 
 async function start(options: EnsembleOptions, first: readonly number[] = []) {

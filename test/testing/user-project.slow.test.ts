@@ -6,7 +6,7 @@ import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { toSeed } from "../../testing/seeds.ts";
 import { ROOT } from "../support/project.ts";
-import { fullOnly } from "../support/size.ts";
+import { fullOnly, sized } from "../support/size.ts";
 
 const project = mkdtempSync(path.join(tmpdir(), "vivarium-project-"));
 const write = (name: string, text: string) => writeFileSync(path.join(project, name), text);
@@ -175,9 +175,10 @@ test.each(["ts", ...fullOnly("mts")])("torture loads a client adapter in %s, in 
 
 test("a seed given as text maps to the same number in every command", () => {
   expect(toSeed("9c2241f")).toBe(189983908074451);
-  expect(vivarium("replay --standalone --seed 9c2241f")).toBe(vivarium("replay --standalone 189983908074451"));
+  const flags = sized(" --standalone", "");
+  expect(vivarium(`replay --seed 9c2241f${flags}`)).toBe(vivarium(`replay 189983908074451${flags}`));
   const hashFrom = (seed: string) =>
-    /^hash .*/m.exec(vivarium(`explore --standalone --from ${seed} --seeds 1 --workers 0`))![0];
+    /^hash .*/m.exec(vivarium(`explore --from ${seed} --seeds 1 --workers 0${flags}`))![0];
   expect(hashFrom("9c2241f")).toBe(hashFrom("189983908074451"));
   expect(vivarium("replay 1 --seed 2", 2)).toContain("not both");
   expect(vivarium("replay --seed=", 2)).toContain("or text");

@@ -16,12 +16,13 @@ export function buildRelease(commit: string): string {
 }
 
 function build(commit: string, cached: string): void {
+  const source = path.join(temporaryDirectory("source"), "source.tar");
+  execFileSync("git", ["archive", "--output", source, commit], { cwd: ROOT });
+  const checkout = unpack(source);
+  execFileSync("npm", ["run", "build"], { cwd: checkout });
   // A name of its own until it is complete, so that an interrupted or concurrent build leaves no partial release.
   const archive = `${cached}.${process.pid}`;
   fs.mkdirSync(CACHE, { recursive: true });
-  execFileSync("git", ["archive", "--output", archive, commit], { cwd: ROOT });
-  const checkout = unpack(archive);
-  execFileSync("npm", ["run", "build"], { cwd: checkout });
   execFileSync("tar", ["-cf", archive, "package.json", "dist"], { cwd: checkout });
   fs.renameSync(archive, cached);
   removeDirectory(checkout);
