@@ -28,7 +28,7 @@ test("random fault schedules violate no invariant", () => {
     for (const [name, count] of report.premises) premises.set(name, (premises.get(name) ?? 0) + count);
   }
   // What never happened has not been checked.
-  // Few seeds have probes: generators.slow.test.ts and features.test.ts cover those.
+  // Few seeds have probes: generators.slow.test.ts and features.slow.test.ts cover those.
   premises.delete("P1");
   for (const [name, count] of premises) expect(count, name).toBeGreaterThan(0);
   const checked = [...premises.keys()].flatMap((name) => name.split(" "));
