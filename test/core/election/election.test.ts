@@ -437,6 +437,20 @@ test("a server that abstains from voting polls every two seconds, and follows a 
   expect(server.heard(2)).toEqual([]);
 });
 
+test("a demoted candidate loses only to one that has all of the voter's history", () => {
+  const voteAfter = (zxid: Zxid): object | undefined => {
+    const server = lookingServer({ zxid: z(4, 2), epoch: 4 });
+    server.failedLeaders.add(3);
+    server.vote(3, 3, { zxid: z(4, 5), peerEpoch: 4 });
+    server.failedLeaders.add(1);
+    server.vote(2, 2, { zxid, peerEpoch: 4 });
+    return server.heard(2).at(-1);
+  };
+  expect(voteAfter(z(4, 2))).toMatchObject({ leader: 2 });
+  // The candidate has accepted epoch 4, and logged none of its txns.
+  expect(voteAfter(z(3, 8))).not.toMatchObject({ leader: 2 });
+});
+
 test("a server follows one that says it leads, without a quorum's votes, if that one has all its history", () => {
   const behind = { state: leading, leader: 5, round: 1, zxid: z(3, 8), peerEpoch: 4 };
   const ahead = lookingServer({ config: FIVE, zxid: z(3, 9), epoch: 4 });
