@@ -11,6 +11,8 @@ const { closeSync, fstatSync, openSync } = fs;
 const RESERVED_MAX = 6;
 /** Free numbers below the wanted one that may have to be filled first. */
 const GAPS_MAX = 256;
+/** For how many milliseconds another thread may hold the number, as it does while it reads a file. */
+const WAIT_MAX = 200;
 
 interface Reserved {
   readonly file: string;
@@ -68,13 +70,16 @@ function identityOf(descriptor: number): string | undefined {
   }
 }
 
-/** Opens /dev/null under this number, by using up the lower free ones. False if another thread took the number. */
+/** Opens /dev/null under this number, by using up the lower free ones. False if another thread took it, and keeps it. */
 function occupy(descriptor: number): boolean {
-  const others: number[] = [];
-  let next = openSync(devNull, "r+");
-  for (; next < descriptor && others.length < GAPS_MAX; next = openSync(devNull, "r+")) others.push(next);
-  for (const other of next === descriptor ? others : [...others, next]) closeSync(other);
-  return next === descriptor;
+  for (let waited = 0; ; waited++) {
+    const others: number[] = [];
+    let next = openSync(devNull, "r+");
+    for (; next < descriptor && others.length < GAPS_MAX; next = openSync(devNull, "r+")) others.push(next);
+    for (const other of next === descriptor ? others : [...others, next]) closeSync(other);
+    if (next <= descriptor || waited === WAIT_MAX) return next === descriptor;
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
+  }
 }
 
 function release(descriptor: number): void {

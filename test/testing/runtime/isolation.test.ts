@@ -78,18 +78,6 @@ test("a process's files are closed when it ends", async () => {
   for (const fd of [descriptor, Reflect.get(stream, "fd")]) expect(inodeOf(fd)).not.toBe(fs.statSync(file).ino);
 });
 
-test("a shared logger that opened its file in an earlier run writes to that file, and to no other", async () => {
-  const [log, orders] = [path.join(folder, "shared.log"), path.join(folder, "orders")];
-  let descriptor: number | undefined;
-  const main = () => {
-    const own = descriptor === undefined ? undefined : fs.openSync(orders, "w");
-    fs.writeSync((descriptor ??= fs.openSync(log, "a")), "line\n");
-    if (own !== undefined) fs.writeSync(own, "order\n");
-  };
-  expect(await warningsOf(ann(main), 3)).toBe("");
-  expect([fs.readFileSync(log, "utf8"), fs.readFileSync(orders, "utf8")]).toEqual(["line\n".repeat(3), "order\n"]);
-});
-
 test("a file that the test body resets is not reported as left over from an earlier run", async () => {
   const work = path.join(folder, "work");
   const file = path.join(work, "state");
