@@ -2,6 +2,7 @@
  * `vivarium/core`: the servers as actors without I/O, for writing a host of your own.
  *
  * ```ts
+ * setHashKey(crypto.getRandomValues(new Uint8Array(8))); // once, so that no client can choose colliding paths
  * const server = new StandaloneServer(DEFAULT_SERVER_CONFIG, seed);
  * const outbox = new Outbox(NO_FACTS, () => 0);
  * outbox.begin(0, Date.now()); // the monotonic and the wall clock of this event
@@ -29,6 +30,7 @@ export type {
   Port,
 } from "./actor.ts";
 export { NO_FACTS } from "./actor.ts";
+export { setHashKey } from "./base/keyed-hash.ts";
 export type { EffectSink } from "./outbox.ts";
 export { Outbox, QUEUED_HIGH_WATER } from "./outbox.ts";
 export type {

@@ -10,6 +10,7 @@ import { AuthenticatedPeer } from "../core/server/quorum-auth/authenticated-peer
 import type { StandaloneServer } from "../core/server/standalone.ts";
 import type { Image } from "../core/storage/restore-files.ts";
 import type { RestoreOutcome, RestoreRequest } from "../core/zab/restore.ts";
+import { drawHashKey } from "./host/hash-key.ts";
 import { BootMarker } from "./power-loss.ts";
 import { hostsOf } from "./config/ensemble.ts";
 import type { ServeConfig } from "./config/file.ts";
@@ -76,6 +77,7 @@ export class Instance {
       server.ensemble === undefined
         ? (await import("../core/server/standalone.ts")).StandaloneServer
         : (await import("../core/server/peer.ts")).Peer;
+    drawHashKey();
     const actor = (this.#actor = new Server({ ...server, description }, drawSeed()));
     const authenticated = config.quorumAuth && new AuthenticatedPeer(actor as Peer, config.quorumAuth);
     let onRecovered = (): void => {};

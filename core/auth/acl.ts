@@ -1,4 +1,5 @@
 /** Checks, validates and masks ACLs (Java: ZooKeeperServer.checkACL and PrepRequestProcessor.fixupACL). */
+import { KeyedMap } from "../base/keyed-map.ts";
 import { Code } from "../protocol/codes.ts";
 import type { Acl, Id, RawAcl } from "../protocol/data.ts";
 import { OPEN_ACL_UNSAFE, Perms } from "../protocol/data.ts";
@@ -93,9 +94,9 @@ export function maskDigestIds(acl: readonly Acl[]): readonly Acl[] {
 /** A packet's worth of entries may be hostile: comparing all pairs would take seconds. */
 function withoutDuplicates(acl: readonly RawAcl[]): readonly RawAcl[] {
   if (acl.length === 1) return acl;
-  const seen = new Set<string>();
+  const seen = new KeyedMap<string, true>();
   return acl.filter(({ perms, scheme, id }) => {
-    const key = `${perms} ${scheme === null ? "null" : scheme.length} ${scheme} ${id === null ? "null" : "id"} ${id}`;
-    return seen.size < seen.add(key).size;
+    const key = ` ${perms} ${scheme === null ? "null" : scheme.length} ${scheme} ${id === null ? "null" : "id"} ${id}`;
+    return seen.size < seen.set(key, true).size;
   });
 }

@@ -4,6 +4,7 @@
  * pending change gets no change record and no path string, and each parent gets one record.
  */
 import type { SessionId } from "../base/ids.ts";
+import { KeyedMap } from "../base/keyed-map.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { utf8Length } from "../jute/utf8.ts";
 import type { DataTree, NodeRef } from "../tree/data-tree.ts";
@@ -41,7 +42,7 @@ export function deleteEphemerals(
     else siblings.count++;
   }
   const groups = [...byParent.values(), ...paths.map((first) => ({ first, count: 1 }))];
-  const firsts = new Map<string, string>();
+  const firsts = new KeyedMap<string, string>();
   for (const { first, count } of groups) {
     const path = parentPath(first);
     const before = pending.get(path);

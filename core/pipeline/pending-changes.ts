@@ -4,6 +4,7 @@
  *
  * Invariant: `#records[#head..]` is in zxid order, and `#newest` maps each path in it to its last record there.
  */
+import { KeyedMap } from "../base/keyed-map.ts";
 import type { Limits } from "../limits.ts";
 import type { Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -48,12 +49,12 @@ export class PendingChanges {
   readonly #digestEnabled: boolean;
   #records: ChangeRecord[] = [];
   #head = 0;
-  #newest = new Map<string, ChangeRecord>();
+  readonly #newest = new KeyedMap<string, ChangeRecord>();
   #appliedSinceRenewal = 0;
   /** The records of nodes that have an owner, by owner, in order. */
-  readonly #owned = new Map<bigint, Set<ChangeRecord>>();
+  readonly #owned = new KeyedMap<bigint, Set<ChangeRecord>>();
   /** Sessions with a pending closeSession, and its zxid. Their ephemerals count as deleted, without a record each. */
-  readonly #closing = new Map<bigint, Zxid>();
+  readonly #closing = new KeyedMap<bigint, Zxid>();
   /** The tree digest once everything pending is applied. */
   digest: AdHash;
   readonly #totals: Totals;
@@ -192,7 +193,7 @@ export class PendingChanges {
     const tree = this.#tree;
     let nodes = this.#closing.has(session) ? [] : tree.ephemeralNodesOf(session);
     if (nodes.length === 0 && !this.#owned.has(session)) return { nodes, paths: [] };
-    const changed = new Map<string, ChangeRecord>();
+    const changed = new KeyedMap<string, ChangeRecord>();
     for (const record of this.#owned.get(session) ?? []) changed.set(record.path, record);
     const skipped = new Set(Array.from(changed.keys(), (path) => tree.find(path)));
     if (skipped.size > 0) nodes = nodes.filter((node) => !skipped.has(node));
@@ -216,7 +217,7 @@ export class PendingChanges {
   #renewIndex(): void {
     this.#appliedSinceRenewal = 0;
     this.#limits.crossed?.("pendingRenewalRecords");
-    if (this.#newest.size <= this.#limits.pendingRenewalRecords) this.#newest = new Map(this.#newest);
+    if (this.#newest.size <= this.#limits.pendingRenewalRecords) this.#newest.renew();
   }
 
   #forgetClosed(applied: Zxid): void {

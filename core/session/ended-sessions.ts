@@ -4,14 +4,15 @@
  * request, as Java's does.
  */
 import type { SessionId } from "../base/ids.ts";
+import { KeyedMap } from "../base/keyed-map.ts";
 
 export class EndedSessions {
   /** Undefined until the first {@link turn}: nothing is kept before it. */
-  #recent: Set<SessionId> | undefined;
-  #before: Set<SessionId> | undefined;
+  #recent: KeyedMap<SessionId, true> | undefined;
+  #before: KeyedMap<SessionId, true> | undefined;
 
   add(id: SessionId): void {
-    this.#recent?.add(id);
+    this.#recent?.set(id, true);
   }
   has(id: SessionId): boolean {
     return this.#recent?.has(id) === true || this.#before?.has(id) === true;
@@ -19,7 +20,7 @@ export class EndedSessions {
   /** Starts a new generation. A session is forgotten at the second call after it ended. */
   turn(): void {
     this.#before = this.#recent;
-    this.#recent = new Set();
+    this.#recent = new KeyedMap();
   }
   clear(): void {
     this.#before = this.#recent = undefined;

@@ -6,6 +6,7 @@
 import type { Millis } from "../actor.ts";
 import { Buckets } from "../base/buckets.ts";
 import type { SessionId } from "../base/ids.ts";
+import { KeyedMap } from "../base/keyed-map.ts";
 import { Reader } from "../jute/reader.ts";
 import { readMultiRequest } from "../protocol/multi.ts";
 import { OpCode } from "../protocol/op-codes.ts";
@@ -14,7 +15,7 @@ import type { Session, TrackedSession } from "./session.ts";
 import { newSession } from "./session.ts";
 
 export class LocalSessions {
-  readonly #sessions = new Map<SessionId, TrackedSession>();
+  readonly #sessions = new KeyedMap<SessionId, TrackedSession>();
   readonly #deadlines: Buckets<TrackedSession>;
 
   constructor(tickTime: Millis) {

@@ -11,6 +11,7 @@
 import type { Millis } from "../actor.ts";
 import { Buckets } from "../base/buckets.ts";
 import type { ServerId, SessionId } from "../base/ids.ts";
+import { KeyedMap } from "../base/keyed-map.ts";
 import { invariant } from "../invariant.ts";
 import { Code } from "../protocol/codes.ts";
 import { EndedSessions } from "./ended-sessions.ts";
@@ -51,7 +52,7 @@ export class SessionTracker {
   readonly ended: EndedSessions = new EndedSessions();
   readonly #serverId: bigint;
   readonly #tickTime: Millis;
-  readonly #sessions = new Map<SessionId, TrackedSession>();
+  readonly #sessions = new KeyedMap<SessionId, TrackedSession>();
   #deadlines: Buckets<TrackedSession>;
   #nextId: SessionId;
   /** A learner keeps no deadlines, and collects touches for the leader. */

@@ -3,6 +3,7 @@
  * start at 1. A snapshot's ids are mapped to local ones on load: Java's keep growing across restarts, and can exceed 32
  * bits after some years.
  */
+import { KeyedMap } from "../base/keyed-map.ts";
 import { type Acl, OPEN_ACL_UNSAFE } from "../protocol/data.ts";
 
 /** The open ACL of the nodes that the server creates itself. The same ACL from a client gets its own id. */
@@ -22,13 +23,13 @@ interface Entry {
 
 export class AclCache {
   readonly #byId = new Map<number, Entry>();
-  readonly #byKey = new Map<string, Entry>();
+  readonly #byKey = new KeyedMap<string, Entry>();
   /** The entry interned last: most creates in a row use the same ACL, and comparing is cheaper than a key. */
   #last: Entry | undefined;
   #lastId = 0;
   readonly #idMax: number;
   /** The entries by their ids in the snapshot that is being loaded. */
-  readonly #loaded = new Map<number, Entry>();
+  readonly #loaded = new KeyedMap<number, Entry>();
 
   constructor(idMax: number = ACL_ID_MAX) {
     this.#idMax = idMax;
@@ -141,6 +142,6 @@ function isSameAcl(a: readonly Acl[], b: readonly Acl[]): boolean {
 /** Lengths make the parts unambiguous. */
 function keyOf(acl: readonly Acl[]): string {
   let key = "";
-  for (const { perms, scheme, id } of acl) key += `${perms}:${scheme.length}:${scheme}:${id.length}:${id};`;
+  for (const { perms, scheme, id } of acl) key += `;${perms}:${scheme.length}:${scheme}:${id.length}:${id}`;
   return key;
 }

@@ -9,7 +9,6 @@ import { OPEN_ACL_ID } from "./acl-cache.ts";
 import * as At from "./node-table.ts";
 import type { NodeRef } from "./node-table.ts";
 import { isKnownOwner } from "./owner.ts";
-import { hashPath } from "./path-index.ts";
 import type { TreeState } from "./tree-state.ts";
 
 // Field offsets, copied because V8 folds a module's own constants, and not imported ones.
@@ -61,7 +60,7 @@ export class BulkLoad {
     parentWords[p + CHILD_COUNT]!++;
     words[w + PARENT] = parent;
     words[w + NEXT_SIBLING] = sibling;
-    words[w + HASH] = hashPath(this.#path, pathLength);
+    words[w + HASH] = state.index.hashOf(this.#path, pathLength);
     words[w + PATH_BLOCK] = slab.storeFrom(view, at + 4, pathLength);
     words[w + PATH_LENGTH] = pathLength;
     if (dataLength > 0) words[w + DATA_BLOCK] = slab.storeFrom(view, dataAt, dataLength);

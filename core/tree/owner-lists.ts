@@ -2,6 +2,7 @@
  * Lists the ephemerals of each session, the containers and the TTL nodes (Java: DataTree's ephemerals, containers and
  * ttls). Each list is doubly linked through fields of the nodes' records in the node table, newest first.
  */
+import { KeyedMap } from "../base/keyed-map.ts";
 import {
   NO_NODE,
   type NodeRef,
@@ -16,7 +17,7 @@ import { OwnerKind, type OwnerOptions, ownerKindOf, ownerOf } from "./owner.ts";
 export class OwnerLists {
   readonly #table: NodeTable;
   readonly #options: OwnerOptions;
-  readonly #sessions = new Map<bigint, NodeRef>();
+  readonly #sessions = new KeyedMap<bigint, NodeRef>();
   #firstContainer: NodeRef = NO_NODE;
   #firstTtl: NodeRef = NO_NODE;
   /** The next node of the iteration of containers or TTL nodes that is in progress. */

@@ -2,9 +2,8 @@
  * A hash table from a path's UTF-8 bytes to its node (Java: NodeHashMapImpl). It uses linear hashing, with chains
  * linked through the nodes' records in the node table. Every insertion splits at most one bucket, so a large tree never
  * pauses to rehash.
- *
- * The hash is not seeded: a client that can choose millions of colliding paths can also fill the disk.
  */
+import { hashBytes, hashKey } from "../base/keyed-hash.ts";
 import { invariant } from "../invariant.ts";
 import { HASH, HASH_NEXT, NO_NODE, type NodeRef, type NodeTable, PATH_BLOCK, PATH_LENGTH } from "./node-table.ts";
 import type { Slab } from "./slab.ts";
@@ -17,6 +16,7 @@ const FIRST_BUCKETS = 8;
 export class PathIndex {
   readonly #table: NodeTable;
   readonly #slab: Slab;
+  readonly #hashKey = hashKey();
   /** Each bucket holds its first node + 1, so that fresh memory is empty buckets. */
   readonly #chunks: Int32Array[] = [new Int32Array(FIRST_BUCKETS)];
   #buckets = FIRST_BUCKETS;
@@ -30,9 +30,13 @@ export class PathIndex {
     this.#slab = slab;
   }
 
+  hashOf(path: Uint8Array, length: number): number {
+    return hashBytes(this.#hashKey, path, length);
+  }
+
   find(path: Uint8Array, length: number): NodeRef {
     const table = this.#table;
-    const hash = hashPath(path, length);
+    const hash = this.hashOf(path, length);
     const bucket = this.#bucketOf(hash);
     let n = (this.#chunks[bucket >>> CHUNK_SHIFT]![bucket & CHUNK_MASK]! - 1) as NodeRef;
     while (n !== NO_NODE) {
@@ -47,7 +51,7 @@ export class PathIndex {
   insert(n: NodeRef, path: Uint8Array, length: number): void {
     this.#size++;
     if (this.#size > this.#buckets) this.#splitOne();
-    const hash = hashPath(path, length);
+    const hash = this.hashOf(path, length);
     this.#table.setInt(n, HASH, hash);
     this.#push(this.#bucketOf(hash), n);
   }
@@ -101,6 +105,17 @@ export class PathIndex {
     if (before === n) return this.#setHead(bucket, next);
     for (let at = table.ref(before, HASH_NEXT); at !== n; at = table.ref(at, HASH_NEXT)) before = at;
     table.setInt(before, HASH_NEXT, next);
+  }
+
+  /** The most nodes in one bucket, for tests. */
+  longestChain(): number {
+    let longest = 0;
+    for (let bucket = 0; bucket < this.#buckets; bucket++) {
+      let length = 0;
+      for (let n = this.#head(bucket); n !== NO_NODE; n = this.#table.ref(n, HASH_NEXT)) length++;
+      longest = Math.max(longest, length);
+    }
+    return longest;
   }
 
   #bucketOf(hash: number): number {
@@ -159,18 +174,4 @@ export class PathIndex {
     for (let i = 0; i < length; i++) if (page[at + i] !== path[i]) return false;
     return true;
   }
-}
-
-/** Four bytes per step, then a finaliser, because buckets are taken from the low bits. */
-export function hashPath(path: Uint8Array, length: number): number {
-  let hash = length;
-  let i = 0;
-  for (; i + 4 <= length; i += 4) {
-    const word = path[i]! | (path[i + 1]! << 8) | (path[i + 2]! << 16) | (path[i + 3]! << 24);
-    hash = Math.imul(hash ^ word, 0x9e3779b1);
-    hash ^= hash >>> 15;
-  }
-  for (; i < length; i++) hash = Math.imul(hash ^ path[i]!, 0x01000193);
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
-  return hash ^ (hash >>> 13);
 }

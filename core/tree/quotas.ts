@@ -2,6 +2,7 @@
  * Quotas (Java: Quotas, StatsTrack, DataTree.updateQuotaStat, ZooKeeperServer.checkQuota). Usage is stored in nodes of
  * the tree, without txns and outside the digest. The deepest prefix with a limits node applies.
  */
+import { KeyedMap } from "../base/keyed-map.ts";
 import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
 import { NO_NODE, type NodeRef, type Usage } from "./node-table.ts";
 import { QUOTA_PATH, topPart } from "./paths.ts";
@@ -23,7 +24,7 @@ export interface QuotaHost {
 export class Quotas {
   readonly #host: QuotaHost;
   /** Paths with a limits node. */
-  readonly #prefixes = new Set<string>();
+  readonly #prefixes = new KeyedMap<string, true>();
 
   constructor(host: QuotaHost) {
     this.#host = host;
@@ -37,7 +38,7 @@ export class Quotas {
   /** After a create: a limits node registers its prefix, a stats node is filled in, then usage grows. */
   onCreated(path: string, bytes: number): void {
     const limited = limitedPath(path, LIMITS);
-    if (limited !== undefined) this.#prefixes.add(limited);
+    if (limited !== undefined) this.#prefixes.set(limited, true);
     else {
       const counted = limitedPath(path, STATS);
       if (counted !== undefined) this.#recount(counted);
@@ -81,8 +82,8 @@ export class Quotas {
 
   /** Limits and usage by the first part of their paths, as `mntr` names them (Java: QuotaMetricsUtils). */
   totals(): Map<string, number> {
-    const totals = new Map<string, number>();
-    for (const prefix of this.#prefixes) {
+    const totals = new KeyedMap<string, number>();
+    for (const prefix of this.#prefixes.keys()) {
       const limits = this.#read(prefix, LIMITS);
       const usage = this.#read(prefix, STATS);
       if (limits === undefined || usage === undefined) continue;
@@ -104,7 +105,7 @@ export class Quotas {
     for (const path of this.#host.quotaPaths()) {
       const limited = limitedPath(path, LIMITS);
       if (limited === undefined) continue;
-      this.#prefixes.add(limited);
+      this.#prefixes.set(limited, true);
       this.#recount(limited);
     }
   }
@@ -158,7 +159,7 @@ function limitedPath(path: string, ending: string): string | undefined {
 
 /** The numbers of a limits or stats node. What cannot be read is missing, where Java would throw while applying. */
 export function parseQuota(data: Uint8Array | null): Map<string, number> {
-  const values = new Map<string, number>();
+  const values = new KeyedMap<string, number>();
   if (data === null) return values;
   for (const pair of decodeUtf8(data, 0, data.length).split(/[,;]+/)) {
     const [key, value] = pair.split("=");

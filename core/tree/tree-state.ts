@@ -54,6 +54,8 @@ const SLASH = 0x2f;
 /** The size of the lookup cache, and the number of lookups that bypass it after a node is removed. */
 const RECENT_MAX = 2048;
 const CACHE_BYPASSES = 256;
+/** Longer paths are not cached. That bounds the cache's bytes, and V8 would hash very long ones by their length. */
+const RECENT_PATH_MAX = 512;
 const BUSY_PARENT_BITS = 20;
 const FLAG_ZOOKEEPER = 1;
 /** The node is below /zookeeper and does not count in the digest. */
@@ -108,6 +110,7 @@ export class TreeState {
   /** `""` and `/` are the root. */
   find(path: string): NodeRef {
     if (path.length <= 1 && (path === "" || path === "/")) return ROOT;
+    if (path.length > RECENT_PATH_MAX) return this.#lookUp(path);
     if (this.#cacheBypasses > 0) {
       this.#cacheBypasses--;
       return this.#lookUp(path);

@@ -83,6 +83,17 @@ export class Records {
     this.#size--;
   }
 
+  /** The most records in one bucket, for tests. */
+  longestChain(): number {
+    let longest = 0;
+    for (let bucket = 0; bucket <= this.#mask + this.#split; bucket++) {
+      let length = 0;
+      for (let ref = this.#head(bucket); ref !== NONE; ref = this.get(ref, HASH_NEXT)) length++;
+      longest = Math.max(longest, length);
+    }
+    return longest;
+  }
+
   #seek(from: Ref, hash: number): Ref {
     let ref = from;
     while (ref !== NONE && this.get(ref, HASH) !== hash) ref = this.get(ref, HASH_NEXT);

@@ -5,6 +5,7 @@
  * Each pair is a record outside the JavaScript heap, in a hash table and in the lists of its path and of its watcher.
  * Adding, firing and removing a watch take constant time, and leave nothing for the garbage collector to walk.
  */
+import { hashKey, hashNumber } from "../base/keyed-hash.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { RecordLists } from "./record-lists.ts";
 import { NONE, Records } from "./records.ts";
@@ -58,7 +59,9 @@ export class WatcherRecord {
 export class OwnWatches {
   readonly record: WatcherRecord;
   /** How its watches refer to it. Valid while it has any. */
-  id = 0;
+  id = -1;
+  /** The keyed hash of {@link id}. */
+  hash = 0;
   first: Ref = NONE;
   size = 0;
 
@@ -75,6 +78,7 @@ export interface Notifier {
 export class WatchIndex {
   readonly #kind: "data" | "child";
   readonly #kept: number;
+  readonly #hashKey = hashKey();
   readonly #paths = new WatchedPaths();
   readonly #watches = new Records();
   readonly #ofPath = new RecordLists(this.#watches, PREVIOUS_OF_PATH, NEXT_OF_PATH);
@@ -137,7 +141,7 @@ export class WatchIndex {
     const before = this.#findWatch(own, path);
     if (before !== NONE) return this.#setModes(before, this.#modes(before) | mode);
     if (path === NONE) path = this.#paths.add(key);
-    if (own.size++ === 0) this.#owners[(own.id = this.#freeIds.pop() ?? this.#owners.length)] = own;
+    if (own.size++ === 0) this.#register(own);
     const watch = this.#watches.insert(hashPair(own, path));
     this.#watches.set(watch, PATH, path);
     this.#watches.set(watch, OWNER, (own.id << MODE_BITS) | mode);
@@ -187,6 +191,12 @@ export class WatchIndex {
     return this.#kind === "data" ? record.data : record.child;
   }
 
+  #register(own: OwnWatches): void {
+    const id = this.#freeIds.pop() ?? this.#owners.length;
+    if (id !== own.id) own.hash = hashNumber(this.#hashKey, (own.id = id));
+    this.#owners[id] = own;
+  }
+
   #ownerOf(watch: Ref): OwnWatches {
     return this.#owners[this.#watches.get(watch, OWNER) >>> MODE_BITS]!;
   }
@@ -224,6 +234,5 @@ export class WatchIndex {
 
 /** The path is added unmixed: a connection that sets many watches then uses neighbouring buckets, which are cached. */
 function hashPair(own: OwnWatches, path: Ref): number {
-  const mixed = Math.imul(own.id, 0x9e3779b1);
-  return (path + (mixed ^ (mixed >>> 15))) | 0;
+  return (path + own.hash) | 0;
 }

@@ -1,6 +1,7 @@
 /** The watched paths of one index, each stored once as UTF-8 in a slab, in the order in which they came to be watched. */
+import type { HashKey } from "../base/keyed-hash.ts";
+import { hashBytes, hashKey } from "../base/keyed-hash.ts";
 import { decodeUtf8, encodeUtf8Into } from "../jute/utf8.ts";
-import { hashPath } from "../tree/path-index.ts";
 import { Slab } from "../tree/slab.ts";
 import { RecordLists } from "./record-lists.ts";
 import { NONE, Records } from "./records.ts";
@@ -10,7 +11,9 @@ import type { Ref } from "./records.ts";
 export class PathKey {
   bytes: Uint8Array = new Uint8Array(512);
   length = 0;
-  hash = 0;
+  #hash = 0;
+  /** The key that {@link #hash} was computed with, if it was. */
+  #hashKey: HashKey | undefined = undefined;
   /** The string that it was last set to. The watchers of one node ask for the same path one after another. */
   #text: string | undefined = undefined;
 
@@ -18,7 +21,7 @@ export class PathKey {
     if (path === this.#text) return this;
     if (3 * path.length > this.bytes.length) this.bytes = new Uint8Array(4 * path.length);
     this.length = encodeUtf8Into(path, this.bytes, 0);
-    this.hash = hashPath(this.bytes, this.length);
+    this.#hashKey = undefined;
     this.#text = path;
     return this;
   }
@@ -32,8 +35,13 @@ export class PathKey {
     this.#text = undefined;
     if (seen >= 0x80) return this.setText(decodeUtf8(source, start, start + length));
     this.length = length;
-    this.hash = hashPath(bytes, length);
+    this.#hashKey = undefined;
     return this;
+  }
+
+  hashWith(key: HashKey): number {
+    if (key !== this.#hashKey) this.#hash = hashBytes((this.#hashKey = key), this.bytes, this.length);
+    return this.#hash;
   }
 
   get text(): string {
@@ -49,6 +57,7 @@ const PREVIOUS = 5;
 const NEXT = 6;
 
 export class WatchedPaths {
+  readonly #hashKey = hashKey();
   readonly #records = new Records();
   readonly #order = new RecordLists(this.#records, PREVIOUS, NEXT);
   readonly #slab = new Slab();
@@ -63,7 +72,7 @@ export class WatchedPaths {
   }
 
   find(key: PathKey): Ref {
-    let path = this.#records.firstWith(key.hash);
+    let path = this.#records.firstWith(key.hashWith(this.#hashKey));
     while (path !== NONE && !this.#equals(path, key)) path = this.#records.nextAlike(path);
     return path;
   }
@@ -71,7 +80,7 @@ export class WatchedPaths {
   /** Adds a path that {@link find} does not find. */
   add(key: PathKey): Ref {
     const records = this.#records;
-    const path = records.insert(key.hash);
+    const path = records.insert(key.hashWith(this.#hashKey));
     records.set(path, BLOCK, this.#slab.store(key.bytes, 0, key.length));
     records.set(path, LENGTH, key.length);
     records.set(path, FIRST_WATCH, NONE);

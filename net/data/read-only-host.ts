@@ -15,6 +15,7 @@ import { DiskRunner } from "../../core/storage/disk-runner.ts";
 import { fileIn } from "../../core/storage/files.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { diskError } from "../host/disk-calls.ts";
+import { drawHashKey } from "../host/hash-key.ts";
 import { BootMarker } from "../power-loss.ts";
 
 /** Changes that the host pretends have been made. */
@@ -64,6 +65,7 @@ export function runReadOnly(
   const outcomes: [DiskOp, DiskOutcome][] = [];
   const done: Done = (...outcome) => void outcomes.push(outcome);
   const sink = { ...readOnlySink(config, changes, done, halt), ...options.writes?.(done) };
+  drawHashKey();
   const cx = new Outbox(facts, () => 0);
   cx.begin(0, Date.now());
   actor.onStarted(cx);

@@ -6,6 +6,7 @@
 import type { Context, Millis } from "../../actor.ts";
 import { formatSession, SESSION_NONE } from "../../base/ids.ts";
 import type { SessionId } from "../../base/ids.ts";
+import { KeyedMap } from "../../base/keyed-map.ts";
 import type { Prng } from "../../base/prng.ts";
 import { formatZxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
@@ -39,7 +40,7 @@ export class ClientSessions {
   readonly #connections: ConnectionControl;
   readonly #leases: SessionLeases;
   /** Each session's connection, which may still be in its handshake. */
-  readonly #bySession = new Map<SessionId, ClientLink>();
+  readonly #bySession = new KeyedMap<SessionId, ClientLink>();
   #state: ServerState | undefined;
   #throttle!: ConnectionThrottle;
   /** The connection whose call of `revalidate` has not returned yet. */

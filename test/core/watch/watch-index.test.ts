@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { hashKey } from "../../../core/base/keyed-hash.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { NONE, Records } from "../../../core/watch/records.ts";
 import { WatchIndex, WatchMode, WatcherRecord } from "../../../core/watch/watch-index.ts";
@@ -16,9 +17,9 @@ function colliding(): string[] {
   const seen = new Map<number, string>();
   for (let i = 0; ; i++) {
     const path = `/${(Math.imul(i, 0x9e3779b1) >>> 0).toString(36).padStart(9, "x")}`;
-    const other = seen.get(key(path).hash);
+    const other = seen.get(key(path).hashWith(hashKey()));
     if (other !== undefined) return [other, path];
-    seen.set(KEY.hash, path);
+    seen.set(KEY.hashWith(hashKey()), path);
   }
 }
 
@@ -153,6 +154,7 @@ test("watch records: no insertion allocates more than a chunk of records and one
 });
 
 test("path key: malformed UTF-8 names the same path as the string that it decodes to", () => {
-  const { text, hash, length } = new PathKey().setBytes(Uint8Array.of(0x2f, 0xff, 0x61), 0, 3);
-  expect([text, hash, length]).toEqual(["/\ufffda", key("/\ufffda").hash, 5]);
+  const malformed = new PathKey().setBytes(Uint8Array.of(0x2f, 0xff, 0x61), 0, 3);
+  expect([malformed.text, malformed.length]).toEqual(["/\ufffda", 5]);
+  expect(malformed.hashWith(hashKey())).toBe(key("/\ufffda").hashWith(hashKey()));
 });
