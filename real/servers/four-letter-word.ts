@@ -1,9 +1,14 @@
 import { connect } from "node:net";
 
-/** Sends a four-letter word to a server on loopback. Undefined if it does not answer within `timeout` ms. */
-export function fourLetterWord(port: number, word: string, timeout = 5000): Promise<string | undefined> {
+/** Sends a four-letter word to a server. Undefined if it does not answer within `timeout` ms. */
+export function fourLetterWord(
+  port: number,
+  word: string,
+  timeout = 5000,
+  host = "127.0.0.1",
+): Promise<string | undefined> {
   return new Promise((resolve) => {
-    const socket = connect({ port, host: "127.0.0.1" });
+    const socket = connect({ port, host });
     let answer = "";
     socket.setEncoding("utf8").setTimeout(timeout, () => socket.destroy());
     socket.on("connect", () => socket.write(word));

@@ -25,6 +25,8 @@ export interface LaunchOptions {
   readonly log4j?: string;
   /** The dist/cli/main.js of our server. Default: INTEROP_PROGRAM, or this checkout's. */
   readonly program?: string | undefined;
+  /** A command that becomes the server's, such as `ip netns exec NAME`. */
+  readonly prefix?: readonly string[];
 }
 
 export interface ServerOptions extends Pick<LaunchOptions, "apache38"> {
@@ -125,12 +127,13 @@ export async function startServer(kind: ServerKind, options: ServerOptions = {})
 
 /** Starts a server on the zoo.cfg in `directory`, as an operator would. Its output is appended to the file `out` there. */
 export function launchServer(kind: ServerKind, directory: string, options: LaunchOptions = {}): Process {
-  const { javaFlags, apache38, log4j, program = process.env["INTEROP_PROGRAM"] ?? COMMAND } = options;
+  const { javaFlags, apache38, log4j, prefix = [], program = process.env["INTEROP_PROGRAM"] ?? COMMAND } = options;
   const configFile = join(directory, "zoo.cfg");
-  const output = { outputFile: join(directory, "out") };
-  if (kind === "vivarium") return new Process(process.execPath, [program, "serve", configFile], output);
+  const start = ([command, ...args]: readonly string[]): Process =>
+    new Process(command!, args, { outputFile: join(directory, "out") });
+  if (kind === "vivarium") return start([...prefix, process.execPath, program, "serve", configFile]);
   const classPath = apache38 === true ? DEBIAN_JARS.join(":") : classPathWith();
-  return new Process("java", prepareApache({ directory, configFile }, classPath, javaFlags, log4j), output);
+  return start([...prefix, "java", ...prepareApache({ directory, configFile }, classPath, javaFlags, log4j)]);
 }
 
 /** The directory of the release that `apache` stands for. */
