@@ -1,10 +1,12 @@
 # From the root of a checkout: docker build -f deploy/Dockerfile -t vivarium .
-FROM node:22-bookworm-slim AS build
+# BASE is Debian with Node and npm.
+ARG BASE=node:22-bookworm-slim
+FROM $BASE AS build
 WORKDIR /src
 COPY . .
 RUN npm ci && npm prune --omit=dev --ignore-scripts
 
-FROM node:22-bookworm-slim
+FROM $BASE
 # nc is for health checks of the form `echo ruok | nc localhost 2181`.
 RUN apt-get update && apt-get install -y --no-install-recommends netcat-openbsd && rm -rf /var/lib/apt/lists/*
 COPY --from=build /src/package.json /opt/vivarium/

@@ -18,8 +18,8 @@ jobs:
     container:
       # Debian 12 with git, make and a C compiler.
       image: node:20-bookworm
-      # Without an init process, killed servers would stay as zombies.
-      options: --init
+      # Without an init process, killed servers would stay as zombies. .ci/full makes namespaces and runs containers.
+      options: --init ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--privileged' || '' }}
     steps:
       - uses: actions/checkout@v4
         with:

@@ -1,0 +1,24 @@
+/** Builds deploy/Dockerfile, and runs the pods of deploy/kubernetes/ensemble.yaml as containers through faults. */
+import { join } from "node:path";
+import { temporaryDirectory } from "../../interop/support/processes.ts";
+import { execute, requireNamespaces, runIsolated } from "../network/isolated.ts";
+import type { Campaign } from "../runner.ts";
+import type { Report } from "./steps.ts";
+
+const BUILD_TIMEOUT = 1_200_000;
+
+export const campaign: Campaign = {
+  about: "builds the image, and runs the manifest's pods through a kill, new addresses and a lost volume",
+  options: (command) => command,
+  async run(_, runner) {
+    await requireNamespaces("debootstrap", "buildah", "podman", "runc", "dnsmasq");
+    const store = temporaryDirectory("images");
+    const build = ["bash", join(import.meta.dirname, "build-image.sh"), store];
+    await execute(["unshare", "--mount", ...build], { timeout: BUILD_TIMEOUT });
+    console.log(`the image is built after ${Math.round(runner.seconds)} s`);
+    const { lines, writes } = await runIsolated<Report>(new URL("steps.ts", import.meta.url), store);
+    for (const line of lines) console.log(line);
+    console.log(`${writes} writes acknowledged, none lost, and the history is linearizable`);
+    return { writes };
+  },
+};
