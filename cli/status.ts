@@ -14,6 +14,7 @@ import { Findings } from "../net/config/findings.ts";
 import { readTextFile } from "../net/config/read-file.ts";
 import { detailOf } from "../net/host/connection.ts";
 import { StartError } from "../net/start-error.ts";
+import { serverName } from "../net/tls/server-name.ts";
 
 /** The timeout of Apache's FourLetterWordMain. */
 const TIMEOUT_MS = 5000;
@@ -118,7 +119,9 @@ async function printWaitReason(target: Target): Promise<void> {
 }
 
 async function ask({ host, port, isSecure }: Target, question: string): Promise<string> {
-  const socket = isSecure ? tls.connect({ ...tlsOptions(), host, port }) : net.connect({ host, port });
+  const socket = isSecure
+    ? tls.connect({ ...tlsOptions(), host, port, servername: serverName(host) })
+    : net.connect({ host, port });
   const timer = setTimeout(() => socket.destroy(new Error(`no answer within ${TIMEOUT_MS} ms`)), TIMEOUT_MS);
   try {
     socket.setEncoding("utf8").write(question);

@@ -10,6 +10,7 @@ import type { LookupFunction, Socket } from "node:net";
 import tls from "node:tls";
 import { Prng } from "../core/base/prng.ts";
 import type { Dialling } from "./host/tcp.ts";
+import { serverName } from "./tls/server-name.ts";
 
 /** The options of Node's `tls.connect`, except the destination. */
 export type ClientTlsOptions = Omit<tls.ConnectionOptions, "host" | "port" | "path" | "socket" | "lookup">;
@@ -44,29 +45,33 @@ export function clientDialling(options: ClientDiallingOptions, seed: number): Di
     const record = records[rounds.next(name, records.length)]!;
     return { host: record.name, port: record.port };
   };
-  const openPlain = (host: string, port: number, socketOptions: SocketOptions): Socket => {
-    if (port !== 0) return net.connect({ ...socketOptions, host, port, lookup });
-    const socket = new net.Socket(socketOptions);
-    locate(host).then(
-      (target) => socket.destroyed || socket.connect({ ...target, lookup }),
-      (error: Error) => socket.destroy(error),
-    );
+  const connectByRecord = (socket: Socket, name: string, onLocated?: (host: string) => void): Socket => {
+    locate(name)
+      .then((target) => {
+        if (socket.destroyed) return;
+        onLocated?.(target.host);
+        socket.connect({ ...target, lookup });
+      })
+      .catch((error: Error) => socket.destroy(error));
     return socket;
   };
+  const openPlain = (host: string, port: number, socketOptions: SocketOptions): Socket =>
+    port === 0
+      ? connectByRecord(new net.Socket(socketOptions), host)
+      : net.connect({ ...socketOptions, host, port, lookup });
   const openSecure = (host: string, port: number): tls.TLSSocket => {
-    if (port !== 0) return tls.connect({ ...serverName(host), ...secure, host, port, lookup });
-    const plain = openPlain(host, port, {});
+    if (port !== 0) return tls.connect({ servername: serverName(host), ...secure, host, port, lookup });
+    const plain = connectByRecord(new net.Socket(), host, (target) => {
+      const name = secure?.servername ?? serverName(target);
+      // The name is known only now, and the handshake waits for `plain`. Node's types lack this method.
+      if (name) (socket as { setServername?(name: string): void }).setServername?.(name);
+    });
     // Without `host`, TLS would verify the name that the plain socket connected to, which is the SRV record's.
     const socket = tls.connect({ ...secure, socket: plain });
     plain.on("error", (error) => socket.destroy(error));
     return socket;
   };
   return secure === undefined ? { open: openPlain } : { tls: { connect: openSecure } };
-}
-
-/** SNI does not allow IP addresses. */
-function serverName(host: string): tls.ConnectionOptions {
-  return net.isIP(host) === 0 ? { servername: host } : {};
 }
 
 /**

@@ -1,8 +1,10 @@
 /** `vivarium status` as it is built, through the image's zkServer.sh. */
 import { execFile } from "node:child_process";
+import { once } from "node:events";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import tls from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
@@ -91,6 +93,18 @@ test("status: uses the secure port if there is no other, with the key stores in 
   const secure = { CLIENT_JVMFLAGS: `${flags.join(" ")} -Dzookeeper.client.secure=true` };
   expect(await statusAt(`127.0.0.1:${port}`, secure)).toMatchObject({ code: 0, out: trusted.out });
   expect(await status(directory)).toMatchObject({ code: 1, out: found + NOT_RUNNING });
+});
+
+test("status: sends the server name, by which a proxy routes", async () => {
+  const pem = fs.readFileSync(`${CERTIFICATES}/server.pem`);
+  const proxy = tls.createServer({ key: pem, cert: pem }, (socket) =>
+    socket.resume().end(`Mode: ${socket.servername}\n`),
+  );
+  onTestFinished(() => void proxy.close());
+  const port = await freePort();
+  await once(proxy.listen(port, "localhost"), "listening");
+  const CLIENT_JVMFLAGS = `-Dzookeeper.client.secure=true -Dzookeeper.ssl.trustStore.location=${CERTIFICATES}/ca.pem`;
+  expect((await statusAt(`localhost:${port}`, { CLIENT_JVMFLAGS })).out).toContain("Mode: localhost\n");
 });
 
 test("status: reports a missing port or configuration file", async () => {
