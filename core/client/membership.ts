@@ -2,24 +2,28 @@
 import type { Address } from "../actor.ts";
 import { warnOnce } from "../base/warnings.ts";
 
-const SERVER = /^server\.\d+=(\[[^\]]+\]|[^:]+):[^;]*(?:;(?:([^;]+):)?(\d+))?/;
+const SERVER = /^server\.\d+=(\[[^\]]+\]|[^:]+):[^;]*;?([^;]*);?([^;]*)/;
+const CLIENT = /^(?:(.+):)?(\d+)/;
 const WILDCARD = /^(0\.0\.0\.0|\[?[0:]+\]?)$/;
 const NO_ADDRESSES =
   'The option "followReconfig" has no effect while /zookeeper/config lists no client addresses. ' +
   'A server line gives one after a semicolon, as in "server.1=zk1:2888:3888;2181".';
 
 /**
- * The client addresses in the text of `/zookeeper/config`, whose lines are `server.N=host:port:port:role;[host:]port`.
- * `port` replaces the listed ports. A member without either, or with no host but a wildcard, is left out.
+ * The client addresses in the text of `/zookeeper/config`, whose lines are `server.N=host:port:port:role;plain;tls`.
+ * `port` is for TLS, at members without a TLS address. A member without a port, or with no host but a wildcard, is left out.
  */
 function membersIn(config: string, port?: string): Address[] {
   return config.split("\n").flatMap((line) => {
-    const [, peerHost, clientHost, clientPort] = SERVER.exec(line.trim()) ?? [];
-    if (peerHost === undefined || (port ?? clientPort) === undefined) return [];
+    const [, peerHost, plain = "", secure] = SERVER.exec(line.trim()) ?? [];
+    const listed = port !== undefined && secure;
+    const [, clientHost, listedPort] = CLIENT.exec(listed || plain) ?? [];
+    const clientPort = listed ? listedPort : (port ?? listedPort);
+    if (peerHost === undefined || clientPort === undefined) return [];
     const host = clientHost === undefined || WILDCARD.test(clientHost) ? peerHost : clientHost;
     // The client would dial its own machine.
     if (WILDCARD.test(host)) return [];
-    return `${host.includes(":") && !host.startsWith("[") ? `[${host}]` : host}:${port ?? clientPort}` as Address;
+    return `${host.includes(":") && !host.startsWith("[") ? `[${host}]` : host}:${clientPort}` as Address;
   });
 }
 
@@ -33,7 +37,7 @@ export class Membership {
   #others: readonly Address[];
   #members: readonly Address[] = [];
 
-  /** With `secure`, every member is assumed to have the TLS port of the first server given. */
+  /** With `secure`, a member that lists no TLS port is assumed to have that of the first server given. */
   constructor(given: readonly Address[], secure: boolean) {
     this.#secure = secure;
     this.#given = given;

@@ -33,6 +33,7 @@ interface Draft {
 }
 
 const EXAMPLE = "10.0.0.1:2888:3888";
+const CLIENT_FORMS = `e.g. ${EXAMPLE};2181 for a plain port, or ${EXAMPLE};;2281 for TLS`;
 const ENTRY = /^(server|group|weight)\.(\d{1,15})$/;
 /** ASCII only: Apache 3.8 sends and reads this text in the platform's charset. */
 const HOST_NAME = /^[0-9A-Za-z._-]+$/;
@@ -97,7 +98,7 @@ function readEntry(draft: Draft, key: string, value: string): string | undefined
 /** Parses the value of `server.N=`. Returns a string for an error. */
 export function readMember(id: number, value: string): Member | string {
   const parts = value.split(";");
-  if (parts.length > 2) return `"${excerpt(value)}" has more than one ";"; write e.g. ${EXAMPLE}:participant;2181`;
+  if (parts.length > 3) return `"${excerpt(value)}" has more than two ";"; write ${CLIENT_FORMS}`;
   let role: Member["role"] | undefined;
   const places: { readonly host: string; readonly quorumPort: number; readonly electionPort: number }[] = [];
   for (const text of parts[0]!.split("|")) {
@@ -123,18 +124,29 @@ export function readMember(id: number, value: string): Member | string {
     }
     places.push({ host: place.host, quorumPort: ports[0], electionPort: ports[1] });
   }
-  const clientAddress = parts.length === 1 ? undefined : readClientAddress(parts[1]!.trim());
-  if (parts.length === 2 && clientAddress === undefined) {
-    return `"${excerpt(parts[1]!.trim())}" is not a client port or host:port; write e.g. ${EXAMPLE};2181`;
-  }
+  const clients = readClientAddresses(parts.slice(1).map((part) => part.trim()));
+  if (typeof clients === "string") return clients;
   places.sort((a, b) => (a.host === b.host ? a.quorumPort - b.quorumPort : a.host < b.host ? -1 : 1));
   return {
     id,
     quorumAddresses: places.map(({ host, quorumPort }) => `${host}:${quorumPort}` as Address),
     electionAddresses: places.map(({ host, electionPort }) => `${host}:${electionPort}` as Address),
     role: role ?? "participant",
-    clientAddress,
+    ...clients,
   };
+}
+
+/** The plain address and the TLS address. One of the two may be empty. Returns a string for an error. */
+function readClientAddresses(texts: readonly string[]): Pick<Member, "clientAddress" | "secureClientAddress"> | string {
+  const addresses = texts.map(readClientAddress);
+  const isBlank = texts.every((text) => text === "");
+  const invalid = texts.find((text, i) => addresses[i] === undefined && (text !== "" || isBlank));
+  if (invalid !== undefined) return `"${excerpt(invalid)}" is not a client port or host:port; write ${CLIENT_FORMS}`;
+  const [clientAddress, secureClientAddress] = addresses;
+  if (secureClientAddress === undefined) return { clientAddress };
+  const port = secureClientAddress.split(":").at(-1)!;
+  if (clientAddress?.endsWith(`:${port}`)) return `the plain port and the TLS port are both ${port}; they must differ`;
+  return { clientAddress, secureClientAddress };
 }
 
 function readClientAddress(text: string): Address | undefined {

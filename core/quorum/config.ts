@@ -17,6 +17,8 @@ export interface Member {
   readonly role: "participant" | "observer";
   /** Undefined if the client port is in the static file. */
   readonly clientAddress: Address | undefined;
+  /** The client port for TLS, after a second semicolon. Apache 3.9 drops both client addresses of such a line. */
+  readonly secureClientAddress?: Address;
 }
 
 const NO_GROUPS: ReadonlyMap<number, readonly number[]> = new Map();
@@ -172,8 +174,13 @@ function withDefaults(weights: ReadonlyMap<number, number>, voters: readonly num
 /** The text after `server.N=`. */
 function memberText(member: Member): string {
   const places = member.quorumAddresses.map((address, i) => `${address}:${portOf(member.electionAddresses[i]!)}`);
-  const client = member.clientAddress === undefined ? "" : `;${member.clientAddress}`;
+  const client = `;${member.clientAddress ?? ""};${member.secureClientAddress ?? ""}`.replace(/;+$/, "");
   return `${places.join("|")}:${member.role}${client}`;
+}
+
+/** The plain and the TLS address, as far as the member's line has them. */
+export function clientAddressesOf({ clientAddress, secureClientAddress }: Member): Address[] {
+  return [clientAddress, secureClientAddress].filter((address) => address !== undefined);
 }
 
 export function portOf(address: Address): number {

@@ -117,8 +117,14 @@ export class DynamicConfigFiles {
     if (!namesDynamicFile(read.bytes)) yield* replaceFile(io, fileOf(`${staticName}.bak`), read.bytes);
     yield* io.must(io.cx.syncDirectory(DIRECTORY));
     const shown = this.#configDirectory === undefined ? dynamicName : `${this.#configDirectory}/${dynamicName}`;
-    const clientPortMoved = config.members.get(this.#serverId)?.clientAddress !== undefined;
-    yield* replaceFile(io, staticFile, editStaticConfig(read.bytes, shown, clientPortMoved));
+    const own = config.members.get(this.#serverId);
+    const edited = editStaticConfig(
+      read.bytes,
+      shown,
+      own?.clientAddress !== undefined,
+      own?.secureClientAddress !== undefined,
+    );
+    yield* replaceFile(io, staticFile, edited);
     yield* io.must(io.cx.syncDirectory(DIRECTORY));
     if (this.#proposed > config.version) return;
     yield* io.remove([fileOf(nextFileName(staticName))]);

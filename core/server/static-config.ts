@@ -10,7 +10,8 @@ const CR = 0x0d;
 const BACKSLASH = 0x5c;
 
 const MEMBER_KEY = /^(server\.|group|weight|dynamicConfigFile$|peerType$)/;
-const CLIENT_PORT_KEY = /^(clientPort|clientPortAddress)$/;
+const CLIENT_PORT_KEY = /^clientPort(Address)?$/;
+const SECURE_CLIENT_PORT_KEY = /^secureClientPort(Address)?$/;
 
 /** Whether the file already has a `dynamicConfigFile` key. */
 export function namesDynamicFile(bytes: Uint8Array): boolean {
@@ -18,13 +19,19 @@ export function namesDynamicFile(bytes: Uint8Array): boolean {
 }
 
 /**
- * Replaces the member lines by `dynamicConfigFile`. With `clientPortMoved`, also drops the client port, which this
+ * Replaces the member lines by `dynamicConfigFile`. With `clientPortMoved` or `securePortMoved`, also drops that client port, which this
  * server's member line now has.
  */
-export function editStaticConfig(bytes: Uint8Array, dynamicFile: string, clientPortMoved: boolean): Uint8Array {
+export function editStaticConfig(
+  bytes: Uint8Array,
+  dynamicFile: string,
+  clientPortMoved: boolean,
+  securePortMoved = false,
+): Uint8Array {
   const kept: number[] = [];
   for (const { key, start, end } of entriesOf(bytes)) {
     if (MEMBER_KEY.test(key) || (clientPortMoved && CLIENT_PORT_KEY.test(key))) continue;
+    if (securePortMoved && SECURE_CLIENT_PORT_KEY.test(key)) continue;
     for (let i = start; i < end; i++) kept.push(bytes[i]!);
   }
   // An unfinished last line would swallow what follows.

@@ -15,7 +15,7 @@ import { readReconfigRequest } from "../protocol/requests.ts";
 import type { ReconfigRequest } from "../protocol/requests.ts";
 import type { Txn } from "../protocol/txns.ts";
 import type { AckSet } from "../quorum/ack-set.ts";
-import { QuorumConfig } from "../quorum/config.ts";
+import { clientAddressesOf, QuorumConfig } from "../quorum/config.ts";
 import type { Member } from "../quorum/config.ts";
 import { readMember } from "../quorum/config-text.ts";
 import type { QuorumView } from "../quorum/view.ts";
@@ -105,7 +105,7 @@ function changed(base: QuorumConfig, request: ReconfigRequest): QuorumConfig | u
     if (match === null) return undefined;
     const member = readMember(Number(match[1]), match[2]!);
     // A joining server needs a client address.
-    if (typeof member === "string" || member.clientAddress === undefined) return undefined;
+    if (typeof member === "string" || clientAddressesOf(member).length === 0) return undefined;
     const own = addressesOf(member);
     for (const other of members.values()) {
       if (other.id !== member.id && addressesOf(other).some((place) => own.includes(place))) return undefined;
@@ -126,8 +126,7 @@ function listOf(text: string | null): string[] {
 
 /** Its addresses, without wildcards and loopback (Java: QuorumServer.excludedSpecialAddresses). */
 function addressesOf(member: Member): Address[] {
-  const places = [...member.quorumAddresses, ...member.electionAddresses];
-  if (member.clientAddress !== undefined) places.push(member.clientAddress);
+  const places = [...member.quorumAddresses, ...member.electionAddresses, ...clientAddressesOf(member)];
   return places.filter((place) => !isLocal(place.slice(0, place.lastIndexOf(":"))));
 }
 

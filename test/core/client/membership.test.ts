@@ -34,6 +34,12 @@ test("membership: with TLS every member has the port of the connect string", () 
   expect(servers).toEqual(["a", "[fd00::2]", "front", "d", "e", "f"].map((host) => `${host}:2281`));
 });
 
+test("membership: a listed TLS address is used with TLS, and only then", () => {
+  const config = "server.1=a:1:2:participant;0.0.0.0:2181;front:2282\nserver.2=b:1:2:participant;;0.0.0.0:2283";
+  expect(new Membership(["x:1"] as Address[], true).configured(config)).toEqual(["front:2282", "b:2283", "x:1"]);
+  expect(new Membership(["x:1"] as Address[], false).configured(config)).toEqual(["a:2181", "x:1"]);
+});
+
 test("membership: members without client addresses give a warning, and a standalone server gives none", async () => {
   const membership = new Membership(["a:2181"] as Address[], false);
   const configure = (config: string) => () => expect(membership.configured(config)).toBeUndefined();

@@ -85,7 +85,10 @@ test("quorum config: parse errors say what is wrong and how to fix it", () => {
   expect(errorOf("server.1=a:1:2:voter")).toBe('server.1: "voter" is not a role; write participant or observer');
   expect(errorOf("server.1=a:1:2:observer|b:1:2:participant")).toMatch(/different roles/);
   expect(errorOf("server.1=a:1:2;x")).toMatch(/^server.1: "x" is not a client port or host:port/);
-  expect(errorOf("server.1=a:1:2;2181;2281")).toMatch(/more than one ";"/);
+  expect(errorOf("server.1=a:1:2;2181;2281;2381")).toMatch(/more than two ";"/);
+  expect(errorOf("server.1=a:1:2;;x")).toMatch(/^server.1: "x" is not a client port .*;;2281 for TLS$/);
+  expect(errorOf("server.1=a:1:2;;")).toMatch(/"" is not a client port/);
+  expect(errorOf("server.1=a:1:2;2181;b:2181")).toMatch(/the plain port and the TLS port are both 2181/);
   expect(errorOf("server.1=a:1:2\nserver.1=b:1:2")).toBe("server.1: is given twice; remove one of the lines");
   expect(errorOf("server.x=a:1:2")).toMatch(/^server.x: is not a membership key/);
   expect(errorOf("clientPort=2181")).toMatch(/^clientPort: is not a membership key/);
@@ -188,4 +191,15 @@ test("any two quorums of one configuration have a server in common", () => {
     }),
     { seed: 3, numRuns: 1000 },
   );
+});
+
+test.each([
+  [";2181;2281", ";0.0.0.0:2181;0.0.0.0:2281"],
+  [";;b:2281", ";;b:2281"],
+  [";b:2181;[::1]:2281", ";b:2181;[0:0:0:0:0:0:0:1]:2281"],
+  [";2181;", ";0.0.0.0:2181"],
+])("quorum config: the client addresses %s are printed as %s", (written, printed) => {
+  const text = parsed(`server.1=a:1:2${written}`).text();
+  expect(text).toBe(`server.1=a:1:2:participant${printed}\nversion=0`);
+  expect(parsed(text).text()).toBe(text);
 });
