@@ -146,3 +146,12 @@ function startTimeOf(pid: number): number | undefined {
     return undefined;
   }
 }
+
+export function isWritableDirectory(directory: string): boolean {
+  try {
+    fs.accessSync(directory, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK);
+    return fs.statSync(directory).isDirectory();
+  } catch {
+    return false;
+  }
+}

@@ -19,6 +19,7 @@ import { refusedForDescriptors } from "./host/file-descriptors.ts";
 import { NetHost } from "./host/host.ts";
 import { droppedLines } from "./log-output.ts";
 import { MovingPorts } from "./moving-ports.ts";
+import { limitingRefusals } from "./refusal-log.ts";
 import { bindAndStart } from "./server-listeners.ts";
 import type { Ports } from "./server-listeners.ts";
 import { StartError } from "./start-error.ts";
@@ -111,6 +112,7 @@ export class Instance {
       await host.kill();
       throw error;
     }
+    if (config.ensemble !== undefined) void moving.followNames();
     const ended = await Promise.race([recovered, host.halted]);
     if (ended !== undefined) throw new StartError(ended.reason, ended.code);
     const sampler = sampleLag(actor.monitor, this.facts);
@@ -131,12 +133,13 @@ function sampleLag(monitor: Monitor, facts: Facts): NodeJS.Timeout {
   }, LAG_SAMPLE_MS).unref();
 }
 
-/** Wraps `facts`, to also call back when recovery has ended and when a new configuration is activated. */
+/** Wraps `facts`, to limit repeated refusals, and to call back after recovery and when a configuration is activated. */
 function withHooks(facts: Facts, recovered: () => void, activated: () => void): Facts {
   const names = Object.keys(NO_FACTS) as (keyof Facts)[];
   const watched = Object.fromEntries(names.map((name) => [name, facts[name].bind(facts)])) as unknown as Facts;
   return {
     ...watched,
+    log: limitingRefusals(watched.log),
     recovered(zxid, digest) {
       facts.recovered(zxid, digest);
       recovered();

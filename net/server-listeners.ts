@@ -1,5 +1,5 @@
 /** Binds the client, quorum and election ports of a server. */
-import type { Address, Facts } from "../core/actor.ts";
+import type { Address, Facts, Port } from "../core/actor.ts";
 import type { ServeConfig } from "./config/file.ts";
 import { AddressBook } from "./host/address-book.ts";
 import type { NetHost } from "./host/host.ts";
@@ -39,6 +39,16 @@ export async function portsOf(config: ServeConfig, log?: Facts["log"]): Promise<
   const tls = ensemble.tlsOut ? quorumTls?.dialler : undefined;
   const dialling = { keepAlive: ensemble.keepAlive, timeout: dialTimeout(config), tls, lookup: addresses.lookup };
   return { listeners, dialling, addresses };
+}
+
+/** A client port that a reconfiguration adds, without its address. Throws if it cannot have TLS. */
+export async function addedListener(config: ServeConfig, port: Port, log: Facts["log"]): Promise<Listener> {
+  const { backlog, keepAlive, preferIPv6, where } = config;
+  const plain = { port, tcpPort: 0, backlog, keepAlive, preferIPv6 };
+  if (port !== "secureClient") return plain;
+  const settings = config.ensemble?.clientTls;
+  if (settings === undefined) throw new Error("a TLS port needs ssl.keyStore.location and ssl.trustStore.location");
+  return { ...plain, tls: (await import("./tls/context.ts")).tlsListener(settings, false, where, log) };
 }
 
 /** The addresses that a server binds, without their TLS settings. */

@@ -22,6 +22,7 @@ import { Instance } from "./instance.ts";
 import { factsOf } from "./plain-logger.ts";
 import type { PlainLogger } from "./plain-logger.ts";
 import { portsOf } from "./server-listeners.ts";
+import { volumeWarnings } from "./volume-size.ts";
 
 export { StartError } from "./start-error.ts";
 export type { Settings } from "./config/file.ts";
@@ -75,7 +76,7 @@ export async function startServer(
     serve.audit &&
     new (await import("./audit-log.ts")).AuditLog(serve.audit.directory, serve.where("audit.enable"), facts);
   const directories = openDirectories(serve);
-  for (const warning of directories.warnings) facts.log("warn", warning);
+  for (const warning of [...directories.warnings, ...volumeWarnings(serve)]) facts.log("warn", warning);
   const serverId = (serve.ensemble === undefined ? directories.serverId : undefined) ?? serve.server.serverId;
   const instance = new Instance({ ...serve, server: { ...serve.server, serverId, audit } }, ports, facts);
   await instance.start().catch((error: unknown) => {

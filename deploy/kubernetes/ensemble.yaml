@@ -96,6 +96,7 @@ spec:
               # Any client can claim an open /. Enable snapshot and restore only after restricting its ACL.
               value: |
                 quorumListenOnAllIPs=true
+                snapSizeLimitInKb=262144
                 admin.snapshot.enabled=false
                 admin.restore.enabled=false
                 metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
@@ -129,4 +130,6 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources:
+          # With snapSizeLimitInKb above, a purge keeps up to 1.25 GiB of logs, and 2 GiB of snapshots if each has 512 MiB.
+          # A recovery keeps one more copy of both. That leaves 3.5 GiB for what is written between two purges.
           requests: { storage: 10Gi }

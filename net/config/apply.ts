@@ -93,7 +93,7 @@ function isIgnoredByApache({ key, line }: Property): boolean {
   return line > 0 && (key !== withoutPrefix(key) || isFlagOnlyKey(key));
 }
 
-function suggestKey(key: string): string {
+export function suggestKey(key: string): string {
   if (key.length > GUESS_LENGTH_MAX) return "";
   let nearest: string | undefined;
   let best = Math.floor(Math.max(2, key.length / 4)) + 1;

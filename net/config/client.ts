@@ -58,6 +58,6 @@ function tlsOf(get: Lookup<string | undefined>, where: Lookup<string>): ClientTl
     if (problem !== undefined) throw new StartError(`${where(key)}: ${problem}`, ExitCode.invocation);
   }
   if (!secure) return undefined;
-  const context = tlsContext(settings, { prefix: "ssl.", where });
+  const context = tlsContext(settings, { prefix: "ssl.", where }, "client");
   return settings.hostnameVerification === false ? { ...context, checkServerIdentity: () => undefined } : context;
 }

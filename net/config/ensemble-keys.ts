@@ -27,9 +27,9 @@ const fraction = { ...decimal, example: "0.33" };
 export const ENSEMBLE: readonly KeyRow[] = [
   memberLine(
     "server.*",
-    "host:port:port[:role][;[host:]port]",
+    "host:port:port[:role][;[[host:]port][;[host:]port]]",
     "localhost:2888:3888:participant;2181",
-    "a member: host, quorum port, election port, role and client address",
+    "a member: host, quorum port, election port, role, client address and TLS client address",
   ),
   ensembleOnly(memberLine("group.*", "numbers", "1:2:3", "members that vote as a group")),
   ensembleOnly(memberLine("weight.*", "an integer", "1", "how much a member's vote counts in its group")),

@@ -5,7 +5,7 @@ import type { Address } from "../../core/actor.ts";
 import type { EnsembleConfig } from "../../core/config.ts";
 import { QuorumConfig } from "../../core/quorum/config.ts";
 import type { Member } from "../../core/quorum/config.ts";
-import { missingTrust, QUORUM_TLS } from "./rows.ts";
+import { CLIENT_TLS, missingTrust, QUORUM_TLS } from "./rows.ts";
 import type { ConfigDraft, TlsSettings } from "./rows.ts";
 import { readServerId } from "../data-directory.ts";
 import { parseProperties } from "./properties.ts";
@@ -20,6 +20,10 @@ export interface QuorumPorts {
   /** From this server's `server.N` line. */
   readonly quorumAddresses: readonly Address[];
   readonly electionAddresses: readonly Address[];
+  /** That line. */
+  readonly own: Member;
+  /** `ssl.*`, if a reconfiguration can give this server a TLS port for clients. */
+  readonly clientTls: TlsSettings | undefined;
   readonly listenOnAllIPs: boolean;
   readonly bindTries: number | undefined;
   readonly keepAlive: boolean;
@@ -54,6 +58,9 @@ export interface ConfigSource {
   readonly complain: (key: string, problem: string) => never;
 }
 
+const TLS_PORTS_NOTE =
+  "with reconfigEnabled, every member must understand TLS ports in member lines; Apache 3.9 and Vivarium before 0.3.0 do not";
+
 /** Reads the member list, if any, and `myid`, and fills in the client port. Throws {@link StartError}. */
 export function readMembership(draft: ConfigDraft, source: ConfigSource, dataDir: string): Membership | undefined {
   const found = readMembers(draft, source);
@@ -72,7 +79,7 @@ export function readMembership(draft: ConfigDraft, source: ConfigSource, dataDir
   if (alone) {
     // As in ZooKeeper, a single `server.N` line is accepted even if myid does not match it.
     const own = serverId === undefined ? undefined : config.members.get(serverId);
-    if (own !== undefined) takeClientPort(draft, own, source);
+    if (own !== undefined) takeClientPorts(draft, own, source);
     const note = `${source.where(key)}: only one member is listed, so the server runs standalone`;
     return { serverId, ensemble: undefined, serving: undefined, notes: [note], warnings: [] };
   }
@@ -80,12 +87,15 @@ export function readMembership(draft: ConfigDraft, source: ConfigSource, dataDir
     if (!source.written(limit)) source.complain(limit, `is missing; write e.g. ${limit}=${draft.ensemble[limit]}`);
   }
   const own = ownMember(config, serverId, dataDir, key, source);
-  takeClientPort(draft, own, source);
+  takeClientPorts(draft, own, source);
+  // The leader validates every member's x509 ACLs. Java: configureSSLAuth.
+  const listsTls = [...config.members.values()].some(({ secureClientAddress }) => secureClientAddress !== undefined);
+  draft.x509 ||= listsTls || laterClientTls(draft) !== undefined;
   return {
     serverId: own.id,
     ensemble: ensembleOf(draft, config, own, source),
     serving: quorumPortsOf(draft, config, own, source),
-    notes: [],
+    notes: listsTls && draft.server.reconfigEnabled ? [`${source.where(key)}: ${TLS_PORTS_NOTE}`] : [],
     warnings: [
       ...warningsOf(config, key, source),
       ...idWarnings(config, key, source),
@@ -193,26 +203,26 @@ function ownMember(
   return own;
 }
 
-/** The client address in the `server.N` line takes precedence; `clientPort` may repeat it. Java: setupClientPort. */
-function takeClientPort(draft: ConfigDraft, own: Member, { complain }: ConfigSource): void {
-  if (own.clientAddress === undefined) return;
-  const { host, port } = splitAddress(own.clientAddress);
-  const address = isWildcard(host) ? undefined : host;
-  const { clientPort, clientPortAddress } = draft;
-  if (clientPort !== undefined) {
-    const given = clientPortAddress === undefined || isWildcard(clientPortAddress) ? undefined : clientPortAddress;
-    const sameHost = given === undefined || plainHost(given) === plainHost(address ?? "");
-    if (clientPort !== port || !sameHost) {
-      const repeated = `${given ?? "every interface"}, port ${clientPort}`;
-      complain(
-        "clientPort",
-        `${repeated} differs from server.${own.id}, which says ${own.clientAddress}; make the two agree`,
-      );
+/** The client addresses in the `server.N` line take precedence; their keys may repeat them. Java: setupClientPort. */
+function takeClientPorts(draft: ConfigDraft, own: Member, { complain }: ConfigSource): void {
+  for (const port of ["client", "secureClient"] as const) {
+    const listed = own[`${port}Address`];
+    if (listed === undefined) continue;
+    const { host, port: tcpPort } = splitAddress(listed);
+    const address = isWildcard(host) ? undefined : host;
+    const { [`${port}Port` as const]: givenPort, [`${port}PortAddress` as const]: givenHost } = draft;
+    if (givenPort !== undefined) {
+      const given = givenHost === undefined || isWildcard(givenHost) ? undefined : givenHost;
+      const sameHost = given === undefined || plainHost(given) === plainHost(address ?? "");
+      if (givenPort !== tcpPort || !sameHost) {
+        const repeated = `${given ?? "every interface"}, port ${givenPort}`;
+        complain(`${port}Port`, `${repeated} differs from server.${own.id}, which says ${listed}; make the two agree`);
+      }
     }
+    draft[`${port}Port`] = tcpPort;
+    if (address === undefined) delete draft[`${port}PortAddress`];
+    else draft[`${port}PortAddress`] = address;
   }
-  draft.clientPort = port;
-  if (address === undefined) delete draft.clientPortAddress;
-  else draft.clientPortAddress = address;
 }
 
 function isWildcard(host: string): boolean {
@@ -257,12 +267,14 @@ function quorumPortsOf(draft: ConfigDraft, config: QuorumConfig, own: Member, so
     const key = "ssl.quorum.keyStore.location";
     source.complain(key, `is missing; write e.g. ${key}=/etc/zookeeper/server.pem`);
   }
-  const trustError = tlsWanted ? missingTrust(quorum.tls, QUORUM_TLS) : undefined;
+  const trustError = tlsWanted ? missingTrust(quorum.tls, QUORUM_TLS, quorum.tlsOn ? "client" : "server") : undefined;
   if (trustError !== undefined) source.complain("ssl.quorum.trustStore.location", trustError);
   return {
     key: source.written(`server.${own.id}`) ? `server.${own.id}` : "dynamicConfigFile",
     quorumAddresses: own.quorumAddresses,
     electionAddresses: own.electionAddresses,
+    own,
+    clientTls: laterClientTls(draft),
     listenOnAllIPs: quorum.listenOnAllIPs,
     bindTries: quorum.bindTries,
     keepAlive: quorum.keepAlive,
@@ -273,6 +285,12 @@ function quorumPortsOf(draft: ConfigDraft, config: QuorumConfig, own: Member, so
     configDirectory: rewrittenFile === undefined ? undefined : path.dirname(rewrittenFile),
     configMode: rewrittenFile === undefined ? undefined : (fs.statSync(rewrittenFile).mode & 0o777) | 0o600,
   };
+}
+
+function laterClientTls({ server, tls }: ConfigDraft): TlsSettings | undefined {
+  const isComplete =
+    tls.keyStore !== undefined && ((tls.clientAuth ?? "need") !== "need" || !missingTrust(tls, CLIENT_TLS));
+  return server.reconfigEnabled && isComplete ? tls : undefined;
 }
 
 export function hostsOf(members: readonly Member[]): string[] {

@@ -11,9 +11,11 @@ import { Findings } from "./findings.ts";
 import { ADMIN_DEFAULTS, METRICS_DEFAULTS } from "./monitoring-keys.ts";
 import type { AdminSettings, MetricsSettings } from "./monitoring-keys.ts";
 import { readTextFile } from "./read-file.ts";
+import { whyNotRewritable } from "./rewritable.ts";
 import { configureSasl } from "./sasl.ts";
 import { systemProperties, withoutPrefix } from "./system-properties.ts";
 import type { Environment } from "./system-properties.ts";
+import { reportUnmetTlsKeys } from "./tls-findings.ts";
 import { ENSEMBLES_ONLY } from "./rows.ts";
 import { CLIENT_TLS, missingTrust, QUORUM_TLS } from "./rows.ts";
 import type { ConfigDraft, TlsSettings } from "./rows.ts";
@@ -154,6 +156,11 @@ function configure(
   const inEnsemble = members === undefined || membership?.ensemble !== undefined;
   const quorumAuth = findings.attempt(() => configureSasl(draft, source, flags, inEnsemble, findings));
   check(draft, inEnsemble, report);
+  const serving = membership?.serving;
+  if (wantsTls(draft) || (serving?.tls ?? serving?.clientTls ?? adminOf(draft)?.tls) !== undefined)
+    reportUnmetTlsKeys(written, flags, place, findings);
+  const unwritable = serving?.configDirectory && whyNotRewritable(file!);
+  if (unwritable) findings.add("strict", `${where("reconfigEnabled")}: ${unwritable}`);
   for (const note of membership?.notes ?? []) findings.add("note", note);
   for (const key of written.keys()) {
     const row = findRow(key);

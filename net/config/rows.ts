@@ -62,16 +62,30 @@ export interface QuorumDraft {
   keepAlive: boolean;
 }
 
+/** Each store's name in its keys, as in `ssl.client.keyStore.location`. */
+export const STORE_KEYS = {
+  keyStore: "keyStore",
+  trustStore: "trustStore",
+  clientKeyStore: "client.keyStore",
+  serverTrustStore: "server.trustStore",
+} as const;
+export type Store = keyof typeof STORE_KEYS;
+/** The end of a connection: the server accepts it, and the client dials. A member of an ensemble is both. */
+export type TlsRole = "server" | "client";
+type StoreSettings = { readonly [K in `${Store}${"" | "Password" | "PasswordPath"}`]?: string } & {
+  readonly [K in `${Store}Type`]?: StoreType;
+};
+
+/** The stores that `role` uses. Those for one direction take precedence. */
+export function storesOf(settings: TlsSettings, role: TlsRole): { readonly own: Store; readonly trusted: Store } {
+  return {
+    own: role === "client" && settings.clientKeyStore !== undefined ? "clientKeyStore" : "keyStore",
+    trusted: role === "server" && settings.serverTrustStore !== undefined ? "serverTrustStore" : "trustStore",
+  };
+}
+
 /** `ssl.*` or `ssl.quorum.*`, as written. */
-export interface TlsSettings {
-  readonly keyStore?: string;
-  readonly keyStorePassword?: string;
-  readonly keyStorePasswordPath?: string;
-  readonly keyStoreType?: StoreType;
-  readonly trustStore?: string;
-  readonly trustStorePassword?: string;
-  readonly trustStorePasswordPath?: string;
-  readonly trustStoreType?: StoreType;
+export interface TlsSettings extends StoreSettings {
   /** Without a trust store, trust Node's CA list instead of nothing. */
   readonly trustSystemCAs?: boolean;
   /** Set for the admin port. `clientTls` is `ssl.*`, whose trust store decides which callers get an `x509` id. */
@@ -247,10 +261,11 @@ export const QUORUM_TLS: TlsUse = {
 
 /** The error about `trustStore.location` if nothing is trusted. */
 export function missingTrust(
-  { trustStore, trustSystemCAs }: TlsSettings,
+  settings: TlsSettings,
   { prefix, peers }: TlsUse,
+  role: TlsRole = "server",
 ): string | undefined {
-  if (trustStore !== undefined || trustSystemCAs) return undefined;
+  if (settings[storesOf(settings, role).trusted] !== undefined || settings.trustSystemCAs) return undefined;
   return `is missing, so no certificate of ${peers} is trusted; write e.g. ${prefix}trustStore.location=/etc/zookeeper/ca.pem`;
 }
 
@@ -267,27 +282,22 @@ export function tlsRows(use: TlsUse): KeyRow[] {
       use.settings(draft)[field] = value as Mutable<TlsSettings>[K];
     });
   const secret = text("/etc/zookeeper/pass");
+  const store = (field: Store, example: string, byDefault: string, meaning: string): KeyRow[] => {
+    const key = STORE_KEYS[field];
+    const kind = key.endsWith("keyStore") ? "key store" : "trust store";
+    return [
+      tls(`${key}.location`, field, text(`/etc/zookeeper/${example}`), byDefault, meaning),
+      tls(`${key}.password`, `${field}Password`, text("secret"), "none", `password of the ${kind}`),
+      tls(`${key}.passwordPath`, `${field}PasswordPath`, secret, "none", "file with that password; takes precedence"),
+      tls(`${key}.type`, `${field}Type`, storeType, "detected", "the content decides; BCFKS is not supported"),
+    ];
+  };
+  const dialler = use === QUORUM_TLS ? "when this server dials another" : "of the shell and `status`";
   return [
-    tls("keyStore.location", "keyStore", text("/etc/zookeeper/server.pem"), "required", "key and certificates"),
-    tls("keyStore.password", "keyStorePassword", text("secret"), "none", "password of the key store"),
-    tls("keyStore.passwordPath", "keyStorePasswordPath", secret, "none", "file with that password; takes precedence"),
-    tls("keyStore.type", "keyStoreType", storeType, "detected", "the content decides; BCFKS is not supported"),
-    tls(
-      "trustStore.location",
-      "trustStore",
-      text("/etc/zookeeper/ca.pem"),
-      "none",
-      `certificates trusted for ${use.peers}`,
-    ),
-    tls("trustStore.password", "trustStorePassword", text("secret"), "none", "password of the trust store"),
-    tls(
-      "trustStore.passwordPath",
-      "trustStorePasswordPath",
-      secret,
-      "none",
-      "file with that password; takes precedence",
-    ),
-    tls("trustStore.type", "trustStoreType", storeType, "detected", "the content decides; BCFKS is not supported"),
+    ...store("keyStore", "server.pem", "required", "key and certificates"),
+    ...store("trustStore", "ca.pem", "none", `certificates trusted for ${use.peers}`),
+    ...store("clientKeyStore", "client.pem", "the key store", `key and certificates ${dialler}`),
+    ...store("serverTrustStore", "callers.pem", "the trust store", "certificates trusted for incoming connections"),
     tls(
       "trustSystemCAs",
       "trustSystemCAs",

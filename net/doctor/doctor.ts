@@ -1,5 +1,4 @@
 /** `vivarium doctor`: checks a configuration with its data directory, key stores and ports. Writes nothing. */
-import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
@@ -11,11 +10,13 @@ import type { Finding } from "../config/findings.ts";
 import { readTextFile } from "../config/read-file.ts";
 import type { Environment } from "../config/system-properties.ts";
 import { checkServerId, dataFiles, readServerId } from "../data-directory.ts";
+import { isWritableDirectory } from "../directories.ts";
 import { bindAddress } from "../host/bind-address.ts";
 import type { Listener } from "../host/tcp.ts";
 import { openRootWarning } from "../http/open-root.ts";
 import { describeBindError, listenersOf } from "../server-listeners.ts";
-import { tlsContext } from "../tls/context.ts";
+import { volumeWarnings } from "../volume-size.ts";
+import { checkTls } from "./certificates.ts";
 import { dryRunRecovery } from "./dry-run.ts";
 
 export interface Diagnosis {
@@ -24,7 +25,6 @@ export interface Diagnosis {
   readonly findings: readonly (Finding & { readonly check: string })[];
 }
 
-const EXPIRY_WARNING_MS = 30 * 24 * 3_600_000;
 const PROBE_MS = 2000;
 
 export async function diagnose(file: string, env: Environment): Promise<Diagnosis> {
@@ -57,6 +57,7 @@ function checkData(config: ServeConfig, findings: Findings): void {
     }
   }
   findings.attempt(() => checkServerId(readServerId(config.dataDir), config));
+  for (const warning of volumeWarnings(config)) findings.add("warning", warning);
   if (findings.messages("error").length > 0) return;
   if (dataFiles(snapshots, "snapshot").length > 0 && dataFiles(logs, "log").length === 0) {
     findings.add(
@@ -67,42 +68,6 @@ function checkData(config: ServeConfig, findings: Findings): void {
   const tree = dryRunRecovery(config, findings);
   const openRoot = tree && openRootWarning(config, tree);
   if (openRoot !== undefined) findings.add("warning", openRoot);
-}
-
-function isWritableDirectory(directory: string): boolean {
-  try {
-    fs.accessSync(directory, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK);
-    return fs.statSync(directory).isDirectory();
-  } catch {
-    return false;
-  }
-}
-
-function checkTls({ tls, ensemble, admin, where }: ServeConfig, findings: Findings): void {
-  for (const [prefix, settings] of [
-    ["ssl.", tls],
-    ["ssl.quorum.", ensemble?.tls ?? admin?.tls],
-  ] as const) {
-    if (settings?.keyStore === undefined) continue;
-    if (settings.protocol === "TLSv1.3" && settings.enabledProtocols === undefined) {
-      findings.add("warning", `${where(`${prefix}protocol`)}: allows only TLS 1.3 here; Java also allows 1.2`);
-    }
-    const context = findings.attempt(() => tlsContext(settings, { prefix, where }));
-    if (context === undefined) continue;
-    const { validTo } = new X509Certificate(context.cert as string | Buffer);
-    const left = Date.parse(validTo) - Date.now();
-    const severity = left < 0 ? "strict" : left < EXPIRY_WARNING_MS ? "warning" : "note";
-    findings.add(
-      severity,
-      `${where(`${prefix}keyStore.location`)}: the certificate ${left < 0 ? "expired" : "expires"} on ${validTo}`,
-    );
-  }
-  if (ensemble?.tls !== undefined && ensemble.tls.hostnameVerification !== false) {
-    findings.add(
-      "warning",
-      `${where("sslQuorum")}: certificates must name their hosts; Apache 3.9 skips that check unless fips-mode=false`,
-    );
-  }
 }
 
 async function checkPorts(config: ServeConfig, findings: Findings): Promise<void> {

@@ -5,6 +5,12 @@ import net from "node:net";
 /** Java takes the first IPv4 address. Node would take the resolver's first, which for `localhost` is often `::1`. */
 export async function bindAddress(host: string | undefined, preferIPv6 = false): Promise<string | undefined> {
   if (host === undefined || net.isIP(host) !== 0) return host;
-  const found = await dns.lookup(host, { all: true });
-  return (found.find(({ family }) => family === (preferIPv6 ? 6 : 4)) ?? found[0]!).address;
+  return (await addressesToBind(host, preferIPv6))[0];
+}
+
+/** All addresses of `name`, the one to bind first. */
+export async function addressesToBind(name: string, preferIPv6 = false): Promise<string[]> {
+  const found = await dns.lookup(name, { all: true });
+  const rank = (family: number): number => Number(family !== (preferIPv6 ? 6 : 4));
+  return found.toSorted((a, b) => rank(a.family) - rank(b.family)).map(({ address }) => address);
 }

@@ -124,6 +124,10 @@ export class NetHost {
     if (this.#state === "halted") this.#tcp.stopListening();
   }
 
+  boundTo(listener: Listener): { readonly address: string; readonly port: number } | undefined {
+    return this.#tcp.boundTo(listener);
+  }
+
   /** Closes a listener. Its accepted connections stay open. */
   unlisten(listener: Listener): void {
     this.#tcp.unlisten(listener);

@@ -20,6 +20,8 @@ export interface Listener {
   /** Absent: every interface. */
   readonly host?: string | undefined;
   readonly preferIPv6?: boolean | undefined;
+  /** The address of `host` to bind, if it has just been looked up. */
+  readonly address?: string | undefined;
   /** 0: any free one. */
   readonly tcpPort: number;
   /** Connections that wait to be accepted; -1 is the system's choice. */
@@ -108,7 +110,7 @@ export class Tcp {
 
   /** Resolves with the port it got. Rejects with the system's error, e.g. EADDRINUSE. */
   async listen(listener: Listener): Promise<number> {
-    const host = await bindAddress(listener.host, listener.preferIPv6).catch((error: Error) => {
+    const host = await bindAddress(listener.address ?? listener.host, listener.preferIPv6).catch((error: Error) => {
       if (!this.#bound.has(listener.host)) throw error;
       return this.#bound.get(listener.host);
     });
@@ -125,7 +127,7 @@ export class Tcp {
       if (!this.#accepting || !this.#descriptors.admits(socket, isPeer ? "peer" : "client"))
         return void socket.destroy();
       if (startTls === undefined) return this.#acceptStream(socket, listener.port, undefined);
-      // Node caches an address once it is read, and `remoteAddressOf` needs it after the socket has closed.
+      // Node caches an address once it is read, and a failed handshake needs it after the socket has closed.
       if (socket.remoteAddress === undefined) return void socket.destroy();
       if (!this.handshaking.begin(socket, isPeer)) {
         this.failedHandshakes++;
@@ -179,8 +181,9 @@ export class Tcp {
       link.opened(this.#bareSockets && tls === undefined ? descriptorOf(socket) : undefined);
     };
     if (tls === undefined) return void socket.once("connect", connected);
-    const refused = (error: Error): void => {
-      this.#events.log(isTlsError(error) ? "warn" : "debug", "no TLS connection", { to, error: detailOf(error) });
+    const refused = (error: NodeJS.ErrnoException): void => {
+      const reason = error.code === "INVALID_PURPOSE" ? lacksPurpose("serverAuth") : detailOf(error);
+      this.#events.log(isTlsError(error) ? "warn" : "debug", "no TLS connection", { to, error: reason });
     };
     socket.once("error", refused);
     socket.once("secureConnect", () => {
@@ -243,6 +246,11 @@ export class Tcp {
   unlisten(listener: Listener): void {
     this.#servers.get(listener)?.close();
     this.#servers.delete(listener);
+  }
+
+  /** Undefined unless it listens. */
+  boundTo(listener: Listener): net.AddressInfo | undefined {
+    return (this.#servers.get(listener)?.address() as net.AddressInfo | null) ?? undefined;
   }
 
   isListening(port: Port): boolean {
@@ -308,9 +316,9 @@ export class Tcp {
     const failed = (socket: TLSSocket, error: string, isRefusal: boolean): void => {
       const isServer = isPeerPort({ port });
       if (!isServer) this.failedHandshakes++;
-      // TCP health checks also end here.
-      const level = isRefusal || isServer ? "warn" : "debug";
-      this.#events.log(level, "TLS handshake failed", { port, from: remoteAddressOf(socket), error });
+      // TCP health checks also end here, without having sent a byte.
+      const level = isRefusal || (isServer && rawOf(socket).bytesRead > 0) ? "warn" : "debug";
+      this.#events.log(level, "TLS handshake failed", { port, from: addressOf(rawOf(socket)), error });
       socket.destroy();
     };
     const identified = (socket: TLSSocket, peer: Identified | undefined): void => {
@@ -367,18 +375,21 @@ export function addressOf(socket: Socket | BareSocket): Address | undefined {
   return joinAddress(plain, socket.remotePort ?? 0);
 }
 
-/** Works even after the socket has closed, as it has if Node does not trust the peer's certificate. */
-function remoteAddressOf(socket: TLSSocket): Address | undefined {
-  // The underlying TCP socket. If a later Node has no `_parent`, only open sockets have an address.
-  const { _parent: raw } = socket as unknown as { readonly _parent?: Socket };
-  return addressOf(raw ?? socket);
+/** The TCP socket below. It knows its peer even after the close that follows an untrusted certificate. */
+function rawOf(socket: TLSSocket): Socket {
+  // If a later Node has no `_parent`, only open sockets have an address.
+  return (socket as unknown as { readonly _parent?: Socket })._parent ?? socket;
 }
 
 /** Why the peer's certificate is not trusted, e.g. CERT_HAS_EXPIRED; undefined if it is, or if there is none. */
 function verificationError(socket: TLSSocket): string | undefined {
   // Node's types declare an Error, but it is a string.
   const reason = socket.authorizationError as unknown as string | null | undefined;
-  return reason ?? undefined;
+  return reason === "INVALID_PURPOSE" ? lacksPurpose("clientAuth") : (reason ?? undefined);
+}
+
+function lacksPurpose(purpose: "serverAuth" | "clientAuth"): string {
+  return `INVALID_PURPOSE: the peer's certificate, or an issuer of it, does not allow ${purpose}`;
 }
 
 /** True for certificate and protocol errors, which a retry will not fix. */

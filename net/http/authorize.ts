@@ -127,7 +127,9 @@ function refusal(cause: string): CommandError {
 
 function clientPortIsOpenTo({ instance, request: { socket } }: ServingCall): boolean {
   const { clientPort, clientPortAddress = "::", server } = instance.config;
-  if (clientPort === undefined || server.auth.enforcedSchemes.length > 0) return false;
+  // A reconfiguration may have closed it.
+  const isOpen = clientPort !== undefined && instance.host.portOf("client") !== undefined;
+  if (!isOpen || server.auth.enforcedSchemes.length > 0) return false;
   const remote = addressOf(socket);
   return (
     ["::", "0.0.0.0", socket.localAddress?.replace("::ffff:", "")].includes(clientPortAddress) ||

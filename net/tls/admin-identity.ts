@@ -7,6 +7,7 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { Facts } from "../../core/actor.ts";
 import type { ServeConfig } from "../config/file.ts";
+import { STORE_KEYS, storesOf } from "../config/rows.ts";
 import { child, decode, Tag, tagOf } from "./der.ts";
 import { loadStore } from "./stores.ts";
 import { subjectName } from "./subject-name.ts";
@@ -16,9 +17,11 @@ export function adminSubject(socket: Socket, { admin, where }: ServeConfig, fact
   const chain = socket instanceof TLSSocket && socket.authorized ? peerChain(socket) : [];
   if (chain[0] === undefined) return undefined;
   const subject = subjectName(chain[0].raw);
-  let reason = `${where("ssl.trustStore.location")}: is not set, or does not trust this certificate`;
+  const settings = admin?.tls?.adminPort?.clientTls ?? {};
+  const { trusted } = storesOf(settings, "server");
+  let reason = `${where(`ssl.${STORE_KEYS[trusted]}.location`)}: is not set, or does not trust this certificate`;
   try {
-    const { ca = [] } = loadStore("trustStore", admin?.tls?.adminPort?.clientTls ?? {}, { prefix: "ssl.", where });
+    const { ca = [] } = loadStore(trusted, settings, { prefix: "ssl.", where });
     const anchors = [ca].flat().map((pem) => new X509Certificate(pem));
     if (leadsToAnchor(chain, anchors)) return subject;
   } catch (error) {

@@ -6,10 +6,12 @@ import { constants } from "node:crypto";
 import fs from "node:fs";
 import tls from "node:tls";
 import type { Facts } from "../../core/actor.ts";
-import type { TlsSettings } from "../config/rows.ts";
+import { STORE_KEYS, storesOf } from "../config/rows.ts";
+import type { TlsRole, TlsSettings } from "../config/rows.ts";
 import type { TlsListener } from "../host/tcp.ts";
 import { ExitCode, StartError } from "../start-error.ts";
 import { matchesClient } from "./host-names.ts";
+import { purposeProblem } from "./purpose.ts";
 import { loadStore } from "./stores.ts";
 import type { TlsKeys } from "./stores.ts";
 import { subjectName } from "./subject-name.ts";
@@ -18,6 +20,7 @@ import { subjectName } from "./subject-name.ts";
 export type ContextSource = () => tls.SecureContextOptions;
 
 const HANDSHAKE_MS = 5000;
+const VERSIONS: readonly tls.SecureVersion[] = ["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"];
 
 /** For clients. Throws {@link StartError} when keys or certificates cannot be used. */
 export function tlsListener(
@@ -86,19 +89,31 @@ function createServer(options: tls.TlsOptions): tls.Server {
  * With `settings.reload`, checks the files before each handshake. Unlike a file watcher, this also sees the symlink
  * swap by which Kubernetes updates a secret. Throws {@link StartError} if the first load fails.
  */
-export function contextSource(settings: TlsSettings, keys: TlsKeys, log?: Facts["log"]): ContextSource {
-  const { keyStore, trustStore, keyStorePasswordPath, trustStorePasswordPath, reload = false } = settings;
-  const files = [keyStore, trustStore, keyStorePasswordPath, trustStorePasswordPath].filter(
+export function contextSource(
+  settings: TlsSettings,
+  keys: TlsKeys,
+  log?: Facts["log"],
+  role: TlsRole = "server",
+): ContextSource {
+  const { own, trusted } = storesOf(settings, role);
+  const { [own]: keyStore, [trusted]: trustStore, reload = false } = settings;
+  const files = [keyStore, trustStore, settings[`${own}PasswordPath`], settings[`${trusted}PasswordPath`]].filter(
     (file) => file !== undefined,
   );
+  const load = (): tls.SecureContextOptions => {
+    const fresh = tlsContext(settings, keys, role);
+    const problem = purposeProblem(fresh, settings, keys, role);
+    if (problem !== undefined) log?.("warn", problem);
+    return fresh;
+  };
   let loaded = files.map(fileVersion).join();
-  let context = tlsContext(settings, keys);
+  let context = load();
   return () => {
     const version = reload ? files.map(fileVersion).join() : loaded;
     if (version === loaded) return context;
     loaded = version;
     try {
-      context = tlsContext(settings, keys);
+      context = load();
       log?.("info", "reloaded TLS certificates", { keyStore, trustStore });
     } catch (error) {
       log?.("error", `${(error as Error).message}; the previous certificates stay in use`);
@@ -117,44 +132,54 @@ function fileVersion(file: string): string {
 }
 
 /** Keys, trusted certificates, protocols and ciphers. Throws {@link StartError}. */
-export function tlsContext(settings: TlsSettings, keys: TlsKeys): tls.SecureContextOptions {
+export function tlsContext(settings: TlsSettings, keys: TlsKeys, role: TlsRole = "server"): tls.SecureContextOptions {
+  const { own, trusted } = storesOf(settings, role);
   const context = {
-    ...loadStore("keyStore", settings, keys),
+    ...loadStore(own, settings, keys),
     // Without `ca`, Node trusts its own list.
     ...(settings.trustSystemCAs ? {} : { ca: [] }),
-    ...loadStore("trustStore", settings, keys),
+    ...loadStore(trusted, settings, keys),
     ...protocolOptions(settings, keys),
-    ...cipherOptions(settings, keys),
   };
   try {
     tls.createSecureContext(context);
   } catch (error) {
-    const which = settings.keyStore === undefined ? "trustStore" : "keyStore";
-    throw refused(keys, `${which}.location`, `${settings[which]} cannot be used: ${(error as Error).message}`);
+    const which = settings[own] === undefined ? trusted : own;
+    throw refused(
+      keys,
+      `${STORE_KEYS[which]}.location`,
+      `${settings[which]} cannot be used: ${(error as Error).message}`,
+    );
   }
   return context;
 }
 
+/** Node takes a range of versions, and keeps its own suites for TLS 1.3 if the list has none. Neither may allow more. */
 function protocolOptions(settings: TlsSettings, keys: TlsKeys): tls.SecureContextOptions {
-  const wanted = settings.enabledProtocols ?? (settings.protocol?.startsWith("TLSv") ? [settings.protocol] : []);
-  const versions: readonly tls.SecureVersion[] = ["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"];
-  const chosen = versions.filter((version) => wanted.includes(version));
-  const unsupported = wanted.find((name) => !versions.some((version) => version === name));
+  const named = settings.enabledProtocols ?? (settings.protocol?.startsWith("TLSv") ? [settings.protocol] : []);
+  const unsupported = named.find((name) => !VERSIONS.some((version) => version === name));
   if (unsupported !== undefined) {
     throw refused(keys, "enabledProtocols", `"${unsupported}" is not a supported protocol; use TLSv1.2 or TLSv1.3`);
   }
-  if (chosen.length === 0) return { minVersion: "TLSv1.2" };
-  return { minVersion: chosen[0]!, maxVersion: chosen.at(-1)! };
+  const suites = suitesOf(settings, keys);
+  const hasSuite = (version: string): boolean =>
+    version !== "TLSv1.3" || (suites?.some((name) => name.startsWith("TLS_")) ?? true);
+  const wanted = (named.length > 0 ? named : ["TLSv1.2", "TLSv1.3"]).filter(hasSuite);
+  const newest = VERSIONS.findLastIndex((version) => wanted.includes(version));
+  if (newest < 0) throw refused(keys, "ciphersuites", "names no suite of TLS 1.3, which is the only protocol allowed");
+  let oldest = newest;
+  while (oldest > 0 && wanted.includes(VERSIONS[oldest - 1]!)) oldest--;
+  return { minVersion: VERSIONS[oldest]!, maxVersion: VERSIONS[newest]!, ...(suites && { ciphers: suites.join(":") }) };
 }
 
-function cipherOptions(settings: TlsSettings, keys: TlsKeys): tls.SecureContextOptions {
-  if (!settings.cipherSuites?.length) return {};
+function suitesOf({ cipherSuites }: TlsSettings, keys: TlsKeys): string[] | undefined {
+  if (!cipherSuites?.length) return undefined;
   const known = new Set(tls.getCiphers());
   // Java offers some suites that OpenSSL has dropped. Leaving them out only narrows the list.
-  const names = settings.cipherSuites.map(openSslName).filter((name) => known.has(name.toLowerCase()));
+  const names = cipherSuites.map(openSslName).filter((name) => known.has(name.toLowerCase()));
   if (names.length === 0)
-    throw refused(keys, "ciphersuites", `"${settings.cipherSuites.join()}" names no suite that Node supports`);
-  return { ciphers: names.join(":") };
+    throw refused(keys, "ciphersuites", `"${cipherSuites.join()}" names no suite that Node supports`);
+  return names;
 }
 
 /**

@@ -9,7 +9,13 @@ const asn1 = asn1Module as Omit<typeof Forge.asn1, "fromDer"> & {
   fromDer(bytes: string, options: { parseAllBytes: boolean; decodeBitStrings: boolean }): Element;
 };
 
-export const Tag = { objectIdentifier: 0x06, sequence: 0x10, bmpString: 0x1e, explicit0: 0x80 } as const;
+export const Tag = {
+  objectIdentifier: 0x06,
+  sequence: 0x10,
+  bmpString: 0x1e,
+  explicit0: 0x80,
+  explicit3: 0x83,
+} as const;
 
 /** The first element in `bytes`, DER or BER. Some tools leave padding after it. */
 export function decode(bytes: Buffer): Element {

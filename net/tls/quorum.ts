@@ -8,6 +8,7 @@ import type { TlsSettings } from "../config/rows.ts";
 import type { TlsDialler, TlsListener } from "../host/tcp.ts";
 import { contextSource, listening } from "./context.ts";
 import { checkServer, matchesClient } from "./host-names.ts";
+import { serverName } from "./server-name.ts";
 import type { TlsKeys } from "./stores.ts";
 
 export interface QuorumTls {
@@ -23,12 +24,14 @@ export function quorumTls(
   where: TlsKeys["where"],
   log?: Facts["log"],
 ): QuorumTls {
-  const context = contextSource(settings, { prefix: "ssl.quorum.", where }, log);
+  const keys: TlsKeys = { prefix: "ssl.quorum.", where };
+  const accepting = contextSource(settings, keys, log);
+  const dialling = contextSource(settings, keys, log, "client");
   const checkServers = settings.hostnameVerification ?? true;
   const checkClients = checkServers && (settings.clientHostnameVerification ?? true);
   return {
     listener: {
-      ...listening(settings, plainToo, context),
+      ...listening(settings, plainToo, accepting),
       async identify(socket) {
         const certificate = socket.getPeerCertificate();
         if (certificate?.raw === undefined) return { subject: undefined };
@@ -43,10 +46,11 @@ export function quorumTls(
       connect(host, port, lookup) {
         // The types do not know allowHalfOpen, which Node takes.
         const options: tls.ConnectionOptions & { readonly allowHalfOpen: boolean } = {
-          ...context(),
+          ...dialling(),
           host,
           port,
           lookup,
+          servername: serverName(host),
           allowHalfOpen: true,
           checkServerIdentity: (_name, certificate) =>
             checkServers ? checkServer(certificate, host, socket.remoteAddress) : undefined,

@@ -6,7 +6,8 @@ import { X509Certificate } from "node:crypto";
 import type { KeyObject } from "node:crypto";
 import type { SecureContextOptions } from "node:tls";
 import { readSmallFile } from "../config/read-file.ts";
-import type { TlsSettings } from "../config/rows.ts";
+import { STORE_KEYS } from "../config/rows.ts";
+import type { Store, TlsSettings } from "../config/rows.ts";
 import { ExitCode, StartError } from "../start-error.ts";
 import { decryptJksKey, isJks, readJks } from "./jks.ts";
 import { readPkcs12Certificates, readPkcs12Identity } from "./pkcs12.ts";
@@ -17,7 +18,6 @@ export interface TlsKeys {
   readonly prefix: "ssl." | "ssl.quorum.";
   readonly where: (key: string) => string;
 }
-type Store = "keyStore" | "trustStore";
 /** A string says what the store lacks. */
 type Loaded = SecureContextOptions | Pkcs12Refusal | string;
 
@@ -29,18 +29,18 @@ const NO_TRUSTED_ENTRY =
 export function loadStore(store: Store, settings: TlsSettings, { prefix, where }: TlsKeys): SecureContextOptions {
   const file = settings[store];
   if (file === undefined) return {};
-  const place = where(`${prefix}${store}.location`);
+  const key = `${prefix}${STORE_KEYS[store]}`;
+  const isKeyStore = key.endsWith("keyStore");
+  const place = where(`${key}.location`);
   const refuse = (problem: string): never => {
     throw new StartError(`${place}: ${file}: ${problem}`, ExitCode.invocation);
   };
   const bytes = readSmallFile(file, place);
   const passwordFile = settings[`${store}PasswordPath`];
-  const passwordKey = `${prefix}${store}.${passwordFile === undefined ? "password" : "passwordPath"}`;
+  const passwordKey = `${key}.${passwordFile === undefined ? "password" : "passwordPath"}`;
   const load = (password: string | undefined): Loaded => {
     try {
-      return store === "keyStore"
-        ? loadIdentity(bytes, password)
-        : loadTrust(bytes, password, settings.adminPort !== undefined);
+      return isKeyStore ? loadIdentity(bytes, password) : loadTrust(bytes, password, settings.adminPort !== undefined);
     } catch (error) {
       return `cannot be decoded: ${(error as Error).message}`;
     }
@@ -53,7 +53,7 @@ export function loadStore(store: Store, settings: TlsSettings, { prefix, where }
   if (!("kind" in loaded)) return loaded;
   if (loaded.kind === "unsupported") return refuse(`is encrypted with an unsupported algorithm (${loaded.algorithm})`);
   if (loaded.kind === "password") return refuse(`cannot be decrypted; correct ${passwordKey}`);
-  return refuse(`is not a PEM, PKCS12 or JKS file${store === "keyStore" ? " with a private key" : ""}`);
+  return refuse(`is not a PEM, PKCS12 or JKS file${isKeyStore ? " with a private key" : ""}`);
 }
 
 function loadIdentity(bytes: Buffer, password = ""): Loaded {
@@ -105,6 +105,11 @@ function loadTrust(bytes: Buffer, password: string | undefined, withKeyEntries: 
 /** As in Java, each is a trust anchor: a root, an intermediate CA or a pinned leaf. */
 function trust(ca: string[], ifEmpty: string): Loaded {
   return ca.length === 0 ? ifEmpty : { ca, allowPartialTrustChain: true };
+}
+
+/** The certificates of a loaded key store, its own first. */
+export function chainOf({ cert }: SecureContextOptions): X509Certificate[] {
+  return (String(cert ?? "").match(PEM_CERTIFICATE) ?? []).map((pem) => new X509Certificate(pem));
 }
 
 function isPem(bytes: Buffer): boolean {

@@ -1,6 +1,7 @@
 import { lookupService } from "node:dns/promises";
 import fs from "node:fs";
 import net from "node:net";
+import os from "node:os";
 import path from "node:path";
 import { afterEach, expect, test } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
@@ -229,4 +230,55 @@ test("errors about quorum TLS name the ssl.quorum keys", () => {
   expect(() => between({ ...SERVER, trustStorePassword: "wrong" })).toThrow(
     /correct ssl\.quorum\.trustStore\.password$/,
   );
+});
+
+test("a member dials with its client key store, and checks callers against its server trust store", async () => {
+  const [serverOnly, clientOnly] = [file("server-only.pem"), file("client-only.pem")];
+  const both = {
+    keyStore: serverOnly,
+    trustStore: serverOnly,
+    clientKeyStore: clientOnly,
+    serverTrustStore: clientOnly,
+  };
+  const port = await accepting(between(both));
+  expect(await dial(between(both), `localhost:${port}`)).toBe("echo");
+  // Neither trust store counts for the other direction.
+  const general = await accepting(between({ ...SERVER, serverTrustStore: clientOnly }));
+  expect(await dial(between(SERVER), `localhost:${general}`)).toMatch(/^(peer|reset)$/);
+  const callersOnly = between({ ...both, trustStore: serverOnly, serverTrustStore: file("ca.pem") });
+  expect(await dial(callersOnly, `localhost:${general}`)).toBe("unreachable");
+});
+
+test("a changed client key store is used for the next connection", async () => {
+  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-reload-"));
+  cleanups.push(() => fs.rmSync(directory, { recursive: true }));
+  const clientKeyStore = path.join(directory, "client.pem");
+  fs.copyFileSync(file("stranger.pem"), clientKeyStore);
+  const [port, dialler] = [await accepting(between(SERVER)), between({ ...SERVER, clientKeyStore, reload: true })];
+  expect(await dial(dialler, `localhost:${port}`)).toMatch(/^(peer|reset)$/);
+  fs.copyFileSync(file("server.pem"), clientKeyStore);
+  expect(await dial(dialler, `localhost:${port}`)).toBe("echo");
+});
+
+test.each([
+  ["server-only.pem", "CN=server-only", "extended key usage clientAuth"],
+  ["client-only.pem", "CN=client-only", "extended key usage serverAuth"],
+  ["no-signature.pem", "CN=no-signature", "key usage digitalSignature, which clientAuth needs"],
+  ["below-server-issuer.pem", "CN=server-issuer", "extended key usage clientAuth"],
+])("%s is named at the start, and the peer that refuses it names the purpose", async (name, subject, lacks) => {
+  const lines: string[] = [];
+  const refused = new Promise<void>((resolve) => {
+    const log: Facts["log"] = (level, message, fields) => {
+      if (level === "warn") lines.push(String(fields?.["error"] ?? message));
+      if (lines.length === 2) resolve();
+    };
+    const tls = quorumTls({ keyStore: file(name), trustStore: file(name) }, false, [], where, log);
+    const facts = { ...NO_FACTS, log };
+    void accepting(tls, facts).then((port) => dial(tls, `localhost:${port}`, "x", facts));
+  });
+  await refused;
+  expect(lines[0]).toContain(
+    `ssl.quorum.keyStore.location: ${file(name)}: the certificate "${subject}" lacks the ${lacks}`,
+  );
+  expect(lines[1]).toMatch(new RegExp(`^INVALID_PURPOSE: .* does not allow ${/\w+Auth/.exec(lacks)![0]}$`));
 });

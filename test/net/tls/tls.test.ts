@@ -218,3 +218,17 @@ test("a certificate's subject is formatted as in Java", () => {
   );
   expect(subjectName(Buffer.from([0x30, 0x80]))).toBeUndefined();
 });
+
+test("a list of cipher suites or of protocols admits nothing that it leaves out", async () => {
+  const open = { ...SERVER, clientAuth: "none" } as const;
+  const cipherSuites = ["TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"];
+  const oldSuites = await start({ ...open, cipherSuites });
+  expect(await talk(oldSuites, {}, "x")).toBe("secureClient nobody\nx");
+  expect(await talk(oldSuites, { minVersion: "TLSv1.3" }, "x")).toMatch(/^error/);
+  const gap = await start({ ...open, enabledProtocols: ["TLSv1.1", "TLSv1.3"] });
+  expect(await talk(gap, {}, "x")).toBe("secureClient nobody\nx");
+  expect(await talk(gap, { maxVersion: "TLSv1.2" }, "x")).toMatch(/^error/);
+  await expect(start({ ...open, cipherSuites, protocol: "TLSv1.3" })).rejects.toThrow(
+    /ciphersuites: names no suite of TLS 1.3/,
+  );
+});

@@ -1,0 +1,145 @@
+/** A member's listeners follow its own name, and the client addresses in its member line. */
+import dns from "node:dns/promises";
+import { once } from "node:events";
+import fs from "node:fs";
+import net from "node:net";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { NO_FACTS } from "../../core/actor.ts";
+import type { Actor, Facts } from "../../core/actor.ts";
+import { readConfigFile } from "../../net/config/file.ts";
+import { startNetHost } from "../../net/host/host.ts";
+import { MovingPorts } from "../../net/moving-ports.ts";
+import { freePort } from "../../real/servers/free-port.ts";
+import { fullTest } from "../support/size.ts";
+import { certificate, eventually, leaderFirst, Site } from "./site.ts";
+
+const hasLoopbackRange = process.platform === "linux";
+const STORES = ["ssl.keyStore.location=", "ssl.trustStore.location="].map(
+  (key, i) => key + certificate(i === 0 ? "server.pem" : "ca.pem").replaceAll("\\", "/"),
+);
+const pem = fs.readFileSync(certificate("client.pem"));
+const tls = { ca: fs.readFileSync(certificate("ca.pem")), cert: pem, key: pem };
+
+/** Names resolve by the returned map alone. */
+function zone(names: Record<string, string[]>): Map<string, string[]> {
+  const map = new Map(Object.entries(names));
+  const lookup = async (name: string) => {
+    if (!map.has(name)) throw Object.assign(new Error("ENOTFOUND"), { code: "ENOTFOUND" });
+    return map.get(name)!.map((address) => ({ address, family: 4 }));
+  };
+  const spy = vi.spyOn(dns, "lookup").mockImplementation(lookup as never);
+  onTestFinished(() => spy.mockRestore());
+  return map;
+}
+
+async function isOpen(port: number, host = "127.0.0.1"): Promise<boolean> {
+  const socket = net.connect(port, host);
+  const connected = await once(socket, "connect").then(Boolean, () => false);
+  socket.destroy();
+  return connected;
+}
+
+/** Without a client port of its own in zoo.cfg. */
+function member(id: number, ...lines: string[]): Site {
+  const site = new Site("standaloneEnabled=false", "reconfigEnabled=true", "skipACL=yes", ...lines);
+  fs.writeFileSync(site.file, fs.readFileSync(site.file, "utf8").replaceAll(/^clientPort.*\n/gm, ""));
+  site.write("data/myid", String(id));
+  return site;
+}
+
+test.runIf(hasLoopbackRange)(
+  "a listener moves with its name, and stays while the name has no usable address",
+  async () => {
+    const names = zone({ own: ["127.0.0.1"] });
+    const lines: unknown[] = [];
+    const facts: Facts = { ...NO_FACTS, log: (level, _message, fields) => void lines.push({ level, ...fields }) };
+    const listeners = [{ port: "election", host: "own", tcpPort: await freePort() } as const];
+    const actor = { onStarted() {}, onAccepted() {}, onClosed() {}, deadline: () => Infinity } as unknown as Actor;
+    const host = await startNetHost(actor, { listeners });
+    onTestFinished(async () => void (await host.kill()));
+    const following = new MovingPorts(host, readConfigFile(new Site().file), listeners, facts).followNames(1);
+    const { tcpPort } = listeners[0]!;
+    const openAfter = async (addresses: string[] | undefined): Promise<boolean[]> => {
+      if (addresses === undefined) names.delete("own");
+      else names.set("own", addresses);
+      const { calls } = vi.mocked(dns.lookup).mock;
+      const asked = calls.length;
+      await eventually(() => expect(calls.length).toBeGreaterThan(asked + 2));
+      return [await isOpen(tcpPort), await isOpen(tcpPort, "127.0.0.2")];
+    };
+    expect(await openAfter(undefined)).toEqual([true, false]);
+    expect(await openAfter(["127.0.0.2", "127.0.0.1"])).toEqual([true, false]);
+    expect(lines).toEqual([]);
+    const busy = net.createServer().listen(tcpPort, "127.0.0.3");
+    onTestFinished(() => void busy.close());
+    await once(busy, "listening");
+    expect(await openAfter(["127.0.0.3"])).toEqual([true, false]);
+    expect(await openAfter(["127.0.0.2"])).toEqual([false, true]);
+    expect(await openAfter(["127.0.0.1"])).toEqual([true, false]);
+    expect(lines).toMatchObject([
+      { level: "warn", host: "own", from: "127.0.0.1", to: "127.0.0.3" },
+      { level: "info", to: "127.0.0.2" },
+      { level: "info", to: "127.0.0.1" },
+    ]);
+    await host.kill();
+    await following;
+  },
+);
+
+fullTest.runIf(hasLoopbackRange)("two members that were bound to outdated addresses form a quorum", async () => {
+  const names = zone({ zk1: ["127.0.0.1"], zk2: ["127.0.0.1"] });
+  const lines: string[] = [];
+  for (const id of [1, 2]) lines.push(`server.${id}=zk${id}:${await freePort()}:${await freePort()}`);
+  const sites = [1, 2].map((id) => new Site(...lines));
+  for (const [i, site] of sites.entries()) {
+    site.write("data/myid", String(i + 1));
+    await site.start();
+    names.set(`zk${i + 1}`, [`127.0.0.1${i + 1}`]);
+  }
+  expect(await leaderFirst(sites)).toHaveLength(2);
+});
+
+test("a reconfig adds, swaps and removes the client ports of a member line, and a restart keeps them", async () => {
+  const own = `server.1=127.0.0.1:${await freePort()}:${await freePort()}:participant`;
+  const [a, b] = [await freePort(), await freePort()];
+  const site = await member(1, `${own};127.0.0.1:${a}`, ...STORES).start();
+  const zk = await site.connect();
+  const change = async (plain: number | undefined, secure: number | undefined): Promise<void> => {
+    const line = `${own};${[plain, secure].map((port) => (port ? `127.0.0.1:${port}` : "")).join(";")}`;
+    await zk.reconfig({ joining: [line] });
+    await eventually(() => expect(site.server).toMatchObject({ clientPort: plain, secureClientPort: secure }));
+    expect((await zk.getConfig({ encoding: "utf8" })).data).toContain(`${line.replace(/;$/, "")}\n`);
+  };
+  await change(a, b);
+  expect(await (await site.connect({ tls })).whoAmI()).toContainEqual(expect.objectContaining({ scheme: "x509" }));
+  await change(b, a);
+  await change(b, undefined);
+  expect(await isOpen(a)).toBe(false);
+  await change(undefined, b);
+  await eventually(() => expect(readConfigFile(site.file).clientPort).toBeUndefined());
+  await zk.close();
+  await site.server.stop();
+  await site.start();
+  expect(site.server).toMatchObject({ clientPort: undefined, secureClientPort: b });
+  expect(await (await site.connect({ tls })).exists("/")).toBeTruthy();
+});
+
+test("secureClientPort may repeat the member line, and leaves zoo.cfg when a reconfig moves the port", async () => {
+  const own = `server.1=127.0.0.1:${await freePort()}:${await freePort()};;127.0.0.1:`;
+  const [a, b] = [await freePort(), await freePort()];
+  expect(() => readConfigFile(member(1, own + a, `secureClientPort=${b}`, ...STORES).file)).toThrow(
+    /secureClientPort: .* differs from server\.1/,
+  );
+  const site = await member(1, own + a, `secureClientPort=${a}`, ...STORES).start();
+  const zk = await site.connect({ tls });
+  await zk.reconfig({ joining: [own + b] });
+  await eventually(() => expect(readConfigFile(site.file).secureClientPort).toBe(b));
+});
+
+test("a member without a key store says why it cannot open the TLS port that a reconfig gives it", async () => {
+  const own = `server.1=127.0.0.1:${await freePort()}:${await freePort()};127.0.0.1:${await freePort()}`;
+  const site = await member(1, own).start();
+  await (await site.connect()).reconfig({ joining: [`${own};127.0.0.1:${await freePort()}`] });
+  await eventually(() => expect(site.log).toMatch(/^error a TLS port needs ssl\.keyStore\.location/m));
+  expect(await site.word("ruok")).toBe("imok");
+});
