@@ -19,8 +19,6 @@ const EVERYWHERE = "0.0.0.0";
 const OWN_NAME_INTERVAL: Millis = 5000;
 const CLIENT_PORT_CLOSED =
   "the client port is closed: reconfigure this server to a free address, or free this one and restart the server";
-const CLIENT_ADDRESSES_LOST =
-  "this server's member line has lost its client addresses; after a restart it has only the client ports in its zoo.cfg";
 const OLD_ADDRESS = "listening at an address that this server's name no longer has; the new one cannot be bound";
 
 export class MovingPorts {
@@ -102,14 +100,10 @@ export class MovingPorts {
     for (const [port, addresses] of moves) await this.#open(port, addresses);
   }
 
-  /** A client port that the line no longer has is closed, unless the line has none: Apache 3.9 drops them beside a TLS port. */
+  /** A client port that the line no longer has is closed, unless that would leave the line without any. */
   #clientMoves(own: Member): [Port, Address[]][] {
     const before = this.#listed;
-    if (clientAddressesOf(own).length === 0) {
-      if (before !== undefined && clientAddressesOf(before).length > 0)
-        this.#facts.log("warn", CLIENT_ADDRESSES_LOST, { addresses: clientAddressesOf(before).join(" ") });
-      return [];
-    }
+    if (clientAddressesOf(own).length === 0) return [];
     this.#listed = own;
     return (["client", "secureClient"] as const).flatMap((port): [Port, Address[]][] => {
       const address = own[`${port}Address`];
