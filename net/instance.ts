@@ -139,7 +139,7 @@ function withHooks(facts: Facts, recovered: () => void, activated: () => void): 
   const watched = Object.fromEntries(names.map((name) => [name, facts[name].bind(facts)])) as unknown as Facts;
   return {
     ...watched,
-    log: limitingRefusals(watched.log),
+    log: limitingRefusals(facts.log.bind(facts)),
     recovered(zxid, digest) {
       facts.recovered(zxid, digest);
       recovered();

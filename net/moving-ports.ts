@@ -142,9 +142,10 @@ export class MovingPorts {
     const log = this.#facts.log.bind(this.#facts);
     const settings =
       this.#initial.find((listener) => listener.port === port) ??
-      (await addedListener(this.#config, port, log).catch(({ message }: Error) => void log("error", message)));
-    const listener = settings && { ...settings, ...target };
-    return listener && (await this.#listen(listener)) ? listener : undefined;
+      (await addedListener(this.#config, port, log).catch(({ message }: Error) => log("error", message)));
+    if (settings === undefined) return undefined;
+    const listener = { ...settings, ...target };
+    return (await this.#listen(listener)) ? listener : undefined;
   }
 
   async #listen(listener: Listener): Promise<boolean> {

@@ -13,7 +13,6 @@ import { freePort } from "../../real/servers/free-port.ts";
 import { fullTest } from "../support/size.ts";
 import { certificate, eventually, leaderFirst, Site } from "./site.ts";
 
-const hasLoopbackRange = process.platform === "linux";
 const STORES = ["ssl.keyStore.location=", "ssl.trustStore.location="].map(
   (key, i) => key + certificate(i === 0 ? "server.pem" : "ca.pem").replaceAll("\\", "/"),
 );
@@ -47,50 +46,47 @@ function member(id: number, ...lines: string[]): Site {
   return site;
 }
 
-test.runIf(hasLoopbackRange)(
-  "a listener moves with its name, and stays while the name has no usable address",
-  async () => {
-    const names = zone({ own: ["127.0.0.1"] });
-    const lines: unknown[] = [];
-    const facts: Facts = { ...NO_FACTS, log: (level, _message, fields) => void lines.push({ level, ...fields }) };
-    const listeners = [{ port: "election", host: "own", tcpPort: await freePort() } as const];
-    const actor = { onStarted() {}, onAccepted() {}, onClosed() {}, deadline: () => Infinity } as unknown as Actor;
-    const host = await startNetHost(actor, { listeners });
-    onTestFinished(async () => void (await host.kill()));
-    const following = new MovingPorts(host, readConfigFile(new Site().file), listeners, facts).followNames(1);
-    const { tcpPort } = listeners[0]!;
-    const openAfter = async (addresses: string[] | undefined): Promise<boolean[]> => {
-      if (addresses === undefined) names.delete("own");
-      else names.set("own", addresses);
-      const { calls } = vi.mocked(dns.lookup).mock;
-      const asked = calls.length;
-      await eventually(() => expect(calls.length).toBeGreaterThan(asked + 2));
-      return [await isOpen(tcpPort), await isOpen(tcpPort, "127.0.0.2")];
-    };
-    expect(await openAfter(undefined)).toEqual([true, false]);
-    expect(await openAfter(["127.0.0.2", "127.0.0.1"])).toEqual([true, false]);
-    expect(lines).toEqual([]);
-    const busy = net.createServer().listen(tcpPort, "127.0.0.3");
-    onTestFinished(() => void busy.close());
-    await once(busy, "listening");
-    expect(await openAfter(["127.0.0.3"])).toEqual([true, false]);
-    expect(await openAfter(["127.0.0.2"])).toEqual([false, true]);
-    expect(await openAfter(["127.0.0.1"])).toEqual([true, false]);
-    expect(lines).toMatchObject([
-      { level: "warn", host: "own", from: "127.0.0.1", to: "127.0.0.3" },
-      { level: "info", to: "127.0.0.2" },
-      { level: "info", to: "127.0.0.1" },
-    ]);
-    await host.kill();
-    await following;
-  },
-);
+test("a listener moves with its name, and stays while the name has no usable address", async () => {
+  const names = zone({ own: ["127.0.0.1"] });
+  const lines: unknown[] = [];
+  const facts: Facts = { ...NO_FACTS, log: (level, _message, fields) => void lines.push({ level, ...fields }) };
+  const listeners = [{ port: "election", host: "own", tcpPort: await freePort() } as const];
+  const actor = { onStarted() {}, onAccepted() {}, onClosed() {}, deadline: () => Infinity } as unknown as Actor;
+  const host = await startNetHost(actor, { listeners });
+  onTestFinished(async () => void (await host.kill()));
+  const following = new MovingPorts(host, readConfigFile(new Site().file), listeners, facts).followNames(1);
+  const { tcpPort } = listeners[0]!;
+  const openAfter = async (addresses: string[] | undefined): Promise<boolean[]> => {
+    if (addresses === undefined) names.delete("own");
+    else names.set("own", addresses);
+    const { calls } = vi.mocked(dns.lookup).mock;
+    const asked = calls.length;
+    await eventually(() => expect(calls.length).toBeGreaterThan(asked + 2));
+    return [await isOpen(tcpPort), await isOpen(tcpPort, "127.0.0.2")];
+  };
+  expect(await openAfter(undefined)).toEqual([true, false]);
+  expect(await openAfter(["127.0.0.2", "127.0.0.1"])).toEqual([true, false]);
+  expect(lines).toEqual([]);
+  const busy = net.createServer().listen(tcpPort, "127.0.0.3");
+  onTestFinished(() => void busy.close());
+  await once(busy, "listening");
+  expect(await openAfter(["127.0.0.3"])).toEqual([true, false]);
+  expect(await openAfter(["127.0.0.2"])).toEqual([false, true]);
+  expect(await openAfter(["127.0.0.1"])).toEqual([true, false]);
+  expect(lines).toMatchObject([
+    { level: "warn", host: "own", from: "127.0.0.1", to: "127.0.0.3" },
+    { level: "info", to: "127.0.0.2" },
+    { level: "info", to: "127.0.0.1" },
+  ]);
+  await host.kill();
+  await following;
+});
 
-fullTest.runIf(hasLoopbackRange)("two members that were bound to outdated addresses form a quorum", async () => {
+fullTest("two members that were bound to outdated addresses form a quorum", async () => {
   const names = zone({ zk1: ["127.0.0.1"], zk2: ["127.0.0.1"] });
   const lines: string[] = [];
   for (const id of [1, 2]) lines.push(`server.${id}=zk${id}:${await freePort()}:${await freePort()}`);
-  const sites = [1, 2].map((id) => new Site(...lines));
+  const sites = [1, 2].map(() => new Site(...lines));
   for (const [i, site] of sites.entries()) {
     site.write("data/myid", String(i + 1));
     await site.start();

@@ -14,23 +14,20 @@ const { findings } = await diagnose(process.argv[2], {});
 const strict = findings.filter(({ severity }) => severity === "strict").map(({ message }) => message);
 console.log(JSON.stringify([strict, readConfigFile(process.argv[2]).warnings]));`;
 
-test.runIf(process.platform !== "win32")(
-  "doctor and the start name a directory that reconfig cannot write",
-  async () => {
-    const site = (await threeSites())[0]!;
-    const built = new URL("../../../dist/net/", import.meta.url).href;
-    const check = (): unknown =>
-      JSON.parse(
-        execFileSync(process.execPath, ["--input-type=module", "-e", SCRIPT, built, site.file], { encoding: "utf8" }),
-      );
-    fs.chmodSync(site.root, 0o555);
-    onTestFinished(() => fs.chmodSync(site.root, 0o755));
-    expect(check()).toEqual([[], []]);
-    site.add("reconfigEnabled=true");
-    const named = [expect.stringContaining(`reconfigEnabled: this user cannot write to ${site.root},`)];
-    expect(check()).toEqual([named, named]);
-  },
-);
+test("doctor and the start name a directory that reconfig cannot write", async () => {
+  const site = (await threeSites())[0]!;
+  const built = new URL("../../../dist/net/", import.meta.url).href;
+  const check = (): unknown =>
+    JSON.parse(
+      execFileSync(process.execPath, ["--input-type=module", "-e", SCRIPT, built, site.file], { encoding: "utf8" }),
+    );
+  fs.chmodSync(site.root, 0o555);
+  onTestFinished(() => fs.chmodSync(site.root, 0o755));
+  expect(check()).toEqual([[], []]);
+  site.add("reconfigEnabled=true");
+  const named = [expect.stringContaining(`reconfigEnabled: this user cannot write to ${site.root},`)];
+  expect(check()).toEqual([named, named]);
+});
 
 test("a zoo.cfg that is a mount point cannot be replaced, and one in a mounted directory can", () => {
   const { file, root } = new Site();

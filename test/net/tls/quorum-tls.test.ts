@@ -269,7 +269,7 @@ test.each([
   const lines: string[] = [];
   const refused = new Promise<void>((resolve) => {
     const log: Facts["log"] = (level, message, fields) => {
-      if (level === "warn") lines.push(String(fields?.["error"] ?? message));
+      if (level === "warn") lines.push((fields?.["error"] as string | undefined) ?? message);
       if (lines.length === 2) resolve();
     };
     const tls = quorumTls({ keyStore: file(name), trustStore: file(name) }, false, [], where, log);
