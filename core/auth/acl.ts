@@ -25,7 +25,15 @@ export function checkAcl(
 ): boolean {
   if (skipAcl || acl.length === 0) return true;
   if (acl.length * (ids.length + 1) <= COMPARISONS_FEW) return allows(providers, acl, perm, ids);
-  return providers.verdicts.of(ids, acl, perm, () => allows(providers, acl, perm, ids));
+  return providers.verdicts.of(ids, acl, perm, () => allowsOfMany(providers, acl, perm, ids));
+}
+
+/** {@link allows} without comparing every entry with every id. */
+function allowsOfMany(providers: AuthProviders, acl: readonly Acl[], perm: number, ids: readonly Id[]): boolean {
+  const { digests, others } = providers.verdicts.indexOf(ids);
+  const isMine = ({ perms, scheme, id }: Acl): boolean =>
+    (perms & perm) !== 0 && scheme === "digest" && digests.has(id);
+  return allows(providers, acl, perm, others) || (providers.has("digest") && acl.some(isMine));
 }
 
 function allows(providers: AuthProviders, acl: readonly Acl[], perm: number, ids: readonly Id[]): boolean {
@@ -64,12 +72,13 @@ export function fixupAcl(
   if (acl === null || acl.length === 0) return Code.INVALIDACL;
   // Nearly every create has this ACL. One shared array is also the fastest to intern.
   if (acl.length === 1 && isOpen(acl[0]!)) return OPEN_ACL_UNSAFE;
-  const own = ids.filter((id) => providers.authenticates(id.scheme));
+  let own: readonly Id[] | undefined;
   const fixed: Acl[] = [];
   for (const entry of withoutDuplicates(acl)) {
     const { perms, scheme, id } = entry;
     if (scheme === null) return Code.INVALIDACL;
     if (scheme === "auth") {
+      own ??= ids.filter((mine) => providers.authenticates(mine.scheme));
       if (own.length === 0 || fixed.length + own.length > ENTRIES_MAX) return Code.INVALIDACL;
       for (const mine of own) fixed.push({ perms, scheme: mine.scheme, id: mine.id });
       continue;

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { checkAcl, fixupAcl, maskDigestIds, NO_IDS } from "../../../core/auth/acl.ts";
 import { AuthProviders } from "../../../core/auth/providers.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
@@ -143,4 +143,15 @@ test("ACL: digest ids are masked from the first colon on, and ids of other schem
   const acl = [entry(31, "digest", "bob:hash:more"), entry(1, "x509", "a:b"), entry(2, "digest", "bare")];
   expect(maskDigestIds(acl).map(({ id }) => id)).toEqual(["bob:x", "a:b", "bare"]);
   expect(maskDigestIds(OPEN_ACL_UNSAFE)).toBe(OPEN_ACL_UNSAFE);
+});
+
+test("ACL: a long list is not compared with each of a connection's many digest ids", () => {
+  const ids = [IP, ...Array.from({ length: 100 }, (_, i) => ({ scheme: "digest", id: `mine${i}:hash` }))];
+  const acl = Array.from({ length: 100 }, (_, i) => entry(Perms.ALL, "digest", `other${i}:hash`));
+  acl.push(entry(Perms.READ, "digest", "mine99:hash"), entry(Perms.WRITE, "ip", IP.id));
+  acl.push(entry(Perms.ADMIN, "x509", "mine0:hash"));
+  const providers = new AuthProviders(DEFAULT_SERVER_CONFIG.auth);
+  const matches = vi.spyOn(providers, "matches");
+  const allowed = [Perms.READ, Perms.WRITE, Perms.ADMIN].map((perm) => checkAcl(providers, acl, perm, ids, false));
+  expect([allowed, matches.mock.calls.length]).toEqual([[true, true, false], 1]);
 });
