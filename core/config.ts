@@ -29,6 +29,8 @@ export interface ServerConfig {
   readonly maxCnxns: number;
   /** Watches that one connection may set, as `watch_count` counts them; 0 = unlimited. */
   readonly maxWatchesPerConnection: number;
+  /** The memory of one connection's watches; 0 = unlimited. By default it follows `maxWatchesPerConnection`. */
+  readonly maxWatchBytesPerConnection?: number;
   /** `nio.sessionlessCnxnTimeout`: how long a connection may stay without a session. */
   readonly sessionlessCnxnTimeout: Millis;
 

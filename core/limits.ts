@@ -45,6 +45,15 @@ const WATCHES_REMOVED_AT_ONCE = 100;
 export const ITEMS_PAUSE: number = 1;
 /** The default of `maxWatchesPerConnection`: about 1 GB with paths of 30 bytes. A watch beyond it is refused. */
 export const CONNECTION_WATCHES_MAX: number = 10_000_000;
+/** The default of `maxWatchBytesPerConnection`: so much for each watch that is allowed, between the next two bounds. */
+export const WATCH_BYTES: number = 1024;
+export const CONNECTION_WATCH_BYTES_MIN: number = 8 * 1024 * 1024;
+export const CONNECTION_WATCH_BYTES_MAX: number = 2 * 1024 * 1024 * 1024;
+/** A longer setWatches is worked in slices of the second size. Clients that split their list stay below it. */
+export const SET_WATCHES_WHOLE_BYTES: number = 256 * 1024;
+export const SET_WATCHES_SLICE_BYTES: number = 64 * 1024;
+/** A connection is not read while its unanswered requests exceed this. Each counts {@link REQUEST_WORK} more. */
+export const QUEUED_REQUEST_BYTES: number = 16 * 1024 * 1024;
 /** The child list of a node with so many children is cached, up to a total size. */
 const CHILD_LIST_CACHED_FROM = 500;
 const CHILD_LISTS_BYTES = 32 * 1024 * 1024;

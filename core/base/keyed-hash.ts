@@ -41,6 +41,31 @@ export function hashPrefixes(key: HashKey, bytes: Uint8Array, lengths: readonly 
   return lengths.map((length) => extend(bytes, length));
 }
 
+export function hashText(key: HashKey, text: string): number {
+  return hashBytes(key, codeUnitsOf(text), 2 * text.length);
+}
+
+/** {@link hashText} of `text.slice(0, length)` for each of the ascending `lengths`, in one pass. */
+export function hashTextPrefixes(key: HashKey, text: string, lengths: readonly number[]): number[] {
+  const bytes = codeUnitsOf(text);
+  begin(key);
+  return lengths.map((length) => extend(bytes, 2 * length));
+}
+
+let units = new Uint16Array(0);
+let unitBytes = new Uint8Array(0);
+
+/** Valid until the next call. */
+function codeUnitsOf(text: string): Uint8Array {
+  if (text.length > units.length) {
+    units = new Uint16Array(2 * text.length);
+    unitBytes = new Uint8Array(units.buffer);
+  }
+  const into = units;
+  for (let i = 0; i < text.length; i++) into[i] = text.charCodeAt(i);
+  return unitBytes;
+}
+
 const NUMBER_BYTES = new Uint8Array(8);
 const AS_DOUBLE = new Float64Array(NUMBER_BYTES.buffer);
 const AS_LONG = new BigInt64Array(NUMBER_BYTES.buffer);

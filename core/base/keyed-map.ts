@@ -3,7 +3,7 @@
  * length, and numbers, bigints and strings of digits without a secret, so a Map of such keys can take quadratic time.
  * Here each of those keys is found by a keyed hash, and an object stands for it in the Map. The order is a Map's.
  */
-import { hashBytes, hashKey, hashNumber } from "./keyed-hash.ts";
+import { hashKey, hashNumber, hashText } from "./keyed-hash.ts";
 
 type Key = string | number | bigint;
 
@@ -99,8 +99,7 @@ export class KeyedMap<K extends Key, V> implements Map<K, V> {
   }
 
   #hash(key: Key): number {
-    if (typeof key !== "string") return hashNumber(this.#hashKey, key);
-    return hashBytes(this.#hashKey, codeUnitsOf(key), 2 * key.length);
+    return typeof key === "string" ? hashText(this.#hashKey, key) : hashNumber(this.#hashKey, key);
   }
 
   #find(key: K, hash: number): Slot<K> | undefined {
@@ -147,18 +146,4 @@ function isSeeded(key: Key): key is string {
 function emptyBuckets(count: number): undefined[] {
   // oxlint-disable-next-line unicorn/no-new-array -- Array.from takes ten times as long
   return new Array<undefined>(count).fill(undefined);
-}
-
-let units = new Uint16Array(0);
-let unitBytes = new Uint8Array(0);
-
-/** Valid until the next call. */
-function codeUnitsOf(text: string): Uint8Array {
-  if (text.length > units.length) {
-    units = new Uint16Array(2 * text.length);
-    unitBytes = new Uint8Array(units.buffer);
-  }
-  const into = units;
-  for (let i = 0; i < text.length; i++) into[i] = text.charCodeAt(i);
-  return unitBytes;
 }

@@ -373,8 +373,12 @@ export class PrepareStage {
   #fixupAcl(raw: readonly RawAcl[] | null): readonly Acl[] | number {
     const acl = fixupAcl(this.#state.auth, raw, this.#ids);
     if (typeof acl === "number" || !raw!.some(({ scheme }) => scheme === "auth")) return acl;
-    for (const { scheme, id } of acl) this.#aclRoom -= ACL_BYTES_MIN + utf8Length(scheme) + utf8Length(id);
-    return this.#aclRoom < 0 ? Code.INVALIDACL : acl;
+    for (const { scheme, id } of acl) {
+      this.#aclRoom -= ACL_BYTES_MIN + utf8Length(scheme) + utf8Length(id);
+      // At once: the entries of one request may come to gigabytes.
+      if (this.#aclRoom < 0) return Code.INVALIDACL;
+    }
+    return acl;
   }
 
   #isSessionEphemeral({ owner }: ChangeRecord): boolean {
@@ -397,7 +401,7 @@ export class PrepareStage {
     const excess = tree.quotaExcess(path, bytes, count);
     if (excess === undefined) return true;
     const rejected = excess.hard && config.enforceQuota;
-    stats.count(`${topPart(path)}_quota_exceeded_${rejected ? "error" : "warning"}_per_namespace`);
+    stats.countIn(topPart(path), `quota_exceeded_${rejected ? "error" : "warning"}_per_namespace`);
     this.#quotaLog.note(excess);
     return !rejected;
   }

@@ -8,6 +8,7 @@ import { ZXID_ZERO, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { Reader } from "../jute/reader.ts";
 import type { Writer } from "../jute/writer.ts";
+import { SET_WATCHES_SLICE_BYTES, SET_WATCHES_WHOLE_BYTES } from "../limits.ts";
 import { Code } from "../protocol/codes.ts";
 import { Perms, writeAclVector, writeStringVector, STAT_BYTES } from "../protocol/data.ts";
 import { Xids } from "../protocol/headers.ts";
@@ -31,10 +32,11 @@ import { writeWhoAmIResponse } from "../protocol/responses.ts";
 import type { NodeRef } from "../tree/data-tree.ts";
 import { NO_NODE } from "../tree/data-tree.ts";
 import { catchUp, readCatchUp } from "../watch/catch-up.ts";
+import type { NodeZxids } from "../watch/catch-up.ts";
 import { isWatcherType } from "../watch/watch-table.ts";
 import { ChildLists } from "./child-lists.ts";
 import type { Replies } from "./replies.ts";
-import type { Origin } from "./request.ts";
+import type { Origin, Request } from "./request.ts";
 import type { ServerState } from "./state.ts";
 import { NamespaceCounter } from "./summary.ts";
 import { TOO_MANY_WATCHES, WatchLimit } from "./watch-limit.ts";
@@ -71,7 +73,9 @@ export class Reads {
 
   /** About how large the reply would be now. Consumes `body`. */
   estimate(type: number, body: Reader): number {
-    if (type === OpCode.multiRead || type === OpCode.getEphemerals) return UNKNOWN_BYTES;
+    // A long setWatches counts as large so that no write queues behind it, which would leave no time for slices.
+    if (type === OpCode.multiRead || type === OpCode.getEphemerals || isSliced(type, body.remaining))
+      return UNKNOWN_BYTES;
     if (type !== OpCode.getData && type !== OpCode.getChildren && type !== OpCode.getChildren2) return 0;
     const { tree } = this.#state;
     const node = tree.find(body.string() ?? "");
@@ -79,13 +83,32 @@ export class Reads {
     return type === OpCode.getData ? tree.dataLength(node) : CHILD_BYTES * tree.childCount(node);
   }
 
-  /** `body` is what follows the request header. Returns the size of the reply. */
-  answer(cx: Context, origin: Origin, xid: number, type: number, body: Reader, receivedAt: Millis): number {
+  /** Works one slice of a request that {@link isSliced}, and says whether it was the last. {@link answer} must follow. */
+  workSlice(origin: Origin, request: Request, lengthMax: number): boolean {
+    const { type, body } = request;
+    const slices = request.slices ?? this.#setWatches(origin, type, new Reader(body!, 0, body!.length, lengthMax));
+    if (typeof slices === "number") return true;
+    const step = slices.next();
+    this.#state.stats.watchEvents.fill(0);
+    request.slices = step.done === true ? step.value : slices;
+    return step.done === true;
+  }
+
+  /** `body` is what follows the request header. Returns the size of the reply. `outcome` is from {@link workSlice}. */
+  answer(
+    cx: Context,
+    origin: Origin,
+    xid: number,
+    type: number,
+    body: Reader,
+    receivedAt: Millis,
+    outcome?: number,
+  ): number {
     const zxid = this.#replyZxid();
     // setWatches sends its events before its own reply: nothing of the reply may be written yet.
-    const early = type === OpCode.setWatches || type === OpCode.setWatches2 ? this.#setWatches(origin, type, body) : 0;
+    const early = outcome ?? (isSetWatches(type) ? finish(this.#setWatches(origin, type, body)) : 0);
     // The events that setWatches triggers are not counted in the metrics of a change.
-    if (type === OpCode.setWatches || type === OpCode.setWatches2) this.#state.stats.watchEvents.fill(0);
+    if (isSetWatches(type)) this.#state.stats.watchEvents.fill(0);
     const w = this.#replies.begin(cx, origin.conn, type === OpCode.ping ? Xids.ping : xid, zxid, Code.OK);
     const bodyStart = w.length;
     const from = body.offset;
@@ -106,7 +129,7 @@ export class Reads {
 
   /** Java's client ignores the reply to setWatches. Only a lost connection tells it that its watches are not set. */
   #onTooManyWatches(cx: Context, origin: Origin, isRestoring: boolean): void {
-    this.#watchLimit.logRefusal(cx, origin, this.#state.watches.countOf(origin), isRestoring);
+    this.#watchLimit.logRefusal(cx, origin, this.#state.watches, isRestoring);
     if (isRestoring) this.disconnect?.(cx, origin);
   }
 
@@ -245,7 +268,8 @@ export class Reads {
     return Code.OK;
   }
 
-  #setWatches(origin: Origin, type: number, body: Reader): number {
+  *#setWatches(origin: Origin, type: number, body: Reader): Generator<void, number> {
+    const sliceBytes = isSliced(type, body.remaining) ? SET_WATCHES_SLICE_BYTES : Infinity;
     const request = readCatchUp(body, type === OpCode.setWatches2);
     if (request === undefined) return Code.MARSHALLINGERROR;
     const { tree, watches, bugs } = this.#state;
@@ -253,11 +277,12 @@ export class Reads {
     if (watches.countOf(origin) + request.count > this.#watchLimit.restoredMax) return TOO_MANY_WATCHES;
     // The planted bug acts as if the client had seen every change.
     const asked = bugs.missedChangesUntold ? { ...request, relativeZxid: tree.lastProcessedZxid } : request;
-    catchUp(watches, origin, asked, {
+    const nodes: NodeZxids = {
       mzxidOf: (path) => zxidOf(tree.findBytes(path.bytes, path.length), (node) => tree.mzxid(node)),
       pzxidOf: (path) => zxidOf(tree.findBytes(path.bytes, path.length), (node) => tree.pzxid(node)),
-    });
-    return Code.OK;
+    };
+    const bytesMax = this.#watchLimit.restoredBytesMax;
+    return (yield* catchUp(watches, origin, asked, nodes, { sliceBytes, bytesMax })) ? Code.OK : TOO_MANY_WATCHES;
   }
 
   #addWatch(w: Writer, origin: Origin, body: Reader): number {
@@ -307,6 +332,22 @@ export class Reads {
 
   #allowed(origin: Origin, node: NodeRef, perm: number): boolean {
     return checkAcl(this.#state.auth, this.#state.tree.acl(node), perm, origin.ids, this.#state.config.skipAcl);
+  }
+}
+
+export function isSetWatches(type: number): boolean {
+  return type === OpCode.setWatches || type === OpCode.setWatches2;
+}
+
+/** Whether a request with a body of this size is worked in slices. A multi or a multiRead must see one state. */
+export function isSliced(type: number, size: number): boolean {
+  return size > SET_WATCHES_WHOLE_BYTES && isSetWatches(type);
+}
+
+function finish(slices: Iterator<void, number>): number {
+  for (;;) {
+    const step = slices.next();
+    if (step.done === true) return step.value;
   }
 }
 

@@ -54,6 +54,10 @@ export class Request {
   body: Uint8Array | undefined = undefined;
   /** For a read that waits behind a write: the estimated size of its reply. */
   replyBytes = 0;
+  /** What it adds to its connection's queued bytes, while it is in the throttle or unanswered. */
+  queuedBytes = 0;
+  /** For a request that is worked in slices: those that are left, and after the last one the code of its reply. */
+  slices: Iterator<void, number> | number | undefined = undefined;
   /** It no longer counts as in process: it was answered, or is a read blocked by backpressure. */
   done = false;
   /** If not OK, the request is not executed, and is answered with this error code. */

@@ -3,7 +3,7 @@ import type { Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { Txn, TxnHeader } from "../protocol/txns.ts";
 import { SlowLog } from "./slow-log.ts";
-import { NamespaceSummaries, Summary } from "./summary.ts";
+import { NAMESPACE_LENGTH_MAX, NAMESPACES_MAX, NamespaceSummaries, Summary, detached } from "./summary.ts";
 
 /** Counters on the path of every request: fields, to save a lookup by name. */
 export class Totals {
@@ -50,6 +50,8 @@ export class ServerStats {
   /** Requests in the pipeline: received, not yet answered. */
   inProcess = 0;
   readonly counters: Map<string, number> = new Map();
+  /** The namespaces that have counters. */
+  readonly #namespaces = new Set<string>();
   readonly summaries: Map<string, Summary> = new Map();
   readonly totals: Totals = new Totals();
   readonly reads: NamespaceSummaries = new NamespaceSummaries();
@@ -107,6 +109,13 @@ export class ServerStats {
     this.counters.set(name, (this.counters.get(name) ?? 0) + by);
   }
 
+  /** Counts `NAMESPACE_name`, unless the namespace is beyond the limits on their number and length. */
+  countIn(namespace: string, name: string): void {
+    if (namespace.length > NAMESPACE_LENGTH_MAX) return;
+    if (this.#namespaces.size < NAMESPACES_MAX) this.#namespaces.add(detached(namespace));
+    if (this.#namespaces.has(namespace)) this.count(`${detached(namespace)}_${name}`);
+  }
+
   /** One more value of `name`, for `zk_avg_…`, `zk_max_…` and so on. */
   observe(name: string, value: number): void {
     this.summary(name).add(value);
@@ -134,6 +143,7 @@ export class ServerStats {
   reset(): void {
     this.#forget();
     this.counters.clear();
+    this.#namespaces.clear();
     this.slow.count = 0;
     Object.assign(this.totals, new Totals());
     for (const each of [...this.summaries.values(), this.reads, this.writes]) each.reset();

@@ -54,8 +54,13 @@ export function quantile(buckets: readonly number[], q: number): number {
 }
 
 /** Clients choose the names, so their number and length are bounded. Further namespaces are not reported. */
-const NAMESPACES_MAX = 256;
-const NAMESPACE_LENGTH_MAX = 128;
+export const NAMESPACES_MAX: number = 256;
+export const NAMESPACE_LENGTH_MAX: number = 128;
+
+/** A copy of a part of a path. V8 would keep the whole path alive for a slice of it. */
+export function detached(name: string): string {
+  return name.split("").join("");
+}
 
 /** One summary per namespace: the first component of a path. */
 export class NamespaceSummaries {
@@ -72,7 +77,7 @@ export class NamespaceSummaries {
     const name = end < 0 ? path.slice(1) : path.slice(1, end);
     let summary = this.all.get(name);
     if (summary === undefined && name !== "" && name.length <= NAMESPACE_LENGTH_MAX && this.all.size < NAMESPACES_MAX)
-      this.all.set(name, (summary = new Summary()));
+      this.all.set(detached(name), (summary = new Summary()));
     if (end > 0) {
       this.#lastPrefix = path.slice(0, end + 1);
       this.#last = summary;

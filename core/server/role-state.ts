@@ -15,6 +15,7 @@ import { Reads } from "../pipeline/reads.ts";
 import type { Origin } from "../pipeline/request.ts";
 import { Request } from "../pipeline/request.ts";
 import type { ServerState } from "../pipeline/state.ts";
+import { watchBytesMax } from "../pipeline/watch-limit.ts";
 import { Perms } from "../protocol/data.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import type { ReadCheck } from "../watch/watch-table.ts";
@@ -46,7 +47,7 @@ export class RoleState {
       anyoneMayRead: (acl) => checkAcl(auth, tree.aclOf(acl), Perms.READ, NO_IDS, config.skipAcl),
       mayRead: (watcher, acl) => checkAcl(auth, tree.aclOf(acl), Perms.READ, (watcher as Origin).ids, config.skipAcl),
     };
-    const watches = new WatchTable(check, bugs, config.maxWatchesPerConnection);
+    const watches = new WatchTable(check, bugs, config.maxWatchesPerConnection, watchBytesMax(config));
     this.state = { config, limits, tree, sessions, watches, auth, stats, bugs, ...bugsByName(bugs) };
     this.apply = new ApplyStage(this.state, undefined, replies);
     this.reads = new Reads(this.state, replies);

@@ -2,6 +2,7 @@
  * Quotas (Java: Quotas, StatsTrack, DataTree.updateQuotaStat, ZooKeeperServer.checkQuota). Usage is stored in nodes of
  * the tree, without txns and outside the digest. The deepest prefix with a limits node applies.
  */
+import { hashKey, hashText, hashTextPrefixes } from "../base/keyed-hash.ts";
 import { KeyedMap } from "../base/keyed-map.ts";
 import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
 import { NO_NODE, type NodeRef, type Usage } from "./node-table.ts";
@@ -10,6 +11,8 @@ import { QUOTA_PATH, topPart } from "./paths.ts";
 const LIMITS = "/zookeeper_limits";
 const STATS = "/zookeeper_stats";
 const UNLIMITED = -1;
+/** Longer data is not read, because every write under the quota would parse it. All four limits take 130 bytes. */
+const QUOTA_BYTES_MAX = 256;
 
 export interface QuotaHost {
   find(path: string): NodeRef;
@@ -25,6 +28,9 @@ export class Quotas {
   readonly #host: QuotaHost;
   /** Paths with a limits node. */
   readonly #prefixes = new KeyedMap<string, true>();
+  /** How many of them have each hash. Looking up every prefix of a deep path as a string would take quadratic time. */
+  readonly #hashes = new Map<number, number>();
+  readonly #hashKey = hashKey();
 
   constructor(host: QuotaHost) {
     this.#host = host;
@@ -38,7 +44,7 @@ export class Quotas {
   /** After a create: a limits node registers its prefix, a stats node is filled in, then usage grows. */
   onCreated(path: string, bytes: number): void {
     const limited = limitedPath(path, LIMITS);
-    if (limited !== undefined) this.#prefixes.set(limited, true);
+    if (limited !== undefined) this.#register(limited);
     else {
       const counted = limitedPath(path, STATS);
       if (counted !== undefined) this.#recount(counted);
@@ -48,7 +54,7 @@ export class Quotas {
 
   onDeleted(path: string, bytes: number): void {
     const limited = limitedPath(path, LIMITS);
-    if (limited !== undefined) this.#prefixes.delete(limited);
+    if (limited !== undefined && this.#prefixes.delete(limited)) this.#countHash(limited, -1);
     this.onUsageChanged(path, -bytes, -1);
   }
 
@@ -102,12 +108,25 @@ export class Quotas {
   /** After a snapshot is loaded: registers every limits node and counts what is below its prefix. */
   setUp(): void {
     this.#prefixes.clear();
+    this.#hashes.clear();
     for (const path of this.#host.quotaPaths()) {
       const limited = limitedPath(path, LIMITS);
       if (limited === undefined) continue;
-      this.#prefixes.set(limited, true);
+      this.#register(limited);
       this.#recount(limited);
     }
+  }
+
+  #register(prefix: string): void {
+    if (!this.#prefixes.has(prefix)) this.#countHash(prefix, 1);
+    this.#prefixes.set(prefix, true);
+  }
+
+  #countHash(prefix: string, change: number): void {
+    const hash = hashText(this.#hashKey, prefix);
+    const count = (this.#hashes.get(hash) ?? 0) + change;
+    if (count === 0) this.#hashes.delete(hash);
+    else this.#hashes.set(hash, count);
   }
 
   #read(prefix: string, ending: string): ReadonlyMap<string, number> | undefined {
@@ -125,8 +144,13 @@ export class Quotas {
 
   #prefixOf(path: string): string | undefined {
     if (this.#prefixes.size === 0) return undefined;
-    for (let end = path.length; end > 0; end = path.lastIndexOf("/", end - 1)) {
-      const prefix = path.slice(0, end);
+    const ends: number[] = [];
+    for (let end = path.indexOf("/", 1); end > 0; end = path.indexOf("/", end + 1)) ends.push(end);
+    ends.push(path.length);
+    const hashes = hashTextPrefixes(this.#hashKey, path, ends);
+    for (let i = ends.length - 1; i >= 0; i--) {
+      if (!this.#hashes.has(hashes[i]!)) continue;
+      const prefix = path.slice(0, ends[i]);
       if (this.#prefixes.has(prefix)) return prefix;
     }
     return undefined;
@@ -159,8 +183,8 @@ function limitedPath(path: string, ending: string): string | undefined {
 
 /** The numbers of a limits or stats node. What cannot be read is missing, where Java would throw while applying. */
 export function parseQuota(data: Uint8Array | null): Map<string, number> {
-  const values = new KeyedMap<string, number>();
-  if (data === null) return values;
+  const values = new Map<string, number>();
+  if (data === null || data.length > QUOTA_BYTES_MAX) return values;
   for (const pair of decodeUtf8(data, 0, data.length).split(/[,;]+/)) {
     const [key, value] = pair.split("=");
     if (key === undefined || key === "") continue;

@@ -19,6 +19,8 @@ const PAGE_BYTES_MIN = 64;
 const PAGES_MAX = 1 << 19;
 const BLOCK_BYTES_MAX = 16384;
 const CLASSES = 44;
+/** Each class may keep an empty page, and one that is partly used. */
+const SPARE_BYTES_KEPT = 2 * CLASSES * PAGE_BYTES_MAX;
 const CLASS_LARGE = -1;
 const NO_BLOCK = -1;
 /** Below these lengths a loop is faster than a call of TypedArray.set. */
@@ -69,10 +71,17 @@ export class Slab {
   readonly #roomy: (Page | undefined)[] = [];
   readonly #nextPageBytes: number[] = [];
   #reserved = 0;
+  /** The bytes of the free blocks in all pages. */
+  #spare = 0;
 
   /** Bytes held from the runtime, used or not. */
   get reservedBytes(): number {
     return this.#reserved;
+  }
+
+  /** More than a fifth of the pages' bytes are free, and {@link relocate} could return some of them. */
+  get isSparse(): boolean {
+    return this.#spare > SPARE_BYTES_KEPT && 5 * this.#spare > this.#reserved;
   }
 
   /** The page a block is in. Valid until the block is freed. */
@@ -102,6 +111,7 @@ export class Slab {
       page.freed = readInt(this.#bytes[page.index]!, at);
     }
     page.used++;
+    this.#spare -= CLASS_BYTES[sizeClass]!;
     if (page.used === page.blocks) this.#unlink(page);
     return (page.index << OFFSET_BITS) | (at >>> GRANULE_SHIFT);
   }
@@ -153,11 +163,24 @@ export class Slab {
   free(block: BlockRef): void {
     const page = this.#pages[block >>> OFFSET_BITS]!;
     page.used--;
+    if (page.sizeClass !== CLASS_LARGE) this.#spare += CLASS_BYTES[page.sizeClass]!;
     if (page.used === 0 && this.#dropIfSpare(page)) return;
     const at = this.offset(block);
     writeInt(this.#bytes[page.index]!, at, page.freed);
     page.freed = at;
     if (page.used === page.blocks - 1) this.#link(page);
+  }
+
+  /**
+   * Moves a block out of a page with room, into the page that is being filled, and returns its new reference. Doing so
+   * for all blocks leaves each class with full pages, besides at most two.
+   */
+  relocate(block: BlockRef, length: number): BlockRef {
+    const page = this.#pages[block >>> OFFSET_BITS]!;
+    if (page.used === page.blocks || page === this.#roomy[page.sizeClass]) return block;
+    const moved = this.store(this.page(block), this.offset(block), this.offset(block) + length);
+    this.free(block);
+    return moved;
   }
 
   #addClassPage(sizeClass: number): Page {
@@ -166,6 +189,7 @@ export class Slab {
     this.#nextPageBytes[sizeClass] = Math.min(wanted * 2, PAGE_BYTES_MAX);
     const blocks = Math.max(1, Math.floor(wanted / size));
     const page = this.#addPage(sizeClass, blocks * size, blocks);
+    this.#spare += blocks * size;
     this.#link(page);
     return page;
   }
@@ -186,6 +210,7 @@ export class Slab {
     if (page.sizeClass !== CLASS_LARGE) {
       if (page.blocks > 1 && page.previous === undefined && page.next === undefined) return false;
       if (page.blocks > 1) this.#unlink(page);
+      this.#spare -= this.#bytes[page.index]!.length;
     }
     this.#reserved -= this.#bytes[page.index]!.length;
     this.#bytes[page.index] = NO_BYTES;

@@ -53,21 +53,41 @@ export function readCatchUp(r: Reader, hasPersistent: boolean): CatchUpRequest |
   return r.failed ? undefined : { relativeZxid, lists, count, body };
 }
 
-export function catchUp(watches: WatchTable, watcher: Watcher, request: CatchUpRequest, nodes: NodeZxids): void {
+/**
+ * Restores the watches of `request`, and yields after each `sliceBytes` of it. The tree may change between slices, as it
+ * may between the requests of a client that splits its list. Returns false, with the rest undone, as soon as the
+ * watcher's watches take more than `bytesMax`.
+ */
+export function* catchUp(
+  watches: WatchTable,
+  watcher: Watcher,
+  request: CatchUpRequest,
+  nodes: NodeZxids,
+  { sliceBytes = Infinity, bytesMax = Infinity }: { readonly sliceBytes?: number; readonly bytesMax?: number } = {},
+): Generator<void, boolean> {
   const { relativeZxid, lists, body } = request;
-  // Events are sent last: an event may close the connection, and no watch may be added after that.
+  // A slice sends its events last: an event may close the connection, and no watch may be added after that.
   const missed: [type: number, path: string][] = [];
+  const sendMissed = (): void => {
+    for (const [type, path] of missed.splice(0)) watcher.watchFired(type, path, ZXID_NONE);
+  };
+  let sliceEnd = body.offset + sliceBytes;
   for (const list of lists) {
     for (let left = body.count(4); left > 0; left--) {
+      if (body.offset >= sliceEnd) {
+        sliceEnd = body.offset + sliceBytes;
+        yield sendMissed();
+      }
       const length = body.int();
       const path = KEY.setBytes(body.bytes, body.offset, length);
       body.offset += length;
       const type = missedEvent(list, path, relativeZxid, nodes);
       if (type !== NO_EVENT) missed.push([type, path.text]);
-      else watches.restore(path, watcher, list === "exist" ? "data" : list);
+      else if (watches.restore(path, watcher, list === "exist" ? "data" : list) > bytesMax) return false;
     }
   }
-  for (const [type, path] of missed) watcher.watchFired(type, path, ZXID_NONE);
+  sendMissed();
+  return true;
 }
 
 function missedEvent(list: List, path: PathKey, relativeZxid: Zxid, nodes: NodeZxids): number {

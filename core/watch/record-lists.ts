@@ -49,6 +49,16 @@ export class RecordLists {
     return ref === first ? next : first;
   }
 
+  /** A record has been copied to another number. Returns its list's first record. */
+  onMoved(first: Ref, from: Ref, to: Ref): Ref {
+    for (const cursor of this.#cursors) if (cursor.at === from) cursor.at = to;
+    const previous = this.#records.get(to, this.#previous);
+    const next = this.#records.get(to, this.#next);
+    this.#join(previous === from ? to : previous, to);
+    this.#join(to, next === from ? to : next);
+    return first === from ? to : first;
+  }
+
   /**
    * Visits every record that stays in `list` throughout, and at most as many as it has at first: new records alone
    * could keep it going forever. An iteration that is given up must be ended with `return`, which frees its cursor.

@@ -1,7 +1,8 @@
 /**
  * A hash table of records of eight 32-bit words in chunks of typed arrays, with no JS object per record. It grows by
  * linear hashing, like the tree's path index: an insertion splits at most one bucket and allocates at most one chunk,
- * so there is never a pause to rehash or copy. Freed records are reused. The caller compares keys.
+ * so there is never a pause to rehash or copy. Freed records are reused, or returned by
+ * {@link Records.compact}. The caller compares keys.
  */
 
 /** A record's number. It is reused after the record is removed. */
@@ -11,6 +12,15 @@ export const NONE: Ref = -1;
 /** Words 0 and 1 are the table's own. The caller has words 2 to 7. */
 const HASH = 0;
 const HASH_NEXT = 1;
+/** A freed record has this as its HASH_NEXT, and is in a doubly linked list through the next two words. */
+const FREE = -2;
+const PREVIOUS_FREE = 2;
+const NEXT_FREE = 3;
+
+/** A record and its bucket. */
+export const RECORD_BYTES = 36;
+/** The work of a step of compaction that moves no record. Moving one counts as 1. */
+const SMALL_STEP = 1 / 8;
 
 const RECORD_SHIFT = 3;
 const CHUNK_SHIFT = 14;
@@ -22,7 +32,7 @@ export class Records {
   readonly #words: Int32Array[] = [new Int32Array(FIRST_CHUNK_WORDS)];
   /** Each bucket holds its first record + 1, so that fresh memory is empty buckets. */
   readonly #heads: Int32Array[] = [new Int32Array(FIRST_CHUNK_WORDS)];
-  /** Records ever used; those freed since are linked through HASH_NEXT from #freed. */
+  /** Records below this number are in use, or in the list that begins with #freed. */
   #used = 0;
   #freed: Ref = NONE;
   #size = 0;
@@ -62,7 +72,7 @@ export class Records {
     if (ref === NONE) {
       ref = this.#used++;
       makeRoom(this.#words, ref * (1 << RECORD_SHIFT));
-    } else this.#freed = this.get(ref, HASH_NEXT);
+    } else this.#unlinkFree(ref);
     if (++this.#size > this.#mask + 1 + this.#split) this.#splitOne();
     this.set(ref, HASH, hash);
     this.#push(ref);
@@ -70,6 +80,64 @@ export class Records {
   }
 
   remove(ref: Ref): void {
+    this.#unlink(ref);
+    this.set(ref, HASH_NEXT, FREE);
+    this.set(ref, PREVIOUS_FREE, NONE);
+    this.set(ref, NEXT_FREE, this.#freed);
+    if (this.#freed !== NONE) this.set(this.#freed, PREVIOUS_FREE, ref);
+    this.#freed = ref;
+    this.#size--;
+  }
+
+  rehash(ref: Ref, hash: number): void {
+    this.#unlink(ref);
+    this.set(ref, HASH, hash);
+    this.#push(ref);
+  }
+
+  /** More than `slack` records, and more than a fifth of all, are free. */
+  isSparse(slack: number): boolean {
+    const free = this.#used - this.#size;
+    return free > slack && 5 * free > this.#used;
+  }
+
+  /**
+   * Moves the last records into the first free ones, and returns the chunks and buckets that are then unused. It yields
+   * the work of each step, and the table may change between steps. `onMoved` must correct every reference to a record,
+   * and returns its work.
+   */
+  *compact(onMoved: (from: Ref, to: Ref) => number): Generator<number> {
+    for (let hole = 0; hole < this.#used && this.#size < this.#used;) {
+      const last = this.#used - 1;
+      if (this.get(last, HASH_NEXT) === FREE) {
+        this.#unlinkFree(last);
+        releaseRoom(this.#words, --this.#used * (1 << RECORD_SHIFT));
+      } else if (this.get(hole, HASH_NEXT) !== FREE) hole++;
+      else {
+        this.#unlinkFree(hole);
+        this.#unlink(last);
+        for (let word = 0; word < 1 << RECORD_SHIFT; word++) this.set(hole, word, this.get(last, word));
+        this.#push(hole);
+        releaseRoom(this.#words, --this.#used * (1 << RECORD_SHIFT));
+        yield onMoved(last, hole);
+      }
+      yield SMALL_STEP;
+    }
+    while (this.#mask + 1 + this.#split > Math.max(FIRST_CHUNK_WORDS, this.#used)) {
+      this.#mergeOne();
+      yield SMALL_STEP;
+    }
+  }
+
+  #unlinkFree(ref: Ref): void {
+    const previous = this.get(ref, PREVIOUS_FREE);
+    const next = this.get(ref, NEXT_FREE);
+    if (previous === NONE) this.#freed = next;
+    else this.set(previous, NEXT_FREE, next);
+    if (next !== NONE) this.set(next, PREVIOUS_FREE, previous);
+  }
+
+  #unlink(ref: Ref): void {
     const bucket = this.#bucketOf(this.get(ref, HASH));
     const next = this.get(ref, HASH_NEXT);
     let before = this.#head(bucket);
@@ -78,9 +146,6 @@ export class Records {
       for (let at = this.get(before, HASH_NEXT); at !== ref; at = this.get(at, HASH_NEXT)) before = at;
       this.set(before, HASH_NEXT, next);
     }
-    this.set(ref, HASH_NEXT, this.#freed);
-    this.#freed = ref;
-    this.#size--;
   }
 
   /** The most records in one bucket, for tests. */
@@ -121,16 +186,31 @@ export class Records {
 
   #splitOne(): void {
     makeRoom(this.#heads, this.#mask + 1 + this.#split);
-    let ref = this.#head(this.#split);
-    this.#setHead(this.#split++, NONE);
+    this.#redistribute(this.#split++);
+    if (this.#split > this.#mask) {
+      this.#mask = (this.#mask << 1) | 1;
+      this.#split = 0;
+    }
+  }
+
+  /** Undoes the last split. */
+  #mergeOne(): void {
+    if (this.#split === 0) {
+      this.#mask >>= 1;
+      this.#split = this.#mask + 1;
+    }
+    const last = this.#mask + this.#split--;
+    this.#redistribute(last);
+    releaseRoom(this.#heads, last);
+  }
+
+  #redistribute(bucket: number): void {
+    let ref = this.#head(bucket);
+    this.#setHead(bucket, NONE);
     while (ref !== NONE) {
       const next = this.get(ref, HASH_NEXT);
       this.#push(ref);
       ref = next;
-    }
-    if (this.#split > this.#mask) {
-      this.#mask = (this.#mask << 1) | 1;
-      this.#split = 0;
     }
   }
 }
@@ -144,4 +224,9 @@ function makeRoom(chunks: Int32Array[], at: number): void {
     larger.set(chunks[0]!);
     chunks[0] = larger;
   }
+}
+
+/** Drops the last chunk if the first unused word, `at`, is its first. The first chunk stays. */
+function releaseRoom(chunks: Int32Array[], at: number): void {
+  if (at >= CHUNK_WORDS && (at & CHUNK_MASK) === 0) chunks.pop();
 }

@@ -8,7 +8,7 @@
 import { hashKey, hashNumber } from "../base/keyed-hash.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { RecordLists } from "./record-lists.ts";
-import { NONE, Records } from "./records.ts";
+import { NONE, RECORD_BYTES, Records } from "./records.ts";
 import type { Ref } from "./records.ts";
 import { WatchedPaths } from "./watched-paths.ts";
 import type { PathKey } from "./watched-paths.ts";
@@ -36,6 +36,11 @@ const NEXT_OF_PATH = 5;
 const PREVIOUS_OF_OWNER = 6;
 const NEXT_OF_OWNER = 7;
 
+/** The memory that a watch counts for: its record, its path's record and the path, even if others share the last two. */
+export function watchBytes(pathLength: number): number {
+  return 2 * RECORD_BYTES + pathLength;
+}
+
 /** The table's record of one connection, from its first watch until it closes. */
 export class WatcherRecord {
   readonly watcher: Watcher;
@@ -53,6 +58,9 @@ export class WatcherRecord {
   get size(): number {
     return this.data.size + this.child.size;
   }
+  get bytes(): number {
+    return this.data.bytes + this.child.bytes;
+  }
 }
 
 /** The list of one connection's watches in one index. */
@@ -64,6 +72,8 @@ export class OwnWatches {
   hash = 0;
   first: Ref = NONE;
   size = 0;
+  /** See {@link watchBytes}. */
+  bytes = 0;
 
   constructor(record: WatcherRecord) {
     this.record = record;
@@ -73,6 +83,8 @@ export class OwnWatches {
 /** Delivers the current event to one watcher, once. */
 export interface Notifier {
   notify(record: WatcherRecord): void;
+  /** False if {@link notify} would do nothing. */
+  isDue(record: WatcherRecord): boolean;
 }
 
 export class WatchIndex {
@@ -87,6 +99,7 @@ export class WatchIndex {
   readonly #owners: (OwnWatches | undefined)[] = [];
   readonly #freeIds: number[] = [];
   #recursive = 0;
+  #bytes = 0;
 
   /** `consumed`: the modes of watch that an event removes. Only a planted bug changes the default. */
   constructor(kind: "data" | "child", consumed: number = WatchMode.standard) {
@@ -109,6 +122,10 @@ export class WatchIndex {
   /** Pairs in recursive mode: while there are none, events need not look at ancestors. */
   get recursive(): number {
     return this.#recursive;
+  }
+  /** See {@link watchBytes}. */
+  get bytes(): number {
+    return this.#bytes;
   }
   /** Bytes held outside the heap, used or not. */
   get reservedBytes(): number {
@@ -142,6 +159,7 @@ export class WatchIndex {
     if (before !== NONE) return this.#setModes(before, this.#modes(before) | mode);
     if (path === NONE) path = this.#paths.add(key);
     if (own.size++ === 0) this.#register(own);
+    this.#charge(own, watchBytes(key.length));
     const watch = this.#watches.insert(hashPair(own, path));
     this.#watches.set(watch, PATH, path);
     this.#watches.set(watch, OWNER, (own.id << MODE_BITS) | mode);
@@ -187,6 +205,56 @@ export class WatchIndex {
     }
   }
 
+  /** Notifies the recursive watchers of the ancestors of `path`, deepest first. `key` is for its own use. */
+  fireAbove(path: string, key: PathKey, notifier: Notifier): void {
+    for (const [above, length] of this.#paths.candidatesAbove(key.setText(path))) {
+      // The bytes are compared last, so that one watcher of all ancestors costs one comparison.
+      if (this.#hasDueRecursive(above, notifier) && this.#paths.isPrefix(above, key.setText(path), length))
+        this.fireRecursive(above, notifier);
+    }
+  }
+
+  #hasDueRecursive(path: Ref, notifier: Notifier): boolean {
+    const first = this.#paths.firstWatch(path);
+    for (let watch = first; watch !== NONE; watch = this.#ofPath.after(first, watch)) {
+      if ((this.#modes(watch) & WatchMode.recursive) !== 0 && notifier.isDue(this.#ownerOf(watch).record)) return true;
+    }
+    return false;
+  }
+
+  /** Whether {@link compact} is worth its work: more than `slack` records, or many bytes of paths, are free. */
+  isSparse(slack: number): boolean {
+    return this.#watches.isSparse(slack) || this.#paths.isSparse(slack);
+  }
+
+  /** Returns free memory to the runtime, and changes no order. See {@link Records.compact}. */
+  *compact(): Generator<number> {
+    const paths = this.#paths;
+    const watches = this.#watches;
+    // Paths come first: their numbers must be dense before the watches' buckets become fewer.
+    yield* paths.compact((path) => {
+      const first = paths.firstWatch(path);
+      let work = 1;
+      for (let watch = first; watch !== NONE; watch = this.#ofPath.after(first, watch), work++) {
+        watches.set(watch, PATH, path);
+        watches.rehash(watch, hashPair(this.#ownerOf(watch), path));
+      }
+      return work;
+    });
+    yield* watches.compact((from, to) => {
+      const path = watches.get(to, PATH);
+      const own = this.#ownerOf(to);
+      paths.setFirstWatch(path, this.#ofPath.onMoved(paths.firstWatch(path), from, to));
+      own.first = this.#ofOwner.onMoved(own.first, from, to);
+      return 1;
+    });
+  }
+
+  #charge(own: OwnWatches, bytes: number): void {
+    own.bytes += bytes;
+    this.#bytes += bytes;
+  }
+
   #own(record: WatcherRecord): OwnWatches {
     return this.#kind === "data" ? record.data : record.child;
   }
@@ -219,10 +287,11 @@ export class WatchIndex {
     if (((word ^ modes) & WatchMode.recursive) !== 0) this.#recursive += (modes & WatchMode.recursive) !== 0 ? 1 : -1;
     if (modes !== 0) return this.#watches.set(watch, OWNER, (word & ~ANY_MODE) | modes);
     const path = this.#watches.get(watch, PATH);
+    const own = this.#ownerOf(watch);
+    this.#charge(own, -watchBytes(this.#paths.length(path)));
     const first = this.#ofPath.remove(this.#paths.firstWatch(path), watch);
     if (first === NONE) this.#paths.remove(path);
     else this.#paths.setFirstWatch(path, first);
-    const own = this.#ownerOf(watch);
     own.first = this.#ofOwner.remove(own.first, watch);
     if (--own.size === 0) {
       this.#owners[own.id] = undefined;

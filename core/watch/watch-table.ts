@@ -13,7 +13,7 @@ import { NO_BUGS } from "../mutants.ts";
 import { EventType } from "../protocol/headers.ts";
 import { WatcherType } from "../protocol/requests.ts";
 import { NONE } from "./records.ts";
-import { WatchIndex, WatchMode, WatcherRecord } from "./watch-index.ts";
+import { WatchIndex, WatchMode, WatcherRecord, watchBytes } from "./watch-index.ts";
 import type { Notifier, Watcher } from "./watch-index.ts";
 import { PathKey } from "./watched-paths.ts";
 
@@ -47,18 +47,21 @@ export class WatchTable {
   readonly #child: WatchIndex;
   readonly #bugs: Bugs;
   readonly #max: number;
+  readonly #bytesMax: number;
   readonly #records = new Map<Watcher, WatcherRecord>();
   readonly #delivery: Delivery;
   /** Unfinished removals of the watches of closed connections. */
   readonly #leftovers = new Deque<Iterator<void>>();
+  #compaction: Iterator<number> | undefined;
 
-  /** `max`: the watches that one connection may have, as {@link count} counts them; 0 = no limit. */
-  constructor(check: ReadCheck, bugs: Bugs = NO_BUGS, max: number = 0) {
+  /** The watches that one connection may have, as {@link count} counts them, and their bytes; 0 = no limit. */
+  constructor(check: ReadCheck, bugs: Bugs = NO_BUGS, max: number = 0, bytesMax: number = 0) {
     const consumed = bugs.oneShotStays ? 0 : WatchMode.standard | (bugs.persistentUsedUp ? WatchMode.persistent : 0);
     this.#data = new WatchIndex("data", consumed);
     this.#child = new WatchIndex("child", consumed);
     this.#bugs = bugs;
     this.#max = max > 0 ? max : Infinity;
+    this.#bytesMax = bytesMax > 0 ? bytesMax : Infinity;
     this.#delivery = new Delivery(check);
   }
 
@@ -79,25 +82,35 @@ export class WatchTable {
   addPersistent(path: string, watcher: Watcher, recursive: boolean): boolean {
     return this.#add(path, watcher, recursive ? "recursive" : "persistent");
   }
-  /** A watch of setWatches. The client already relies on it, so the limit does not apply. */
-  restore(key: PathKey, watcher: Watcher, kind: WatchKind): void {
-    this.#set(this.#recordOf(watcher), key, kind);
+  /** A watch of setWatches. The client already relies on it, so the limits do not apply. Returns {@link bytesOf}. */
+  restore(key: PathKey, watcher: Watcher, kind: WatchKind): number {
+    const record = this.#recordOf(watcher);
+    this.#set(record, key, kind);
+    return record.bytes;
   }
 
   #add(path: string, watcher: Watcher, kind: WatchKind): boolean {
     const record = this.#recordOf(watcher);
     const key = KEY.setText(path);
-    if (record.size + 2 > this.#max) {
+    const bytes = watchBytes(key.length);
+    if (record.size + 2 > this.#max || record.bytes + 2 * bytes > this.#bytesMax) {
       const inData = kind !== "child" && this.#data.modesOf(record, key) === 0;
       const inChild = (kind === "child" || kind === "persistent") && this.#child.modesOf(record, key) === 0;
       const added = Number(inData) + Number(inChild);
-      if (added > 0 && record.size + added > this.#max) return false;
+      if (added > 0 && (record.size + added > this.#max || record.bytes + added * bytes > this.#bytesMax)) return false;
     }
     this.#set(record, key, kind);
     return true;
   }
 
+  /** Removes as many bytes of leftovers as it adds, or clients that reconnect could add watches faster than they go. */
   #set(record: WatcherRecord, key: PathKey, kind: WatchKind): void {
+    const before = this.#data.bytes + this.#child.bytes;
+    this.#insert(record, key, kind);
+    while (this.hasLeftovers && this.#data.bytes + this.#child.bytes > before) this.removeLeftovers(1);
+  }
+
+  #insert(record: WatcherRecord, key: PathKey, kind: WatchKind): void {
     switch (kind) {
       case "data":
         return this.#data.add(record, key, WatchMode.standard);
@@ -181,6 +194,26 @@ export class WatchTable {
     for (let i = 0; i < max && this.hasLeftovers; i++) if (this.#leftovers.peek()!.next().done) this.#leftovers.shift();
   }
 
+  /** Whether {@link tidy} has work for the same `max`. */
+  needsTidying(max: number): boolean {
+    return this.hasLeftovers || this.#compaction !== undefined || this.#sparseIndex(max) !== undefined;
+  }
+
+  /** Removes leftovers, or else returns free memory to the runtime. Either handles about `max` watches. */
+  tidy(max: number): void {
+    if (this.hasLeftovers) return this.removeLeftovers(max);
+    this.#compaction ??= this.#sparseIndex(max)?.compact();
+    for (let work = 0; work < max && this.#compaction !== undefined;) {
+      const step = this.#compaction.next();
+      if (step.done === true) this.#compaction = undefined;
+      else work += step.value;
+    }
+  }
+
+  #sparseIndex(slack: number): WatchIndex | undefined {
+    return this.#data.isSparse(slack) ? this.#data : this.#child.isSparse(slack) ? this.#child : undefined;
+  }
+
   /** `acl` and `parentAcl` are the ACL ids of the new node and of its parent. */
   onCreated(path: string, zxid: Zxid, acl: number, parentAcl: number): void {
     if (this.#data.size !== 0) this.#fireData(EventType.nodeCreated, path, zxid, acl);
@@ -207,6 +240,14 @@ export class WatchTable {
   }
   countOf(watcher: Watcher): number {
     return this.#records.get(watcher)?.size ?? 0;
+  }
+  /** The bytes that count for a connection's limit. */
+  bytesOf(watcher: Watcher): number {
+    return this.#records.get(watcher)?.bytes ?? 0;
+  }
+  /** The memory that the table holds, used or not (mntr: watch_memory_bytes). */
+  get reservedBytes(): number {
+    return this.#data.reservedBytes + this.#child.reservedBytes;
   }
   /** The number of data watches. `wchs` counts no others. */
   get dataWatches(): number {
@@ -277,11 +318,7 @@ export class WatchTable {
 
   /** Recursive watches on `path`'s ancestors up to `/`. On `path` itself they fired with all others. */
   #fireAncestors(path: string, delivery: Delivery): void {
-    for (let end = path.lastIndexOf("/"); end >= 0 && path.length > 1; end = path.lastIndexOf("/", end - 1)) {
-      const watched = this.#data.find(KEY.setText(end === 0 ? "/" : path.slice(0, end)));
-      if (watched !== NONE) this.#data.fireRecursive(watched, delivery);
-      if (end === 0) return;
-    }
+    this.#data.fireAbove(path, KEY, delivery);
   }
 
   #fireChildrenChanged(path: string, zxid: Zxid, parentAcl: number): void {
@@ -348,8 +385,12 @@ class Delivery implements Notifier {
     this.#open = this.#check.anyoneMayRead(acl);
   }
 
+  isDue(record: WatcherRecord): boolean {
+    return record.lastEvent !== this.#event && !record.left;
+  }
+
   notify(record: WatcherRecord): void {
-    if (record.lastEvent === this.#event || record.left) return;
+    if (!this.isDue(record)) return;
     record.lastEvent = this.#event;
     if (this.#open || this.#check.mayRead(record.watcher, this.#acl)) {
       record.watcher.watchFired(this.#type, this.#path, this.#zxid);

@@ -1,6 +1,6 @@
 /** The watched paths of one index, each stored once as UTF-8 in a slab, in the order in which they came to be watched. */
 import type { HashKey } from "../base/keyed-hash.ts";
-import { hashBytes, hashKey } from "../base/keyed-hash.ts";
+import { hashBytes, hashKey, hashPrefixes } from "../base/keyed-hash.ts";
 import { decodeUtf8, encodeUtf8Into } from "../jute/utf8.ts";
 import { Slab } from "../tree/slab.ts";
 import { RecordLists } from "./record-lists.ts";
@@ -49,6 +49,8 @@ export class PathKey {
   }
 }
 
+const SLASH = 0x2f;
+
 /* Words of a path's record. */
 const BLOCK = 2;
 const LENGTH = 3;
@@ -73,8 +75,24 @@ export class WatchedPaths {
 
   find(key: PathKey): Ref {
     let path = this.#records.firstWith(key.hashWith(this.#hashKey));
-    while (path !== NONE && !this.#equals(path, key)) path = this.#records.nextAlike(path);
+    while (path !== NONE && !this.isPrefix(path, key, key.length)) path = this.#records.nextAlike(path);
     return path;
+  }
+
+  /**
+   * The watched paths that may be ancestors of `key`, deepest first: those with the hash of one, and that ancestor's
+   * length. {@link isPrefix} decides. A look-up for each ancestor would take quadratic time.
+   */
+  candidatesAbove(key: PathKey): [path: Ref, length: number][] {
+    const lengths = key.length > 1 ? [1] : [];
+    for (let at = 2; at < key.length; at++) if (key.bytes[at] === SLASH) lengths.push(at);
+    const hashes = hashPrefixes(this.#hashKey, key.bytes, lengths);
+    const found: [Ref, number][] = [];
+    for (let i = lengths.length - 1; i >= 0; i--) {
+      for (let path = this.#records.firstWith(hashes[i]!); path !== NONE; path = this.#records.nextAlike(path))
+        found.push([path, lengths[i]!]);
+    }
+    return found;
   }
 
   /** Adds a path that {@link find} does not find. */
@@ -101,6 +119,10 @@ export class WatchedPaths {
     this.#records.set(path, FIRST_WATCH, watch);
   }
 
+  length(path: Ref): number {
+    return this.#records.get(path, LENGTH);
+  }
+
   text(path: Ref): string {
     const block = this.#records.get(path, BLOCK);
     const at = this.#slab.offset(block);
@@ -112,7 +134,28 @@ export class WatchedPaths {
     return this.#order.map(this, read);
   }
 
-  #equals(path: Ref, { bytes, length }: PathKey): boolean {
+  isSparse(slack: number): boolean {
+    return this.#records.isSparse(slack) || this.#slab.isSparse;
+  }
+
+  /** See {@link Records.compact}. `onMoved` gets a path's new number. */
+  *compact(onMoved: (path: Ref) => number): Generator<number> {
+    const records = this.#records;
+    yield* records.compact((from, to) => {
+      this.first = this.#order.onMoved(this.first, from, to);
+      return onMoved(to);
+    });
+    yield* this.map((path) => {
+      const length = records.get(path, LENGTH);
+      const block = records.get(path, BLOCK);
+      const moved = this.#slab.relocate(block, length);
+      records.set(path, BLOCK, moved);
+      return moved === block ? 1 / 8 : 1 + length / 1024;
+    });
+  }
+
+  /** Whether `path` is the first `length` bytes of the key. */
+  isPrefix(path: Ref, { bytes }: PathKey, length: number): boolean {
     if (this.#records.get(path, LENGTH) !== length) return false;
     const block = this.#records.get(path, BLOCK);
     const page = this.#slab.page(block);

@@ -38,6 +38,8 @@ export interface ServeConfig {
   /** -1 is the system's choice. */
   readonly backlog: number;
   readonly keepAlive: boolean;
+  /** False: every connection uses Node's streams. */
+  readonly bareSockets?: boolean | undefined;
   readonly preferIPv6: boolean;
   /** clientPort takes TLS too. */
   readonly portUnification: boolean;
@@ -304,6 +306,7 @@ function finish(
     secureClientPortAddress: draft.secureClientPortAddress,
     backlog: draft.backlog,
     keepAlive: draft.keepAlive,
+    bareSockets: draft.bareSockets,
     preferIPv6: draft.preferIPv6 ?? false,
     portUnification: draft.portUnification,
     dataDir,

@@ -52,6 +52,13 @@ const PORTS: readonly KeyRow[] = [
     (d, v) => (d.preferIPv6 = v),
   ),
   row("clientTcpKeepAlive", flag, false, "TCP keep-alive for clients", (d, v) => (d.keepAlive = v)),
+  row(
+    "bareSockets",
+    flag,
+    true,
+    "use Node's undocumented TCP handles on all plain ports, which is faster; false = its streams; not in Apache",
+    (d, v) => (d.bareSockets = v),
+  ),
   row("client.portUnification", flag, false, "plain and TLS on clientPort", (d, v) => (d.portUnification = v)),
 ];
 
@@ -75,6 +82,13 @@ const SESSIONS: readonly KeyRow[] = [
     "maxWatchesPerConnection",
     integer("watches", 1_000_000),
     "a request for a further watch fails with SYSTEMERROR; 0 = no limit; not in Apache",
+  ),
+  row(
+    "maxWatchBytesPerConnection",
+    integer("bytes", 100_000_000, 0, Number.MAX_SAFE_INTEGER),
+    "1 KiB x maxWatchesPerConnection, from 8 MiB to 2 GiB",
+    "the same for their memory: 72 bytes and the path for each; 0 = no limit; not in Apache",
+    (d, v) => (d.server.maxWatchBytesPerConnection = v),
   ),
   server(
     "nio.sessionlessCnxnTimeout",

@@ -30,6 +30,7 @@ export interface ConfigDraft {
   backlog: number;
   keepAlive: boolean;
   portUnification: boolean;
+  bareSockets?: boolean;
   dataDir?: string;
   dataLogDir?: string;
   createDirectories: boolean;

@@ -17,7 +17,7 @@ const ZXID_NONE = -1 as Zxid;
 export const Hold = {
   /** Its session is being created or revalidated. Pipelined requests wait. */
   connecting: 1,
-  /** Too many requests are in process (globalOutstandingLimit), or too many reply bytes wait behind its own write. */
+  /** Too many requests are in process (globalOutstandingLimit), or too many bytes wait in its own queue. */
   outstanding: 2,
   /** Its output has not been sent yet. */
   drain: 4,
@@ -77,6 +77,8 @@ export class ClientLink implements Origin {
   inFlight = 0;
   /** The sum of {@link Request.replyBytes} in `parked`. */
   parkedBytes = 0;
+  /** The sum of {@link Request.queuedBytes}. */
+  queuedBytes = 0;
   /** The size of the largest write in `parked`: a read behind it may return as much. */
   largestWrite = 0;
   backlog: Backlog | undefined = undefined;

@@ -163,6 +163,14 @@ export class ClientPort implements ConnectionControl {
   get dropProbability(): number {
     return this.#sessions.dropProbability;
   }
+  /** The bytes that each open connection holds in watches, unparsed input, queued requests and unsent output. */
+  memoryByConnection(): number[] {
+    const { cx } = this.#notifications;
+    return Array.from(this.#links.values(), (link) => {
+      const output = (cx?.queued(link.conn) ?? 0) + (link.backlog?.size ?? 0);
+      return (this.#state?.watches.bytesOf(link) ?? 0) + link.frames.buffered + link.queuedBytes + output;
+    });
+  }
   /** Every open connection, oldest first. */
   links(): Iterable<ClientLink> {
     return this.#links.values();
@@ -269,7 +277,7 @@ export class ClientPort implements ConnectionControl {
   deadline(): Millis {
     if (this.#turns.hasWaiting) return 0;
     return Math.min(
-      this.#state?.watches.hasLeftovers ? this.#lastTurnAt + ITEMS_PAUSE : Infinity,
+      this.#state?.watches.needsTidying(this.#limits.itemsPerTurn) ? this.#lastTurnAt + ITEMS_PAUSE : Infinity,
       this.#timeouts.deadline(),
       this.#leases.deadline(),
       this.#output.deadline(),
@@ -291,7 +299,7 @@ export class ClientPort implements ConnectionControl {
     this.#sessions.onDeadline(cx);
     this.#requests.onDeadline(cx);
     this.#clientAuth.onDeadline(cx);
-    this.#state?.watches.removeLeftovers(this.#limits.itemsPerTurn);
+    this.#state?.watches.tidy(this.#limits.itemsPerTurn);
     this.#output.onDeadline(cx);
     this.#turns.nextTurn((link) => this.#resume(cx, link, Hold.turn));
   }

@@ -9,7 +9,8 @@ import { ByteArena } from "../../base/arena.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
 import { Reader } from "../../jute/reader.ts";
-import { REQUEST_WORK, TURN_WORK } from "../../limits.ts";
+import { QUEUED_REQUEST_BYTES, REQUEST_WORK, TURN_WORK } from "../../limits.ts";
+import { isSetWatches, isSliced } from "../../pipeline/reads.ts";
 import type { Reads } from "../../pipeline/reads.ts";
 import type { Replies } from "../../pipeline/replies.ts";
 import { Request } from "../../pipeline/request.ts";
@@ -108,7 +109,7 @@ export class ClientRequests implements ThrottleSink {
     return this.#throttle?.deadline() ?? Infinity;
   }
   onDeadline(cx: Context): void {
-    if (this.#throttle !== undefined && this.#throttle.deadline() <= cx.now) this.#throttle.pump(cx);
+    if (this.#throttle !== undefined && this.#throttle.deadline() <= cx.now) this.resumeHeld(cx);
   }
 
   // Dispatch
@@ -147,7 +148,11 @@ export class ClientRequests implements ThrottleSink {
       if (xid > 0) link.outstanding++;
       const request = this.#copyRequest(cx, link, xid, type, reader);
       this.#noteLarge(request, size);
+      setQueued(link, request, REQUEST_WORK + size);
       this.#throttle.push(cx, request);
+    } else if (isSliced(type, reader.remaining)) {
+      this.#submit(cx, link, xid, type, reader, size);
+      this.answerParked(cx, link);
     } else if (READS.has(type) && (link.parked.length === 0 || this.#state.bugs.readsOvertakeWrites)) {
       this.#turns.spend(workOf(type, size) + this.#reads.answer(cx, link, xid, type, reader, cx.now));
     } else this.#submit(cx, link, xid, type, reader, size);
@@ -214,6 +219,7 @@ export class ClientRequests implements ThrottleSink {
   #park(cx: Context, link: ClientLink, request: Request, size: number): void {
     this.#stats.inProcess++;
     link.parked.push(request);
+    setQueued(link, request, REQUEST_WORK + size);
     if (!isAnsweredHere(request)) {
       link.inFlight++;
       if (size > link.largestWrite) link.largestWrite = size;
@@ -291,14 +297,23 @@ export class ClientRequests implements ThrottleSink {
           this.#state.limits.crossed?.("replyQueueMaxBytes");
           return this.#closeUnread(cx, link);
         }
+        if (!this.#workSlice(link, next)) continue;
         link.parkedBytes -= next.replyBytes;
         if (!next.done) this.#finish(next);
         this.#answerHere(cx, link, next);
       } else if (!next.done) break;
+      setQueued(link, next, 0);
       link.parked.shift();
       if (this.#replies.size >= this.#state.limits.replyBatchBytes) this.#connections.flush(cx, link);
     }
     if (link.parked.length === 0) link.largestWrite = 0;
+  }
+
+  /** True if `request` is ready for its reply. A slice of a long one takes the rest of the turn. */
+  #workSlice(link: ClientLink, request: Request): boolean {
+    if (request.refusal !== Code.OK || !isSliced(request.type, request.body?.length ?? 0)) return true;
+    this.#turns.spend(workOf(request.type, request.body!.length));
+    return this.#reads.workSlice(link, request, this.#waitingReader.lengthMax);
   }
 
   /** Whether the connection and the turn have room for the reply to a read. If the turn has none, `link` is held. */
@@ -347,8 +362,9 @@ export class ClientRequests implements ThrottleSink {
     // An auth packet is handled on arrival, but must not count for a read that was sent before it.
     const { ids } = link;
     link.ids = request.ids;
-    const size = this.#reads.answer(cx, link, xid, type, this.#waitingReader, request.receivedAt);
-    this.#turns.spend(workOf(type, body!.length) + size);
+    const outcome = typeof request.slices === "number" ? request.slices : undefined;
+    const size = this.#reads.answer(cx, link, xid, type, this.#waitingReader, request.receivedAt, outcome);
+    if (outcome === undefined) this.#turns.spend(workOf(type, body!.length) + size);
     link.ids = ids;
   }
 
@@ -356,6 +372,7 @@ export class ClientRequests implements ThrottleSink {
   refuse(cx: Context, request: Request, err: number): void {
     this.#forgetLarge(request);
     const link = request.origin as ClientLink;
+    setQueued(link, request, 0);
     if (link.closed || link.phase === "closing") return;
     request.refusal = err;
     if (this.#mayAnswer(link)) this.#answerHere(cx, link, request);
@@ -380,7 +397,7 @@ export class ClientRequests implements ThrottleSink {
 
   /** Large parked reads also stop the parsing, so that no write queues behind them and they can wait for a turn. */
   #isOverLimit(link: ClientLink): boolean {
-    if (link.parkedBytes > this.#state.limits.parkedReplyBytes) return true;
+    if (link.parkedBytes > this.#state.limits.parkedReplyBytes || link.queuedBytes > QUEUED_REQUEST_BYTES) return true;
     return link.outstanding > 0 && this.#inProcess > this.#config.globalOutstandingLimit;
   }
 
@@ -406,11 +423,16 @@ export class ClientRequests implements ThrottleSink {
   admit(cx: Context, request: Request): void {
     this.#forgetLarge(request);
     const link = request.origin as ClientLink;
+    setQueued(link, request, 0);
     // closeSession is never stale (Java: Request.isStale).
     if (link.phase === "closing" || (link.closed && request.type !== OpCode.closeSession)) return;
     // Time in the throttle is not the client's silence (Java: ZooKeeperServer.submitRequestNow).
     if (!link.closed) this.#connections.touch(cx, link);
     const body = request.body!;
+    if (isSliced(request.type, body.length)) {
+      this.#park(cx, link, request, body.length + 8);
+      return this.answerParked(cx, link);
+    }
     if (READS.has(request.type)) {
       if (link.parked.length === 0 && this.#mayReply(link, request)) {
         this.#answerHere(cx, link, request);
@@ -437,11 +459,16 @@ export class ClientRequests implements ThrottleSink {
 
 /** The work of a request without its reply. Each entry of a list costs far more than copying its bytes. */
 function workOf(type: number, size: number): number {
-  const isWatches = type === OpCode.setWatches || type === OpCode.setWatches2;
+  const isWatches = isSetWatches(type);
   // A client that restores many watches sends requests of about 128 KiB. Each takes milliseconds, so one fills a turn.
   if (isWatches && size >= TURN_WORK / 16) return REQUEST_WORK + size * 16;
   const isList = isWatches || type === OpCode.multi || type === OpCode.multiRead;
   return REQUEST_WORK + size * (isList ? 8 : 1);
+}
+
+function setQueued(link: ClientLink, request: Request, bytes: number): void {
+  link.queuedBytes += bytes - request.queuedBytes;
+  request.queuedBytes = bytes;
 }
 
 function unsent(cx: Context, link: ClientLink): number {

@@ -84,6 +84,15 @@ export const METRICS: readonly Metric[] = [
   gauge("uptime", "time in the current role, ms", ({ stats }, _, now) => now - stats.startedAt),
   gauge("znode_count", "nodes", reportedNodeCount),
   gauge("watch_count", "watches", ({ watches }) => watches.count),
+  gauge("watch_memory_bytes", "memory of the watch tables (not in Apache)", ({ watches }) => watches.reservedBytes),
+  gauge(
+    "connection_memory_bytes",
+    "watches, requests and output of all connections, bytes (not in Apache)",
+    (_, { port }) => port.memoryByConnection().reduce((sum, bytes) => sum + bytes, 0),
+  ),
+  gauge("max_connection_memory_bytes", "the same of the largest connection (not in Apache)", (_, { port }) =>
+    port.memoryByConnection().reduce((most, bytes) => Math.max(most, bytes), 0),
+  ),
   gauge("ephemerals_count", "ephemeral nodes", ({ tree }) => tree.ephemeralCount),
   gauge("approximate_data_size", "bytes of paths and data", ({ tree }) => tree.approximateDataSize),
   gauge("sequence_counter_max", "highest sequence counter of a parent, or 0 below 2^20 (not in Apache)", ({ tree }) =>

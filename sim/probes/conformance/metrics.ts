@@ -81,6 +81,7 @@ export function probeMetrics(bed: Testbed): void {
   expectEqual("zk_peer_state", found.get("peer_state"), state && `${state} - broadcast`);
   expectEqual("zk_version", found.get("version"), DEFAULT_SERVER_CONFIG.description.version);
   const replies = client.frameLengths.filter((_, i) => !events.includes(i));
+  const watchBytes = 72 + "/m".length;
   const configBytes = readStat(client.call({ op: "exists", path: "/zookeeper/config" })).dataLength;
   expect({
     // The counts include the mntr request itself and the reply to srst.
@@ -105,6 +106,9 @@ export function probeMetrics(bed: Testbed): void {
     znode_count: 7,
     ephemerals_count: 1,
     watch_count: 1,
+    watch_memory_bytes: [watchBytes, 1024],
+    max_connection_memory_bytes: watchBytes,
+    connection_memory_bytes: watchBytes + "mntr".length,
     approximate_data_size: "//zookeeper/zookeeper/quota/zookeeper/config/m/m/f".length + configBytes + data,
     uptime: [SETTLING, bed.host.now - began + DELIVERY],
     sync_processor_request_queued: txns,

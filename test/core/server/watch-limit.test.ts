@@ -61,7 +61,13 @@ test("maxWatchesPerConnection: a persistent watch counts twice, and is set whole
 test("maxWatchesPerConnection: refusals are logged with the session, at most once per interval", () => {
   const { bench, client, lines } = limited(1);
   for (const path of ["/a", "/b", "/c"]) client.getData(path, true);
-  const line = { session: formatSession(client.session), watches: 1, maxWatchesPerConnection: 1 };
+  const line = {
+    session: formatSession(client.session),
+    watches: 1,
+    maxWatchesPerConnection: 1,
+    bytes: 74,
+    maxWatchBytesPerConnection: 8 << 20,
+  };
   expect(lines).toEqual([line]);
   bench.pass(10_000);
   client.getData("/b", true);

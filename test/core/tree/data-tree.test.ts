@@ -157,6 +157,20 @@ test("data tree: containers and TTL nodes are listed for cleanup and report no e
   expect(tree.ephemeralCount).toBe(0);
 });
 
+test("data tree: the deepest quota applies to a deep path, and quota text above 256 bytes sets no limit", () => {
+  const { tree, apply } = freshTree();
+  const limits = { "/a": "count=1", "/a/é": "count=2".padEnd(256, ";"), "/a/é/c": "count=3".padEnd(257, ";") };
+  for (const [path, text] of Object.entries(limits)) {
+    apply(create(`/zookeeper/quota${path}`));
+    apply(create(`/zookeeper/quota${path}/zookeeper_limits`, text));
+    apply(create(`/zookeeper/quota${path}/zookeeper_stats`));
+  }
+  const limitBelow = (path: string): number | undefined => tree.quotaExcess(path + "/x".repeat(5000), 0, 9)?.limit;
+  expect(["/a", "/a/éx", "/a/é", "/a/é/c", "/ab"].map(limitBelow)).toEqual([1, 1, 2, undefined, undefined]);
+  apply({ type: OpCode.delete, path: "/zookeeper/quota/a/é/zookeeper_limits" });
+  expect(limitBelow("/a/é")).toBe(1);
+});
+
 test("data tree: a quota stats node is initialized on creation and tracks every change in its subtree", () => {
   const { tree, apply } = freshTree();
   for (const path of ["/a", "/a/b", "/zookeeper/quota/a"]) apply(create(path, "12345"));

@@ -37,7 +37,7 @@ function reconnected(request: Partial<SetWatches2Request>): { watches: WatchTabl
   const watches = new WatchTable({ anyoneMayRead: () => false, mayRead: () => false });
   const alice = new Listener("alice");
   const read = readCatchUp(new Reader(encoded(request)), true);
-  if (read !== undefined) catchUp(watches, alice, read, NODES);
+  if (read !== undefined) catchUp(watches, alice, read, NODES).next();
   return { watches, alice, done: read !== undefined };
 }
 
@@ -114,7 +114,7 @@ test("setWatches: a connection that closes on a missed event leaves no watches",
   const watches = new WatchTable(READ_ALL);
   const alice: Listener = new Listener("alice", () => watches.removeWatcher(alice));
   const lists = { dataWatches: ["/gone", "/old"], persistentWatches: ["/p"] };
-  catchUp(watches, alice, readCatchUp(new Reader(encoded(lists)), true)!, NODES);
+  catchUp(watches, alice, readCatchUp(new Reader(encoded(lists)), true)!, NODES).next();
   expect(watches.isEmpty).toBe(true);
 });
 

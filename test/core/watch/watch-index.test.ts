@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { hashKey } from "../../../core/base/keyed-hash.ts";
+import { Prng } from "../../../core/base/prng.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { NONE, Records } from "../../../core/watch/records.ts";
 import { WatchIndex, WatchMode, WatcherRecord } from "../../../core/watch/watch-index.ts";
@@ -25,7 +26,7 @@ function colliding(): string[] {
 
 const PATHS = ["", "/", "/a", "/ä", "/a\u0308", "/日本語", "/😀", "/\ufffd", `/${"ü".repeat(9000)}`, ...colliding()];
 const step = fc.record({
-  kind: fc.constantFrom("add", "add", "add", "add", "remove", "leave", "fire", "fireRecursive"),
+  kind: fc.constantFrom("add", "add", "add", "add", "remove", "leave", "fire", "fireRecursive", "compact"),
   who: fc.nat(4),
   path: fc.oneof({ arbitrary: fc.constantFrom(...PATHS), weight: 3 }, fc.string({ unit: "grapheme", maxLength: 3 })),
   mode: fc.constantFrom(...Object.values(WatchMode)),
@@ -58,6 +59,7 @@ test("watch index: after any sequence of changes, its watches, their order and i
       const index = new WatchIndex("data");
       const model = new Model();
       const records = newRecords(5);
+      let compaction = index.compact();
       for (const { kind, who, path, mode, asBytes } of steps) {
         const record = records[who]!;
         const framed = encodeUtf8(`<${path}>`);
@@ -75,9 +77,12 @@ test("watch index: after any sequence of changes, its watches, their order and i
           const own = [...model.byWatcher[who]!];
           expect([...index.removeWatcher(record)]).toHaveLength(own.length);
           for (const one of own) model.set(who, one, 0);
+        } else if (kind === "compact") {
+          // Some steps of it, so that other changes come between them.
+          for (let steps = 0; steps <= 3 * who; steps++) if (compaction.next().done) compaction = index.compact();
         } else if (watchers.length > 0) {
           const told: number[] = [];
-          index[kind](index.find(at), { notify: (one) => void told.push(records.indexOf(one)) });
+          index[kind](index.find(at), { notify: (one) => void told.push(records.indexOf(one)), isDue: () => true });
           const due = watchers.filter(([, set]) => kind === "fire" || (set & WatchMode.recursive) !== 0);
           expect(told).toEqual(due.map(([one]) => one));
           if (kind === "fire") for (const [one, set] of watchers) model.set(one, path, set & ~WatchMode.standard);
@@ -93,17 +98,20 @@ test("watch index: after any sequence of changes, its watches, their order and i
       expect(Array.from(index.byPath(), ([path, some]) => [path, some.map((one) => records.indexOf(one))])).toEqual(
         Array.from(model.byPath, ([path, some]) => [path, [...some.keys()]]),
       );
+      expect(records.map((one) => one.bytes)).toEqual(
+        model.byWatcher.map((own) => [...own].reduce((sum, path) => sum + 72 + encodeUtf8(path).length, 0)),
+      );
       expect(records.map((one) => [...index.pathsOf(one)])).toEqual(model.byWatcher.map((own) => [...own]));
     }),
     { seed: 1, numRuns: 120 },
   );
 });
 
-test("watch index: an iteration lists each watch that stays, once and in order, while records are freed and reused", () => {
+test("watch index: an iteration lists each watch that stays, once and in order, while records are freed, reused and moved", () => {
   const change = fc.record({ add: fc.boolean(), path: fc.nat(11).map((i) => `/${i}`) });
   const changes = fc.array(fc.array(change, { maxLength: 6 }), { minLength: 8, maxLength: 8 });
   fc.assert(
-    fc.property(changes, fc.boolean(), (between, isByPath) => {
+    fc.property(changes, fc.boolean(), fc.boolean(), (between, isByPath, compacts) => {
       const index = new WatchIndex("data");
       const record = newRecords(1)[0]!;
       const staying = new Set(Array.from({ length: 8 }, (_, i) => `/${i}`));
@@ -116,6 +124,7 @@ test("watch index: an iteration lists each watch that stays, once and in order, 
           if (add) index.add(record, key(path), WatchMode.standard);
           else if (index.remove(record, key(path))) staying.delete(path);
         }
+        if (compacts) Array.from(index.compact());
       }
       expect(listed.filter((path) => staying.has(path))).toEqual([...staying]);
     }),
@@ -140,6 +149,40 @@ test("watch index: finds its watches across several chunks, and takes no more me
   // The slab's first pages are small, and full-sized ones replace them.
   expect(Math.max(...reserved)).toBeLessThanOrEqual(reserved[0]! + 64 * 1024);
   expect(reserved[0]! / (2 * count)).toBeLessThan(70);
+});
+
+test("watch records: all are found while the table grows and shrinks across chunks, and compaction is under way", () => {
+  const prng = new Prng(1);
+  const records = new Records();
+  /** Each record holds its place in this list. */
+  const live: { ref: number; hash: number }[] = [];
+  const compact = (): Generator<number> => records.compact((_, to) => (live[records.get(to, 7)]!.ref = to));
+  let compaction = compact();
+  for (const target of [40_000, 3000, 20_000, 10]) {
+    while (live.length !== target) {
+      if (prng.chance(live.length < target ? 4 : 1, 5)) {
+        const hash = prng.next() | 0;
+        const ref = records.insert(hash);
+        records.set(ref, 7, live.push({ ref, hash }) - 1);
+      } else if (live.length > 0) {
+        const at = prng.below(live.length);
+        const last = live.at(-1)!;
+        records.set(last.ref, 7, at);
+        records.remove(live[at]!.ref);
+        live[at] = last;
+        live.pop();
+      }
+      if (compaction.next().done) compaction = compact();
+    }
+    const isFound = ({ ref, hash }: (typeof live)[number]): boolean => {
+      let at = records.firstWith(hash);
+      while (at !== NONE && at !== ref) at = records.nextAlike(at);
+      return at === ref;
+    };
+    expect([records.size, live.filter(isFound).length]).toEqual([target, target]);
+  }
+  Array.from(compact());
+  expect([records.isSparse(0), records.reservedBytes]).toEqual([false, 128 * 1024]);
 });
 
 test("watch records: no insertion allocates more than a chunk of records and one of buckets", () => {

@@ -1,7 +1,8 @@
 /** Campaigns without their threads: what many seeds come to, whoever lives through them and in how many parts. */
 import { readdirSync, readFileSync } from "node:fs";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import type { Actor } from "../../../core/actor.ts";
+import { setHashKey } from "../../../core/base/keyed-hash.ts";
 import { formatSpans, withSpan } from "../../../core/storage/lineage.ts";
 import type { Choices, Outcome } from "../../../sim/explore/explore-seed.ts";
 import { exploreSeed, findNondeterminism, scenarioOf } from "../../../sim/explore/explore-seed.ts";
@@ -44,6 +45,13 @@ test("merging the reports of a campaign's shards gives the report of the whole c
   expect(joined).toEqual({ ...whole, seconds: 3, seeds: joined.seeds });
   expect(joined.seeds.map(({ first }) => first)).toEqual([1, 2, 3]);
   expect(readReport(JSON.stringify(joined))).toEqual(joined);
+});
+
+test("a seed gives the same runs under another hash key", () => {
+  setHashKey(Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8));
+  onTestFinished(() => setHashKey(new Uint8Array(8)));
+  const outcomes = OUTCOMES.slice(0, sized(1, SEEDS));
+  expect(outcomes.map(({ seed }) => exploreSeed(seed, {}).runs)).toEqual(outcomes.map(({ runs }) => runs));
 });
 
 test("resume: an interrupted campaign ends with the same report as an uninterrupted one", () => {
