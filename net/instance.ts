@@ -100,7 +100,7 @@ export class Instance {
     const host: NetHost = (this.host = new NetHost(authenticated ?? actor, {
       volumes: { data: config.dataDir, log: config.dataLogDir, conf, confMode, forceSync: config.forceSync },
       dialling: this.#ports.dialling,
-      bareSockets: true,
+      bareSockets: config.bareSockets !== false,
       facts: withHooks(facts, onRecovered, onActivated),
     }));
     const moving = new MovingPorts(host, config, listeners, facts);

@@ -3,10 +3,12 @@
  * `net.Socket` is expensive to make, to collect and to write through, and most connections need none of its state.
  *
  * Only the simple cases are handled here: bytes arrive, the kernel takes a write, the server closes. For anything else
- * the handle is wrapped in a `net.Socket`. Where handles are not known to work, every connection is a `net.Socket`.
+ * the handle is wrapped in a `net.Socket`. With `bareSockets=false`, and where handles are not known to work or have
+ * failed, every connection is a `net.Socket`.
  */
 import fs from "node:fs";
 import net from "node:net";
+import { isWindows } from "../platform.ts";
 
 /** The members of Node's TCPWrap that are used. Numeric results are 0, or a negative error. */
 interface Handle {
@@ -26,6 +28,7 @@ interface Handle {
 }
 
 const METHODS = ["useUserBuffer", "readStart", "readStop", "getpeername", "setNoDelay", "setKeepAlive", "close"];
+const NO_ROOM: ReadonlySet<unknown> = new Set(["EAGAIN", "EINTR", "ENOBUFS"]);
 /** A later Node could keep these names and change their meaning. Raise this when the tests pass on it. */
 const NEWEST_TESTED_NODE = 26;
 
@@ -33,30 +36,70 @@ function handleOf(owner: net.Server | net.Socket): Handle | undefined {
   return (owner as { readonly _handle?: Handle | null })._handle ?? undefined;
 }
 
-/** False on Windows, in Bun, in a worker of `node:cluster`, and in a Node that has not been tested. */
-function isUsable(handle: Handle | undefined): handle is Handle {
-  if (handle === undefined || Number.parseInt(process.versions.node) > NEWEST_TESTED_NODE) return false;
-  const hasMethods = METHODS.every((name) => typeof Reflect.get(handle, name) === "function");
-  return hasMethods && handle.fd >= 0 && typeof handle.bytesRead === "number";
+/** Throws if the handle cannot be used, as in Bun and in a worker of `node:cluster`. */
+function usable(handle: Handle | undefined, methods: readonly string[] = METHODS): Handle {
+  const { node } = process.versions;
+  if (Number.parseInt(node) > NEWEST_TESTED_NODE) throw new Error(`they have not been tested on Node ${node}`);
+  if (handle === undefined) throw new Error("a socket has no handle");
+  const missing = methods.find((name) => typeof Reflect.get(handle, name) !== "function");
+  if (missing !== undefined) throw new Error(`a handle lacks ${missing}`);
+  if (handle.fd >= 0 && typeof handle.bytesRead === "number") return handle;
+  throw new Error("a handle has no descriptor");
 }
 
-/** If it can, makes a listening `server` pass its connections to `accepted` instead of emitting `connection`. */
-export function acceptBare(server: net.Server, keepAlive: boolean, accepted: (socket: BareSocket) => void): void {
-  const listening = handleOf(server);
-  if (!isUsable(listening) || typeof listening.onconnection !== "function") return;
-  const { onconnection } = listening;
-  listening.onconnection = (error, handle) => {
-    if (error !== 0 || handle === undefined) return onconnection.call(listening, error, handle);
-    handle.setNoDelay(true);
-    if (keepAlive) handle.setKeepAlive(true, 0);
-    accepted(new BareSocket(handle));
-  };
-}
+/** One host's use of handles. The first failure ends it, with a warning, for all later connections. */
+export class BareSockets {
+  #isOn: boolean;
+  readonly #readBuffer: Uint8Array;
+  readonly #warn: (message: string, fields: Readonly<Record<string, unknown>>) => void;
 
-/** For {@link writeNow} on a connected socket without TLS. Undefined if that is not possible. */
-export function descriptorOf(socket: net.Socket): Descriptor | undefined {
-  const handle = handleOf(socket);
-  return isUsable(handle) ? handle : undefined;
+  constructor(
+    isOn: boolean,
+    readBuffer: Uint8Array,
+    warn: (message: string, fields: Readonly<Record<string, unknown>>) => void,
+  ) {
+    // Its handles have no descriptors.
+    this.#isOn = isOn && !isWindows();
+    this.#readBuffer = readBuffer;
+    this.#warn = warn;
+  }
+
+  /** If it can, makes a listening `server` pass its connections to `accepted` instead of emitting `connection`. */
+  accept(server: net.Server, keepAlive: boolean, accepted: (socket: BareSocket) => void): void {
+    this.#attempt(() => {
+      const listening = usable(handleOf(server), [...METHODS, "onconnection"]);
+      const { onconnection } = listening;
+      listening.onconnection = (error, handle) => {
+        const socket =
+          error !== 0 || handle === undefined
+            ? undefined
+            : this.#attempt(() => new BareSocket(handle, keepAlive, this.#readBuffer, this));
+        if (socket === undefined) onconnection.call(listening, error, handle);
+        else accepted(socket);
+      };
+    });
+  }
+
+  /** For {@link writeNow} on a connected socket without TLS. Undefined if that is not possible. */
+  descriptorOf(socket: net.Socket): Descriptor | undefined {
+    return socket.destroyed ? undefined : this.#attempt(() => usable(handleOf(socket)));
+  }
+
+  fail(error: unknown): void {
+    if (!this.#isOn) return;
+    this.#isOn = false;
+    this.#warn("bare sockets failed, so connections use Node's streams; bareSockets=false avoids this warning", {
+      error: error instanceof Error ? error.message : String(error),
+    });
+  }
+
+  #attempt<T>(setUp: () => T): T | undefined {
+    try {
+      return this.#isOn ? setUp() : undefined;
+    } catch (error) {
+      return void this.fail(error);
+    }
+  }
 }
 
 /** `fd` must be read for each write: after a close, the old number may belong to another file. */
@@ -66,13 +109,15 @@ export interface Descriptor {
 
 /**
  * Returns how many of `bytes[0..length)` the kernel took; it never waits. The rest must go through the `net.Socket`,
- * which waits for room or reports the error. That socket must have no write in progress.
+ * which waits for room. That socket must have no write in progress. The kernel reports a connection's error only once,
+ * and EPIPE from then on, so the error is returned.
  */
-export function writeNow({ fd }: Descriptor, bytes: Uint8Array, length: number): number {
+export function writeNow({ fd }: Descriptor, bytes: Uint8Array, length: number): number | Error {
   try {
     return fs.writeSync(fd, bytes, 0, length);
-  } catch {
-    return 0;
+  } catch (error) {
+    const { code, syscall } = error as NodeJS.ErrnoException;
+    return syscall === undefined || NO_ROOM.has(code) ? 0 : (error as Error);
   }
 }
 
@@ -88,13 +133,28 @@ export class BareSocket {
   readonly remoteAddress: string | undefined;
   readonly remotePort: number | undefined;
   readonly #handle: Handle;
+  readonly #sockets: BareSockets;
+  #reader: BareReader | undefined;
 
-  constructor(handle: Handle) {
+  /** If it throws, the handle is still fit for Node's own `net.Socket`. */
+  constructor(handle: Handle, keepAlive: boolean, buffer: Uint8Array, sockets: BareSockets) {
+    handle.setNoDelay(true);
+    if (keepAlive) handle.setKeepAlive(true, 0);
     const peer: { address?: string; port?: number } = {};
     handle.getpeername(peer);
     this.remoteAddress = peer.address;
     this.remotePort = peer.port;
     this.#handle = handle;
+    this.#sockets = sockets;
+    let total = 0;
+    handle.onread = () => {
+      const length = handle.bytesRead - total;
+      total += length;
+      if (length > 0) this.#reader!.onRead(length);
+      else this.#reader!.onNothingRead();
+    };
+    // Last, because it cannot be undone.
+    handle.useUserBuffer(buffer);
   }
 
   /** Stays valid after {@link wrap}. */
@@ -102,17 +162,9 @@ export class BareSocket {
     return this.#handle;
   }
 
-  startReading(buffer: Uint8Array, reader: BareReader): void {
-    const handle = this.#handle;
-    let total = 0;
-    handle.onread = () => {
-      const length = handle.bytesRead - total;
-      total += length;
-      if (length > 0) reader.onRead(length);
-      else reader.onNothingRead();
-    };
-    handle.useUserBuffer(buffer);
-    if (handle.readStart() !== 0) reader.onNothingRead();
+  startReading(reader: BareReader): void {
+    this.#reader = reader;
+    if (this.#handle.readStart() !== 0) reader.onNothingRead();
   }
 
   /**
@@ -120,10 +172,17 @@ export class BareSocket {
    * never made paused: a socket that has not begun to read does so a tick after `resume`, even if `pause` came between.
    */
   wrap(onread: net.OnReadOpts): net.Socket {
-    this.#handle.readStop();
     // `handle` is what net.Server itself passes; the types name only the rest.
     const options = { handle: this.#handle, allowHalfOpen: true, onread };
-    return new net.Socket(options);
+    try {
+      this.#handle.readStop();
+      return new net.Socket(options);
+    } catch (error) {
+      // This connection is lost, as if by a reset.
+      this.#sockets.fail(error);
+      this.destroy();
+      return new net.Socket().destroy(error as Error);
+    }
   }
 
   /** Closes the descriptor before it returns. */

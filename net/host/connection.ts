@@ -84,7 +84,7 @@ export class Link implements BareReader {
     this.#host = host;
     if (socket instanceof BareSocket) {
       this.#descriptor = socket.descriptor;
-      socket.startReading(host.readBuffer, this);
+      socket.startReading(this);
     } else this.#listen(socket);
   }
 
@@ -161,6 +161,10 @@ export class Link implements BareReader {
     this.#chunk = NOTHING;
     this.#used = 0;
     const taken = this.#descriptor === undefined ? 0 : writeNow(this.#descriptor, chunk, length);
+    if (typeof taken !== "number") {
+      this.#host.chunks.give(chunk);
+      return void this.stream().destroy(taken);
+    }
     if (taken < length) this.stream().write(chunk.subarray(taken, length));
     if (taken === length || this.stream().writableLength === 0) {
       this.#host.chunks.give(chunk);

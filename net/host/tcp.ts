@@ -6,7 +6,7 @@ import net from "node:net";
 import type { LookupFunction, Server, Socket } from "node:net";
 import type { Server as TlsServer, TLSSocket } from "node:tls";
 import type { Address, ConnId, Millis, Port } from "../../core/actor.ts";
-import { acceptBare, descriptorOf } from "./bare-socket.ts";
+import { BareSockets } from "./bare-socket.ts";
 import type { BareSocket } from "./bare-socket.ts";
 import { bindAddress } from "./bind-address.ts";
 import { Chunks } from "./buffer-pool.ts";
@@ -76,7 +76,7 @@ export class Tcp {
   readonly #events: TcpEvents;
   readonly #nextConn: () => ConnId;
   readonly #dialling: Dialling;
-  readonly #bareSockets: boolean;
+  readonly #bareSockets: BareSockets;
   readonly #linkHost: LinkHost;
   readonly #links: Map<ConnId, Link> = new Map();
   /** Links whose sockets are open although the actor is done with them. */
@@ -101,10 +101,11 @@ export class Tcp {
       if (this.#lingering.size === 0) this.#onQuiet?.();
     };
     this.#linkHost = { events, chunks: new Chunks(), readBuffer: new Uint8Array(READ_BUFFER), turn: 0, gone };
-    this.#bareSockets = bareSockets;
+    const warn = events.log.bind(events, "warn");
+    this.#bareSockets = new BareSockets(bareSockets, this.#linkHost.readBuffer, warn);
     this.#dialling = dialling;
     this.#events = events;
-    this.#descriptors = new DescriptorReserve((message, fields) => events.log("warn", message, fields));
+    this.#descriptors = new DescriptorReserve(warn);
     this.#nextConn = nextConn;
   }
 
@@ -147,8 +148,8 @@ export class Tcp {
       server.listen({ host, port: listener.tcpPort, backlog }, () => {
         server.off("error", reject);
         this.#bound.set(listener.host, host);
-        if (this.#bareSockets && startTls === undefined)
-          acceptBare(server, options.keepAlive, (socket) => this.#acceptBare(socket, listener));
+        if (startTls === undefined)
+          this.#bareSockets.accept(server, options.keepAlive, (socket) => this.#acceptBare(socket, listener));
         server.on("error", (error) => this.#events.log("warn", "accepting failed", { error: error.message }));
         resolve((server.address() as net.AddressInfo).port);
       });
@@ -178,7 +179,7 @@ export class Tcp {
     socket.once("close", settled);
     const connected = (): void => {
       settled();
-      link.opened(this.#bareSockets && tls === undefined ? descriptorOf(socket) : undefined);
+      link.opened(tls === undefined ? this.#bareSockets.descriptorOf(socket) : undefined);
     };
     if (tls === undefined) return void socket.once("connect", connected);
     const refused = (error: NodeJS.ErrnoException): void => {

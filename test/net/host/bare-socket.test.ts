@@ -1,17 +1,34 @@
 /** What the host contract does not show: when a connection has a `net.Socket`, and how a burst of them is batched. */
+import fs from "node:fs";
 import net from "node:net";
+import os from "node:os";
+import path from "node:path";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
-import type { Actor, CloseCause, ConnId } from "../../../core/actor.ts";
+import { NO_FACTS } from "../../../core/actor.ts";
+import type { Actor, CloseCause, ConnId, Facts } from "../../../core/actor.ts";
 import { BareSocket } from "../../../net/host/bare-socket.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
+import { startServer } from "../../../net/server.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
 
-afterEach(() => void vi.restoreAllMocks());
+const onWindows = process.platform === "win32";
+/** The `error` of each warning, and the detail of each close. */
+const warnings: unknown[] = [];
+const details: (string | undefined)[] = [];
+const facts: Facts = {
+  ...NO_FACTS,
+  log: (level, _, fields) => void (level === "warn" && warnings.push(fields?.["error"])),
+};
+
+afterEach(() => {
+  vi.restoreAllMocks();
+  warnings.length = details.length = 0;
+});
 
 async function start(actor: Partial<Actor>): Promise<NetHost> {
   const listeners = [{ port: "client" as const, host: "127.0.0.1", tcpPort: 0, keepAlive: true }];
-  const host = await startNetHost({ ...idle, ...actor }, { listeners, bareSockets: true });
+  const host = await startNetHost({ ...idle, ...actor }, { listeners, bareSockets: true, facts });
   onTestFinished(async () => void (await host.kill()));
   return host;
 }
@@ -33,7 +50,7 @@ async function echoed(): Promise<{ host: NetHost; socket: net.Socket; causes: Cl
   const host = await start({
     onAccepted: (_cx, _conn, _port, from) => void addresses.push(from),
     onReceived: (cx, conn, bytes) => cx.send(conn, bytes),
-    onClosed: (_cx, _conn, cause) => void causes.push(cause),
+    onClosed: (_cx, _conn, cause, detail) => void (causes.push(cause), details.push(detail)),
   });
   const socket = dial(host);
   socket.write("hello");
@@ -54,7 +71,7 @@ test("bare sockets: a connection that the server answers and closes is never wra
   });
   await until(() => socket.readableEnded && causes.length > 0);
   expect([text, causes]).toEqual(["bye", ["local"]]);
-  expect([reading.mock.calls.length, wrap.mock.calls.length]).toEqual([process.platform === "win32" ? 0 : 1, 0]);
+  expect([reading.mock.calls.length, wrap.mock.calls.length]).toEqual([onWindows ? 0 : 1, 0]);
 });
 
 test.each([
@@ -68,12 +85,12 @@ test.each([
   expect(causes).toEqual([cause]);
 });
 
-test("bare sockets: a write to a peer that has reset the connection closes it as reset", async () => {
+test("bare sockets: a write to a peer that has reset the connection closes it with that error, not EPIPE", async () => {
   const { host, socket, causes } = await echoed();
   socket.resetAndDestroy();
   host.run((cx) => cx.send(1 as ConnId, Buffer.from("late")));
   await until(() => causes.length > 0);
-  expect(causes).toEqual(["reset"]);
+  expect([causes, details]).toEqual([["reset"], [expect.stringContaining("ECONNRESET")]]);
 });
 
 test.each(["paused", "just resumed"])(
@@ -101,7 +118,56 @@ test("bare sockets: a Node that is newer than the tested ones serves through its
   vi.spyOn(process, "versions", "get").mockReturnValue({ ...process.versions, node: "99.0.0" });
   await echoed();
   expect(reading).not.toHaveBeenCalled();
+  expect(warnings).toEqual(onWindows ? [] : ["they have not been tested on Node 99.0.0"]);
 });
+
+/** The prototype that gives Node's TCP handles the method `name`. */
+function handlePrototype(host: NetHost, name: string): Record<string, () => unknown> {
+  let owner = Reflect.get(dial(host), "_handle") as object;
+  while (!Object.hasOwn(owner, name)) owner = Object.getPrototypeOf(owner) as object;
+  return owner as Record<string, () => unknown>;
+}
+
+async function echo(socket: net.Socket): Promise<string> {
+  socket.write("again");
+  return String(await new Promise((resolve) => socket.once("data", resolve)));
+}
+
+function broken(): never {
+  throw new Error("changed in this Node");
+}
+
+test("bare sockets: if a handle cannot be set up, that connection and later ones use streams, after one warning", async () => {
+  const { host, socket } = await echoed();
+  const useUserBuffer = vi.spyOn(handlePrototype(host, "useUserBuffer"), "useUserBuffer").mockImplementation(broken);
+  expect([await echo(dial(host)), await echo(dial(host)), await echo(socket)]).toEqual(["again", "again", "again"]);
+  expect([warnings, useUserBuffer.mock.calls.length]).toEqual(onWindows ? [[], 0] : [["changed in this Node"], 1]);
+});
+
+test("bare sockets: if a handle cannot be wrapped, its connection is lost and later ones use streams", async () => {
+  const { host, causes } = await echoed();
+  const prototype = handlePrototype(host, "useUserBuffer");
+  await echo(dial(host));
+  vi.spyOn(prototype, "useUserBuffer").mockImplementation(broken);
+  host.run((cx) => cx.pause(1 as ConnId));
+  await until(() => onWindows || causes.length > 0);
+  expect(await echo(dial(host))).toBe("again");
+  expect([causes, warnings]).toEqual(onWindows ? [[], []] : [["reset"], ["changed in this Node"]]);
+});
+
+test.each([true, false])(
+  "bareSockets=%s: a server serves, with bare sockets only if it is true",
+  async (bareSockets) => {
+    const reading = vi.spyOn(BareSocket.prototype, "startReading");
+    const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-bare-"));
+    const server = await startServer({ dataDir, clientPort: 0, clientPortAddress: "127.0.0.1", bareSockets });
+    onTestFinished(() => server.stop().then(() => fs.rmSync(dataDir, { recursive: true })));
+    const socket = net.connect(server.clientPort!, "127.0.0.1");
+    socket.write("srvr");
+    expect((await socket.toArray()).join("")).toContain("Mode: standalone");
+    expect(reading.mock.calls.length).toBe(bareSockets && !onWindows ? 1 : 0);
+  },
+);
 
 test("turns: a burst of connections shares turns, at most 17 in one", async () => {
   const turns: number[] = [];
