@@ -23,6 +23,8 @@ export class KeyedMap<K extends Key, V> implements Map<K, V> {
   /** Their number is a power of two. */
   #buckets: (Slot<K> | undefined)[] = emptyBuckets(BUCKETS_MIN);
   #slots = 0;
+  /** The slot that was found last. Requests come in runs of one session, and comparing is cheaper than hashing. */
+  #last: Slot<K> | undefined;
 
   constructor(entries: Iterable<readonly [K, V]> = []) {
     for (const [key, value] of entries) this.set(key, value);
@@ -34,12 +36,12 @@ export class KeyedMap<K extends Key, V> implements Map<K, V> {
 
   get(key: K): V | undefined {
     if (isSeeded(key)) return this.#values.get(key);
-    const slot = this.#find(key, this.#hash(key));
+    const slot = this.#find(key);
     return slot && this.#values.get(slot);
   }
 
   has(key: K): boolean {
-    return isSeeded(key) ? this.#values.has(key) : this.#find(key, this.#hash(key)) !== undefined;
+    return isSeeded(key) ? this.#values.has(key) : this.#find(key) !== undefined;
   }
 
   set(key: K, value: V): this {
@@ -49,8 +51,9 @@ export class KeyedMap<K extends Key, V> implements Map<K, V> {
 
   delete(key: K): boolean {
     if (isSeeded(key)) return this.#values.delete(key);
-    const slot = this.#find(key, this.#hash(key));
+    const slot = this.#find(key);
     if (slot === undefined) return false;
+    this.#last = undefined;
     const bucket = slot.hash & (this.#buckets.length - 1);
     let before = this.#buckets[bucket]!;
     if (before === slot) this.#buckets[bucket] = slot.next;
@@ -66,6 +69,7 @@ export class KeyedMap<K extends Key, V> implements Map<K, V> {
     this.#values.clear();
     this.#buckets = emptyBuckets(BUCKETS_MIN);
     this.#slots = 0;
+    this.#last = undefined;
   }
 
   /** Moves the entries to a new Map, in V8's young generation. No iteration may be in progress. */
@@ -102,20 +106,21 @@ export class KeyedMap<K extends Key, V> implements Map<K, V> {
     return typeof key === "string" ? hashText(this.#hashKey, key) : hashNumber(this.#hashKey, key);
   }
 
-  #find(key: K, hash: number): Slot<K> | undefined {
+  #find(key: K): Slot<K> | undefined {
+    if (this.#last !== undefined && this.#last.key === key) return this.#last;
+    const hash = this.#hash(key);
     let slot = this.#buckets[hash & (this.#buckets.length - 1)];
     while (slot !== undefined && (slot.hash !== hash || slot.key !== key)) slot = slot.next;
-    return slot;
+    return (this.#last = slot);
   }
 
   #slotFor(key: K): Slot<K> {
-    const hash = this.#hash(key);
-    const known = this.#find(key, hash);
+    const known = this.#find(key);
     if (known !== undefined) return known;
     if (++this.#slots > this.#buckets.length) this.#resize(2 * this.#buckets.length);
-    const slot: Slot<K> = { key, hash, next: undefined };
+    const slot: Slot<K> = { key, hash: this.#hash(key), next: undefined };
     this.#push(slot);
-    return slot;
+    return (this.#last = slot);
   }
 
   #push(slot: Slot<K>): void {

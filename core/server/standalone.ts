@@ -3,6 +3,7 @@
  * log and snapshots. This class routes events to the parts. `cx.facts` takes events for logs and test checkers.
  */
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, Port } from "../actor.ts";
+import { KeyedMap } from "../base/keyed-map.ts";
 import { Prng } from "../base/prng.ts";
 import type { SessionId } from "../base/ids.ts";
 import { formatZxid } from "../base/zxid.ts";
@@ -246,7 +247,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     if (logAndSync.waiting > 0 || !role.snapshots.abandon(cx)) return;
     const resume = (then: Context, outcome: RestoreOutcome): void => {
       this.#restore = undefined;
-      const previous = { tree: state.tree, sessions: new Map(state.sessions.committed()) };
+      const previous = { tree: state.tree, sessions: new KeyedMap(state.sessions.committed()) };
       this.#serve(then, outcome.kind === "restored" ? request.image : previous);
       answerRestore(then, request, outcome);
     };

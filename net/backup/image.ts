@@ -1,6 +1,7 @@
 /** Backup images (copies of the database at one zxid): takes one from a server, and encodes or decodes it. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { adler32 } from "../../core/base/checksums.ts";
+import { KeyedMap } from "../../core/base/keyed-map.ts";
 import { counterOf } from "../../core/base/zxid.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { Reader } from "../../core/jute/reader.ts";
@@ -52,7 +53,7 @@ export async function takeImage(
     stats.onApplied = undefined;
     source.abandon();
   }
-  const image = { tree: copy.tree, sessions: new Map(sessions.committed()) };
+  const image = { tree: copy.tree, sessions: new KeyedMap(sessions.committed()) };
   const [zxid, digest] = [tree.lastProcessedZxid, tree.treeDigest.to53()];
   let inTurn = 0;
   for (const [i, bytes] of missed.entries()) {
