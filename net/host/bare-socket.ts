@@ -97,7 +97,8 @@ export class BareSockets {
     try {
       return this.#isOn ? setUp() : undefined;
     } catch (error) {
-      return void this.fail(error);
+      this.fail(error);
+      return undefined;
     }
   }
 }
