@@ -28,7 +28,7 @@ the zookeeper.ssl.* properties in CLIENT_JVMFLAGS, SERVER_JVMFLAGS and JVMFLAGS 
 For host:port, -Dzookeeper.client.secure=true there selects TLS, as it does for the shell.
 
 Exit code: 0 if the server serves, otherwise 1. A member without a quorum does not serve: standard error
-then has the reason, and the command that ends the wait.`;
+then has the reason, and the command that ends the wait. So it does if members have the data of two ensembles.`;
 
 interface Target {
   readonly host: string;
@@ -65,7 +65,8 @@ async function printStatus(target: Target): Promise<boolean> {
   try {
     const answer = await ask(target, "srvr");
     const mode = /^Mode: .*$/m.exec(answer)?.[0];
-    if (mode === undefined || mode === "Mode: read-only") await printWaitReason(target);
+    // One of our members may also serve while another waits beside it.
+    if (mode === undefined || (mode !== "Mode: standalone" && /vivarium/i.test(answer))) await printWaitReason(target);
     if (mode === undefined) throw new Error(answer.split("\n")[0] || "the server closed the connection");
     process.stdout.write(`${printable(mode)}\n`);
     return true;

@@ -75,6 +75,8 @@ export interface ServerConfig {
   readonly serializeLastProcessedZxid: boolean;
   /** `autopurge.snapRetainCount`. */
   readonly snapRetainCount: number;
+  /** `autopurge.keptSizeLimitInKb` in bytes. Below 0, or if absent: the size of the snapshots and logs. */
+  readonly keptSizeLimit?: number;
   /** `autopurge.purgeInterval` in milliseconds; 0 or less = off. */
   readonly purgeInterval: Millis;
 
@@ -244,6 +246,8 @@ export interface ServerDescription {
   readonly environment: readonly (readonly [string, string])[];
   /** For `mntr`, as of now; undefined where the host cannot tell. */
   readonly fileDescriptors?: () => readonly [open: number, max: number] | undefined;
+  /** The size of the files that recoveries have kept, as last measured. */
+  readonly keptBytes?: () => number | undefined;
   /** Failed TLS handshakes of clients, for `mntr`. */
   readonly failedHandshakes?: () => number;
   readonly pendingHandshakes?: () => number;

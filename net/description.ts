@@ -6,6 +6,7 @@ import type { ServerDescription } from "../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../core/config.ts";
 import { BUILD_STAMP } from "./build-stamp.ts";
 import type { BuildStamp } from "./build-stamp.ts";
+import { keptBytesGauge } from "./data/kept.ts";
 import { isSameDirectory } from "./directories.ts";
 import { fileDescriptors } from "./host/file-descriptors.ts";
 import { packageFile } from "./package-files.ts";
@@ -16,7 +17,8 @@ export function describeServer(
   const version = versionLine();
   const hasTwoDirectories = (): boolean =>
     !isSameDirectory(path.join(given.dataDir, "version-2"), path.join(given.dataLogDir, "version-2"));
-  return { ...given, version, environment: environment(version), fileDescriptors, hasTwoDirectories };
+  const keptBytes = keptBytesGauge(given.dataDir, given.dataLogDir);
+  return { ...given, version, environment: environment(version), fileDescriptors, hasTwoDirectories, keptBytes };
 }
 
 /** `X.Y.Z-…, built on …`. Tools read the leading numbers as the ZooKeeper version. */

@@ -1,9 +1,11 @@
-/** `vivarium data`: verify, print, repair and purge logs and snapshots (Java: TxnLogToolkit, SnapshotFormatter, PurgeTxnLog). */
+/** `vivarium data`: verify, print, list, repair and purge logs and snapshots (Java: TxnLogToolkit, SnapshotFormatter, PurgeTxnLog). */
 import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
+import { Option } from "commander";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
 import { QuorumConfig } from "../../core/quorum/config.ts";
+import { EMPTY_COPY, parseCopy } from "../../core/server/loss-request.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import { RETAINED_MIN } from "../../core/storage/purge.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
@@ -13,6 +15,7 @@ import { hasEpochs, historyOf } from "../../net/data/dry-runs.ts";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import { acceptLoss } from "./accept-loss.ts";
 import { print, RECORD_BYTES_MAX, verify } from "./inspect.ts";
+import { listKept } from "./kept.ts";
 import { purgeFiles } from "./purge.ts";
 import type { RepairOptions } from "./repair.ts";
 import { repair } from "./repair.ts";
@@ -26,12 +29,23 @@ If too many members are damaged or empty to elect a leader, start them all and s
 then votes with what is left of its files, whether or not that is the best copy.`;
 
 const ACCEPT_LOSS_HELP = `
-Run it once, as the server's user, beside any one running voter whose log or
-"vivarium status" names this command. The ensemble goes on from the best copy among
-the voters that are present. Writes that this copy lacks are no longer served, even if
-they were acknowledged. No file is deleted: a member that has them sets them aside.
+Run it once, as the server's user, beside a running member whose log or "vivarium status"
+names this command. Copy the command from there: --copy names the data that the status
+showed, and the command fails if no voter that is present has it. Writes that this copy
+lacks are no longer served, even if they were acknowledged. No file is deleted: a member
+that has them sets them aside.
+
+Without a flag it goes on from the best copy, if there is no doubt which that is.
 
 Exit code: 0 if the server has taken the request, 1 if it has not.`;
+
+const KEPT_HELP = `
+damaged:   the files before a repair, or the end of a log after a power loss
+truncated: the end of a log that the leader lacked
+replaced:  the files before the leader's snapshot replaced them
+A purge keeps the newest set of each of these, and older ones up to autopurge.keptSizeLimitInKb.
+
+set-aside, before-restore, abandoned-restore: another history. Only you delete these.`;
 
 interface LogDirOption {
   readonly logDir?: string | undefined;
@@ -66,6 +80,12 @@ export function register(command: Command): void {
           : refuse(`${file} is not a file; name a log or snapshot in version-2`),
       ),
     );
+  serverCommand("kept", "list the files that recoveries have kept, and what they hold")
+    .option("--json", "print { kept }")
+    .addHelpText("after", KEPT_HELP)
+    .action((server: string, options: LogDirOption & { json?: true }) =>
+      run(() => listKept(configOf(server, options), options.json ?? false)),
+    );
   serverCommand("repair", "repair a stopped server: shows what would be lost, asks, and keeps a copy")
     .option("--local", "give up the damaged part even on a member of an ensemble")
     .option("-y, --yes", "do not ask")
@@ -78,18 +98,25 @@ export function register(command: Command): void {
     );
   command
     .command("accept-loss")
-    .description("end the wait of an ensemble whose quorum has lost data")
+    .description("end the wait after a quorum has lost data, or choose between two ensembles")
     .argument("<server>", "the zoo.cfg or data directory of a running member")
+    .option("--copy <name>", 'go on from this copy, which "vivarium status" names')
+    .addOption(new Option("--empty", "start an empty ensemble, if no voter that is present has data").conflicts("copy"))
     .addHelpText("after", ACCEPT_LOSS_HELP)
-    .action((server: string) =>
+    .action((server: string, { copy, empty }: { copy?: string; empty?: true }) =>
       run(() => {
+        const named =
+          copy === undefined
+            ? empty && EMPTY_COPY
+            : (parseCopy(copy) ??
+              refuse(`--copy ${copy}: expected a name from "vivarium status", such as 1f2e3d4c:0x100000005`));
         const config = configOf(server, statOf(server).isFile() ? {} : { logDir: server });
         if (config.server.ensemble === undefined)
           refuse(`${server} is not of a member of an ensemble; for a single server, use "vivarium data repair"`);
-        return acceptLoss(config);
+        return acceptLoss(config, named);
       }),
     );
-  serverCommand("purge", "remove old snapshots and logs, also of a running server")
+  serverCommand("purge", "remove old snapshots, logs and kept files, also of a running server")
     .argument("[snapDir]", "as in zkCleanup.sh: the dataDir, after the dataLogDir")
     .option("-n, --count <count>", `snapshots to keep, at least ${RETAINED_MIN} (default: autopurge.snapRetainCount)`)
     .action((server: string, snapDir: string | undefined, { logDir, count }: LogDirOption & { count?: string }) =>
@@ -101,7 +128,9 @@ export function register(command: Command): void {
         // Unlike the other commands, purge is safe when the logs are in another directory.
         const place = statOf(server).isFile() ? { logDir } : { logDir: logDir ?? server };
         const config = configOf(snapDir ?? server, place);
-        return purgeFiles(config, Number(count ?? config.server.snapRetainCount));
+        // Only a zoo.cfg has the limit for kept files.
+        const keptSizeLimit = statOf(server).isFile() ? (config.server.keptSizeLimit ?? -1) : Infinity;
+        return purgeFiles(config, Number(count ?? config.server.snapRetainCount), keptSizeLimit);
       }),
     );
 }

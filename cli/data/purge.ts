@@ -6,8 +6,8 @@ import { pathOf } from "../../net/data/read-only-host.ts";
 import { runJobWriting } from "../../net/data/writing-host.ts";
 import { say } from "./records.ts";
 
-export async function purgeFiles(config: ServeConfig, retain: number): Promise<boolean> {
-  const { removed, failure } = runJobWriting(config, (io) => purge(io, retain));
+export async function purgeFiles(config: ServeConfig, retain: number, keptSizeLimit: number): Promise<boolean> {
+  const { removed, failure } = runJobWriting(config, (io) => purge(io, retain, { keptSizeLimit }));
   for (const file of removed) await say(`Removed ${pathOf(config, file)}`);
   if (failure !== undefined) throw new StorageError(failure);
   if (removed.length === 0) await say("Nothing to remove.");

@@ -3,6 +3,7 @@ import { createInterface } from "node:readline";
 import { DamageError } from "../../core/storage/damage.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
+import { timeForKept } from "../../core/storage/kept-files.ts";
 import { REPAIR_REQUESTED, UnfinishedRepair } from "../../core/storage/repair-files.ts";
 import { letVote, salvage } from "../../core/storage/salvage.ts";
 import { writeSmallFile } from "../../core/storage/small-file.ts";
@@ -45,7 +46,9 @@ export async function repair(config: ServeConfig, hasPeers: boolean, options: Re
 }
 
 async function repairFromLeader(config: ServeConfig, damage: DamageError, options: RepairOptions): Promise<boolean> {
-  await say("This is a member of an ensemble. A leader can repair it, and then nothing is lost.");
+  await say(
+    "This is a member of an ensemble. A leader can repair it. Nothing is lost if the other members have their data.",
+  );
   await say('If too many members are damaged to elect a leader, see "vivarium data accept-loss --help".');
   if (!(damage instanceof UnfinishedRepair)) {
     if (!(await confirm("Have the next start ask a leader for a repair?", options))) return false;
@@ -76,7 +79,7 @@ async function repairLocally(config: ServeConfig, hasPeers: boolean, options: Re
         "now only on a member that is down would be lost, also when that member returns.",
     );
   if (!(await confirm("Give these writes up?", options))) return false;
-  const now = Date.now();
+  const now = runJobWriting(config, timeForKept);
   runJobWriting(config, (io) => salvage(io, () => recoveryOf(io, config), now));
   if (hasPeers) runJobWriting(config, (io) => letVote(io, startConfig(config)));
   await say(`Repaired. The original files are kept in version-2 as damaged-${now}-*. Start the server.`);

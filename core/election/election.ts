@@ -42,7 +42,7 @@ export interface ElectionHost {
   /** The server that this one has chosen as its leader has begun a later election. */
   onLeaderLooks?(cx: Context): void;
   /** A notification carried a newer configuration. True if the server adopts it, which restarts the election. */
-  onNewerConfig(cx: Context, config: QuorumConfig): boolean;
+  onNewerConfig(cx: Context, config: QuorumConfig, n?: Notification): boolean;
   /** Failed attempts to follow `leader` since this server last served clients. */
   failedAttempts(leader: number): number;
   /** This election has lasted longer than any attempt to follow a leader can. */
@@ -177,11 +177,11 @@ export class Election {
   #onFrame(cx: Context, from: number, bytes: Uint8Array, start: number, end: number): void {
     const sent = this.messenger.read(cx, from, bytes, start, end);
     if (sent === undefined) return;
-    // The configuration is handled first: a server with an old one would wait for voters that are gone. It is ignored
-    // if the sender's history has diverged from the ensemble's (`isOther`).
+    // The configuration is handled first: a server with an old one would wait for voters that are gone.
     if (this.looking || (this.bugs.gossipAdoptedWhileServing && this.#phase.kind !== "abstaining")) {
-      const config = sent.report?.standing?.isOther ? undefined : this.messenger.newerConfig(cx, from, sent);
-      if (config !== undefined && this.host.onNewerConfig(cx, config) && this.looking) return this.lookForLeader(cx);
+      const config = this.messenger.newerConfig(cx, from, sent);
+      if (config !== undefined && this.host.onNewerConfig(cx, config, sent) && this.looking)
+        return this.lookForLeader(cx);
     }
     const screened = this.host.screen?.(cx, from, sent);
     if (screened === "ignored") return;

@@ -101,12 +101,26 @@ export interface Standing {
   readonly acceptsLossAfter: Zxid;
   /** A random id that the leader of its epoch chose, to tell histories apart. 0 if it does not serve, or has no txn. */
   readonly servedSpanId: number;
+  /** Absent from the reports of 0.2.0. */
+  readonly ensemble?: EnsembleReport;
+}
+
+/** The identity of the sender's ensemble (storage/identity.ts), and what depends on it. */
+export interface EnsembleReport {
+  readonly id: number;
+  readonly beganEmpty: boolean;
+  readonly since: number;
+  /** A client has written a node of the sender's history. */
+  readonly hasData: boolean;
+  /** The id of the ensemble that {@link Standing.acceptsLossAfter} is a zxid of. */
+  readonly acceptedId: number;
 }
 
 /** `VIVA` */
 const REPORT_MARK = 0x56495641;
 const REPORT_BYTES_MIN = 16;
 const STANDING_BYTES = 23;
+const ENSEMBLE_BYTES = 18;
 
 /** Copies `message`, a notification with its frame's length and a configuration, and adds `report`. */
 export function writeWithReport(w: Writer, message: Uint8Array, report: MemberReport): void {
@@ -124,6 +138,12 @@ export function writeWithReport(w: Writer, message: Uint8Array, report: MemberRe
     w.long(acceptsLossAfter);
     w.int(servedSpanId);
   }
+  if (report.standing?.ensemble !== undefined) {
+    const { id, acceptedId, since, beganEmpty, hasData } = report.standing.ensemble;
+    for (const each of [id, acceptedId]) w.int(each);
+    w.long(since);
+    for (const flag of [beganEmpty, hasData]) w.boolean(flag);
+  }
   w.patchInt(start, w.length - start - 4);
 }
 
@@ -135,7 +155,11 @@ function readReport(r: Reader): MemberReport | undefined {
   if (r.remaining < STANDING_BYTES) return report;
   const flags = { lacksHistory: r.boolean(), isOther: r.boolean(), recoversUnattended: r.boolean() };
   const standing = { ...flags, lastZxid: r.zxid(), acceptsLossAfter: r.zxid(), servedSpanId: r.int() >>> 0 };
-  return standing.lastZxid >= 0 && Number.isSafeInteger(standing.lastZxid) ? { ...report, standing } : report;
+  if (standing.lastZxid < 0 || !Number.isSafeInteger(standing.lastZxid)) return report;
+  if (r.remaining < ENSEMBLE_BYTES) return { ...report, standing };
+  const [id, acceptedId, since] = [r.int() >>> 0, r.int() >>> 0, r.zxid()];
+  const ensemble = { id, acceptedId, since, beganEmpty: r.boolean(), hasData: r.boolean() };
+  return { ...report, standing: since >= 0 && since < 2 ** 52 ? { ...standing, ensemble } : standing };
 }
 
 const V0_BYTES = 28;

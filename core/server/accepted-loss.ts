@@ -1,31 +1,34 @@
 /**
  * Recovery after a quorum of the voters has lost data. The ensemble waits, and logs why (waiting.ts), until the loss is
  * accepted: by `vivarium data accept-loss` at any voter, or by `recoverFromBestCopy` once every voter is present. Each
- * voter describes its data (its `Standing`) in its election messages, and the newest data is the best copy. Then:
+ * voter describes its data (its `Standing`) in its election messages, and the newest data is the best copy. The command
+ * names a copy, and also chooses between two ensembles. Then:
  *
- * 1. If the best copy is damaged, its server keeps the readable part ("salvages" it), and votes.
- * 2. The other servers without a history vote for the holder of the best copy (`proxyVote`). That leader treats them as
+ * 1. The members of another ensemble than that copy's give their history up.
+ * 2. If the best copy is damaged, its server keeps the readable part ("salvages" it), and votes.
+ * 3. The other servers without a history vote for the holder of the best copy (`proxyVote`). That leader treats them as
  * empty servers and repairs them. It needs no support for this, so it may be an Apache server.
  */
 import type { Context, Millis } from "../actor.ts";
-import type { Zxid } from "../base/zxid.ts";
 import { formatZxid } from "../base/zxid.ts";
 import type { Election, ElectionHost } from "../election/election.ts";
 import type { Standing } from "../protocol/election-messages.ts";
-import { ZXID_NONE } from "../protocol/quorum-packets.ts";
+import { StorageError } from "../storage/disk-runner.ts";
 import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../storage/epochs.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { RoleHost } from "../zab/role.ts";
-import { LOSS_REQUEST_LIFETIME, takeLossRequest } from "./loss-request.ts";
+import type { CopyName } from "./loss-request.ts";
+import { EMPTY_COPY, formatCopy, isEmptyCopy, LOSS_REQUEST_LIFETIME, takeLossRequest } from "./loss-request.ts";
 import type { Rejoin } from "./rejoin.ts";
 import type { Repair } from "./repair.ts";
 import { REPAIR_WAITING } from "./repair.ts";
 import type { Copy } from "./voter-reports.ts";
-import { copyOf } from "./voter-reports.ts";
-import type { Waiting } from "./waiting.ts";
-import { bestCopy, describeWait } from "./waiting.ts";
+import { areApart, bestCopy, bestOf, copyOf, nameOfCopy } from "./voter-reports.ts";
+import type { Copies, Waiting } from "./waiting.ts";
+import { absentMembers, describeEnsembles, describeWait } from "./waiting.ts";
 
 export const LOSS_ACCEPTED = "a loss of data is accepted: going on from the best copy";
+export const TWO_ENSEMBLES = "the members have the data of two ensembles: an operator has to choose";
 
 /** Long enough to hear from voters that start at the same time. */
 const GRACE_MAX: Millis = 3000;
@@ -39,18 +42,19 @@ interface Lifecycle {
   readonly election: Election;
   readonly rejoin: Rejoin;
   readonly isElecting: boolean;
+  readonly isServing: boolean;
   lookForLeader(cx: Context): void;
   onSalvaged(cx: Context, recovered: Recovered): void;
   dropProposedConfig(cx: Context): void;
 }
 
 export class AcceptedLoss {
-  /** When {@link onDeadline} is due. Infinity while this server serves. */
+  /** When {@link onDeadline} is due. Infinity while this server serves, and no member waits beside it. */
   checkAt: Millis = Infinity;
   readonly #host: Host;
   readonly #life: Lifecycle;
-  /** The operator accepted the copy that was best at that moment. If its server fails, an older copy is not used. */
-  #command: { readonly best: Zxid; readonly until: Millis } | undefined;
+  /** The copy that the operator has named. If its server fails, an older copy is not used. */
+  #command: { readonly copy: CopyName; readonly until: Millis } | undefined;
   #isPolling = false;
   #refusal: Waiting | undefined;
   #logged = { reason: "", at: -Infinity };
@@ -61,26 +65,22 @@ export class AcceptedLoss {
   }
 
   /** For {@link Standing.acceptsLossAfter}. */
-  get acceptedAfter(): Zxid {
-    return this.#command?.best ?? ZXID_NONE;
+  get accepted(): CopyName | undefined {
+    return this.#command?.copy;
   }
 
   get waiting(): Waiting | undefined {
+    const { view, config } = this.#host;
+    const { dataDir } = config.description;
+    if (this.#life.isServing) {
+      const copies = this.checkAt === Infinity ? undefined : this.#copies;
+      return copies?.apart.length ? describeEnsembles({ view, dataDir, ...copies }) : undefined;
+    }
     // A member that its leader refuses spends part of its time on attempts to follow.
     if (!this.#life.isElecting) return this.#refusal;
-    const { view, config } = this.#host;
-    const { reports, lacksPromises } = this.#life.rejoin;
-    const { dataDir } = config.description;
-    return describeWait({
-      view,
-      copies: this.#copies,
-      leader: reports.leader,
-      acceptedEpoch: this.#host.epochs.accepted,
-      hasLeader: reports.hasLeader,
-      followed: reports.followed,
-      lacksPromises,
-      dataDir,
-    });
+    const { reports, lacksPromises, isAhead } = this.#life.rejoin;
+    const { leader, hasLeader, followed } = reports;
+    return describeWait({ view, ...this.#copies, leader, hasLeader, followed, isAhead, lacksPromises, dataDir });
   }
 
   /** Called at startup, and when a role ends in which this server served clients. */
@@ -88,66 +88,140 @@ export class AcceptedLoss {
     this.checkAt = cx.now + Math.min(GRACE_MAX, this.#host.ensemble.syncLimit * this.#host.config.tickTime);
   }
 
-  onServing(): void {
+  onServing(cx: Context): void {
     this.checkAt = Infinity;
     this.#command = this.#refusal = undefined;
     this.#logged = { reason: "", at: -Infinity };
+    this.onHeard(cx);
+  }
+
+  /** A member may have reported another ensemble's data, or an operator's command. */
+  onHeard(cx: Context): void {
+    if (this.#copies.apart.length === 0) return;
+    if (this.checkAt === Infinity) this.checkAt = cx.now;
+    this.#giveWay(cx);
   }
 
   onDeadline(cx: Context): void {
     if (cx.now < this.checkAt) return;
+    const { isElecting, isServing, rejoin } = this.#life;
     this.checkAt = cx.now + Math.min(CHECK_INTERVAL_MAX, this.#host.config.tickTime);
     if (cx.now >= (this.#command?.until ?? Infinity)) this.#setCommand(cx, undefined);
-    if (!this.#life.isElecting || this.#life.rejoin.isWriting) return;
+    if (this.#giveWay(cx) || !(isElecting || isServing) || rejoin.isWriting) return;
     const { waiting } = this;
+    const commanded = this.#commanded(this.#copies.voters);
+    if (waiting !== undefined && commanded === undefined) this.#log(cx, waiting);
+    if (this.#isDecidedHere(waiting)) this.#poll(cx);
+    if (isServing) {
+      if (waiting === undefined && this.#command === undefined) this.checkAt = Infinity;
+      return;
+    }
     this.#refusal = waiting?.kind === "repair" ? waiting : undefined;
-    if (waiting !== undefined && !this.#isCommanded) this.#log(cx, waiting);
-    const isVoter = this.#host.view.isVoter(this.#host.myId);
-    if (isVoter && (waiting?.kind === "data" || waiting?.kind === "config")) this.#poll(cx);
     // A prospective leader may still need this server.
-    if (this.#life.rejoin.reports.hasLeader) return;
-    if (waiting?.kind === "config" && this.#isCommanded) this.#life.dropProposedConfig(cx);
-    else
-      this.#voteForBestCopy(
-        cx,
-        waiting?.kind === "data" && (this.#isCommanded || this.#isUnattended) ? this.#best : undefined,
-      );
+    if (rejoin.reports.hasLeader) return;
+    if (waiting?.kind === "config" && commanded !== undefined) this.#life.dropProposedConfig(cx);
+    else this.#voteForBestCopy(cx, waiting?.kind === "data" ? (commanded ?? this.#unattended(cx.now)) : undefined);
   }
 
-  get #copies(): Copy[] {
-    const { myId, view } = this.#host;
-    const { reports, joined } = this.#life.rejoin;
+  #isDecidedHere(waiting: Waiting | undefined): boolean {
+    const isVoter = this.#host.view.isVoter(this.#host.myId);
+    return waiting?.kind === "ensemble" || (isVoter && (waiting?.kind === "data" || waiting?.kind === "config"));
+  }
+
+  get #own(): Copy {
     const { currentEpoch, standing } = this.#host.report();
-    const others = reports.copies((id) => joined.has(id));
-    return view.isVoter(myId) ? [...others, copyOf(myId, currentEpoch, standing!)] : others;
+    return copyOf(this.#host.myId, currentEpoch, standing!);
+  }
+
+  get #copies(): Copies {
+    const { view } = this.#host;
+    const { reports, joined } = this.#life.rejoin;
+    const own = this.#own;
+    const all = [...reports.copies((id) => joined.has(id)), own];
+    const together = all.filter((copy) => !areApart(own, copy));
+    // Beside a member that serves, only those wait that refuse its leader. The others follow, and do not report that.
+    const waits = ({ ensemble }: Copy): boolean =>
+      !this.#life.isServing || (ensemble!.hasData && own.ensemble!.beganEmpty);
+    return {
+      voters: together.filter(({ id }) => view.isVoter(id)),
+      observers: together.filter(({ id }) => !view.isVoter(id)),
+      apart: all.filter((copy) => areApart(own, copy) && waits(copy)),
+    };
   }
 
   get #standings(): Standing[] {
-    const reports = [this.#host.report(), ...this.#life.rejoin.reports.present.map(([, { report }]) => report)];
+    const reports = [this.#host.report(), ...this.#life.rejoin.reports.members.map(([, { report }]) => report)];
     return reports.flatMap((report) => report?.standing ?? []);
   }
 
-  get #best(): Copy | undefined {
-    return bestCopy(this.#host.view, this.#copies);
+  /** The best of `copies` that a command on some member accepts. One on a member with 0.2.0 names only a zxid. */
+  #commanded(copies: readonly Copy[]): Copy | undefined {
+    const { view } = this.#host;
+    const accepted = this.#standings.flatMap(({ acceptsLossAfter: zxid, ensemble }) => {
+      if (zxid < 0) return [];
+      const best = bestCopy(view, copies, ensemble && { ensemble: ensemble.acceptedId, zxid });
+      return best !== undefined && best.zxid >= zxid ? [best] : [];
+    });
+    return bestOf(accepted);
   }
 
-  get #isCommanded(): boolean {
-    const reached = this.#best?.zxid ?? ZXID_NONE;
-    return this.#standings.some(({ acceptsLossAfter }) => acceptsLossAfter >= 0 && acceptsLossAfter <= reached);
+  /** Gives this server's history up if the operator has chosen another ensemble's. */
+  #giveWay(cx: Context): boolean {
+    const { isElecting, isServing, rejoin } = this.#life;
+    if (!(isElecting || isServing) || rejoin.isWriting || rejoin.lacksPromises) return false;
+    const { voters, apart } = this.#copies;
+    const chosen = apart.length === 0 ? undefined : this.#commanded([...voters, ...apart]);
+    if (chosen === undefined || !apart.includes(chosen) || !this.#isNamed(chosen)) return false;
+    rejoin.giveUpHistory(cx, `the operator has chosen the data of server ${chosen.id}`);
+    return true;
   }
 
-  /** Whether `recoverFromBestCopy` applies. If histories have diverged (`isOther`), only an operator can choose. */
-  get #isUnattended(): boolean {
+  /** A command that names no ensemble chooses none. */
+  #isNamed({ ensemble }: Copy): boolean {
+    return this.#standings.some((one) => one.acceptsLossAfter >= 0 && one.ensemble?.acceptedId === ensemble!.id);
+  }
+
+  /** The copy for `recoverFromBestCopy`. Only an operator chooses between two histories, or against an observer's data. */
+  #unattended(now: Millis): Copy | undefined {
     const { view, config } = this.#host;
     const standings = this.#standings;
     if (!standings.some(({ recoversUnattended }) => recoversUnattended) || standings.some(({ isOther }) => isOther))
-      return false;
-    return this.#copies.length === view.voters().length && (this.#best?.zxid !== 0 || config.dbAutocreate);
+      return undefined;
+    const { voters, observers, apart } = this.#copies;
+    const best = voters.length === view.voters().length ? bestCopy(view, voters) : undefined;
+    const mayBeEmpty =
+      config.dbAutocreate &&
+      this.#life.rejoin.hasHeardAll(now) &&
+      [...observers, ...apart].every(({ zxid }) => zxid === 0);
+    return best?.zxid !== 0 || mayBeEmpty ? best : undefined;
+  }
+
+  /** The copy that a request accepts, or why it is refused. Without a name, there must be only one that it can mean. */
+  #decide(named: CopyName | undefined): CopyName | string {
+    const { view } = this.#host;
+    const { reports, joined } = this.#life.rejoin;
+    const { waiting } = this;
+    if (!this.#isDecidedHere(waiting)) return "this server no longer waits for lost data";
+    const copies = this.#copies;
+    const all = [...copies.voters, ...copies.apart];
+    const best = bestCopy(view, all, named);
+    if (named !== undefined && isEmptyCopy(named) && best !== undefined && best.zxid > 0)
+      return `server ${best.id} has data up to ${formatZxid(best.zxid)}, so the ensemble would not be empty`;
+    if (named !== undefined) return best ? named : `no voter that is present has the copy ${formatCopy(named)}`;
+    const withData = all.filter(({ zxid }) => zxid > 0);
+    if (waiting!.kind === "ensemble" || new Set(withData.map(({ isOther }) => isOther === true)).size > 1)
+      return "the members have two histories, so the command has to name one with --copy";
+    const gone = bestOf(reports.copies((id) => joined.has(id), false));
+    if (gone !== undefined && gone.zxid > (best?.zxid ?? 0))
+      return `server ${gone.id} had data up to ${formatZxid(gone.zxid)}, and no longer answers`;
+    if (best !== undefined && best.zxid > 0) return nameOfCopy(best);
+    const mayHaveData = absentMembers(view, copies).length > 0 || copies.observers.some(({ zxid }) => zxid > 0);
+    return mayHaveData ? "no voter that is present has any data, and starting empty takes --empty" : EMPTY_COPY;
   }
 
   #voteForBestCopy(cx: Context, best: Copy | undefined): void {
     const { myId, repair } = this.#host;
-    if (this.#copies.find(({ id }) => id === myId)?.isIntact !== false) return;
+    if (this.#copies.voters.find(({ id }) => id === myId)?.isIntact !== false) return;
     if (best === undefined || (!best.isIntact && best.id !== myId)) {
       if (repair.proxyVote === undefined) return;
       repair.proxyVote = undefined;
@@ -179,33 +253,38 @@ export class AcceptedLoss {
     const heard = this.#life.rejoin.reports.present.map(([, n]) => n);
     const accepted = Math.max(1, epochs.accepted, ...heard.map((n) => n.report?.acceptedEpoch ?? n.peerEpoch));
     const current = Math.max(epochs.current, ...heard.map((n) => n.report?.currentEpoch ?? n.peerEpoch));
-    return Math.max(
-      accepted,
-      this.#copies.length < view.members().length ? current + LOST_EPOCHS_MAX : current + LOSS_EPOCH_JUMP,
-    );
+    const isComplete = this.#copies.voters.length === view.members().length;
+    return Math.max(accepted, current + (isComplete ? LOSS_EPOCH_JUMP : LOST_EPOCHS_MAX));
   }
 
   #poll(cx: Context): void {
     if (this.#isPolling) return;
     this.#isPolling = true;
-    this.#host.disk.run(cx, takeLossRequest, (then, isRequested) => {
-      this.#isPolling = false;
-      if (isRequested !== true || this.checkAt === Infinity) return;
-      then.facts.log("warn", "the operator accepts a loss of data", {});
-      this.#setCommand(then, this.#best?.zxid);
-    });
+    this.#host.disk.run(
+      cx,
+      (io) => takeLossRequest(io, (named) => this.#decide(named)),
+      (then, copy) => {
+        this.#isPolling = false;
+        if (copy === undefined || copy instanceof StorageError || this.checkAt === Infinity) return;
+        then.facts.log("warn", "the operator accepts a loss of data", { copy: formatCopy(copy) });
+        this.#setCommand(then, copy);
+      },
+    );
   }
 
-  #setCommand(cx: Context, best: Zxid | undefined): void {
-    this.#command = best === undefined ? undefined : { best, until: cx.now + LOSS_REQUEST_LIFETIME };
+  #setCommand(cx: Context, copy: CopyName | undefined): void {
+    this.#command = copy && { copy, until: cx.now + LOSS_REQUEST_LIFETIME };
     this.#life.election.announceReport(cx);
   }
 
-  #log(cx: Context, { reason, command }: Waiting): void {
-    if (reason === this.#logged.reason && cx.now < this.#logged.at + REMINDER_INTERVAL) return;
-    this.#logged = { reason, at: cx.now };
+  #log(cx: Context, { kind, reason, command }: Waiting): void {
+    // The zxid of a side that serves changes all the time.
+    const gist = kind === "ensemble" ? reason.replace(/0x[0-9a-f]+/g, "") : reason;
+    if (gist === this.#logged.reason && cx.now < this.#logged.at + REMINDER_INTERVAL) return;
+    this.#logged = { reason: gist, at: cx.now };
     const { damage } = this.#host.repair;
-    if (damage === undefined) cx.facts.log("warn", "still waiting for a leader", { reason, command });
+    if (kind === "ensemble") cx.facts.log("error", TWO_ENSEMBLES, { reason, command });
+    else if (damage === undefined) cx.facts.log("warn", "still waiting for a leader", { reason, command });
     else cx.facts.log("warn", REPAIR_WAITING, { damage, reason, command });
   }
 }

@@ -37,9 +37,15 @@ export class DynamicConfigFiles {
   #waiting: Job[] = [];
   #job: Job | undefined;
   readonly #disk: DiskRunner;
+  readonly #onActive: (cx: Context, config: QuorumConfig) => void;
 
-  /** Without {@link EnsembleConfig.configFile} nothing is ever written. */
-  constructor(config: ServerConfig, disk: DiskRunner) {
+  /** Without {@link EnsembleConfig.configFile} nothing is ever written. `onActive`: a start would now read `config`. */
+  constructor(
+    config: ServerConfig,
+    disk: DiskRunner,
+    onActive: (cx: Context, config: QuorumConfig) => void = () => {},
+  ) {
+    this.#onActive = onActive;
     this.#disk = disk;
     this.#serverId = config.serverId;
     this.#configFile = config.ensemble?.configFile;
@@ -126,6 +132,7 @@ export class DynamicConfigFiles {
     );
     yield* replaceFile(io, staticFile, edited);
     yield* io.must(io.cx.syncDirectory(DIRECTORY));
+    this.#onActive(io.cx, config);
     if (this.#proposed > config.version) return;
     yield* io.remove([fileOf(nextFileName(staticName))]);
   }

@@ -1,25 +1,67 @@
 /**
  * `vivarium data accept-loss` lets an ensemble continue after a quorum has lost data. It reaches a running server
  * through a file in dataDir, so it needs no port and no extra permission. The file holds the time of the request, so
- * that a leftover file cannot accept a later loss.
+ * that a leftover file cannot accept a later loss, and the copy that the operator names. The server writes its answer
+ * into the file. It removes the file instead if it takes a request without a copy, as 0.2.0 does.
  */
 import type { FileName, Millis } from "../actor.ts";
+import type { Zxid } from "../base/zxid.ts";
+import { formatZxid, parseZxidHex, ZXID_ZERO } from "../base/zxid.ts";
+import { encodeUtf8 } from "../jute/utf8.ts";
 import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";
 import { DATA_ROOT } from "../storage/listing.ts";
-import { readSmallFile, smallFileText } from "../storage/small-file.ts";
+import { readSmallFile, replaceFile, smallFileText } from "../storage/small-file.ts";
 
 export const ACCEPT_LOSS_REQUEST: FileName = "data/accept-loss" as FileName;
 
 /** How long a request stays valid on disk, and as long again in the member that took it. */
 export const LOSS_REQUEST_LIFETIME: Millis = 60_000;
 
-/** Removes the file. True if it was a valid request. */
-export function* takeLossRequest(io: DiskIo): DiskJob<boolean> {
+/** How the two answers begin. The reason follows a refusal. */
+export const LOSS_TAKEN = "taken";
+export const LOSS_REFUSED = "refused: ";
+
+/** The data of one ensemble, up to a zxid at least. `ensemble` is the id of its identity, or 0. */
+export interface CopyName {
+  readonly ensemble: number;
+  readonly zxid: Zxid;
+}
+
+export const EMPTY_COPY: CopyName = { ensemble: 0, zxid: ZXID_ZERO };
+
+export function isEmptyCopy({ ensemble, zxid }: CopyName): boolean {
+  return ensemble === 0 && zxid === 0;
+}
+
+export function formatCopy({ ensemble, zxid }: CopyName): string {
+  return `${ensemble.toString(16)}:${formatZxid(zxid)}`;
+}
+
+export function parseCopy(text: string): CopyName | undefined {
+  const [, ensemble, hex = ""] = /^([0-9a-f]{1,8}):0x([0-9a-f]+)$/.exec(text) ?? [];
+  const zxid = parseZxidHex(hex);
+  return zxid === undefined ? undefined : { ensemble: Number.parseInt(ensemble!, 16), zxid };
+}
+
+export function lossRequest(wall: Millis, copy: CopyName | undefined): string {
+  return copy === undefined ? `${wall}` : `${wall} ${formatCopy(copy)}`;
+}
+
+/** Answers a request, if there is one. `decide` returns why it is refused, or the copy to go on from, which is the result. */
+export function* takeLossRequest(
+  io: DiskIo,
+  decide: (named: CopyName | undefined) => CopyName | string,
+): DiskJob<CopyName | undefined> {
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, ACCEPT_LOSS_REQUEST)));
-  if (typeof text !== "string") return false;
-  yield* io.must(io.cx.remove(ACCEPT_LOSS_REQUEST));
+  const [, time, name] = /^(-?\d+)(?: (\S+))?\s*$/.exec(typeof text === "string" ? text : "") ?? [];
+  if (time === undefined) return undefined;
+  const named = name === undefined ? undefined : parseCopy(name);
+  const isValid = Math.abs(io.cx.wall - Number(time)) <= LOSS_REQUEST_LIFETIME && (named ?? name) === named;
+  const result = isValid ? decide(named) : "the request is malformed, or its time is a minute from this server's";
+  const isRefused = typeof result === "string";
+  if (isRefused) io.cx.facts.log("warn", "refusing a request to accept a loss of data", { reason: result });
+  if (!isRefused && named === undefined) yield* io.must(io.cx.remove(ACCEPT_LOSS_REQUEST));
+  else yield* replaceFile(io, ACCEPT_LOSS_REQUEST, encodeUtf8(isRefused ? LOSS_REFUSED + result : LOSS_TAKEN));
   yield* io.must(io.cx.syncDirectory(DATA_ROOT));
-  if (Math.abs(io.cx.wall - Number(text)) <= LOSS_REQUEST_LIFETIME) return true;
-  io.cx.facts.log("warn", "ignoring an old request to accept a loss of data", {});
-  return false;
+  return isRefused ? undefined : result;
 }

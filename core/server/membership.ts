@@ -42,8 +42,8 @@ export class Membership {
     const { ensemble, serverId } = config;
     invariant(ensemble !== undefined, "a member has an ensemble");
     this.#enabled = config.reconfigEnabled;
-    this.#files = new DynamicConfigFiles(config, disk);
     this.#own = new OwnMembers(disk);
+    this.#files = new DynamicConfigFiles(config, disk, (cx, written) => this.#own.onWritten(cx, written));
     this.#bugs = bugs;
     const current = QuorumConfig.parse(ensemble.members);
     if ("error" in current) {
@@ -100,17 +100,16 @@ export class Membership {
 
   /**
    * At a start, the file of the pending configuration may have outlived its txn. The one in `tree` is then committed if
-   * the same leader went on to propose the pending one, or if a later leader has continued the history. If it is
-   * committed and the files list its members, an older one in the log is not needed. `committed`: the last known commit.
+   * the same leader went on to propose the pending one, or if a later leader has continued the history. In that
+   * case, and if the files list its members, an older one in the log is not needed.
    */
-  onStarted(tree: DataTree, replacedInLog: Uint8Array | undefined, committed: Zxid): void {
+  onStarted(tree: DataTree, replacedInLog: Uint8Array | undefined): void {
     const config = configIn(tree);
     const [logged, pending] = [config?.version ?? Infinity, this.view.lastSeen.version];
     const epoch = epochOf(logged as Zxid);
     const isContinued = epoch < epochOf(tree.lastProcessedZxid);
     if (logged < pending && (epoch === epochOf(pending) || isContinued)) this.onReplaced(tree.configData());
-    else if (!((isContinued || logged <= committed) && config?.sameMembers(this.view.current) === true))
-      this.onReplaced(replacedInLog);
+    else if (!(isContinued && config?.sameMembers(this.view.current) === true)) this.onReplaced(replacedInLog);
   }
 
   /**
@@ -145,20 +144,21 @@ export class Membership {
 
   /**
    * Called before this server's history is set aside for the tree `received`. Versions are zxids, so they do not order
-   * the configurations of two histories. A pending one that the leader lacks is dropped. An active one with the version
-   * of the leader's, but other members, gets version 0, and the leader's is pending. Returns true if either happens.
+   * the configurations of two histories. A pending one that the leader lacks is dropped. An active one that is newer than
+   * the leader's, or has its version and other members, gets version 0, and the leader's is pending. Returns true if either happens.
    */
   dropDiverged(cx: Context, received: DataTree): boolean {
     const { view } = this;
     const theirs = configIn(received);
     if (!this.#enabled || theirs === undefined) return false;
-    const differs = (own: QuorumConfig): boolean => own.version === theirs.version && !own.sameMembers(theirs);
+    const differs = (own: QuorumConfig): boolean =>
+      own.version > theirs.version || (own.version === theirs.version && !own.sameMembers(theirs));
     if (view.current.version > ZXID_ZERO && differs(view.current)) {
       cx.facts.log("warn", OTHER_CONFIG_AT_LEADER, { members: theirs.linesForFile().join(",") });
       [view.current, view.lastSeen] = [view.current.withVersion(ZXID_ZERO), theirs];
       this.#files.propose(cx, theirs);
       this.#files.activate(cx, view.current);
-    } else if (view.pending && (view.lastSeen.version > theirs.version || differs(view.lastSeen))) this.withdraw(cx);
+    } else if (view.pending && differs(view.lastSeen)) this.withdraw(cx);
     else return false;
     this.#replaced = undefined;
     return true;
@@ -219,7 +219,6 @@ export class Membership {
     this.view.current = config;
     if (this.view.lastSeen.version <= config.version) this.view.lastSeen = config;
     this.#files.activate(cx, config);
-    this.#own.onActivated(cx, config);
     this.#initConfigNode(cx, tree);
     cx.facts.activated(config.version);
   }

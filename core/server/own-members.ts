@@ -4,7 +4,7 @@
  * before writing the files. It does not if the data was copied from elsewhere, or the operator has edited the members.
  *
  * The file `version-2/ownMembers` distinguishes these cases. It holds the first zxid at which the directory belonged to
- * this ensemble, and a checksum of each member list since. It exists only with reconfigEnabled.
+ * this ensemble, and the members that the configuration files last had. It exists only with reconfigEnabled.
  */
 import type { Context, FileName } from "../actor.ts";
 import { crc32 } from "../base/checksums.ts";
@@ -12,15 +12,15 @@ import type { Zxid } from "../base/zxid.ts";
 import { parseZxidHex, zxidHex } from "../base/zxid.ts";
 import { usableAddresses } from "../election/addresses.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
-import type { QuorumConfig } from "../quorum/config.ts";
+import { QuorumConfig } from "../quorum/config.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
 import { attempt } from "../storage/disk-runner.ts";
 import { fileIn, SNAPSHOT_DIRECTORY } from "../storage/files.ts";
 import { readSmallFile, smallFileText, SmallFileWriter, writeSmallFile } from "../storage/small-file.ts";
 
 const OWN_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "ownMembers");
-/** As many checksums as fit into a small file. */
-const LISTS_MAX = 24;
+/** 0.2.0 listed a checksum for each list of members, so it reads the version, which is longer, as one that none has. */
+const VERSION_DIGITS = 16;
 
 export interface FoundData {
   /** The directory holds no txn, and has lost none. */
@@ -35,7 +35,7 @@ export class OwnMembers {
   readonly #file: SmallFileWriter;
   /** The first zxid of this ensemble. Infinity while the data has not been served under the configured members. */
   #since = 0;
-  #lists: string[] = [];
+  #last: QuorumConfig = QuorumConfig.EMPTY;
 
   constructor(disk: DiskRunner) {
     this.#file = new SmallFileWriter(
@@ -56,23 +56,23 @@ export class OwnMembers {
     const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, OWN_MEMBERS)));
     const [, since, lists = ""] =
       /^since (\S+)\nlists ([0-9a-f ]+)\n$/.exec(typeof text === "string" ? text : "") ?? [];
-    this.#lists = lists.match(/\S+/g) ?? [];
+    const [checksum, before = ""] = lists.split(" ").reverse();
+    const version = (before.length === VERSION_DIGITS && Number.parseInt(before, 16)) || 0;
     this.#since = since === undefined ? 0 : (parseZxidHex(since) ?? Infinity);
     // The ownMembers file may lag behind the dynamic configuration file, and earlier releases did not write it.
-    const mayLackRecord = own.version > 0 || (since === undefined && wasMember);
+    const mayLackRecord = own.version > version || (since === undefined && wasMember);
     const isNearby = logged !== undefined && sharesAddress(own, logged);
-    if (!this.#lists.includes(checksumOf(own)) && !(mayLackRecord && isNearby)) {
-      this.#lists = [];
-      this.#since = isEmpty ? 0 : Infinity;
-    }
-    this.#note(own);
+    const isUnchanged = checksum === checksumOf(own) && own.version >= version;
+    if (!isUnchanged && !(mayLackRecord && isNearby)) this.#since = isEmpty ? 0 : Infinity;
+    this.#last = own;
     // If this fails, the next start comes to the same result.
     if (text === this.#text || (yield* attempt(writeSmallFile(io, OWN_MEMBERS, this.#text))) === undefined)
       this.#file.stored = this.#text;
   }
 
-  onActivated(cx: Context, config: QuorumConfig): void {
-    this.#note(config);
+  /** Called once the configuration files have `config`. The record never runs ahead, or they would look edited. */
+  onWritten(cx: Context, config: QuorumConfig): void {
+    this.#last = config;
     this.#file.store(cx);
   }
 
@@ -88,14 +88,9 @@ export class OwnMembers {
     this.#file.store(cx);
   }
 
-  /** The first list is always kept, because a recreated container starts with its original zoo.cfg. */
-  #note(config: QuorumConfig): void {
-    if (!this.#lists.includes(checksumOf(config))) this.#lists.push(checksumOf(config));
-    if (this.#lists.length > LISTS_MAX) this.#lists.splice(1, 1);
-  }
-
   get #text(): string {
-    return `since ${this.#since === Infinity ? "none" : zxidHex(this.#since as Zxid)}\nlists ${this.#lists.join(" ")}\n`;
+    const since = this.#since === Infinity ? "none" : zxidHex(this.#since as Zxid);
+    return `since ${since}\nlists ${zxidHex(this.#last.version).padStart(VERSION_DIGITS, "0")} ${checksumOf(this.#last)}\n`;
   }
 }
 

@@ -85,6 +85,9 @@ export class PeerLifecycle {
   get isElecting(): boolean {
     return this.electingSince !== Infinity || this.phase.kind === "waiting";
   }
+  get isServing(): boolean {
+    return this.active?.kind === "serving";
+  }
   get electingSince(): Millis {
     return this.active === undefined && "since" in this.phase ? this.phase.since : Infinity;
   }
@@ -140,7 +143,7 @@ export class PeerLifecycle {
     this.#membership.onRecovered(cx, tree);
     // The election reads this server's address first, because the replaced configuration may lack it.
     this.election.viewChanged(cx);
-    this.#membership.onStarted(tree, result.replacedConfig, this.#host.lineage.committed);
+    this.#membership.onStarted(tree, result.replacedConfig);
     this.#activateReplaced(cx);
     cx.facts.recovered(tree.lastProcessedZxid, tree.treeDigest.to53());
     const milliseconds = cx.now - stats.startedAt;
@@ -265,7 +268,7 @@ export class PeerLifecycle {
     this.#host.lineage.hasServed = true;
     this.#membership.onServing(cx, epoch, tree);
     this.rejoin.reports.clear();
-    this.loss.onServing();
+    this.loss.onServing(cx);
     port.serve(cx, roleState.state, roleState.reads);
     if (kind === "leading") {
       roleState.startExpiry(cx, role);
@@ -291,7 +294,6 @@ export class PeerLifecycle {
     if (hasServed) {
       this.#unavailableSince = cx.now;
       this.loss.onUnavailable(cx);
-      this.#host.lineage.noteCommitted(this.recovered.committedLog.max);
     }
     this.#enter({ kind: "leaving", since: cx.now, role, roleState });
     this.#parts.port.unserve(cx);
@@ -359,15 +361,8 @@ export class PeerLifecycle {
     else this.#halt(cx);
   }
 
-  /**
-   * The log does not record which txns are committed, so a clean stop writes that to the `lineage` file, which
-   * describes the history. A failure to write it loses no data.
-   */
   #halt(cx: Context): void {
-    const { lineage, repair, disk } = this.#host;
-    const mayStore = !["recovering", "stopped"].includes(this.phase.kind) && !repair.isNeeded && !this.rejoin.isWriting;
     if (this.phase.kind !== "stopped") this.#enter({ kind: "stopped" });
-    if (!mayStore || lineage.isStored) return cx.halt(EXIT_OK, "stopped");
-    disk.run(cx, lineage.write.bind(lineage), (then) => then.halt(EXIT_OK, "stopped"));
+    cx.halt(EXIT_OK, "stopped");
   }
 }

@@ -36,10 +36,10 @@ export interface Settling {
   next: Next;
 }
 
-/** What follows {@link Settling}. A `designated` leader, named by the last one, needs no election. */
+/** What follows {@link Settling}. A `designated` leader, named by the last one or asked again for a snapshot, needs no election. */
 export type Next =
   | { readonly kind: "look" | "stop" }
-  | { readonly kind: "reconfig" | "handover"; readonly designated: number | undefined };
+  | { readonly kind: "reconfig" | "handover" | "snapshot"; readonly designated: number | undefined };
 
 export const TRANSITIONS: Readonly<Record<Phase["kind"], readonly Phase["kind"][]>> = {
   recovering: ["looking", "stopped"],

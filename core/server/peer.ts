@@ -27,10 +27,13 @@ import type { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import type { DiskRunner } from "../storage/disk-runner.ts";
 import { Epochs } from "../storage/epochs.ts";
+import type { Identity } from "../storage/identity.ts";
+import { areDifferentEnsembles, identityOf } from "../storage/identity.ts";
 import { lastTxnAt, spanOf } from "../storage/lineage.ts";
 import { Lineage } from "../storage/lineage-file.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
+import { hasData } from "../tree/data-age.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import type { CommittedLog } from "../zab/committed-log.ts";
 import { Leader } from "../zab/leader/leader.ts";
@@ -102,7 +105,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     return this.#life.active?.role;
   }
 
-  /** Why this member has no leader, if that is known, and what the operator can do. */
+  /** Why this member has no leader, or another does not join it, and what the operator can do. */
   get waiting(): Waiting | undefined {
     return this.#life.loss.waiting;
   }
@@ -340,7 +343,22 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
   /** @deprecated Internal. */
   onOtherHistory(cx: Context, evidence: string): void {
-    this.#life.rejoin.onOtherHistory(cx, evidence);
+    this.lineage.reset();
+    this.repair.needsSnapshot = true;
+    this.#life.endRole(cx, evidence, { kind: "snapshot", designated: this.role?.describe().leader });
+  }
+  /** @deprecated Internal. */
+  refusesLeaderOf(identity: Identity | undefined): boolean {
+    if (identity?.beganEmpty !== true || this.lineage.isOther) return false;
+    const own = this.#ensemble;
+    return own.hasData && areDifferentEnsembles(own, identity);
+  }
+  /** Damaged files count as data. */
+  get #ensemble(): Identity & { readonly hasData: boolean } {
+    const { tree } = this.#life.recovered;
+    const { identity } = this.lineage;
+    const isDamaged = tree.lastProcessedZxid < 0 && identity !== undefined;
+    return { ...(identity ?? identityOf(tree)), hasData: isDamaged || hasData(tree) };
   }
   /** @deprecated Internal. */
   isOwnConfig(version: Zxid): boolean {
@@ -415,8 +433,9 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
       lastZxid: last < 0 ? repair.surviving : last,
       isOther: lineage.isOther,
       recoversUnattended: this.ensemble.recoverFromBestCopy === true,
-      acceptsLossAfter: loss.acceptedAfter,
+      acceptsLossAfter: loss.accepted?.zxid ?? ZXID_NONE,
       servedSpanId: (servesTxns && spanOf(lineage.spans, packZxid(epochs.current, 0))?.id) || 0,
+      ensemble: { ...this.#ensemble, acceptedId: loss.accepted?.ensemble ?? 0 },
     };
     // A server that has had data and reports epoch 0 has lost its disk, so the others do not count its vote.
     const currentEpoch = Math.max(rejoin.hasAdopted ? epochs.current : 0, repair.countsAsEmpty ? 1 : 0);
@@ -424,10 +443,16 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
   /** @deprecated Internal. */
   screen(cx: Context, from: number, n: Notification): Screened {
-    return this.#life.rejoin.screen(cx, from, n);
+    const { rejoin, loss } = this.#life;
+    const screened = rejoin.screen(cx, from, n);
+    loss.onHeard(cx);
+    return screened;
   }
   /** @deprecated Internal. */
-  onNewerConfig(cx: Context, config: QuorumConfig): boolean {
+  onNewerConfig(cx: Context, config: QuorumConfig, n?: Notification): boolean {
+    // Versions do not order the configurations of two histories.
+    if (n?.report?.standing?.isOther === true) return false;
+    if (n !== undefined && this.#ensemble.hasData && this.#life.rejoin.reports.isApart(n)) return false;
     if (!this.#membership.adopt(cx, config, this.#life.recovered.tree)) return false;
     this.#life.election.viewChanged(cx);
     return true;

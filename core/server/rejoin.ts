@@ -2,13 +2,14 @@
  * Detects that this member has lost its data, and decides when it may take part again. A member whose directory has no
  * currentEpoch is either new or has lost its disk. It votes as a new member until another one reports that it has been
  * in the ensemble before. Then it needs a repair (a leader's snapshot; repair.ts), and follows no leader until it has
- * rebuilt its acceptedEpoch (its "promises") from the other voters'. A member whose history has diverged from the
- * ensemble's (`isOther`) needs a repair too. The `lineage` reveals that: it gives each epoch's leader a random id.
- * `bugs` switches on deliberate bugs, for tests.
+ * rebuilt its acceptedEpoch (its "promises") from the other voters'. A member that gives its history up for the
+ * ensemble's (`isOther`) needs a repair too. One with the data of another ensemble stays out of this one's elections.
+ * docs/internals/histories.md has the rules. `bugs` switches on deliberate bugs, for tests.
  */
-import type { Context } from "../actor.ts";
+import type { Context, Millis } from "../actor.ts";
 import { packZxid } from "../base/zxid.ts";
-import type { Election, Screened } from "../election/election.ts";
+import { coversHistory } from "../election/additions/demotion.ts";
+import type { Election, ElectionHost, Screened } from "../election/election.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import type { Bugs } from "../mutants.ts";
 import type { Notification } from "../protocol/election-messages.ts";
@@ -23,9 +24,8 @@ import { LostPromises } from "./lost-promises.ts";
 import type { Repair } from "./repair.ts";
 import { VoterReports } from "./voter-reports.ts";
 
-type RejoinHost = Pick<RoleHost, "config" | "ensemble" | "view" | "epochs" | "lineage" | "disk"> & {
-  readonly repair: Repair;
-};
+type RejoinHost = Pick<RoleHost, "config" | "ensemble" | "view" | "epochs" | "lineage" | "disk" | "refusesLeaderOf"> &
+  Required<Pick<ElectionHost, "report" | "lastZxid">> & { readonly repair: Repair };
 
 interface Lifecycle {
   readonly election: Election;
@@ -50,7 +50,8 @@ export class Rejoin {
   readonly #lifecycle: Lifecycle;
   readonly #promises: LostPromises;
   #isEmpty = false;
-  #awaitsVoters = false;
+  #awaitsAll = false;
+  #isDataOnObservers = false;
   #phase: Phase = "ready";
 
   constructor(host: RejoinHost, bugs: Bugs, lifecycle: Lifecycle) {
@@ -58,7 +59,11 @@ export class Rejoin {
     this.#bugs = bugs;
     this.#lifecycle = lifecycle;
     this.joined = new JoinedMembers(host.view, host.disk);
-    this.reports = new VoterReports(host.view, (id) => lifecycle.election.links.isUp(id));
+    this.reports = new VoterReports(
+      host.view,
+      (id) => lifecycle.election.links.isUp(id),
+      () => host.report(),
+    );
     this.#promises = new LostPromises(host.view);
   }
 
@@ -68,11 +73,19 @@ export class Rejoin {
     return epochs.current > 0 && epochs.current !== lineage.seededEpoch;
   }
   /**
-   * With `recoverFromBestCopy`, an empty member does not vote before it has heard from every voter, or from one with a
-   * history. Members may start in any order, and the one that has data to load starts slowest.
+   * An empty voter does not vote while only observers are known to have data. With `recoverFromBestCopy` it also does
+   * not before it has heard from every member, or from a voter with a history: members may start in any order, and the
+   * one that has data to load starts slowest.
    */
   get awaitsVoters(): boolean {
-    return this.#awaitsVoters && !this.hasAdopted;
+    return (this.#awaitsAll || this.#isDataOnObservers) && !this.hasAdopted;
+  }
+  /** The leader's epoch is over for this server, which waits for the next election as Apache's server does. */
+  get isAhead(): boolean {
+    const { leader } = this.reports;
+    if (leader === undefined || leader.peerEpoch >= this.#host.epochs.accepted) return false;
+    // Vivarium's leader steps down for a later epoch. Without an identity, this server's history could then replace its own.
+    return leader.report === undefined || (this.#otherServed !== undefined && !this.#otherServed.identity);
   }
   get lacksPromises(): boolean {
     return this.#phase === "asking";
@@ -87,16 +100,26 @@ export class Rejoin {
     this.#isEmpty = isEmpty;
     // A leader takes at most initLimit to choose an epoch, and as long again to collect promises.
     this.#promises.settledAt = cx.now + 2 * ensemble.initLimit * config.tickTime;
-    this.#awaitsVoters = ensemble.recoverFromBestCopy === true && isEmpty && !view.isAlone && view.isVoter(view.myId);
+    this.#awaitsAll = ensemble.recoverFromBestCopy === true && isEmpty && !view.isAlone && view.isVoter(view.myId);
     if (view.isAlone) lineage.isOther = false;
     if (lineage.isOther && !repair.isNeeded) repair.beginOther(cx, "an earlier run found that");
     if (repair.isNeeded && !this.hasAdopted && !lineage.isOther) this.#phase = "asking";
   }
 
-  onOtherHistory(cx: Context, evidence: string): void {
+  /** This server abstains from now on, and sets its files aside at the next synchronization. */
+  giveUpHistory(cx: Context, evidence: string): void {
     this.#host.lineage.isOther = true;
     this.#host.repair.beginOther(cx, evidence);
     this.#phase = "unnoted";
+    this.#lifecycle.onDataLost(cx);
+  }
+
+  /** An observer may have the only copy, so an empty start waits for it. The wait is bounded, since it has no vote. */
+  hasHeardAll(now: Millis): boolean {
+    const { view } = this.#host;
+    const heard = this.reports.members.map(([id]) => id);
+    const awaited = now >= this.#promises.settledAt ? view.voters() : view.members();
+    return awaited.every((id) => id === view.myId || heard.includes(id));
   }
 
   /** A loss that was found during a role is stored at once, whether or not another server answers. */
@@ -116,23 +139,40 @@ export class Rejoin {
 
   /** Sees each notification before the election does, and decides how it counts there. */
   screen(cx: Context, from: number, n: Notification): Screened {
-    this.joined.onHeard(cx, from, n.report);
     this.reports.onHeard(from, n);
+    const isApart = this.reports.isApart(n);
+    if (!isApart) this.joined.onHeard(cx, from, n.report);
     if (this.#bugs.wipedMemberVotes) return "counts";
-    if (this.#revealsLoss(cx, from, n) || this.#revealsOtherHistory(cx)) this.#lifecycle.onDataLost(cx);
-    if (this.awaitsVoters && this.#hasHeardEnough(n)) {
-      this.#awaitsVoters = false;
-      if (this.#lifecycle.isElecting) this.#lifecycle.lookForLeader(cx);
-    }
+    if (isApart && !this.#countsApart(n)) return "ignored";
+    if (this.#revealsLoss(cx, from, n)) this.#lifecycle.onDataLost(cx);
+    else this.#considerServed(cx);
+    if (this.#isEmpty && !this.hasAdopted) this.#considerVoting(cx, from, n);
     const mayFollow = this.#phase === "ready";
     if (this.#lifecycle.isElecting) this.#advance(cx);
-    if (n.state !== PeerState.looking) return mayFollow ? "counts" : "ignored";
+    const disturbs = n.report !== undefined && this.#lifecycle.isElecting && this.isAhead;
+    if (n.state !== PeerState.looking) return mayFollow && !disturbs ? "counts" : "ignored";
     return n.report?.currentEpoch === 0 && this.joined.has(from) ? "no-history" : "counts";
   }
 
-  #hasHeardEnough({ zxid, peerEpoch, report }: Notification): boolean {
-    const hasHistory = Math.max(zxid, peerEpoch, report?.standing?.lastZxid ?? 0, report?.joined.length ?? 0) > 0;
-    return hasHistory || this.reports.present.length === this.#host.view.voters().length - 1;
+  #considerVoting(cx: Context, from: number, n: Notification): void {
+    const { view } = this.#host;
+    if (view.isAlone || !view.isVoter(view.myId)) return;
+    const before = this.awaitsVoters;
+    if ((view.isVoter(from) && hasHistory(n)) || this.hasHeardAll(cx.now)) this.#awaitsAll = false;
+    const holders = this.reports.holders;
+    this.#isDataOnObservers = holders.length > 0 && !holders.some((id) => view.isVoter(id));
+    if (this.awaitsVoters !== before && this.#lifecycle.isElecting) this.#lifecycle.lookForLeader(cx);
+  }
+
+  /** Whether the notification of another ensemble's member counts. It does if it cannot cost this server its data. */
+  #countsApart(n: Notification): boolean {
+    const { view, epochs } = this.#host;
+    const theirs = n.report!.standing!.ensemble!;
+    if (!this.#host.report().standing!.ensemble!.hasData) return true;
+    if (n.state !== PeerState.looking && !theirs.beganEmpty) return true;
+    const own = { ...n, zxid: this.#host.lastZxid(), peerEpoch: epochs.current };
+    const isWorse = n.state === PeerState.looking && !coversHistory(n, own);
+    return !theirs.hasData && (n.leader === view.myId || isWorse);
   }
 
   /** True for the first notification that shows that this server has lost its data. */
@@ -153,19 +193,20 @@ export class Rejoin {
     return true;
   }
 
-  /**
-   * True if a quorum serves in an epoch that this server's history has under another leader, or has skipped. This
-   * server could otherwise win the next election, and replace the data that clients are using.
-   */
-  #revealsOtherHistory(cx: Context): boolean {
+  /** A quorum that serves in an epoch that this server's history has under another leader, or has skipped. */
+  get #otherServed(): VoterReports["served"] {
     const { epochs, lineage, repair } = this.#host;
     const served = repair.isNeeded || !this.#lifecycle.isElecting ? undefined : this.reports.served;
-    if (served === undefined) return false;
-    if (this.#bugs.otherHistoryMixed || this.#bugs.otherHistoryDeleted) return false;
+    if (served === undefined || this.#bugs.otherHistoryMixed || this.#bugs.otherHistoryDeleted) return undefined;
     const own = spanOf(lineage.spans, packZxid(served.epoch, 0));
-    if (own === undefined ? epochs.current <= served.epoch : own.id === served.spanId) return false;
-    this.onOtherHistory(cx, `a quorum serves in epoch ${served.epoch}, whose leader is not in this server's history`);
-    return true;
+    return (own === undefined ? epochs.current <= served.epoch : own.id === served.spanId) ? undefined : served;
+  }
+
+  /** This server could otherwise win the next election, and replace the data that clients are using. */
+  #considerServed(cx: Context): void {
+    const served = this.#otherServed;
+    if (served?.identity === undefined || this.#host.refusesLeaderOf(served.identity)) return;
+    this.giveUpHistory(cx, `a quorum serves in epoch ${served.epoch}, whose leader is not in this server's history`);
   }
 
   #onReady(cx: Context): void {
@@ -201,4 +242,8 @@ export class Rejoin {
       });
     }
   }
+}
+
+function hasHistory({ zxid, peerEpoch, report }: Notification): boolean {
+  return Math.max(zxid, peerEpoch, report?.standing?.lastZxid ?? 0, report?.joined.length ?? 0) > 0;
 }

@@ -25,6 +25,7 @@ import { listHistory } from "../storage/listing.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import { recover } from "../storage/recovery.ts";
 import { markRepaired, UnfinishedRepair } from "../storage/repair-files.ts";
+import { timeForKept } from "../storage/kept-files.ts";
 import { salvage } from "../storage/salvage.ts";
 import { databaseOf } from "../zab/install.ts";
 import type { RoleHost, RoleRepair } from "../zab/role.ts";
@@ -107,7 +108,7 @@ export class Repair implements RoleRepair {
   }
 
   beginOther(cx: Context, evidence: string): void {
-    this.#begin(cx, evidence);
+    if (!this.isNeeded) this.#begin(cx, evidence);
     cx.facts.log("error", REPAIR_OF_OTHER, { evidence });
   }
 
@@ -139,8 +140,8 @@ export class Repair implements RoleRepair {
   ): void {
     const config = { ...this.#parts.config, dbAutocreate: true, purgeInterval: 0 };
     function* job(io: DiskIo): DiskJob<Recovered> {
-      const recovered =
-        (yield* salvage(io, () => recover(io, config), io.cx.wall)).recovered ?? (yield* recover(io, config));
+      const time = yield* timeForKept(io);
+      const recovered = (yield* salvage(io, () => recover(io, config), time)).recovered ?? (yield* recover(io, config));
       yield* epochs.resume(io, recovered.lastZxid);
       yield* lineage.resume(io, recovered.lastZxid);
       return recovered;

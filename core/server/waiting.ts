@@ -1,31 +1,46 @@
-/** Explains why a member has no leader and which command helps, for the log, `vivarium status` and the web page. */
+/**
+ * Explains why a member waits and which command helps, for the log, `vivarium status` and the web page. Any member may
+ * have the only copy of the data, so no command here gives up the older of two histories, or data that may be absent.
+ */
 import { shellQuote } from "../base/printable.ts";
 import { formatZxid } from "../base/zxid.ts";
 import type { Notification } from "../protocol/election-messages.ts";
 import { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
+import { formatJavaDate } from "../session/dump.ts";
+import { formatCopy } from "./loss-request.ts";
 import type { Copy } from "./voter-reports.ts";
+import { bestCopy, bestOf, nameOfCopy } from "./voter-reports.ts";
 
 export interface Waiting {
   /**
    * - `quorum`: too few voters are reachable;
    * - `config`: enough are for the active configuration, but not for a proposed one;
    * - `data`: too few of them have their data;
-   * - `repair`: there is a leader, which this member may not follow yet.
+   * - `repair`: there is a leader, which this member may not follow yet;
+   * - `ensemble`: some members have the data of another ensemble. This member may serve meanwhile.
    */
-  readonly kind: "quorum" | "config" | "data" | "repair";
+  readonly kind: "quorum" | "config" | "data" | "repair" | "ensemble";
   readonly reason: string;
   readonly command: string;
 }
 
-export interface WaitFacts {
+/** The data on this member, and on each that it can reach. */
+export interface Copies {
+  /** Of this member's ensemble, with its own copy in one of the two. */
+  readonly voters: readonly Copy[];
+  readonly observers: readonly Copy[];
+  /** Of another ensemble. */
+  readonly apart: readonly Copy[];
+}
+
+export interface WaitFacts extends Copies {
   readonly view: QuorumView;
-  /** The state of the data on each reachable voter, including this server if it is a voter. */
-  readonly copies: readonly Copy[];
   readonly hasLeader: boolean;
   readonly leader: Notification | undefined;
   readonly followed: number | undefined;
-  readonly acceptedEpoch: number;
+  /** The leader's epoch is over for this server, and that leader will not step down for it. */
+  readonly isAhead: boolean;
   /** This server has lost its epoch files, and has yet to hear the other voters' acceptedEpoch. */
   readonly lacksPromises: boolean;
   readonly dataDir: string;
@@ -34,11 +49,52 @@ export interface WaitFacts {
 /** Stands in a command that has to be run on another server. */
 export const ANOTHER_DATA_DIR = "DATA_DIR_OF_A_VOTER";
 const START = "vivarium serve zoo.cfg";
+const ACCEPT = "vivarium data accept-loss";
+const SEED = 'follow "Seed an ensemble" in docs/procedures.md with its files';
+const COMPARE =
+  'This server may have the only copy of data that the others have lost: compare them first, with "vivarium data verify". ' +
+  "Only if the leader's data is the right one";
 
 /** Undefined if nothing known prevents an election. */
 export function describeWait(facts: WaitFacts): Waiting | undefined {
-  const { view, copies, hasLeader, lacksPromises, dataDir } = facts;
-  const present = copies.map(({ id }) => id);
+  const { view, apart } = facts;
+  if (apart.some(({ id }) => view.isVoter(id))) return describeEnsembles(facts);
+  return describeElection(facts) ?? (apart.length > 0 ? describeEnsembles(facts) : undefined);
+}
+
+export function describeEnsembles(facts: Copies & Pick<WaitFacts, "view" | "dataDir">): Waiting {
+  const { view, voters, observers, apart, dataDir } = facts;
+  const own = [...voters, ...observers].find(({ id }) => id === view.myId)!;
+  const sideOf = ({ ensemble }: Copy): Copy => {
+    const copies = [...voters, ...observers, ...apart].filter((copy) => copy.ensemble?.id === ensemble!.id);
+    return bestCopy(view, copies) ?? bestOf(copies)!;
+  };
+  const [older, newer] = [sideOf(own), sideOf(bestOf(apart)!)].sort(
+    ({ ensemble: a }, { ensemble: b }) => Number(b!.hasData) - Number(a!.hasData) || a!.since - b!.since,
+  ) as [Copy, Copy];
+  const describe = ({ id, ensemble, zxid }: Copy): string =>
+    `${ensemble!.hasData ? `Server ${id} has data up to ${formatZxid(zxid)}` : `Server ${id} has no data`}` +
+    (ensemble!.beganEmpty ? `, in an ensemble that began empty on ${formatJavaDate(ensemble!.since)}` : "");
+  const accept = (copy: Copy): string => `${ACCEPT} ${shellQuote(dataDir)} --copy ${formatCopy(nameOfCopy(copy))}`;
+  const canLead = ({ id }: Copy): boolean => view.weightOf(id) > 0;
+  const reason = [
+    `another ensemble's data is on ${servers(apart.map(({ id }) => id))}`,
+    describe(older),
+    describe(newer),
+    `Server ${older.id} may have the only copy of data that the others have lost: compare them first`,
+    canLead(older)
+      ? `The command goes on from its data, and the other side sets its files aside`
+      : `It has no vote. To go on from its data, ${SEED}`,
+    canLead(newer)
+      ? `To go on from the data of server ${newer.id} instead, run: ${accept(newer)}`
+      : `To go on from the data of server ${newer.id} instead, ${SEED}`,
+  ].join(". ");
+  return { kind: "ensemble", reason, command: canLead(older) ? accept(older) : START };
+}
+
+function describeElection(facts: WaitFacts): Waiting | undefined {
+  const { view, voters, hasLeader, lacksPromises } = facts;
+  const present = voters.map(({ id }) => id);
   const absent = view.voters().filter((id) => !present.includes(id));
   const unreachable = `no answer from ${servers(absent)}`;
   const refusal = whyRefused(facts);
@@ -52,65 +108,84 @@ export function describeWait(facts: WaitFacts): Waiting | undefined {
     const reason = `${unreachable}, and the other voters are no quorum. Start each with the command, first all that have their data. Then start those whose data is gone, one at a time, with empty directories`;
     return { kind: "quorum", reason, command: START };
   }
-  // An observer has no part in the decision, and some voters may not know a voter of the proposed configuration.
-  const decides = view.current.isVoter(view.myId);
-  const command = `vivarium data accept-loss ${decides ? shellQuote(dataDir) : ANOTHER_DATA_DIR}`;
-  const where = decides
-    ? ""
-    : `. Run the command on one of the voters of the active configuration (${servers(view.current.voters)})`;
   if (!view.containsQuorum(present)) {
     const reason =
       `${unreachable}, so the configuration proposed at ${formatZxid(view.lastSeen.version)} has no quorum. Start them if you can. ` +
       "Only if they are gone for good, the command drops that configuration, and any write that only they have";
-    return { kind: "config", reason: reason + where, command };
+    return accepting(facts, "config", reason);
   }
-  if (view.containsQuorum(copies.filter(({ isIntact }) => isIntact).map(({ id }) => id))) return undefined;
-  const best = bestCopy(view, copies);
+  return view.containsQuorum(voters.filter(({ isIntact }) => isIntact).map(({ id }) => id))
+    ? undefined
+    : describeLoss(facts);
+}
+
+function describeLoss(facts: WaitFacts): Waiting {
+  const { view, voters, observers } = facts;
   const [others, lacking] = [true, false].map((isOther) =>
-    copies.flatMap((copy) => (!copy.isIntact && (copy.isOther ?? false) === isOther ? [copy.id] : [])),
+    voters.flatMap((copy) => (!copy.isIntact && (copy.isOther ?? false) === isOther ? [copy.id] : [])),
   ) as [number[], number[]];
   const causes = [
     ...(lacking.length === 0 ? [] : [`data is damaged, missing or replaced on ${servers(lacking)}`]),
     ...(others.length === 0 ? [] : [`the data of ${servers(others)} is intact, but differs from the last leader's`]),
   ];
-  const reason = [
-    `${causes.join("; ")}, and the other voters are no quorum`,
-    ...(others.length === 0 ? [] : ["To go on from one member's data, first stop those whose data differs from it"]),
-    ...(absent.length === 0 || others.length > 0
-      ? []
-      : [`There is ${unreachable}, which may have later writes: start it first if you can`]),
-    best === undefined || best.zxid === 0
-      ? "No voter that is present has any data. The command starts an empty ensemble"
-      : `The best copy is that of server ${best.id}, up to ${formatZxid(best.zxid)}. The command goes on from it, and gives up any later write`,
-  ].join(". ");
-  return { kind: "data", reason: reason + where, command };
+  const lines = [`${causes.join("; ")}, and the other voters are no quorum`];
+  if (others.length > 0) lines.push("To go on from one member's data, first stop those whose data differs from it");
+  const absent = absentMembers(view, facts);
+  if (absent.length > 0 && others.length === 0)
+    lines.push(`There is no answer from ${servers(absent)}, which may have later writes: start it first if you can`);
+  const best = bestCopy(view, voters);
+  const observer = bestOf(observers);
+  const isObserverAhead = observer !== undefined && observer.zxid > (best?.zxid ?? 0);
+  if (isObserverAhead) {
+    lines.push(`Server ${observer.id} has no vote, but has data up to ${formatZxid(observer.zxid)}`);
+    lines.push(`To go on from that, ${SEED}`);
+  }
+  if (best !== undefined && best.zxid > 0) {
+    lines.push(`The best copy is that of server ${best.id}, up to ${formatZxid(best.zxid)}`);
+    return accepting(facts, "data", [...lines, "The command goes on from it, and gives up any later write"].join(". "));
+  }
+  lines.push("No voter that is present has any data");
+  if (absent.length === 0 && !isObserverAhead)
+    return accepting(facts, "data", [...lines, "The command starts an empty ensemble"].join(". "));
+  lines.push(`Only if no member's data is wanted, start an empty ensemble on a voter: ${ACCEPT} zoo.cfg --empty`);
+  return { kind: "data", reason: lines.join(". "), command: START };
 }
 
-function whyRefused({ view, leader, followed, acceptedEpoch }: WaitFacts): string | undefined {
+/** A wait that the command ends, from the best copy. */
+function accepting({ view, voters, dataDir }: WaitFacts, kind: "config" | "data", reason: string): Waiting {
+  const best = bestCopy(view, voters);
+  const flag = best === undefined || best.zxid === 0 ? "--empty" : `--copy ${formatCopy(nameOfCopy(best))}`;
+  // An observer has no part in the decision, and some voters may not know a voter of the proposed configuration.
+  if (view.current.isVoter(view.myId)) return { kind, reason, command: `${ACCEPT} ${shellQuote(dataDir)} ${flag}` };
+  return {
+    kind,
+    reason: `${reason}. Run the command on one of the voters of the active configuration (${servers(view.current.voters)})`,
+    command: `${ACCEPT} ${ANOTHER_DATA_DIR} ${flag}`,
+  };
+}
+
+/** Observers talk to voters only, so an observer does not miss the others. */
+export function absentMembers(view: QuorumView, { voters, observers, apart }: Copies): number[] {
+  const heard = [...voters, ...observers, ...apart].map(({ id }) => id);
+  return (view.isVoter(view.myId) ? view.members() : view.voters()).filter((id) => !heard.includes(id));
+}
+
+function whyRefused({ view, leader, followed, isAhead }: WaitFacts): string | undefined {
   if (followed !== undefined && !view.isVoter(followed))
-    return `the leader is server ${followed}, which is no voter in this server's zoo.cfg. Stop this server, give it the leader's server.N lines, and start it with the command`;
+    return `the leader is server ${followed}, which is no voter in this server's zoo.cfg. ${COMPARE}, stop this server, give it the leader's server.N lines, and start it with the command`;
   const config = leader?.config ? QuorumConfig.parse(leader.config) : undefined;
   if (config !== undefined && !("error" in config) && config.version < view.current.version) {
     return (
       "the leader refuses this server, whose configuration has a higher version than its own. If that lasts, the ensemble " +
-      "was started anew: stop this server before its configuration and data can win an election. Then put the leader's " +
+      `was started anew, and this server may win its next election. ${COMPARE}, stop this server, put the leader's ` +
       "server.N lines in place of dynamicConfigFile, and start it with the command"
     );
   }
-  // Vivarium's leader steps down for a later epoch.
-  if (leader === undefined || leader.report !== undefined || leader.peerEpoch >= acceptedEpoch) return undefined;
+  if (leader === undefined || !isAhead) return undefined;
   return (
-    `the leader's epoch ${leader.peerEpoch} is below the epoch ${acceptedEpoch} that this server has accepted. It joins at the next ` +
-    "election, which its data may win. To join with the leader's data, stop it, move version-2 out of its directories, and start it with the command"
+    `the leader's epoch ${leader.peerEpoch} is below one that this server has accepted. It joins at the next election, which its ` +
+    `data may win. ${COMPARE}, stop this server, move version-2 out of its directories, and start it with the command`
   );
-}
-
-/** The copy with the highest epoch and zxid. An intact copy wins a tie against a damaged one. */
-export function bestCopy(view: QuorumView, copies: readonly Copy[]): Copy | undefined {
-  return copies
-    .filter(({ id }) => view.weightOf(id) > 0)
-    .sort((a, b) => a.epoch - b.epoch || a.zxid - b.zxid || Number(a.isIntact) - Number(b.isIntact) || a.id - b.id)
-    .at(-1);
 }
 
 function servers(ids: readonly number[]): string {

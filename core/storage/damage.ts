@@ -1,9 +1,8 @@
 /** Damage to snapshots or logs, as opposed to a disk that fails or a configuration that does not fit the data. */
-import type { DirectoryName, FileName, Millis } from "../actor.ts";
+import type { FileName } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { ZXID_ZERO } from "../base/zxid.ts";
 import { StorageError } from "./disk-runner.ts";
-import { baseNameOf, fileIn } from "./files.ts";
 
 /** What must be discarded for the server to start from its own files. */
 export type Salvage =
@@ -31,9 +30,4 @@ const DAMAGE_ADVICE =
 /** Why a server does not start, for its operator. */
 export function startFailure(error: StorageError): string {
   return error instanceof DamageError ? `${error.message}. ${DAMAGE_ADVICE}` : error.message;
-}
-
-/** The name under which `file` is kept for inspection. Recovery, purge and Apache's server ignore such files. */
-export function asideName(file: FileName, when: Millis): FileName {
-  return fileIn(file.slice(0, file.lastIndexOf("/")) as DirectoryName, `damaged-${when}-${baseNameOf(file)}`);
 }

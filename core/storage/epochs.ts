@@ -230,8 +230,8 @@ export class Epochs {
     // only if it equals `accepted`, because an interrupted write may have left only the first digits.
     if (logged === accepted || temporary === accepted) return accepted;
     throw new StorageError(
-      `${this.#name(CURRENT)} is unusable (${found.error}). Put the file back; or, while most servers of the ensemble ` +
-        `run, move the data directory's version-2 away, so that this server gets everything from them`,
+      `${this.#name(CURRENT)} is unusable (${found.error}). Put the file back; or, if the other servers of the ensemble ` +
+        `serve all of its data, move the data directory's version-2 away, so that this server gets everything from them`,
     );
   }
 

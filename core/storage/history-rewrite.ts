@@ -7,7 +7,7 @@
  * logs cannot go first. Logs may have gaps that only a snapshot covers, so snapshots cannot go first either. Java has
  * no such note and ignores ours.
  */
-import type { DirectoryName, FileEntry, FileName } from "../actor.ts";
+import type { DirectoryName, DiskOp, FileEntry, FileName, Millis } from "../actor.ts";
 import { parseZxidHex, zxidHex } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
@@ -16,19 +16,25 @@ import { NO_BUGS } from "../mutants.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError } from "./disk-runner.ts";
 import {
+  LINEAGE_FILE,
   LOG_DIRECTORY,
   REWRITE_NOTE,
   SNAPSHOT_DIRECTORY,
   baseNameOf,
   fileIn,
+  logFileName,
   snapshotsIn,
   temporariesIn,
   temporaryNameOf,
 } from "./files.ts";
+import { logHeader } from "./formats.ts";
 import { markReached, removeMarks } from "./history-marks.ts";
+import type { KeptKind } from "./kept-files.ts";
+import { copyLog, FILES_KEPT, keptName, listKept, timeForKept } from "./kept-files.ts";
+import type { HistoryFiles } from "./listing.ts";
 import { entriesOf, listHistory } from "./listing.ts";
 import { REPAIR_RECEIVING, REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
-import { asideDirectory, moveHistory, setAsideAllBut } from "./set-aside.ts";
+import { asideDirectory, HISTORY_SET_ASIDE, moveFiles } from "./set-aside.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 import type { RewritePlan } from "./truncation.ts";
 import { planTruncation } from "./truncation.ts";
@@ -37,9 +43,12 @@ export function hasRewriteNote(snapshotDirectory: readonly FileEntry[]): boolean
   return snapshotDirectory.some(({ name }) => name === baseNameOf(REWRITE_NOTE));
 }
 
+/** Where a SNAP puts the old files: among the kept files of this ensemble, or in a `set-aside` directory. */
+export type Keeping = "replaced" | "aside";
+
 /**
- * Removes everything after `zxid`. Logging must have stopped. A refusal means that nothing was changed; after an error
- * the server must halt, and its next start finishes the change.
+ * Takes everything after `zxid` out of the history, and keeps it as `truncated-*`. Logging must have stopped. A refusal
+ * means that the history is unchanged; after an error the server must halt, and its next start finishes the change.
  */
 export function* truncateHistory(
   io: DiskIo,
@@ -47,62 +56,107 @@ export function* truncateHistory(
   zxid: Zxid,
   bugs: Bugs = NO_BUGS,
 ): DiskJob<{ readonly refused: string } | undefined> {
-  const plan = yield* attempt(planTruncation(io, config, zxid, bugs));
-  if (plan instanceof StorageError) return { refused: plan.message };
-  const noted = yield* attempt(writeNote(io, `truncate ${zxidHex(zxid)}`));
-  if (noted instanceof StorageError) return { refused: noted.message };
-  yield* carryOut(io, plan);
+  function* prepare(): DiskJob<readonly [RewritePlan, Millis | undefined]> {
+    const plan = yield* planTruncation(io, config, zxid, bugs);
+    const time = bugs.otherHistoryDeleted ? undefined : yield* copyTails(io, plan);
+    yield* writeNote(io, `truncate ${zxidHex(zxid)}${time === undefined ? "" : ` ${time}`}`);
+    return [plan, time];
+  }
+  const prepared = yield* attempt(prepare());
+  if (prepared instanceof StorageError) return { refused: prepared.message };
+  yield* carryOut(io, ...prepared);
   return undefined;
 }
 
+/** Copies what `plan` cuts off into logs of their own, and returns the time in their names. */
+function* copyTails(io: DiskIo, { cuts }: RewritePlan): DiskJob<Millis> {
+  const time = yield* timeForKept(io);
+  for (const { file, length, first, end } of cuts) {
+    const copy = keptName("truncated", time, logFileName(first));
+    io.cx.append(copy, logHeader());
+    const error = yield* attempt(explain("the end of the log cannot be kept", copyLog(io, file, copy, length, end)));
+    if (!(error instanceof StorageError)) continue;
+    yield* io.outcome(io.cx.remove(copy));
+    throw error;
+  }
+  return time;
+}
+
 /**
- * Makes the durable `snapshot` the whole history (ZOOKEEPER-2846). Java keeps the older logs, from which it may later
- * serve another history to learners. Logging must have stopped, and continues with a new TxnLog.
+ * Makes the durable `snapshot` the whole history, and deletes the other files (ZOOKEEPER-2846). Java keeps the older
+ * logs, from which it may later serve another history to learners. Logging must have stopped, and continues with a new
+ * TxnLog.
  *
  * A crash before the note is durable leaves both histories, which is harmless. A leader sends a tree older than the
  * learner's only if the learner's history continues from it, so the old logs replay to the old history. If the tree is
  * not older, they hold nothing to replay.
  */
 export function* resetHistory(io: DiskIo, snapshot: FileName): DiskJob {
-  const plan = yield* planReset(io, snapshot);
+  const others = yield* allBut(io, snapshot);
   yield* writeNote(io, `keep ${baseNameOf(snapshot)}`);
-  yield* carryOut(io, plan);
+  yield* carryOut(io, { ...others, cuts: [] }, undefined);
 }
 
 /**
- * Like {@link resetHistory}, but the other files are moved to a subdirectory ("set aside"). `snapshot` is complete
- * under its temporary name, because the old history may have a snapshot of the same zxid. `isRepair`: the server's data
- * was damaged, so the note is replaced by one that keeps the server from voting until it has caught up.
+ * Like {@link resetHistory}, but the other files are kept. `snapshot` is complete under its temporary name, because the
+ * old history may have a snapshot of the same zxid. `isRepair`: the note is replaced by one that keeps the server from
+ * voting until it has caught up.
  */
-export function* replaceKeeping(io: DiskIo, config: ServerConfig, snapshot: FileName, isRepair: boolean): DiskJob {
-  const when = `${io.cx.wall}`;
+export function* replaceKeeping(
+  io: DiskIo,
+  config: ServerConfig,
+  snapshot: FileName,
+  how: Keeping,
+  isRepair: boolean,
+): DiskJob {
+  const time = yield* timeForKept(io);
   // The temporary file must be durable first: recovery takes a note without it to mean that the rename is done.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
-  yield* writeNote(io, `aside ${baseNameOf(snapshot)} ${when}${isRepair ? " repair" : ""}`);
-  yield* finishReplacing(io, config, snapshot, when, isRepair);
+  yield* writeNote(io, `${how} ${baseNameOf(snapshot)} ${time}${isRepair ? " repair" : ""}`);
+  yield* finishReplacing(io, config, snapshot, { how, time, isRepair });
 }
 
 /** The snapshot gets its name before the other files move, so that the directory always holds a history. */
 function* finishReplacing(
   io: DiskIo,
-  config: ServerConfig,
+  { description }: ServerConfig,
   snapshot: FileName,
-  when: string,
-  isRepair: boolean,
+  { how, time, isRepair }: { readonly how: Keeping; readonly time: Millis; readonly isRepair: boolean },
 ): DiskJob {
+  const keep = (files: readonly FileName[]): DiskJob =>
+    how === "aside"
+      ? moveFiles(io, files, (volume) => asideDirectory(volume, `${time}`))
+      : renameKept(io, files, "replaced", time);
   // After a kill, the note and the last rename may not be durable yet.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   const data = entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY)));
   const temporary = temporaryNameOf(snapshot);
   if (temporariesIn(data).includes(temporary)) {
-    const namesakes = snapshotsIn(data).filter(({ file }) => file === snapshot);
-    yield* moveHistory(io, { snapshots: namesakes, logs: [] }, (volume) => asideDirectory(volume, when));
+    yield* keep(snapshotsIn(data).some(({ file }) => file === snapshot) ? [snapshot] : []);
     yield* io.must(io.cx.rename(temporary, snapshot));
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   }
   yield* removeMarks(io);
-  yield* setAsideAllBut(io, config, snapshot, when);
+  const others = namesOf(yield* allBut(io, snapshot));
+  if (how === "aside") {
+    yield* io.remove([LINEAGE_FILE]);
+    // The tails are of that history too. A leader without a lineage may have cut it before a digest showed it to differ.
+    const tails = (yield* listKept(io)).flatMap(({ kind, files }) => (kind === "truncated" ? files : []));
+    yield* keep([...others, ...tails]);
+    const [dataDir, dataLogDir] = [description.dataDir, description.dataLogDir].map(
+      (root) => `${root}/set-aside.${time}`,
+    );
+    io.cx.facts.log("warn", HISTORY_SET_ASIDE, { dataDir, dataLogDir });
+  } else {
+    yield* keep(others);
+    io.cx.facts.log("info", FILES_KEPT, { names: `replaced-${time}-*` });
+  }
   yield* isRepair ? writeNote(io, REPAIR_RECEIVING) : removeNote(io);
+}
+
+function* renameKept(io: DiskIo, files: readonly FileName[], kind: KeptKind, time: Millis): DiskJob {
+  for (const file of files) yield* io.must(io.cx.rename(file, keptName(kind, time, file)));
+  yield* io.all([SNAPSHOT_DIRECTORY, LOG_DIRECTORY].map((directory) => io.cx.syncDirectory(directory)));
 }
 
 /** Writes the note for a restore. From then on a start makes `snapshot` the whole history, if it exists. */
@@ -119,7 +173,7 @@ export function* keepRestored(io: DiskIo, snapshot: FileName): DiskJob {
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
     yield* removeMarks(io);
     const snapshots = history.snapshots.filter(({ zxid }) => zxid !== restored.zxid);
-    yield* moveHistory(io, { snapshots, logs: history.logs }, (volume) => beforeRestore(volume, restored.zxid));
+    yield* moveFiles(io, namesOf({ ...history, snapshots }), (volume) => beforeRestore(volume, restored.zxid));
   }
   yield* removeNote(io);
 }
@@ -134,40 +188,49 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, REWRITE_NOTE)));
   if (typeof text === "object") throw new StorageError(text.error, "io");
   if (text === REPAIR_REQUESTED || text === REPAIR_RECEIVING) throw new UnfinishedRepair();
-  const [, kind, subject = "", when = "", repair] =
-    /^(keep|restore|truncate|aside) ([^ ]*)(?: (-?\d+)( repair)?)?$/.exec(text ?? "") ?? [];
+  const [, kind, subject = "", when, repair] =
+    /^(keep|restore|truncate|aside|replaced) ([^ ]*)(?: (-?\d+)( repair)?)?$/.exec(text ?? "") ?? [];
   const zxid = kind === "truncate" ? parseZxidHex(subject) : undefined;
-  if (kind === undefined || (kind === "truncate" && zxid === undefined) || (kind === "aside") !== (when !== ""))
+  const keeps = kind === "aside" || kind === "replaced";
+  if (kind === undefined || (kind === "truncate" ? zxid === undefined : keeps !== (when !== undefined)))
     throw new StorageError("it cannot be understood");
   io.cx.facts.log("warn", "finishing a change to the history that was interrupted", { change: text });
-  if (kind === "restore") return yield* keepRestored(io, fileIn(SNAPSHOT_DIRECTORY, subject));
-  if (kind === "aside")
-    return yield* finishReplacing(io, config, fileIn(SNAPSHOT_DIRECTORY, subject), when, repair !== undefined);
-  const planning =
-    zxid === undefined ? planReset(io, fileIn(SNAPSHOT_DIRECTORY, subject)) : planTruncation(io, config, zxid, NO_BUGS);
-  yield* carryOut(io, yield* planning);
+  const snapshot = fileIn(SNAPSHOT_DIRECTORY, subject);
+  if (kind === "restore") return yield* keepRestored(io, snapshot);
+  if (keeps)
+    return yield* finishReplacing(io, config, snapshot, { how: kind, time: Number(when), isRepair: Boolean(repair) });
+  if (zxid === undefined) return yield* carryOut(io, { ...(yield* allBut(io, snapshot)), cuts: [] }, undefined);
+  const plan = yield* planTruncation(io, config, zxid, NO_BUGS);
+  // A release before 0.3.0 copied nothing before it wrote the note.
+  yield* carryOut(io, plan, when === undefined ? yield* copyTails(io, plan) : Number(when));
 }
 
-function* planReset(io: DiskIo, kept: FileName): DiskJob<RewritePlan> {
+function* allBut(io: DiskIo, kept: FileName): DiskJob<HistoryFiles> {
   const { snapshots, logs } = yield* listHistory(io);
   if (!snapshots.some(({ file }) => file === kept)) throw new StorageError(`${kept} is not there`);
-  return { snapshots: snapshots.filter(({ file }) => file !== kept), logs, cuts: [] };
+  return { snapshots: snapshots.filter(({ file }) => file !== kept), logs };
+}
+
+function namesOf({ snapshots, logs }: HistoryFiles): FileName[] {
+  return [...snapshots, ...logs].map(({ file }) => file);
 }
 
 function writeNote(io: DiskIo, text: string): DiskJob {
   return explain(REWRITE_NOTE, writeSmallFile(io, REWRITE_NOTE, text));
 }
 
-function* carryOut(io: DiskIo, { snapshots, logs, cuts, last }: RewritePlan): DiskJob {
+/** The files that leave the history are kept as `truncated-TIME-*`. Without a `time` they are deleted. */
+function* carryOut(io: DiskIo, { snapshots, logs, cuts, last }: RewritePlan, time: Millis | undefined): DiskJob {
+  const takeOut = ({ file }: { readonly file: FileName }): DiskOp =>
+    time === undefined ? io.cx.remove(file) : io.cx.rename(file, keptName("truncated", time, file));
   yield* removeMarks(io);
-  yield* io.remove(snapshots.map(({ file }) => file));
+  yield* io.all(snapshots.map(takeOut));
   yield* io.all([io.cx.syncDirectory(SNAPSHOT_DIRECTORY)]);
-  yield* io.all([
-    ...logs.map(({ file }) => io.cx.remove(file)),
-    ...cuts.map(({ file, length }) => io.cx.truncate(file, length)),
-  ]);
+  yield* io.all([...logs.map(takeOut), ...cuts.map(({ file, length }) => io.cx.truncate(file, length))]);
   yield* io.all([...cuts.map(({ file }) => io.cx.sync(file)), io.cx.syncDirectory(LOG_DIRECTORY)]);
   if (last !== undefined) yield* markReached(io, [], last);
+  if (time !== undefined && snapshots.length + logs.length + cuts.length > 0)
+    io.cx.facts.log("info", FILES_KEPT, { names: `truncated-${time}-*` });
   yield* removeNote(io);
 }
 

@@ -1,20 +1,22 @@
 /**
- * The file `version-2/lineage` records where this member's history came from, and how much of it is known to be
- * committed. It lists spans: each is a range of zxids, with a random id that the leader who wrote them chose. Comparing
- * the ids shows whether two histories with the same zxids have diverged. Apache and earlier releases ignore the file.
- * Without it the history's origin is unknown, which costs a SNAP at most.
+ * The file `version-2/lineage` records where this member's history came from: its ensemble's identity, and its spans.
+ * Each span is a range of zxids, with a random id that the leader who wrote them chose. Comparing the ids shows whether
+ * two histories with the same zxids have diverged. Apache and earlier releases ignore the file. Without it the history's
+ * origin is unknown, which costs a SNAP at most.
  */
 import type { Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
 import type { Zxid } from "../base/zxid.ts";
-import { counterOf, epochOf, nextZxid, parseZxidHex, ZXID_ZERO, zxidHex } from "../base/zxid.ts";
+import { epochOf, nextZxid, parseZxidHex } from "../base/zxid.ts";
 import { crc32 } from "../base/checksums.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError } from "./disk-runner.ts";
 import { LINEAGE_FILE, SNAPSHOT_DIRECTORY } from "./files.ts";
+import type { Identity } from "./identity.ts";
+import { formatIdentity, parseIdentity } from "./identity.ts";
 import type { Spans } from "./lineage.ts";
-import { formatSpans, lastTxnAt, parseSpans, withSpan } from "./lineage.ts";
+import { formatSpans, parseSpans, withSpan } from "./lineage.ts";
 import { entriesOf } from "./listing.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 import type { FileEntry } from "../actor.ts";
@@ -22,13 +24,27 @@ import { invariant } from "../invariant.ts";
 
 const BYTES_MAX = 4096;
 
-export class Lineage {
+/** What a leader sends of its lineage. */
+export interface SharedLineage {
+  readonly spans: Spans;
+  /** Undefined until a leader has drawn one, and under a leader without one. */
+  readonly identity: Identity | undefined;
+}
+
+export function formatLineage({ spans, identity }: SharedLineage): string {
+  return formatIdentity(identity) + formatSpans(spans);
+}
+
+export function parseLineage(text: string): SharedLineage {
+  return { spans: parseSpans(text), identity: parseIdentity(text) };
+}
+
+export class Lineage implements SharedLineage {
   spans: Spans = [];
-  /** The last txn that this server knows to be committed, or 0. It is stored with the rest, and at a graceful stop. */
-  committed: Zxid = ZXID_ZERO;
-  /** This history has diverged from the running ensemble's. This server does not vote until it has the leader's. */
+  identity: Identity | undefined;
+  /** This history is given up for another. This server does not vote until it has a leader's. */
   isOther = false;
-  /** Since when a leader of an earlier epoch has lacked committed txns of this history. Kept in memory only. */
+  /** Since when a leader of an earlier epoch has lacked txns of this history. Kept in memory only. */
   doubted: { readonly epoch: number; readonly since: Millis } | undefined;
   /** Set if data of this epoch was copied in ("seeded") without epoch files, and no leader has been followed since. */
   seededEpoch: number | undefined;
@@ -37,21 +53,17 @@ export class Lineage {
   #stored: string | undefined = this.#text;
 
   /** Call it before the epoch files are created. */
-  *load(
-    io: DiskIo,
-    { lastZxid, knownCommitted = ZXID_ZERO }: { readonly lastZxid: Zxid; readonly knownCommitted?: Zxid },
-  ): DiskJob {
+  *load(io: DiskIo, { lastZxid }: { readonly lastZxid: Zxid }): DiskJob {
     const listing = io.track(io.cx.list(SNAPSHOT_DIRECTORY));
     const hasFile = yield* this.#read(io);
     const hasEpochs = hasEpochFiles(entriesOf(yield* io.must(listing)));
     // If data was copied in, an existing lineage file describes the previous data.
     if (!hasEpochs && (hasFile || lastZxid > 0)) {
-      this.reset([]);
+      this.reset();
+      this.identity = undefined;
       this.seededEpoch = lastZxid > 0 ? epochOf(lastZxid) : undefined;
       yield* this.write(io);
     }
-    if (this.committed > lastZxid) this.committed = ZXID_ZERO;
-    this.noteCommitted(knownCommitted);
   }
 
   /** The spans of the history in a directory with these files. */
@@ -78,35 +90,28 @@ export class Lineage {
     this.seededEpoch = undefined;
   }
 
-  /** The files hold another history from now on, and the file may be gone. */
-  reset(spans: Spans): void {
-    this.spans = spans;
-    this.committed = ZXID_ZERO;
+  /** The spans no longer describe the history, and the file may be gone. */
+  reset(): void {
+    this.spans = [];
     this.isOther = false;
     this.#stored = undefined;
   }
 
   /** The operator has accepted a loss of data: this server votes with its history up to `last`. */
   *resume(io: DiskIo, last: Zxid): DiskJob {
-    if (this.committed > last) this.committed = ZXID_ZERO;
+    // With nothing left, its ensemble begins anew.
+    if (last <= 0) this.identity = undefined;
     this.isOther = false;
     this.seededEpoch = undefined;
     yield* this.write(io);
   }
 
-  noteCommitted(zxid: Zxid): void {
-    const txn = lastTxnAt(this.spans, zxid);
-    if (counterOf(txn) > 0 && txn > this.committed) this.committed = txn;
-  }
-
   /** This server follows a leader with this lineage, or with none. Returns whether the file has to be written. */
-  adopt(spans: Spans = this.spans): boolean {
-    const isNews =
-      this.#stored === undefined || this.seededEpoch !== undefined || formatSpans(spans) !== formatSpans(this.spans);
-    this.spans = spans;
+  adopt(theirs: SharedLineage | undefined): boolean {
+    this.spans = theirs?.spans ?? this.spans;
+    this.identity = theirs?.identity;
     this.seededEpoch = undefined;
-    if (isNews) this.#stored = undefined;
-    return isNews;
+    return !this.isStored;
   }
 
   get isStored(): boolean {
@@ -130,11 +135,8 @@ export class Lineage {
       io.cx.facts.log("warn", "ignoring an unusable lineage file", { file: LINEAGE_FILE });
       return false;
     }
-    const field = (name: string): Zxid | undefined =>
-      parseZxidHex(new RegExp(`^${name} (.*)$`, "m").exec(text)?.[1] ?? "");
-    this.spans = parseSpans(text);
-    this.committed = field("committed") ?? ZXID_ZERO;
-    this.seededEpoch = field("seeded");
+    ({ spans: this.spans, identity: this.identity } = parseLineage(text));
+    this.seededEpoch = parseZxidHex(/^seeded (.*)$/m.exec(text)?.[1] ?? "");
     this.isOther = /^other$/m.test(text);
     this.#stored = this.#text;
     return true;
@@ -143,7 +145,7 @@ export class Lineage {
   get #text(): string {
     const seeded = this.seededEpoch === undefined ? "" : `seeded ${this.seededEpoch.toString(16)}\n`;
     const other = this.isOther ? "other\n" : "";
-    return `version 1\ncommitted ${zxidHex(this.committed)}\n${seeded}${other}${formatSpans(this.spans)}`;
+    return `version 1\n${seeded}${other}${formatLineage(this)}`;
   }
 }
 

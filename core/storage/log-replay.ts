@@ -19,8 +19,7 @@ import type { Txn, TxnDigest } from "../protocol/txns.ts";
 import { NO_LISTENER } from "../tree/data-tree.ts";
 import { DIGEST_VERSION } from "../tree/digest.ts";
 import type { DataTree } from "../tree/data-tree.ts";
-import { hasChangeAfter } from "../tree/ancestry.ts";
-import { CommitEvidence } from "./commit-evidence.ts";
+import { hasChangeAfter } from "../tree/data-age.ts";
 import { DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
@@ -94,7 +93,6 @@ export class LogReplay {
   fuzzyUntil: Zxid;
   /** The data of the config node before the last reconfig txn that was replayed. */
   replacedConfig: Uint8Array | undefined;
-  readonly commits: CommitEvidence;
 
   readonly #config: ServerConfig;
   readonly #input: ReplayInput;
@@ -125,7 +123,6 @@ export class LogReplay {
     this.#lastZxid = input.tree.lastProcessedZxid;
     const { digest, tree } = input;
     this.fuzzyUntil = input.fuzzyUntil;
-    this.commits = new CommitEvidence(config, tree.lastProcessedZxid);
     this.#expectedDigest = digest !== undefined && digest.zxid >= tree.lastProcessedZxid ? digest : undefined;
     this.#checkSnapshotDigest(tree.lastProcessedZxid);
   }
@@ -226,7 +223,6 @@ export class LogReplay {
     this.#checkOrder(zxid, reader);
     const { header, txn, digest } = entry;
     this.#lastTime = header.time;
-    this.commits.onLogged(header);
     if (txn.type === OpCode.createSession) this.#input.sessions.set(header.clientId, txn.timeOut);
     else if (txn.type === OpCode.closeSession) this.#input.sessions.delete(header.clientId);
     else if (txn.type === OpCode.reconfig) this.replacedConfig = this.#input.tree.configData()?.slice();

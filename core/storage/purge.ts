@@ -1,12 +1,12 @@
 /**
  * Removes the snapshots and logs that recovery no longer needs (Java: PurgeTxnLog): those older than the oldest retained
- * snapshot, except the log that continues it.
+ * snapshot, except the log that continues it. It also bounds the size of the kept files (kept-files.ts).
  *
  * - Java retains snapshots that only look complete. Here one that is known to be intact always stays as well.
  * - Snapshots go first, then logs from the oldest on, each removal durable before the next. A gap between two epochs
  *   cannot be seen in the zxids, so a crash must not leave one behind a snapshot or between two logs.
  */
-import type { FileName } from "../actor.ts";
+import type { FileEntry, FileName } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
@@ -14,6 +14,7 @@ import { anyError, attempt, StorageError, throwIf, unlessMissing } from "./disk-
 import type { SnapshotFile } from "./files.ts";
 import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY, logsFrom, logsIn, snapshotsIn } from "./files.ts";
 import { hasRewriteNote } from "./history-rewrite.ts";
+import { beyondLimit, keptSets } from "./kept-files.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { entriesOf } from "./listing.ts";
 import { hasValidChecksum, whyIncomplete } from "./snapshot-loading.ts";
@@ -27,6 +28,8 @@ export interface PurgeOptions {
   readonly loaded?: Zxid;
   /** Once it is true, the purge ends before its next step. */
   readonly isAbandoned?: () => boolean;
+  /** As {@link ServerConfig.keptSizeLimit}. Without it, no kept file is removed. */
+  readonly keptSizeLimit?: number;
 }
 
 export interface Purged {
@@ -38,24 +41,58 @@ export interface Purged {
 /** Writes nothing, so it works on a full disk. */
 export function* purge(io: DiskIo, retain: number, options: PurgeOptions = {}): DiskJob<Purged> {
   const removed: FileName[] = [];
-  const error = yield* attempt(removeObsolete(io, retain, options, removed));
+  function* both(): DiskJob {
+    const listings = yield* io.outcomes([io.cx.list(SNAPSHOT_DIRECTORY), io.cx.list(LOG_DIRECTORY)], anyError);
+    const [data = [], log = []] = listings.map(entriesOf);
+    if (hasRewriteNote(data)) throw new StorageError("a repair or another change to the history is not finished");
+    const files = { snapshots: snapshotsIn(data), logs: logsIn(log) };
+    yield* removeObsolete(io, files, retain, options, removed);
+    const gone = new Set(removed);
+    const left = [...files.snapshots, ...files.logs].reduce(
+      (sum, { file, size }) => sum + (gone.has(file) ? 0 : size),
+      0,
+    );
+    const { keptSizeLimit = Infinity } = options;
+    yield* removeKept(io, [data, log], keptSizeLimit < 0 ? left : keptSizeLimit, options, removed);
+  }
+  const error = yield* attempt(both());
   return error instanceof StorageError ? { removed, failure: error.message } : { removed };
 }
 
 /** A server's purge, which reports to the log. */
 export function* autopurge(io: DiskIo, config: ServerConfig, options: PurgeOptions): DiskJob {
-  const { removed, failure } = yield* purge(io, config.snapRetainCount, options);
+  const { removed, failure } = yield* purge(io, config.snapRetainCount, {
+    ...options,
+    keptSizeLimit: config.keptSizeLimit ?? -1,
+  });
   const { facts } = io.cx;
   if (failure !== undefined)
     facts.log("warn", "old snapshots and logs cannot be removed", { removed: removed.length, failure });
   else if (removed.length > 0) facts.log("info", "removed old snapshots and logs", { removed: removed.length });
 }
 
-function* removeObsolete(io: DiskIo, retain: number, options: PurgeOptions, removed: FileName[]): DiskJob {
-  const listings = yield* io.outcomes([io.cx.list(SNAPSHOT_DIRECTORY), io.cx.list(LOG_DIRECTORY)], anyError);
-  const [data = [], log = []] = listings.map(entriesOf);
-  if (hasRewriteNote(data)) throw new StorageError("a repair or another change to the history is not finished");
-  const files = { snapshots: snapshotsIn(data), logs: logsIn(log) };
+function* removeKept(
+  io: DiskIo,
+  [data, log]: readonly [data: readonly FileEntry[], log: readonly FileEntry[]],
+  limit: number,
+  { isAbandoned }: PurgeOptions,
+  removed: FileName[],
+): DiskJob {
+  for (const { kind, time, files, bytes } of beyondLimit(keptSets(data, log), limit)) {
+    if (isAbandoned?.() === true) return;
+    yield* io.remove(files);
+    removed.push(...files);
+    io.cx.facts.log("info", "removed kept files beyond their size limit", { names: `${kind}-${time}-*`, bytes });
+  }
+}
+
+function* removeObsolete(
+  io: DiskIo,
+  files: HistoryFiles,
+  retain: number,
+  options: PurgeOptions,
+  removed: FileName[],
+): DiskJob {
   const oldest = yield* oldestRetained(io, files.snapshots, Math.max(RETAINED_MIN, retain));
   if (oldest === undefined || countOf(olderThan(files, oldest)) === 0) return;
   const intact = options.loaded ?? (yield* newestIntact(io, files.snapshots, options));

@@ -6,7 +6,7 @@
  */
 import type { DiskOp, DiskOutcome, FileEntry, FileName, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
-import { ZXID_ZERO, counterOf, formatZxid } from "../base/zxid.ts";
+import { ZXID_ZERO, formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import type { Bugs } from "../mutants.ts";
@@ -54,8 +54,6 @@ export interface Recovered {
   readonly snapshotLoadTime?: Millis;
   /** The snapshot holds effects of txns up to here. If the logs end earlier, a leader has to send them again. */
   readonly fuzzyUntil?: Zxid | undefined;
-  /** The files show that the history up to here was committed. */
-  readonly knownCommitted?: Zxid;
   /** The configuration that the last reconfig txn in the logs replaced, as text. */
   readonly replacedConfig?: Uint8Array | undefined;
   readonly txnsReplayed: number;
@@ -81,7 +79,7 @@ export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS)
   }
   yield* markReached(io, files.data, tree.lastProcessedZxid);
   yield* explain(UNUSABLE, removeMarkers(io, markers));
-  return recoveredFrom(io, config, history);
+  return recoveredFrom(io, history);
 }
 
 /** Reads the history again, after a running server has changed it. */
@@ -90,7 +88,7 @@ export function* reload(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS):
   const history = yield* readHistory(io, config, files, bugs);
   yield* makeDurable(io, config, files.logs, history);
   yield* markReached(io, files.data, history.tree.lastProcessedZxid);
-  return recoveredFrom(io, config, history);
+  return recoveredFrom(io, history);
 }
 
 /** Throws if the history is shorter than this server's marker files (`marks`), its lineage or its currentEpoch say that it was. */
@@ -115,7 +113,7 @@ function* checkJumps(io: DiskIo, config: ServerConfig, data: readonly FileEntry[
   if (gap !== undefined) throw gap.report;
 }
 
-function recoveredFrom(io: DiskIo, config: ServerConfig, history: History): Recovered {
+function recoveredFrom(io: DiskIo, history: History): Recovered {
   const { tree, sessions, loaded, snapshotLoadTime, replay } = history;
   const { txnsReplayed, digestMismatches } = replay;
   if (digestMismatches > 0) {
@@ -124,9 +122,6 @@ function recoveredFrom(io: DiskIo, config: ServerConfig, history: History): Reco
       firstAt: formatZxid(replay.firstMismatchAt),
     });
   }
-  const applied = Math.min(loaded?.reader.writtenUntil ?? 0, tree.lastProcessedZxid) as Zxid;
-  // An epoch begins at one of these counters, which no txn has.
-  const isTxn = counterOf(applied) > 0 && counterOf(applied) !== config.ensemble?.initialCounter;
   return {
     tree,
     sessions,
@@ -136,7 +131,6 @@ function recoveredFrom(io: DiskIo, config: ServerConfig, history: History): Reco
     snapshotLoadTime,
     fuzzyUntil: replay.fuzzyUntil,
     replacedConfig: replay.replacedConfig,
-    knownCommitted: isTxn && applied > replay.commits.zxid ? applied : replay.commits.zxid,
     txnsReplayed,
     digestMismatches,
   };

@@ -4,11 +4,12 @@
  * up. Vivarium 0.1.0 refuses to start with a note that it does not know, so a downgrade cannot vote with a
  * half-repaired history.
  */
-import { asideName, DamageError } from "./damage.ts";
+import { DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
 import { LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "./files.ts";
 import { removeMarks } from "./history-marks.ts";
+import { keptName, timeForKept } from "./kept-files.ts";
 import { listHistory } from "./listing.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 
@@ -38,11 +39,12 @@ export function* setHistoryAside(io: DiskIo): DiskJob {
   const { snapshots, logs } = yield* listHistory(io);
   const files = [...snapshots, ...logs].map(({ file }) => file);
   yield* removeMarks(io);
-  const { wall } = io.cx;
-  for (const file of files) yield* io.must(isRetry ? io.cx.remove(file) : io.cx.rename(file, asideName(file, wall)));
+  const time = yield* timeForKept(io);
+  for (const file of files)
+    yield* io.must(isRetry ? io.cx.remove(file) : io.cx.rename(file, keptName("damaged", time, file)));
   for (const directory of [SNAPSHOT_DIRECTORY, LOG_DIRECTORY]) yield* io.must(io.cx.syncDirectory(directory));
   if (isRetry) return;
-  io.cx.facts.log("warn", "set the damaged history aside", { files: files.length, names: `damaged-${wall}-*` });
+  io.cx.facts.log("warn", "set the damaged history aside", { files: files.length, names: `damaged-${time}-*` });
   yield* writeSmallFile(io, REWRITE_NOTE, REPAIR_RECEIVING);
 }
 

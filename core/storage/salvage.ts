@@ -5,15 +5,15 @@
  *
  * Each step is durable before the next, and the damaged file goes last, so an interrupted run can be repeated.
  */
-import type { DirectoryName, FileName, Millis } from "../actor.ts";
+import type { FileName, Millis } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
-import { LOG_CHUNK_BYTES } from "../limits.ts";
 import { marksIn } from "./history-marks.ts";
 import { replaceLostEpochs } from "./epochs.ts";
-import { asideName, DamageError } from "./damage.ts";
+import { DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, StorageError } from "./disk-runner.ts";
-import { LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY, baseNameOf, fileIn } from "./files.ts";
+import { REWRITE_NOTE, SNAPSHOT_DIRECTORY, baseNameOf, fileIn } from "./files.ts";
+import { copyLog, directoryOf, keptName } from "./kept-files.ts";
 import { Lineage } from "./lineage-file.ts";
 import { entriesOf, listHistory } from "./listing.ts";
 import type { Recovered } from "./recovery.ts";
@@ -37,8 +37,8 @@ export function* salvage(io: DiskIo, recovery: () => DiskJob<Recovered>, when: M
   function* setAside(files: readonly FileName[]): DiskJob {
     for (const file of files) {
       // A log that has been cut has its copy already.
-      yield* io.must(lengths.delete(file) ? io.cx.remove(file) : io.cx.rename(file, asideName(file, when)));
-      yield* io.must(io.cx.syncDirectory(file.slice(0, file.lastIndexOf("/")) as DirectoryName));
+      yield* io.must(lengths.delete(file) ? io.cx.remove(file) : io.cx.rename(file, keptName("damaged", when, file)));
+      yield* io.must(io.cx.syncDirectory(directoryOf(file)));
       removed.add(file);
     }
   }
@@ -54,7 +54,7 @@ export function* salvage(io: DiskIo, recovery: () => DiskJob<Recovered>, when: M
     if (loss?.kind === "cut") {
       const { file, offset } = loss;
       yield* setAside(logs.slice(logs.indexOf(file) + 1).toReversed());
-      if (!lengths.has(file)) yield* copyLog(io, file, asideName(file, when));
+      if (!lengths.has(file)) yield* copyLog(io, file, keptName("damaged", when, file));
       yield* io.must(io.cx.truncate(file, offset));
       yield* io.must(io.cx.sync(file));
       lengths.set(file, offset);
@@ -79,14 +79,4 @@ export function* letVote(io: DiskIo, config: ServerConfig): DiskJob {
 
 function* exists(io: DiskIo, file: FileName): DiskJob<boolean> {
   return entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY))).some(({ name }) => name === baseNameOf(file));
-}
-
-function* copyLog(io: DiskIo, file: FileName, copy: FileName): DiskJob {
-  for (let offset = 0; ; offset += LOG_CHUNK_BYTES) {
-    const { bytes, endOfFile } = yield* io.bytes(io.cx.readAt(file, offset, LOG_CHUNK_BYTES));
-    io.cx.append(copy, bytes);
-    if (endOfFile || bytes.length < LOG_CHUNK_BYTES) break;
-  }
-  yield* io.must(io.cx.sync(copy));
-  yield* io.must(io.cx.syncDirectory(LOG_DIRECTORY));
 }

@@ -11,11 +11,11 @@ import type { ServerDescription } from "../config.ts";
 import { Reader } from "../jute/reader.ts";
 import { LOG_CHUNK_BYTES } from "../limits.ts";
 import { TXN_HEADER_BYTES } from "../protocol/txns.ts";
-import { asideName } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError } from "./disk-runner.ts";
 import { LOG_DIRECTORY, displayName, temporaryNameOf } from "./files.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "./formats.ts";
+import { keptName } from "./kept-files.ts";
 import { hasIntactPayload, intactEntries, valuesEnd } from "./log-scan.ts";
 import { replaceFile } from "./small-file.ts";
 import { intAt } from "./snapshot-body.ts";
@@ -72,7 +72,7 @@ export function* findTornTail(
 
 /** Truncates the log, after saving a copy of the tail. */
 export function* cutTornTail(io: DiskIo, description: ServerDescription, { file, offset, bytes }: TornTail): DiskJob {
-  const copy = `${asideName(file, io.cx.wall)}-from-${offset}` as FileName;
+  const copy = `${keptName("damaged", io.cx.wall, file)}-from-${offset}` as FileName;
   const name = displayName(file, description);
   const error = yield* attempt(explain(`the unfinished end of ${name} cannot be copied`, replaceFile(io, copy, bytes)));
   if (error instanceof StorageError) {

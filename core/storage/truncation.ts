@@ -1,9 +1,9 @@
 /**
- * Plans a TRUNC: which files to remove and where to cut, so that nothing after a zxid remains (Java:
+ * Plans a TRUNC: which files to take out and where to cut, so that nothing after a zxid remains (Java:
  * FileTxnLog.truncate, ZKDatabase.truncateLog). history-rewrite.ts carries the plan out.
  *
  * - The cut is before the first record beyond the zxid. Java cuts after the first at or beyond it (ZOOKEEPER-2832).
- * - Snapshots that hold effects of later txns are removed; Java loads them again (ZOOKEEPER-1549). A snapshot is fuzzy,
+ * - Snapshots that hold effects of later txns go too; Java loads them again (ZOOKEEPER-1549). A snapshot is fuzzy,
  *   so both its name and the last txn applied while it was written are checked.
  * - The files that will remain are checked first: a snapshot must load, and the logs must reach the zxid without a gap.
  * - Zxids cannot show a gap at the end of an epoch, but a newer snapshot named after a txn that the logs lack does. A
@@ -12,7 +12,7 @@
  * `bugs` switches on deliberate bugs, for tests.
  */
 import type { DiskError, FileName } from "../actor.ts";
-import { counterOf, epochOf, formatZxid } from "../base/zxid.ts";
+import { counterOf, epochOf, formatZxid, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
@@ -27,7 +27,7 @@ import { listHistory } from "./listing.ts";
 import { loadSnapshot } from "./snapshot-loading.ts";
 import { TxnLogReader } from "./txn-log-reader.ts";
 
-/** The snapshots and logs to remove, and the logs to shorten. */
+/** The snapshots and logs that leave the history, and the logs to shorten. */
 export interface RewritePlan extends HistoryFiles {
   readonly cuts: readonly Cut[];
   /** The last txn that stays, if logs stay. */
@@ -37,6 +37,9 @@ export interface RewritePlan extends HistoryFiles {
 interface Cut {
   readonly file: FileName;
   readonly length: number;
+  /** The first txn that is cut off, and where the last one ends. */
+  readonly first: Zxid;
+  readonly end: number;
 }
 
 /** Only reads. Throws if the history up to `zxid` would not remain whole. */
@@ -82,14 +85,15 @@ function* planLogs(
       if (step === "more") yield* explain(name, reader.readMore(io, file));
       else if (step === "damaged") {
         // Damage behind everything that stays is cut too: it could stop a start once the later files are gone.
-        if (entry >= zxid) cuts.push({ file, length: reader.damageOffset });
+        if (entry >= zxid) cuts.push({ file, length: reader.damageOffset, first: nextZxid(entry), end: Infinity });
         else if (!reader.isContinuedBy(kept[index + 1])) {
           throw new StorageError(`${name} is damaged at offset ${reader.damageOffset}: ${reader.damage}`);
         }
         break;
       } else if (entry > zxid) {
         const length = bugs.truncateKeepsNext && !isLogged ? reader.entryEnd : reader.entryOffset;
-        cuts.push({ file, length: bugs.truncateCutsTooMuch ? lastOffset : length });
+        const end = yield* explain(name, endOfEntries(io, file, reader));
+        cuts.push({ file, length: bugs.truncateCutsTooMuch ? lastOffset : length, first: entry, end });
         break;
       } else if (entry > last + 1 && epochOf(entry) === epochOf(last)) {
         throw new StorageError(`in the log ${formatZxid(entry)} comes after ${formatZxid(last)}`);
@@ -110,4 +114,15 @@ function* planLogs(
   if (missing !== undefined) throw new DamageError(`the logs may lack txns of the snapshot at ${formatZxid(missing)}`);
   const later = logs.filter((log) => log.zxid > zxid);
   return { last, cuts, logs: bugs.truncateKeepsNext && !isLogged && cuts.length === 0 ? later.slice(1) : later };
+}
+
+/** Where the preallocated zeros begin. Infinity if damage hides that. */
+function* endOfEntries(io: DiskIo, file: FileName, reader: TxnLogReader): DiskJob<number> {
+  let end = reader.entryEnd;
+  for (let step = reader.next(); step !== "end"; step = reader.next()) {
+    if (step === "damaged") return Infinity;
+    if (step === "more") yield* reader.readMore(io, file);
+    else end = reader.entryEnd;
+  }
+  return end;
 }

@@ -13,8 +13,10 @@ import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../storage/disk-runner.ts";
 import { attempt, explain, StorageError } from "../storage/disk-runner.ts";
+import type { Keeping } from "../storage/history-rewrite.ts";
 import { replaceKeeping, resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
-import type { Spans } from "../storage/lineage.ts";
+import { identityOf } from "../storage/identity.ts";
+import type { SharedLineage } from "../storage/lineage-file.ts";
 import { FUZZY_END_UNKNOWN } from "../storage/log-replay.ts";
 import { reload } from "../storage/recovery.ts";
 import type { Recovered } from "../storage/recovery.ts";
@@ -52,9 +54,9 @@ export interface ReceivedSnapshot {
   /** The last txn that a fuzzy snapshot may reflect. Undefined if the tree is exactly that of its zxid. */
   readonly fuzzyEnd?: FuzzyEnd | undefined;
   /** The leader's lineage, if it keeps one. */
-  readonly spans?: Spans | undefined;
-  /** The present snapshots and logs are set aside instead of deleted. Damaged ones always are. */
-  readonly keepsFiles?: boolean;
+  readonly theirs?: SharedLineage | undefined;
+  /** Where the present snapshots and logs are kept. Undefined: they are deleted, unless they are damaged. */
+  readonly keeping?: Keeping | undefined;
   /** The leader's epoch. */
   readonly epoch?: number;
 }
@@ -62,9 +64,9 @@ export interface ReceivedSnapshot {
 export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedSnapshot, done: Installed): Install {
   const { config, lineage, repair } = host;
   const { bugs, stats } = host.state;
-  const { tree, sessions, fuzzyEnd, spans, keepsFiles = false, epoch = Infinity } = received;
+  const { tree, sessions, fuzzyEnd, theirs, keeping, epoch = Infinity } = received;
   const zxid = tree.lastProcessedZxid;
-  const isDamaged = repair.isNeeded && !keepsFiles;
+  const isDamaged = repair.isNeeded && keeping === undefined;
   const writer = new SnapshotWriter(tree, sessions, zxid, config, bugs);
   if (!bugs.snapFuzzinessUnrecorded) writer.fuzzyEnd = fuzzyEnd;
   const fuzzyUntil = fuzzyEnd === "unknown" ? FUZZY_END_UNKNOWN : fuzzyEnd?.zxid;
@@ -72,28 +74,28 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
   function* replace(io: DiskIo): DiskJob {
     if (isDamaged) {
       yield* explain("the damaged history cannot be set aside", setHistoryAside(io));
-      lineage.reset([]);
+      lineage.reset();
     }
-    yield* adoptLineage(io, host, spans);
+    yield* adoptLineage(io, host, theirs);
     yield* explain("the leader's snapshot", writer.write(io, 0));
     if (!isDamaged) yield* resetHistory(io, writer.file);
   }
-  function* replaceAndKeep(io: DiskIo): DiskJob {
+  function* replaceAndKeep(io: DiskIo, how: Keeping): DiskJob {
     yield* explain("the leader's snapshot", writer.writeTemporary(io, 0));
-    yield* explain("the history cannot be set aside", replaceKeeping(io, config, writer.file, repair.isNeeded));
-    stats.count("histories_set_aside");
+    yield* explain("the history cannot be kept", replaceKeeping(io, config, writer.file, how, repair.isNeeded));
+    if (how === "aside") stats.count("histories_set_aside");
     // A diverged server with a higher epoch than the leader's (an observer: no leader steps down for it) resets its
     // epochs. If it later became a voter, it would otherwise win elections with any data.
     if (lineage.isOther && host.epochs.current > epoch) yield* host.epochs.restart(io, zxid, epoch);
-    lineage.reset([]);
-    yield* adoptLineage(io, host, spans);
+    lineage.reset();
+    yield* adoptLineage(io, host, theirs);
   }
   // Without its configuration the old history must not be used again, except by a start, which finds it in the log.
-  const isConfigDropped = keepsFiles && host.dropDivergedConfig(cx, tree);
+  const isConfigDropped = keeping === "aside" && host.dropDivergedConfig(cx, tree);
   const job = run(cx, host, done, function* (io) {
     // The tree may have a pending configuration. Only the files then tell a restart which one that replaces.
     while (host.isWritingConfig) yield* io.sleep(CONFIG_POLL);
-    yield* keepsFiles ? replaceAndKeep(io) : replace(io);
+    yield* keeping === undefined ? replace(io) : replaceAndKeep(io, keeping);
     host.replaceDatabase(io.cx, { ...databaseOf(tree, sessions), snapshot: writer.file, fuzzyUntil });
     return { how: "snap", zxid };
   });
@@ -109,8 +111,8 @@ export function installLineage(cx: Context, host: RoleHost, done: Installed): In
   return { job, written: 0, abandon: () => (job.cancel(), true) };
 }
 
-function* adoptLineage(io: DiskIo, { lineage }: RoleHost, spans: Spans | undefined): DiskJob {
-  if (lineage.adopt(spans)) yield* lineage.write(io);
+function* adoptLineage(io: DiskIo, { lineage }: RoleHost, theirs: SharedLineage | undefined): DiskJob {
+  if (lineage.adopt(theirs)) yield* lineage.write(io);
 }
 
 /** Makes the backup `image` this server's history, as `zxid`. The members stay: it may be another ensemble's. */
@@ -122,7 +124,10 @@ export function installRestored(cx: Context, host: RoleHost, image: Image, zxid:
   const job = run(cx, host, done, function* (io) {
     const refusal = yield* writer.write(io, () => host.restore.onCommitPoint());
     if (refusal !== undefined) return refusal;
-    host.lineage.reset([]);
+    const { lineage } = host;
+    lineage.reset();
+    // The ensemble stays the same, but its data may now be older than its start.
+    lineage.identity &&= { ...identityOf(tree), id: lineage.identity.id };
     host.replaceDatabase(io.cx, databaseOf(tree, new Map(image.sessions)));
     return { how: "snap", zxid };
   });
@@ -146,20 +151,21 @@ function writing(job: RunningJob, writer: SnapshotWriter, mayAbandon: boolean): 
 
 /** Snapshots the tree of an observer that kept no log and needs one now, since its disk is behind its memory. */
 export function installFromMemory(cx: Context, host: RoleHost, done: Installed): Install {
-  return installSnapshot(cx, host, { tree: host.state.tree, sessions: new Map(host.state.sessions.committed()) }, done);
+  const { tree, sessions } = host.state;
+  return installSnapshot(cx, host, { tree, sessions: new Map(sessions.committed()), theirs: host.lineage }, done);
 }
 
 /** `beforeReload` is called once the log is cut, when the tree in memory is of no more use. */
 export function installTruncation(
   cx: Context,
   host: RoleHost,
-  { zxid, spans }: { readonly zxid: Zxid; readonly spans: Spans | undefined },
+  { zxid, theirs }: { readonly zxid: Zxid; readonly theirs: SharedLineage | undefined },
   beforeReload: (cx: Context) => void,
   done: Installed,
 ): Install {
   const { config, bugs } = host.state;
   const job = run(cx, host, done, function* (io) {
-    yield* adoptLineage(io, host, spans);
+    yield* adoptLineage(io, host, theirs);
     const cut = explain(
       `the transaction log cannot be cut after ${formatZxid(zxid)}`,
       truncateHistory(io, config, zxid, bugs),

@@ -15,6 +15,7 @@ import type { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import type { DiskRunner } from "../storage/disk-runner.ts";
 import type { Epochs } from "../storage/epochs.ts";
+import type { Identity } from "../storage/identity.ts";
 import type { Lineage } from "../storage/lineage-file.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
@@ -82,8 +83,10 @@ export interface RoleHost {
   /** Requests have left the pipeline, so throttled connections may continue. Called at the end of an event. */
   released(cx: Context): void;
 
-  /** The tree has diverged from the leader's. The role ends, and this server does not vote until it is repaired. */
+  /** The tree differs from the leader's. The role ends, and this server returns to that leader for a snapshot. */
   onOtherHistory(cx: Context, evidence: string): void;
+  /** Whether this server has data, which it does not give up for an ensemble with this identity. */
+  refusesLeaderOf(identity: Identity | undefined): boolean;
 
   /** A reconfig with this zxid was proposed to this ensemble, and not to one that the data was copied from. */
   isOwnConfig(version: Zxid): boolean;

@@ -131,6 +131,15 @@ const STORAGE: readonly KeyRow[] = [
     },
   ),
   row(
+    "autopurge.keptSizeLimitInKb",
+    integer("KiB", 1_048_576, -1),
+    -1,
+    "size of the older files of recoveries that purging keeps; -1 = that of the snapshots and logs",
+    (d, v) => {
+      d.server.keptSizeLimit = v * 1024;
+    },
+  ),
+  row(
     "autopurge.purgeInterval",
     integer("hours", 24, ANY_NEGATIVE),
     0,

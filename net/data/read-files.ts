@@ -6,6 +6,7 @@ import type { ServerConfig } from "../../core/config.ts";
 import { LOG_CHUNK_BYTES } from "../../core/limits.ts";
 import { emptyTree } from "../../core/storage/empty-tree.ts";
 import type { LogFile } from "../../core/storage/files.ts";
+import { KEPT_PREFIX } from "../../core/storage/kept-files.ts";
 import { compressionOf, logsIn } from "../../core/storage/files.ts";
 import type { FoundEntry } from "../../core/storage/log-scan.ts";
 import { intactEntries, valuesEnd } from "../../core/storage/log-scan.ts";
@@ -74,8 +75,9 @@ export function kindOfFile(file: string): "log" | "snapshot" | undefined {
   return magic === "ZKSN" || originalName(file).startsWith("snapshot.") ? "snapshot" : undefined;
 }
 
-function originalName(file: string): string {
-  return path.basename(file).replace(/^damaged-\d+-/, "");
+/** The name that a kept file had. */
+export function originalName(file: string): string {
+  return path.basename(file).replace(KEPT_PREFIX, "");
 }
 
 function readPart(file: string, offset: number, length: number): Uint8Array {

@@ -28,6 +28,10 @@ type ReadServing = (state: ServerState, status: ServerStatus, now: Millis) => Re
 function gauge(name: string, help: string, read: ReadServing): Metric {
   return { name, type: "gauge", help, read: (status, now) => status.state && read(status.state, status, now) };
 }
+/** A gauge that has a value while the server does not serve, too. */
+function steadyGauge(name: string, help: string, read: Metric["read"]): Metric {
+  return { name, type: "gauge", help, read };
+}
 function leaderGauge(name: string, help: string, read: ReadServing): Metric {
   return gauge(name, `${help} (leader only)`, (state, status, now) =>
     status.mode === "leader" ? read(state, status, now) : undefined,
@@ -134,6 +138,16 @@ export const METRICS: readonly Metric[] = [
   quota("quota_count_usage_per_namespace", "nodes under a quota"),
   quota("quota_bytes_usage_per_namespace", "bytes under a quota"),
 
+  steadyGauge("waiting", "1 while the server states a reason why it has no leader (not in Apache)", (status) =>
+    Number(status.waiting !== undefined && status.state === undefined),
+  ),
+  steadyGauge("two_ensembles", "1 while members have the data of two ensembles (not in Apache)", ({ waiting }) =>
+    Number(waiting?.kind === "ensemble"),
+  ),
+  steadyGauge("kept_files_bytes", "size of the files that recoveries have kept (not in Apache)", ({ config }) =>
+    config.description.keptBytes?.(),
+  ),
+
   quotaCounter("quota_exceeded_error_per_namespace", "writes rejected by a hard quota"),
   quotaCounter("quota_exceeded_warning_per_namespace", "writes above a soft or unenforced quota (not in Apache)"),
   counter("looking_count", "elections entered"),
@@ -191,7 +205,7 @@ export const METRICS: readonly Metric[] = [
   counter("disk_full_count", "times the log's disk was full (not in Apache)"),
   counter("repairs_started", "repairs of damaged data from the leader (not in Apache)"),
   counter("repairs_finished", "such repairs completed (not in Apache)"),
-  counter("histories_set_aside", "times this server kept files that its leader's history lacks (not in Apache)"),
+  counter("histories_set_aside", "times this server set the files of another history aside (not in Apache)"),
   counter("snapshot_error_count", "failed snapshots"),
   counter("snapshot_rate_limited_count", "snapshot commands answered with 429"),
   counter("restore_error_count", "failed restores"),

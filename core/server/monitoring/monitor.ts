@@ -25,7 +25,7 @@ export interface ServerFacts {
   readonly role?: RoleDescription | undefined;
   /** The active and the proposed configuration. Set on an ensemble member. */
   readonly view?: QuorumView | undefined;
-  /** Why an ensemble member has no leader. */
+  /** Why an ensemble member has no leader, or another does not join it. */
   readonly waiting?: Waiting | undefined;
   readonly servingSince?: Millis | undefined;
 }
@@ -63,6 +63,8 @@ export class Monitor {
   /** @internal Logs what no event causes. A real host calls it regularly, and says how late its timer was. */
   tick(facts: Facts, now: Millis, lag: Millis): void {
     this.#stats.observe("event_loop_lag_ms", lag);
+    // The host measures it again when it is read.
+    this.#config.description.keptBytes?.();
     const { state } = this.#facts();
     // No request waits for a server that is loading its data.
     this.#stats.slow.tick(facts, now, state === undefined ? 0 : lag);

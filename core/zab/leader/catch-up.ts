@@ -17,7 +17,7 @@ import type { Bugs } from "../../mutants.ts";
 import { PacketType, writePacket, writeSnapEnd } from "../../protocol/quorum-packets.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../../storage/disk-runner.ts";
 import { StorageError } from "../../storage/disk-runner.ts";
-import { formatSpans } from "../../storage/lineage.ts";
+import { formatLineage } from "../../storage/lineage-file.ts";
 import type { LoggedTxn } from "../../storage/log-replay.ts";
 import type { TailSizes } from "../../storage/log-tail.ts";
 import { LogTail } from "../../storage/log-tail.ts";
@@ -312,7 +312,7 @@ export class CatchUp {
   #announce(cx: Context, how: SyncMode, zxid: Zxid, why?: string): void {
     invariant(!this.#announced, "a learner gets one of DIFF, TRUNC and SNAP");
     this.#announced = true;
-    const lineage = this.#link.takesLineage ? encodeUtf8(formatSpans(this.#host.lineage.spans)) : null;
+    const lineage = this.#link.takesLineage ? encodeUtf8(formatLineage(this.#host.lineage)) : null;
     writePacket(this.#w, PacketType[how], zxid, lineage);
     this.#host.state.stats.count(how === "snap" ? "snap_count" : "diff_count");
     cx.facts.log("info", "synchronizing a learner", {

@@ -17,6 +17,7 @@ import { LOCAL_OWNER } from "../../pipeline/request.ts";
 import type { Request } from "../../pipeline/request.ts";
 import type { AckSet } from "../../quorum/ack-set.ts";
 import type { RunningJob } from "../../storage/disk-runner.ts";
+import { drawIdentity } from "../../storage/identity.ts";
 import { Broadcast } from "./broadcast.ts";
 import type { Ending } from "./broadcast.ts";
 import type { Install } from "../install.ts";
@@ -313,6 +314,7 @@ export class Leader implements Role, LearnerEvents {
     this.#newLeaderAcks = view.ackSet();
     const first = packZxid(this.#epoch, 0);
     const last = state.tree.lastProcessedZxid;
+    lineage.identity ??= drawIdentity(prng.fork("identity"), cx.wall, state.tree, lineage.seededEpoch !== undefined);
     // Nothing precedes a restored tree, which has a zxid of this epoch.
     lineage.begin(last < first ? last : ZXID_ZERO, first, prng.fork("lineage"));
     let writes = 2;

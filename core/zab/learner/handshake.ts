@@ -28,7 +28,8 @@ export function introduce(out: Writer, host: RoleHost, isObserver: boolean): voi
   writeLearnerInfo(info, {
     serverId: host.myId,
     protocolVersion: PROTOCOL_VERSION,
-    configVersion: host.view.current.version,
+    // A leader refuses a newer configuration, but that of a history which is given up goes with it.
+    configVersion: host.lineage.isOther ? ZXID_ZERO : host.view.current.version,
     isVivarium: true,
     takesExtensions: true,
     takesLineage: true,

@@ -26,7 +26,7 @@ import {
   writePingReply,
 } from "../../protocol/quorum-packets.ts";
 import type { PacketStream } from "../../protocol/quorum-packets.ts";
-import { parseSpans } from "../../storage/lineage.ts";
+import { parseLineage } from "../../storage/lineage-file.ts";
 import { Continuity } from "./continuity.ts";
 import { Forwarding } from "./forwarding.ts";
 import { LeaderLink } from "./leader-link.ts";
@@ -124,11 +124,17 @@ export class Learner implements Role {
   // Events
 
   start(cx: Context): void {
-    const last = this.#host.state.tree.lastProcessedZxid;
+    const { repair, lineage } = this.#host;
+    // After a digest that differed, the spans that it has disproved must not outlive a crash.
+    if (repair.needsSnapshot && !lineage.isStored) this.#receiver.beginLineage(cx);
     // An observer that kept no log has become a voter, or keeps one from now on.
-    const isAhead = this.#host.log.appendedZxid < last && counterOf(last) > 0;
-    if (this.#logs && isAhead && !this.#host.repair.isNeeded) this.#receiver.beginFromMemory(cx);
+    else if (this.#isAheadOfLog && !repair.isNeeded && !repair.needsSnapshot) this.#receiver.beginFromMemory(cx);
     else this.#link.start(cx);
+  }
+
+  get #isAheadOfLog(): boolean {
+    const last = this.#host.state.tree.lastProcessedZxid;
+    return this.#logs && this.#host.log.appendedZxid < last && counterOf(last) > 0;
   }
 
   stop(cx: Context): readonly Proposal[] {
@@ -291,7 +297,10 @@ export class Learner implements Role {
   #onSyncMode(cx: Context, packet: PacketStream): void {
     const { type, zxid, data } = packet;
     const { repair, lineage } = this.#host;
-    const spans = this.#leaderTakesExtensions && data !== null ? parseSpans(readTextData(data)) : undefined;
+    const theirs = this.#leaderTakesExtensions && data !== null ? parseLineage(readTextData(data)) : undefined;
+    // The leader may have drawn its identity after this server chose it.
+    if (this.#host.refusesLeaderOf(theirs?.identity)) return this.#leave(cx, "the leader's ensemble began empty");
+    const spans = theirs?.spans;
     const leader = { spans, maySkipZxids: !this.#leaderTakesExtensions };
     const { initLimit, syncLimit } = this.#host.ensemble;
     const doubt = this.#ownHistory.whyDoubted(
@@ -306,25 +315,26 @@ export class Learner implements Role {
       this.#phase = "receiving";
       this.#reported = { progress: 0, at: cx.now };
       this.#continuity.begin({ ...leader, how: "snap", zxid, isProven: true });
-      const keepsFiles = this.#ownHistory.keepsFiles(spans, zxid);
-      return this.#leaveOnError(cx, this.#receiver.beginSnapshot(cx, { epoch: this.#epoch, zxid, spans, keepsFiles }));
+      const keeping = this.#ownHistory.keeping(spans, zxid);
+      return this.#leaveOnError(cx, this.#receiver.beginSnapshot(cx, { epoch: this.#epoch, zxid, theirs, keeping }));
     }
     const how = type === PacketType.diff ? "diff" : type === PacketType.trunc ? "trunc" : undefined;
     if (how === undefined || repair.needsSnapshot) return this.#leaveForType(cx, packet);
     if (repair.countsAsEmpty) return this.#requestSnapshot(cx, "this server has no history");
     if (repair.isNeeded) return this.#leaveForType(cx, packet);
+    if (this.#isAheadOfLog) return this.#requestSnapshot(cx, "the tree has a txn that the log lacks");
     const refusal = this.#ownHistory.whyNotContinued(spans, how === "trunc" ? zxid : undefined);
     if (refusal !== undefined) return this.#requestSnapshot(cx, refusal);
     cx.facts.synced(how, zxid);
     this.#continuity.begin({ ...leader, how, zxid, isProven: this.#ownHistory.isProven(spans) });
     this.#phase = "receiving";
-    if (how === "trunc") return this.#receiver.beginTruncation(cx, zxid, spans);
+    if (how === "trunc") return this.#receiver.beginTruncation(cx, zxid, theirs);
     // A DIFF's zxid is the leader's. The local zxid advances only with the txns received (ZOOKEEPER-2355).
     if (this.#bugs.memoryZxidFromDiff) {
       this.#host.state.tree.lastProcessedZxid = zxid;
       this.#log = this.#newLog();
     }
-    if (lineage.adopt(spans)) this.#receiver.beginLineage(cx);
+    if (lineage.adopt(theirs)) this.#receiver.beginLineage(cx);
     else this.#phase = "syncing";
   }
 

@@ -1,20 +1,23 @@
 /**
- * Checks that a learner's history has not diverged from its leader's, and decides whether a SNAP must keep the old
+ * Checks that a learner's history has not diverged from its leader's, and decides where a SNAP keeps the old
  * files. The leader chooses DIFF, TRUNC or SNAP by zxids alone, but two histories can use the same zxids. So the
  * learner compares their lineages: lists of `Spans`, each an epoch with a random id that its leader chose. By these, a
  * txn is `shared` with the leader, `dropped` by a later leader, or from an `other` history, where it may be committed.
  */
 import type { Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
-import { epochOf, formatZxid } from "../../base/zxid.ts";
+import { counterOf, epochOf, formatZxid } from "../../base/zxid.ts";
 import type { Bugs } from "../../mutants.ts";
+import type { Keeping } from "../../storage/history-rewrite.ts";
 import type { Relation, Spans } from "../../storage/lineage.ts";
 import { agreeOn, lastTxnAt, relate, spanOf } from "../../storage/lineage.ts";
-import { TreeSample } from "../../tree/ancestry.ts";
+import { hasData, hasNode, oldestNode } from "../../tree/data-age.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import type { RoleHost } from "../role.ts";
 
 type Host = Pick<RoleHost, "epochs" | "lineage" | "state">;
+
+const KEEPING = { shared: undefined, dropped: "replaced", other: "aside" } as const;
 
 /** Whether a bug is planted (to test the simulator) that these checks would hide. They are then skipped. */
 export function trustsZxids(bugs: Bugs): boolean {
@@ -24,8 +27,6 @@ export function trustsZxids(bugs: Bugs): boolean {
 /** Its methods must be called before the history changes. */
 export class OwnHistory {
   readonly #host: Host;
-  /** A leader has asked to truncate committed txns. By its next SNAP it may have reused their zxids. */
-  #wasCutRefused = false;
 
   constructor(host: Host) {
     this.#host = host;
@@ -33,30 +34,23 @@ export class OwnHistory {
 
   /**
    * Why a leader of `epoch`, whose history ends at `zxid`, is not followed yet. Only a server without a vote gets here with
-   * a later epoch of its own. A leader that lacks its commits has then either been replaced, and notices that within
-   * `patience`, or leads another history. The same holds if this server has txns of a later epoch.
-   * Only another history is a reason to set files aside.
+   * a later epoch of its own. A leader that lacks its txns has then either been replaced, and notices that within
+   * `patience`, or leads another history.
    */
   whyDoubted(now: Millis, epoch: number, zxid: Zxid, patience: Millis): string | undefined {
     const { lineage, epochs, state } = this.#host;
     const last = state.tree.lastProcessedZxid;
-    // An interrupted DIFF leaves txns of a later epoch, which is neither current nor known to be committed.
-    const isLater = last > 0 && epochOf(last) > epoch;
-    const lacksCommits = epoch < epochs.current && zxid < lineage.committed;
-    if (!(isLater || lacksCommits) || lineage.isOther) return undefined;
+    // An interrupted DIFF leaves txns of a later epoch than the current one.
+    if (epoch >= Math.max(epochs.current, epochOf(last)) || zxid >= last || lineage.isOther) return undefined;
     if (lineage.doubted?.epoch !== epoch) lineage.doubted = { epoch, since: now };
     if (now - lineage.doubted.since > patience) return undefined;
-    return `the leader of epoch ${epoch} lacks ${formatZxid(lacksCommits ? lineage.committed : last)}, and may have been replaced`;
+    return `the leader of epoch ${epoch} lacks ${formatZxid(last)}, and may have been replaced`;
   }
 
   /** Why a DIFF, or a TRUNC to `cut`, cannot be accepted. `theirs` is undefined if the leader keeps no lineage. */
   whyNotContinued(theirs: Spans | undefined, cut: Zxid | undefined): string | undefined {
     const { lineage, state } = this.#host;
     const last = state.tree.lastProcessedZxid;
-    if (cut !== undefined && cut < lineage.committed && !state.bugs.otherHistoryDeleted) {
-      this.#wasCutRefused = true;
-      return `the leader lacks ${formatZxid(lineage.committed)}, which was committed`;
-    }
     if (last <= 0 || trustsZxids(state.bugs)) return undefined;
     const relation = this.#relate(theirs, last);
     const fits = relation === "dropped" ? cut !== undefined : relation !== "other";
@@ -81,18 +75,19 @@ export class OwnHistory {
     return spanOf(lineage.spans, last) !== undefined && (relation === "shared" || relation === "dropped");
   }
 
-  /** For a SNAP at `zxid`: returns a function that decides, from the received tree, whether to keep the old files. */
-  keepsFiles(theirs: Spans | undefined, zxid: Zxid): (received: DataTree) => boolean {
+  /** For a SNAP at `zxid`: returns a function that says, given the received tree, where the old files are kept. */
+  keeping(theirs: Spans | undefined, zxid: Zxid): (received: DataTree) => Keeping | undefined {
     const { lineage, state } = this.#host;
-    const { committed } = lineage;
-    const last = state.tree.lastProcessedZxid;
-    if ((last <= 0 && !lineage.isOther) || state.bugs.otherHistoryDeleted) return () => false;
-    const lacksCommits = zxid < committed || ["dropped", "other"].includes(this.#relate(theirs, committed));
-    if (lineage.isOther || this.#wasCutRefused || lacksCommits || this.#relate(theirs, last) === "other")
-      return () => true;
-    if (this.isProven(theirs)) return () => false;
-    const sample = new TreeSample(state.tree, committed);
-    return (received) => !sample.isAncestorOf(received);
+    const { tree, bugs } = state;
+    if (bugs.otherHistoryDeleted) return () => undefined;
+    if (lineage.isOther) return () => "aside";
+    const last = lastTxnAt(lineage.spans, tree.lastProcessedZxid);
+    if (last <= 0 && !hasData(tree)) return () => undefined;
+    const relation = this.#relate(theirs, last);
+    if (relation !== "unknown") return () => KEEPING[relation];
+    if (zxid < last && counterOf(last) > 0) return () => "aside";
+    const oldest = oldestNode(tree);
+    return (received) => (oldest === undefined || hasNode(received, oldest) ? "replaced" : "aside");
   }
 
   #relate(theirs: Spans | undefined, zxid: Zxid): Relation {

@@ -13,7 +13,8 @@ import { invariant } from "../../invariant.ts";
 import type { PacketStream } from "../../protocol/quorum-packets.ts";
 import { PacketType, readSnapEndDigest } from "../../protocol/quorum-packets.ts";
 import { emptyTree } from "../../storage/empty-tree.ts";
-import type { Spans } from "../../storage/lineage.ts";
+import type { Keeping } from "../../storage/history-rewrite.ts";
+import type { SharedLineage } from "../../storage/lineage-file.ts";
 import { SnapshotStreamReader } from "../../storage/snapshot-stream.ts";
 import type { FuzzyEnd } from "../../storage/snapshot-writer.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
@@ -36,9 +37,9 @@ const NODE_BYTES = 128;
 interface SnapshotOffer {
   readonly epoch: number;
   readonly zxid: Zxid;
-  /** The leader's list of epochs with their random ids. A leader that sends it also ends the snapshot with SNAPEND. */
-  readonly spans: Spans | undefined;
-  readonly keepsFiles: (received: DataTree) => boolean;
+  /** A leader that sends its lineage also ends the snapshot with SNAPEND. */
+  readonly theirs: SharedLineage | undefined;
+  readonly keeping: (received: DataTree) => Keeping | undefined;
 }
 
 interface IncomingSnapshot extends SnapshotOffer {
@@ -98,7 +99,7 @@ export class SyncReceiver {
     if (step === "malformed") return `the leader's snapshot is damaged: ${reader.failure}`;
     snapshot.hasAllNodes = true;
     stream.accept(step === "done" ? reader.rest : bytes);
-    const end = snapshot.spans === undefined ? "unknown" : readFuzzyEnd(stream, snapshot.zxid);
+    const end = snapshot.theirs === undefined ? "unknown" : readFuzzyEnd(stream, snapshot.zxid);
     stream.keep();
     if (end === "malformed") return "the leader sent a malformed packet after its snapshot";
     if (end !== "partial") this.#installSnapshot(cx, snapshot, end);
@@ -108,21 +109,21 @@ export class SyncReceiver {
   #installSnapshot(cx: Context, snapshot: IncomingSnapshot, fuzzyEnd: FuzzyEnd | undefined): void {
     const {
       epoch,
-      spans,
+      theirs,
       reader: { tree },
     } = snapshot;
     const { bugs } = this.#host.state;
     this.#snapshot = undefined;
     tree.lastProcessedZxid = snapshot.zxid;
     const sessions = bugs.sessionsNotSynced ? new Map<SessionId, Millis>() : snapshot.reader.sessions;
-    const received = { tree, sessions, fuzzyEnd, epoch, spans, keepsFiles: snapshot.keepsFiles(tree) };
+    const received = { tree, sessions, fuzzyEnd, epoch, theirs, keeping: snapshot.keeping(tree) };
     if (bugs.treeKeptAfterHalfSnap) this.#host.replaceDatabase(cx, databaseOf(tree, sessions));
     this.#begin(cx, () => installSnapshot(cx, this.#host, received, this.#onInstalled));
   }
 
-  beginTruncation(cx: Context, zxid: Zxid, spans: Spans | undefined): void {
+  beginTruncation(cx: Context, zxid: Zxid, theirs: SharedLineage | undefined): void {
     const beforeReload = (then: Context): void => this.#freeTree(then);
-    this.#begin(cx, () => installTruncation(cx, this.#host, { zxid, spans }, beforeReload, this.#onInstalled));
+    this.#begin(cx, () => installTruncation(cx, this.#host, { zxid, theirs }, beforeReload, this.#onInstalled));
   }
 
   beginLineage(cx: Context): void {

@@ -166,6 +166,9 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
     this.leave(cx, `${designated} leads next`);
   }
   onJoined(): void {}
+  refusesLeaderOf(): boolean {
+    return false;
+  }
   onOtherHistory(_cx: Context, evidence: string): void {
     this.otherHistory = evidence;
   }

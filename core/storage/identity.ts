@@ -1,0 +1,58 @@
+/**
+ * The identity of an ensemble. Members whose volumes are lost form a new, empty ensemble if they are a quorum, and Zab
+ * would then replace the data of a member that returns. The identity lets that member tell the two apart.
+ */
+import type { Millis } from "../actor.ts";
+import type { Prng } from "../base/prng.ts";
+import { hasData, oldestNode } from "../tree/data-age.ts";
+import type { DataTree } from "../tree/data-tree.ts";
+
+export interface Identity {
+  /** Random. 0 for data whose ensemble is not known. */
+  readonly id: number;
+  readonly beganEmpty: boolean;
+  /** When the ensemble began empty. Otherwise the time of its oldest data. */
+  readonly since: Millis;
+}
+
+const NEVER: Millis = 2 ** 48;
+
+/** Every election message needs it, and the root may have millions of children. */
+const OLDEST = new WeakMap<DataTree, Millis>();
+
+/** The identity of data that comes without one. */
+export function identityOf(tree: DataTree): Identity {
+  const oldest = OLDEST.get(tree) ?? oldestNode(tree)?.ctime;
+  if (oldest !== undefined) OLDEST.set(tree, oldest);
+  const rootTime = tree.mtime(tree.find("/")) || NEVER;
+  return { id: 0, beganEmpty: false, since: Math.max(0, Math.min(oldest ?? NEVER, rootTime)) };
+}
+
+/** For a leader without one. A seeding starts another ensemble than any that began empty, so its data has the time 0. */
+export function drawIdentity(prng: Prng, wall: Millis, tree: DataTree, isSeeded: boolean): Identity {
+  const id = 1 + prng.below(0xffff_ffff);
+  if (tree.lastProcessedZxid <= 0 && !hasData(tree)) return { id, beganEmpty: true, since: Math.max(0, wall) };
+  return { id, beganEmpty: false, since: isSeeded ? 0 : identityOf(tree).since };
+}
+
+/**
+ * Ids alone do not decide it: an upgrade draws one for data that exists, and draws another after a downgrade. But an
+ * ensemble that began empty cannot have older data.
+ */
+export function areDifferentEnsembles(a: Identity, b: Identity): boolean {
+  const excludes = (empty: Identity, other: Identity): boolean =>
+    empty.beganEmpty && (other.beganEmpty || other.since < empty.since);
+  return a.id !== b.id && (excludes(a, b) || excludes(b, a));
+}
+
+/** A line of the lineage, on disk and on the wire. */
+export function formatIdentity(identity: Identity | undefined): string {
+  if (identity === undefined) return "";
+  return `ensemble ${identity.id.toString(16)} ${identity.beganEmpty ? "empty" : "data"} ${identity.since.toString(16)}\n`;
+}
+
+export function parseIdentity(text: string): Identity | undefined {
+  const [, id, began, since] = /^ensemble ([0-9a-f]{1,8}) (empty|data) ([0-9a-f]{1,13})$/m.exec(text) ?? [];
+  if (id === undefined) return undefined;
+  return { id: Number.parseInt(id, 16), beganEmpty: began === "empty", since: Number.parseInt(since!, 16) };
+}

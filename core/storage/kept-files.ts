@@ -1,0 +1,86 @@
+/**
+ * Files that a server no longer reads, and keeps because they may hold acknowledged txns. They stay in `version-2` as
+ * `KIND-TIME-NAME`, where recovery and Apache's server ignore them. The files with one kind and time are a set. A purge
+ * bounds their size. Another ensemble's history is not among them: see set-aside.ts.
+ */
+import type { DirectoryName, FileEntry, FileName, Millis } from "../actor.ts";
+import { LOG_CHUNK_BYTES } from "../limits.ts";
+import type { DiskIo, DiskJob } from "./disk-runner.ts";
+import { baseNameOf, fileIn, LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "./files.ts";
+import { entriesOf } from "./listing.ts";
+
+/** What a repair or a power loss left; what a TRUNC cut off; what a SNAP replaced. */
+export type KeptKind = "damaged" | "truncated" | "replaced";
+
+export const KEPT_PREFIX: RegExp = /^(damaged|truncated|replaced)-(\d{1,15})-/;
+
+export const FILES_KEPT = 'kept transactions that the leader may lack; "vivarium data kept" lists them';
+
+export interface KeptSet {
+  readonly kind: KeptKind;
+  readonly time: Millis;
+  readonly files: FileName[];
+  bytes: number;
+}
+
+export function keptName(kind: KeptKind, time: Millis, file: FileName): FileName {
+  return fileIn(directoryOf(file), `${kind}-${time}-${baseNameOf(file)}`);
+}
+
+export function directoryOf(file: FileName): DirectoryName {
+  return file.slice(0, file.lastIndexOf("/")) as DirectoryName;
+}
+
+/** Newest first. `data` and `log` list the two `version-2` directories, which may be the same. */
+export function keptSets(data: readonly FileEntry[], log: readonly FileEntry[]): KeptSet[] {
+  const sets = new Map<string, KeptSet>();
+  const seen = new Set<string>();
+  for (const [directory, entries] of [
+    [SNAPSHOT_DIRECTORY, data],
+    [LOG_DIRECTORY, log],
+  ] as const) {
+    for (const { name, size } of entries) {
+      const [prefix, kind, time] = KEPT_PREFIX.exec(name) ?? [];
+      if (prefix === undefined || seen.has(name)) continue;
+      seen.add(name);
+      const set = sets.get(prefix) ?? { kind: kind as KeptKind, time: Number(time), files: [], bytes: 0 };
+      sets.set(prefix, set);
+      set.files.push(fileIn(directory, name));
+      set.bytes += size;
+    }
+  }
+  return [...sets.values()].sort((a, b) => b.time - a.time);
+}
+
+export function* listKept(io: DiskIo): DiskJob<KeptSet[]> {
+  const listings = yield* io.outcomes([io.cx.list(SNAPSHOT_DIRECTORY), io.cx.list(LOG_DIRECTORY)], () => true);
+  return keptSets(entriesOf(listings[0]), entriesOf(listings[1]));
+}
+
+/** The time for a new set. It is later than all others, whatever the clock has done, so a purge takes it for the newest. */
+export function* timeForKept(io: DiskIo): DiskJob<Millis> {
+  const [newest] = yield* listKept(io);
+  return Math.max(io.cx.wall, (newest?.time ?? 0) + 1);
+}
+
+/** The sets that a purge removes. The newest of each kind stays, and so do older ones while they fit into `limit` bytes. */
+export function beyondLimit(sets: readonly KeptSet[], limit: number): KeptSet[] {
+  let room = limit;
+  return sets.filter((set) => {
+    if (sets.find(({ kind }) => kind === set.kind) === set) return false;
+    if (set.bytes > room) return true;
+    room -= set.bytes;
+    return false;
+  });
+}
+
+/** Appends the bytes of the log `file` from `start` to `end`, or to its end, to `copy`, and makes that durable. */
+export function* copyLog(io: DiskIo, file: FileName, copy: FileName, start = 0, end: number = Infinity): DiskJob {
+  for (let offset = start; offset < end; offset += LOG_CHUNK_BYTES) {
+    const { bytes, endOfFile } = yield* io.bytes(io.cx.readAt(file, offset, Math.min(LOG_CHUNK_BYTES, end - offset)));
+    io.cx.append(copy, bytes);
+    if (endOfFile || bytes.length < LOG_CHUNK_BYTES) break;
+  }
+  yield* io.must(io.cx.sync(copy));
+  yield* io.must(io.cx.syncDirectory(LOG_DIRECTORY));
+}
