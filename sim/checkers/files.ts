@@ -1,7 +1,7 @@
 /**
  * Checks that autopurge removes only files that the retained snapshots make obsolete (invariant F1), and all of those
  * (F2). TRUNC, SNAP and repair remove files while the `rewriting` marker file exists; after SNAP only the new snapshot
- * may remain (F4). `did` receives each disk operation, and `fact` each role change.
+ * may remain (F4). The newest kept files of each kind stay (F1). `did` receives each disk operation, and `fact` each role change.
  */
 import type { DiskOutcome, Millis } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
@@ -15,6 +15,7 @@ import type { DiskTruth } from "./disk-truth.ts";
 import { decodeUtf8 } from "../../core/jute/utf8.ts";
 
 const HISTORY_FILE = /^\w+\/version-2\/(log|snapshot)\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
+const KEPT_FILE = /\/version-2\/((damaged|truncated|replaced)-(\d+)-)/;
 const MARKER = "data/version-2/rewriting";
 const MARKER_TEMPORARY = `${MARKER}.tmp`;
 const PURGE_TAKES: Millis = 1000;
@@ -31,6 +32,7 @@ export class Files implements FactListener {
   readonly #changedAt = new Map<string, Micros>();
   /** Servers that failed to read a file, and so may not count a snapshot. */
   readonly #unreadable = new Set<string>();
+  readonly #hadDiskError = new Set<string>();
   /** The content of the last marker file that each running server wrote. */
   readonly #markers = new Map<string, string>();
 
@@ -49,8 +51,10 @@ export class Files implements FactListener {
   did(host: string, { verb, name, bytes }: DiskRequest, outcome: DiskOutcome): void {
     if (verb === "append" && name === MARKER_TEMPORARY) this.#markers.set(host, decodeUtf8(bytes!, 0, bytes!.length));
     if (outcome.kind === "removed" && name === MARKER) this.#checkReplaced(host);
+    if (outcome.kind === "failed" && outcome.error !== "missing") this.#hadDiskError.add(host);
     if (verb === "rename") this.#changedAt.set(host, this.#world().now);
     if (verb === "readAt" && outcome.kind === "failed" && outcome.error !== "missing") this.#unreadable.add(host);
+    if (outcome.kind === "removed") this.#checkKeptRemoved(host, name);
     const match = outcome.kind === "removed" ? HISTORY_FILE.exec(name) : null;
     if (match === null || this.#world().host(host).disk.file(MARKER) !== undefined) return;
     if (this.#disks.mayBeDamaged(host) || this.#unreadable.has(host)) return;
@@ -70,8 +74,21 @@ export class Files implements FactListener {
     this.#markers.delete(host);
   }
 
+  /** A server also removes a copy that it has failed to write. */
+  #checkKeptRemoved(host: string, name: string): void {
+    const [, , kind, time] = KEPT_FILE.exec(name) ?? [];
+    if (kind === undefined || this.#hadDiskError.has(host)) return;
+    const hasNewer = this.#world()
+      .host(host)
+      .disk.names()
+      .map((other) => KEPT_FILE.exec(other) ?? [])
+      .some(([, , otherKind, otherTime]) => otherKind === kind && Number(otherTime) > Number(time));
+    if (this.#interval <= 0) this.#report("F1", `${host} removed ${name} although autopurge is off`);
+    else if (!hasNewer) this.#report("F1", `${host} removed ${name}, which is of its newest ${kind} files`);
+  }
+
   #checkReplaced(host: string): void {
-    if (!/^(keep|restore) /.test(this.#markers.get(host) ?? "")) return;
+    if (!/^(keep|restore|replaced|aside) /.test(this.#markers.get(host) ?? "")) return;
     const { snapshots, logs } = this.#list(host);
     if (snapshots.length !== 1 || logs.length > 0)
       this.#report("F4", `${host} has ${snapshots.length} snapshots and ${logs.length} logs after SNAP or a restore`);

@@ -19,6 +19,8 @@ export class ProcedureDraft {
   ensemble: Partial<EnsembleConfig> = {};
   /** Undefined: the procedure works either way. */
   reconfigEnabled: boolean | undefined;
+  /** The servers that a zoo.cfg lists as observers. */
+  observers: Servers = [];
   #at: Millis | undefined;
 
   constructor(prng: Prng) {
@@ -43,8 +45,10 @@ export class ProcedureDraft {
     this.#at = PROCEDURE_FROM;
   }
 
-  configure(servers: Servers, members: Servers = servers): void {
-    this.add({ op: "configure", servers, members });
+  configure(servers: Servers, all: Servers = servers): void {
+    const members = all.filter((server) => !this.observers.includes(server));
+    const observers = all.filter((server) => this.observers.includes(server));
+    this.add({ op: "configure", servers, members, ...(observers.length > 0 && { observers }) });
   }
   stop(servers: Servers): void {
     this.add({ op: this.rarely(3) ? "kill" : "stop", servers });

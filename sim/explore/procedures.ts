@@ -24,6 +24,9 @@ export const PROCEDURES: Readonly<Record<string, (draft: ProcedureDraft) => Resu
   "lost-quorum": lostQuorum,
   "lost-quorum-early": lostQuorumEarly,
   "old-member": oldMember,
+  "stale-command": staleCommand,
+  "observer-survives": observerSurvives,
+  "first-members": firstMembers,
 };
 
 /** One member of a new ensemble, or all, start from a backup of the ensemble that had their addresses. */
@@ -54,7 +57,7 @@ function startSeeded(
     return draft.startQuorumFirst(seeded, servers, { keeps: "best" });
   // The empty members may form a quorum first.
   draft.startInAnyOrder(servers);
-  draft.awaitLeader(servers, waits ? { acceptLoss: true } : {});
+  draft.awaitLeader(servers, { ...(waits && { acceptLoss: true }), keeps: "oldest" });
 }
 
 /** One member of a running ensemble is given a backup without epochs. */
@@ -155,7 +158,7 @@ function resizeStatic(draft: ProcedureDraft): Result {
   // In any other order the new members may form an ensemble of their own.
   if (kept.length === 1 && servers.length > 1 && draft.rarely(2)) {
     draft.startInAnyOrder(servers);
-    draft.awaitLeader(servers);
+    draft.awaitLeader(servers, { keeps: "oldest" });
   } else draft.startQuorumFirst(kept, servers, { keeps: "all" });
   return { servers };
 }
@@ -268,10 +271,13 @@ function oldMember(draft: ProcedureDraft): Result {
   const old = draft.shuffled(servers).slice(0, servers.length > 3 && draft.rarely(2) ? 2 : 1);
   const others = without(servers, old);
   const [epochs, writes] = [1 + draft.prng.below(2), 3 + draft.prng.below(6)];
-  draft.create(servers, epochs, writes);
+  const outcome = draft.rarely(3) ? {} : ({ keeps: "oldest" } as const);
+  if (draft.rarely(3)) createMaybeByReconfig(draft, servers);
+  else draft.create(servers, epochs, writes);
   draft.stop(old);
   draft.empty(others);
   if (draft.rarely(6)) {
+    draft.configure(others, servers);
     draft.start(others);
   } else
     draft.create(others, pick(draft.prng, [epochs, epochs, 1, 3]), writes + pick(draft.prng, [-2, 0, 0, 3]), servers);
@@ -279,8 +285,73 @@ function oldMember(draft: ProcedureDraft): Result {
   if (draft.rarely(3)) {
     draft.stop(others);
     draft.startInAnyOrder(servers);
-    draft.awaitLeader(servers);
-  } else draft.start(old, servers);
+    draft.awaitLeader(servers, outcome);
+  } else draft.start(old, servers, outcome);
+  return { servers };
+}
+
+/** The operator reads the command while the only survivor runs, and runs it while that member restarts. */
+function staleCommand(draft: ProcedureDraft): Result {
+  const servers = hosts(1, 3);
+  const [survivor, ...lost] = draft.shuffled(servers) as [string, ...string[]];
+  createMaybeByReconfig(draft, servers);
+  draft.begin();
+  draft.empty(lost);
+  draft.add({ op: "awaitReason", servers: [survivor] });
+  for (const server of lost) {
+    draft.add({ op: "start", servers: [server] });
+    draft.add({ op: "awaitReason", servers: [survivor, server] });
+  }
+  draft.add({ op: "awaitReason", servers });
+  draft.stop([survivor]);
+  draft.add({ op: "acceptLoss", servers: [pick(draft.prng, lost)], after: pick(draft.prng, [0, 30, 700]) });
+  draft.add({ op: "start", servers: [survivor], after: pick(draft.prng, [0, 150, 2000]) });
+  draft.awaitLeader(servers, { acceptLoss: true, keeps: "all" });
+  return { servers };
+}
+
+/** Most voters, or all, lose their data beside an observer. If no voter has any left, the observer's files seed them. */
+function observerSurvives(draft: ProcedureDraft): Result {
+  const [voters, observer] = [hosts(1, 3), hosts(4, 1)];
+  const servers = [...voters, ...observer];
+  const lost = draft.shuffled(voters).slice(draft.prng.below(2));
+  const isUnattended = draft.rarely(2);
+  draft.observers = observer;
+  if (isUnattended) draft.ensemble = { recoverFromBestCopy: true };
+  draft.create(servers);
+  draft.begin();
+  draft.stop(draft.rarely(2) ? voters : servers);
+  draft.add({ op: "empty", servers: lost });
+  draft.add({ op: "start", servers: observer });
+  draft.startInAnyOrder(voters);
+  if (lost.length < voters.length) {
+    draft.awaitLeader(servers, { acceptLoss: !isUnattended, keeps: "oldest" });
+    return { servers };
+  }
+  draft.add({ op: "awaitReason", servers: observer, after: 1000 });
+  draft.stop(servers);
+  draft.add({ op: "backup", servers: observer });
+  draft.add({ op: "empty", servers });
+  draft.configure(servers);
+  draft.add({ op: "restore", servers: voters, part: "history", from: observer[0]! });
+  draft.startInAnyOrder(servers);
+  draft.awaitLeader(servers, { keeps: "all" });
+  return { servers };
+}
+
+/** An ensemble grows by reconfig, and goes back to its first zoo.cfg files. Then two of those members must do. */
+function firstMembers(draft: ProcedureDraft): Result {
+  const [servers, added] = [hosts(1, 3), hosts(4, 1 + draft.prng.below(2))];
+  draft.create(servers);
+  draft.growByReconfig(servers, added);
+  draft.write([...servers, ...added]);
+  draft.begin();
+  draft.stop([...servers, ...added]);
+  draft.configure(servers);
+  const [last, ...quorum] = draft.shuffled(servers) as [string, ...string[]];
+  draft.startInAnyOrder(quorum);
+  draft.awaitLeader(quorum, { keeps: "all" });
+  draft.start([last], servers, { keeps: "all" });
   return { servers };
 }
 

@@ -17,8 +17,10 @@ export type BackupPart = (typeof BACKUP_PARTS)[number];
 
 type Action =
   | { readonly op: "start" | "stop" | "kill" | "empty" | "damage" | "backup" | "awaitReason" }
+  /** Runs the `vivarium data accept-loss` that each of `servers` named at its last `awaitReason`, if it named one. */
+  | { readonly op: "acceptLoss" }
   /** Writes a new zoo.cfg. One member is a standalone server, unless `standaloneEnabled` is false. */
-  | { readonly op: "configure"; readonly members: readonly string[] }
+  | { readonly op: "configure"; readonly members: readonly string[]; readonly observers?: readonly string[] }
   /** Replaces the data with the last backup of `from`, by default the server's own. */
   | { readonly op: "restore"; readonly part: BackupPart; readonly from?: string }
   /** Makes `servers` the voters. */
@@ -29,8 +31,11 @@ type Action =
       readonly op: "awaitLeader";
       /** The operator runs `vivarium data accept-loss` if all servers wait and one of them says so. */
       readonly acceptLoss?: boolean;
-      /** The acknowledged writes that must be served: all, or those of the best copy at the last start. */
-      readonly keeps?: "all" | "best";
+      /**
+       * The acknowledged writes that must be served: all, those of the best copy at the last start, or those of the
+       * best copy of the oldest history. If the servers have two ensembles' data, `oldest` makes the operator choose the older one.
+       */
+      readonly keeps?: "all" | "best" | "oldest";
     };
 
 export type ProcedureStep = Action & {
@@ -62,17 +67,17 @@ export const procedureSchema: Schema<Procedure> = exactly({
   steps: v.array(
     v.variant("op", [
       exactly({
-        op: oneOf(["start", "stop", "kill", "empty", "damage", "backup", "awaitReason", "reconfig"]),
+        op: oneOf(["start", "stop", "kill", "empty", "damage", "backup", "awaitReason", "acceptLoss", "reconfig"]),
         ...COMMON,
       }),
-      exactly({ op: v.literal("configure"), ...COMMON, members: hosts }),
+      exactly({ op: v.literal("configure"), ...COMMON, members: hosts, observers: v.exactOptional(hosts) }),
       exactly({ op: v.literal("restore"), ...COMMON, part: oneOf(BACKUP_PARTS), from: v.exactOptional(text) }),
       exactly({ op: v.literal("write"), ...COMMON, count: atMost(count, 1000), every: time }),
       exactly({
         op: v.literal("awaitLeader"),
         ...COMMON,
         acceptLoss: v.exactOptional(flag),
-        keeps: v.exactOptional(oneOf(["all", "best"])),
+        keeps: v.exactOptional(oneOf(["all", "best", "oldest"])),
       }),
     ]),
   ),
@@ -87,7 +92,10 @@ export function* problemsOfSteps({ steps, clones = [] }: Procedure, all: readonl
   for (const [i, step] of steps.entries()) {
     const { op, servers } = step;
     const where = `procedure.steps.${i}`;
-    const unknownHost = unknown([...servers, ...(step.op === "configure" ? step.members : [])]);
+    const unknownHost = unknown([
+      ...servers,
+      ...(step.op === "configure" ? [...step.members, ...(step.observers ?? [])] : []),
+    ]);
     if (unknownHost !== undefined) yield `${where}: there is no ${unknownHost}; there are ${all.join(", ")}`;
     for (const name of servers) {
       if (op === "start" && !last.configure.has(name)) yield `${where}: "configure" ${name} before it starts`;
@@ -95,7 +103,7 @@ export function* problemsOfSteps({ steps, clones = [] }: Procedure, all: readonl
         yield `${where}: there is no backup of ${step.from ?? name}`;
       if (["configure", "empty", "damage", "restore"].includes(op) && last.start.has(name))
         yield `${where}: "stop" or "kill" ${name} before its files change`;
-      if (["write", "reconfig", "awaitLeader", "awaitReason"].includes(op) && !last.start.has(name))
+      if (["write", "reconfig", "awaitLeader", "awaitReason", "acceptLoss"].includes(op) && !last.start.has(name))
         yield `${where}: "start" ${name} first`;
       if (op === "stop" || op === "kill") last.start.delete(name);
       else if (op === "configure" || op === "backup" || op === "start") last[op].add(name);
@@ -109,7 +117,7 @@ const PARTS: Readonly<Record<BackupPart, string>> = {
   directory: "whole directory",
 };
 
-/** A clause whose subject is the operator. Undefined if the step only waits. */
+/** A clause whose subject is the operator. Undefined if the step only waits, or depends on what the servers say. */
 export function formatStep(step: ProcedureStep): string | undefined {
   const servers = list(step.servers);
   switch (step.op) {
@@ -124,7 +132,7 @@ export function formatStep(step: ProcedureStep): string | undefined {
     case "backup":
       return `backs up ${servers}`;
     case "configure":
-      return `gives ${servers} a zoo.cfg with the members {${step.members.join(", ")}}`;
+      return `gives ${servers} a zoo.cfg with the members {${step.members.join(", ")}}${step.observers ? ` and the observers {${step.observers.join(", ")}}` : ""}`;
     case "restore":
       return `replaces the data of ${servers} with the ${PARTS[step.part]} from ${step.from ? `${step.from}'s` : "its own"} backup`;
     case "reconfig":
@@ -133,6 +141,7 @@ export function formatStep(step: ProcedureStep): string | undefined {
       return `has a client create ${plural(step.count, "node")} at ${servers}${step.every === undefined ? "" : ", during the next steps"}`;
     case "awaitLeader":
     case "awaitReason":
+    case "acceptLoss":
       return undefined;
   }
 }

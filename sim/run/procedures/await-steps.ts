@@ -3,7 +3,7 @@
  * (`keeps`), and that the procedure does not get stuck (invariant H5). "The command" is `vivarium data accept-loss`.
  */
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
-import { ACCEPT_LOSS_REQUEST } from "../../../core/server/loss-request.ts";
+import { ACCEPT_LOSS_REQUEST, EMPTY_COPY, lossRequest, parseCopy } from "../../../core/server/loss-request.ts";
 import type { ServerStatus } from "../../../core/server/monitoring/monitor.ts";
 import type { Waiting } from "../../../core/server/waiting.ts";
 import { ANOTHER_DATA_DIR } from "../../../core/server/waiting.ts";
@@ -12,41 +12,75 @@ import { nameOf } from "../../base/names.ts";
 import type { ProcedureRun } from "./procedure-run.ts";
 import type { ProcedureStep } from "../../scenario/procedure.ts";
 
-/** The operator follows the advice to let a server be heard first, if it is one of those that run. */
-function asksForCommand({ kind, reason, command }: Waiting, running: readonly string[]): boolean {
+type AwaitLeader = ProcedureStep & { readonly op: "awaitLeader" };
+
+const COMMAND = /vivarium data accept-loss .* (?:--empty|--copy (\S+))$/;
+/** How long the operator gives a command before reading the status again. */
+const PATIENCE = 1500;
+
+/** The command that the operator takes from what a server says, if any. */
+function commandIn({ kind, reason, command }: Waiting, run: ProcedureRun, step: AwaitLeader): string | undefined {
+  const { servers, acceptLoss, keeps } = step;
+  if (kind === "ensemble") {
+    const chosen = keeps === "oldest" ? command : reason;
+    return run.hasTwoEnsembles ? COMMAND.exec(chosen)?.[0] : undefined;
+  }
+  if (acceptLoss !== true || !servers.every((server) => waitingOf(run, server) !== undefined)) return undefined;
+  // The operator follows the advice to let a server be heard first, if it is one of those that run.
   const unheard = /no answer from servers? ([\d, ]+), which may have later writes/.exec(reason)?.[1]!.split(", ") ?? [];
-  if (unheard.some((id) => running.includes(nameOf(Number(id))))) return false;
-  return (kind === "data" || kind === "config") && !command.endsWith(ANOTHER_DATA_DIR);
+  if (unheard.some((id) => servers.includes(nameOf(Number(id)))) || command.includes(ANOTHER_DATA_DIR))
+    return undefined;
+  return (COMMAND.exec(command) ?? COMMAND.exec(reason))?.[0];
 }
 
-export function awaitLeader(run: ProcedureRun, step: ProcedureStep & { readonly op: "awaitLeader" }): void {
+function runCommand(run: ProcedureRun, server: string, command: string, reason: string): void {
+  const host = run.world.host(server);
+  const name = COMMAND.exec(command)![1];
+  const flag = name === undefined ? "--empty" : `--copy ${name}`;
+  run.logAction(`runs "vivarium data accept-loss ${flag}" on ${server}, which waits: ${reason}`);
+  run.marks.mark("loss accepted");
+  const wall = Math.floor(host.clock.wall(run.world.now));
+  host.disk.put(ACCEPT_LOSS_REQUEST, encodeUtf8(lossRequest(wall, name === undefined ? EMPTY_COPY : parseCopy(name))));
+}
+
+/** The command may be out of date by now. */
+export function repeatCommand(run: ProcedureRun, server: string): void {
+  const told = run.told.get(server);
+  if (told !== undefined && COMMAND.test(told.command)) runCommand(run, server, told.command, told.reason);
+}
+
+export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
   const { deployment, histories } = run;
-  const { servers, acceptLoss = false, keeps } = step;
-  let best = keeps === "best" ? histories.bestCopy(servers) : [];
+  const { servers, keeps } = step;
+  let best = keeps === "best" || keeps === "oldest" ? histories.bestCopy(servers, keeps === "oldest") : [];
   const withLeader = servers.length > 1 || keeps !== undefined;
   const isSettled = (): boolean => deployment.settledTrees(servers, withLeader) !== undefined;
-  // A fault may undo the command, so the operator repeats it once when all faults have healed.
-  let acceptedAt: "never" | "during faults" | "after faults" = "never";
-  const mayAccept = (): boolean => acceptedAt === "never" || (acceptedAt === "during faults" && run.isHealed);
-  const asking = (): string[] =>
-    acceptLoss && mayAccept() && servers.every((server) => waitingOf(run, server) !== undefined)
-      ? servers.filter((server) => asksForCommand(waitingOf(run, server)!, servers))
-      : [];
+  // A fault may undo a command, so the operator repeats it once when all faults have healed. A member that had not
+  // joined the others when two ensembles were chosen between needs a command of its own.
+  const commands = { loss: 0, ensemble: 0, duringFaults: false, last: -Infinity };
+  const mayRun = (kind: Waiting["kind"]): boolean =>
+    run.now >= commands.last + PATIENCE &&
+    (!commands.duringFaults || run.isHealed) &&
+    (kind === "ensemble" ? commands.ensemble < servers.length >> 1 : commands.loss === 0);
+  const asking = (): (readonly [string, Waiting, string])[] =>
+    servers.flatMap((server) => {
+      const waiting = waitingOf(run, server);
+      const command = waiting && mayRun(waiting.kind) ? commandIn(waiting, run, step) : undefined;
+      return command === undefined ? [] : [[server, waiting!, command]];
+    });
   while (run.waitFor(() => isSettled() || asking().length > 0) && !isSettled()) {
     const candidates = asking();
-    const host = run.world.host(candidates[run.world.fork("accept-loss").below(candidates.length)]!);
-    for (const server of servers) run.readDisk(server);
-    best = histories.bestCopy(servers);
-    acceptedAt = run.isHealed || run.scenario.faults.length === 0 ? "after faults" : "during faults";
-    run.logAction(
-      `runs "vivarium data accept-loss" on ${host.name}, which waits: ${waitingOf(run, host.name)!.reason}`,
-    );
-    run.marks.mark("loss accepted");
-    host.disk.put(ACCEPT_LOSS_REQUEST, encodeUtf8(`${Math.floor(host.clock.wall(run.world.now))}`));
+    const [server, { kind, reason }, command] = candidates[run.world.fork("accept-loss").below(candidates.length)]!;
+    for (const each of servers) run.readDisk(each);
+    if (kind !== "ensemble" && keeps !== "oldest" && commands.ensemble === 0) best = histories.bestCopy(servers);
+    if (run.isHealed || run.scenario.faults.length === 0) commands[kind === "ensemble" ? kind : "loss"]++;
+    else commands.duringFaults = true;
+    commands.last = run.now;
+    runCommand(run, server, command, reason);
   }
   const trees = deployment.settledTrees(servers, withLeader);
   if (trees === undefined) {
-    const when = acceptedAt === "never" ? "" : " after the command";
+    const when = commands.last < 0 ? "" : " after the command";
     return run.report("H5", `no leader results${when}: ${formatStates(run, servers)}`);
   }
   histories.checkEqual(trees);
@@ -55,10 +89,7 @@ export function awaitLeader(run: ProcedureRun, step: ProcedureStep & { readonly 
     keeps === "all" && deployment.isClone(server) === deployment.isClone(first) ? [write] : [],
   );
   histories.checkServed(trees.get(first)!, [...best, ...all], first);
-  // A killed server cannot know that its last txns were committed, and a restored directory looks like a lagging
-  // member.
-  for (const [server, tree] of trees)
-    histories.checkKept(server, tree, run.killed.delete(server) && run.hasOldDirectories);
+  for (const [server, tree] of trees) histories.checkKept(server, tree);
 }
 
 /** An emptied server must also have recorded its loss, or it would form a new ensemble with the next emptied one. */
@@ -66,7 +97,8 @@ export function awaitReason(run: ProcedureRun, servers: readonly string[]): void
   const hasNoted = (server: string): boolean =>
     !run.emptied.has(server) || run.world.host(server).disk.file(REWRITE_NOTE) !== undefined;
   if (!run.waitFor(() => servers.every((server) => Boolean(waitingOf(run, server)?.reason) && hasNoted(server))))
-    run.report("H5", `not every server waits and states a reason: ${formatStates(run, servers)}`);
+    return run.report("H5", `not every server waits and states a reason: ${formatStates(run, servers)}`);
+  for (const server of servers) run.told.set(server, waitingOf(run, server)!);
 }
 
 function waitingOf(run: ProcedureRun, server: string): ServerStatus["waiting"] {

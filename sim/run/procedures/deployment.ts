@@ -26,6 +26,7 @@ export class Deployment {
   readonly started: Set<string> = new Set();
   readonly #clones: readonly string[];
   readonly #members = new Map<string, readonly string[]>();
+  readonly #observers = new Map<string, readonly string[]>();
   /** Each member's settings as the operator wrote them. */
   readonly #written = new Map<string, EnsembleConfig>();
 
@@ -57,14 +58,15 @@ export class Deployment {
   idOf(server: string): number {
     return 1 + (this.isClone(server) ? this.#clones : this.ensemble.names).indexOf(server);
   }
-  lineOf(server: string): string {
-    const line = memberLine(1 + this.ensemble.names.indexOf(server), true);
+  lineOf(server: string, isVoter: boolean = true): string {
+    const line = memberLine(1 + this.ensemble.names.indexOf(server), isVoter);
     return line.replace(/^server\.\d+/, `server.${this.idOf(server)}`);
   }
 
   /** Replaces zoo.cfg, and removes the dynamic configuration files. */
-  configure(server: string, members: readonly string[]): void {
-    this.#members.set(server, members);
+  configure(server: string, members: readonly string[], observers: readonly string[] = []): void {
+    this.#members.set(server, [...members, ...observers]);
+    this.#observers.set(server, observers);
     const { disk } = this.ensemble.host(server);
     for (const name of disk.names()) if (name.startsWith("conf/")) disk.put(name, undefined);
   }
@@ -97,13 +99,15 @@ export class Deployment {
     return (leaders === 1 || !withLeader) && positions.size === 1 ? trees : undefined;
   }
 
-  #boot(common: ServerConfig, seed: number, host: string, mutants: Mutants | undefined): Actor {
+  #boot(given: ServerConfig, seed: number, host: string, mutants: Mutants | undefined): Actor {
+    // H1 looks for acknowledged writes in the kept files, so no purge may remove those.
+    const common = { ...given, keptSizeLimit: Infinity };
     const members = this.#members.get(host)!;
     const serverId = this.idOf(host);
     const options = mutants && { mutants };
     if (members.length === 1 && common.ensemble!.standaloneEnabled)
       return new StandaloneServer({ ...common, serverId, ensemble: undefined }, seed, options);
-    const lines = members.map((member) => this.lineOf(member)).join("\n");
+    const lines = members.map((member) => this.lineOf(member, !this.#observers.get(host)!.includes(member))).join("\n");
     const written = { ...common.ensemble!, members: lines, proposedMembers: undefined };
     this.#written.set(host, written);
     const ensemble = common.reconfigEnabled ? configOnDisk(this.ensemble.host(host).disk, serverId, written) : written;

@@ -1,12 +1,16 @@
 /** A server's data as plain files, for copying them as an operator does and for running the real recovery on them. */
 import type { Actor } from "../../../core/actor.ts";
+import { ZXID_ZERO } from "../../../core/base/zxid.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import type { ServerConfig } from "../../../core/config.ts";
+import { Reader } from "../../../core/jute/reader.ts";
+import { readTxnEntry } from "../../../core/protocol/txns.ts";
 import type { DiskIo, DiskJob } from "../../../core/storage/disk-runner.ts";
 import { DiskRunner, StorageError } from "../../../core/storage/disk-runner.ts";
 import type { Recovered } from "../../../core/storage/recovery.ts";
 import { recover } from "../../../core/storage/recovery.ts";
 import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
+import { TxnLogReader } from "../../../core/storage/txn-log-reader.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import { Simulator } from "../../faults/simulator.ts";
 import type { BackupPart } from "../../scenario/procedure.ts";
@@ -14,29 +18,40 @@ import { idle } from "../../world/idle-actor.ts";
 
 export type Files = readonly (readonly [name: string, bytes: Uint8Array])[];
 
-/** Stands for the location of the files that a repair has renamed. */
-export const DAMAGED_FILES = "damaged-*";
-
-const CURRENT = /^(data|log)\/version-2\/(?!damaged-)/;
+const CURRENT = /^(data|log)\/version-2\/(?!(damaged|truncated|replaced)-)/;
 const SNAPSHOT = /^data\/version-2\/snapshot\.[0-9a-f]+$/;
 const LOG = /^(data|log)\/version-2\/log\.[0-9a-f]+$/;
 const SET_ASIDE = /^(data|log)\/(set-aside\.[^/]+)\//;
-const DAMAGED = /(?<=^(?:data|log)\/version-2\/)damaged-\d+-/;
+const KEPT = /(?<=\/version-2\/)((?:damaged|truncated|replaced)-\d+)-/;
 
 /** The files that a server reads when it starts. */
 export function currentFiles(disk: Disk): Files {
   return [...disk.files()].flatMap(([name, bytes]) => (CURRENT.test(name) ? [[name, bytes.slice()]] : []));
 }
 
-/** Each history that the server has moved aside instead of deleting, by directory, under the files' original names. */
-export function filesSetAside(disk: Disk): Map<string, Files> {
+/** Each set of files that the server has kept instead of deleting, by its prefix or directory, under the original names. */
+export function keptFiles(disk: Disk): Map<string, Files> {
   const found = new Map<string, Files>();
   for (const [name, bytes] of disk.files()) {
-    const place = SET_ASIDE.exec(name)?.[2] ?? (DAMAGED.test(name) ? DAMAGED_FILES : undefined);
+    const place = KEPT.exec(name)?.[1] ?? SET_ASIDE.exec(name)?.[2];
     if (place === undefined) continue;
-    found.set(place, [...(found.get(place) ?? []), [name.replace(SET_ASIDE, "$1/").replace(DAMAGED, ""), bytes]]);
+    found.set(place, [...(found.get(place) ?? []), [name.replace(SET_ASIDE, "$1/").replace(KEPT, ""), bytes]]);
   }
   return found;
+}
+
+/** The nodes that the logs among `files` create, as `vivarium data print` would show them. */
+export function createdIn(files: Files): string[] {
+  const paths: string[] = [];
+  for (const [, bytes] of files.filter(([name]) => LOG.test(name))) {
+    const reader = new TxnLogReader(ZXID_ZERO, Infinity);
+    reader.feed(bytes, true);
+    while (reader.next() === "entry") {
+      const txn = readTxnEntry(new Reader(reader.bytes, reader.start, reader.end))?.txn;
+      if (txn !== undefined && "path" in txn) paths.push(txn.path);
+    }
+  }
+  return paths;
 }
 
 export function replaceData(disk: Disk, files: Files): void {

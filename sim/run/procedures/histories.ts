@@ -3,13 +3,12 @@
  * histories never mix (H2), and required writes are served (H4). Every write creates a node of its own under the root,
  * so a tree shows which writes it has, and their zxids show the order.
  */
-import { epochOf } from "../../../core/base/zxid.ts";
 import { StorageError } from "../../../core/storage/disk-runner.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import type { FileReader } from "./files.ts";
-import { currentFiles, DAMAGED_FILES, filesSetAside } from "./files.ts";
+import { createdIn, currentFiles, keptFiles } from "./files.ts";
 
 interface Copy {
   readonly zxid: number;
@@ -28,8 +27,8 @@ export class Histories {
   /** The write before each write, in the first tree that had it. */
   readonly #previous = new Map<string, string>();
   readonly #copies = new Map<string, Copy>();
-  /** The writes that each disk has held since the operator last changed it. True: only in its last epoch's log. */
-  readonly #held = new Map<string, Map<string, boolean>>();
+  /** The writes that each disk has held since the operator last changed it. */
+  readonly #held = new Map<string, Set<string>>();
 
   constructor(reader: FileReader, diskOf: (server: string) => Disk, report: ReportViolation) {
     this.#reader = reader;
@@ -69,15 +68,10 @@ export class Histories {
   readDisk(server: string): void {
     const recovered = this.#reader.recover(currentFiles(this.#diskOf(server)));
     if (recovered instanceof StorageError) return void this.#copies.delete(server);
-    const { tree, lastZxid, committed: replayed } = recovered;
+    const { tree, lastZxid } = recovered;
     const writes = writesIn(tree);
     this.#copies.set(server, { zxid: lastZxid, writes });
-    const held = this.#held.get(server) ?? new Map<string, boolean>();
-    this.#held.set(server, held);
-    for (const write of writes) {
-      const zxid = tree.czxid(tree.find(write));
-      held.set(write, epochOf(zxid) === epochOf(lastZxid) && replayed.some((txn) => txn.zxid === zxid));
-    }
+    this.#held.set(server, new Set([...(this.#held.get(server) ?? []), ...writes]));
   }
 
   /** The operator has replaced the server's data. */
@@ -86,22 +80,26 @@ export class Histories {
     this.#held.delete(server);
   }
 
-  /** The writes of the copy with the highest zxid, as of the last {@link readDisk}. */
-  bestCopy(servers: readonly string[]): readonly string[] {
+  /** The writes of the copy with the highest zxid, as of the last {@link readDisk}. `isOldest`: of the oldest history. */
+  bestCopy(servers: readonly string[], isOldest: boolean = false): readonly string[] {
     const copies = servers.map((server) => this.#copies.get(server) ?? NO_COPY);
-    return copies.reduce((best, copy) => (copy.zxid > best.zxid ? copy : best)).writes;
+    const first = [...this.acknowledged.keys()].find((write) => copies.some(({ writes }) => writes.includes(write)));
+    return copies
+      .filter(({ writes }) => !isOldest || writes.includes(first!))
+      .reduce((best, copy) => (copy.zxid > best.zxid ? copy : best), NO_COPY).writes;
   }
 
-  /**
-   * Every acknowledged write that the disk has held is in `tree`, or in files that were set aside. `mayTruncate` exempts
-   * those of its last epoch that no snapshot has.
-   */
-  checkKept(server: string, tree: DataTree, mayTruncate: boolean): void {
+  /** Every acknowledged write that the disk has held is in `tree`, or in files that were kept. */
+  checkKept(server: string, tree: DataTree): void {
     const kept = new Set(writesIn(tree));
-    for (const [place, files] of filesSetAside(this.#diskOf(server))) {
+    for (const [place, files] of keptFiles(this.#diskOf(server))) {
+      if (place.startsWith("truncated")) {
+        for (const write of createdIn(files)) kept.add(write);
+        continue;
+      }
       const recovered = this.#reader.recover(files);
       if (recovered instanceof StorageError) {
-        if (place !== DAMAGED_FILES)
+        if (!place.startsWith("damaged"))
           this.#report("H2", `${place} of ${server} is not a complete history: ${recovered.message}`);
         continue;
       }
@@ -110,9 +108,7 @@ export class Histories {
       const writes = isFuzzy ? writesIn(recovered.tree) : this.checkTree(recovered.tree, `${place} of ${server}`);
       for (const write of writes) kept.add(write);
     }
-    const held = this.#held.get(server) ?? new Map<string, boolean>();
-    for (const [write, isRecent] of held) if (mayTruncate && isRecent && !kept.has(write)) held.delete(write);
-    const lost = [...held.keys()].find((write) => this.acknowledged.has(write) && !kept.has(write));
+    const lost = [...(this.#held.get(server) ?? [])].find((write) => this.acknowledged.has(write) && !kept.has(write));
     if (lost !== undefined)
       this.#report("H1", `${server} held the acknowledged write ${lost}, and neither serves it nor has it in a file`);
   }

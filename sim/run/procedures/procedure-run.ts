@@ -4,6 +4,7 @@
  */
 import type { Millis } from "../../../core/actor.ts";
 import { Code } from "../../../core/protocol/codes.ts";
+import type { Waiting } from "../../../core/server/waiting.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import { DiskTruth } from "../../checkers/disk-truth.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
@@ -34,12 +35,14 @@ export class ProcedureRun {
   /** Tracks what is on the disks, for timelines. It checks nothing here, since histories may reuse zxids. */
   readonly truth: DiskTruth;
   readonly marks: Marks = new Marks();
-  /** Servers that were killed, or lost power, since they last served. */
-  readonly killed: Set<string> = new Set();
   /** Servers whose data the operator last replaced with nothing. */
   readonly emptied: Set<string> = new Set();
-  /** The operator has put an old copy of a whole directory in place. */
-  hasOldDirectories = false;
+  /** Servers that were given snapshots or logs, and have followed no leader since. */
+  readonly seeded: Set<string> = new Set();
+  /** A leader was established without a history although writes had been acknowledged, or with a seeded one. */
+  hasTwoEnsembles = false;
+  /** What each server told the operator at its last `awaitReason`. */
+  readonly told: Map<string, Waiting> = new Map();
   /** The operator has stopped or started a server of the source beside a running clone. */
   isSourceRestarted = false;
   violation: Violation | undefined;
@@ -57,12 +60,14 @@ export class ProcedureRun {
       (host) => this.world.host(host).disk.files(),
       scenario.oneVolume,
     );
-    const kills: FactListener = {
-      hears: [],
-      fact() {},
-      ended: (host, _power, exit) => void (exit.kind === "crashed" && this.killed.add(host)),
+    const origins: FactListener = {
+      hears: ["established", "synced"],
+      fact: (host, name, _epoch, zxid) => {
+        const isNew = this.seeded.delete(host) || (zxid === 0 && this.histories.acknowledged.size > 0);
+        this.hasTwoEnsembles ||= name === "established" && isNew;
+      },
     };
-    this.deployment = new Deployment(scenario, mutants, [this.truth, this.marks, kills, ...this.#listeners], report);
+    this.deployment = new Deployment(scenario, mutants, [this.truth, this.marks, origins, ...this.#listeners], report);
     const { world, roles } = this.deployment.ensemble;
     this.world = world;
     this.reader = new FileReader(scenario.config, scenario.oneVolume);

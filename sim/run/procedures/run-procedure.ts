@@ -4,7 +4,7 @@ import type { SimHost } from "../../world/host/host.ts";
 import type { Report, RunOptions } from "../report.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import type { Step } from "../../workload/steps.ts";
-import { awaitLeader, awaitReason } from "./await-steps.ts";
+import { awaitLeader, awaitReason, repeatCommand } from "./await-steps.ts";
 import type { Files } from "./files.ts";
 import { currentFiles, replaceData, withCorruptSnapshots } from "./files.ts";
 import { ProcedureRun } from "./procedure-run.ts";
@@ -37,7 +37,7 @@ function runStep(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Fi
     run.isSourceRestarted ||= [...deployment.started].some((server) => deployment.isClone(server));
   switch (step.op) {
     case "configure":
-      return servers.forEach((server) => deployment.configure(server, step.members));
+      return servers.forEach((server) => deployment.configure(server, step.members, step.observers));
     case "start":
       return start(run, servers);
     case "stop":
@@ -50,7 +50,7 @@ function runStep(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Fi
     case "damage":
       return servers.forEach((server) => replace(run, server, withCorruptSnapshots(filesOf(server))));
     case "restore":
-      run.hasOldDirectories ||= step.part === "directory";
+      if (step.part !== "directory") for (const server of servers) run.seeded.add(server);
       for (const server of servers)
         replace(run, server, run.reader.partOf(backups.get(step.from ?? server)!, step.part));
       return;
@@ -62,6 +62,8 @@ function runStep(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Fi
       return awaitLeader(run, step);
     case "awaitReason":
       return awaitReason(run, servers);
+    case "acceptLoss":
+      return servers.forEach((server) => repeatCommand(run, server));
     default:
       step satisfies never;
   }
