@@ -69,7 +69,7 @@ export class Membership {
   *load(io: DiskIo, found: FoundData): DiskJob {
     if (!this.#enabled) return;
     yield* this.#files.makeDurable(io);
-    yield* this.#own.load(io, this.view.current, found);
+    yield* this.#own.load(io, this.view.current, found, this.view.lastSeen);
   }
 
   isOwn(version: Zxid): boolean {

@@ -51,8 +51,9 @@ export class OwnMembers {
     return version >= this.#since;
   }
 
-  /** `own` is the configuration in the files. */
-  *load(io: DiskIo, own: QuorumConfig, { isEmpty, logged, wasMember }: FoundData): DiskJob {
+  /** `own` is the configuration in the files, and `proposed` the one in `.dynamic.next`, which only a server writes. */
+  *load(io: DiskIo, own: QuorumConfig, found: FoundData, proposed: QuorumConfig = own): DiskJob {
+    const { isEmpty, logged, wasMember } = found;
     const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, OWN_MEMBERS)));
     const [, since, lists = ""] =
       /^since (\S+)\nlists ([0-9a-f ]+)\n$/.exec(typeof text === "string" ? text : "") ?? [];
@@ -60,7 +61,8 @@ export class OwnMembers {
     const version = (before.length === VERSION_DIGITS && Number.parseInt(before, 16)) || 0;
     this.#since = since === undefined ? 0 : (parseZxidHex(since) ?? Infinity);
     // The ownMembers file may lag behind the dynamic configuration file, and earlier releases did not write it.
-    const mayLackRecord = own.version > version || (since === undefined && wasMember);
+    const isServers = own.version > version || (proposed.version > own.version && proposed.version >= version);
+    const mayLackRecord = isServers || (since === undefined && wasMember);
     const isNearby = logged !== undefined && sharesAddress(own, logged);
     const isUnchanged = checksum === checksumOf(own) && own.version >= version;
     if (!isUnchanged && !(mayLackRecord && isNearby)) this.#since = isEmpty ? 0 : Infinity;

@@ -349,16 +349,22 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
   /** @deprecated Internal. */
   refusesLeaderOf(identity: Identity | undefined): boolean {
-    if (identity?.beganEmpty !== true || this.lineage.isOther) return false;
-    const own = this.#ensemble;
-    return own.hasData && areDifferentEnsembles(own, identity);
+    return (
+      identity?.beganEmpty === true &&
+      !this.lineage.isOther &&
+      this.#ensemble.hasData &&
+      areDifferentEnsembles(this.#ensemble, identity)
+    );
   }
-  /** Damaged files count as data. */
+  /** Damaged files count as data, until their loss is accepted. */
   get #ensemble(): Identity & { readonly hasData: boolean } {
     const { tree } = this.#life.recovered;
     const { identity } = this.lineage;
-    const isDamaged = tree.lastProcessedZxid < 0 && identity !== undefined;
-    return { ...(identity ?? identityOf(tree)), hasData: isDamaged || hasData(tree) };
+    const isDamaged = tree.lastProcessedZxid < 0 && identity !== undefined && !this.repair.countsAsEmpty;
+    return {
+      ...(identity ?? identityOf(tree)),
+      hasData: (isDamaged || hasData(tree)) && !this.#bugs.otherHistoryMixed,
+    };
   }
   /** @deprecated Internal. */
   isOwnConfig(version: Zxid): boolean {

@@ -70,26 +70,33 @@ export function describeEnsembles(facts: Copies & Pick<WaitFacts, "view" | "data
     return bestCopy(view, copies) ?? bestOf(copies)!;
   };
   const [older, newer] = [sideOf(own), sideOf(bestOf(apart)!)].sort(
-    ({ ensemble: a }, { ensemble: b }) => Number(b!.hasData) - Number(a!.hasData) || a!.since - b!.since,
+    (a, b) => Number(isWorthServing(b)) - Number(isWorthServing(a)) || a.ensemble!.since - b.ensemble!.since,
   ) as [Copy, Copy];
-  const describe = ({ id, ensemble, zxid }: Copy): string =>
-    `${ensemble!.hasData ? `Server ${id} has data up to ${formatZxid(zxid)}` : `Server ${id} has no data`}` +
-    (ensemble!.beganEmpty ? `, in an ensemble that began empty on ${formatJavaDate(ensemble!.since)}` : "");
   const accept = (copy: Copy): string => `${ACCEPT} ${shellQuote(dataDir)} --copy ${formatCopy(nameOfCopy(copy))}`;
   const canLead = ({ id }: Copy): boolean => view.weightOf(id) > 0;
   const reason = [
     `another ensemble's data is on ${servers(apart.map(({ id }) => id))}`,
-    describe(older),
-    describe(newer),
-    `Server ${older.id} may have the only copy of data that the others have lost: compare them first`,
+    describeCopy(older),
+    describeCopy(newer),
+    "Either side may have the only copy of data that the other has lost: compare them first",
     canLead(older)
-      ? `The command goes on from its data, and the other side sets its files aside`
-      : `It has no vote. To go on from its data, ${SEED}`,
+      ? `The command goes on from the data of server ${older.id}, and the other side sets its files aside`
+      : `Server ${older.id} has no vote. To go on from its data, ${SEED}`,
     canLead(newer)
       ? `To go on from the data of server ${newer.id} instead, run: ${accept(newer)}`
       : `To go on from the data of server ${newer.id} instead, ${SEED}`,
   ].join(". ");
   return { kind: "ensemble", reason, command: canLead(older) ? accept(older) : START };
+}
+
+function isWorthServing({ ensemble, zxid }: Copy): boolean {
+  return ensemble!.hasData && zxid > 0;
+}
+
+function describeCopy(copy: Copy): string {
+  const { hasData, beganEmpty, since } = copy.ensemble!;
+  const data = isWorthServing(copy) ? `data up to ${formatZxid(copy.zxid)}` : hasData ? "unreadable data" : "no data";
+  return `Server ${copy.id} has ${data}${beganEmpty ? `, in an ensemble that began empty on ${formatJavaDate(since)}` : ""}`;
 }
 
 function describeElection(facts: WaitFacts): Waiting | undefined {

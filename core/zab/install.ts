@@ -66,7 +66,7 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
   const { bugs, stats } = host.state;
   const { tree, sessions, fuzzyEnd, theirs, keeping, epoch = Infinity } = received;
   const zxid = tree.lastProcessedZxid;
-  const isDamaged = repair.isNeeded && keeping === undefined;
+  const isDamaged = repair.isNeeded && keeping === undefined && !(bugs.otherHistoryDeleted && lineage.isOther);
   const writer = new SnapshotWriter(tree, sessions, zxid, config, bugs);
   if (!bugs.snapFuzzinessUnrecorded) writer.fuzzyEnd = fuzzyEnd;
   const fuzzyUntil = fuzzyEnd === "unknown" ? FUZZY_END_UNKNOWN : fuzzyEnd?.zxid;

@@ -21,9 +21,20 @@ export function configOnDisk(disk: Disk, id: number, first: EnsembleConfig): Ens
   const more = { configFile: STATIC_FILE, ...(proposedMembers !== undefined && { proposedMembers }) };
   if (members === undefined) return { ...first, ...more };
   const config = QuorumConfig.parse(members);
-  // A removed server cannot start with this file, so its operator restores the initial configuration.
-  if ("error" in config || !config.has(id)) return { ...first, ...more, proposedMembers: proposedMembers ?? members };
-  return { ...first, ...more, members, peerType: config.members.get(id)!.role };
+  if (!("error" in config) && config.has(id))
+    return { ...first, ...more, members, peerType: config.members.get(id)!.role };
+  // A removed server cannot start with this file. Its operator restores the initial configuration, and leaves it the
+  // newest one as proposed: alone, the initial one would win over all that the server has acknowledged.
+  return {
+    ...first,
+    ...more,
+    proposedMembers: versionOf(proposedMembers) > versionOf(members) ? proposedMembers : members,
+  };
+}
+
+function versionOf(text: string = ""): number {
+  const config = QuorumConfig.parse(text);
+  return "error" in config ? -1 : config.version;
 }
 
 function read(disk: Disk, name: string): string | undefined {

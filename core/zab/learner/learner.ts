@@ -315,7 +315,7 @@ export class Learner implements Role {
       this.#phase = "receiving";
       this.#reported = { progress: 0, at: cx.now };
       this.#continuity.begin({ ...leader, how: "snap", zxid, isProven: true });
-      const keeping = this.#ownHistory.keeping(spans, zxid);
+      const keeping = this.#ownHistory.keeping(theirs, zxid);
       return this.#leaveOnError(cx, this.#receiver.beginSnapshot(cx, { epoch: this.#epoch, zxid, theirs, keeping }));
     }
     const how = type === PacketType.diff ? "diff" : type === PacketType.trunc ? "trunc" : undefined;

@@ -9,6 +9,8 @@ import type { Zxid } from "../../base/zxid.ts";
 import { counterOf, epochOf, formatZxid } from "../../base/zxid.ts";
 import type { Bugs } from "../../mutants.ts";
 import type { Keeping } from "../../storage/history-rewrite.ts";
+import { areDifferentEnsembles } from "../../storage/identity.ts";
+import type { SharedLineage } from "../../storage/lineage-file.ts";
 import type { Relation, Spans } from "../../storage/lineage.ts";
 import { agreeOn, lastTxnAt, relate, spanOf } from "../../storage/lineage.ts";
 import { hasData, hasNode, oldestNode } from "../../tree/data-age.ts";
@@ -76,14 +78,17 @@ export class OwnHistory {
   }
 
   /** For a SNAP at `zxid`: returns a function that says, given the received tree, where the old files are kept. */
-  keeping(theirs: Spans | undefined, zxid: Zxid): (received: DataTree) => Keeping | undefined {
+  keeping(theirs: SharedLineage | undefined, zxid: Zxid): (received: DataTree) => Keeping | undefined {
     const { lineage, state } = this.#host;
     const { tree, bugs } = state;
     if (bugs.otherHistoryDeleted) return () => undefined;
     if (lineage.isOther) return () => "aside";
     const last = lastTxnAt(lineage.spans, tree.lastProcessedZxid);
+    const isForeign = lineage.identity && theirs?.identity && areDifferentEnsembles(lineage.identity, theirs.identity);
+    // Below 0, the files are damaged.
+    if (isForeign && (last < 0 || hasData(tree))) return () => "aside";
     if (last <= 0 && !hasData(tree)) return () => undefined;
-    const relation = this.#relate(theirs, last);
+    const relation = this.#relate(theirs?.spans, last);
     if (relation !== "unknown") return () => KEEPING[relation];
     if (zxid < last && counterOf(last) > 0) return () => "aside";
     const oldest = oldestNode(tree);
