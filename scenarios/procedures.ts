@@ -42,7 +42,7 @@ export const PROCEDURES: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "new-members-start-first",
-      about: "One server becomes three, and the empty two form an ensemble first. The old one moves its data aside.",
+      about: "One server becomes three, and the empty two form an ensemble first. The operator chooses that one.",
       procedure: {
         kind: "resize-static",
         steps: [
@@ -79,6 +79,71 @@ export const PROCEDURES: readonly NamedScenario[] = [
     }),
     shows: ["history set aside"],
     mutant: "other-history-mixed",
+  },
+  {
+    scenario: scenario({
+      name: "only-copy-meets-empty-ensemble",
+      about:
+        "Two emptied members serve an empty tree. The third waits, and the command that it names restores its data.",
+      procedure: {
+        kind: "old-member",
+        steps: [
+          ...FIRST_HISTORY,
+          { op: "stop", servers: THREE },
+          { op: "empty", servers: OTHERS },
+          ...serve(OTHERS, 6),
+          { op: "start", servers: OLD },
+          { op: "awaitReason", servers: THREE },
+          { op: "awaitLeader", servers: THREE, keeps: "oldest" },
+        ],
+      },
+    }),
+    shows: ["loss accepted", "history set aside"],
+  },
+  {
+    scenario: scenario({
+      name: "accepted-copy-is-restarting",
+      about:
+        "The operator runs the command while the member with the copy that it names is down. No empty tree is served.",
+      procedure: {
+        kind: "stale-command",
+        steps: [
+          ...FIRST_HISTORY,
+          ...LOST_QUORUM.slice(0, -1),
+          { op: "awaitReason", servers: THREE, after: 500 },
+          { op: "stop", servers: OLD },
+          { op: "acceptLoss", servers: ["server2"] },
+          { op: "start", servers: OLD, after: 2000 },
+          { op: "awaitLeader", servers: THREE, acceptLoss: true, keeps: "all" },
+        ],
+      },
+    }),
+    shows: ["loss accepted"],
+    never: ["history set aside"],
+  },
+  {
+    scenario: scenario({
+      name: "quorum-goes-back-to-old-volumes",
+      about:
+        "Two members get earlier copies of their volumes. The third keeps the acknowledged writes that TRUNC cuts off.",
+      procedure: {
+        kind: "restore-files",
+        steps: [
+          ...FIRST_HISTORY,
+          { op: "backup", servers: OTHERS },
+          { op: "write", servers: THREE, count: 3 },
+          { op: "awaitLeader", servers: THREE },
+          { op: "kill", servers: THREE },
+          { op: "restore", servers: OTHERS, part: "directory" },
+          ...serve(OTHERS, 1),
+          { op: "start", servers: OLD },
+          { op: "awaitLeader", servers: THREE },
+        ],
+      },
+    }),
+    shows: ["TRUNC"],
+    never: ["history set aside"],
+    mutant: "other-history-deleted",
   },
   {
     scenario: scenario({

@@ -108,7 +108,8 @@ function clone(draft: ProcedureDraft): Result {
   const source = hosts(1, 3);
   const clones = hosts(4, draft.rarely(6) ? 1 : 3);
   createMaybeByReconfig(draft, source);
-  draft.add({ op: "backup", servers: source });
+  // By then each has the snapshot that it takes after its start, whose members show a clone that it is one.
+  draft.add({ op: "backup", servers: source, after: 100 });
   draft.begin();
   draft.keepWriting(source);
   draft.configure(clones);

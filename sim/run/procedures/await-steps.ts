@@ -3,7 +3,13 @@
  * (`keeps`), and that the procedure does not get stuck (invariant H5). "The command" is `vivarium data accept-loss`.
  */
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
-import { ACCEPT_LOSS_REQUEST, EMPTY_COPY, lossRequest, parseCopy } from "../../../core/server/loss-request.ts";
+import {
+  ACCEPT_LOSS_REQUEST,
+  EMPTY_COPY,
+  LOSS_REFUSED,
+  lossRequest,
+  parseCopy,
+} from "../../../core/server/loss-request.ts";
 import type { ServerStatus } from "../../../core/server/monitoring/monitor.ts";
 import type { Waiting } from "../../../core/server/waiting.ts";
 import { ANOTHER_DATA_DIR } from "../../../core/server/waiting.ts";
@@ -43,6 +49,11 @@ function runCommand(run: ProcedureRun, server: string, command: string, reason: 
   host.disk.put(ACCEPT_LOSS_REQUEST, encodeUtf8(lossRequest(wall, name === undefined ? EMPTY_COPY : parseCopy(name))));
 }
 
+function hasRefused(run: ProcedureRun, server: string): boolean {
+  const answer = run.world.host(server).disk.file(ACCEPT_LOSS_REQUEST)?.read(0, LOSS_REFUSED.length);
+  return answer !== undefined && String.fromCharCode(...answer) === LOSS_REFUSED;
+}
+
 /** The command may be out of date by now. */
 export function repeatCommand(run: ProcedureRun, server: string): void {
   const told = run.told.get(server);
@@ -58,10 +69,12 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
   // A fault may undo a command, so the operator repeats it once when all faults have healed. A member that had not
   // joined the others when two ensembles were chosen between needs a command of its own.
   const commands = { loss: 0, ensemble: 0, duringFaults: false, last: -Infinity };
+  // A command that its server refuses was out of date, and has changed nothing.
+  const refusals = (): number => Math.min(1, servers.filter((server) => hasRefused(run, server)).length);
   const mayRun = (kind: Waiting["kind"]): boolean =>
     run.now >= commands.last + PATIENCE &&
     (!commands.duringFaults || run.isHealed) &&
-    (kind === "ensemble" ? commands.ensemble < servers.length >> 1 : commands.loss === 0);
+    (kind === "ensemble" ? commands.ensemble < servers.length >> 1 : commands.loss <= refusals());
   const asking = (): (readonly [string, Waiting, string])[] =>
     servers.flatMap((server) => {
       const waiting = waitingOf(run, server);
@@ -95,7 +108,9 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
 /** An emptied server must also have recorded its loss, or it would form a new ensemble with the next emptied one. */
 export function awaitReason(run: ProcedureRun, servers: readonly string[]): void {
   const hasNoted = (server: string): boolean =>
-    !run.emptied.has(server) || run.world.host(server).disk.file(REWRITE_NOTE) !== undefined;
+    !run.emptied.has(server) ||
+    waitingOf(run, server)?.kind === "ensemble" ||
+    run.world.host(server).disk.file(REWRITE_NOTE) !== undefined;
   if (!run.waitFor(() => servers.every((server) => Boolean(waitingOf(run, server)?.reason) && hasNoted(server))))
     return run.report("H5", `not every server waits and states a reason: ${formatStates(run, servers)}`);
   for (const server of servers) run.told.set(server, waitingOf(run, server)!);

@@ -27,6 +27,8 @@ export class Histories {
   /** The write before each write, in the first tree that had it. */
   readonly #previous = new Map<string, string>();
   readonly #copies = new Map<string, Copy>();
+  /** Servers whose files have been found unreadable. */
+  readonly #damaged = new Set<string>();
   /** The writes that each disk has held since the operator last changed it. */
   readonly #held = new Map<string, Set<string>>();
 
@@ -67,7 +69,10 @@ export class Histories {
   /** Records what the server would recover from its disk. */
   readDisk(server: string): void {
     const recovered = this.#reader.recover(currentFiles(this.#diskOf(server)));
-    if (recovered instanceof StorageError) return void this.#copies.delete(server);
+    if (recovered instanceof StorageError) {
+      this.#damaged.add(server);
+      return void this.#copies.delete(server);
+    }
     const { tree, lastZxid } = recovered;
     const writes = writesIn(tree);
     this.#copies.set(server, { zxid: lastZxid, writes });
@@ -78,6 +83,7 @@ export class Histories {
   forgetDisk(server: string): void {
     this.#copies.delete(server);
     this.#held.delete(server);
+    this.#damaged.delete(server);
   }
 
   /** The writes of the copy with the highest zxid, as of the last {@link readDisk}. `isOldest`: of the oldest history. */
@@ -99,7 +105,7 @@ export class Histories {
       }
       const recovered = this.#reader.recover(files);
       if (recovered instanceof StorageError) {
-        if (!place.startsWith("damaged"))
+        if (!place.startsWith("damaged") && !this.#damaged.has(server))
           this.#report("H2", `${place} of ${server} is not a complete history: ${recovered.message}`);
         continue;
       }

@@ -6,6 +6,7 @@ import { DamageError } from "../../../core/storage/damage.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { finishRewrite, truncateHistory } from "../../../core/storage/history-rewrite.ts";
 import { TxnLog } from "../../../core/storage/txn-log.ts";
+import { TxnLogReader } from "../../../core/storage/txn-log-reader.ts";
 import type { Survival } from "../../../sim/world/disk/file-image.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
@@ -24,9 +25,20 @@ function failureOf(result: ReturnType<typeof truncate>): string {
 function upTo(zxids: readonly number[], zxid: number): number[] {
   return zxids.filter((one) => one <= zxid);
 }
-/** Everything on the disk that a later txn would show in. */
+/** Everything that a start reads, and that a later txn would show in. */
 function namesAfter(files: Files, zxid: number): string[] {
-  return [...files.keys()].filter((name) => Number.parseInt(name.split(".")[1] ?? "0", 16) > zxid);
+  const names = [...files.keys()].filter((name) => !name.includes("/truncated-"));
+  return names.filter((name) => Number.parseInt(name.split(".")[1] ?? "0", 16) > zxid);
+}
+/** The txns in the kept logs, without repetitions. */
+function keptTxns(files: Files): number[] {
+  const zxids = new Set<number>();
+  for (const [, bytes] of [...files].filter(([name]) => /\/truncated-\d+-log\./.test(name))) {
+    const reader = new TxnLogReader(0 as Zxid, 1 << 20);
+    reader.feed(bytes, true);
+    while (reader.next() === "entry") zxids.add(reader.lastZxid);
+  }
+  return [...zxids].sort((a, b) => a - b);
 }
 
 /** Three epochs over several logs; a snapshot in the first, one in the last. */
@@ -47,7 +59,7 @@ function threeEpochs(): HistoryWriter {
   return history;
 }
 
-test("truncation: everything after the zxid is removed from tree, log and snapshots, and everything up to it is kept", () => {
+test("truncation: everything after the zxid leaves tree, log and snapshots for kept files, and the rest stays", () => {
   const history = threeEpochs();
   const { zxids } = history;
   const files = history.files();
@@ -56,6 +68,7 @@ test("truncation: everything after the zxid is removed from tree, log and snapsh
     expect(truncate(storage, zxid)).toBe("done");
     storage.crash("nothing", 1);
     expect(namesAfter(storage.files(), zxid)).toEqual([]);
+    expect(keptTxns(storage.files())).toEqual(zxids.filter((one) => one > zxid));
     const { tree, lastZxid, committed } = recovered(storage);
     expect(lastZxid).toBe(zxid);
     expect(zxidsIn(tree)).toEqual(upTo(zxids, zxid));
@@ -195,6 +208,38 @@ test("truncation: a snapshot that extends past the zxid is kept if it is the onl
   expect(noted.files()).toEqual(before);
 });
 
+test.each(SURVIVALS)("truncation: after a power loss at any step, each txn is in the history or kept (%s)", (power) => {
+  const history = threeEpochs();
+  const outcomes = new Set<number>();
+  for (let operations = 0, result: unknown = "unfinished"; result !== "done"; operations++) {
+    const storage = new SimStorage(history.files());
+    result = truncate(storage, history.zxids[6]!, operations);
+    storage.crash(power, operations);
+    const left = zxidsIn(recovered(storage).tree);
+    outcomes.add(left.length);
+    expect([...new Set([...left, ...keptTxns(storage.files())])], `${operations}`).toEqual(history.zxids);
+  }
+  expect([...outcomes]).toEqual([history.zxids.length, 7]);
+});
+
+test("truncation: one that 0.2.0 noted keeps its tail too", () => {
+  const history = threeEpochs();
+  const note = Buffer.from(`truncate ${history.zxids[6]!.toString(16)}`);
+  const storage = new SimStorage(new Map([...history.files(), [REWRITE_NOTE, note]]));
+  expect([zxidsIn(recovered(storage).tree), keptTxns(storage.files())]).toEqual([
+    history.zxids.slice(0, 7),
+    history.zxids.slice(7),
+  ]);
+});
+
+test("truncation: without room for the tail it is refused, and leaves no file", () => {
+  const history = threeEpochs();
+  const storage = new SimStorage(history.files());
+  storage.fail({ verb: "sync", name: "truncated-", error: "full", times: 1 });
+  expect(failureOf(truncate(storage, history.zxids[6]!))).toMatch(/^untouched: the end of the log cannot be kept/);
+  expect(storage.files()).toEqual(history.files());
+});
+
 test("truncation: a gap in the log before the zxid is detected", () => {
   const history = new HistoryWriter();
   history.writeMany(3);
@@ -208,7 +253,7 @@ test("truncation: a disk error aborts it, and the next start completes it (ZOOKE
   const history = threeEpochs();
   const zxid = history.zxids[6]!;
   const names = ["snapshot.300000002", "log.300000003", "log.100000006"];
-  for (const [i, verb] of (["remove", "remove", "truncate"] as const).entries()) {
+  for (const [i, verb] of (["rename", "rename", "truncate"] as const).entries()) {
     const storage = new SimStorage(history.files());
     storage.fail({ verb, name: names[i]!, error: "io", times: 1 });
     expect(failureOf(truncate(storage, zxid))).toMatch(/^TOUCHED: /);

@@ -11,16 +11,17 @@ import { LearnerBench } from "./learner-bench.ts";
 import { asked, inDiff, serving } from "./learner-scenes.ts";
 import { History, diff, leaderInfo, newLeader, pair, trunc, upToDate } from "./scripted-leader.ts";
 
-/** It has served with `mine` in epoch 1, knows all of that to be committed, and has been asked by a leader of epoch 3. */
+/** It has served with `mine` in epoch 1, and has been asked by a leader of epoch 3. */
 function withHistory(mine: History): LearnerBench {
   const bench = serving(new LearnerBench(), mine, 1);
   bench.cut();
   bench.settleRole();
-  bench.lineage.noteCommitted(mine.last);
   return asked(bench, 3);
 }
 
 const setAside = (bench: LearnerBench) => bench.names().flatMap((name) => /set-aside.*\/(.*)/.exec(name)?.[1] ?? []);
+const kept = (bench: LearnerBench, kind: string) =>
+  bench.names().flatMap((name) => new RegExp(`/${kind}-\\d+-(.*)`).exec(name)?.[1] ?? []);
 const setData = (history: History, path: string, version: number, time = 1000) =>
   history.txn({ type: OpCode.setData, path, data: encodeUtf8(`v${version}`), version }, 5n, 1, time);
 
@@ -89,24 +90,30 @@ test("diverged history: a DIFF with matching zxids is detected by its first dige
   expect(bench.log.appendedZxid).toBe(mine.last);
 });
 
-test("diverged history: a learner refuses to TRUNC committed txns, and archives its files at the next SNAP", () => {
-  const mine = new History(1).fill(5);
-  const theirs = mine.forkAt(packZxid(1, 2));
+test("diverged history: the tail that a TRUNC cut off goes with the other files when they are set aside", () => {
+  const mine = new History(1).fill(5, "/mine");
+  const theirs = new History(1).fill(2, "/theirs");
   const bench = withHistory(mine);
   bench.say(trunc(theirs.last));
-  expect(bench.lastZxid).toBe(formatZxid(mine.last));
-  bench.connected();
-  bench.say(leaderInfo(3), theirs.snap());
   bench.run();
-  expect([bench.lastZxid, setAside(bench)]).toEqual([formatZxid(theirs.last), ["snapshot.0", "log.100000001"]]);
+  expect([bench.lastZxid, kept(bench, "truncated")]).toEqual([formatZxid(theirs.last), ["log.100000003"]]);
+  bench.cut();
+  bench.settleRole();
+  asked(bench, 4).say(theirs.snap());
+  bench.run();
+  expect(setAside(bench)).toEqual(["snapshot.0", "log.100000001", expect.stringMatching(/^truncated-/)]);
 });
 
-const LATER_TREES: [string, boolean, (mine: History) => History][] = [
-  ["more nodes", false, (mine) => mine.forkAt(mine.last).fill(3, "/more")],
-  ["a later epoch", false, (mine) => continued(mine.forkAt(mine.last), (theirs) => setData(theirs, "/n0", 2))],
-  ["unrelated nodes under the same zxids", true, () => new History(1).fill(20, "/theirs")],
-  ["new nodes in place of the newest", true, (mine) => continued(mine.forkAt(packZxid(1, 2)), (t) => t.fill(9, "/x"))],
-  ["no trace of the last change", true, (mine) => continued(mine.forkAt(packZxid(1, 4)), (t) => t.fill(9, "/x"))],
+const LATER_TREES: [string, string, (mine: History) => History][] = [
+  ["more nodes", "replaced", (mine) => mine.forkAt(mine.last).fill(3, "/more")],
+  ["a later epoch", "replaced", (mine) => continued(mine.forkAt(mine.last), (theirs) => setData(theirs, "/n0", 2))],
+  [
+    "new nodes in place of the newest",
+    "replaced",
+    (mine) => continued(mine.forkAt(packZxid(1, 2)), (t) => t.fill(9, "/x")),
+  ],
+  ["unrelated nodes under the same zxids", "set aside", () => new History(1).fill(20, "/theirs")],
+  ["an earlier state", "set aside", (mine) => mine.forkAt(packZxid(1, 2))],
 ];
 
 function continued(history: History, go: (history: History) => unknown): History {
@@ -115,13 +122,14 @@ function continued(history: History, go: (history: History) => unknown): History
   return history;
 }
 
-test.each(LATER_TREES)("SNAP with %s: the old files are archived only if needed: %s", (_, isKept, make) => {
+test.each(LATER_TREES)("SNAP with %s: nothing proves what the leader has, so the old files are %s", (_, how, make) => {
   const mine = new History(1).fill(4);
   setData(mine, "/n0", 1);
   const bench = withHistory(mine);
   bench.say(make(mine).snap());
   bench.run();
-  expect(setAside(bench)).toEqual(isKept ? ["snapshot.0", "log.100000001"] : []);
+  const files = ["snapshot.0", "log.100000001"];
+  expect([kept(bench, "replaced"), setAside(bench)]).toEqual(how === "replaced" ? [files, []] : [[], files]);
 });
 
 test.each([false, true])(

@@ -57,7 +57,7 @@ test("learner sync: a snapshot replaces all data in memory and on disk, however 
     expectTree(bench, theirs);
     bench.restart(true);
     expectTree(bench, theirs);
-    expect(bench.names().filter((name) => /snapshot|log\./.test(name))).toEqual([
+    expect(bench.names().filter((name) => /\/(snapshot|log)\./.test(name))).toEqual([
       `data/version-2/snapshot.${theirs.last.toString(16)}`,
     ]);
   }

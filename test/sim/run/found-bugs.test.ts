@@ -18,20 +18,9 @@ test("H6: the initial counter in a snapshot is no committed txn, for which files
   expect(marks.has("SNAP")).toBe(true);
 });
 
-test("H5: a member that sets its history aside takes the leader's configuration, although the versions are equal", () => {
-  const given = read("configuration-of-a-history-set-aside");
-  const logged: string[] = [];
-  const listeners = [{ hears: [], fact() {}, log: (_host, _level, message) => void logged.push(message) }];
-  expect(runScenario(given, { listeners }).violation).toBeUndefined();
-  expect(logged).toContainEqual(expect.stringContaining("the leader's replaces it"));
-  // A power loss at each rename, from the member's start with the old data until it has the leader's configuration.
-  const fault = { kind: "crash", host: "server2", power: "nothing", seed: 0, down: 5 } as const;
-  for (let nth = 21; nth <= 35; nth++) {
-    const faults = [...given.faults, { when: { host: "server2", disk: "rename", name: "", nth } as const, fault }];
-    const { violation, marks } = runScenario({ ...given, faults });
-    expect(violation).toBeUndefined();
-    expect(marks.has("history set aside")).toBe(true);
-  }
+test("H5: a member with a copied directory and its first zoo.cfg joins an ensemble that began empty", () => {
+  const { violation, marks } = run("configuration-of-a-history-set-aside");
+  expect([violation, marks.has("history set aside")]).toEqual([undefined, true]);
 });
 
 test("Z1: a learner whose role ends during quorum SASL does not send its FOLLOWERINFO afterwards", () => {

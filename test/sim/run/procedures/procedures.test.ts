@@ -36,6 +36,7 @@ function emptied(servers: readonly string[]): ProcedureStep[] {
 
 test.each<[string, MutantName, string]>([
   ["H1", "other-history-deleted", "new-members-start-first"],
+  ["H1", "other-history-deleted", "quorum-goes-back-to-old-volumes"],
   ["H2", "other-history-mixed", "old-member-meets-new-ensemble"],
   ["H3", "copied-config-counts", "clone-of-a-reconfigured-ensemble"],
 ])("invariant %s on operator procedures catches the planted bug %s", (invariant, mutant, name) => {

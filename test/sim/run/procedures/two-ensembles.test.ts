@@ -1,0 +1,106 @@
+/** A member with data meets an ensemble that began empty. */
+import { expect, test } from "vitest";
+import { Peer } from "../../../../core/server/peer.ts";
+import type { Scenario } from "../../../../sim/index.ts";
+import { runScenario, scenario } from "../../../../sim/index.ts";
+import type { ProcedureStep } from "../../../../sim/scenario/procedure.ts";
+import { around, violationWith } from "../../../support/planted-bugs.ts";
+import { sample } from "../../../support/size.ts";
+
+const ALL = ["server1", "server2", "server3"];
+const [OLD, OTHERS] = [ALL.slice(0, 1), ALL.slice(1)];
+const RECONFIG = { reconfigEnabled: true, skipAcl: true };
+
+function serve(servers: readonly string[], count: number): ProcedureStep[] {
+  const writes: ProcedureStep[] = count === 0 ? [] : [{ op: "write", servers, count }];
+  return [{ op: "start", servers }, { op: "awaitLeader", servers }, ...writes, { op: "awaitLeader", servers }];
+}
+
+/** The other two are emptied, and serve `written` new nodes. Then the first starts. */
+function meeting(before: ProcedureStep[], written: number, keeps?: "oldest", more: Partial<Scenario> = {}): Scenario {
+  const steps: ProcedureStep[] = [
+    ...before,
+    { op: "stop", servers: ALL },
+    { op: "empty", servers: OTHERS },
+    { op: "configure", servers: OTHERS, members: ALL },
+    ...serve(OTHERS, written),
+    { op: "start", servers: OLD },
+    { op: "awaitReason", servers: ALL, after: 500 },
+    { op: "awaitLeader", servers: ALL, ...(keeps && { keeps }) },
+    { op: "stop", servers: ALL },
+    ...serve(ALL, 1),
+  ];
+  return scenario({ voters: 4, procedure: { kind: "test", steps }, ...more });
+}
+
+function logOf(given: Scenario): string[] {
+  const lines: string[] = [];
+  const listeners = [{ hears: [], fact() {}, log: (host, _level, message) => void lines.push(`${host} ${message}`) }];
+  expect(runScenario(given, { listeners }).violation).toBeUndefined();
+  return lines;
+}
+const hostsThat = (lines: string[], said: string) =>
+  [...new Set(lines.filter((line) => line.includes(said)).map((line) => line.split(" ")[0]))].sort();
+
+const PLAIN: ProcedureStep[] = [{ op: "configure", servers: ALL, members: ALL }, ...serve(ALL, 4)];
+const HISTORIES: [string, ProcedureStep[]][] = [
+  ["one epoch", PLAIN],
+  ["a later epoch", [...PLAIN, { op: "stop", servers: ALL }, ...serve(ALL, 1)]],
+  [
+    "a standalone server's data",
+    [
+      { op: "configure", servers: OLD, members: OLD },
+      ...serve(OLD, 4),
+      { op: "stop", servers: OLD },
+      { op: "configure", servers: ALL, members: ALL },
+    ],
+  ],
+];
+
+test.each(HISTORIES)("a member with %s waits, all say so, and either side can be chosen", (_, before) => {
+  for (const written of [0, 9]) {
+    const older = logOf(meeting(before, written, "oldest"));
+    expect(hostsThat(older, "two ensembles")).toEqual(ALL);
+    expect(hostsThat(older, "set aside transactions")).toEqual(OTHERS);
+    expect(hostsThat(logOf(meeting(before, written)), "set aside transactions")).toEqual(OLD);
+  }
+});
+
+const CONFIGURATIONS: [string, ProcedureStep[]][] = [
+  ["the leader's version", [{ op: "configure", servers: ALL, members: ALL, observers: ["server4"] }, ...serve(ALL, 4)]],
+  [
+    "a higher version",
+    [
+      { op: "configure", servers: OTHERS, members: OTHERS },
+      ...serve(OTHERS, 2),
+      { op: "configure", servers: OLD, members: ALL },
+      ...serve(OLD, 1),
+      { op: "reconfig", servers: ALL },
+      { op: "awaitLeader", servers: ALL },
+    ],
+  ],
+];
+
+test.each(CONFIGURATIONS)(
+  "a member that gives way drops a configuration with %s, also after a power loss",
+  (_, before) => {
+    const given = meeting(before, 2, undefined, { config: RECONFIG, calmAt: 60_000 });
+    expect(hostsThat(logOf(given), "the leader's replaces it")).toEqual(OLD);
+    const fault = { kind: "crash", host: "server1", power: "nothing", seed: 0, down: 5 } as const;
+    for (const nth of sample(Array.from({ length: 30 }, (_each, i) => 14 + i))) {
+      const faults = [{ when: { host: "server1", disk: "rename", name: "", nth } as const, fault }];
+      expect(hostsThat(logOf({ ...given, faults }), "set aside transactions"), `rename ${nth}`).toEqual(OLD);
+    }
+  },
+);
+
+test("without the identity, the only copy is given up (H4)", () => {
+  const withoutIdentity = around(Peer, "report", (report) => {
+    const { standing, ...rest } = report();
+    return { ...rest, standing: { ...standing, ensemble: undefined } };
+  });
+  const plant = () => [withoutIdentity(), around(Peer, "refusesLeaderOf", () => false)()];
+  const { procedure } = meeting(PLAIN, 9, "oldest");
+  const steps = procedure!.steps.filter(({ op }) => op !== "awaitReason");
+  expect(violationWith(plant, scenario({ procedure: { kind: "test", steps } }))?.invariant).toBe("H4");
+});
