@@ -6,6 +6,7 @@ import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { CopyName } from "../../core/server/loss-request.ts";
 import {
+  ACCEPT_LOSS_ANSWER,
   ACCEPT_LOSS_REQUEST,
   isEmptyCopy,
   LOSS_REFUSED,
@@ -23,41 +24,42 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /** Returns whether the member has taken the request. One that it has not taken is withdrawn. */
 export async function acceptLoss(config: ServeConfig, copy: CopyName | undefined): Promise<boolean> {
-  const file = pathOf(config, ACCEPT_LOSS_REQUEST);
-  const request = lossRequest(Date.now(), copy);
+  const [file, answerFile] = [pathOf(config, ACCEPT_LOSS_REQUEST), pathOf(config, ACCEPT_LOSS_ANSWER)];
   let deadline = performance.now() + WAIT_MS;
   const stopWaiting = (): void => void (deadline = 0);
   for (const signal of SIGNALS) process.once(signal, stopWaiting);
-  fs.writeFileSync(`${file}.new`, request);
+  fs.rmSync(answerFile, { force: true });
+  fs.writeFileSync(`${file}.tmp`, lossRequest(Date.now(), copy));
   // The server may be another user, whatever the umask here.
-  fs.chmodSync(`${file}.new`, 0o644);
-  fs.renameSync(`${file}.new`, file);
-  while (contentOf(file) === request && performance.now() < deadline) await sleep(POLL_MS);
+  fs.chmodSync(`${file}.tmp`, 0o644);
+  fs.renameSync(`${file}.tmp`, file);
+  while (fs.existsSync(file) && performance.now() < deadline) await sleep(POLL_MS);
   for (const signal of SIGNALS) process.off(signal, stopWaiting);
-  const answer = contentOf(file);
-  fs.rmSync(file, { force: true });
-  const isTaken = answer === (copy === undefined ? undefined : LOSS_TAKEN);
-  if (!isTaken) await say(`Nothing was changed: ${whyNotTaken(answer)}. "vivarium status" says what it does.`);
-  else if (copy !== undefined && isEmptyCopy(copy))
-    await say("The member has taken the request. Its ensemble starts empty.");
-  else
-    await say(
-      `The member has taken the request. Its ensemble goes on from ${copy === undefined ? "the best copy among the voters that are present" : "that copy"}.`,
-    );
-  return isTaken;
+  const refusal = withdraw(file)
+    ? "no running member with this directory waits for lost data"
+    : refusalIn(answerFile, copy);
+  fs.rmSync(answerFile, { force: true });
+  const from = copy === undefined ? "the best copy among the voters that are present" : "that copy";
+  const outcome = copy !== undefined && isEmptyCopy(copy) ? "starts empty" : `goes on from ${from}`;
+  if (refusal === undefined) await say(`The member has taken the request. Its ensemble ${outcome}.`);
+  else await say(`Nothing was changed: ${refusal}. "vivarium status" says what it does.`);
+  return refusal === undefined;
 }
 
-function whyNotTaken(answer: string | undefined): string {
-  if (answer === undefined) return "the member runs a release before 0.3.0, which takes neither --copy nor --empty";
-  if (answer.startsWith(LOSS_REFUSED)) return `the member refuses, because ${answer.slice(LOSS_REFUSED.length)}`;
-  return "no running member with this directory waits for lost data";
+function refusalIn(answerFile: string, copy: CopyName | undefined): string | undefined {
+  if (!fs.existsSync(answerFile))
+    return copy && "the member runs a release before 0.3.0, which takes neither --copy nor --empty";
+  const answer = fs.readFileSync(answerFile, "utf8");
+  return answer === LOSS_TAKEN ? undefined : `the member refuses, because ${answer.slice(LOSS_REFUSED.length)}`;
 }
 
-function contentOf(file: string): string | undefined {
+/** False if the member has removed the file first. */
+function withdraw(file: string): boolean {
   try {
-    return fs.readFileSync(file, "utf8");
+    fs.unlinkSync(file);
+    return true;
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return false;
     throw error;
   }
 }

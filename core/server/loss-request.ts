@@ -1,8 +1,8 @@
 /**
  * `vivarium data accept-loss` lets an ensemble continue after a quorum has lost data. It reaches a running server
  * through a file in dataDir, so it needs no port and no extra permission. The file holds the time of the request, so
- * that a leftover file cannot accept a later loss, and the copy that the operator names. The server writes its answer
- * into the file. It removes the file instead if it takes a request without a copy, as 0.2.0 does.
+ * that a leftover file cannot accept a later loss, and the copy that the operator names. The server removes the file.
+ * Before that it writes an answer, unless it takes a request without a copy, as 0.2.0 does.
  */
 import type { FileName, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -13,6 +13,7 @@ import { DATA_ROOT } from "../storage/listing.ts";
 import { readSmallFile, replaceFile, smallFileText } from "../storage/small-file.ts";
 
 export const ACCEPT_LOSS_REQUEST: FileName = "data/accept-loss" as FileName;
+export const ACCEPT_LOSS_ANSWER: FileName = "data/accept-loss.answer" as FileName;
 
 /** How long a request stays valid on disk, and as long again in the member that took it. */
 export const LOSS_REQUEST_LIFETIME: Millis = 60_000;
@@ -53,15 +54,16 @@ export function* takeLossRequest(
   decide: (named: CopyName | undefined) => CopyName | string,
 ): DiskJob<CopyName | undefined> {
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, ACCEPT_LOSS_REQUEST)));
-  const [, time, name] = /^(-?\d+)(?: (\S+))?\s*$/.exec(typeof text === "string" ? text : "") ?? [];
-  if (time === undefined) return undefined;
+  if (typeof text !== "string") return undefined;
+  const [time, name] = text.trim().split(" ");
   const named = name === undefined ? undefined : parseCopy(name);
   const isValid = Math.abs(io.cx.wall - Number(time)) <= LOSS_REQUEST_LIFETIME && (named ?? name) === named;
   const result = isValid ? decide(named) : "the request is malformed, or its time is a minute from this server's";
   const isRefused = typeof result === "string";
   if (isRefused) io.cx.facts.log("warn", "refusing a request to accept a loss of data", { reason: result });
-  if (!isRefused && named === undefined) yield* io.must(io.cx.remove(ACCEPT_LOSS_REQUEST));
-  else yield* replaceFile(io, ACCEPT_LOSS_REQUEST, encodeUtf8(isRefused ? LOSS_REFUSED + result : LOSS_TAKEN));
+  if (isRefused || named !== undefined)
+    yield* replaceFile(io, ACCEPT_LOSS_ANSWER, encodeUtf8(isRefused ? LOSS_REFUSED + result : LOSS_TAKEN));
+  yield* io.must(io.cx.remove(ACCEPT_LOSS_REQUEST));
   yield* io.must(io.cx.syncDirectory(DATA_ROOT));
   return isRefused ? undefined : result;
 }

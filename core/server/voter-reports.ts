@@ -42,11 +42,15 @@ export function bestOf(copies: readonly Copy[]): Copy | undefined {
     .at(-1);
 }
 
+export function canLead(view: QuorumView, { id }: Copy): boolean {
+  return view.isVoter(id) && view.weightOf(id) > 0;
+}
+
 /** The best copy that can lead. With `name`, only one that has that data counts; any has the empty copy. */
 export function bestCopy(view: QuorumView, copies: readonly Copy[], name?: CopyName): Copy | undefined {
   const fits = ({ ensemble, zxid }: CopyName): boolean =>
     name === undefined || isEmptyCopy(name) || (ensemble === name.ensemble && zxid >= name.zxid);
-  return bestOf(copies.filter((copy) => view.weightOf(copy.id) > 0 && fits(nameOfCopy(copy))));
+  return bestOf(copies.filter((copy) => canLead(view, copy) && fits(nameOfCopy(copy))));
 }
 
 /** Whether the two are of different ensembles, one has data, and neither has given its history up. */

@@ -10,7 +10,7 @@ import type { QuorumView } from "../quorum/view.ts";
 import { formatJavaDate } from "../session/dump.ts";
 import { formatCopy } from "./loss-request.ts";
 import type { Copy } from "./voter-reports.ts";
-import { bestCopy, bestOf, nameOfCopy } from "./voter-reports.ts";
+import { bestCopy, bestOf, canLead, nameOfCopy } from "./voter-reports.ts";
 
 export interface Waiting {
   /**
@@ -73,20 +73,19 @@ export function describeEnsembles(facts: Copies & Pick<WaitFacts, "view" | "data
     (a, b) => Number(isWorthServing(b)) - Number(isWorthServing(a)) || a.ensemble!.since - b.ensemble!.since,
   ) as [Copy, Copy];
   const accept = (copy: Copy): string => `${ACCEPT} ${shellQuote(dataDir)} --copy ${formatCopy(nameOfCopy(copy))}`;
-  const canLead = ({ id }: Copy): boolean => view.weightOf(id) > 0;
   const reason = [
     `another ensemble's data is on ${servers(apart.map(({ id }) => id))}`,
     describeCopy(older),
     describeCopy(newer),
     "Either side may have the only copy of data that the other has lost: compare them first",
-    canLead(older)
+    canLead(view, older)
       ? `The command goes on from the data of server ${older.id}, and the other side sets its files aside`
       : `Server ${older.id} has no vote. To go on from its data, ${SEED}`,
-    canLead(newer)
+    canLead(view, newer)
       ? `To go on from the data of server ${newer.id} instead, run: ${accept(newer)}`
       : `To go on from the data of server ${newer.id} instead, ${SEED}`,
   ].join(". ");
-  return { kind: "ensemble", reason, command: canLead(older) ? accept(older) : START };
+  return { kind: "ensemble", reason, command: canLead(view, older) ? accept(older) : START };
 }
 
 function isWorthServing({ ensemble, zxid }: Copy): boolean {

@@ -34,20 +34,17 @@ export function directoryOf(file: FileName): DirectoryName {
 /** Newest first. `data` and `log` list the two `version-2` directories, which may be the same. */
 export function keptSets(data: readonly FileEntry[], log: readonly FileEntry[]): KeptSet[] {
   const sets = new Map<string, KeptSet>();
-  const seen = new Set<string>();
-  for (const [directory, entries] of [
-    [SNAPSHOT_DIRECTORY, data],
-    [LOG_DIRECTORY, log],
-  ] as const) {
-    for (const { name, size } of entries) {
-      const [prefix, kind, time] = KEPT_PREFIX.exec(name) ?? [];
-      if (prefix === undefined || seen.has(name)) continue;
-      seen.add(name);
-      const set = sets.get(prefix) ?? { kind: kind as KeptKind, time: Number(time), files: [], bytes: 0 };
-      sets.set(prefix, set);
-      set.files.push(fileIn(directory, name));
-      set.bytes += size;
-    }
+  const inLog = new Set(log.map(({ name }) => name));
+  const inData = new Set(data.map(({ name }) => name));
+  for (const { name, size } of [...data, ...log.filter((entry) => !inData.has(entry.name))]) {
+    const [prefix, kind, time] = KEPT_PREFIX.exec(name) ?? [];
+    if (prefix === undefined) continue;
+    const set = sets.get(prefix) ?? { kind: kind as KeptKind, time: Number(time), files: [], bytes: 0 };
+    sets.set(prefix, set);
+    // A log is removed under the name by which the host may still have it open.
+    const isLog = inLog.has(name) && (!inData.has(name) || name.includes("-log."));
+    set.files.push(fileIn(isLog ? LOG_DIRECTORY : SNAPSHOT_DIRECTORY, name));
+    set.bytes += size;
   }
   return [...sets.values()].sort((a, b) => b.time - a.time);
 }

@@ -19,8 +19,6 @@ import type { RoleHost } from "../role.ts";
 
 type Host = Pick<RoleHost, "epochs" | "lineage" | "state">;
 
-const KEEPING = { shared: undefined, dropped: "replaced", other: "aside" } as const;
-
 /** Whether a bug is planted (to test the simulator) that these checks would hide. They are then skipped. */
 export function trustsZxids(bugs: Bugs): boolean {
   return bugs.otherHistoryMixed || bugs.diffWhenAbsent || bugs.diskLogTrusted;
@@ -89,7 +87,8 @@ export class OwnHistory {
     if (isForeign && (last < 0 || hasData(tree))) return () => "aside";
     if (last <= 0 && !hasData(tree)) return () => undefined;
     const relation = this.#relate(theirs?.spans, last);
-    if (relation !== "unknown") return () => KEEPING[relation];
+    if (relation === "other") return () => "aside";
+    if (this.isProven(theirs?.spans) && last > 0) return () => (relation === "shared" ? undefined : "replaced");
     if (zxid < last && counterOf(last) > 0) return () => "aside";
     const oldest = oldestNode(tree);
     return (received) => (oldest === undefined || hasNode(received, oldest) ? "replaced" : "aside");

@@ -4,6 +4,7 @@
  */
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import {
+  ACCEPT_LOSS_ANSWER,
   ACCEPT_LOSS_REQUEST,
   EMPTY_COPY,
   LOSS_REFUSED,
@@ -50,7 +51,7 @@ function runCommand(run: ProcedureRun, server: string, command: string, reason: 
 }
 
 function hasRefused(run: ProcedureRun, server: string): boolean {
-  const answer = run.world.host(server).disk.file(ACCEPT_LOSS_REQUEST)?.read(0, LOSS_REFUSED.length);
+  const answer = run.world.host(server).disk.file(ACCEPT_LOSS_ANSWER)?.read(0, LOSS_REFUSED.length);
   return answer !== undefined && String.fromCharCode(...answer) === LOSS_REFUSED;
 }
 
