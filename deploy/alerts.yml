@@ -12,6 +12,34 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: A voting member is not in sync with the leader }
+      - alert: ZooKeeperMemberWaits
+        expr: waiting{job="zookeeper"} > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} has no leader; vivarium status says why" }
+      - alert: ZooKeeperTwoEnsembles
+        expr: two_ensembles{job="zookeeper"} > 0
+        labels: { severity: critical }
+        annotations: { summary: Clients may be using an empty tree while a member has the data; see vivarium status }
+      - alert: ZooKeeperRepair
+        # A repair begins at a start, so the counter never shows an increase.
+        expr: repairs_started{job="zookeeper"} > 0 unless repairs_started offset 1h > 0
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} has lost data, and needs or has had a repair" }
+      - alert: ZooKeeperRepairUnfinished
+        expr: repairs_started{job="zookeeper"} > repairs_finished
+        for: 10m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} does not vote until it is repaired" }
+      - alert: ZooKeeperHistorySetAside
+        expr: histories_set_aside{job="zookeeper"} > 0
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} had data that the ensemble lacks; see vivarium data kept" }
+      - alert: ZooKeeperKeptFilesLarge
+        expr: kept_files_bytes{job="zookeeper"} > 2 ^ 30
+        for: 1h
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} keeps {{ $value | humanize1024 }}B; see vivarium data kept" }
       - alert: ZooKeeperSlowFsync
         expr: fsynctime{job="zookeeper", quantile="0.99"} > 100
         for: 10m

@@ -93,9 +93,12 @@ spec:
             - { name: ZOO_SYNC_LIMIT, value: "5" }
             - { name: ZOO_AUTOPURGE_PURGEINTERVAL, value: "1" }
             - name: ZOO_CFG_EXTRA
+              # Pods start in any order, and one with data loads slowest. With recoverFromBestCopy, pods that have lost
+              # their volumes wait for it instead of serving an empty tree, and then go on from its data.
               # Any client can claim an open /. Enable snapshot and restore only after restricting its ACL.
               value: |
                 quorumListenOnAllIPs=true
+                recoverFromBestCopy=true
                 snapSizeLimitInKb=262144
                 admin.snapshot.enabled=false
                 admin.restore.enabled=false
