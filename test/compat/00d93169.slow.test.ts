@@ -10,6 +10,7 @@ import { QuorumConfig } from "../../core/quorum/config.ts";
 import { OwnMembers } from "../../core/server/own-members.ts";
 import { DiskRunner } from "../../core/storage/disk-runner.ts";
 import { Lineage } from "../../core/storage/lineage-file.ts";
+import { findKept } from "../../net/data/kept.ts";
 import { eventually, leaderFirst, Site } from "../net/site.ts";
 import { runJob } from "../support/disk-jobs.ts";
 import { MemoryDisk } from "../support/memory-disk.ts";
@@ -72,6 +73,8 @@ describe("an ensemble's data directories written by 0.2.0", () => {
 
     const aside = setAsideIn(member);
     expect(aside).toHaveLength(1);
+    const kept = await findKept(member.path("data"), member.path("log"));
+    expect(kept).toMatchObject([{ name: aside[0], isPermanent: true }]);
     const reader = new Site(...SETTINGS);
     for (const volume of ["data", "log"])
       fs.cpSync(member.path(`${volume}/${aside[0]}`), reader.path(volume), { recursive: true });
@@ -101,7 +104,6 @@ test.each([
   [
     "member-noted-other",
     {
-      committed: z(3, 5),
       isOther: true,
       seededEpoch: undefined,
       spans: [
@@ -111,7 +113,7 @@ test.each([
       ],
     },
   ],
-  ["clone-seeded", { committed: z(2, 1), isOther: false, seededEpoch: 2, spans: [] }],
+  ["clone-seeded", { identity: undefined, isOther: false, seededEpoch: 2, spans: [] }],
 ])("the file lineage that 0.2.0 wrote in %s is read with every field", (name, fields) => {
   const lineage = new Lineage();
   runJob(diskOf(name), (io) => lineage.load(io, { lastZxid: z(3, 5) }));
@@ -136,7 +138,7 @@ describe("the file ownMembers written by 0.2.0", () => {
   }
 
   test.each([
-    ["the members before it", BEFORE, true],
+    ["the members before it, which the operator has put back", BEFORE, false],
     ["the members after it", AFTER, true],
     ["members that the operator has edited", AFTER.replace(/^server\.2/m, "server.4"), false],
   ])("decides whether a logged reconfig counts: started with %s", (_, own, expected) => {

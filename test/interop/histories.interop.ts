@@ -137,12 +137,20 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
       await site.expectServed(site.members, counts);
       return expect(stored(old)).toEqual({ "version-2": counts, old: { old: 40 } });
     }
+    if (leader === "vivarium") {
+      await awaitReason(old, /^Waiting: another ensemble's data is on servers 2, 3/m);
+      await site.acceptLoss(old, "Waiting");
+    } else {
+      // Under a leader without a lineage, only the digest of a txn may show that the histories differ.
+      await withClient(site.members[1], async () => {});
+      await until("the member sets its files aside", () => "set-aside" in stored(old), TIMEOUT);
+    }
     await site.expectServed(site.members, counts);
     expect(stored(old)).toEqual({ "version-2": counts, "set-aside": { old: 40 } });
     await expectSetAside(site, old, { old: 40 });
   });
 
-  test("a SNAP sync within the same history archives none of the member's files", async () => {
+  test("a SNAP within one history sets nothing aside, and keeps the files unless a lineage proves them redundant", async () => {
     const site = await Deployment.prepare([KIND, leader, leader], { forceSnapshotSync: true, snapCount: 20 });
     const [member, two, three] = site.members;
     await site.serve(two, three);
@@ -155,10 +163,11 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
     await site.serve(member);
     await site.expectServed(site.members, { kept: 40, later: 5 });
     expect(await metric(leading, "snap_count")).toBeGreaterThan(snaps);
-    expect(stored(member)).toEqual({ "version-2": { kept: 40, later: 5 } });
+    const replaced = IS_OURS && leader === "apache" ? { replaced: { kept: 40 } } : {};
+    expect(stored(member)).toEqual({ "version-2": { kept: 40, later: 5 }, ...replaced });
   });
 
-  fullTest("a TRUNC sync within the same history archives none of the member's files", async () => {
+  fullTest("a TRUNC within one history keeps its tail, and sets nothing aside", async () => {
     const site = await Deployment.prepare([leader, leader, KIND], { syncLimit: 100 });
     const [one, two, member] = site.members;
     await site.start(member);
@@ -186,8 +195,40 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
     await site.serve(member);
     await site.expectServed(site.members, { kept: 20, last: 1 });
     expect(await metric(leading, "snap_count")).toBe(snaps);
-    expect(stored(member)).toEqual({ "version-2": { kept: 20, last: 1 } });
+    const tail = IS_OURS ? { truncated: { uncommitted: 1 } } : {};
+    expect(stored(member)).toEqual({ "version-2": { kept: 20, last: 1 }, ...tail });
   });
+});
+
+test("a digest that differs under Apache's leader does not stop the ensemble, and loses no file", async () => {
+  const site = await Deployment.prepare([KIND, KIND, "apache"]);
+  const [one, two, three] = site.members;
+  // The same zxids, with other nodes. Each history has one session.
+  await site.serve(two, three);
+  await write(three, "theirs", 20);
+  await stop(two, three);
+  await site.replaceVolumes(two);
+  await site.serve(one, two);
+  await write(one, "ours", 20);
+  await stop(one, two);
+
+  await site.start(three);
+  await site.serve(one, two, three);
+  expect(await three.mode()).toBe("leader");
+  const isWritten = () =>
+    write(three, "later", 1).then(
+      () => true,
+      (error) => error.code === "NODEEXISTS",
+    );
+  await until("a write is committed", isWritten, TIMEOUT);
+  if (IS_OURS)
+    for (const member of [one, two]) await until("a set-aside", () => "set-aside" in stored(member), TIMEOUT);
+  await site.serve(one, two, three);
+  for (const member of [one, two]) {
+    expect(await served(member)).toEqual(IS_OURS ? { theirs: 20, later: 1 } : { ours: 20, later: 1 });
+    if (IS_OURS)
+      expect([stored(member)["set-aside"]!["ours"], await metric(member, "repairs_started")]).toEqual([20, 0]);
+  }
 });
 
 fullTest("a diverged member's archived data opens in Apache's server, and can restore the ensemble", async () => {
@@ -199,6 +240,8 @@ fullTest("a diverged member's archived data opens in Apache's server, and can re
   await site.replaceVolumes(two);
   await site.serve(two, three);
   await write(two, "new", 5);
+  await site.start(old);
+  await site.acceptLoss(two, "Waiting");
   await site.serve(old);
   await stop(...site.members);
 
@@ -269,7 +312,7 @@ fullTest(
     lagging.launch();
     await ensemble.awaitServing(TIMEOUT, [other, lagging]);
     expect(await served(lagging)).toEqual({ large: 300, later: 5 });
-    expect(Object.keys(stored(lagging))).toEqual(["version-2"]);
+    expect(Object.keys(stored(lagging))).not.toContain("set-aside");
     expect(ensemble.alarms()).toEqual([]);
   },
 );

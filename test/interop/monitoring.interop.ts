@@ -47,10 +47,12 @@ test("Prometheus scrapes three servers, and the alert fires when the quorum is l
   await (await leader.connect()).create("/a", "");
   for (const query of [...ALERTED.split(" "), 'fsynctime{quantile="0.99"} >= 0', "event_loop_lag_ms_count > 0"])
     await expectSeries(query, 3);
+  for (const gauge of ["waiting", "two_ensembles", "kept_files_bytes"]) await expectSeries(`${gauge} == 0`, 3);
   const firing = 'ALERTS{alertname="ZooKeeperQuorumLost",alertstate="firing"}';
   await expectSeries(firing, 0);
   await Promise.all(sites.slice(1).map(({ server }) => server.kill()));
   await expectSeries(firing, 1);
+  await expectSeries('ALERTS{alertname="ZooKeeperMemberWaits"}', 1);
   await expectSeries("up == 1", 1);
 });
 

@@ -9,6 +9,7 @@ import path from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { connect } from "../../net/client.ts";
 import { blocksOf } from "../docs/blocks.ts";
+import { COMMAND } from "../support/project.ts";
 import { until } from "../support/until.ts";
 import type { Backup } from "./support/deployment.ts";
 import {
@@ -215,7 +216,7 @@ describe("starting an ensemble from a backup", () => {
       await site.start(two);
       if (IS_OURS) {
         await awaitReason(one, ACCEPT_LOSS);
-        await site.run("acceptLoss", one);
+        await site.acceptLoss(one);
       }
       await site.serve(one, two);
       await site.serve(three);
@@ -395,7 +396,7 @@ describe("recovering after a quorum lost its data", () => {
       await awaitReason(one, /^Waiting: no answer from servers 2, 3.*\nCommand: vivarium serve/m);
       await site.start(two);
       for (const member of [one, two]) await awaitReason(member, ACCEPT_LOSS);
-      await site.run("acceptLoss", two);
+      await site.acceptLoss(two);
     }
     await site.serve(one, two);
     await site.serve(one, two, three);
@@ -442,7 +443,10 @@ describe("recovering after a quorum lost its data", () => {
       await site.start(member);
       await (IS_OURS ? awaitReason(member, ACCEPT_LOSS) : site.serve(member));
     }
-    if (IS_OURS) await site.run("acceptLoss", two);
+    if (IS_OURS) {
+      await awaitReason(two, /^Command: .* --empty$/m);
+      expect((await run(process.execPath, [COMMAND, "data", "accept-loss", two.configFile, "--empty"])).code).toBe(0);
+    }
     // Apache's members did not wait, and so had the data before its only copy was emptied.
     await site.expectServed(site.members, IS_OURS ? {} : { kept: 20 });
   });
@@ -472,7 +476,7 @@ describe("recovering after a quorum lost its data", () => {
     await site.start(one);
     if (IS_OURS) {
       await awaitReason(one, ACCEPT_LOSS);
-      await site.run("acceptLoss", one);
+      await site.acceptLoss(one);
     } else {
       // Its rewritten files no longer list it.
       site.configure(two, site.members);

@@ -16,42 +16,48 @@ const RELEASES = [...fullOnly("9c2241f", "ed0b5ce", "ecc76f8"), "00d93169"];
 const built = new Map<string, string>();
 beforeAll(() => RELEASES.forEach((commit) => built.set(commit, buildRelease(commit))), 400_000);
 
-test.each(RELEASES)("upgrading from %s and back loses no write and no session", async (release) => {
-  const RELEASED = built.get(release)!;
-  const ensemble = await Ensemble.prepare({
-    kinds: ["vivarium", "vivarium", "vivarium"],
-    config: { ...QUICK, snapCount: 500 },
-  });
-  onTestFinished(() => ensemble.close());
-  for (const member of ensemble.members) member.launch("vivarium", RELEASED);
-  await ensemble.awaitServing(60_000);
-  const load = await Load.start(ensemble, { seed: 1 });
-  onTestFinished(() => load.abort());
+test.each(RELEASES)(
+  "upgrading from %s and back loses no write and no session, and sets nothing aside",
+  async (release) => {
+    const RELEASED = built.get(release)!;
+    const ensemble = await Ensemble.prepare({
+      kinds: ["vivarium", "vivarium", "vivarium"],
+      config: { ...QUICK, snapCount: 500 },
+    });
+    onTestFinished(() => ensemble.close());
+    for (const member of ensemble.members) member.launch("vivarium", RELEASED);
+    await ensemble.awaitServing(60_000);
+    const load = await Load.start(ensemble, { seed: 1 });
+    onTestFinished(() => load.abort());
 
-  // The first release refuses a directory in the middle of a repair, and its leader can finish that repair.
-  const first = ensemble.member(1);
-  await first.stop();
-  fs.writeFileSync(path.join(first.dataDir, "version-2/rewriting"), REPAIR_REQUESTED);
-  if (release === "9c2241f") {
-    first.launch("vivarium", RELEASED);
-    await until("the release refuses to start", () => first.exitCode === 3, 30_000);
-  }
-
-  for (const program of [COMMAND, RELEASED]) {
-    for (const member of ensemble.members) {
-      await member.stop();
-      member.launch("vivarium", program);
-      await ensemble.awaitServing(60_000);
-      await load.awaitProgress(30_000);
-      await load.verify(ensemble.members);
+    // The first release refuses a directory in the middle of a repair, and its leader can finish that repair.
+    const first = ensemble.member(1);
+    await first.stop();
+    fs.writeFileSync(path.join(first.dataDir, "version-2/rewriting"), REPAIR_REQUESTED);
+    if (release === "9c2241f") {
+      first.launch("vivarium", RELEASED);
+      await until("the release refuses to start", () => first.exitCode === 3, 30_000);
     }
-    await load.compareTrees(ensemble.members);
-  }
-  // Fails if a session has ended.
-  await load.stop();
-  expect(first.log()).toContain(REPAIR_FINISHED);
-  expect(ensemble.alarms()).toEqual([]);
-});
+
+    // 0.2.0 drops the identity that the ensemble has drawn in between.
+    for (const program of release === "00d93169" ? [COMMAND, RELEASED, COMMAND] : [COMMAND, RELEASED]) {
+      for (const member of ensemble.members) {
+        await member.stop();
+        member.launch("vivarium", program);
+        await ensemble.awaitServing(60_000);
+        await load.awaitProgress(30_000);
+        await load.verify(ensemble.members);
+      }
+      await load.compareTrees(ensemble.members);
+    }
+    // Fails if a session has ended.
+    await load.stop();
+    expect(first.log()).toContain(REPAIR_FINISHED);
+    const names = ensemble.members.flatMap(({ dataDir }) => fs.readdirSync(dataDir));
+    expect(names.filter((name) => name.startsWith("set-aside"))).toEqual([]);
+    expect(ensemble.alarms()).toEqual([]);
+  },
+);
 
 fullTest("a restore is refused until the last voter is upgraded, and earlier releases open its result", async () => {
   const ensemble = await Ensemble.prepare({ kinds: ["vivarium", "vivarium", "vivarium"], config: QUICK });

@@ -4,6 +4,7 @@ import fs from "node:fs";
 import { expect, test } from "vitest";
 import { ADMIN, eventually, leaderFirst, Site, startThree, threeSites } from "../../net/site.ts";
 import { COMMAND } from "../../support/project.ts";
+import { fullTest } from "../../support/size.ts";
 
 /** `line` is what an operator would paste into a shell. */
 function run(line: string): Promise<{ code: unknown; output: string }> {
@@ -15,10 +16,10 @@ function run(line: string): Promise<{ code: unknown; output: string }> {
   );
 }
 
-const waitOf = (site: Site) =>
+const waitOf = (site: Site, kind = "data") =>
   eventually(async () => {
     const { waiting } = await (await site.http("status")).json();
-    expect(waiting?.kind).toBe("data");
+    expect(waiting?.kind).toBe(kind);
     return waiting;
   });
 
@@ -26,7 +27,7 @@ test("three empty members say why they wait, ignore a stale request, and serve a
   const sites = await threeSites([...ADMIN, "db.autocreate=false", "recoverFromBestCopy=true"]);
   sites[0]!.write("data/accept-loss", `${Date.now() - 3_600_000}`);
   await Promise.all(sites.map((site) => site.start()));
-  await eventually(() => expect(sites[0]!.log).toContain("ignoring an old request"));
+  await eventually(() => expect(sites[0]!.log).toContain("refusing a request to accept a loss"));
   const { reason, command } = await waitOf(sites[0]!);
   expect(reason).toContain("No voter that is present has any data");
   expect(sites[0]!.log).toContain(JSON.stringify({ reason, command }));
@@ -51,6 +52,82 @@ test("with recoverFromBestCopy, two empty members that start first wait for the 
   expect(await (await emptied[0]!.connect()).exists("/kept")).toBeTruthy();
 });
 
+/** Three members with the node /kept. The last two have lost their volumes, and all are down. */
+async function withOneSurvivor(): Promise<Site[]> {
+  const sites = await startThree(...ADMIN, "tickTime=200", "initLimit=100");
+  await (await sites[0]!.connect()).create("/kept");
+  for (const site of sites) await site.server.stop();
+  for (const site of sites.slice(1)) fs.rmSync(site.path("data/version-2"), { recursive: true });
+  return sites;
+}
+const onSite = (site: Site, rest: string) => run(`cd ${JSON.stringify(site.root)} && vivarium ${rest}`);
+
+fullTest("a command is refused, with the cause, while the copy that it means is gone", async () => {
+  const sites = await withOneSurvivor();
+  const [survivor, emptied] = sites as [Site, Site];
+  for (const site of sites) await site.start();
+  const { command } = await eventually(async () => {
+    const waiting = await waitOf(emptied);
+    expect(waiting.command).toContain("--copy");
+    return waiting;
+  });
+  const refused = (cause: string) => ({ code: 1, output: expect.stringContaining(cause) });
+  expect(await onSite(emptied, "data accept-loss zoo.cfg --empty")).toEqual(refused("would not be empty"));
+  await survivor.server.stop();
+  expect(await run(command)).toEqual(refused("no voter that is present has the copy"));
+  expect(await onSite(emptied, "data accept-loss zoo.cfg")).toEqual(refused("no longer answers"));
+  expect((await onSite(emptied, "data accept-loss zoo.cfg --copy 1")).code).toBe(2);
+
+  await survivor.start();
+  await eventually(async () => expect((await waitOf(emptied)).command).toBe(command));
+  expect((await onSite(emptied, "data accept-loss zoo.cfg")).code).toBe(0);
+  await leaderFirst(sites);
+  expect(await (await emptied.connect()).exists("/kept")).toBeTruthy();
+});
+
+test("both sides of two ensembles say so, the command keeps the older, and data kept lists the other", async () => {
+  const sites = await withOneSurvivor();
+  const [survivor, emptied, third] = sites as [Site, Site, Site];
+  await leaderFirst([await emptied.start(), await third.start()]);
+  await (await emptied.connect()).create("/new");
+  await survivor.start();
+  const { command } = await waitOf(emptied, "ensemble");
+  await waitOf(survivor, "ensemble");
+  expect(await emptied.word("mntr")).toContain("zk_two_ensembles\t1\n");
+  expect(await run(`vivarium status 127.0.0.1:${emptied.server.clientPort}`)).toEqual({
+    code: 0,
+    output: expect.stringContaining(`Command: ${command}\n`),
+  });
+
+  expect((await run(command)).code).toBe(0);
+  await leaderFirst(sites);
+  expect(await (await third.connect()).getChildren("/")).toEqual(expect.arrayContaining(["kept"]));
+  const { kept } = JSON.parse((await onSite(emptied, "data kept zoo.cfg --json")).output);
+  expect(kept).toMatchObject([{ type: "set-aside", purged: "never", writes: 1 }]);
+  await eventually(async () => expect(await emptied.word("mntr")).toContain(`zk_kept_files_bytes\t${kept[0].bytes}\n`));
+  expect(await emptied.word("mntr")).toContain("zk_two_ensembles\t0\n");
+});
+
+fullTest(
+  "repeated repairs do not fill the disk: data purge bounds the kept files, if it is given the zoo.cfg",
+  async () => {
+    const sites = await startThree("dataLogDir=./logs", "preAllocSize=1", "autopurge.keptSizeLimitInKb=0");
+    const member = sites[2]!;
+    for (let i = 0; i < 3; i++) {
+      await (await member.connect()).create(`/n${i}`);
+      await member.server.stop();
+      fs.rmSync(member.path("logs/version-2"), { recursive: true });
+      await member.start();
+      await leaderFirst(sites);
+    }
+    const count = async () => JSON.parse((await onSite(member, "data kept zoo.cfg --json")).output).kept.length;
+    await onSite(member, "data purge logs data -n 3");
+    expect(await count()).toBe(3);
+    await onSite(member, "data purge zoo.cfg");
+    expect(await count()).toBe(1);
+  },
+);
+
 test("data accept-loss on a member that is serving changes nothing and leaves no request file", async () => {
   const [leader] = await startThree();
   const { code, output } = await run(`cd ${JSON.stringify(leader!.root)} && vivarium data accept-loss zoo.cfg`);
@@ -65,10 +142,11 @@ test("data accept-loss on a standalone server fails, and suggests data repair in
 });
 
 test("a member filled from a backup and restarted before it joins archives that data, and logs no damage", async () => {
+  const [first, second, seeded] = await startThree();
+  // Data that is older than the ensemble would be another ensemble's, and wait.
   const source = await new Site().start();
   await (await source.connect()).create("/only-copy");
   await source.server.stop();
-  const [first, second, seeded] = await startThree();
   for (const site of [seeded!, second!, first!]) await site.server.stop();
   fs.rmSync(seeded!.path("data/version-2"), { recursive: true });
   fs.cpSync(source.path("data/version-2"), seeded!.path("data/version-2"), { recursive: true });

@@ -20,7 +20,8 @@ function start(disk: MemoryDisk, own: QuorumConfig, found = {}) {
   const record = new OwnMembers(runner);
   runJob(disk, (io) => record.load(io, own, { isEmpty: false, logged: LOGGED, wasMember: false, ...found }));
   const serve = (epoch: number) => (disk.event((cx) => record.onServing(cx, z(epoch, 0))), disk.settle(runner));
-  return { record, serve, counts: record.counts(LOGGED.version) };
+  const wrote = (config: QuorumConfig) => (disk.event((cx) => record.onWritten(cx, config)), disk.settle(runner));
+  return { record, serve, wrote, counts: record.counts(LOGGED.version) };
 }
 
 function founded(): MemoryDisk {
@@ -37,6 +38,18 @@ test.each([
   ["an older dynamic file at other addresses", members("x y z", z(1, 0)), false],
 ])("a logged reconfig applies only if it is this ensemble's own; started with %s", (_, own, counts) => {
   expect(start(founded(), own).counts).toBe(counts);
+});
+
+test.each([
+  ["the members that it wrote last", members("a b c d", z(1, 6)), true],
+  ["its first zoo.cfg", members("a b c"), false],
+  ["an earlier dynamic file", members("a b c", z(1, 0)), false],
+  ["an earlier dynamic file with the same members", members("a b c d", z(1, 2)), false],
+])("a list that was used before wins over the data; started with %s", (_, own, counts) => {
+  const disk = founded();
+  const { wrote } = start(disk, members("a b c"));
+  for (const each of [members("a b c", z(1, 0)), members("a b c d", z(1, 6))]) wrote(each);
+  expect(start(disk, own).counts).toBe(counts);
 });
 
 test("a reconfig in data copied from another ensemble is ignored, and this ensemble's later ones apply", () => {

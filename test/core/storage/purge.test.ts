@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
+import { timeForKept } from "../../../core/storage/kept-files.ts";
 import { purge as purgeJob } from "../../../core/storage/purge.ts";
 import type { Purged } from "../../../core/storage/purge.ts";
 import { REPAIR_REQUESTED } from "../../../core/storage/repair-files.ts";
@@ -147,4 +148,37 @@ test("purge: a power loss at any operation leaves no gap between logs or after a
       if (kept.length < logs.length) expect(named(disk.files(), "snapshot").length).toBe(3);
     }
   }
+});
+
+function withKept(sets: Record<string, number>): MemoryDisk {
+  const disk = diskWith(["10"], []);
+  for (const [prefix, bytes] of Object.entries(sets)) {
+    disk.write(`data/version-2/${prefix}-snapshot.1`, new Uint8Array(bytes / 2));
+    disk.write(`log/version-2/${prefix}-log.1`, new Uint8Array(bytes / 2));
+  }
+  disk.write("data/set-aside.1/version-2/snapshot.1", new Uint8Array(10_000));
+  return disk;
+}
+
+test.each([
+  [0, ["damaged-9", "replaced-2", "truncated-7"]],
+  [150, ["damaged-9", "damaged-8", "replaced-2", "truncated-7", "truncated-1"]],
+  [-1, ["damaged-9", "damaged-8", "damaged-5", "replaced-2", "truncated-7", "truncated-1"]],
+])("purge: with a limit of %i, the newest kept files of each kind stay, and older ones that fit", (limit, stay) => {
+  const sizes = { "damaged-9": 9000, "damaged-8": 100, "damaged-5": 100, "damaged-3": 9000, "replaced-2": 9000 };
+  const disk = withKept({ ...sizes, "truncated-7": 10, "truncated-1": 10 });
+  runJob(disk, (io) => purgeJob(io, 3, { keptSizeLimit: limit }));
+  const expected = stay.flatMap((prefix) => [`${prefix}-snapshot.1`, `${prefix}-log.1`]);
+  expect(left(disk).sort()).toEqual([...expected, "snapshot.10", "snapshot.1"].sort());
+});
+
+test("purge: kept files stay if no limit is known, or while a repair is pending", () => {
+  const disk = withKept({ "damaged-9": 9000, "damaged-8": 9000 });
+  expect(purge(disk)).toBe(0);
+  disk.write(REWRITE_NOTE, Buffer.from(REPAIR_REQUESTED));
+  expect(runJob(disk, (io) => purgeJob(io, 3, { keptSizeLimit: 0 }))).toMatchObject({ removed: [] });
+});
+
+test("kept files get a later time than all others, also if the clock has gone back", () => {
+  expect(runJob(withKept({ "damaged-9999999999999": 2 }), timeForKept)).toBe(10_000_000_000_000);
 });

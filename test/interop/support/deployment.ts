@@ -117,6 +117,14 @@ export class Deployment {
     return output;
   }
 
+  /** Runs the page's command with the copy that `member` names, or with the one that it names as the alternative. */
+  async acceptLoss(member: Member, line: "Command" | "Waiting" = "Command"): Promise<void> {
+    const pattern = new RegExp(`^${line}: .* --copy (\\S+)$`, "m");
+    const named = async (): Promise<string | undefined> =>
+      pattern.exec((await member.word(`srvr${ASK_WHY}`)) ?? "")?.[1];
+    await this.run("acceptLoss", member, { COPY: await until(`member ${member.id} names a copy`, named, TIMEOUT) });
+  }
+
   /** Stops the members, and then empties them. */
   async empty(...members: readonly Member[]): Promise<void> {
     await stop(...members);
@@ -225,13 +233,13 @@ export function served(member: Pick<Member, "clientPort">): Promise<Counts> {
   });
 }
 
-/** The nodes in the member's snapshots and logs, by where these lie: `version-2`, `set-aside`, `old` or `damaged`. */
+/** The nodes in the member's snapshots and logs, by where these lie: `version-2`, `set-aside`, `old` or a kind of kept files. */
 export function stored(member: Member): Record<string, Counts> {
   const texts: Record<string, string> = {};
   for (const volume of [member.dataDir, logsOf(member)].filter((each) => fs.existsSync(each))) {
     for (const file of fs.readdirSync(volume, { recursive: true, encoding: "utf8" })) {
       if (!/(snapshot|log)\.[0-9a-f]+$/.test(file)) continue;
-      const place = file.includes("damaged-") ? "damaged" : /^[^./]+/.exec(file)![0];
+      const place = /^version-2\/([a-z]+)-/.exec(file)?.[1] ?? /^[^./]+/.exec(file)![0];
       texts[place] = (texts[place] ?? "") + fs.readFileSync(path.join(volume, file), "latin1");
     }
   }

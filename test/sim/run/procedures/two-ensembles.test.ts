@@ -104,3 +104,58 @@ test("without the identity, the only copy is given up (H4)", () => {
   const steps = procedure!.steps.filter(({ op }) => op !== "awaitReason");
   expect(violationWith(plant, scenario({ procedure: { kind: "test", steps } }))?.invariant).toBe("H4");
 });
+
+test.each([false, true])("emptied voters serve nothing beside an observer's data (unattended: %s)", (unattended) => {
+  const members = [...ALL, "server4"];
+  const steps: ProcedureStep[] = [
+    { op: "configure", servers: members, members: ALL, observers: ["server4"] },
+    ...serve(members, 4),
+    { op: "stop", servers: ALL },
+    { op: "empty", servers: ALL },
+    // Without the setting, only a voter that hears the observer first is held back.
+    ...ALL.map((server): ProcedureStep => ({ op: "start", servers: [server], after: unattended ? 0 : 3000 })),
+    { op: "awaitReason", servers: ["server4"], after: 5000 },
+  ];
+  const given = scenario({
+    voters: 4,
+    ensemble: { recoverFromBestCopy: unattended },
+    procedure: { kind: "test", steps },
+  });
+  if (unattended) expect(logOf(given).filter((line) => line.endsWith(" leading"))).toHaveLength(1);
+  else expect(hostsThat(logOf(given), "set aside")).toEqual([]);
+});
+
+test("members that go back to their first zoo.cfg after a reconfig serve without the others", () => {
+  const [added, all] = [
+    ["server4", "server5"],
+    [...ALL, "server4", "server5"],
+  ];
+  const steps: ProcedureStep[] = [
+    ...PLAIN,
+    { op: "configure", servers: added, members: all },
+    ...serve(added.slice(0, 1), 0),
+    ...serve(added.slice(1), 0),
+    { op: "reconfig", servers: all },
+    { op: "stop", servers: all, after: 100 },
+    { op: "configure", servers: ALL, members: ALL },
+    { op: "start", servers: OTHERS },
+    { op: "awaitLeader", servers: OTHERS, keeps: "all" },
+  ];
+  const given = scenario({ voters: 5, config: RECONFIG, procedure: { kind: "test", steps } });
+  expect(hostsThat(logOf(given), "those in the configuration files count")).toEqual(OTHERS);
+});
+
+test("a backup that is put on one member of a newer, empty ensemble waits, and can be chosen", () => {
+  const steps: ProcedureStep[] = [
+    ...PLAIN,
+    { op: "backup", servers: OLD },
+    { op: "stop", servers: ALL },
+    { op: "empty", servers: ALL },
+    ...serve(ALL, 0),
+    { op: "stop", servers: OLD },
+    { op: "restore", servers: OLD, part: "history" },
+    { op: "start", servers: OLD },
+    { op: "awaitLeader", servers: ALL, keeps: "oldest" },
+  ];
+  expect(hostsThat(logOf(scenario({ procedure: { kind: "test", steps } })), "set aside")).toEqual(OTHERS);
+});
