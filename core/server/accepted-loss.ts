@@ -89,10 +89,9 @@ export class AcceptedLoss {
   }
 
   onServing(cx: Context): void {
-    this.checkAt = Infinity;
+    this.checkAt = this.#copies.apart.length > 0 ? cx.now : Infinity;
     this.#command = this.#refusal = undefined;
     this.#logged = { reason: "", at: -Infinity };
-    this.onHeard(cx);
   }
 
   /** A member may have reported another ensemble's data, or an operator's command. */

@@ -7,7 +7,7 @@
  * logs cannot go first. Logs may have gaps that only a snapshot covers, so snapshots cannot go first either. Java has
  * no such note and ignores ours.
  */
-import type { DirectoryName, DiskOp, FileEntry, FileName, Millis } from "../actor.ts";
+import type { DirectoryName, FileEntry, FileName, Millis } from "../actor.ts";
 import { parseZxidHex, zxidHex } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
@@ -221,12 +221,15 @@ function writeNote(io: DiskIo, text: string): DiskJob {
 
 /** The files that leave the history are kept as `truncated-TIME-*`. Without a `time` they are deleted. */
 function* carryOut(io: DiskIo, { snapshots, logs, cuts, last }: RewritePlan, time: Millis | undefined): DiskJob {
-  const takeOut = ({ file }: { readonly file: FileName }): DiskOp =>
-    time === undefined ? io.cx.remove(file) : io.cx.rename(file, keptName("truncated", time, file));
+  const takeOut = (files: readonly FileName[]): DiskJob =>
+    time === undefined
+      ? io.remove(files)
+      : io.all(files.map((file) => io.cx.rename(file, keptName("truncated", time, file))));
   yield* removeMarks(io);
-  yield* io.all(snapshots.map(takeOut));
+  yield* takeOut(snapshots.map(({ file }) => file));
   yield* io.all([io.cx.syncDirectory(SNAPSHOT_DIRECTORY)]);
-  yield* io.all([...logs.map(takeOut), ...cuts.map(({ file, length }) => io.cx.truncate(file, length))]);
+  yield* takeOut(logs.map(({ file }) => file));
+  yield* io.all(cuts.map(({ file, length }) => io.cx.truncate(file, length)));
   yield* io.all([...cuts.map(({ file }) => io.cx.sync(file)), io.cx.syncDirectory(LOG_DIRECTORY)]);
   if (last !== undefined) yield* markReached(io, [], last);
   if (time !== undefined && snapshots.length + logs.length + cuts.length > 0)

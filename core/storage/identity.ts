@@ -31,8 +31,14 @@ export function identityOf(tree: DataTree): Identity {
 /** For a leader without one. A seeding starts another ensemble than any that began empty, so its data has the time 0. */
 export function drawIdentity(prng: Prng, wall: Millis, tree: DataTree, isSeeded: boolean): Identity {
   const id = 1 + prng.below(0xffff_ffff);
-  if (tree.lastProcessedZxid <= 0 && !hasData(tree)) return { id, beganEmpty: true, since: Math.max(0, wall) };
-  return { id, beganEmpty: false, since: isSeeded ? 0 : identityOf(tree).since };
+  const now = Math.max(0, wall);
+  if (tree.lastProcessedZxid <= 0 && !hasData(tree)) return { id, beganEmpty: true, since: now };
+  return { id, beganEmpty: false, since: isSeeded ? 0 : Math.min(identityOf(tree).since, now) };
+}
+
+/** After an online restore the ensemble is the same, but its data may be older than its start. */
+export function restoredIdentity({ id, since }: Identity, tree: DataTree): Identity {
+  return { id, beganEmpty: false, since: Math.min(identityOf(tree).since, since) };
 }
 
 /**

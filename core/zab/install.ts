@@ -15,7 +15,7 @@ import type { DiskIo, DiskJob, RunningJob } from "../storage/disk-runner.ts";
 import { attempt, explain, StorageError } from "../storage/disk-runner.ts";
 import type { Keeping } from "../storage/history-rewrite.ts";
 import { replaceKeeping, resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
-import { identityOf } from "../storage/identity.ts";
+import { restoredIdentity } from "../storage/identity.ts";
 import type { SharedLineage } from "../storage/lineage-file.ts";
 import { FUZZY_END_UNKNOWN } from "../storage/log-replay.ts";
 import { reload } from "../storage/recovery.ts";
@@ -126,8 +126,7 @@ export function installRestored(cx: Context, host: RoleHost, image: Image, zxid:
     if (refusal !== undefined) return refusal;
     const { lineage } = host;
     lineage.reset();
-    // The ensemble stays the same, but its data may now be older than its start.
-    lineage.identity &&= { ...identityOf(tree), id: lineage.identity.id };
+    lineage.identity &&= restoredIdentity(lineage.identity, tree);
     host.replaceDatabase(io.cx, databaseOf(tree, new Map(image.sessions)));
     return { how: "snap", zxid };
   });

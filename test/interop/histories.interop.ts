@@ -142,8 +142,9 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
       await site.acceptLoss(old, "Waiting");
     } else {
       // Under a leader without a lineage, only the digest of a txn may show that the histories differ.
-      await withClient(site.members[1], async () => {});
-      await until("the member sets its files aside", () => "set-aside" in stored(old), TIMEOUT);
+      const isFound = () =>
+        withClient(site.members[1], async () => old.log().includes(JSON.stringify(HISTORY_SET_ASIDE)));
+      await until("the member sets its files aside", isFound, TIMEOUT);
     }
     await site.expectServed(site.members, counts);
     expect(stored(old)).toEqual({ "version-2": counts, "set-aside": { old: 40 } });
@@ -222,7 +223,8 @@ test("a digest that differs under Apache's leader does not stop the ensemble, an
     );
   await until("a write is committed", isWritten, TIMEOUT);
   if (IS_OURS)
-    for (const member of [one, two]) await until("a set-aside", () => "set-aside" in stored(member), TIMEOUT);
+    for (const member of [one, two])
+      await until("a set-aside", () => member.log().includes(JSON.stringify(HISTORY_SET_ASIDE)), TIMEOUT);
   await site.serve(one, two, three);
   for (const member of [one, two]) {
     expect(await served(member)).toEqual(IS_OURS ? { theirs: 20, later: 1 } : { ours: 20, later: 1 });

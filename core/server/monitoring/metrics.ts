@@ -139,7 +139,7 @@ export const METRICS: readonly Metric[] = [
   quota("quota_bytes_usage_per_namespace", "bytes under a quota"),
 
   steadyGauge("waiting", "1 while the server states a reason why it has no leader (not in Apache)", (status) =>
-    Number(status.waiting !== undefined && status.state === undefined),
+    Number(status.waiting !== undefined && (status.state === undefined || status.mode === "read-only")),
   ),
   steadyGauge("two_ensembles", "1 while members have the data of two ensembles (not in Apache)", ({ waiting }) =>
     Number(waiting?.kind === "ensemble"),

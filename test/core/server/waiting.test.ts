@@ -4,7 +4,10 @@ import { packZxid as z } from "../../../core/base/zxid.ts";
 import { QuorumConfig } from "../../../core/quorum/config.ts";
 import { QuorumView } from "../../../core/quorum/view.ts";
 import { describeWait } from "../../../core/server/waiting.ts";
-import { areDifferentEnsembles } from "../../../core/storage/identity.ts";
+import { Prng } from "../../../core/base/prng.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
+import { emptyTree } from "../../../core/storage/empty-tree.ts";
+import { areDifferentEnsembles, drawIdentity } from "../../../core/storage/identity.ts";
 
 const text = (version: number) =>
   [1, 2, 3, 4].map((id) => `server.${id}=h${id}:2888:3888${id === 4 ? ":observer" : ""}\n`).join("") +
@@ -55,4 +58,11 @@ test.each([
   ["its own backup", { id: 0, beganEmpty: false, since: 2001 }, false],
 ])("an ensemble that began empty is told from %s as it should be", (_, other, areDifferent) => {
   expect([areDifferentEnsembles(NEW, other), areDifferentEnsembles(other, NEW)]).toEqual([areDifferent, areDifferent]);
+});
+
+test("an ensemble that is upgraded before it has a node is still told from a later, empty one", () => {
+  const tree = emptyTree(DEFAULT_SERVER_CONFIG);
+  tree.lastProcessedZxid = z(1, 2);
+  const upgraded = drawIdentity(new Prng(1), 1500, tree, false);
+  expect([upgraded.beganEmpty, areDifferentEnsembles(upgraded, NEW)]).toEqual([false, true]);
 });
