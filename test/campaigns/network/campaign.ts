@@ -22,9 +22,9 @@ function describe(outcome: Outcome): string {
 }
 
 /** For each column, the longest time of any round, for each kind. */
-function cells(outcomes: Readonly<Record<ServerKind, readonly Outcome[]>>): string[] {
+function cells(outcomes: Readonly<Record<ServerKind, readonly Outcome[]>>, rounds: number): string[] {
   const longest = (all: readonly Outcome[], key: keyof Outcome): string =>
-    all.length === 0 ? "failed" : seconds(Math.max(...all.map((outcome) => outcome[key])));
+    all.length < rounds ? "failed" : seconds(Math.max(...all.map((outcome) => outcome[key])));
   return Object.keys(COLUMNS).map((key) =>
     KINDS.map((kind) => longest(outcomes[kind], key as keyof Outcome)).join(" / "),
   );
@@ -54,7 +54,7 @@ export const campaign: Campaign<Options> = {
           }
         }
       }
-      rows.push([fault, ...cells(outcomes)]);
+      rows.push([fault, ...cells(outcomes, rounds)]);
     }
     console.log("\nThe longest times in seconds, ours / Apache's:");
     for (const [name, ...times] of rows)

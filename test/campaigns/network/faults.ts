@@ -7,6 +7,8 @@ export interface Fault {
   readonly links: readonly Link[];
   /** An nftables expression for the packets that are dropped. Default: all. */
   readonly match?: string;
+  /** Writes may fail for as long as the fault lasts, on Apache's servers too. docs/deployment.md says why. */
+  readonly mayBlockWrites?: boolean;
 }
 
 const ROLES: readonly Role[] = ["leader", "follower", "other"];
@@ -25,6 +27,6 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   "follower-cannot-receive": { links: to("follower") },
   "leader-follower-link-cut": { links: around("leader").filter((link) => link.includes("follower")) },
   "large-packets-at-follower": { links: around("follower"), match: LARGE },
-  "large-packets-at-leader": { links: around("leader"), match: LARGE },
+  "large-packets-at-leader": { links: around("leader"), match: LARGE, mayBlockWrites: true },
   "ten-percent-loss": { links: LINKS, match: "numgen random mod 10 0" },
 };

@@ -33,6 +33,8 @@ const SETTINGS = { tickTime: 2000, initLimit: 5, syncLimit: 2, clientPort: CLIEN
 const WARM_UP = 2000;
 /** Longer than syncLimit and initLimit together, and shorter than a session. */
 const FAULT_DURATION = 16_000;
+/** The fault lasts up to this much longer while no write has succeeded, for a slow machine. */
+const OVERTIME = 5000;
 const TIMEOUT = 90_000;
 const WORD_TIMEOUT = 500;
 const LOG_TAIL_CHARACTERS = 6000;
@@ -58,7 +60,7 @@ function awaitServing(hosts: readonly Host[]): Promise<Host> {
 }
 
 async function measure({ kind, fault, round }: Trial, hosts: readonly Host[]): Promise<Outcome> {
-  const { links, match } = FAULTS[fault]!;
+  const { links, match, mayBlockWrites = false } = FAULTS[fault]!;
   await awaitServing(hosts);
   const clients = await Clients.start(hosts.map(({ address }) => `${address}:${CLIENT_PORT}`));
   // Each round meets the servers' ticks and retries in another phase.
@@ -72,7 +74,8 @@ async function measure({ kind, fault, round }: Trial, hosts: readonly Host[]): P
   await Promise.all(links.map(([from, to]) => roles[to].drop(roles[from], match)));
   const inForce = performance.now();
   await delay(FAULT_DURATION + 3 * phase);
-  const writesMeanwhile = clients.writesSince(inForce);
+  if (kind === "vivarium" && !mayBlockWrites)
+    await until("a write succeeds during the fault", () => clients.writesSince(inForce) > 0, OVERTIME);
   const dropped = (await Promise.all(hosts.map((host) => host.heal()))).reduce((a, b) => a + b);
   const healed = performance.now();
   await awaitServing(hosts);
@@ -83,7 +86,6 @@ async function measure({ kind, fault, round }: Trial, hosts: readonly Host[]): P
   // On Apache's servers, a read after `sync` can miss a write that another server has just acknowledged.
   const counts = await clients.verify({ checkReads: kind === "vivarium" });
   if (dropped === 0) throw new Error("the fault dropped no packet");
-  if (writesMeanwhile === 0 && kind === "vivarium") throw new Error("no write succeeded during the fault");
   return { ...waits, ...counts, rejoin, dropped, load: loadavg()[0]! };
 }
 
