@@ -170,6 +170,8 @@ export const ELECTIONS: readonly NamedScenario[] = [
       clients: [clientAt("server1", [{ at: 1500, op: "create", path: "/a" }])],
       faults: [
         faultAt(400, { kind: "partition", groups: [["server1", "server2"], ["server3"]], oneWay: true, lasts: 2000 }),
+        // The followers cannot agree before the old leader votes again, so they first elect that one.
+        faultAt(400, { kind: "partition", groups: [["server1"], ["server2"]], lasts: 800 }),
       ],
     }),
     shows: ["leader without a quorum", "epoch changed"],

@@ -18,6 +18,7 @@ export class ElectionBackoff {
   #failedRoles = 0;
   readonly #failedAttempts: Map<number, number> = new Map();
   #ledLast = false;
+  #hasLostQuorum = false;
   /** In one of the failed roles this server was the leader. */
   hasFailedToLead = false;
 
@@ -28,9 +29,10 @@ export class ElectionBackoff {
     this.#bugs = bugs;
   }
 
-  onRoleEnded(kind: Role["kind"], leader: number, hasServed: boolean): void {
+  onRoleEnded(kind: Role["kind"], leader: number, hasServed: boolean, hasLostQuorum: boolean): void {
     this.#failedRoles = hasServed ? 0 : this.#failedRoles + 1;
     if (this.#bugs.vainLeaderInsists) return;
+    this.#hasLostQuorum = hasLostQuorum;
     this.#ledLast = kind === "leading";
     this.hasFailedToLead = !hasServed && (this.hasFailedToLead || this.#ledLast);
     if (hasServed) this.#failedAttempts.clear();
@@ -44,9 +46,11 @@ export class ElectionBackoff {
   /**
    * The delay grows exponentially from the second failure. A server that has failed to lead casts no vote until the
    * others have had time to elect another leader. It waits half as long if its latest failure was as a follower.
-   * Observers let the voters go first.
+   * Observers, and a leader that has lost its quorum, let the others go first.
    */
   delay(isObserver: boolean, prng: Prng): Millis {
+    // It may be able to send but not to receive. Its vote would win, and the others would wait initLimit to reach it.
+    if (this.#hasLostQuorum) return 2 * this.#ensemble.finalizeWait;
     const failures = this.#failedRoles;
     const backoff = failures <= 1 ? 0 : Math.min(ELECTION_BACKOFF_MAX, ELECTION_BACKOFF_MIN * 2 ** failures);
     if (this.hasFailedToLead && backoff > 0) return this.#ledLast ? this.attemptTime : Math.ceil(this.attemptTime / 2);

@@ -21,6 +21,7 @@ import type { Recovered } from "../storage/recovery.ts";
 import { Leader } from "../zab/leader/leader.ts";
 import { Learner } from "../zab/learner/learner.ts";
 import type { Proposal, RoleHost } from "../zab/role.ts";
+import { QUORUM_LOST } from "../zab/role.ts";
 import { AcceptedLoss } from "./accepted-loss.ts";
 import { Database } from "./database.ts";
 import { deadSessions } from "./dead-sessions.ts";
@@ -290,7 +291,7 @@ export class PeerLifecycle {
     const hasServed = this.active.kind === "serving";
     if (next.kind === "stop") cx.facts.log("info", "stopping", {});
     else cx.facts.log("warn", "leaving the role", { role: role.kind, epoch: role.epoch, reason });
-    this.backoff.onRoleEnded(role.kind, this.election.vote.leader, hasServed);
+    this.backoff.onRoleEnded(role.kind, this.election.vote.leader, hasServed, reason === QUORUM_LOST);
     if (hasServed) {
       this.#unavailableSince = cx.now;
       this.loss.onUnavailable(cx);

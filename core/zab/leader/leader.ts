@@ -29,6 +29,7 @@ import type { LearnerLink } from "./learner-link.ts";
 import { Learners } from "./learner-handler.ts";
 import type { LearnerEvents } from "./learner-handler.ts";
 import type { Proposal, Role, RoleDescription, RoleHost } from "../role.ts";
+import { QUORUM_LOST } from "../role.ts";
 
 /**
  * - `discovering`: waits for a quorum's FOLLOWERINFO;
@@ -408,7 +409,7 @@ export class Leader implements Role, LearnerEvents {
     const { view, myId, ensemble, state } = this.#host;
     // Ended sessions are kept for twice syncLimit: a learner's late requests arrive within syncLimit, or it is dropped.
     if (ensemble.localSessionsEnabled && this.#pings % (4 * ensemble.syncLimit) === 0) state.sessions.ended.turn();
-    if (!view.containsQuorum(this.#learners.supporters(cx, myId))) this.#end("a quorum no longer supports this leader");
+    if (!view.containsQuorum(this.#learners.supporters(cx, myId))) this.#end(QUORUM_LOST);
   }
 
   #beginPhase(cx: Context, phase: "promising" | "restoring" | "synchronizing"): void {
