@@ -5,6 +5,7 @@
  */
 import type { Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
+import { KeyedMap } from "../base/keyed-map.ts";
 import { ZXID_ZERO, nextZxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
@@ -46,7 +47,7 @@ export function* readHistory(
   const snapshotLoadTime = io.cx.now - startedAt;
   const { loaded, broken, incomplete } = search;
   const tree = loaded?.tree ?? emptyTree(config);
-  const sessions = loaded?.reader.sessions ?? new Map<SessionId, Millis>();
+  const sessions = loaded?.reader.sessions ?? new KeyedMap<SessionId, Millis>();
   const from = loaded === undefined ? ZXID_ZERO : nextZxid(loaded.zxid);
   const replay = new LogReplay(config, {
     tree,

@@ -4,6 +4,7 @@
  */
 import type { Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
+import { KeyedMap } from "../base/keyed-map.ts";
 import { ZXID_ZERO } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { invariant } from "../invariant.ts";
@@ -128,7 +129,7 @@ const TWO_32 = 0x1_0000_0000;
 type ReadPhase = "session-count" | "sessions" | "acl-count" | "acls" | "nodes" | "done";
 
 export class SnapshotBodyReader {
-  readonly sessions: Map<SessionId, Millis> = new Map();
+  readonly sessions: Map<SessionId, Millis> = new KeyedMap();
   nodeCount = 0;
   /** After {@link take} has returned -1: why, and where in its bytes. */
   failure = "";

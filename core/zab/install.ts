@@ -7,6 +7,7 @@
  */
 import type { Context, Millis, SyncMode } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
+import { KeyedMap } from "../base/keyed-map.ts";
 import { formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
@@ -127,7 +128,7 @@ export function installRestored(cx: Context, host: RoleHost, image: Image, zxid:
     const { lineage } = host;
     lineage.reset();
     lineage.identity &&= restoredIdentity(lineage.identity, tree);
-    host.replaceDatabase(io.cx, databaseOf(tree, new Map(image.sessions)));
+    host.replaceDatabase(io.cx, databaseOf(tree, new KeyedMap(image.sessions)));
     return { how: "snap", zxid };
   });
   return writing(job, writer.snapshot, true);
@@ -151,7 +152,7 @@ function writing(job: RunningJob, writer: SnapshotWriter, mayAbandon: boolean): 
 /** Snapshots the tree of an observer that kept no log and needs one now, since its disk is behind its memory. */
 export function installFromMemory(cx: Context, host: RoleHost, done: Installed): Install {
   const { tree, sessions } = host.state;
-  return installSnapshot(cx, host, { tree, sessions: new Map(sessions.committed()), theirs: host.lineage }, done);
+  return installSnapshot(cx, host, { tree, sessions: new KeyedMap(sessions.committed()), theirs: host.lineage }, done);
 }
 
 /** `beforeReload` is called once the log is cut, when the tree in memory is of no more use. */

@@ -11,6 +11,7 @@ import { ByteArena } from "../../base/arena.ts";
 import { Deque } from "../../base/deque.ts";
 import { formatSession } from "../../base/ids.ts";
 import type { SessionId } from "../../base/ids.ts";
+import { KeyedMap } from "../../base/keyed-map.ts";
 import type { Reader } from "../../jute/reader.ts";
 import { Writer } from "../../jute/writer.ts";
 import type { Request } from "../../pipeline/request.ts";
@@ -29,11 +30,11 @@ export class Forwarding {
    * Forwarded writes that have not been proposed yet, by session. The leader proposes a session's writes in order,
    * including those that fail.
    */
-  readonly #writes = new Map<SessionId, Deque<Request>>();
+  readonly #writes = new KeyedMap<SessionId, Deque<Request>>();
   /** SYNC carries no id, and answers the oldest. */
   readonly #syncs = new Deque<Request>();
   /** By session, which may have two pending. After a failover there can be one for each client. */
-  readonly #validations = new Map<SessionId, ValidityAnswer[]>();
+  readonly #validations = new KeyedMap<SessionId, ValidityAnswer[]>();
   readonly #scratch = new Writer(4);
   readonly #arena = new ByteArena();
 
