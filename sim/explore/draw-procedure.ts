@@ -15,7 +15,8 @@ const CALM_AT: Millis = 60_000;
 export function drawProcedure(seed: number): Scenario {
   const prng = new Prng(seed).fork("procedure");
   const rarely = (of: number): boolean => prng.chance(1, of);
-  // Every seventh seed has a procedure, and 7 shares no factor with the number of kinds. So they come in turn.
+  // Every seventh seed has a procedure, but some of each 13 have other scenarios. Neither number divides that of the
+  // kinds, so these come in turn.
   const kinds = Object.keys(PROCEDURES);
   const kind = kinds[Math.abs(seed) % kinds.length]!;
   const draft = new ProcedureDraft(prng);

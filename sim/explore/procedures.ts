@@ -26,7 +26,6 @@ export const PROCEDURES: Readonly<Record<string, (draft: ProcedureDraft) => Resu
   "old-member": oldMember,
   "stale-command": staleCommand,
   "observer-survives": observerSurvives,
-  "first-members": firstMembers,
 };
 
 /** One member of a new ensemble, or all, start from a backup of the ensemble that had their addresses. */
@@ -189,6 +188,7 @@ function resizeRolling(draft: ProcedureDraft, before: readonly string[], servers
 }
 
 function resizeByReconfig(draft: ProcedureDraft): Result {
+  if (draft.rarely(3)) return firstMembers(draft);
   const [before, servers] = drawSizes(draft);
   draft.ensemble = { standaloneEnabled: false };
   draft.create(before);
