@@ -94,6 +94,8 @@ export class DiskTruth implements Checker {
   readonly #payloads: Map<number, Uint8Array> = new Map();
   /** Txns that a server logged under a zxid that `payloads` has for another txn. */
   readonly conflicts: { readonly host: string; readonly zxid: number; readonly payload: Uint8Array }[] = [];
+  /** Receives each txn that is appended to a log. */
+  onAppended: ((host: string, zxid: number, payload: Uint8Array) => void) | undefined;
   premises = 0; // The number of checks made.
 
   /** `filesOf`: what a server's disk holds after a crash. `oneVolume`: logs and snapshots share a directory. */
@@ -170,6 +172,11 @@ export class DiskTruth implements Checker {
     if (newest === undefined) return undefined;
     const { parsed, entries } = newest;
     return { file: parsed.name.slice(parsed.name.lastIndexOf("/")), end: entries.at(-1)!.end };
+  }
+  /** The last txn in a snapshot or a log, durable or not; 0 if there is none. */
+  lastOf(host: string): number {
+    const files = [...this.#servers.of(host).files.values()];
+    return Math.max(0, ...files.map(({ parsed, entries }) => parsed.snapshot ?? entries.at(-1)?.zxid ?? 0));
   }
   snapshotOf(host: string): number {
     return this.#servers.of(host).snapshot;
@@ -298,6 +305,7 @@ export class DiskTruth implements Checker {
       const last = state.entries.at(-1)?.zxid ?? -1;
       if (zxid <= last) this.#report("D5", `${host} logged ${formatZxid(zxid)} after ${formatZxid(last)} in ${name}`);
       state.entries.push({ zxid, end: state.size + at });
+      this.onAppended?.(host, zxid, bytes.subarray(start, start + length));
       this.#compare(host, zxid, bytes, start, start + length);
     }
   }

@@ -82,7 +82,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   );
   const serverOf = (): ServerState | undefined => (server.actor as StandaloneServer | undefined)?.state;
   const handshakes: SessionSteps = new SessionSteps(
-    { now: () => world.now, isStandalone: true, serverOf },
+    { now: () => world.now, isStandalone: () => true, serverOf },
     wrongStep.reportStep,
   );
   const ensemble: Ensemble = new Ensemble({

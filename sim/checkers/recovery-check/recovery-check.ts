@@ -4,6 +4,7 @@
  * business, because it differs between a member and a standalone server.
  */
 import type { Actor, DiskOutcome } from "../../../core/actor.ts";
+import { REPAIR_OF_OTHER } from "../../../core/server/repair.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { HISTORY_ENDS_EARLY } from "../../../core/storage/history-marks.ts";
 import { DefaultMap } from "../../base/default-map.ts";
@@ -11,7 +12,7 @@ import { formatZxid } from "../../base/names.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
 import type { FactListener } from "../../faults/simulator.ts";
-import type { DiskRequest } from "../../world/disk/disk.ts";
+import type { Disk, DiskRequest } from "../../world/disk/disk.ts";
 import type { FactName } from "../../world/host/facts.ts";
 import { Prng } from "../../../core/base/prng.ts";
 import type { ServerConfig } from "../../../core/config.ts";
@@ -25,8 +26,10 @@ import { SYNC_CODES } from "../../world/host/facts.ts";
 export const RECOVERY_PREMISE = "recovery of copies";
 
 export interface Subject<Server> {
-  readonly isStandalone: boolean;
-  boot(config: ServerConfig): Server;
+  /** See {@link Sampling}. */
+  readonly rarity?: number;
+  isStandalone(host: string): boolean;
+  boot(config: ServerConfig, host: string, disk: Disk): Server;
   /** Whether the running server waits for a repair or receives one. Undefined while it does not know yet. */
   isInRepair(host: string): boolean | undefined;
   isReplacingHistory(host: string): boolean;
@@ -55,12 +58,17 @@ export class RecoveryCheck<Server extends Actor> implements FactListener {
   isOff = false;
   readonly #subject: Subject<Server>;
   readonly #ensemble: () => Ensemble;
-  readonly #disks: DiskTruth;
+  readonly #disks: Pick<DiskTruth, "mayBeDamaged">;
   readonly #report: ReportViolation;
   readonly #servers = new DefaultMap<string, Status>(() => new Status());
   #sampling: Sampling | undefined;
 
-  constructor(subject: Subject<Server>, ensemble: () => Ensemble, disks: DiskTruth, report: ReportViolation) {
+  constructor(
+    subject: Subject<Server>,
+    ensemble: () => Ensemble,
+    disks: Pick<DiskTruth, "mayBeDamaged">,
+    report: ReportViolation,
+  ) {
     this.#subject = subject;
     this.#ensemble = ensemble;
     this.#disks = disks;
@@ -83,6 +91,11 @@ export class RecoveryCheck<Server extends Actor> implements FactListener {
     status.mayBeTorn ||= power;
   }
 
+  /** An operator has replaced the server's files. */
+  forget(host: string): void {
+    this.#servers.delete(host);
+  }
+
   did(host: string, request: DiskRequest, outcome: DiskOutcome): void {
     const ensemble = this.#ensemble();
     if (this.isOff || !ensemble.names.includes(host)) return;
@@ -93,7 +106,10 @@ export class RecoveryCheck<Server extends Actor> implements FactListener {
     if (outcome.kind === "failed" || (this.#disks.mayBeDamaged(host) && !(status.isInRepair && status.hasRecovered)))
       return;
     const activity = this.#activityOf(host, status);
-    const sample = (this.#sampling ??= new Sampling(ensemble.world.fork("recovery check"))).sample(activity, request);
+    const sample = (this.#sampling ??= new Sampling(
+      ensemble.world.fork("recovery check"),
+      this.#subject.rarity,
+    )).sample(activity, request);
     if (sample === undefined) return;
     const mayLoseFile = activity === "running" && !status.hadDiskError;
     const crash: Crash = mayLoseFile ? sample.crash : { ...sample.crash, losesFile: false };
@@ -120,9 +136,10 @@ export class RecoveryCheck<Server extends Actor> implements FactListener {
     const original: Original<Server> = {
       disk: ensemble.host(host).disk,
       oneVolume: ensemble.oneVolume,
-      isStandalone: this.#subject.isStandalone,
+      isStandalone: this.#subject.isStandalone(host),
       // After a power loss, damage to the last txn cannot be told from a torn write.
-      boot: (disk, lostPower) => this.#subject.boot(ensemble.configOf(host, disk, lostPower && !isInRepair)),
+      boot: (disk, lostPower) =>
+        this.#subject.boot(ensemble.configOf(host, disk, lostPower && !isInRepair), host, disk),
     };
     return tryRecovery(original, crash, prng);
   }
@@ -153,7 +170,8 @@ export class RecoveryCheck<Server extends Actor> implements FactListener {
         ? undefined
         : this.#report(trial.hasExited ? "L2" : "R2", `${would} refuse its files: ${complaint}`);
     }
-    if (complaint !== undefined && lostFile === undefined) {
+    const isGivenUp = status.isInRepair && complaint === REPAIR_OF_OTHER;
+    if (complaint !== undefined && lostFile === undefined && !isGivenUp) {
       const node = complaint.includes("digest") ? this.#subject.wrongNode(trial.server) : undefined;
       return this.#report("L4", `${would} report "${complaint}"${node === undefined ? "" : `: ${node}`}`);
     }

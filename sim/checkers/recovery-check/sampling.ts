@@ -50,12 +50,15 @@ interface Kind {
 
 export class Sampling {
   readonly #prng: Prng;
+  readonly #rarity: number;
   readonly #kinds = new Map<string, Kind>();
   /** File names without their numbers. */
   readonly #classes = new DefaultMap((name: string) => name.replace(/[.-][0-9a-f]+(?=$|[./-])/g, ""));
 
-  constructor(prng: Prng) {
+  /** `rarity`: each kind is selected in so many times fewer seeds. */
+  constructor(prng: Prng, rarity: number = 1) {
     this.#prng = prng;
+    this.#rarity = rarity;
   }
 
   /** The crash to try after this operation, if any, and the randomness for it. */
@@ -70,7 +73,7 @@ export class Sampling {
       const changesHistory =
         /\/(log|snapshot)(\.gz|\.snappy)?$/.test(file) && (verb === "remove" || verb === "truncate");
       const publishesSnapshot = activity === "running" && verb === "rename" && file.includes("/snapshot");
-      const isSelected = prng.chance(1, ONE_IN[changesHistory || publishesSnapshot ? "rare" : activity]);
+      const isSelected = prng.chance(1, this.#rarity * ONE_IN[changesHistory || publishesSnapshot ? "rare" : activity]);
       this.#kinds.set(key, (kind = { crash: isSelected ? pick(prng, CRASHES) : undefined, prng, count: 0 }));
     }
     const { crash, prng } = kind;

@@ -16,7 +16,7 @@ export function memberRecovery(
   report: ReportViolation,
 ): Subject<Peer> {
   return {
-    isStandalone: false,
+    isStandalone: () => false,
     boot: (config) => new Peer(config, 0, mutants && { mutants }),
     isInRepair(host) {
       const peer = zab.setup.peerOf(host)!;
@@ -39,7 +39,7 @@ export function standaloneRecovery(
   report: ReportViolation,
 ): Subject<StandaloneServer> {
   return {
-    isStandalone: true,
+    isStandalone: () => true,
     boot: (config) => new StandaloneServer({ ...config, ensemble: undefined }, 0, mutants && { mutants }),
     isInRepair: () => false,
     isReplacingHistory: () => false,

@@ -12,7 +12,7 @@ import {
   readIntData,
   readRequestHead,
 } from "../../../core/protocol/quorum-packets.ts";
-import { formatZxid, nameOf } from "../../base/names.ts";
+import { formatZxid } from "../../base/names.ts";
 import { ack, answerSync, forward, sendCommit, sendProposal } from "../../spec/broadcast.ts";
 import { ackE, cepoch, newEpoch } from "../../spec/discovery.ts";
 import { announce, designate, vote } from "../../spec/election.ts";
@@ -64,14 +64,15 @@ export class PeerSteps {
 
   #onNotification(server: Server, { state, leader, zxid, round, peerEpoch }: Notification): void {
     const steps = this.#steps;
-    const candidate = nameOf(leader);
     if (leader < 0) return;
+    const candidate = steps.nameOf(leader, server.name);
+    steps.enter(server);
     if (state !== PeerState.looking)
       return steps.take(server.name, announce, { server, candidate, round }, () => [
         `names ${candidate} as the leader of round ${round}`,
       ]);
     if (zxid < 0) return;
-    const args = { server, candidate, round, currentEpoch: peerEpoch, history: steps.historyOf(zxid) };
+    const args = { server, candidate, round, currentEpoch: peerEpoch, history: steps.historyOf(zxid), zxid };
     const peer = steps.setup.peerOf(server.name)!;
     const latest = this.#rounds.get(peer) ?? 0;
     this.#rounds.set(peer, Math.max(latest, round));
@@ -83,10 +84,12 @@ export class PeerSteps {
 
   #onConnected(server: Server, leader: Server, { type, zxid }: Packet): Link | undefined {
     const steps = this.#steps;
-    const { ensemble, view, myId } = steps.setup.peerOf(server.name)!;
+    const peer = steps.setup.peerOf(server.name)!;
+    const { ensemble, view, myId } = peer;
     const isLogless = type === PacketType.observerInfo && !ensemble.observerLogs && !view.isVoter(myId);
     const acceptedEpoch = epochOf(zxid);
-    steps.endInstall(server, steps.applied(server.name));
+    steps.enter(server);
+    steps.endInstall(server, peer);
     const did = (): string => `sends ${leader.name} ${packetName(type)} with acceptedEpoch ${acceptedEpoch}`;
     steps.take(server.name, cepoch, { server, leader, acceptedEpoch, isLogless }, () => [did(), formatServer(server)]);
     return server.link;
@@ -96,6 +99,7 @@ export class PeerSteps {
     const { type, zxid, data } = packet;
     const steps = this.#steps;
     const { learner } = link;
+    steps.enter(learner);
     const take = <Args>(action: LinkAction<Args>, args: NoInfer<Args> & { link: Link }): void =>
       steps.take(learner.name, action, args, () => [formatSend(link.term.leader, packet), formatServer(learner)]);
     if (type === PacketType.ack) {
@@ -106,7 +110,11 @@ export class PeerSteps {
       const sent = readIntData(data)!;
       const currentEpoch = sent < 0 ? undefined : sent;
       const hasNone = zxid < 0 || (zxid === 0 && currentEpoch === undefined);
-      take(ackE, { link, currentEpoch, history: hasNone ? undefined : steps.historyOf(zxid) });
+      const history = hasNone ? undefined : steps.historyOf(zxid);
+      // The leader reads the zxid as one of its own history.
+      steps.enter(link.term);
+      take(ackE, { link, currentEpoch, history });
+      if (!hasNone) link.reported = steps.historyOf(zxid);
     } else if (type !== PacketType.ping) {
       take(forward, {
         link,
@@ -120,6 +128,7 @@ export class PeerSteps {
     const { type, zxid, data } = packet;
     const steps = this.#steps;
     if (link === undefined || steps.isOff || type === PacketType.ping) return;
+    steps.enter(type === PacketType.leaderInfo ? leader : link.term);
     const take = <Args>(action: LinkAction<Args>, args: NoInfer<Args> & { link: Link }): void =>
       steps.take(leader.name, action, args, () => [formatSend(link.learner.name, packet), formatLink(link)]);
     const activates = type === PacketType.commitAndActivate || type === PacketType.informAndActivate;
@@ -152,9 +161,11 @@ export class PeerSteps {
       case PacketType.commitAndActivate:
         if (type === PacketType.inform || type === PacketType.informAndActivate) take(sendProposal, { link, zxid });
         take(sendCommit, { link, zxid, activates });
-        return activates ? take(designate, { link, successor: nameOf(readActivate(data)!.designated) }) : undefined;
+        return activates
+          ? take(designate, { link, successor: steps.nameOf(readActivate(data)!.designated, leader.name) })
+          : undefined;
       case PacketType.handOver:
-        return take(designate, { link, successor: nameOf(zxid) });
+        return take(designate, { link, successor: steps.nameOf(zxid, leader.name) });
       case PacketType.sync:
         return take(answerSync, { link });
       default:

@@ -3,7 +3,7 @@ import type { DiskOutcome } from "../../../core/actor.ts";
 import { LOSS_ACCEPTED } from "../../../core/server/accepted-loss.ts";
 import { EPOCH_NOT_WRITTEN } from "../../../core/storage/epochs.ts";
 import { RESTORE_STORED } from "../../../core/storage/restore-files.ts";
-import { formatZxid, nameOf } from "../../base/names.ts";
+import { formatZxid } from "../../base/names.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
 import type { FactListener } from "../../faults/simulator.ts";
 import { accept, activate, commit, deliver, propose, serve } from "../../spec/broadcast.ts";
@@ -12,7 +12,7 @@ import { elect } from "../../spec/election.ts";
 import { epochOf, previous, truncated } from "../../spec/histories.ts";
 import type { Server, State, Term } from "../../spec/state.ts";
 import { loadConfig, persist, restart, writeAcceptedEpoch, writeCurrentEpoch } from "../../spec/storage.ts";
-import { establish, install } from "../../spec/synchronization.ts";
+import { establish } from "../../spec/synchronization.ts";
 import type { DiskRequest } from "../../world/disk/disk.ts";
 import type { FactName } from "../../world/host/facts.ts";
 import { ROLE_CODES, SYNC_CODES } from "../../world/host/facts.ts";
@@ -91,12 +91,12 @@ export class ServerSteps implements FactListener {
     const server = steps.state.servers.get(host);
     if (server === undefined) return;
     if (message === "a leader is elected") {
-      const [candidate, round] = [nameOf(Number(fields["leader"])), Number(fields["round"])];
+      const [candidate, round] = [steps.nameOf(Number(fields["leader"]), host), Number(fields["round"])];
+      steps.readConfigs(server, steps.setup.peerOf(host)!);
       steps.take(host, elect, { server, candidate, round }, () => [`elects ${candidate} in round ${round}`]);
     } else if (message === RESTORE_STORED) steps.select(server.term!, epochOf(Number(fields["zxid"])), true);
     else if (message === EPOCH_NOT_WRITTEN) this.#onWriteFailed(server);
-    // Zab ends where a loss of committed txns is accepted.
-    else if (message === LOSS_ACCEPTED) steps.stopAfter(`${host} accepted a loss of data`);
+    else if (message === LOSS_ACCEPTED) steps.acceptLoss(server);
   }
 
   did(host: string, { verb, name, otherName }: DiskRequest, outcome: DiskOutcome): void {
@@ -124,15 +124,14 @@ export class ServerSteps implements FactListener {
   /** Checks a server that has started on a copy of the disk of `host`. It need not find the txns after `least`. */
   checkRestart(host: string, copy: Peer, did: string, least: number | undefined, report: ReportViolation): void {
     const steps = this.#steps;
-    const server = { ...steps.server(host) };
-    const history = this.#historyOf(copy);
+    const server = steps.copyOf(host);
     server.durable = truncated(
       steps.state,
       server.durable,
       Math.min(steps.historyOf(least ?? server.durable), server.durable),
     );
-    if (steps.installing.has(host) && steps.hasInstalled(server, history))
-      install.effect!({ link: { ...server.link!, learner: server }, isDurable: true }, steps.state);
+    if (steps.installing.has(host) && steps.hasInstalled(server, copy)) steps.install(server);
+    steps.beforeRestart(server, copy);
     if (!steps.isOff)
       this.#restart(new Steps(steps.state, (invariant, what) => report(invariant, what)), server, copy, did);
   }
@@ -144,7 +143,8 @@ export class ServerSteps implements FactListener {
 
   #onRecovered(server: Server): void {
     const peer = this.#steps.setup.peerOf(server.name)!;
-    this.#steps.endInstall(server, this.#historyOf(peer));
+    this.#steps.endInstall(server, peer);
+    this.#steps.beforeRestart(server, peer);
     this.#restart(this.#steps, server, peer, "restarts");
     this.#running.add(server.name);
   }
@@ -229,8 +229,8 @@ export class ServerSteps implements FactListener {
     this.#serving.delete(name);
     if (role === ROLE_CODES.looking) {
       // A server that is stopping may still finish an installation, at its next start.
-      const history = steps.applied(name);
-      if (this.#running.has(name) && steps.hasInstalled(server, history)) steps.endInstall(server, history);
+      const peer = steps.setup.peerOf(name)!;
+      if (this.#running.has(name) && steps.hasInstalled(server, peer)) steps.endInstall(server, peer);
       return void steps.looking.add(name);
     }
     steps.looking.delete(name);
@@ -244,7 +244,9 @@ export class ServerSteps implements FactListener {
     } else if (role === ROLE_CODES.leading) {
       steps.installing.delete(name);
       if (server.term !== undefined) steps.lastTerms.set(name, server.term);
-      const config = steps.configOf(steps.setup.peerOf(name)!.view.lastSeen.version);
+      const peer = steps.setup.peerOf(name)!;
+      steps.readConfigs(server, peer);
+      const config = steps.configOf(peer.view.lastSeen.version);
       steps.take(name, lead, { server, config }, () => ["begins to lead"]);
     }
   }
@@ -274,7 +276,10 @@ export class ServerSteps implements FactListener {
 
   #onProposed(server: Server, term: Term, zxid: number): void {
     const { lastSeen } = this.#steps.setup.peerOf(server.name)!.view;
-    const members = lastSeen.version === zxid ? majorityOf(lastSeen.voters.map(nameOf)) : undefined;
+    const members =
+      lastSeen.version === zxid
+        ? majorityOf(lastSeen.voters.map((id) => this.#steps.nameOf(id, server.name)))
+        : undefined;
     this.#steps.take(server.name, propose, { server, term, zxid, members }, () => [
       `proposes ${formatZxid(zxid)} after ${formatZxid(term.history)}`,
     ]);

@@ -31,7 +31,9 @@ const EVENTS: Readonly<Record<Rewatch["kind"], Readonly<Record<number, WatchEven
 export interface SessionSetup {
   readonly now: () => Micros;
   /** A standalone server has no role, and counts as the leader of epoch 1. */
-  readonly isStandalone: boolean;
+  readonly isStandalone: (host: string) => boolean;
+  /** The sessions of the server's history, if the run has several histories. */
+  readonly sessionsOf?: (host: string) => Sessions;
   readonly serverOf: (host: string) => { readonly tree: DataTree; readonly config: ServerConfig } | undefined;
 }
 
@@ -63,15 +65,16 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
       return;
     }
     const { epoch = 0, until } = this.#servingOf(host) ?? {};
-    if (until !== Infinity || (epoch < this.#restoredIn && !this.#setup.isStandalone)) return;
+    if (until !== Infinity || (epoch < this.#restoredIn && !this.#setup.isStandalone(host))) return;
+    this.#enter(host);
     const session = this.#sessionOf(BigInt(a));
     if (name === "sessionClosed") session.status = "closed";
     else session.openedIn = Math.min(session.openedIn, epoch);
   }
 
-  log(_host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
+  log(host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
     if (message.endsWith("session expired") && fields["session"] !== undefined)
-      this.#onClosing(BigInt.asIntN(64, BigInt(fields["session"] as string)));
+      this.#onClosing(host, BigInt.asIntN(64, BigInt(fields["session"] as string)));
     if (message !== RESTORE_STORED) return;
     this.#restoredIn = epochOf(Number(fields["zxid"]));
     this.state.clear();
@@ -89,13 +92,13 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
     const requests: (SetWatchesRequest & { readonly xid: number })[] = [];
     let events: { readonly type: number; readonly path: string | null }[] = [];
     return new ClientDecoder({
-      connectRequest: (request) => ([hello, restoredIn] = [this.#helloOf(request), this.#restoredIn]),
+      connectRequest: (request) => ([hello, restoredIn] = [this.#helloOf(host, request), this.#restoredIn]),
       connectResponse: (response) => {
         session = response.sessionId;
         if (hello !== undefined && restoredIn === this.#restoredIn) this.#onAnswer(client, host, hello, response);
       },
       request: ({ xid, type }, body: Reader) => {
-        if (type === OpCode.closeSession) this.#onClosing(session || hello.session);
+        if (type === OpCode.closeSession) this.#onClosing(host, session || hello.session);
         if (type === OpCode.setWatches || type === OpCode.setWatches2)
           requests.push({ ...readSetWatchesRequest(body), xid });
       },
@@ -111,7 +114,12 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
     });
   }
 
-  #helloOf({ sessionId, passwd, lastZxidSeen, timeOut, readOnly }: ConnectRequest): Hello {
+  #enter(host: string): void {
+    this.state = this.#setup.sessionsOf?.(host) ?? this.state;
+  }
+
+  #helloOf(host: string, { sessionId, passwd, lastZxidSeen, timeOut, readOnly }: ConnectRequest): Hello {
+    this.#enter(host);
     const known = this.state.get(sessionId);
     return {
       session: sessionId,
@@ -126,6 +134,7 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
   #onAnswer(client: string, host: string, hello: Hello, { sessionId, passwd, timeOut }: ConnectResponse): void {
     const found = this.#setup.serverOf(host);
     if (found === undefined) return;
+    this.#enter(host);
     const { epoch = 0, isReadOnly = false } = this.#servingOf(host) ?? {};
     const { minSessionTimeout, maxSessionTimeout } = found.config;
     const server: Answering = {
@@ -164,7 +173,8 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
     }
   }
 
-  #onClosing(id: bigint): void {
+  #onClosing(host: string, id: bigint): void {
+    this.#enter(host);
     const session = this.#sessionOf(id);
     if (session.status === "open") session.status = "closing";
   }
@@ -176,7 +186,7 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
   }
 
   #servingOf(host: string): Serving | undefined {
-    if (this.#setup.isStandalone) return { epoch: 1, isReadOnly: false, until: Infinity };
+    if (this.#setup.isStandalone(host)) return { epoch: 1, isReadOnly: false, until: Infinity };
     const serving = this.#serving.get(host);
     return serving !== undefined && serving.until >= this.#setup.now() ? serving : undefined;
   }

@@ -39,7 +39,7 @@ export class StepChecker {
       const peer = setup.peerOf(host);
       return peer?.database && { tree: peer.database.tree, config: peer.config };
     };
-    this.#sessions = new SessionSteps({ now, isStandalone: false, serverOf }, reportUnlessTwin);
+    this.#sessions = new SessionSteps({ now, isStandalone: () => false, serverOf }, reportUnlessTwin);
     const twins: FactListener = {
       hears: [],
       fact() {},

@@ -10,7 +10,7 @@ export type ReportStep = (invariant: string, what: string, countsQuorum?: boolea
 const SURVIVED: ReadonlySet<string> = new Set(["D2", "D3", "D4", "Z1"]);
 
 export class Steps<State> {
-  readonly state: State;
+  state: State;
   /** How many steps were checked. */
   premises = 0;
   isOff = false;

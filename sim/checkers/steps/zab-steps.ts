@@ -2,7 +2,7 @@
 import { counterOf } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import type { Peer } from "../../../core/server/peer.ts";
-import { formatZxid } from "../../base/names.ts";
+import { formatZxid, nameOf } from "../../base/names.ts";
 import type { Electorate } from "../../ensemble/electorate.ts";
 import { chooseEpoch, select } from "../../spec/discovery.ts";
 import { epochOf, truncated } from "../../spec/histories.ts";
@@ -41,23 +41,47 @@ export class ZabSteps extends Steps<State> {
     return this.state.servers.get(host)!;
   }
 
+  /** The next steps are this server's, or this term's. A run with one history has one state for all of them. */
+  enter(_actor: Server | Term): void {}
+
+  /** The next step reads the configurations of `peer`. */
+  readConfigs(_server: Server, _peer: Peer): void {}
+
+  /** The next step is the Restart of `_peer`. */
+  beforeRestart(_server: Server, _peer: Peer): void {}
+
+  /** The variables of a server that starts on a copy of the disk of `host`. */
+  copyOf(host: string): Server {
+    return { ...this.server(host) };
+  }
+
+  /** The server that `_host` knows by `id`. */
+  nameOf(id: number, _host: string): string {
+    return nameOf(id);
+  }
+
   /** Servers also name a history by the start of the epoch that began with it. */
-  historyOf(zxid: number): number {
+  historyOf(zxid: number, { epochs }: State = this.state): number {
     const counter = counterOf(zxid as Zxid);
     if (counter !== 0 && counter !== this.setup.firstCounter) return zxid;
-    const term = this.state.epochs.get(epochOf(zxid));
+    const term = epochs.get(epochOf(zxid));
     return term !== undefined && (term.first === 0 || zxid < term.first) ? term.base : zxid;
   }
 
   /** The history in the server's tree; -1 if it has none. */
-  applied(host: string): number {
-    const zxid = this.setup.peerOf(host)?.database?.tree.lastProcessedZxid ?? -1;
-    return zxid < 0 ? -1 : this.historyOf(zxid);
+  applied(host: string, peer: Peer | undefined = this.setup.peerOf(host), state: State = this.state): number {
+    const zxid = peer?.database?.tree.lastProcessedZxid ?? -1;
+    return zxid < 0 ? -1 : this.historyOf(zxid, state);
   }
 
   /** The first leader gives the initial configuration the start of its epoch as a version. */
-  configOf(version: number): Config {
-    return this.state.configs.find((config) => config.version === version) ?? this.state.configs[0]!;
+  configOf(version: number, { configs }: State = this.state): Config {
+    return configs.find((config) => config.version === version) ?? configs[0]!;
+  }
+
+  /** Zab ends where a loss of committed txns is accepted. */
+  acceptLoss({ name }: Server): void {
+    this.stopAfter(`${name} accepted a loss of data`);
   }
 
   /** A leader's choice of an epoch shows when it first uses one. */
@@ -97,13 +121,18 @@ export class ZabSteps extends Steps<State> {
     ]);
   }
 
-  /** The server's link is over. `history`, which it has now, shows whether it carried out a TRUNC or SNAP. */
-  endInstall(server: Server, history: number | undefined): void {
-    if (!this.installing.delete(server.name) || !this.hasInstalled(server, history)) return;
-    install.effect!({ link: server.link!, isDurable: true }, this.state);
+  /** The server's link is over. Its tree shows whether it carried out a TRUNC or SNAP. */
+  endInstall(server: Server, peer: Peer): void {
+    if (this.installing.delete(server.name) && this.hasInstalled(server, peer)) this.install(server);
   }
 
-  hasInstalled({ link, history: before, isDamaged }: Server, history: number | undefined): boolean {
+  install(learner: Server): void {
+    const { link } = learner;
+    install.effect!({ link: link!.learner === learner ? link! : { ...link!, learner }, isDurable: true }, this.state);
+  }
+
+  hasInstalled({ name, link, history: before, isDamaged }: Server, peer: Peer): boolean {
+    const history = this.applied(name, peer);
     if (link?.install === undefined || (history === before && !isDamaged)) return false;
     const { how, zxid } = link.install;
     return history === (how === "SNAP" ? zxid : truncated(this.state, before, zxid));

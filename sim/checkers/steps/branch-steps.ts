@@ -1,0 +1,287 @@
+/**
+ * The steps of a run in which an operator replaces histories. Each server is on one branch (branch.ts), whose state its
+ * steps are checked in. An operator's step gives it a branch of its own, and it joins a leader's when it synchronizes.
+ * docs/internals/specification.md has the rules.
+ */
+import type { QuorumConfig } from "../../../core/quorum/config.ts";
+import type { Peer } from "../../../core/server/peer.ts";
+import { CONFIG_PATH } from "../../../core/tree/paths.ts";
+import { majorityOf } from "../../ensemble/electorate.ts";
+import type { FactListener } from "../../faults/simulator.ts";
+import type { Action } from "../../spec/action.ts";
+import { activate } from "../../spec/broadcast.ts";
+import { ackE, lead } from "../../spec/discovery.ts";
+import { vote } from "../../spec/election.ts";
+import { epochOf, isCommitted, zxidOf } from "../../spec/histories.ts";
+import type { Config, Link, Server, State, Term } from "../../spec/state.ts";
+import { writeAcceptedEpoch, writeCurrentEpoch } from "../../spec/storage.ts";
+import type { FactName } from "../../world/host/facts.ts";
+import { ROLE_CODES, SYNC_CODES } from "../../world/host/facts.ts";
+import type { Branch } from "./branch.ts";
+import { fork, modelOf } from "./branch.ts";
+import type { Describe, ReportStep } from "./steps.ts";
+import type { ZabSetup } from "./zab-steps.ts";
+import { ZabSteps } from "./zab-steps.ts";
+
+const AFTER_LOSS = "the choice of the best copy after an accepted loss";
+const LOWERING = "the lowering of an observer's epochs";
+
+export interface BranchSetup extends ZabSetup {
+  readonly nameOf: (id: number, host: string) => string;
+}
+
+/** Register it before the `ServerSteps`. */
+export class BranchSteps extends ZabSteps implements FactListener {
+  declare state: Branch;
+  declare readonly setup: BranchSetup;
+  /** How many steps took effect unchecked, by kind. */
+  readonly skipped: Map<string, number> = new Map();
+  readonly #empty: Branch;
+  readonly #branches = new WeakMap<Server | Term, Branch>();
+  /** The branch of the last leader to end discovery, unless an operator has acted since. Only there is an epoch unique. */
+  #latest: Branch | undefined;
+  /** Every branch that has had a leader. */
+  readonly #led: Branch[] = [];
+  /** Observers that were sent a SNAP of another history with an earlier epoch than theirs, until they serve. */
+  readonly #aheadOfLeader = new Set<string>();
+  /** Servers whose configurations need not be those of their history, until they serve. */
+  readonly #reconfigured = new Set<string>();
+  /** Servers that vote for the best copy after an accepted loss, as if they were empty. */
+  readonly #proxies = new Set<string>();
+  /** Servers that have continued one history with another, until a SNAP. H2 judges that. */
+  readonly #mixed = new Set<string>();
+
+  constructor(setup: BranchSetup, report: ReportStep) {
+    super(setup, report);
+    this.#empty = this.state = fork((this as ZabSteps).state);
+    for (const host of setup.names) this.restart(host);
+  }
+
+  branchOf(host: string): Branch {
+    return this.#branches.get(this.server(host)) ?? this.#empty;
+  }
+
+  /** An operator has changed the server's configuration files or its data. */
+  reconfigure(host: string): void {
+    this.#latest = undefined;
+    this.#reconfigured.add(host);
+  }
+
+  /** Reads the variables of a stopped server from its disk, which has a history of `from`. */
+  restart(host: string, from?: Branch, isDamaged = false): void {
+    const { disks } = this.setup;
+    const server = this.server(host);
+    this.#move(server, fork(from ?? this.#empty));
+    server.history = server.durable = isDamaged ? 0 : this.historyOf(disks.lastOf(host));
+    for (const file of ["acceptedEpoch", "currentEpoch"] as const) server[file] = disks.writtenEpochOf(host, file) || 0;
+    server.isDamaged = isDamaged;
+    this.installing.delete(host);
+    for (const servers of [this.#mixed, this.#proxies, this.#aheadOfLeader]) servers.delete(host);
+    this.reconfigure(host);
+  }
+
+  /** A standalone server may use all remaining zxids of the last epoch in its directory. */
+  standAlone(host: string): void {
+    const branch = fork(this.branchOf(host));
+    for (const [epoch, term] of branch.epochs)
+      branch.epochs.set(epoch, { ...term, first: term.first || zxidOf(epoch, 1), history: zxidOf(epoch + 1, 0) - 1 });
+    this.#move(this.server(host), branch);
+  }
+
+  /** Whether the server's tree has to equal the model of its branch. */
+  isPure(host: string): boolean {
+    return !this.#mixed.has(host);
+  }
+
+  fact(host: string, name: FactName, a: number | bigint, b: number): void {
+    const server = this.#enterHost(host);
+    if (server === undefined) return;
+    if (name === "synced") {
+      const { term, reported } = server.link!;
+      const isEarlier = term.epoch < server.currentEpoch && this.#branches.get(term) !== this.state;
+      if (a === SYNC_CODES.snap && isEarlier) this.#aheadOfLeader.add(host);
+      if (a === SYNC_CODES.diff) this.#join(server, reported);
+    } else if (name === "role" && b > 0 && a !== ROLE_CODES.readonly) {
+      this.#reconfigured.delete(host);
+      this.#aheadOfLeader.delete(host);
+    }
+  }
+  log(host: string): void {
+    this.#enterHost(host);
+  }
+  did(host: string): void {
+    this.#enterHost(host);
+  }
+
+  override enter(actor: Server | Term): void {
+    this.state = this.#branches.get(actor) ?? this.branchOf("leader" in actor ? actor.leader : actor.name);
+  }
+
+  override nameOf(id: number, host: string): string {
+    return this.setup.nameOf(id, host);
+  }
+
+  override copyOf(host: string): Server {
+    const copy = super.copyOf(host);
+    this.#move(copy, this.branchOf(host));
+    return copy;
+  }
+
+  /** A damaged server that has the best copy goes on with the readable part. */
+  override acceptLoss(server: Server): void {
+    this.reconfigure(server.name);
+    this.#proxies.add(server.name);
+    if (server.isDamaged) server.durable = 0;
+  }
+
+  /** The epochs are read anew if the server was salvaging its files, or lowering its epochs. */
+  override beforeRestart(server: Server, peer: Peer): void {
+    const { name } = server;
+    const { accepted, current } = peer.epochs;
+    const isProxy = this.#proxies.has(name);
+    const isLowered = accepted < server.acceptedEpoch || current < server.currentEpoch;
+    if (isProxy ? current !== server.currentEpoch : isLowered && this.#aheadOfLeader.has(name)) {
+      this.skip(isProxy ? AFTER_LOSS : LOWERING);
+      server.currentEpoch = current;
+      if (!isProxy) server.acceptedEpoch = accepted;
+    }
+    if (server === this.server(name)) this.#proxies.delete(name);
+    this.readConfigs(server, peer);
+  }
+
+  /** The configurations start anew from the server's if an operator may have chosen those. */
+  override readConfigs(server: Server, { view: { current, lastSeen } }: Peer): void {
+    const { name } = server;
+    if (!this.#reconfigured.has(name) && this.#isKnown(current, name) && this.#isKnown(lastSeen, name)) return;
+    const config: Config = { ...majorityOf(this.#votersOf(current, name)), version: 0, base: undefined };
+    const pending: Config = { ...majorityOf(this.#votersOf(lastSeen, name)), version: lastSeen.version, base: config };
+    const configs = lastSeen.sameMembers(current) ? [config] : [config, pending];
+    this.#move(server, { ...fork(this.state), config, configs });
+  }
+
+  override select(term: Term, epoch: number, restores = false): void {
+    if (term.phase === "discovery" && this.state !== this.#latest) {
+      const branch = (this.#latest = fork(this.state));
+      this.#led.push(branch);
+      for (const used of branch.epochs.keys()) if (used >= epoch) branch.epochs.delete(used);
+      if (this.#mixed.has(term.leader)) branch.txns.clear();
+      this.#branches.set(term, branch);
+      this.#move(this.server(term.leader), branch);
+    }
+    super.select(term, epoch, restores);
+  }
+
+  override finishInstall(link: Link): void {
+    const pending = this.installing.has(link.learner.name) ? link.install : undefined;
+    super.finishInstall(link);
+    if (pending !== undefined) this.#onInstalled(link.learner, pending);
+  }
+
+  override install(learner: Server): void {
+    const pending = learner.link!.install!;
+    super.install(learner);
+    this.#onInstalled(learner, pending);
+  }
+
+  /** A SNAP of another history may have the zxid that the server had before. */
+  override hasInstalled(server: Server, peer: Peer): boolean {
+    const { name, link } = server;
+    const theirs = link && this.#branches.get(link.term);
+    if (link?.install?.how !== "SNAP" || theirs === undefined || theirs === this.state)
+      return super.hasInstalled(server, peer);
+    if (this.applied(name, peer, theirs) !== link.install.zxid) return false;
+    if (server.isDamaged || this.applied(name, peer) !== server.history) return true;
+    const { tree, sessions, isFuzzy } = peer.database!;
+    const model = modelOf(theirs, link.install.zxid);
+    return (
+      isFuzzy || (model?.difference(tree, CONFIG_PATH) ?? model?.sessionDifference(sessions.committed())) === undefined
+    );
+  }
+
+  override take<Args>(host: string, action: Action<Args, State>, args: NoInfer<Args>, describe: Describe): void {
+    if ((action as unknown) === activate && this.looking.has(host) && this.state !== this.#latest)
+      return this.#activateHeard(this.server(host), describe);
+    super.take(host, action, args, describe);
+    if ((action as unknown) === lead) this.#branches.set(this.server(host).term!, this.state);
+  }
+
+  override check<Args>(host: string, action: Action<Args, State>, args: NoInfer<Args>, describe: Describe): void {
+    const kind = this.#whyUnchecked(this.server(host), action, args);
+    if (kind === undefined) super.check(host, action, args, describe);
+    else this.skip(kind);
+  }
+
+  skip(kind: string): void {
+    if (!this.isOff) this.skipped.set(kind, (this.skipped.get(kind) ?? 0) + 1);
+  }
+
+  #whyUnchecked(server: Server, action: unknown, args: unknown): string | undefined {
+    const { name } = server;
+    if (this.#proxies.has(name) && (action === vote || action === ackE || action === writeCurrentEpoch))
+      return AFTER_LOSS;
+    if (action === vote) {
+      // Only the candidate's branch knows which history the start of an epoch names.
+      const { candidate, zxid } = args as { candidate: string; zxid: number };
+      const isEpochStart = zxid > 0 && zxid === zxidOf(epochOf(zxid), 0);
+      return isEpochStart && this.branchOf(candidate) !== this.state ? "votes across histories" : undefined;
+    }
+    if (action === writeAcceptedEpoch || action === writeCurrentEpoch) {
+      const present = action === writeAcceptedEpoch ? server.acceptedEpoch : server.currentEpoch;
+      const isLowered = this.#aheadOfLeader.has(name) && (args as { epoch: number }).epoch < present;
+      return isLowered ? LOWERING : undefined;
+    }
+    return undefined;
+  }
+
+  /** An election message may bring the configuration of another branch. It has to be committed there. */
+  #activateHeard(server: Server, describe: Describe): void {
+    const { name } = server;
+    const { current } = this.setup.peerOf(name)!.view;
+    const own = this.state;
+    const knowing = [own, ...this.#led, ...this.setup.names.map((host) => this.branchOf(host))].filter((branch) =>
+      this.#isKnown(current, name, branch),
+    );
+    const branch = knowing.find((one) => isCommitted(one, this.configOf(current.version, one))) ?? knowing[0];
+    if (branch !== own) this.#reconfigured.add(name);
+    if (branch === undefined) return this.skip("configurations of a history that is gone");
+    this.state = branch;
+    super.take(name, activate, { server, config: this.configOf(current.version), applied: undefined }, describe);
+    this.state = own;
+  }
+
+  #votersOf({ voters }: QuorumConfig, host: string): string[] {
+    return voters.map((id) => this.nameOf(id, host)).sort();
+  }
+
+  #isKnown(config: QuorumConfig, host: string, branch: Branch = this.state): boolean {
+    return this.configOf(config.version, branch).voters.toSorted().join() === this.#votersOf(config, host).join();
+  }
+
+  #enterHost(host: string): Server | undefined {
+    const server = this.isOff ? undefined : this.state.servers.get(host);
+    if (server !== undefined) this.enter(server);
+    return server;
+  }
+
+  #move(server: Server, branch: Branch): void {
+    this.#branches.set(server, (this.state = branch));
+  }
+
+  #onInstalled(learner: Server, { how, zxid }: NonNullable<Link["install"]>): void {
+    if (how === "TRUNC") return this.#join(learner, learner.history === zxid ? zxid : undefined);
+    this.#move(learner, this.#branches.get(learner.link!.term)!);
+    if (learner !== this.server(learner.name)) return;
+    this.#mixed.delete(learner.name);
+    this.#proxies.delete(learner.name);
+  }
+
+  /** The learner goes on from `history`, as its leader's branch names it. */
+  #join(learner: Server, history: number | undefined): void {
+    const theirs = this.#branches.get(learner.link!.term)!;
+    if (theirs === this.state || history === undefined) return;
+    if (String(this.state.txns.get(learner.history)) !== String(theirs.txns.get(history)))
+      this.#mixed.add(learner.name);
+    if (learner.history !== history) learner.history = learner.durable = history;
+    this.#move(learner, theirs);
+  }
+}
