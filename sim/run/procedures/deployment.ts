@@ -1,5 +1,4 @@
 /** The machines of an operator's procedure: their zoo.cfg files, and the supervisor that restarts their servers. */
-import type { Actor } from "../../../core/actor.ts";
 import type { EnsembleConfig, ServerConfig } from "../../../core/config.ts";
 import type { Mutants } from "../../../core/mutants.ts";
 import { QuorumConfig } from "../../../core/quorum/config.ts";
@@ -8,7 +7,9 @@ import { Peer } from "../../../core/server/peer.ts";
 import { StandaloneServer } from "../../../core/server/standalone.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
+import { nameOf } from "../../base/names.ts";
 import { STEADY_CLOCK } from "../../world/host/clock.ts";
+import type { Disk } from "../../world/disk/disk.ts";
 import type { SimHost } from "../../world/host/host.ts";
 import type { Exit } from "../../world/host/types.ts";
 import type { FactListener } from "../../faults/simulator.ts";
@@ -24,6 +25,9 @@ export class Deployment {
   readonly ensemble: Ensemble;
   /** The servers that the operator has started and not stopped. */
   readonly started: Set<string> = new Set();
+  /** The latest process of each server. It stays here after it has ended. */
+  readonly processes: Map<string, Peer | StandaloneServer> = new Map();
+  readonly #mutants: Mutants | undefined;
   readonly #clones: readonly string[];
   readonly #members = new Map<string, readonly string[]>();
   readonly #observers = new Map<string, readonly string[]>();
@@ -37,12 +41,17 @@ export class Deployment {
     report: ReportViolation,
   ) {
     this.#clones = scenario.procedure!.clones ?? [];
+    this.#mutants = mutants;
     this.ensemble = new Ensemble({
       ...ensembleOptionsIn(scenario),
       ...featureSettings(scenario, []),
       servers: scenario.voters,
       listeners,
-      boot: (config, seed, _run, host) => this.#boot(config, seed, host, mutants),
+      boot: (config, seed, _run, host) => {
+        const server = this.boot(config, seed, host, this.ensemble.host(host).disk);
+        this.processes.set(host, server);
+        return server;
+      },
       clockOf: (id) => scenario.clocks[id - 1] ?? STEADY_CLOCK,
       onExit: (host: SimHost, exit: Exit) => {
         if (exit.kind === "crashed") return;
@@ -57,6 +66,10 @@ export class Deployment {
   }
   idOf(server: string): number {
     return 1 + (this.isClone(server) ? this.#clones : this.ensemble.names).indexOf(server);
+  }
+  /** The server that `host` knows by `id`. */
+  nameOf(id: number, host: string): string {
+    return (this.isClone(host) ? this.#clones[id - 1] : undefined) ?? nameOf(id);
   }
   lineOf(server: string, isVoter: boolean = true): string {
     const line = memberLine(1 + this.ensemble.names.indexOf(server), isVoter);
@@ -99,18 +112,19 @@ export class Deployment {
     return (leaders === 1 || !withLeader) && positions.size === 1 ? trees : undefined;
   }
 
-  #boot(given: ServerConfig, seed: number, host: string, mutants: Mutants | undefined): Actor {
+  /** A process of `host` on `disk`, which is its own or a copy. */
+  boot(given: ServerConfig, seed: number, host: string, disk: Disk): Peer | StandaloneServer {
     // H1 looks for acknowledged writes in the kept files, so no purge may remove those.
     const common = { ...given, keptSizeLimit: Infinity };
     const members = this.#members.get(host)!;
     const serverId = this.idOf(host);
-    const options = mutants && { mutants };
+    const options = this.#mutants && { mutants: this.#mutants };
     if (members.length === 1 && common.ensemble!.standaloneEnabled)
       return new StandaloneServer({ ...common, serverId, ensemble: undefined }, seed, options);
     const lines = members.map((member) => this.lineOf(member, !this.#observers.get(host)!.includes(member))).join("\n");
     const written = { ...common.ensemble!, members: lines, proposedMembers: undefined };
     this.#written.set(host, written);
-    const ensemble = common.reconfigEnabled ? configOnDisk(this.ensemble.host(host).disk, serverId, written) : written;
+    const ensemble = common.reconfigEnabled ? configOnDisk(disk, serverId, written) : written;
     return new Peer({ ...common, serverId, ensemble }, seed, options);
   }
 }

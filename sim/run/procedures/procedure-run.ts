@@ -20,6 +20,8 @@ import { Deployment } from "./deployment.ts";
 import { FileReader } from "./files.ts";
 import { Histories } from "./histories.ts";
 import { PROCEDURE_PREMISE } from "../../scenario/procedure.ts";
+import { ProcedureChecks } from "./procedure-checks.ts";
+import { WrongStep } from "../wrong-step.ts";
 import { Writers } from "./writers.ts";
 
 const EVENTS_MAX = 2_000_000;
@@ -32,8 +34,9 @@ export class ProcedureRun {
   readonly reader: FileReader;
   readonly histories: Histories;
   readonly writers: Writers;
-  /** Tracks what is on the disks, for timelines. It checks nothing here, since histories may reuse zxids. */
+  /** Tracks what is on the disks, for timelines and `checks`. It reports nothing here, since histories may reuse zxids. */
   readonly truth: DiskTruth;
+  readonly checks: ProcedureChecks;
   readonly marks: Marks = new Marks();
   /** Servers whose data the operator last replaced with nothing. */
   readonly emptied: Set<string> = new Set();
@@ -49,6 +52,7 @@ export class ProcedureRun {
   /** No fault lasts, and none is still to come. */
   isHealed = false;
   readonly #listeners: readonly FactListener[];
+  readonly #wrongStep: WrongStep;
 
   constructor(scenario: Scenario, { mutants, listeners = [], attach }: RunOptions) {
     const { clones = [] } = scenario.procedure!;
@@ -70,6 +74,14 @@ export class ProcedureRun {
     this.deployment = new Deployment(scenario, mutants, [this.truth, this.marks, origins, ...this.#listeners], report);
     const { world, roles } = this.deployment.ensemble;
     this.world = world;
+    this.#wrongStep = new WrongStep({
+      failFast: scenario.failFast === true,
+      report,
+      isWaived: () => this.violation !== undefined,
+      now: () => this.now,
+      stopChecks: () => this.checks.stop(),
+    });
+    this.checks = new ProcedureChecks(scenario, this.deployment, this.truth, this.#wrongStep);
     this.reader = new FileReader(scenario.config, scenario.oneVolume);
     this.histories = new Histories(this.reader, (server) => world.host(server).disk, report);
     const history = new ClientHistory(
@@ -140,7 +152,16 @@ export class ProcedureRun {
 
   toReport(): Report {
     const { hash, events } = this.world;
-    const premises = new Map([[PROCEDURE_PREMISE + this.scenario.procedure!.kind, 1]]);
-    return { hash, violation: this.violation, events, lasted: this.now, premises, marks: this.marks.seen };
+    const premises = new Map([[PROCEDURE_PREMISE + this.scenario.procedure!.kind, 1], ...this.checks.premises]);
+    const { unchecked } = this.checks;
+    return {
+      hash,
+      ...this.#wrongStep.verdict(this.violation),
+      events,
+      lasted: this.now,
+      premises,
+      marks: this.marks.seen,
+      ...(unchecked.length > 0 && { uncheckedSteps: unchecked }),
+    };
   }
 }

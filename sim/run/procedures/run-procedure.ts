@@ -37,23 +37,27 @@ function runStep(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Fi
     run.isSourceRestarted ||= [...deployment.started].some((server) => deployment.isClone(server));
   switch (step.op) {
     case "configure":
-      return servers.forEach((server) => deployment.configure(server, step.members, step.observers));
+      for (const server of servers) deployment.configure(server, step.members, step.observers);
+      return servers.forEach((server) => run.checks.configured(server));
     case "start":
       return start(run, servers);
     case "stop":
     case "kill":
       return stop(run, servers, step.op === "stop");
     case "backup":
-      return servers.forEach((server) => backups.set(server, filesOf(server)));
+      for (const server of servers) backups.set(server, filesOf(server));
+      return servers.forEach((server) => run.checks.backedUp(server));
     case "empty":
-      return servers.forEach((server) => replace(run, server, []));
+      for (const server of servers) replace(run, server, []);
+      return servers.forEach((server) => run.checks.replaced(server));
     case "damage":
-      return servers.forEach((server) => replace(run, server, withCorruptSnapshots(filesOf(server))));
+      for (const server of servers) replace(run, server, withCorruptSnapshots(filesOf(server)));
+      return servers.forEach((server) => run.checks.damaged(server));
     case "restore":
       if (step.part !== "directory") for (const server of servers) run.seeded.add(server);
       for (const server of servers)
         replace(run, server, run.reader.partOf(backups.get(step.from ?? server)!, step.part));
-      return;
+      return servers.forEach((server) => run.checks.replaced(server, step.from ?? server));
     case "write":
       return write(run, servers, step.count, step.every);
     case "reconfig":

@@ -1,0 +1,200 @@
+/** Checks the steps of a procedure's servers against the specification, and tries recovery on copies of their disks. */
+import { Peer } from "../../../core/server/peer.ts";
+import { StandaloneServer } from "../../../core/server/standalone.ts";
+import { CONFIG_PATH } from "../../../core/tree/paths.ts";
+import { formatZxid } from "../../base/names.ts";
+import type { DiskTruth } from "../../checkers/disk-truth.ts";
+import type { Subject } from "../../checkers/recovery-check/recovery-check.ts";
+import { RECOVERY_PREMISE, RecoveryCheck } from "../../checkers/recovery-check/recovery-check.ts";
+import { BranchSteps } from "../../checkers/steps/branch-steps.ts";
+import type { Branch } from "../../checkers/steps/branch.ts";
+import { fork, modelOf } from "../../checkers/steps/branch.ts";
+import { PeerSteps } from "../../checkers/steps/peer-steps.ts";
+import { ServerSteps } from "../../checkers/steps/server-steps.ts";
+import { SessionSteps } from "../../checkers/steps/session-steps.ts";
+import { listen, STEP_PREMISE } from "../../checkers/steps/step-checker.ts";
+import type { ServerDatabase } from "../../checkers/whole-state.ts";
+import { majorityOf } from "../../ensemble/electorate.ts";
+import type { FactListener } from "../../faults/simulator.ts";
+import type { Scenario } from "../../scenario/scenario.ts";
+import type { FactName } from "../../world/host/facts.ts";
+import type { WrongStep } from "../wrong-step.ts";
+import type { Deployment } from "./deployment.ts";
+
+/** The sum of the counts in `uncheckedSteps`. */
+export const UNCHECKED_PREMISE = "unchecked steps";
+
+type Process = Peer | StandaloneServer;
+
+export class ProcedureChecks {
+  readonly #deployment: Deployment;
+  readonly #wrongStep: WrongStep;
+  readonly #zab: BranchSteps;
+  readonly #servers: ServerSteps;
+  readonly #sessions: SessionSteps;
+  readonly #recoveries: RecoveryCheck<Process>;
+  readonly #backups = new Map<string, { readonly branch: Branch; readonly isDamaged: boolean }>();
+  /** Servers that were given damaged files, until they serve. */
+  readonly #damaged = new Set<string>();
+  /** The last txn that each standalone server has recovered or reported as durable. */
+  readonly #durable = new Map<string, number>();
+
+  constructor(scenario: Scenario, deployment: Deployment, disks: DiskTruth, wrongStep: WrongStep) {
+    const { ensemble, processes } = deployment;
+    const { names, world } = ensemble;
+    this.#deployment = deployment;
+    this.#wrongStep = wrongStep;
+    const zab = (this.#zab = new BranchSteps(
+      {
+        names,
+        voters: majorityOf([]),
+        firstCounter: scenario.ensemble.initialCounter ?? 0,
+        disks,
+        peerOf: (host) => processes.get(host) as Peer | undefined,
+        nameOf: (id, host) => deployment.nameOf(id, host),
+      },
+      wrongStep.reportStep,
+    ));
+    const servers = (this.#servers = new ServerSteps(zab));
+    const serverOf = (host: string) => {
+      const process = processes.get(host);
+      if (process instanceof StandaloneServer) return process.state;
+      return process?.database && { tree: process.database.tree, config: process.config };
+    };
+    this.#sessions = new SessionSteps(
+      {
+        now: () => world.now,
+        isStandalone: this.#isStandalone,
+        serverOf,
+        sessionsOf: (host) => zab.branchOf(host).sessions,
+      },
+      wrongStep.reportStep,
+    );
+    const damage = { mayBeDamaged: (host: string) => this.#damaged.has(host) };
+    this.#recoveries = new RecoveryCheck(this.#subject(), () => ensemble, damage, wrongStep.reportCopy);
+    disks.onAppended = (host, zxid, txn) => void zab.branchOf(host).txns.set(zxid, txn);
+    const members: FactListener = {
+      hears: [...servers.hears, "durable"],
+      fact: (host, name, a, b) => this.#onFact(host, name, Number(a), b),
+      log: (host, level, message, fields) => {
+        if (this.#isStandalone(host)) return;
+        zab.log(host);
+        servers.log(host, level, message, fields);
+      },
+      did: (host, request, outcome) => {
+        zab.did(host);
+        servers.did(host, request, outcome);
+      },
+      ended: (host) => servers.ended(host),
+    };
+    for (const listener of [members, this.#sessions, this.#recoveries]) world.hear(listener);
+    listen(world.network, this.#sessions, new PeerSteps(zab));
+  }
+
+  get premises(): [string, number][] {
+    const skipped = [...this.#zab.skipped.values()].reduce((sum, count) => sum + count, 0);
+    const premises: [string, number][] = [
+      [STEP_PREMISE, this.#zab.premises + this.#sessions.premises],
+      [RECOVERY_PREMISE, this.#recoveries.premises],
+    ];
+    return skipped > 0 ? [...premises, [UNCHECKED_PREMISE, skipped]] : premises;
+  }
+
+  get unchecked(): string[] {
+    const { skipped, unchecked } = this.#zab;
+    return [
+      ...Array.from(skipped, ([kind, count]) => `${kind} (${count})`),
+      ...(unchecked === undefined ? [] : [unchecked]),
+    ];
+  }
+
+  stop(): void {
+    this.#zab.isOff = this.#sessions.isOff = this.#recoveries.isOff = true;
+  }
+
+  configured(server: string): void {
+    if (this.#isStandalone(server)) this.#zab.restart(server, this.#zab.branchOf(server));
+    else this.#zab.reconfigure(server);
+  }
+
+  /** The files of a server that is replacing its history may have either history, or neither. */
+  backedUp(server: string): void {
+    const zab = this.#zab;
+    const branch = fork(zab.branchOf(server));
+    const isReplacing = zab.installing.has(server);
+    if (isReplacing || !zab.isPure(server)) branch.txns.clear();
+    const isDamaged = isReplacing || zab.server(server).isDamaged || this.#damaged.has(server);
+    this.#backups.set(server, { branch, isDamaged });
+  }
+
+  /** The server's disk has the last backup of `from`, or is empty. */
+  replaced(server: string, from?: string): void {
+    const { branch, isDamaged = false } = (from === undefined ? undefined : this.#backups.get(from)) ?? {};
+    this.#zab.restart(server, branch, isDamaged);
+    this.#recoveries.forget(server);
+    if (isDamaged) this.#damaged.add(server);
+    else this.#damaged.delete(server);
+    this.#durable.delete(server);
+  }
+
+  damaged(server: string): void {
+    this.#zab.reconfigure(server);
+    this.#damaged.add(server);
+  }
+
+  readonly #isStandalone = (host: string): boolean => this.#deployment.processes.get(host) instanceof StandaloneServer;
+
+  #onFact(host: string, name: FactName, a: number, b: number): void {
+    if (this.#isStandalone(host)) {
+      if (name === "recovered") this.#zab.standAlone(host);
+      if (name === "recovered" || name === "durable") this.#durable.set(host, a);
+    } else if (name !== "durable") {
+      if (name === "role" && b > 0) this.#damaged.delete(host);
+      this.#zab.fact(host, name, a, b);
+      this.#servers.fact(host, name, a, b);
+    }
+  }
+
+  #subject(): Subject<Process> {
+    const zab = this.#zab;
+    const report = this.#wrongStep.reportCopy;
+    return {
+      // A procedure is short, and consists mostly of starts and synchronizations.
+      rarity: 2,
+      isStandalone: this.#isStandalone,
+      boot: (config, host, disk) => this.#deployment.boot(config, 0, host, disk),
+      isInRepair: (host) => {
+        const process = this.#deployment.processes.get(host);
+        return process instanceof Peer ? process.database && process.repair.isNeeded : false;
+      },
+      isReplacingHistory: (host) => zab.installing.has(host),
+      wrongNode: () => undefined,
+      check: (host, copy, did, least) => {
+        const { tree, sessions } = databaseOf(copy)!;
+        const zxid = tree.lastProcessedZxid;
+        const found = `${host} ${did} at ${formatZxid(zxid)}`;
+        if (copy instanceof Peer) {
+          this.#servers.checkRestart(host, copy, did, least, report);
+          // A snapshot may be ahead of the log, until a leader has sent the rest.
+          if (zxid < 0 || copy.database!.isFuzzy) return;
+        } else {
+          const durable = this.#durable.get(host) ?? 0;
+          if (zxid < durable) return report("D4", `${found}, but ${formatZxid(durable)} was durable`);
+          zab.enter(zab.server(host));
+        }
+        const model = zab.isPure(host) ? modelOf(zab.state, zab.historyOf(zxid)) : undefined;
+        if (model === undefined) return zab.skip("recovered trees of an unknown history");
+        // No digest covers sessions, so a standalone server may not notice that it has lost a log with only those.
+        const hasSessions = copy instanceof Peer || least === undefined;
+        const difference =
+          model.difference(tree, CONFIG_PATH) ??
+          (hasSessions ? model.sessionDifference(sessions.committed()) : undefined);
+        if (difference !== undefined) report("D6", `${found}, but ${difference}`);
+      },
+    };
+  }
+}
+
+function databaseOf(process: Process): ServerDatabase | undefined {
+  return process instanceof Peer ? process.database : process.state;
+}
