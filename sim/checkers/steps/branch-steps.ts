@@ -129,6 +129,7 @@ export class BranchSteps extends ZabSteps implements FactListener {
 
   /** A damaged server that has the best copy goes on with the readable part. */
   override acceptLoss(server: Server): void {
+    this.endInstall(server, this.setup.peerOf(server.name)!);
     this.reconfigure(server.name);
     this.#proxies.add(server.name);
     if (server.isDamaged) server.durable = 0;
@@ -199,7 +200,7 @@ export class BranchSteps extends ZabSteps implements FactListener {
   }
 
   override take<Args>(host: string, action: Action<Args, State>, args: NoInfer<Args>, describe: Describe): void {
-    if ((action as unknown) === activate && this.looking.has(host) && this.state !== this.#latest)
+    if ((action as unknown) === activate && this.looking.has(host))
       return this.#activateHeard(this.server(host), describe);
     super.take(host, action, args, describe);
     if ((action as unknown) === lead) this.#branches.set(this.server(host).term!, this.state);
@@ -233,7 +234,7 @@ export class BranchSteps extends ZabSteps implements FactListener {
     return undefined;
   }
 
-  /** An election message may bring the configuration of another branch. It has to be committed there. */
+  /** An election message may bring the configuration of another branch. Some branch must have committed it. */
   #activateHeard(server: Server, describe: Describe): void {
     const { name } = server;
     const { current } = this.setup.peerOf(name)!.view;
