@@ -28,7 +28,7 @@ import type { Copies, Waiting } from "./waiting.ts";
 import { absentMembers, describeEnsembles, describeWait } from "./waiting.ts";
 
 export const LOSS_ACCEPTED = "a loss of data is accepted: going on from the best copy";
-export const TWO_ENSEMBLES = "the members have the data of two ensembles: an operator has to choose";
+const TWO_ENSEMBLES = "the members have the data of two ensembles: an operator has to choose";
 
 /** Long enough to hear from voters that start at the same time. */
 const GRACE_MAX: Millis = 3000;

@@ -178,7 +178,9 @@ export class Rejoin {
   /** True for the first notification that shows that this server has lost its data. */
   #revealsLoss(cx: Context, from: number, n: Notification): boolean {
     const { view, epochs, repair } = this.#host;
-    if (this.hasAdopted || !view.has(from) || (n.report?.acceptedEpoch ?? n.peerEpoch) > EPOCHS_AHEAD_MAX) return false;
+    // A role may have been writing its epoch when the loss was found. The promises are still needed then.
+    if (this.hasAdopted && this.#phase === "ready") return false;
+    if (!view.has(from) || (n.report?.acceptedEpoch ?? n.peerEpoch) > EPOCHS_AHEAD_MAX) return false;
     this.#promises.onHeard(cx.now, from, n);
     if (repair.isNeeded || view.isAlone || this.#phase !== "ready") return false;
     // Apache's servers and earlier releases do not list past members. If they have had a leader, this one may be one.

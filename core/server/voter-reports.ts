@@ -46,11 +46,15 @@ export function canLead(view: QuorumView, { id }: Copy): boolean {
   return view.isVoter(id) && view.weightOf(id) > 0;
 }
 
-/** The best copy that can lead. With `name`, only one that has that data counts; any has the empty copy. */
+/**
+ * The best copy that can lead. With `name`, only one that has that data counts; any has the empty copy. A history that
+ * was given up counts only if no other copy has data.
+ */
 export function bestCopy(view: QuorumView, copies: readonly Copy[], name?: CopyName): Copy | undefined {
   const fits = ({ ensemble, zxid }: CopyName): boolean =>
     name === undefined || isEmptyCopy(name) || (ensemble === name.ensemble && zxid >= name.zxid);
-  return bestOf(copies.filter((copy) => canLead(view, copy) && fits(nameOfCopy(copy))));
+  const candidates = copies.filter((copy) => canLead(view, copy) && fits(nameOfCopy(copy)));
+  return bestOf(candidates.filter(({ isOther, zxid }) => isOther !== true && zxid > 0)) ?? bestOf(candidates);
 }
 
 /** Whether the two are of different ensembles, one has data, and neither has given its history up. */

@@ -137,7 +137,7 @@ function describeLoss(facts: WaitFacts): Waiting {
   const lines = [`${causes.join("; ")}, and the other voters are no quorum`];
   if (others.length > 0) lines.push("To go on from one member's data, first stop those whose data differs from it");
   const absent = absentMembers(view, facts);
-  if (absent.length > 0 && others.length === 0)
+  if (absent.length > 0)
     lines.push(`There is no answer from ${servers(absent)}, which may have later writes: start it first if you can`);
   const best = bestCopy(view, voters);
   const observer = bestOf(observers);

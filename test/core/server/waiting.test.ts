@@ -32,6 +32,12 @@ test.each([
 
 test.each([
   ["the best copy", [intact(1, z(1, 7)), emptied(2)], [], "vivarium data accept-loss /data --copy a:0x100000007"],
+  [
+    "no history that was given up",
+    [intact(1, z(1, 7)), { ...intact(2, z(1, 90), NEW), isIntact: false, isOther: true }],
+    [],
+    "vivarium data accept-loss /data --copy a:0x100000007",
+  ],
   ["no empty start while a voter is absent", [emptied(1), emptied(2)], [emptied(4)], "vivarium serve zoo.cfg"],
   ["no empty start while an observer is absent", [1, 2, 3].map(emptied), [], "vivarium serve zoo.cfg"],
   ["no empty start beside an observer's data", [1, 2, 3].map(emptied), [intact(4, z(1, 7))], "vivarium serve zoo.cfg"],

@@ -35,3 +35,7 @@ test("H3: a clone's leader that restarts before it serves does not send the sour
 test("H5: a seeded member whose files list the members of its committed reconfig does not go back to those before", () => {
   expect(run("seed-has-a-committed-reconfig").violation).toBeUndefined();
 });
+
+test("H5: an emptied member that learns of its loss while it writes its first epoch as a leader still rejoins", () => {
+  expect(run("loss-found-while-leading").violation).toBeUndefined();
+});
