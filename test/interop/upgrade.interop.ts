@@ -40,7 +40,7 @@ test.each(RELEASES)(
     }
 
     // 0.2.0 drops the identity that the ensemble has drawn in between.
-    for (const program of release === "00d93169" ? [COMMAND, RELEASED, COMMAND] : [COMMAND, RELEASED]) {
+    for (const program of [COMMAND, RELEASED, ...(release === "00d93169" ? fullOnly(COMMAND) : [])]) {
       for (const member of ensemble.members) {
         await member.stop();
         member.launch("vivarium", program);

@@ -69,7 +69,7 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
   const isSettled = (): boolean => deployment.settledTrees(servers, withLeader) !== undefined;
   // A fault may undo a command, so the operator repeats it once when all faults have healed. A member that had not
   // joined the others when two ensembles were chosen between needs a command of its own.
-  const commands = { loss: 0, ensemble: 0, duringFaults: false, last: -Infinity };
+  const commands = { loss: 0, ensemble: 0, duringFaults: false, hasChosen: false, last: -Infinity };
   // A command that its server refuses was out of date, and has changed nothing.
   const refusals = (): number => Math.min(1, servers.filter((server) => hasRefused(run, server)).length);
   const mayRun = (kind: Waiting["kind"]): boolean =>
@@ -79,17 +79,20 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
   const asking = (): (readonly [string, Waiting, string])[] =>
     servers.flatMap((server) => {
       const waiting = waitingOf(run, server);
-      const command = waiting && mayRun(waiting.kind) ? commandIn(waiting, run, step) : undefined;
+      // A choice of sides that a fault has interrupted leaves a wait for lost data.
+      const acceptLoss = step.acceptLoss === true || commands.duringFaults;
+      const command = waiting && mayRun(waiting.kind) ? commandIn(waiting, run, { ...step, acceptLoss }) : undefined;
       return command === undefined ? [] : [[server, waiting!, command]];
     });
   while (run.waitFor(() => isSettled() || asking().length > 0) && !isSettled()) {
     const candidates = asking();
     const [server, { kind, reason }, command] = candidates[run.world.fork("accept-loss").below(candidates.length)]!;
     for (const each of servers) run.readDisk(each);
-    if (kind !== "ensemble" && keeps !== "oldest" && commands.ensemble === 0) best = histories.bestCopy(servers);
+    if (kind !== "ensemble" && keeps !== "oldest" && !commands.hasChosen) best = histories.bestCopy(servers);
     if (run.isHealed || run.scenario.faults.length === 0) commands[kind === "ensemble" ? kind : "loss"]++;
     else commands.duringFaults = true;
     commands.last = run.now;
+    commands.hasChosen ||= kind === "ensemble";
     runCommand(run, server, command, reason);
   }
   const trees = deployment.settledTrees(servers, withLeader);

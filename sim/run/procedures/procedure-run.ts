@@ -4,11 +4,13 @@
  */
 import type { Millis } from "../../../core/actor.ts";
 import { Code } from "../../../core/protocol/codes.ts";
+import type { Peer } from "../../../core/server/peer.ts";
 import type { Waiting } from "../../../core/server/waiting.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import { DiskTruth } from "../../checkers/disk-truth.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { FactListener, Simulator } from "../../faults/simulator.ts";
+import { ROLE_CODES } from "../../world/host/facts.ts";
 import { Marks } from "../marks.ts";
 import type { Report, RunOptions, Violation } from "../report.ts";
 import { recoveryLimitOf } from "../../scenario/bounds.ts";
@@ -42,7 +44,7 @@ export class ProcedureRun {
   readonly emptied: Set<string> = new Set();
   /** Servers that were given snapshots or logs, and have followed no leader since. */
   readonly seeded: Set<string> = new Set();
-  /** A leader was established without a history although writes had been acknowledged, or with a seeded one. */
+  /** A server has begun to lead with a seeded history, or without one although writes had been acknowledged. */
   hasTwoEnsembles = false;
   /** What each server told the operator at its last `awaitReason`. */
   readonly told: Map<string, Waiting> = new Map();
@@ -65,10 +67,12 @@ export class ProcedureRun {
       scenario.oneVolume,
     );
     const origins: FactListener = {
-      hears: ["established", "synced"],
-      fact: (host, name, _epoch, zxid) => {
-        const isNew = this.seeded.delete(host) || (zxid === 0 && this.histories.acknowledged.size > 0);
-        this.hasTwoEnsembles ||= name === "established" && isNew;
+      hears: ["role", "synced"],
+      fact: (host, name, role, epoch) => {
+        if (name === "synced") return void this.seeded.delete(host);
+        if (role !== ROLE_CODES.leading || epoch > 0) return;
+        const isEmpty = (this.world.host(host).actor as Peer).lastZxid() === 0;
+        this.hasTwoEnsembles ||= this.seeded.has(host) || (isEmpty && this.histories.acknowledged.size > 0);
       },
     };
     this.deployment = new Deployment(scenario, mutants, [this.truth, this.marks, origins, ...this.#listeners], report);
