@@ -11,8 +11,9 @@ import { QUOTA_PATH, topPart } from "./paths.ts";
 const LIMITS = "/zookeeper_limits";
 const STATS = "/zookeeper_stats";
 const UNLIMITED = -1;
-/** Longer data is not read, because every write under the quota would parse it. All four limits take 130 bytes. */
-const QUOTA_BYTES_MAX = 256;
+const LIMIT_KEYS = ["countHardLimit", "byteHardLimit", "count", "bytes"];
+/** Every write under a quota parses its stats node, so one that a client makes longer keeps only the usage. */
+const STATS_BYTES_MAX = 256;
 
 export interface QuotaHost {
   find(path: string): NodeRef;
@@ -26,8 +27,8 @@ export interface QuotaHost {
 
 export class Quotas {
   readonly #host: QuotaHost;
-  /** Paths with a limits node. */
-  readonly #prefixes = new KeyedMap<string, true>();
+  /** Paths with a limits node, and its numbers. They are parsed once, because the text can have a megabyte. */
+  readonly #prefixes = new KeyedMap<string, ReadonlyMap<string, number>>();
   /** How many of them have each hash. Looking up every prefix of a deep path as a string would take quadratic time. */
   readonly #hashes = new Map<number, number>();
   readonly #hashKey = hashKey();
@@ -49,16 +50,25 @@ export class Quotas {
       const counted = limitedPath(path, STATS);
       if (counted !== undefined) this.#recount(counted);
     }
-    this.onUsageChanged(path, bytes, 1);
+    this.#onUsageChanged(path, bytes, 1);
   }
 
   onDeleted(path: string, bytes: number): void {
     const limited = limitedPath(path, LIMITS);
     if (limited !== undefined && this.#prefixes.delete(limited)) this.#countHash(limited, -1);
-    this.onUsageChanged(path, -bytes, -1);
+    this.#onUsageChanged(path, -bytes, -1);
   }
 
-  onUsageChanged(path: string, bytesDelta: number, countDelta: number): void {
+  onDataChanged(path: string, bytesDelta: number): void {
+    const prefix = limitedPath(path, LIMITS) ?? limitedPath(path, STATS);
+    if (prefix !== undefined && this.#prefixes.has(prefix)) {
+      if (path.endsWith(LIMITS)) this.#register(prefix);
+      else this.#shortenStats(prefix);
+    }
+    this.#onUsageChanged(path, bytesDelta, 0);
+  }
+
+  #onUsageChanged(path: string, bytesDelta: number, countDelta: number): void {
     const prefix = this.#prefixOf(path);
     if (prefix === undefined) return;
     const n = this.#host.find(QUOTA_PATH + prefix + STATS);
@@ -73,10 +83,10 @@ export class Quotas {
   excess(path: string, bytesDelta: number, countDelta: number): QuotaExcess | undefined {
     const prefix = this.#prefixOf(path);
     if (prefix === undefined) return undefined;
-    const limits = this.#read(prefix, LIMITS);
-    const used = this.#read(prefix, STATS);
-    if (limits === undefined || used === undefined) return undefined;
-    for (const key of ["countHardLimit", "byteHardLimit", "count", "bytes"]) {
+    const limits = this.#prefixes.get(prefix)!;
+    const used = this.#usageOf(prefix);
+    if (used === undefined) return undefined;
+    for (const key of LIMIT_KEYS) {
       const [kind, delta] = key.startsWith("count")
         ? (["count", countDelta] as const)
         : (["bytes", bytesDelta] as const);
@@ -89,10 +99,9 @@ export class Quotas {
   /** Limits and usage by the first part of their paths, as `mntr` names them (Java: QuotaMetricsUtils). */
   totals(): Map<string, number> {
     const totals = new KeyedMap<string, number>();
-    for (const prefix of this.#prefixes.keys()) {
-      const limits = this.#read(prefix, LIMITS);
-      const usage = this.#read(prefix, STATS);
-      if (limits === undefined || usage === undefined) continue;
+    for (const [prefix, limits] of this.#prefixes) {
+      const usage = this.#usageOf(prefix);
+      if (usage === undefined) continue;
       const add = (what: string, value: number): void => {
         const key = `${topPart(prefix)}_quota_${what}_per_namespace`;
         totals.set(key, (totals.get(key) ?? 0) + value);
@@ -119,7 +128,16 @@ export class Quotas {
 
   #register(prefix: string): void {
     if (!this.#prefixes.has(prefix)) this.#countHash(prefix, 1);
-    this.#prefixes.set(prefix, true);
+    const n = this.#host.find(QUOTA_PATH + prefix + LIMITS);
+    this.#prefixes.set(prefix, parseQuota(n === NO_NODE ? null : this.#host.dataOf(n), LIMIT_KEYS));
+    this.#shortenStats(prefix);
+  }
+
+  #shortenStats(prefix: string): void {
+    const n = this.#host.find(QUOTA_PATH + prefix + STATS);
+    const data = n === NO_NODE ? null : this.#host.dataOf(n);
+    if (data === null || data.length <= STATS_BYTES_MAX) return;
+    this.#host.replaceData(n, encodeUtf8(formatQuota(parseQuota(data, ["count", "bytes"]))));
   }
 
   #countHash(prefix: string, change: number): void {
@@ -129,8 +147,8 @@ export class Quotas {
     else this.#hashes.set(hash, count);
   }
 
-  #read(prefix: string, ending: string): ReadonlyMap<string, number> | undefined {
-    const n = this.#host.find(QUOTA_PATH + prefix + ending);
+  #usageOf(prefix: string): ReadonlyMap<string, number> | undefined {
+    const n = this.#host.find(QUOTA_PATH + prefix + STATS);
     return n === NO_NODE ? undefined : parseQuota(this.#host.dataOf(n));
   }
 
@@ -182,12 +200,12 @@ function limitedPath(path: string, ending: string): string | undefined {
 }
 
 /** The numbers of a limits or stats node. What cannot be read is missing, where Java would throw while applying. */
-export function parseQuota(data: Uint8Array | null): Map<string, number> {
-  const values = new Map<string, number>();
-  if (data === null || data.length > QUOTA_BYTES_MAX) return values;
+export function parseQuota(data: Uint8Array | null, only?: readonly string[]): Map<string, number> {
+  const values = new KeyedMap<string, number>();
+  if (data === null) return values;
   for (const pair of decodeUtf8(data, 0, data.length).split(/[,;]+/)) {
     const [key, value] = pair.split("=");
-    if (key === undefined || key === "") continue;
+    if (key === undefined || key === "" || only?.includes(key) === false) continue;
     const number = value === undefined || value === "" ? UNLIMITED : Number(value);
     if (Number.isSafeInteger(number)) values.set(key, number);
   }

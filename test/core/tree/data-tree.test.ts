@@ -32,6 +32,10 @@ function create(path: string, data: string | null = null, ephemeral = false): Cr
   return { type: OpCode.create, path, data: bytes, acl: OPEN_ACL_UNSAFE, ephemeral, parentCVersion: -1 };
 }
 
+function setData(path: string, data: string): Txn {
+  return { type: OpCode.setData, path, data: bytesOf(data), version: 1 };
+}
+
 function textAt(tree: DataTree, path: string): string {
   return Buffer.from(tree.data(tree.find(path)) ?? "").toString();
 }
@@ -157,19 +161,37 @@ test("data tree: containers and TTL nodes are listed for cleanup and report no e
   expect(tree.ephemeralCount).toBe(0);
 });
 
-test("data tree: the deepest quota applies to a deep path, and quota text above 256 bytes sets no limit", () => {
+test("data tree: the deepest quota applies to a deep path, however long its text is", () => {
   const { tree, apply } = freshTree();
-  const limits = { "/a": "count=1", "/a/é": "count=2".padEnd(256, ";"), "/a/é/c": "count=3".padEnd(257, ";") };
+  const limits = { "/a": "count=1", "/a/é": "count=2", "/a/é/c": "count=3".padStart(100_000, ";") };
   for (const [path, text] of Object.entries(limits)) {
     apply(create(`/zookeeper/quota${path}`));
     apply(create(`/zookeeper/quota${path}/zookeeper_limits`, text));
     apply(create(`/zookeeper/quota${path}/zookeeper_stats`));
   }
   const limitBelow = (path: string): number | undefined => tree.quotaExcess(path + "/x".repeat(5000), 0, 9)?.limit;
-  expect(["/a", "/a/éx", "/a/é", "/a/é/c", "/ab"].map(limitBelow)).toEqual([1, 1, 2, undefined, undefined]);
+  expect(["/a", "/a/éx", "/a/é", "/a/é/c", "/ab"].map(limitBelow)).toEqual([1, 1, 2, 3, undefined]);
   apply({ type: OpCode.delete, path: "/zookeeper/quota/a/é/zookeeper_limits" });
   expect(limitBelow("/a/é")).toBe(1);
+  apply(setData("/zookeeper/quota/a/zookeeper_limits", "count=4".padStart(1000, ";")));
+  expect(limitBelow("/a")).toBe(4);
 });
+
+test.each(["before", "after"])(
+  "data tree: long text put in a stats node %s its limits keeps only the usage",
+  (when) => {
+    const { tree, apply } = freshTree();
+    const stats = "/zookeeper/quota/a/zookeeper_stats";
+    const steps = [
+      create("/zookeeper/quota/a/zookeeper_limits", "count=1"),
+      setData(stats, `${"k".repeat(300)}=1,count=7,bytes=8`),
+    ];
+    for (const txn of [create("/zookeeper/quota/a"), create(stats), ...(when === "after" ? steps : steps.toReversed())])
+      apply(txn);
+    expect(textAt(tree, stats)).toBe("count=7,bytes=8");
+    expect(tree.quotaExcess("/a", 0, 1)?.usage).toBe(8);
+  },
+);
 
 test("data tree: a quota stats node is initialized on creation and tracks every change in its subtree", () => {
   const { tree, apply } = freshTree();
