@@ -4,7 +4,7 @@
  * `<configFile>.dynamic.next`, and the active one to `<configFile>.dynamic.<version>`, which the static file then
  * names. The host reads these files at the start.
  *
- * The protocol does not wait for these writes: a server that restarts without its newest configuration learns it from
+ * Only a graceful stop waits for these writes: a server that restarts without its newest configuration learns it from
  * its log or from the others. So a failure is only logged, and the older files stay intact. After shrinking an
  * ensemble, leave the removed servers up for a moment: a server that loses power before these files are written
  * contacts them again.

@@ -62,6 +62,8 @@ export class PeerLifecycle {
   #unavailableSince: Millis = 0;
   /** A snapshot after a start shortens the next replay, and one after SNAP replaces a fuzzy snapshot. */
   #isSnapshotDue = true;
+  /** A stop was requested without a role, while the configuration files were being written. */
+  #isStopDue = false;
 
   constructor(host: Host, parts: ServerParts, membership: Membership, prng: Prng) {
     this.#host = host;
@@ -313,7 +315,11 @@ export class PeerLifecycle {
   /** An operation belongs to a job of the disk runner, or else to the transaction log. */
   onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): void {
     const settling = this.active === undefined && this.phase.kind === "settling" ? this.phase : undefined;
-    if (this.#parts.disk.onDiskDone(cx, op, outcome)) return settling && this.#settle(cx, settling);
+    if (this.#parts.disk.onDiskDone(cx, op, outcome)) {
+      if (settling !== undefined) this.#settle(cx, settling);
+      if (this.#isStopDue) this.stop(cx);
+      return;
+    }
     if (settling === undefined) return void this.active?.role.onDiskDone(cx, op, outcome);
     const { log } = this.recovered;
     const progress = log.onDiskDone(cx, op, outcome);
@@ -328,6 +334,7 @@ export class PeerLifecycle {
     if (!snapshots.abandon(cx)) return;
     // The next leader must hear of an epoch that is being accepted, or it could choose one that this server refuses.
     if (epochs.isWriting || repair.isFinishing) return;
+    if (next.kind === "stop" && this.#membership.isWriting) return;
     if (log.syncing || (log.unsynced && !log.sync(cx))) return;
     for (const proposal of bugs.skipFastForward ? [] : unapplied) {
       if (proposal.request.zxid > durableAtEnd && bugs.logOutlivesRole) continue;
@@ -356,9 +363,12 @@ export class PeerLifecycle {
 
   // Stopping
 
+  /** Waits for the configuration files, from which the next start takes its members and its own ports. */
   stop(cx: Context): void {
+    this.#isStopDue = false;
     if (this.active !== undefined) this.endRole(cx, "stopping", { kind: "stop" });
     else if (this.phase.kind === "settling") this.phase.next = { kind: "stop" };
+    else if (this.#membership.isWriting) this.#isStopDue = true;
     else this.#halt(cx);
   }
 
