@@ -100,6 +100,11 @@ export class QuorumConfig {
     return this.groups.size > 0;
   }
 
+  /** Some member's line has a TLS port. */
+  get listsTlsPort(): boolean {
+    return [...this.members.values()].some(({ secureClientAddress }) => secureClientAddress !== undefined);
+  }
+
   /** A server of weight 0 is never elected. Without groups every id weighs 1 (Java: QuorumMaj.getWeight). */
   weightOf(id: number): number {
     return this.isHierarchical ? (this.weights.get(id) ?? 0) : 1;

@@ -25,6 +25,9 @@ import type { Role } from "./role.ts";
 /** An election notification carries the whole configuration, so a longer one would make elections impossible. */
 const TEXT_MAX: number = ELECTION_FRAME_MAX - NOTIFICATION_BYTES_MIN;
 
+const FIRST_TLS_PORT =
+  "refused a reconfig that puts the first TLS port in a member line, which older members cannot read; use secureClientPort";
+
 /** The voting followers that are synchronized and have not timed out. */
 export type SyncedFollowers = (cx: Context) => ReadonlySet<number>;
 
@@ -34,6 +37,7 @@ export class LeaderReconfigGate implements ReconfigGate {
   readonly #multiAddress: boolean;
   readonly #standaloneEnabled: boolean;
   readonly #syncedFollowers: SyncedFollowers;
+  #hasWarned = false;
 
   constructor(view: QuorumView, standaloneEnabled: boolean, syncedFollowers: SyncedFollowers, multiAddress = false) {
     this.#multiAddress = multiAddress;
@@ -53,6 +57,13 @@ export class LeaderReconfigGate implements ReconfigGate {
       zxid: request.zxid,
     });
     if (typeof next === "number") return next;
+    // Apache 3.9 and 0.2.0 would stop serving. Only an active configuration with that form shows that none is a member.
+    if (next.listsTlsPort && !this.#view.current.listsTlsPort) {
+      // Once, because the caller's permission is checked later.
+      if (!this.#hasWarned) cx.facts.log("warn", FIRST_TLS_PORT, {});
+      this.#hasWarned = true;
+      return Code.BADARGUMENTS;
+    }
     return { type: OpCode.reconfig, path: CONFIG_PATH, data: encodeUtf8(next.text()), version: -1 };
   }
 }

@@ -89,13 +89,12 @@ export function readMembership(draft: ConfigDraft, source: ConfigSource, dataDir
   const own = ownMember(config, serverId, dataDir, key, source);
   takeClientPorts(draft, own, source);
   // The leader validates every member's x509 ACLs. Java: configureSSLAuth.
-  const listsTls = [...config.members.values()].some(({ secureClientAddress }) => secureClientAddress !== undefined);
-  draft.x509 ||= listsTls || laterClientTls(draft) !== undefined;
+  draft.x509 ||= config.listsTlsPort || laterClientTls(draft) !== undefined;
   return {
     serverId: own.id,
     ensemble: ensembleOf(draft, config, own, source),
     serving: quorumPortsOf(draft, config, own, source),
-    notes: listsTls && draft.server.reconfigEnabled ? [`${source.where(key)}: ${TLS_PORTS_NOTE}`] : [],
+    notes: config.listsTlsPort && draft.server.reconfigEnabled ? [`${source.where(key)}: ${TLS_PORTS_NOTE}`] : [],
     warnings: [
       ...warningsOf(config, key, source),
       ...idWarnings(config, key, source),

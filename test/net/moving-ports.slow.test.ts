@@ -98,8 +98,8 @@ fullTest("two members that were bound to outdated addresses form a quorum", asyn
 test("a reconfig adds, swaps and removes the client ports of a member line, and a restart keeps them", async () => {
   const own = `server.1=127.0.0.1:${await freePort()}:${await freePort()}:participant`;
   const [a, b] = [await freePort(), await freePort()];
-  const site = await member(1, `${own};127.0.0.1:${a}`, ...STORES).start();
-  const zk = await site.connect();
+  const site = await member(1, `${own};;127.0.0.1:${b}`, ...STORES).start();
+  const zk = await site.connect({ tls });
   const change = async (plain: number | undefined, secure: number | undefined): Promise<void> => {
     const line = `${own};${[plain, secure].map((port) => (port ? `127.0.0.1:${port}` : "")).join(";")}`;
     await zk.reconfig({ joining: [line] });
@@ -109,15 +109,34 @@ test("a reconfig adds, swaps and removes the client ports of a member line, and 
   await change(a, b);
   expect(await (await site.connect({ tls })).whoAmI()).toContainEqual(expect.objectContaining({ scheme: "x509" }));
   await change(b, a);
-  await change(b, undefined);
-  expect(await isOpen(a)).toBe(false);
   await change(undefined, b);
+  expect(await isOpen(a)).toBe(false);
   await eventually(() => expect(readConfigFile(site.file).clientPort).toBeUndefined());
   await zk.close();
   await site.server.stop();
   await site.start();
   expect(site.server).toMatchObject({ clientPort: undefined, secureClientPort: b });
-  expect(await (await site.connect({ tls })).exists("/")).toBeTruthy();
+  const again = await site.connect({ tls });
+  await again.reconfig({ joining: [`${own};127.0.0.1:${a}`] });
+  await eventually(() => expect(site.server).toMatchObject({ clientPort: a, secureClientPort: undefined }));
+  expect(await isOpen(b)).toBe(false);
+});
+
+test("a reconfig opens a member's first plain client port without a restart", async () => {
+  const own = `server.1=127.0.0.1:${await freePort()}:${await freePort()}`;
+  const [a, b] = [await freePort(), await freePort()];
+  const site = await member(1, own, `secureClientPort=${a}`, ...STORES).start();
+  await (await site.connect({ tls })).reconfig({ joining: [`${own};127.0.0.1:${b}`] });
+  await eventually(() => expect(site.server).toMatchObject({ clientPort: b, secureClientPort: a }));
+});
+
+test("a reconfig cannot put the first TLS port in a member line, and the leader says why once", async () => {
+  const own = `server.1=127.0.0.1:${await freePort()}:${await freePort()};127.0.0.1:${await freePort()}`;
+  const site = await member(1, own, ...STORES).start();
+  const zk = await site.connect();
+  for (const change of [{ joining: [`${own};2281`] }, { members: [own, "server.2=127.0.0.1:1:2:observer;;2281"] }])
+    await expect(zk.reconfig(change)).rejects.toMatchObject({ code: "BADARGUMENTS" });
+  expect(site.log.match(/^warn refused a reconfig .* use secureClientPort/gm)).toHaveLength(1);
 });
 
 test("secureClientPort may repeat the member line, and leaves zoo.cfg when a reconfig moves the port", async () => {
@@ -134,7 +153,7 @@ test("secureClientPort may repeat the member line, and leaves zoo.cfg when a rec
 
 test("a member without a key store says why it cannot open the TLS port that a reconfig gives it", async () => {
   const own = `server.1=127.0.0.1:${await freePort()}:${await freePort()};127.0.0.1:${await freePort()}`;
-  const site = await member(1, own).start();
+  const site = await member(1, own, "server.2=127.0.0.1:1:2:observer;;2281").start();
   await (await site.connect()).reconfig({ joining: [`${own};127.0.0.1:${await freePort()}`] });
   await eventually(() => expect(site.log).toMatch(/^error a TLS port needs ssl\.keyStore\.location/m));
   expect(await site.word("ruok")).toBe("imok");

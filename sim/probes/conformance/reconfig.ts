@@ -25,6 +25,7 @@ const INVALID_MEMBERS = [
   "h:1:2x;3",
   "h:1:2:voter;3",
   "h:1:2:observer:x;3",
+  "h:1:2;3;4",
   "h:1:2;3;4;5",
   "h:1:2;x",
   "h:1:2;h:x",
