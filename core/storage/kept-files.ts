@@ -16,6 +16,8 @@ export const KEPT_PREFIX: RegExp = /^(damaged|truncated|replaced)-(\d{1,15})-/;
 
 export const FILES_KEPT = 'kept transactions that the leader may lack; "vivarium data kept" lists them';
 
+const UNSYNCED_BYTES_MAX: number = 32 * LOG_CHUNK_BYTES;
+
 export interface KeptSet {
   readonly kind: KeptKind;
   readonly time: Millis;
@@ -77,6 +79,8 @@ export function* copyLog(io: DiskIo, file: FileName, copy: FileName, start = 0, 
     const { bytes, endOfFile } = yield* io.bytes(io.cx.readAt(file, offset, Math.min(LOG_CHUNK_BYTES, end - offset)));
     io.cx.append(copy, bytes);
     if (endOfFile || bytes.length < LOG_CHUNK_BYTES) break;
+    // Appends wait in memory, and a log may have gigabytes.
+    if ((offset - start + LOG_CHUNK_BYTES) % UNSYNCED_BYTES_MAX === 0) yield* io.must(io.cx.sync(copy));
   }
   yield* io.must(io.cx.sync(copy));
   yield* io.must(io.cx.syncDirectory(LOG_DIRECTORY));

@@ -40,7 +40,7 @@ function logOf(given: Scenario): string[] {
   return lines;
 }
 const hostsThat = (lines: string[], said: string) =>
-  [...new Set(lines.filter((line) => line.includes(said)).map((line) => line.split(" ")[0]))].sort();
+  [...new Set(lines.filter((line) => line.includes(said)).map((line) => line.split(" ")[0]!))].sort();
 
 const PLAIN: ProcedureStep[] = [{ op: "configure", servers: ALL, members: ALL }, ...serve(ALL, 4)];
 const HISTORIES: [string, ProcedureStep[]][] = [
