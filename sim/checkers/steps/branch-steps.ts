@@ -251,7 +251,7 @@ export class BranchSteps extends ZabSteps implements FactListener {
   }
 
   #votersOf({ voters }: QuorumConfig, host: string): string[] {
-    return voters.map((id) => this.nameOf(id, host)).sort();
+    return voters.map((id) => this.nameOf(id, host)).sort((a, b) => (a < b ? -1 : 1));
   }
 
   #isKnown(config: QuorumConfig, host: string, branch: Branch = this.state): boolean {
