@@ -184,11 +184,14 @@ export class Election {
         return this.lookForLeader(cx);
     }
     const screened = this.host.screen?.(cx, from, sent);
-    if (screened === "ignored") return;
+    if (screened === "ignored" && sent.state !== PeerState.looking) return;
     const n = screened === "no-history" ? { ...sent, zxid: ZXID_NONE } : sent;
     const phase = this.#phase;
-    if (phase.kind === "abstaining") return phase.abstention.onNotification(cx, from, n);
     const isVoter = this.host.view.isVoter(from);
+    // An ignored server is still answered, so that it can say why it waits. During an election, voters need no answer.
+    if (screened === "ignored" && phase.kind === "settled") return this.#answer(cx, from);
+    if (screened === "ignored" && (isVoter || !this.looking || !this.host.view.isVoter(this.host.myId))) return;
+    if (phase.kind === "abstaining") return phase.abstention.onNotification(cx, from, n);
     if (this.looking && isVoter) return this.#algorithm.onNotification(cx, from, n);
     // Java answers a non-voter in any state, so two non-voters would answer each other forever.
     if (phase.kind === "idle" || n.state !== PeerState.looking) return;

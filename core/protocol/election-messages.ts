@@ -110,6 +110,7 @@ export interface EnsembleReport {
   readonly id: number;
   readonly beganEmpty: boolean;
   readonly since: number;
+  readonly spanIds: readonly number[];
   /** A client has written a node of the sender's history. */
   readonly hasData: boolean;
   /** The id of the ensemble that {@link Standing.acceptsLossAfter} is a zxid of. */
@@ -120,7 +121,8 @@ export interface EnsembleReport {
 const REPORT_MARK = 0x56495641;
 const REPORT_BYTES_MIN = 16;
 const STANDING_BYTES = 23;
-const ENSEMBLE_BYTES = 18;
+const ENSEMBLE_BYTES = 22;
+const SPAN_IDS_MAX = 64;
 
 /** Copies `message`, a notification with its frame's length and a configuration, and adds `report`. */
 export function writeWithReport(w: Writer, message: Uint8Array, report: MemberReport): void {
@@ -139,10 +141,11 @@ export function writeWithReport(w: Writer, message: Uint8Array, report: MemberRe
     w.int(servedSpanId);
   }
   if (report.standing?.ensemble !== undefined) {
-    const { id, acceptedId, since, beganEmpty, hasData } = report.standing.ensemble;
+    const { id, acceptedId, since, beganEmpty, hasData, spanIds } = report.standing.ensemble;
     for (const each of [id, acceptedId]) w.int(each);
     w.long(since);
     for (const flag of [beganEmpty, hasData]) w.boolean(flag);
+    for (const each of [spanIds.length, ...spanIds]) w.int(each);
   }
   w.patchInt(start, w.length - start - 4);
 }
@@ -158,8 +161,11 @@ function readReport(r: Reader): MemberReport | undefined {
   if (standing.lastZxid < 0 || !Number.isSafeInteger(standing.lastZxid)) return report;
   if (r.remaining < ENSEMBLE_BYTES) return { ...report, standing };
   const [id, acceptedId, since] = [r.int() >>> 0, r.int() >>> 0, r.zxid()];
-  const ensemble = { id, acceptedId, since, beganEmpty: r.boolean(), hasData: r.boolean() };
-  return { ...report, standing: since >= 0 && since < 2 ** 52 ? { ...standing, ensemble } : standing };
+  const [beganEmpty, hasData, spans] = [r.boolean(), r.boolean(), r.int()];
+  if (!(since >= 0 && since < 2 ** 52) || spans < 0 || spans > Math.min(SPAN_IDS_MAX, r.remaining / 4))
+    return { ...report, standing };
+  const spanIds = Array.from({ length: spans }, () => r.int() >>> 0);
+  return { ...report, standing: { ...standing, ensemble: { id, acceptedId, since, beganEmpty, hasData, spanIds } } };
 }
 
 const V0_BYTES = 28;

@@ -74,7 +74,7 @@ export class AcceptedLoss {
     const { dataDir } = config.description;
     if (this.#life.isServing) {
       const copies = this.checkAt === Infinity ? undefined : this.#copies;
-      return copies?.apart.length ? describeEnsembles({ view, dataDir, ...copies }) : undefined;
+      return copies?.apart.length ? describeEnsembles({ view, dataDir, ...copies, isServing: true }) : undefined;
     }
     // A member that its leader refuses spends part of its time on attempts to follow.
     if (!this.#life.isElecting) return this.#refusal;

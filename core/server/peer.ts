@@ -27,8 +27,8 @@ import type { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import type { DiskRunner } from "../storage/disk-runner.ts";
 import { Epochs } from "../storage/epochs.ts";
-import type { Identity } from "../storage/identity.ts";
-import { areDifferentEnsembles, identityOf } from "../storage/identity.ts";
+import type { Origin } from "../storage/identity.ts";
+import { areDifferentEnsembles, identityOf, originOf } from "../storage/identity.ts";
 import { lastTxnAt, spanOf } from "../storage/lineage.ts";
 import { Lineage } from "../storage/lineage-file.ts";
 import type { Recovered } from "../storage/recovery.ts";
@@ -348,23 +348,21 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     this.#life.endRole(cx, evidence, { kind: "snapshot", designated: this.role?.describe().leader });
   }
   /** @deprecated Internal. */
-  refusesLeaderOf(identity: Identity | undefined): boolean {
-    return (
-      identity?.beganEmpty === true &&
-      !this.lineage.isOther &&
-      this.#ensemble.hasData &&
-      areDifferentEnsembles(this.#ensemble, identity)
-    );
+  isOfOtherEnsemble(theirs: Origin): boolean {
+    return this.#origin.hasData && areDifferentEnsembles(this.#origin, theirs);
   }
-  /** Damaged files count as data, until their loss is accepted. */
-  get #ensemble(): Identity & { readonly hasData: boolean } {
+  /** @deprecated Internal. */
+  refusesLeaderOf(theirs: Origin): boolean {
+    return theirs.beganEmpty && !this.lineage.isOther && !this.repair.countsAsEmpty && this.isOfOtherEnsemble(theirs);
+  }
+  /** Damaged files count as data, unless nothing shows where they are from. */
+  get #origin(): Origin & { readonly hasData: boolean } {
     const { tree } = this.#life.recovered;
-    const { identity } = this.lineage;
-    const isDamaged = tree.lastProcessedZxid < 0 && identity !== undefined && !this.repair.countsAsEmpty;
-    return {
-      ...(identity ?? identityOf(tree)),
-      hasData: (isDamaged || hasData(tree)) && !this.#bugs.otherHistoryMixed,
-    };
+    const { identity, spans } = this.lineage;
+    const since = tree.lastProcessedZxid < 0 ? this.repair.firstTxnTime : undefined;
+    const isDamaged = tree.lastProcessedZxid < 0 && (identity !== undefined || spans.length > 0 || since !== undefined);
+    const origin = originOf(identity ?? { ...identityOf(tree), ...(since !== undefined && { since }) }, spans);
+    return { ...origin, hasData: (isDamaged || hasData(tree)) && !this.#bugs.otherHistoryMixed };
   }
   /** @deprecated Internal. */
   isOwnConfig(version: Zxid): boolean {
@@ -434,6 +432,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     const { rejoin, loss, recovered, active } = this.#life;
     const last = recovered.tree.lastProcessedZxid;
     const servesTxns = active?.kind === "serving" && lastTxnAt(lineage.spans, last) > 0;
+    const origin = this.#origin;
     const standing = {
       lacksHistory: repair.isNeeded || last < 0 || rejoin.awaitsVoters,
       lastZxid: last < 0 ? repair.surviving : last,
@@ -441,7 +440,11 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
       recoversUnattended: this.ensemble.recoverFromBestCopy === true,
       acceptsLossAfter: loss.accepted?.zxid ?? ZXID_NONE,
       servedSpanId: (servesTxns && spanOf(lineage.spans, packZxid(epochs.current, 0))?.id) || 0,
-      ensemble: { ...this.#ensemble, acceptedId: loss.accepted?.ensemble ?? 0 },
+      ensemble: {
+        ...origin,
+        hasData: origin.hasData && !repair.countsAsEmpty,
+        acceptedId: loss.accepted?.ensemble ?? 0,
+      },
     };
     // A server that has had data and reports epoch 0 has lost its disk, so the others do not count its vote.
     const currentEpoch = Math.max(rejoin.hasAdopted ? epochs.current : 0, repair.countsAsEmpty ? 1 : 0);
@@ -458,7 +461,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   onNewerConfig(cx: Context, config: QuorumConfig, n?: Notification): boolean {
     // Versions do not order the configurations of two histories.
     if (n?.report?.standing?.isOther === true) return false;
-    if (n !== undefined && this.#ensemble.hasData && this.#life.rejoin.reports.isApart(n)) return false;
+    if (n !== undefined && this.#origin.hasData && this.#life.rejoin.reports.isApart(n)) return false;
     if (!this.#membership.adopt(cx, config, this.#life.recovered.tree)) return false;
     this.#life.election.viewChanged(cx);
     return true;

@@ -143,8 +143,14 @@ export class Rejoin {
     const isApart = this.reports.isApart(n);
     if (!isApart) this.joined.onHeard(cx, from, n.report);
     if (this.#bugs.wipedMemberVotes) return "counts";
-    if (isApart && !this.#countsApart(n)) return "ignored";
-    if (this.#revealsLoss(cx, from, n)) this.#lifecycle.onDataLost(cx);
+    const isPlausible = this.#host.view.has(from) && (n.report?.acceptedEpoch ?? n.peerEpoch) <= EPOCHS_AHEAD_MAX;
+    // A role may have been writing its epoch when the loss was found. The promises are still needed then.
+    if (isPlausible && (!this.hasAdopted || this.#phase !== "ready")) this.#promises.onHeard(cx.now, from, n);
+    if (isApart && !this.#countsApart(n)) {
+      if (this.#lifecycle.isElecting) this.#advance(cx);
+      return "ignored";
+    }
+    if (isPlausible && this.#revealsLoss(cx, from, n)) this.#lifecycle.onDataLost(cx);
     else this.#considerServed(cx);
     if (this.#isEmpty && !this.hasAdopted) this.#considerVoting(cx, from, n);
     const mayFollow = this.#phase === "ready";
@@ -178,11 +184,7 @@ export class Rejoin {
   /** True for the first notification that shows that this server has lost its data. */
   #revealsLoss(cx: Context, from: number, n: Notification): boolean {
     const { view, epochs, repair } = this.#host;
-    // A role may have been writing its epoch when the loss was found. The promises are still needed then.
-    if (this.hasAdopted && this.#phase === "ready") return false;
-    if (!view.has(from) || (n.report?.acceptedEpoch ?? n.peerEpoch) > EPOCHS_AHEAD_MAX) return false;
-    this.#promises.onHeard(cx.now, from, n);
-    if (repair.isNeeded || view.isAlone || this.#phase !== "ready") return false;
+    if (this.hasAdopted || repair.isNeeded || view.isAlone || this.#phase !== "ready") return false;
     // Apache's servers and earlier releases do not list past members. If they have had a leader, this one may be one.
     const mayHaveJoined = epochs.current === 0 && n.peerEpoch > 0 && view.isVoter(view.myId);
     const hasJoined = n.report?.joined.includes(view.myId) ?? mayHaveJoined;

@@ -13,7 +13,9 @@ import type { ServerConfig } from "../config.ts";
 import type { Vote } from "../election/vote.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import { invariant } from "../invariant.ts";
+import { Reader } from "../jute/reader.ts";
 import { NO_BUGS } from "../mutants.ts";
+import { readTxnEntry } from "../protocol/txns.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import { DamageError } from "../storage/damage.ts";
 import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";
@@ -27,6 +29,7 @@ import { recover } from "../storage/recovery.ts";
 import { markRepaired, UnfinishedRepair } from "../storage/repair-files.ts";
 import { timeForKept } from "../storage/kept-files.ts";
 import { salvage } from "../storage/salvage.ts";
+import { TxnLogReader } from "../storage/txn-log-reader.ts";
 import { databaseOf } from "../zab/install.ts";
 import type { RoleHost, RoleRepair } from "../zab/role.ts";
 import type { ServerParts } from "./server-parts.ts";
@@ -54,6 +57,8 @@ export class Repair implements RoleRepair {
   damage: string | undefined;
   /** The last txn that would be left of a damaged history. */
   surviving: Zxid = ZXID_ZERO;
+  /** When the oldest txn in the logs of a damaged history was made. */
+  firstTxnTime: Millis | undefined;
   /** The vote for the server with the best data, once a loss of data is accepted. Cleared with the database. */
   proxyVote: Omit<Vote, "round"> | undefined;
   readonly #parts: Pick<ServerParts, "config" | "bugs" | "stats" | "disk">;
@@ -88,6 +93,7 @@ export class Repair implements RoleRepair {
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
     this.surviving =
       result instanceof UnfinishedRepair ? yield* survivingZxid(io, config) : (result as DamageError).surviving;
+    this.firstTxnTime = yield* firstTxnTime(io, config);
     this.#begin(io.cx, result.message);
     io.cx.facts.log("error", REPAIR_STARTED, { damage: result.message });
     const tree = emptyTree(config);
@@ -161,4 +167,17 @@ function* survivingZxid(io: DiskIo, config: ServerConfig): DiskJob<Zxid> {
   const history = yield* attempt(readHistory(io, config, yield* listHistory(io), NO_BUGS));
   if (!(history instanceof StorageError)) return history.tree.lastProcessedZxid;
   return history instanceof DamageError ? history.surviving : ZXID_ZERO;
+}
+
+/** It tells another ensemble's logs from this one's, if the snapshots and the lineage are lost. */
+function* firstTxnTime(io: DiskIo, { juteMaxBuffer, juteMaxBufferExtra }: ServerConfig): DiskJob<Millis | undefined> {
+  const [log] = (yield* listHistory(io)).logs;
+  if (log === undefined) return undefined;
+  const reader = new TxnLogReader(log.zxid, juteMaxBuffer + juteMaxBufferExtra);
+  let step = reader.next();
+  for (; step === "more"; step = reader.next())
+    if ((yield* attempt(reader.readMore(io, log.file))) instanceof StorageError) return undefined;
+  const time =
+    step === "entry" ? readTxnEntry(new Reader(reader.bytes, reader.start, reader.end))?.header.time : undefined;
+  return time === undefined ? undefined : Math.max(0, time);
 }

@@ -8,7 +8,7 @@ import { epochOf, ZXID_ZERO } from "../base/zxid.ts";
 import type { EnsembleReport, MemberReport, Notification, Standing } from "../protocol/election-messages.ts";
 import { PeerState } from "../protocol/election-messages.ts";
 import type { QuorumView } from "../quorum/view.ts";
-import type { Identity } from "../storage/identity.ts";
+import type { Origin } from "../storage/identity.ts";
 import { areDifferentEnsembles } from "../storage/identity.ts";
 import type { CopyName } from "./loss-request.ts";
 import { isEmptyCopy } from "./loss-request.ts";
@@ -142,8 +142,7 @@ export class VoterReports {
    * The epoch in which a quorum serves clients. `spanId` is a random id that the epoch's leader chose, which tells
    * apart two histories that used the same epoch number. Each serving voter reports it as `servedSpanId`.
    */
-  get served():
-    { readonly epoch: number; readonly spanId: number; readonly identity: Identity | undefined } | undefined {
+  get served(): { readonly epoch: number; readonly spanId: number; readonly identity: Origin | undefined } | undefined {
     const voters = this.members.filter(([id]) => this.#view.isVoter(id));
     for (const [, { report }] of voters) {
       const spanId = report?.standing?.servedSpanId ?? 0;

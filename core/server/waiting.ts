@@ -1,6 +1,6 @@
 /**
  * Explains why a member waits and which command helps, for the log, `vivarium status` and the web page. Any member may
- * have the only copy of the data, so no command here gives up the older of two histories, or data that may be absent.
+ * have the only copy of the data, so no command here chooses between two histories, or gives up data that may be absent.
  */
 import { shellQuote } from "../base/printable.ts";
 import { formatZxid } from "../base/zxid.ts";
@@ -49,6 +49,7 @@ export interface WaitFacts extends Copies {
 /** Stands in a command that has to be run on another server. */
 export const ANOTHER_DATA_DIR = "DATA_DIR_OF_A_VOTER";
 const START = "vivarium serve zoo.cfg";
+const VERIFY = "vivarium data verify zoo.cfg";
 const ACCEPT = "vivarium data accept-loss";
 const SEED = 'follow "Seed an ensemble" in docs/procedures.md with its files';
 const COMPARE =
@@ -62,7 +63,9 @@ export function describeWait(facts: WaitFacts): Waiting | undefined {
   return describeElection(facts) ?? (apart.length > 0 ? describeEnsembles(facts) : undefined);
 }
 
-export function describeEnsembles(facts: Copies & Pick<WaitFacts, "view" | "dataDir">): Waiting {
+export function describeEnsembles(
+  facts: Copies & Pick<WaitFacts, "view" | "dataDir"> & { readonly isServing?: boolean },
+): Waiting {
   const { view, voters, observers, apart, dataDir } = facts;
   const own = [...voters, ...observers].find(({ id }) => id === view.myId)!;
   const sideOf = ({ ensemble }: Copy): Copy => {
@@ -73,19 +76,29 @@ export function describeEnsembles(facts: Copies & Pick<WaitFacts, "view" | "data
     (a, b) => Number(isWorthServing(b)) - Number(isWorthServing(a)) || a.ensemble!.since - b.ensemble!.since,
   ) as [Copy, Copy];
   const accept = (copy: Copy): string => `${ACCEPT} ${shellQuote(dataDir)} --copy ${formatCopy(nameOfCopy(copy))}`;
+  const sides = [older, newer].filter((copy) => isWorthServing(copy) || !copy.ensemble!.hasData);
   const reason = [
     `another ensemble's data is on ${servers(apart.map(({ id }) => id))}`,
     describeCopy(older),
     describeCopy(newer),
+    // A member that serves does not keep track of the others.
+    ...(facts.isServing === true
+      ? ["Start all members before you choose"]
+      : describeAbsent(absentMembers(view, facts))),
     "Either side may have the only copy of data that the other has lost: compare them first",
-    canLead(view, older)
-      ? `The command goes on from the data of server ${older.id}, and the other side sets its files aside`
-      : `Server ${older.id} has no vote. To go on from its data, ${SEED}`,
-    canLead(view, newer)
-      ? `To go on from the data of server ${newer.id} instead, run: ${accept(newer)}`
-      : `To go on from the data of server ${newer.id} instead, ${SEED}`,
+    ...sides.map(
+      (copy) => `To go on from the data of server ${copy.id}, ${canLead(view, copy) ? `run "${accept(copy)}"` : SEED}`,
+    ),
+    "The other side then sets its files aside",
   ].join(". ");
-  return { kind: "ensemble", reason, command: canLead(view, older) ? accept(older) : START };
+  // Nothing here shows which of two histories is wanted.
+  const isClear = isWorthServing(older) && !newer.ensemble!.hasData && canLead(view, older);
+  return { kind: "ensemble", reason, command: isClear ? accept(older) : VERIFY };
+}
+
+function describeAbsent(absent: readonly number[]): string[] {
+  if (absent.length === 0) return [];
+  return [`There is no answer from ${servers(absent)}, which may have later writes: start it first if you can`];
 }
 
 function isWorthServing({ ensemble, zxid }: Copy): boolean {
@@ -94,7 +107,11 @@ function isWorthServing({ ensemble, zxid }: Copy): boolean {
 
 function describeCopy(copy: Copy): string {
   const { hasData, beganEmpty, since } = copy.ensemble!;
-  const data = isWorthServing(copy) ? `data up to ${formatZxid(copy.zxid)}` : hasData ? "unreadable data" : "no data";
+  const data = isWorthServing(copy)
+    ? `${copy.isIntact ? "data" : "damaged data, readable"} up to ${formatZxid(copy.zxid)}`
+    : hasData
+      ? "unreadable data"
+      : "no data";
   return `Server ${copy.id} has ${data}${beganEmpty ? `, in an ensemble that began empty on ${formatJavaDate(since)}` : ""}`;
 }
 
@@ -135,16 +152,19 @@ function describeLoss(facts: WaitFacts): Waiting {
     ...(others.length === 0 ? [] : [`the data of ${servers(others)} is intact, but differs from the last leader's`]),
   ];
   const lines = [`${causes.join("; ")}, and the other voters are no quorum`];
-  if (others.length > 0) lines.push("To go on from one member's data, first stop those whose data differs from it");
   const absent = absentMembers(view, facts);
-  if (absent.length > 0)
-    lines.push(`There is no answer from ${servers(absent)}, which may have later writes: start it first if you can`);
+  lines.push(...describeAbsent(absent));
   const best = bestCopy(view, voters);
   const observer = bestOf(observers);
   const isObserverAhead = observer !== undefined && observer.zxid > (best?.zxid ?? 0);
   if (isObserverAhead) {
     lines.push(`Server ${observer.id} has no vote, but has data up to ${formatZxid(observer.zxid)}`);
     lines.push(`To go on from that, ${SEED}`);
+  }
+  // The member for whose data the others were given up may be among the absent ones.
+  if (best?.isOther === true && absent.length > 0) {
+    lines.push(`Only if that data is gone, run "${ACCEPT} zoo.cfg --copy ${formatCopy(nameOfCopy(best))}" on a voter`);
+    return { kind: "data", reason: lines.join(". "), command: START };
   }
   if (best !== undefined && best.zxid > 0) {
     lines.push(`The best copy is that of server ${best.id}, up to ${formatZxid(best.zxid)}`);
@@ -153,7 +173,7 @@ function describeLoss(facts: WaitFacts): Waiting {
   lines.push("No voter that is present has any data");
   if (absent.length === 0 && !isObserverAhead)
     return accepting(facts, "data", [...lines, "The command starts an empty ensemble"].join(". "));
-  lines.push(`Only if no member's data is wanted, start an empty ensemble on a voter: ${ACCEPT} zoo.cfg --empty`);
+  lines.push(`Only if no member's data is wanted, run "${ACCEPT} zoo.cfg --empty" on a voter`);
   return { kind: "data", reason: lines.join(". "), command: START };
 }
 

@@ -7,14 +7,14 @@
  * logs cannot go first. Logs may have gaps that only a snapshot covers, so snapshots cannot go first either. Java has
  * no such note and ignores ours.
  */
-import type { DirectoryName, FileEntry, FileName, Millis } from "../actor.ts";
+import type { DirectoryName, DiskOp, DiskOutcome, FileEntry, FileName, Millis } from "../actor.ts";
 import { parseZxidHex, zxidHex } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import type { Bugs } from "../mutants.ts";
 import { NO_BUGS } from "../mutants.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
-import { attempt, explain, StorageError } from "./disk-runner.ts";
+import { anyError, attempt, explain, StorageError } from "./disk-runner.ts";
 import {
   LINEAGE_FILE,
   LOG_DIRECTORY,
@@ -109,7 +109,11 @@ export function* replaceKeeping(
   how: Keeping,
   isRepair: boolean,
 ): DiskJob {
-  const time = yield* timeForKept(io);
+  let time = yield* timeForKept(io);
+  // Two histories must not get one directory, whatever the clock has done.
+  const isTaken = (outcome: DiskOutcome): boolean => entriesOf(outcome).length > 0;
+  const listings = (): DiskOp[] => (["data", "log"] as const).map((one) => io.cx.list(asideDirectory(one, `${time}`)));
+  while (how === "aside" && (yield* io.outcomes(listings(), anyError)).some(isTaken)) time++;
   // The temporary file must be durable first: recovery takes a note without it to mean that the rename is done.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   yield* writeNote(io, `${how} ${baseNameOf(snapshot)} ${time}${isRepair ? " repair" : ""}`);
@@ -149,7 +153,7 @@ function* finishReplacing(
     io.cx.facts.log("warn", HISTORY_SET_ASIDE, { dataDir, dataLogDir });
   } else {
     yield* keep(others);
-    io.cx.facts.log("info", FILES_KEPT, { names: `replaced-${time}-*` });
+    io.cx.facts.log("warn", FILES_KEPT, { names: `replaced-${time}-*` });
   }
   yield* isRepair ? writeNote(io, REPAIR_RECEIVING) : removeNote(io);
 }
@@ -233,7 +237,7 @@ function* carryOut(io: DiskIo, { snapshots, logs, cuts, last }: RewritePlan, tim
   yield* io.all([...cuts.map(({ file }) => io.cx.sync(file)), io.cx.syncDirectory(LOG_DIRECTORY)]);
   if (last !== undefined) yield* markReached(io, [], last);
   if (time !== undefined && snapshots.length + logs.length + cuts.length > 0)
-    io.cx.facts.log("info", FILES_KEPT, { names: `truncated-${time}-*` });
+    io.cx.facts.log("warn", FILES_KEPT, { names: `truncated-${time}-*` });
   yield* removeNote(io);
 }
 

@@ -6,6 +6,7 @@ import type { Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
 import { hasData, oldestNode } from "../tree/data-age.ts";
 import type { DataTree } from "../tree/data-tree.ts";
+import type { Spans } from "./lineage.ts";
 
 export interface Identity {
   /** Random. 0 for data whose ensemble is not known. */
@@ -13,6 +14,11 @@ export interface Identity {
   readonly beganEmpty: boolean;
   /** When the ensemble began empty. Otherwise the time of its oldest data. */
   readonly since: Millis;
+}
+
+/** What shows which ensemble some data is of: an identity, and the ids of its spans. */
+export interface Origin extends Identity {
+  readonly spanIds: readonly number[];
 }
 
 const NEVER: Millis = 2 ** 48;
@@ -28,12 +34,10 @@ export function identityOf(tree: DataTree): Identity {
   return { id: 0, beganEmpty: false, since: Math.max(0, Math.min(oldest ?? NEVER, rootTime)) };
 }
 
-/** For a leader without one. A seeding starts another ensemble than any that began empty, so its data has the time 0. */
-export function drawIdentity(prng: Prng, wall: Millis, tree: DataTree, isSeeded: boolean): Identity {
-  const id = 1 + prng.below(0xffff_ffff);
-  const now = Math.max(0, wall);
-  if (tree.lastProcessedZxid <= 0 && !hasData(tree)) return { id, beganEmpty: true, since: now };
-  return { id, beganEmpty: false, since: isSeeded ? 0 : Math.min(identityOf(tree).since, now) };
+/** For a leader without one. */
+export function drawIdentity(prng: Prng, wall: Millis, tree: DataTree): Identity {
+  const since = Math.min(identityOf(tree).since, Math.max(0, wall));
+  return { id: 1 + prng.below(0xffff_ffff), beganEmpty: !hasData(tree), since };
 }
 
 /** After an online restore the ensemble is the same, but its data may be older than its start. */
@@ -41,14 +45,19 @@ export function restoredIdentity({ id, since }: Identity, tree: DataTree): Ident
   return { id, beganEmpty: false, since: Math.min(identityOf(tree).since, since) };
 }
 
+export function originOf(identity: Identity, spans: Spans): Origin {
+  return { ...identity, spanIds: spans.map(({ id }) => id) };
+}
+
 /**
- * Ids alone do not decide it: an upgrade draws one for data that exists, and draws another after a downgrade. But an
- * ensemble that began empty cannot have older data.
+ * Ids alone do not decide it, because a downgrade drops the identity and the next upgrade draws another. A common span
+ * shows that. Only data without either is placed by clocks: an ensemble that began empty cannot have older data.
  */
-export function areDifferentEnsembles(a: Identity, b: Identity): boolean {
-  const excludes = (empty: Identity, other: Identity): boolean =>
-    empty.beganEmpty && (other.beganEmpty || other.since < empty.since);
-  return a.id !== b.id && (excludes(a, b) || excludes(b, a));
+export function areDifferentEnsembles(a: Origin, b: Origin): boolean {
+  if (a.id === b.id || a.spanIds.some((id) => b.spanIds.includes(id))) return false;
+  const excludes = (empty: Origin, other: Origin): boolean =>
+    empty.beganEmpty && (other.id !== 0 || other.spanIds.length > 0 || other.since < empty.since);
+  return excludes(a, b) || excludes(b, a);
 }
 
 /** A line of the lineage, on disk and on the wire. */

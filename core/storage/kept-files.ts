@@ -62,11 +62,17 @@ export function* timeForKept(io: DiskIo): DiskJob<Millis> {
   return Math.max(io.cx.wall, (newest?.time ?? 0) + 1);
 }
 
-/** The sets that a purge removes. The newest of each kind stays, and so do older ones while they fit into `limit` bytes. */
+/**
+ * The sets that a purge removes. The newest of each kind stays, and so does the largest, which the small ones of ordinary
+ * fail-overs must not displace. The others stay while they fit into `limit` bytes.
+ */
 export function beyondLimit(sets: readonly KeptSet[], limit: number): KeptSet[] {
+  const bySize = sets.toSorted((a, b) => b.bytes - a.bytes);
+  const firstOf = (list: readonly KeptSet[], kind: KeptKind): KeptSet | undefined =>
+    list.find((one) => one.kind === kind);
   let room = limit;
   return sets.filter((set) => {
-    if (sets.find(({ kind }) => kind === set.kind) === set) return false;
+    if (firstOf(sets, set.kind) === set || firstOf(bySize, set.kind) === set) return false;
     if (set.bytes > room) return true;
     room -= set.bytes;
     return false;

@@ -100,7 +100,7 @@ export class Lineage implements SharedLineage {
   /** The operator has accepted a loss of data: this server votes with its history up to `last`. */
   *resume(io: DiskIo, last: Zxid): DiskJob {
     // With nothing left, its ensemble begins anew.
-    if (last <= 0) this.identity = undefined;
+    if (last <= 0) [this.identity, this.spans] = [undefined, []];
     this.isOther = false;
     this.seededEpoch = undefined;
     yield* this.write(io);

@@ -15,7 +15,7 @@ import type { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import type { DiskRunner } from "../storage/disk-runner.ts";
 import type { Epochs } from "../storage/epochs.ts";
-import type { Identity } from "../storage/identity.ts";
+import type { Origin } from "../storage/identity.ts";
 import type { Lineage } from "../storage/lineage-file.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
@@ -88,8 +88,10 @@ export interface RoleHost {
 
   /** The tree differs from the leader's. The role ends, and this server returns to that leader for a snapshot. */
   onOtherHistory(cx: Context, evidence: string): void;
-  /** Whether this server has data, which it does not give up for an ensemble with this identity. */
-  refusesLeaderOf(identity: Identity | undefined): boolean;
+  /** Whether this server has data, damaged or not, of another ensemble than `theirs`. */
+  isOfOtherEnsemble(theirs: Origin): boolean;
+  /** Whether it does not give that data up for the leader's, because that ensemble began empty. */
+  refusesLeaderOf(theirs: Origin): boolean;
 
   /** A reconfig with this zxid was proposed to this ensemble, and not to one that the data was copied from. */
   isOwnConfig(version: Zxid): boolean;

@@ -315,7 +315,7 @@ export class Leader implements Role, LearnerEvents {
     this.#newLeaderAcks = view.ackSet();
     const first = packZxid(this.#epoch, 0);
     const last = state.tree.lastProcessedZxid;
-    lineage.identity ??= drawIdentity(prng.fork("identity"), cx.wall, state.tree, lineage.seededEpoch !== undefined);
+    lineage.identity ??= drawIdentity(prng.fork("identity"), cx.wall, state.tree);
     // Nothing precedes a restored tree, which has a zxid of this epoch.
     lineage.begin(last < first ? last : ZXID_ZERO, first, prng.fork("lineage"));
     let writes = 2;

@@ -26,6 +26,7 @@ import {
   writePingReply,
 } from "../../protocol/quorum-packets.ts";
 import type { PacketStream } from "../../protocol/quorum-packets.ts";
+import { originOf } from "../../storage/identity.ts";
 import { parseLineage } from "../../storage/lineage-file.ts";
 import { Continuity } from "./continuity.ts";
 import { Forwarding } from "./forwarding.ts";
@@ -299,7 +300,8 @@ export class Learner implements Role {
     const { repair, lineage } = this.#host;
     const theirs = this.#leaderTakesExtensions && data !== null ? parseLineage(readTextData(data)) : undefined;
     // The leader may have drawn its identity after this server chose it.
-    if (this.#host.refusesLeaderOf(theirs?.identity)) return this.#leave(cx, "the leader's ensemble began empty");
+    const origin = theirs?.identity && originOf(theirs.identity, theirs.spans);
+    if (origin && this.#host.refusesLeaderOf(origin)) return this.#leave(cx, "the leader's ensemble began empty");
     const spans = theirs?.spans;
     const leader = { spans, maySkipZxids: !this.#leaderTakesExtensions };
     const { initLimit, syncLimit } = this.#host.ensemble;
@@ -315,7 +317,11 @@ export class Learner implements Role {
       this.#phase = "receiving";
       this.#reported = { progress: 0, at: cx.now };
       this.#continuity.begin({ ...leader, how: "snap", zxid, isProven: true });
-      const keeping = this.#ownHistory.keeping(theirs, zxid);
+      const keeping = this.#ownHistory.keeping(
+        spans,
+        zxid,
+        origin !== undefined && this.#host.isOfOtherEnsemble(origin),
+      );
       return this.#leaveOnError(cx, this.#receiver.beginSnapshot(cx, { epoch: this.#epoch, zxid, theirs, keeping }));
     }
     const how = type === PacketType.diff ? "diff" : type === PacketType.trunc ? "trunc" : undefined;

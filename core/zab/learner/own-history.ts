@@ -9,8 +9,6 @@ import type { Zxid } from "../../base/zxid.ts";
 import { counterOf, epochOf, formatZxid } from "../../base/zxid.ts";
 import type { Bugs } from "../../mutants.ts";
 import type { Keeping } from "../../storage/history-rewrite.ts";
-import { areDifferentEnsembles } from "../../storage/identity.ts";
-import type { SharedLineage } from "../../storage/lineage-file.ts";
 import type { Relation, Spans } from "../../storage/lineage.ts";
 import { agreeOn, lastTxnAt, relate, spanOf } from "../../storage/lineage.ts";
 import { hasData, hasNode, oldestNode } from "../../tree/data-age.ts";
@@ -76,20 +74,22 @@ export class OwnHistory {
   }
 
   /** For a SNAP at `zxid`: returns a function that says, given the received tree, where the old files are kept. */
-  keeping(theirs: SharedLineage | undefined, zxid: Zxid): (received: DataTree) => Keeping | undefined {
+  keeping(
+    theirs: Spans | undefined,
+    zxid: Zxid,
+    isOtherEnsemble: boolean,
+  ): (received: DataTree) => Keeping | undefined {
     const { lineage, state } = this.#host;
     const { tree, bugs } = state;
     if (bugs.otherHistoryDeleted) return () => undefined;
-    if (lineage.isOther) return () => "aside";
+    if (lineage.isOther || isOtherEnsemble) return () => "aside";
     const last = lastTxnAt(lineage.spans, tree.lastProcessedZxid);
-    const isForeign = lineage.identity && theirs?.identity && areDifferentEnsembles(lineage.identity, theirs.identity);
-    // Below 0, the files are damaged.
-    if (isForeign && (last < 0 || hasData(tree))) return () => "aside";
     if (last <= 0 && !hasData(tree)) return () => undefined;
-    const relation = this.#relate(theirs?.spans, last);
-    if (relation === "other") return () => "aside";
-    if (this.isProven(theirs?.spans) && last > 0) return () => (relation === "shared" ? undefined : "replaced");
-    if (zxid < last && counterOf(last) > 0) return () => "aside";
+    const relation = this.#relate(theirs, last);
+    if (relation !== "other" && last > 0 && this.isProven(theirs))
+      return () => (relation === "shared" ? undefined : "replaced");
+    // The leader lacks txns, and nothing shows that they were only proposals of its own ensemble.
+    if (relation !== "unknown" || (zxid < last && counterOf(last) > 0)) return () => "aside";
     const oldest = oldestNode(tree);
     return (received) => (oldest === undefined || hasNode(received, oldest) ? "replaced" : "aside");
   }
