@@ -35,6 +35,11 @@ groups:
         expr: histories_set_aside{job="zookeeper"} > 0
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} had data that the ensemble lacks; see vivarium data kept" }
+      - alert: ZooKeeperFilesKept
+        # Ordinary after a fail-over under load. After a quorum went back to older volumes, these are the lost writes.
+        expr: delta(kept_files_bytes{job="zookeeper"}[1h]) > 0
+        labels: { severity: info }
+        annotations: { summary: "{{ $labels.instance }} has kept transactions; see vivarium data kept" }
       - alert: ZooKeeperKeptFilesLarge
         expr: kept_files_bytes{job="zookeeper"} > 2 ^ 30
         for: 1h

@@ -43,7 +43,7 @@ const KEPT_HELP = `
 damaged:   the files before a repair, or the end of a log after a power loss
 truncated: the end of a log that the leader lacked
 replaced:  the files before the leader's snapshot replaced them
-A purge keeps the newest set of each of these, and older ones up to autopurge.keptSizeLimitInKb.
+A purge keeps the newest and the largest set of each of these, and others up to autopurge.keptSizeLimitInKb.
 
 set-aside, before-restore, abandoned-restore: another history. Only you delete these.`;
 

@@ -21,7 +21,7 @@ import type { ProcedureStep } from "../../scenario/procedure.ts";
 
 type AwaitLeader = ProcedureStep & { readonly op: "awaitLeader" };
 
-const COMMAND = /vivarium data accept-loss .* (?:--empty|--copy (\S+))$/;
+const COMMAND = /vivarium data accept-loss \S+ (?:--empty|--copy ([\w:]+))/;
 /** How long the operator gives a command before reading the status again. */
 const PATIENCE = 1500;
 
@@ -29,8 +29,12 @@ const PATIENCE = 1500;
 function commandIn({ kind, reason, command }: Waiting, run: ProcedureRun, step: AwaitLeader): string | undefined {
   const { servers, acceptLoss, keeps } = step;
   if (kind === "ensemble") {
-    const chosen = keeps === "oldest" ? command : reason;
-    return run.hasTwoEnsembles ? COMMAND.exec(chosen)?.[0] : undefined;
+    // The reason offers the older data first.
+    const offer = reason
+      .split("To go on from")
+      .slice(1)
+      .at(keeps === "oldest" ? 0 : -1)!;
+    return run.hasTwoEnsembles ? COMMAND.exec(offer)?.[0] : undefined;
   }
   if (acceptLoss !== true || !servers.every((server) => waitingOf(run, server) !== undefined)) return undefined;
   // The operator follows the advice to let a server be heard first, if it is one of those that run.

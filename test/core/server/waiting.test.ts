@@ -12,8 +12,8 @@ import { areDifferentEnsembles, drawIdentity } from "../../../core/storage/ident
 const text = (version: number) =>
   [1, 2, 3, 4].map((id) => `server.${id}=h${id}:2888:3888${id === 4 ? ":observer" : ""}\n`).join("") +
   `version=${version.toString(16)}`;
-const OLD = { id: 0xa, beganEmpty: true, since: 1000, hasData: true, acceptedId: 0 };
-const NEW = { ...OLD, id: 0xb, since: 2000 };
+const OLD = { id: 0xa, beganEmpty: true, since: 1000, hasData: true, acceptedId: 0, spanIds: [1] };
+const NEW = { ...OLD, id: 0xb, since: 2000, spanIds: [2, 3] };
 const intact = (id: number, zxid: number, ensemble = OLD) => ({ id, isIntact: true, epoch: 1, zxid, ensemble });
 const emptied = (id: number) => ({ id, isIntact: false, epoch: 0, zxid: 0 });
 
@@ -38,6 +38,12 @@ test.each([
     [],
     "vivarium data accept-loss /data --copy a:0x100000007",
   ],
+  [
+    "none that was given up while a member is absent",
+    [emptied(1), { ...intact(2, z(1, 90), NEW), isIntact: false, isOther: true }],
+    [],
+    "vivarium serve zoo.cfg",
+  ],
   ["no empty start while a voter is absent", [emptied(1), emptied(2)], [emptied(4)], "vivarium serve zoo.cfg"],
   ["no empty start while an observer is absent", [1, 2, 3].map(emptied), [], "vivarium serve zoo.cfg"],
   ["no empty start beside an observer's data", [1, 2, 3].map(emptied), [intact(4, z(1, 7))], "vivarium serve zoo.cfg"],
@@ -46,29 +52,36 @@ test.each([
   expect(adviceFor({ voters, observers })).toMatchObject({ kind: "data", command });
 });
 
-test("both sides of two ensembles name the older one, unless its data cannot be read", () => {
+test("of two ensembles, the command chooses one only if the other has no data", () => {
   const [old, others] = [[intact(1, z(1, 7))], [intact(2, z(1, 90), NEW), intact(3, z(1, 90), NEW)]];
+  const empty = others.map((copy) => ({ ...copy, ensemble: { ...NEW, hasData: false } }));
   const command = "vivarium data accept-loss /data --copy a:0x100000007";
-  expect(adviceFor({ voters: old, apart: others })).toMatchObject({ kind: "ensemble", command });
-  expect(adviceFor({ voters: others, apart: old }, 2)).toMatchObject({ kind: "ensemble", command });
-  expect(adviceFor({ voters: [{ ...emptied(1), ensemble: OLD }], apart: others })!.command).toMatch(/--copy b:/);
-  expect(adviceFor({ voters: others, apart: [intact(4, z(1, 7))] }, 2)!.command).toBe("vivarium serve zoo.cfg");
+  expect(adviceFor({ voters: old, apart: empty })).toMatchObject({ kind: "ensemble", command });
+  expect(adviceFor({ voters: empty, apart: old }, 2)).toMatchObject({ kind: "ensemble", command });
+  for (const advice of [adviceFor({ voters: old, apart: others }), adviceFor({ voters: others, apart: old }, 2)]) {
+    expect(advice!.command).toBe("vivarium data verify zoo.cfg");
+    expect(advice!.reason).toMatch(/no answer from server 4.*--copy a:0x100000007".*--copy b:0x10000005a"/);
+  }
+  expect(adviceFor({ voters: [{ ...emptied(1), ensemble: OLD }], apart: others })!.reason).not.toContain("--copy a:");
+  expect(adviceFor({ voters: empty, apart: [intact(4, z(1, 7))] }, 2)!.reason).toMatch(/server 4, follow "Seed/);
 });
 
+const UNKNOWN = { id: 0, beganEmpty: false, spanIds: [] };
 test.each([
-  ["the same ensemble, whatever the clocks did", { ...NEW, since: 0 }, false],
-  ["another that began empty, whatever the clocks did", { ...OLD, since: 3000 }, true],
-  ["older data from an upgrade", { id: 7, beganEmpty: false, since: 1000 }, true],
-  ["a seeded one", { id: 7, beganEmpty: false, since: 0 }, true],
-  ["its own data after a downgrade and an upgrade", { id: 7, beganEmpty: false, since: 2001 }, false],
-  ["its own backup", { id: 0, beganEmpty: false, since: 2001 }, false],
-])("an ensemble that began empty is told from %s as it should be", (_, other, areDifferent) => {
+  ["itself", { ...NEW, since: 0, spanIds: [] }, false],
+  ["another that began empty", { ...OLD, since: 3000 }, true],
+  ["an upgraded one", { ...OLD, beganEmpty: false, since: 3000 }, true],
+  ["other data of 0.2.0", { ...UNKNOWN, since: 3000, spanIds: [1] }, true],
+  ["its own data after a downgrade", { ...UNKNOWN, since: 0, spanIds: [3] }, false],
+  ["its own data after another upgrade", { id: 7, beganEmpty: false, since: 0, spanIds: [3, 4] }, false],
+  ["its own backup, by the time", { ...UNKNOWN, since: 2001 }, false],
+  ["an older backup, by the time", { ...UNKNOWN, since: 1999 }, true],
+])("an ensemble that began empty is compared with %s", (_, other, areDifferent) => {
   expect([areDifferentEnsembles(NEW, other), areDifferentEnsembles(other, NEW)]).toEqual([areDifferent, areDifferent]);
 });
 
-test("an ensemble that is upgraded before it has a node is still told from a later, empty one", () => {
+test("an ensemble whose leader has only had sessions begins empty", () => {
   const tree = emptyTree(DEFAULT_SERVER_CONFIG);
-  tree.lastProcessedZxid = z(1, 2);
-  const upgraded = drawIdentity(new Prng(1), 1500, tree, false);
-  expect([upgraded.beganEmpty, areDifferentEnsembles(upgraded, NEW)]).toEqual([false, true]);
+  tree.lastProcessedZxid = z(0, 2);
+  expect(drawIdentity(new Prng(1), 1500, tree)).toMatchObject({ beganEmpty: true, since: 1500 });
 });

@@ -190,3 +190,17 @@ test("an observer that takes a SNAP of another history archives its files and ad
   bench.restart(true);
   expect([bench.epochs.accepted, bench.epochs.current, setAside(bench)]).toEqual([2, 2, ["snapshot.600000002"]]);
 });
+
+test("two histories that are set aside at the same time get two directories", () => {
+  const bench = withHistory(new History(1).fill(2, "/first"));
+  // Kept files from the future, as after a clock that was ahead.
+  bench.write("data/version-2/damaged-9999999999999-snapshot.1", new Uint8Array(1));
+  for (const [i, prefix] of ["/second", "/third"].entries()) {
+    bench.say(new History(1).fill(3 + i, prefix).snap());
+    bench.run();
+    bench.cut();
+    bench.settleRole();
+    asked(bench, 4 + i);
+  }
+  expect(new Set(bench.names().flatMap((name) => /set-aside\.\d+/.exec(name) ?? [])).size).toBe(2);
+});

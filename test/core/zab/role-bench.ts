@@ -166,6 +166,9 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
     this.leave(cx, `${designated} leads next`);
   }
   onJoined(): void {}
+  isOfOtherEnsemble(): boolean {
+    return false;
+  }
   refusesLeaderOf(): boolean {
     return false;
   }

@@ -117,9 +117,9 @@ export class Deployment {
     return output;
   }
 
-  /** Runs the page's command with the copy that `member` names, or with the one that it names as the alternative. */
+  /** Runs the page's command with the copy that `member` names, or with the last one in its reason. */
   async acceptLoss(member: Member, line: "Command" | "Waiting" = "Command"): Promise<void> {
-    const pattern = new RegExp(`^${line}: .* --copy (\\S+)$`, "m");
+    const pattern = new RegExp(`^${line}: .* --copy ([\\w:]+)`, "m");
     const named = async (): Promise<string | undefined> =>
       pattern.exec((await member.word(`srvr${ASK_WHY}`)) ?? "")?.[1];
     await this.run("acceptLoss", member, { COPY: await until(`member ${member.id} names a copy`, named, TIMEOUT) });

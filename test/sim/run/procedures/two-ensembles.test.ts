@@ -159,3 +159,26 @@ test("a backup that is put on one member of a newer, empty ensemble waits, and c
   ];
   expect(hostsThat(logOf(scenario({ procedure: { kind: "test", steps } })), "set aside")).toEqual(OTHERS);
 });
+
+test.each([
+  ["seeded", true],
+  ["began empty", false],
+])("an observer with old data joins an ensemble that %s, once the operator has chosen it if need be", (_, isSeeded) => {
+  const members = [...ALL, "server4"];
+  const seeding: ProcedureStep[] = [{ op: "restore", servers: ALL, part: "snapshot", from: "server1" }];
+  const steps: ProcedureStep[] = [
+    { op: "configure", servers: members, members: ALL, observers: ["server4"] },
+    ...serve(members, 4),
+    { op: "backup", servers: OLD },
+    { op: "write", servers: members, count: 2 },
+    { op: "stop", servers: members, after: 100 },
+    { op: "empty", servers: ALL },
+    ...(isSeeded ? seeding : []),
+    ...serve(ALL, 2),
+    { op: "start", servers: ["server4"] },
+    { op: "awaitLeader", servers: members, after: 500 },
+  ];
+  const lines = logOf(scenario({ voters: 4, procedure: { kind: "test", steps } }));
+  expect(hostsThat(lines, "set aside")).toEqual(["server4"]);
+  expect(hostsThat(lines, "two ensembles").includes("server4")).toBe(!isSeeded);
+});
