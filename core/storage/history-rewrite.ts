@@ -205,6 +205,9 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
     return yield* finishReplacing(io, config, snapshot, { how: kind, time: Number(when), isRepair: Boolean(repair) });
   if (zxid === undefined) return yield* carryOut(io, { ...(yield* allBut(io, snapshot)), cuts: [] }, undefined);
   const plan = yield* planTruncation(io, config, zxid, NO_BUGS);
+  // A killed process may have cut a log without syncing it. The plan no longer shows that cut.
+  const cut = (yield* listHistory(io)).logs.findLast((log) => log.zxid <= zxid);
+  if (cut !== undefined) yield* io.must(io.cx.sync(cut.file));
   // A release before 0.3.0 copied nothing before it wrote the note.
   yield* carryOut(io, plan, when === undefined ? yield* copyTails(io, plan) : Number(when));
 }

@@ -222,6 +222,20 @@ test.each(SURVIVALS)("truncation: after a power loss at any step, each txn is in
   expect([...outcomes]).toEqual([history.zxids.length, 7]);
 });
 
+test("truncation: a kill, and a power loss during the next start, undo no part of it", () => {
+  const history = threeEpochs();
+  const zxid = history.zxids[6]!;
+  for (let operations = 0, result: unknown = "unfinished"; result !== "done"; operations++) {
+    const killed = new SimStorage(history.files());
+    result = truncate(killed, zxid, operations);
+    killed.crash(undefined, 1);
+    if (!killed.files().has(REWRITE_NOTE)) continue;
+    runJob(killed, (io) => finishRewrite(io, configWith()));
+    killed.crash("nothing", 1);
+    expect(recovered(killed).lastZxid, `${operations}`).toBe(zxid);
+  }
+});
+
 test("truncation: one that 0.2.0 noted keeps its tail too", () => {
   const history = threeEpochs();
   const note = Buffer.from(`truncate ${history.zxids[6]!.toString(16)}`);
