@@ -180,7 +180,7 @@ export class AcceptedLoss {
     return this.#standings.some((one) => one.acceptsLossAfter >= 0 && one.ensemble?.acceptedId === ensemble!.id);
   }
 
-  /** The copy for `recoverFromBestCopy`. Only an operator chooses between two histories, or against an observer's data. */
+  /** The copy for `recoverFromBestCopy`. Only an operator chooses between two histories, or starts empty beside data. */
   #unattended(now: Millis): Copy | undefined {
     const { view, config } = this.#host;
     const standings = this.#standings;
@@ -191,7 +191,7 @@ export class AcceptedLoss {
     const mayBeEmpty =
       config.dbAutocreate &&
       this.#life.rejoin.hasHeardAll(now) &&
-      [...observers, ...apart].every(({ zxid }) => zxid === 0);
+      [...voters, ...observers, ...apart].every(({ zxid, ensemble }) => zxid === 0 && ensemble?.hasData !== true);
     return best?.zxid !== 0 || mayBeEmpty ? best : undefined;
   }
 

@@ -182,3 +182,17 @@ test.each([
   expect(hostsThat(lines, "set aside")).toEqual(["server4"]);
   expect(hostsThat(lines, "two ensembles").includes("server4")).toBe(!isSeeded);
 });
+
+test("recoverFromBestCopy does not start empty beside a member whose data cannot be read", () => {
+  const steps: ProcedureStep[] = [
+    ...PLAIN,
+    { op: "stop", servers: ALL },
+    { op: "damage", servers: OLD },
+    { op: "empty", servers: OTHERS },
+    { op: "start", servers: ALL },
+    { op: "awaitReason", servers: ALL, after: 5000 },
+    { op: "awaitLeader", servers: ALL, acceptLoss: true },
+  ];
+  const given = scenario({ ensemble: { recoverFromBestCopy: true }, procedure: { kind: "test", steps } });
+  expect(hostsThat(logOf(given), "set aside")).toEqual(OLD);
+});
