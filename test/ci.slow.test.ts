@@ -17,7 +17,7 @@ function ci(line: string, { failing = "", lane = "real" } = {}) {
   fs.cpSync(path.join(ROOT, ".ci"), path.join(root, ".ci"), { recursive: true });
   fs.writeFileSync(path.join(root, "output"), `${VITEST_OUTPUT}\n`);
   const rows = [
-    "install first one 9 -       true",
+    "install setup one 9 -       true",
     "build   need  -   9 install true",
     "slow    first one 9 build   cat output",
     "explore spare two 9 build   echo seeds $(size 3 20), CI_FULL=${CI_FULL:-0}",
@@ -53,7 +53,7 @@ test("CI ends with the time of each stage and its ten slowest test files", () =>
   expect(files).toEqual([12, 11, 10, 9, 8, 7, 6, 5, 4, 3].map((n) => `${n}.0 test/${n}.test.ts`));
 });
 
-test.each(["slow", "explore", "chaos"])(
+test.each(["install", "slow", "explore", "chaos"])(
   "CI fails if the stage %s does, and repeats its output at the end",
   (failing) => {
     const { status, stdout, last } = ci(".ci/run", { failing });
