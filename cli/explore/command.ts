@@ -79,7 +79,7 @@ async function explore(options: ExploreOptions): Promise<number> {
     process.stderr.write(`vivarium: --set: ${note}\n`);
   const directory = options.out === undefined ? undefined : new CampaignDirectory(options.out);
   try {
-    const before = directory?.report ?? newReport(choices, seeds.first, seeds.every);
+    const before = directory?.report ?? newReport(choices, seeds.first, seeds.every, directory !== undefined);
     if (directory?.report !== undefined) requireSameCampaign(options.out!, before, choices, seeds);
     return await new Exploration(options, seeds, before, directory).run();
   } finally {

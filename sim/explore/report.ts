@@ -146,10 +146,11 @@ export function readReport(json: string): CampaignReport {
   throw new ReportError(`is not a report of a campaign: ${v.getDotPath(issue) ?? "as a whole"}: ${issue.message}`);
 }
 
-export function newReport(choices: Choices, first: number, every: number): CampaignReport {
+/** Only a report that will be saved gets the build's fingerprint, which takes seconds. */
+export function newReport(choices: Choices, first: number, every: number, isSaved = true): CampaignReport {
   return {
     choices,
-    build: fingerprint(),
+    build: isSaved ? fingerprint() : "",
     seeds: [{ first, every, count: 0 }],
     finished: false,
     hash: "0",
