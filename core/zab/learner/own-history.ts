@@ -82,16 +82,17 @@ export class OwnHistory {
     const { lineage, state } = this.#host;
     const { tree, bugs } = state;
     if (bugs.otherHistoryDeleted) return () => undefined;
-    if (lineage.isOther || isOtherEnsemble) return () => "aside";
+    if (lineage.isOther) return () => "aside";
     const last = lastTxnAt(lineage.spans, tree.lastProcessedZxid);
-    if (last <= 0 && !hasData(tree)) return () => undefined;
+    if (last <= 0 && !hasData(tree)) return () => (isOtherEnsemble ? "aside" : undefined);
     const relation = this.#relate(theirs, last);
     if (relation !== "other" && last > 0 && this.isProven(theirs))
       return () => (relation === "shared" ? undefined : "replaced");
     // The leader lacks txns, and nothing shows that they were only proposals of its own ensemble.
     if (relation !== "unknown" || (zxid < last && counterOf(last) > 0)) return () => "aside";
+    // The oldest node outweighs the identity: a leader that has lost its lineage draws another identity for the same data.
     const oldest = oldestNode(tree);
-    return (received) => (oldest === undefined || hasNode(received, oldest) ? "replaced" : "aside");
+    return (received) => ((oldest === undefined ? !isOtherEnsemble : hasNode(received, oldest)) ? "replaced" : "aside");
   }
 
   #relate(theirs: Spans | undefined, zxid: Zxid): Relation {
