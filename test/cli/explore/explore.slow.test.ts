@@ -155,6 +155,7 @@ test("explore: Ctrl-C finishes the running seeds, and saves the results so far",
   ]);
 });
 
+// These run at the same time, and `--out` locks its directory, so no two rows may name the same one.
 const unusable: readonly (readonly [args: string, complaint: string])[] = [
   ["--seeds abc", "argument 'abc' is invalid. Write a whole number, 1 or more."],
   ["--shard 3/2", "argument '3/2' is invalid. Write i/n with i from 1 to n, e.g. 1/4 for the first of four."],
@@ -174,18 +175,18 @@ const unusable: readonly (readonly [args: string, complaint: string])[] = [
   ["--out small --only crash", "vivarium: --out: small holds another campaign, of seeds 1, 2, 3, … with the defaults"],
   ["--seed 7", "To run one seed: vivarium replay 7"],
   ["merge small nowhere", "vivarium: nowhere holds no report of a campaign"],
-  ["merge small --out small", "vivarium: --out: small holds a campaign of its own; choose another directory"],
+  ["merge copy --out copy", "vivarium: --out: copy holds a campaign of its own; choose another directory"],
   ["--from 9007199254740991 -n 4", "Write a whole number from 0 to 4503599627370496."],
   ["merge small small", "vivarium: small and small are not parts of one campaign: both have seed 1"],
 ];
 test("explore: invalid input prints one sentence, exits with 2, and overwrites nothing", async () => {
   await explore("--seeds", sized("1", "2"), "--out", "small");
-  fs.cpSync(path.join(root, "small"), path.join(root, "torn"), { recursive: true });
+  for (const name of ["copy", "torn"]) fs.cpSync(path.join(root, "small"), path.join(root, name), { recursive: true });
   fs.truncateSync(path.join(root, "torn/report.json"), 100);
   fs.mkdirSync(path.join(root, "other"));
   fs.writeFileSync(path.join(root, "other/thesis.txt"), "years of work");
   const files = (): unknown[] =>
-    ["small", "torn", "other"].map((name) =>
+    ["small", "copy", "torn", "other"].map((name) =>
       fs.readdirSync(path.join(root, name)).map((file) => [file, fs.readFileSync(path.join(root, name, file), "utf8")]),
     );
   const before = files();
