@@ -24,7 +24,8 @@ async function missingParents(path: string, { exists, acl, mode }: Parents): Pro
       if (isZooKeeperError(error, "NOAUTH")) return creates;
       throw error;
     }
-    creates.unshift({ type: "create", path: parent, acl, mode });
+    // The chroot is the application's root, and must not vanish as an empty container does.
+    creates.unshift({ type: "create", path: parent, acl, mode: parent === "/" ? "persistent" : mode });
     // Only a chroot can be missing as a whole; its own parents are out of reach.
     if (parent === "/") return creates;
   }
