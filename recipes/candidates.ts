@@ -2,7 +2,7 @@
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
-import { contendersOf } from "./wait-queue.ts";
+import { contendersOf } from "./listing.ts";
 import { childPath } from "./paths.ts";
 
 /** In election order, as the connected server sees it. The first candidate leads or is about to. */

@@ -2,14 +2,25 @@ import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, Stat, ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
 import type { AcquireOptions } from "./lock.ts";
-import { createOwnNode, orNone, removeOwnNode } from "./own-node.ts";
+import { createOwnNode, removeOwnNode } from "./own-node.ts";
 import type { OwnNode } from "./own-node.ts";
 import { childPath, nodeName } from "./paths.ts";
+import { shared } from "./per-client.ts";
 import { requireClient, requireCount, signalOf } from "./require.ts";
-import { Signal, waitForChange, unlessAborted } from "./waiting.ts";
+import { Signal, waitForChange, unlessAborted, watchFor } from "./waiting.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
 
 const READY = "ready";
+/** A member of ours, with a sequence number that is far from overflow. Curator's members have none. */
+const NUMBERED = /^_c_.{36}-[01]\d{9}$/;
+
+interface Members {
+  /** Sorted. */
+  readonly names: readonly string[];
+  readonly has: (name: string) => boolean;
+  /** The last change of the list. */
+  readonly zxid: number;
+}
 
 /**
  * Lets `count` processes start and finish together. Compatible with Curator's DistributedDoubleBarrier. A member must
@@ -101,55 +112,84 @@ export class DoubleBarrier {
 
   /** False if this member's node was deleted and must be created again. */
   async #untilOpen(own: OwnNode, signal: AbortSignal | undefined): Promise<boolean> {
+    const zk = this.#zk;
+    let wakeup = new Signal();
+    let hasChanged = false;
+    // The node is always deleted in the end, which also removes this watch.
+    const onOwn = (): void => {
+      hasChanged = true;
+      wakeup.notify();
+    };
+    const opens = (ready: Stat | null): boolean => ready !== null && ready.mzxid > own.czxid;
     for (;;) {
-      const wakeup = new Signal();
-      const watch = (path: string): Promise<Stat | null> => this.#zk.exists(path, { watch: wakeup.notify });
+      wakeup = new Signal();
+      const { watch, remove } = watchFor(zk, this.#ready, wakeup);
       try {
-        const [ready, present] = await retry(() => Promise.all([watch(this.#ready), watch(own.path)]));
-        if (present === null) return false;
-        if (ready !== null && ready.mzxid > own.czxid) return true;
-        const members = await this.#members();
-        if (members.length >= this.#count) {
-          await this.#open();
-          continue;
-        }
+        // In this order, `ready` counts as a member only if it has just been created, which opens the barrier anyway.
+        const [ready, barrier] = await retry(() =>
+          Promise.all([
+            zk.exists(this.#ready, { watch }),
+            zk.exists(this.#path),
+            zk.getData(own.path, { watch: onOwn }),
+          ]),
+        );
+        if (opens(ready)) return true;
+        if ((barrier?.numChildren ?? 0) - (ready === null ? 0 : 1) >= this.#count)
+          await shared(zk, `open ${this.#path}`, () => this.#open());
         // An older member shows that the barrier opened for this round. Otherwise `ready` was left by dead members.
-        if (ready !== null && (await this.#anyOlderThan(ready.mzxid, members))) return true;
-        await wakeup.wait(signal);
+        else if (ready !== null && (await shared(zk, `oldest ${this.#path}`, () => this.#oldest())) < ready.mzxid)
+          return true;
+        else await wakeup.wait(signal);
+        if (opens(await shared(zk, `ready ${this.#path}`, () => retry(() => zk.exists(this.#ready)))) && !hasChanged)
+          return true;
+      } catch (error) {
+        ignoreMissing(error);
+        return false;
       } finally {
-        for (const path of [this.#ready, own.path]) this.#zk.removeWatches(path, wakeup.notify, "data").catch(() => {});
+        remove();
       }
     }
   }
 
   /** The first member by name waits for the last; all others wait for the first. */
   async #leave(own: string, signal: AbortSignal | undefined): Promise<void> {
-    const { children, stat } = await retry(() => this.#zk.getChildren2(this.#path));
-    const inside = new Set(children);
-    for (;;) {
+    const atCall = await this.#members();
+    const returned = new Set<string>();
+    const isInside = (name: string): boolean => atCall.has(name) && !returned.has(name);
+    for (let members = atCall; ; members = await this.#members()) {
       signal?.throwIfAborted();
-      const members = await this.#members();
-      const left = members.filter((name) => inside.has(name));
-      const first = left[0];
+      const [first, last] = [members.names.find(isInside), members.names.findLast(isInside)!];
       if (first === undefined) return;
       const isFirst = first === nodeName(own);
-      if (isFirst && left.length === 1) return this.#close(own, members.length === 1);
-      if (!isFirst) await removeOwnNode(this.#zk, own);
-      const next = isFirst ? left.at(-1)! : first;
+      if (isFirst && first === last) return this.#close(own, members.names.length === 1);
+      if (!isFirst && members.has(nodeName(own))) await removeOwnNode(this.#zk, own);
+      const next = isFirst ? last : first;
       // Curator's members re-enter under the same name.
-      if (!(await waitForChange(this.#zk, childPath(this.#path, next), signal, stat.pzxid))) inside.delete(next);
+      if (!(await waitForChange(this.#zk, childPath(this.#path, next), { signal, zxid: atCall.zxid })))
+        returned.add(next);
     }
   }
 
-  /** In the order of their names. */
-  async #members(): Promise<string[]> {
-    const names = await orNone(retry(() => this.#zk.getChildren(this.#path)));
-    return names.filter((name) => name !== READY).sort((a, b) => (a < b ? -1 : 1));
+  /** Rejects with `NONODE` once the server has deleted the empty container. */
+  #members(): Promise<Members> {
+    return shared(this.#zk, `members ${this.#path}`, async () => {
+      const { children, stat } = await retry(() => this.#zk.getChildren2(this.#path));
+      const names = children.filter((name) => name !== READY).sort((a, b) => (a < b ? -1 : 1));
+      const all = new Set(names);
+      return { names, has: (name) => all.has(name), zxid: stat.pzxid };
+    });
   }
 
-  async #anyOlderThan(zxid: number, members: readonly string[]): Promise<boolean> {
-    const stats = members.map((name) => retry(() => this.#zk.exists(childPath(this.#path, name))));
-    return (await Promise.all(stats)).some((stat) => stat !== null && stat.czxid < zxid);
+  /** The lowest czxid of a member. */
+  async #oldest(): Promise<number> {
+    const { names } = await this.#members();
+    const czxidOf = async (name: string): Promise<number> =>
+      (await retry(() => this.#zk.exists(childPath(this.#path, name))))?.czxid ?? Infinity;
+    const numbered = names.filter((name) => NUMBERED.test(name)).sort((a, b) => (a.slice(-10) < b.slice(-10) ? 1 : -1));
+    let oldest = Infinity;
+    while (oldest === Infinity && numbered.length > 0) oldest = await czxidOf(numbered.pop()!);
+    const others = await Promise.all(names.filter((name) => !NUMBERED.test(name)).map(czxidOf));
+    return others.reduce((a, b) => Math.min(a, b), oldest);
   }
 
   /** Creates `ready`, or renews the mzxid of a stale one. */

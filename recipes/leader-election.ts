@@ -1,12 +1,12 @@
 import { candidatesAt } from "./candidates.ts";
-import { nearest } from "./wait-queue.ts";
 import { acquire } from "./lock.ts";
 import type { AcquireOptions, Lock } from "./lock.ts";
 import type { NodeOptions } from "./own-node.ts";
-import { signalOf } from "./require.ts";
+import { closeSignalOf, signalOf } from "./require.ts";
 import { acrossSessions, requireSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
+import { unlessAborted } from "./waiting.ts";
 import { onOutage } from "./outages.ts";
 
 /** Options of a {@link LeaderElection}. */
@@ -71,12 +71,15 @@ export class LeaderElection {
   }
 
   /** The candidates' ids in election order. The first leads or is about to. */
-  candidates(): Promise<string[]> {
-    return acrossSessions(this.#sessions, undefined, (zk) => candidatesAt(zk, this.#path, this.#prefix));
+  candidates(options?: AcquireOptions): Promise<string[]> {
+    const signal = closeSignalOf("candidates", options);
+    return acrossSessions(this.#sessions, signal, (zk) =>
+      unlessAborted(candidatesAt(zk, this.#path, this.#prefix), signal),
+    );
   }
 
   #acquireTerm(signal: AbortSignal | undefined): Promise<Lock> {
-    const waitQueue = { parent: this.#path, prefix: this.#prefix, prefixes: [this.#prefix], blocker: nearest };
+    const waitQueue = { parent: this.#path, prefix: this.#prefix, prefixes: [this.#prefix] };
     return acrossSessions(this.#sessions, signal, (zk) => acquire(zk, waitQueue, this.#node, { signal }));
   }
 }

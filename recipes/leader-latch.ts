@@ -52,8 +52,8 @@ export class LeaderLatch implements AsyncDisposable {
   }
 
   /** The candidates' ids in election order. The first leads or is about to. */
-  candidates(): Promise<string[]> {
-    return this.#election.candidates();
+  candidates(options?: AcquireOptions): Promise<string[]> {
+    return this.#election.candidates(options);
   }
 
   /** Leaves the election. Resolves when the current term, if any, is released. */

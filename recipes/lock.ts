@@ -1,13 +1,13 @@
 /** Acquiring and holding a lock: the part that all lock recipes share. */
 import type { CreateMode, ZooKeeper } from "../core/client/index.ts";
-import { turnOf } from "./wait-queue.ts";
-import type { Blocker } from "./wait-queue.ts";
+import { hasTurn, untilTurn } from "./wait-queue.ts";
+import type { WaitQueue } from "./wait-queue.ts";
 import { createOwnNode, removeOwnNode } from "./own-node.ts";
 import type { NodeOptions, OwnNode } from "./own-node.ts";
-import { signalOf } from "./require.ts";
+import { closeSignalOf, signalOf } from "./require.ts";
 import { SessionLease } from "./session-lease.ts";
 import type { LostError } from "./session-lease.ts";
-import { Signal, waitForChange, unlessAborted } from "./waiting.ts";
+import { Signal, unlessAborted } from "./waiting.ts";
 
 /** Options of a recipe's calls that wait. An aborted `close` stops waiting, and the recipe still closes. */
 export interface AcquireOptions {
@@ -73,9 +73,9 @@ export class Lock implements AsyncDisposable {
 
   /**
    * Deletes the lock's node, retrying across connection loss. Resolves when the node or the session is gone, which can
-   * take a session timeout. It is safe to call twice, or not to await.
+   * take a session timeout. It is safe to call twice, or not to await. An abort ends only the wait.
    */
-  release(): Promise<void> {
+  release(options?: AcquireOptions): Promise<void> {
     if (this.#released === undefined) {
       this.#lease.drop(this.path);
       this.#ended.notify();
@@ -83,7 +83,7 @@ export class Lock implements AsyncDisposable {
       // Callers need not await the release.
       this.#released.catch(() => {});
     }
-    return this.#released;
+    return unlessAborted(this.#released, closeSignalOf("Lock.release", options));
   }
 
   /** Calls `release`, for `await using`. */
@@ -92,74 +92,57 @@ export class Lock implements AsyncDisposable {
   }
 }
 
-/** A lock's wait queue, and this contender's rule for waiting in it. */
-export interface WaitQueue {
-  readonly parent: string;
+/** A lock's wait queue, and how this contender joins it. */
+export interface LockQueue extends WaitQueue {
   /** The name prefix of this contender's node. */
   readonly prefix: string;
-  /** The name prefixes of all contenders' nodes. */
-  readonly prefixes: readonly string[];
-  readonly blocker: Blocker;
   /** The mode of missing parents. Default: `container`. */
   readonly parentMode?: CreateMode | undefined;
 }
 
 export async function acquire(
   zk: ZooKeeper,
-  waitQueue: WaitQueue,
+  queue: LockQueue,
   node: NodeOptions,
   options?: AcquireOptions,
 ): Promise<Lock> {
   const signal = signalOf("A lock's acquire", options);
-  return unlessAborted(enqueue(zk, waitQueue, node, signal), signal, (lock) => void lock.release());
+  for (;;) {
+    const lock = await contend(zk, queue, node, signal, (own) => untilTurn(zk, queue, own, signal));
+    if (lock !== undefined) return lock;
+  }
 }
 
 /** Undefined if the lock is taken. */
-export async function tryAcquire(zk: ZooKeeper, waitQueue: WaitQueue, node: NodeOptions): Promise<Lock | undefined> {
-  const own = await createOwnNode(zk, waitQueue.parent, waitQueue.prefix, node, undefined, waitQueue.parentMode);
-  try {
-    if ((await turnOf(zk, own.path, waitQueue.prefixes, waitQueue.blocker)) === "now") {
-      const lock = await Lock.holding(zk, own);
-      if (lock !== undefined) return lock;
-    }
-  } catch (error) {
-    void removeOwnNode(zk, own.path).catch(() => {});
-    throw error;
-  }
-  await removeOwnNode(zk, own.path);
-  return undefined;
+export function tryAcquire(
+  zk: ZooKeeper,
+  queue: LockQueue,
+  node: NodeOptions,
+  signal: AbortSignal | undefined,
+): Promise<Lock | undefined> {
+  return contend(zk, queue, node, signal, (own) => hasTurn(zk, queue, own.path));
 }
 
-async function enqueue(
+/** Creates a node, and holds it if it `getsTurn`. Otherwise, and after an abort, the node is deleted. */
+export function contend(
   zk: ZooKeeper,
-  waitQueue: WaitQueue,
-  options: NodeOptions,
+  { parent, prefix, parentMode }: LockQueue,
+  node: NodeOptions,
   signal: AbortSignal | undefined,
-): Promise<Lock> {
-  for (;;) {
-    const own = await createOwnNode(zk, waitQueue.parent, waitQueue.prefix, options, signal, waitQueue.parentMode);
+  getsTurn: (own: OwnNode) => Promise<boolean>,
+): Promise<Lock | undefined> {
+  const attempt = async (): Promise<Lock | undefined> => {
+    const own = await createOwnNode(zk, parent, prefix, node, signal, parentMode);
     try {
-      const lock = await untilTurn(zk, own, waitQueue, signal);
+      signal?.throwIfAborted();
+      const lock = (await getsTurn(own)) ? await Lock.holding(zk, own) : undefined;
       if (lock !== undefined) return lock;
     } catch (error) {
       void removeOwnNode(zk, own.path).catch(() => {});
       throw error;
     }
-  }
-}
-
-/** Undefined if the node was deleted, and the contender must queue again. */
-async function untilTurn(
-  zk: ZooKeeper,
-  own: OwnNode,
-  waitQueue: WaitQueue,
-  signal: AbortSignal | undefined,
-): Promise<Lock | undefined> {
-  for (;;) {
-    const turn = await turnOf(zk, own.path, waitQueue.prefixes, waitQueue.blocker);
-    signal?.throwIfAborted();
-    if (turn === "gone") return undefined;
-    if (turn === "now") return Lock.holding(zk, own);
-    await waitForChange(zk, turn.after, signal);
-  }
+    await removeOwnNode(zk, own.path);
+    return undefined;
+  };
+  return unlessAborted(attempt(), signal, (lock) => void lock?.release());
 }

@@ -1,5 +1,4 @@
 import type { ZooKeeper } from "../core/client/index.ts";
-import { nearest } from "./wait-queue.ts";
 import { QueuedLock } from "./queued-lock.ts";
 import type { NodeOptions } from "./own-node.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
@@ -34,6 +33,6 @@ export class Mutex extends QueuedLock {
   constructor(zk: ZooKeeper, path: string, options: MutexOptions = {}) {
     warnOfUnknownOptions("Mutex", options, { ...NODE_OPTIONS, kazoo: true });
     const own = options?.kazoo ? ({ prefix: KAZOO, parentMode: "persistent" } as const) : { prefix: PREFIX };
-    super(zk, { parent: path, ...own, prefixes: PREFIXES, blocker: nearest }, options);
+    super(zk, { parent: path, ...own, prefixes: PREFIXES }, options);
   }
 }

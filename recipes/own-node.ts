@@ -12,6 +12,7 @@ import { now } from "./instants.ts";
 import type { Instant } from "./instants.ts";
 import { withParents } from "./parents.ts";
 import { childPath } from "./paths.ts";
+import { shared } from "./per-client.ts";
 import { childrenCurrent } from "./plain-node.ts";
 
 /** Options for the nodes that a lock or semaphore creates. */
@@ -92,8 +93,11 @@ async function findOwnNode(
 ): Promise<Omit<OwnNode, "sentAt"> | undefined> {
   // Sync first, or a lagging server could miss the node and cause a duplicate. The leader answers the sync after every
   // request from the lost connection.
-  const names = await orNone(childrenCurrent(zk, parent));
-  const name = names.find((each) => each.startsWith(protection));
+  const names = await shared(zk, `protected ${parent}`, async () => {
+    const all = await orNone(childrenCurrent(zk, parent));
+    return new Map(all.map((each) => [each.slice(0, protection.length), each]));
+  });
+  const name = names.get(protection);
   if (name === undefined) return undefined;
   const path = childPath(parent, name);
   const stat = await retry(() => zk.exists(path));

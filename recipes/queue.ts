@@ -3,7 +3,7 @@ import type { Acl, AsText, Data, EncodingOption, WriteOperation, ZooKeeper } fro
 import { retry } from "./retry.ts";
 import { now, since } from "./instants.ts";
 import type { Instant } from "./instants.ts";
-import { contendersOf } from "./wait-queue.ts";
+import { contendersOf } from "./listing.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { childPath } from "./paths.ts";
 import { childrenCurrent, copyOf, createIfMissing } from "./plain-node.ts";

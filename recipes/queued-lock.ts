@@ -1,18 +1,17 @@
 import type { ZooKeeper } from "../core/client/index.ts";
 import { acquire, tryAcquire } from "./lock.ts";
-import type { AcquireOptions, WaitQueue, Lock } from "./lock.ts";
+import type { AcquireOptions, LockQueue, Lock } from "./lock.ts";
 import type { NodeOptions } from "./own-node.ts";
-import { requireClient } from "./require.ts";
+import { requireClient, trySignalOf } from "./require.ts";
 import { runWith } from "./run-with.ts";
-import { warnOnce } from "../core/client/options.ts";
 
 /** A fair lock whose contenders queue as sequential nodes: a {@link Mutex}, or one side of a {@link ReadWriteLock}. */
 export class QueuedLock {
   readonly #zk: ZooKeeper;
-  readonly #waitQueue: WaitQueue;
+  readonly #waitQueue: LockQueue;
   readonly #node: NodeOptions;
 
-  constructor(zk: ZooKeeper, waitQueue: WaitQueue, options: NodeOptions) {
+  constructor(zk: ZooKeeper, waitQueue: LockQueue, options: NodeOptions) {
     requireClient(zk);
     this.#zk = zk;
     this.#waitQueue = waitQueue;
@@ -24,12 +23,9 @@ export class QueuedLock {
     return acquire(this.#zk, this.#waitQueue, this.#node, options);
   }
 
-  /** Acquires the lock if it is free, and otherwise resolves with undefined. */
-  tryAcquire(): Promise<Lock | undefined>;
-  tryAcquire(unexpected?: unknown): Promise<Lock | undefined> {
-    if (unexpected !== undefined)
-      warnOnce("tryAcquire ignores its argument. To wait, use acquire({ signal: AbortSignal.timeout(ms) }).");
-    return tryAcquire(this.#zk, this.#waitQueue, this.#node);
+  /** Acquires the lock if it is free, and otherwise resolves with undefined. `signal` ends the wait for a server. */
+  tryAcquire(options?: AcquireOptions): Promise<Lock | undefined> {
+    return tryAcquire(this.#zk, this.#waitQueue, this.#node, trySignalOf(options));
   }
 
   /**

@@ -1,6 +1,4 @@
 import type { ZooKeeper } from "../core/client/index.ts";
-import { nearest } from "./wait-queue.ts";
-import type { Blocker } from "./wait-queue.ts";
 import { QueuedLock } from "./queued-lock.ts";
 import type { NodeOptions } from "./own-node.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
@@ -9,9 +7,6 @@ import { NODE_OPTIONS } from "./own-node.ts";
 const READ = "__READ__";
 const WRITE = "__WRIT__";
 const PREFIXES = [READ, WRITE];
-
-/** A reader waits only for the nearest earlier writer. */
-const nearestWriter: Blocker = (before) => before.findLast(({ prefix }) => prefix === WRITE);
 
 /**
  * A lock held by one writer or by any number of readers, compatible with Curator's InterProcessReadWriteLock.
@@ -29,7 +24,8 @@ export class ReadWriteLock {
   /** `path`: the parent of the contenders' nodes, created when it is missing. */
   constructor(zk: ZooKeeper, path: string, options: NodeOptions = {}) {
     warnOfUnknownOptions("ReadWriteLock", options, NODE_OPTIONS);
-    this.read = new QueuedLock(zk, { parent: path, prefix: READ, prefixes: PREFIXES, blocker: nearestWriter }, options);
-    this.write = new QueuedLock(zk, { parent: path, prefix: WRITE, prefixes: PREFIXES, blocker: nearest }, options);
+    const queue = { parent: path, prefixes: PREFIXES, readers: READ };
+    this.read = new QueuedLock(zk, { ...queue, prefix: READ }, options);
+    this.write = new QueuedLock(zk, { ...queue, prefix: WRITE }, options);
   }
 }

@@ -3,7 +3,7 @@ import { usableSignal } from "../core/client/aborting.ts";
 import { requireOptions } from "../core/client/errors.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
 import type { AcquireOptions } from "./lock.ts";
-import { warnOfUnknownOptions } from "../core/client/options.ts";
+import { warnOfUnknownOptions, warnOnce } from "../core/client/options.ts";
 
 /** Throws a RangeError unless `value` is a positive integer. */
 export function requireCount(name: string, value: number): void {
@@ -25,8 +25,25 @@ export function signalOf(method: string, options: AcquireOptions | undefined): A
   return options?.signal;
 }
 
-/** As {@link signalOf}, but never throws: `close` may be an event's listener, and get any argument. */
+/** As {@link signalOf}, but only warns: for methods that may be a listener, or whose argument earlier releases ignored. */
 export function closeSignalOf(method: string, options: AcquireOptions | undefined): AbortSignal | undefined {
   warnOfUnknownOptions(method, options, { signal: true });
   return usableSignal(method, options);
+}
+
+/** The signal of a `tryAcquire`. In other libraries that method takes a time to wait. */
+export function trySignalOf(options: AcquireOptions | undefined): AbortSignal | undefined {
+  if (
+    options === undefined ||
+    (typeof options === "object" && Object.keys(options ?? {}).every((key) => key === "signal"))
+  )
+    return closeSignalOf("tryAcquire", options);
+  warnOnce("tryAcquire takes only { signal }. To wait, use acquire({ signal: AbortSignal.timeout(ms) }).");
+  return usableSignal("tryAcquire", options);
+}
+
+/** Throws a TypeError unless `name` can be the name of one node. */
+export function requireName(what: string, name: string): void {
+  if (name !== undefined && name !== null && /^[^/]+$/.test(name)) return;
+  throw new TypeError(`${what} is a node's name, so it must be text without a slash, not ${JSON.stringify(name)}`);
 }

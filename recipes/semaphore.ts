@@ -1,15 +1,20 @@
 import type { ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
-import { Lock } from "./lock.ts";
-import type { AcquireOptions } from "./lock.ts";
+import { byCreation, contendersOf } from "./listing.ts";
+import { contend } from "./lock.ts";
+import type { AcquireOptions, Lock, LockQueue } from "./lock.ts";
 import { Mutex } from "./mutex.ts";
-import { createOwnNode, NODE_OPTIONS, orNone, removeOwnNode } from "./own-node.ts";
+import { NODE_OPTIONS, orNone } from "./own-node.ts";
 import type { NodeOptions, OwnNode } from "./own-node.ts";
 import { childPath, nodeName } from "./paths.ts";
-import { requireCount, signalOf } from "./require.ts";
+import { shared } from "./per-client.ts";
+import { existsCurrent } from "./plain-node.ts";
+import { requireCount, signalOf, trySignalOf } from "./require.ts";
 import { runWith } from "./run-with.ts";
-import { Signal, unlessAborted } from "./waiting.ts";
+import { Signal, unlessAborted, watchFor } from "./waiting.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
+
+const LEASE = "lease-";
 
 /**
  * A fair counting semaphore, compatible with Curator's InterProcessSemaphoreV2.
@@ -21,7 +26,7 @@ import { warnOfUnknownOptions } from "../core/client/options.ts";
 export class Semaphore {
   readonly #zk: ZooKeeper;
   readonly #mutex: Mutex;
-  readonly #leases: string;
+  readonly #leases: LockQueue;
   readonly #permits: number;
   readonly #node: NodeOptions;
 
@@ -31,7 +36,7 @@ export class Semaphore {
     warnOfUnknownOptions("Semaphore", options, NODE_OPTIONS);
     this.#zk = zk;
     this.#mutex = new Mutex(zk, childPath(path, "locks"), { data: options?.data, acl: options?.acl });
-    this.#leases = childPath(path, "leases");
+    this.#leases = { parent: childPath(path, "leases"), prefix: LEASE, prefixes: [LEASE] };
     this.#permits = permits;
     this.#node = options;
   }
@@ -39,7 +44,34 @@ export class Semaphore {
   /** Waits for a permit. Rejects with the signal's reason, or with `SESSIONEXPIRED` if the session ends first. */
   async acquire(options?: AcquireOptions): Promise<Lock> {
     const signal = signalOf("Semaphore.acquire", options);
-    return unlessAborted(this.#acquire(signal), signal, (lock) => void lock.release());
+    for (;;) {
+      const turn = await this.#mutex.acquire({ signal });
+      try {
+        const permit = await contend(this.#zk, this.#leases, this.#node, signal, (own) => this.#untilFree(own, signal));
+        if (permit !== undefined) return permit;
+      } finally {
+        void turn.release();
+      }
+    }
+  }
+
+  /**
+   * Takes a permit if one is free, and otherwise resolves with undefined. It does not queue, so it can take a free permit
+   * before a concurrent `acquire` does. `signal` ends the wait for a server.
+   */
+  async tryAcquire(options?: AcquireOptions): Promise<Lock | undefined> {
+    const signal = trySignalOf(options);
+    const [zk, { parent }] = [this.#zk, this.#leases];
+    // Curator's waiter counts all leases, so one that has no chance would delay it.
+    const stat = await unlessAborted(
+      shared(zk, `stat ${parent}`, () => existsCurrent(zk, parent)),
+      signal,
+    );
+    if ((stat?.numChildren ?? 0) >= this.#permits) return undefined;
+    return contend(zk, this.#leases, this.#node, signal, async ({ path }) => {
+      const places = await shared(zk, `places ${parent}`, () => this.#places());
+      return (places.get(nodeName(path)) ?? Infinity) < this.#permits;
+    });
   }
 
   /** Calls `work` while holding a permit, as {@link Mutex.run}. */
@@ -47,38 +79,31 @@ export class Semaphore {
     return runWith(this.acquire(options), work);
   }
 
-  async #acquire(signal: AbortSignal | undefined): Promise<Lock> {
-    for (;;) {
-      const turn = await this.#mutex.acquire({ signal });
+  /** False if the lease was deleted, and the contender must queue again. */
+  async #untilFree(lease: OwnNode, signal: AbortSignal | undefined): Promise<boolean> {
+    const { parent } = this.#leases;
+    // Counting costs the same for any number of permits.
+    const stat = await retry(() => this.#zk.exists(parent));
+    if (stat === null || stat.numChildren <= this.#permits) return stat !== null;
+    // A change usually frees a permit, so the read after one sets no watch.
+    for (let watches = true; ; watches = !watches) {
+      const wakeup = new Signal();
+      const { watch, remove } = watchFor(this.#zk, parent, wakeup);
       try {
-        const lease = await createOwnNode(this.#zk, this.#leases, "lease-", this.#node, signal);
-        let permit: Lock | undefined;
-        try {
-          permit = await this.#untilFree(turn, lease, signal);
-          if (permit !== undefined) return permit;
-        } finally {
-          if (permit === undefined) void removeOwnNode(this.#zk, lease.path).catch(() => {});
-        }
+        const place = (await this.#places(watches ? watch : undefined)).get(nodeName(lease.path));
+        if (place === undefined || place < this.#permits) return place !== undefined;
+        if (watches) await wakeup.wait(signal);
       } finally {
-        void turn.release();
+        if (watches) remove();
       }
     }
   }
 
-  /** Undefined if the lease's or the mutex's node was deleted, and the contender must queue again. */
-  async #untilFree(turn: Lock, lease: OwnNode, signal: AbortSignal | undefined): Promise<Lock | undefined> {
-    for (;;) {
-      const wakeup = new Signal();
-      const names = await orNone(retry(() => this.#zk.getChildren(this.#leases, { watch: wakeup.notify })));
-      try {
-        if (!names.includes(nodeName(lease.path))) return undefined;
-        if (names.length <= this.#permits) return await Lock.holding(this.#zk, lease);
-        // If the mutex passed to another contender, both would hold a lease node and block each other.
-        if ((await retry(() => this.#zk.exists(turn.path))) === null) return undefined;
-        await wakeup.wait(signal);
-      } finally {
-        this.#zk.removeWatches(this.#leases, wakeup.notify, "children").catch(() => {});
-      }
-    }
+  /** How many nodes are ahead of each lease. That number only falls. As in Curator, a node of any name takes a permit. */
+  async #places(watch?: () => void): Promise<Map<string, number>> {
+    const { parent, prefixes } = this.#leases;
+    const names = await orNone(retry(() => this.#zk.getChildren(parent, { watch })));
+    const leases = await byCreation(this.#zk, parent, contendersOf(names, prefixes));
+    return new Map(leases.map(({ name }, index) => [name, index + names.length - leases.length]));
   }
 }

@@ -1,82 +1,147 @@
 /**
- * The wait queue of a lock: sequential nodes under one parent (Curator: LockInternals). Each waiter watches only the
- * nearest node that blocks it, which avoids the herd effect.
+ * The wait queue of a lock: sequential nodes under one parent (Curator: LockInternals).
+ *
+ * Turns come in the order of the nodes, so of a client's contenders only the first needs a watch. It watches the nearest
+ * node that blocks it, which avoids the herd effect. All of them share one listing.
  */
 import type { ZooKeeper } from "../core/client/index.ts";
-import { retry } from "./retry.ts";
+import { byCreation, contendersOf, Listing } from "./listing.ts";
+import type { Contender } from "./listing.ts";
 import { orNone } from "./own-node.ts";
-import { childPath, nodeName, parentPath } from "./paths.ts";
+import type { OwnNode } from "./own-node.ts";
+import { childPath, nodeName } from "./paths.ts";
+import { perClient, shared } from "./per-client.ts";
+import { retry } from "./retry.ts";
+import { Signal, unlessAborted, waitForChange } from "./waiting.ts";
 
-export interface Contender {
-  readonly name: string;
-  /** The text before the sequence number. */
-  readonly prefix: string;
-  readonly sequence: number;
+export interface WaitQueue {
+  readonly parent: string;
+  /** The name prefixes of all contenders' nodes. */
+  readonly prefixes: readonly string[];
+  /** The prefix of readers, which do not wait for each other. */
+  readonly readers?: string | undefined;
 }
-
-/** Sorts the names that have one of `prefixes`, such as `lock-`, and ignores the others. */
-export function contendersOf(names: readonly string[], prefixes: readonly string[]): Contender[] {
-  return names.flatMap((name) => contender(name, prefixes) ?? []).sort(bySequence);
-}
-
-function contender(name: string, prefixes: readonly string[]): Contender | undefined {
-  for (const prefix of prefixes) {
-    const at = name.lastIndexOf(prefix);
-    const digits = at < 0 ? "" : name.slice(at + prefix.length);
-    if (/^-?\d+$/.test(digits)) return { name, prefix, sequence: Number(digits) };
-  }
-  return undefined;
-}
-
-/** Compares modulo 2^32, because some servers wrap from 2147483647 to -2147483648. */
-function bySequence(a: Contender, b: Contender): number {
-  return (a.sequence - b.sequence) | 0 || (a.name < b.name ? -1 : 1);
-}
-
-/** Picks the earlier contender to wait for, if any. */
-export type Blocker = (before: readonly Contender[]) => Contender | undefined;
-
-/** An exclusive contender waits for its predecessor. */
-export const nearest: Blocker = (before) => before.at(-1);
-
-/** `after`: the node to wait for. `gone`: the contender's own node was deleted. */
-export type Turn = "now" | "gone" | { readonly after: string };
 
 /** Even a lagging server lists every earlier contender, because this client has seen its own node's creation. */
-export async function turnOf(
-  zk: ZooKeeper,
-  path: string,
-  prefixes: readonly string[],
-  blocker: Blocker,
-): Promise<Turn> {
-  const parent = parentPath(path);
-  const waitQueue = await byCreation(
-    zk,
-    parent,
-    contendersOf(await orNone(retry(() => zk.getChildren(parent))), prefixes),
-  );
-  const own = waitQueue.findIndex(({ name }) => name === nodeName(path));
-  if (own < 0) return "gone";
-  const next = blocker(waitQueue.slice(0, own));
-  return next === undefined ? "now" : { after: childPath(parent, next.name) };
+export async function contendersIn(zk: ZooKeeper, { parent, prefixes }: WaitQueue): Promise<Contender[]> {
+  return byCreation(zk, parent, contendersOf(await orNone(retry(() => zk.getChildren(parent))), prefixes));
 }
 
-const SEQUENCE_MAX = 2 ** 31 - 1;
-
-/**
- * Orders by czxid once the sequence has overflowed, and drops deleted nodes. Some servers stay at 2147483647; Apache's
- * also hand out -2147483648 while an earlier create is in flight.
- */
-async function byCreation(
-  zk: ZooKeeper,
-  parent: string,
-  waitQueue: readonly Contender[],
-): Promise<readonly Contender[]> {
-  if (!waitQueue.some(({ sequence }) => sequence < 0 || sequence === SEQUENCE_MAX)) return waitQueue;
-  const aged = waitQueue.map(async (contender) => {
-    const stat = await retry(() => zk.exists(childPath(parent, contender.name)));
-    return stat === null ? [] : [{ contender, czxid: stat.czxid }];
+/** Whether no contender blocks the node at `path`. */
+export async function hasTurn(zk: ZooKeeper, queue: WaitQueue, path: string): Promise<boolean> {
+  const holders = await shared(zk, `holders ${keyOf(queue)}`, async () => {
+    const all = await contendersIn(zk, queue);
+    const writer = all.findIndex(({ prefix }) => prefix !== queue.readers);
+    return new Set(all.slice(0, writer < 0 ? undefined : Math.max(writer, 1)).map(({ name }) => name));
   });
-  const present = (await Promise.all(aged)).flat();
-  return present.sort((a, b) => a.czxid - b.czxid).map(({ contender }) => contender);
+  return holders.has(nodeName(path));
+}
+
+/** Resolves with true when no contender blocks `own`, or with false if it was deleted. */
+export function untilTurn(zk: ZooKeeper, queue: WaitQueue, own: OwnNode, signal?: AbortSignal): Promise<boolean> {
+  return (waitersOf(zk).get(keyOf(queue)) ?? new Waiters(zk, queue)).add(own, signal);
+}
+
+function keyOf({ parent, prefixes }: WaitQueue): string {
+  return `${prefixes.join()} ${parent}`;
+}
+
+interface Waiter {
+  readonly czxid: number;
+  readonly resolve: (hasTurn: boolean) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+const waitersOf = perClient<Waiters>();
+
+/** The contenders of one client that wait in one queue. */
+class Waiters {
+  readonly #zk: ZooKeeper;
+  readonly #queue: WaitQueue;
+  /** By the name of the node. */
+  readonly #waiting: Map<string, Waiter> = new Map();
+  #listing: Listing;
+  #isRunning = false;
+  /** The waiter whose blocker is watched. */
+  #first: Waiter | undefined;
+  #wakeup: Signal = new Signal();
+
+  constructor(zk: ZooKeeper, queue: WaitQueue) {
+    this.#zk = zk;
+    this.#queue = queue;
+    this.#listing = new Listing(zk, queue.parent);
+  }
+
+  async add({ path, czxid }: OwnNode, signal: AbortSignal | undefined): Promise<boolean> {
+    const name = nodeName(path);
+    const turn = new Promise<boolean>((resolve, reject) => this.#waiting.set(name, { czxid, resolve, reject }));
+    // After a lost reply, an earlier node can arrive here later.
+    if (czxid < (this.#first?.czxid ?? 0)) this.#wakeup.notify();
+    if (!this.#isRunning) void this.#run();
+    try {
+      return await unlessAborted(turn, signal);
+    } finally {
+      if (this.#waiting.delete(name) && czxid === this.#first?.czxid) this.#wakeup.notify();
+    }
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    waitersOf(this.#zk).set(keyOf(this.#queue), this);
+    try {
+      while (this.#waiting.size > 0) {
+        const blocker = this.#grant(await this.#refresh());
+        if (blocker === undefined) continue;
+        this.#wakeup = new Signal();
+        await waitForChange(this.#zk, childPath(this.#queue.parent, blocker.name), { wakeup: this.#wakeup });
+      }
+    } catch (error) {
+      for (const { reject } of this.#waiting.values()) reject(error);
+    }
+    waitersOf(this.#zk).delete(keyOf(this.#queue));
+  }
+
+  /** Brings the listing up to date as far as the next turns depend on it. Resolves with the length of that part. */
+  async #refresh(): Promise<number> {
+    const listing = this.#listing;
+    const isReader = (index: number): boolean => (listing.at(index)?.prefix ?? "") === this.#queue.readers;
+    let last = 0;
+    while (last < listing.length && !this.#waiting.has(listing.at(last)!.name)) last++;
+    while (isReader(last) && isReader(last + 1)) last++;
+    const deleted = await listing.confirm(last + 1);
+    if (deleted !== undefined) {
+      for (const { name } of deleted) this.#settle(name, false);
+      return last + 1 - deleted.length;
+    }
+    const missing = new Set(this.#waiting.keys());
+    const contenders = await contendersIn(this.#zk, this.#queue);
+    for (const { name } of contenders) missing.delete(name);
+    for (const name of missing) this.#settle(name, false);
+    this.#listing = new Listing(this.#zk, this.#queue.parent, contenders);
+    return contenders.length;
+  }
+
+  /** Gives turns among the first `confirmed` contenders. Returns the blocker of the first waiter that has one. */
+  #grant(confirmed: number): Contender | undefined {
+    let previous: Contender | undefined;
+    let writer: Contender | undefined;
+    for (let index = 0; index < this.#listing.length; index++) {
+      const contender = this.#listing.at(index)!;
+      const isReader = contender.prefix === this.#queue.readers;
+      this.#first = this.#waiting.get(contender.name);
+      if (this.#first !== undefined) {
+        const blocker = isReader ? writer : previous;
+        if (blocker !== undefined || index >= confirmed) return blocker;
+        this.#settle(contender.name, true);
+      }
+      previous = contender;
+      if (!isReader) writer = contender;
+    }
+    return undefined;
+  }
+
+  #settle(name: string, hasTurn: boolean): void {
+    this.#waiting.get(name)?.resolve(hasTurn);
+    this.#waiting.delete(name);
+  }
 }

@@ -64,26 +64,45 @@ export class Signal {
   }
 }
 
+/** A one-shot watch that wakes `wakeup`. Call `remove` when the wait is over. */
+export function watchFor(
+  zk: ZooKeeper,
+  path: string,
+  wakeup: Signal,
+): { readonly watch: () => void; readonly remove: () => void } {
+  let hasFired = false;
+  const watch = (): void => {
+    hasFired = true;
+    wakeup.notify();
+  };
+  return { watch, remove: () => void (hasFired || zk.removeWatches(path, watch).catch(() => {})) };
+}
+
+interface ChangeOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Lets the caller end the wait early. */
+  readonly wakeup?: Signal;
+  readonly zxid?: number;
+}
+
 /**
  * Resolves with true when the node is deleted or changed, or the session ends. Resolves with false at once if the node
  * was created after `zxid`, and so only shares the name. Rejects with the signal's reason.
  */
-export async function waitForChange(
-  zk: ZooKeeper,
-  path: string,
-  signal: AbortSignal | undefined,
-  zxid: number = Infinity,
-): Promise<boolean> {
-  const wakeup = new Signal();
+export async function waitForChange(zk: ZooKeeper, path: string, options: ChangeOptions): Promise<boolean> {
+  const { signal, wakeup = new Signal(), zxid = Infinity } = options;
+  const { watch, remove } = watchFor(zk, path, wakeup);
   try {
     // Not `exists`: its watch would leak if the node is already deleted.
-    const { stat } = await retry(() => zk.getData(path, { watch: wakeup.notify }));
-    if (stat.czxid > zxid) return false;
-    await wakeup.wait(signal);
+    const { stat } = await retry(() => zk.getData(path, { watch }));
+    try {
+      if (stat.czxid > zxid) return false;
+      await wakeup.wait(signal);
+    } finally {
+      remove();
+    }
   } catch (error) {
     if (!isZooKeeperError(error, "NONODE")) throw error;
-  } finally {
-    zk.removeWatches(path, wakeup.notify, "data").catch(() => {});
   }
   return true;
 }

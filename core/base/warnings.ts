@@ -62,9 +62,9 @@ function warnOfMisplaced(subject: string, what: string, example = ""): void {
   warnOnce(`${subject} ignores ${what} in place of its options. Pass an object${example}.`);
 }
 
-/** `close` is often a listener, and then gets a signal's name, an error or an event: anything but a plain object. */
+/** `close` and `release` are often listeners, and then get a signal's name, an error or an event: anything but a plain object. */
 export function isEventFor(subject: string, options: unknown): boolean {
-  if (!subject.endsWith("close")) return false;
+  if (!subject.endsWith("close") && !subject.endsWith("release")) return false;
   // Object.prototype of any realm.
   const prototype: unknown = Object.getPrototypeOf(options);
   return prototype !== null && Object.getPrototypeOf(prototype) !== null;

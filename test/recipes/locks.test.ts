@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { ReadWriteLock, Semaphore } from "../../recipes/index.ts";
-import { contendersOf, nearest, turnOf } from "../../recipes/wait-queue.ts";
+import { contendersOf } from "../../recipes/listing.ts";
+import { contendersIn, hasTurn } from "../../recipes/wait-queue.ts";
 import { childrenCount, TestServer } from "./server.ts";
 
 const server = new TestServer();
@@ -89,6 +90,7 @@ test("lock contenders are ordered by czxid if the server's sequence stays at 214
   // The first of them came while the create before it was under way at Apache's leader.
   const holder = await stand("a-lock--2147483648");
   const next = await stand("b-lock-2147483647");
-  expect(await turnOf(zk, holder, ["lock-"], nearest)).toBe("now");
-  expect(await turnOf(zk, next, ["lock-"], nearest)).toEqual({ after: holder });
+  const queue = { parent: "/worn", prefixes: ["lock-"] };
+  expect((await contendersIn(zk, queue)).map(({ name }) => `/worn/${name}`)).toEqual([holder, next]);
+  expect([await hasTurn(zk, queue, holder), await hasTurn(zk, queue, next)]).toEqual([true, false]);
 });
