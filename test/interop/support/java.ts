@@ -5,8 +5,12 @@ import { Process, run, temporaryDirectory } from "./processes.ts";
 import { classPathWith, repositoryPath } from "./servers.ts";
 import { writeFileSync } from "node:fs";
 
-/** Compiles clients/<name>.java and returns the class path to run it with; `jars` beyond ZooKeeper's. */
-export async function compileJava(name: string, jars: readonly string[] = []): Promise<string> {
+/** Compiles <folder>/<name>.java and returns the class path to run it with; `jars` beyond ZooKeeper's. */
+export async function compileJava(
+  name: string,
+  jars: readonly string[] = [],
+  folder = "test/interop/clients",
+): Promise<string> {
   const directory = temporaryDirectory("java");
   writeFileSync(
     join(directory, "log4j.properties"),
@@ -14,7 +18,7 @@ export async function compileJava(name: string, jars: readonly string[] = []): P
       "log4j.appender.CONSOLE.layout=org.apache.log4j.SimpleLayout\n",
   );
   const classPath = classPathWith(directory, ...jars);
-  const source = repositoryPath("test/interop/clients", `${name}.java`);
+  const source = repositoryPath(folder, `${name}.java`);
   const { code, output } = await run("javac", ["-proc:none", "-d", directory, "-cp", classPath, source], {
     timeout: 120_000,
   });
