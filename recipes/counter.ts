@@ -1,8 +1,8 @@
-import { isZooKeeperError } from "../core/client/index.ts";
-import type { Acl, NodeData, WriteOperation, ZooKeeper } from "../core/client/index.ts";
-import { createIfMissing, readCurrent } from "./plain-node.ts";
-import { Receipts } from "./receipts.ts";
-import { requireClient } from "./require.ts";
+import type { Acl, ZooKeeper } from "../core/client/index.ts";
+import { AtomicValue } from "./atomic-value.ts";
+import type { AcquireOptions } from "./lock.ts";
+import { closeSignalOf, requireClient } from "./require.ts";
+import { unlessAborted } from "./waiting.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
 
 /**
@@ -11,79 +11,61 @@ import { warnOfUnknownOptions } from "../core/client/options.ts";
  * Each `add` is applied exactly once, despite lost replies and concurrent writers. If the session ends before the reply
  * arrives, the error has `outcomeUnknown` set. Writers must be allowed to create `<path>-receipts` and to create and
  * write its children, or changes reject with `NOAUTH`.
+ *
+ * Concurrent calls of one client share a write, and contending clients take turns. A change that rejects with its
+ * signal's reason was not applied: once its write is sent, it waits for the outcome.
  */
 export class Counter {
-  readonly #zk: ZooKeeper;
   readonly #path: string;
-  readonly #acl: readonly Acl[] | undefined;
-  readonly #receipts: Receipts;
+  readonly #value: AtomicValue;
 
   /** `path`: the node that holds the number, created with 0 when it is missing. */
   constructor(zk: ZooKeeper, path: string, options: { readonly acl?: readonly Acl[] | undefined } = {}) {
     requireClient(zk);
     warnOfUnknownOptions("Counter", options, { acl: true });
-    this.#zk = zk;
     this.#path = path;
-    this.#acl = options.acl;
-    this.#receipts = new Receipts(zk, path, options.acl);
+    this.#value = new AtomicValue(zk, path, encode(0), options.acl);
   }
 
   /** Reads the value after a `sync`. Rejects with a RangeError if the node does not hold a safe integer. */
-  async get(): Promise<number> {
-    return this.#numberIn(await this.#read());
+  async get(options?: AcquireOptions): Promise<number> {
+    const { data } = await unlessAborted(this.#value.read(), closeSignalOf("Counter.get", options));
+    return this.#numberIn(data);
   }
 
   /** Adds `delta` and resolves with the new value. Rejects with a RangeError if that is not a safe integer. */
-  add(delta: number = 1): Promise<number> {
-    return this.#change((node) => this.#numberIn(node) + delta);
+  async add(delta: number = 1, options?: AcquireOptions): Promise<number> {
+    if (typeof delta === "object" && "signal" in Object(delta))
+      throw new RangeError("add takes a number first: add(1, { signal })");
+    let sum = 0;
+    await this.#value.change(
+      (data) => this.#dataOf((sum = this.#numberIn(data) + delta)),
+      closeSignalOf("Counter.add", options),
+    );
+    return sum;
   }
 
   /** Replaces the value. Resolves with the previous one, or undefined if the node did not hold a safe integer. */
-  async set(value: number): Promise<number | undefined> {
+  async set(value: number, options?: AcquireOptions): Promise<number | undefined> {
     let previous: number | undefined;
-    await this.#change(({ data }) => {
+    const replace = (data: Uint8Array | null): Uint8Array => {
       previous = decode(data);
-      return value;
-    });
+      return this.#dataOf(value);
+    };
+    await this.#value.change(replace, closeSignalOf("Counter.set", options));
     return previous;
   }
 
-  async #change(next: (node: NodeData) => number): Promise<number> {
-    for (;;) {
-      const node = await this.#read();
-      const sum = next(node);
-      if (!Number.isSafeInteger(sum)) throw new RangeError(`${this.#path} cannot hold ${sum}: not a safe integer`);
-      const write: WriteOperation = {
-        type: "setData",
-        path: this.#path,
-        data: encode(sum),
-        version: node.stat.version,
-      };
-      try {
-        await this.#receipts.commit([write]);
-        return sum;
-      } catch (error) {
-        if (!isZooKeeperError(error, "BADVERSION", "NONODE")) throw error;
-      }
-    }
+  #dataOf(value: number): Uint8Array {
+    if (!Number.isSafeInteger(value)) throw new RangeError(`${this.#path} cannot hold ${value}: not a safe integer`);
+    return encode(value);
   }
 
-  #numberIn({ data }: NodeData): number {
+  #numberIn(data: Uint8Array | null): number {
     const value = decode(data);
     if (value !== undefined) return value;
     const what = data!.length < 8 ? `${data!.length} bytes, which is not a counter` : "a number beyond 2^53";
     throw new RangeError(`${this.#path} holds ${what}`);
-  }
-
-  async #read(): Promise<NodeData> {
-    for (;;) {
-      try {
-        return await readCurrent(this.#zk, this.#path);
-      } catch (error) {
-        if (!isZooKeeperError(error, "NONODE")) throw error;
-      }
-      await createIfMissing(this.#zk, this.#path, encode(0), this.#acl);
-    }
   }
 }
 

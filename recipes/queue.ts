@@ -1,31 +1,32 @@
-import { isZooKeeperError } from "../core/client/index.ts";
-import type { Acl, AsText, Data, EncodingOption, WriteOperation, ZooKeeper } from "../core/client/index.ts";
-import { retry } from "./retry.ts";
-import { now, since } from "./instants.ts";
-import type { Instant } from "./instants.ts";
-import { contendersOf } from "./listing.ts";
-import type { AcquireOptions } from "./lock.ts";
-import { childPath } from "./paths.ts";
-import { childrenCurrent, copyOf, createIfMissing } from "./plain-node.ts";
-import { Receipts } from "./receipts.ts";
-import { requireClient } from "./require.ts";
-import { Signal } from "./waiting.ts";
-import { warnOfUnknownOptions } from "../core/client/options.ts";
+import { usableSignal } from "../core/client/aborting.ts";
 import { decoderOf } from "../core/client/decoding.ts";
 import { requireOptions } from "../core/client/errors.ts";
-import { orEmpty } from "./bytes.ts";
+import type { Acl, AsText, Data, EncodingOption, ZooKeeper } from "../core/client/index.ts";
+import { bytesOf } from "../core/client/operations.ts";
+import { warnOfUnknownOptions } from "../core/client/options.ts";
+import { Calls } from "./calls.ts";
+import type { AcquireOptions } from "./lock.ts";
+import { childPath } from "./paths.ts";
+import { copyOf, createIfMissing } from "./plain-node.ts";
+import { ELEMENT_PREFIX, QueueConsumer } from "./queue-consumer.ts";
+import { Receipts } from "./receipts.ts";
+import { closeSignalOf, requireClient } from "./require.ts";
 
-const PREFIX = "qn-";
-/** Milliseconds for which a listing is reused, because listing a long queue is slow. */
-const LISTING_TTL = 1000;
+/** The size of a transaction that combines offers: a quarter of what a server accepts by default. */
+const BATCH_BYTES = 256 * 1024;
+/** Counted for each element besides its data, path and ACL. It keeps a batch below 512 elements. */
+const ELEMENT_BYTES = 512;
 
 /**
  * A FIFO queue, compatible with Curator's SimpleDistributedQueue, but not with its DistributedQueue.
  *
  * Each offered element is added exactly once and returned by exactly one `take`, despite lost replies. If the session
  * ends before the reply arrives, the error has `outcomeUnknown` set. A taken element is lost if its consumer dies: to
- * avoid that, `peek` under a {@link Mutex} and take it after the work. A new element wakes every waiting consumer, so
- * use tens of consumers, not thousands.
+ * avoid that, `peek` under a {@link Mutex} and take it after the work. A new element wakes every waiting client, so
+ * use tens of clients, not thousands.
+ *
+ * Concurrent calls of one client share transactions and keep their order, and contending clients take turns. A call
+ * that rejects with its signal's reason has changed nothing: once its write is sent, it waits for the outcome.
  *
  * Clients must be allowed to create `<path>-receipts` and to create and write its children, or offers and takes reject
  * with `NOAUTH`.
@@ -35,8 +36,7 @@ export class Queue<Bytes extends Uint8Array = Uint8Array> {
   readonly #path: string;
   readonly #acl: readonly Acl[] | undefined;
   readonly #receipts: Receipts;
-  /** The last listing, newest first. Any element that it lacks is newer still. */
-  #listed: { readonly names: string[]; readonly at: Instant } | undefined;
+  readonly #consumer: QueueConsumer<Bytes>;
 
   /**
    * `path` is the parent of the elements, created if missing. Unlike Curator's, it is not a container: deleting it
@@ -49,22 +49,17 @@ export class Queue<Bytes extends Uint8Array = Uint8Array> {
     this.#path = path;
     this.#acl = options.acl;
     this.#receipts = new Receipts(zk, path, options.acl);
+    this.#consumer = new QueueConsumer(zk, path, options.acl);
   }
 
   /** Appends an element. Null is stored as empty. */
-  async offer(data: Data): Promise<void> {
-    const path = childPath(this.#path, PREFIX);
+  async offer(data: Data, options?: AcquireOptions): Promise<void> {
+    const signal = closeSignalOf("Queue.offer", options);
     // Copied, because the write may wait. Never null: Curator's consumers lose an element without data.
-    const kept = copyOf(data ?? "");
-    const element: WriteOperation = { type: "create", path, data: kept, acl: this.#acl, mode: "persistent_sequential" };
-    for (;;) {
-      try {
-        return await this.#receipts.commit([element]);
-      } catch (error) {
-        if (!isZooKeeperError(error, "NONODE")) throw error;
-      }
-      await createIfMissing(this.#zk, this.#path, null, this.#acl);
-    }
+    const element = bytesOf(copyOf(data ?? ""))!;
+    await Calls.submit<Uint8Array, void>(this.#zk, `offer ${this.#receipts.purpose}`, element, signal, (calls) =>
+      this.#append(calls),
+    );
   }
 
   /**
@@ -76,100 +71,46 @@ export class Queue<Bytes extends Uint8Array = Uint8Array> {
   take(options?: AcquireOptions): Promise<Bytes>;
   async take(options?: AcquireOptions & EncodingOption): Promise<Bytes | string> {
     requireOptions(options);
-    warnOfUnknownOptions("Queue.take", options, { signal: true, encoding: true });
-    const signal = options?.signal;
-    for (;;) {
-      signal?.throwIfAborted();
-      const wakeup = new Signal();
-      try {
-        const element = await this.#first(true, () => this.#names(wakeup.notify, signal), signal);
-        if (element !== undefined) return decode(element, options);
-        await wakeup.wait(signal);
-      } catch (error) {
-        this.#zk.removeWatches(this.#path, wakeup.notify).catch(() => {});
-        throw error;
-      }
-    }
+    return (await this.#next("take", options))!;
   }
 
   /** Removes and returns the oldest element, or undefined if the queue is empty. */
-  tryTake(options: AsText): Promise<string | undefined>;
+  tryTake(options: AcquireOptions & AsText): Promise<string | undefined>;
   /** As above, with the element as bytes. */
-  tryTake(): Promise<Bytes | undefined>;
-  tryTake(options?: EncodingOption): Promise<Bytes | string | undefined> {
-    warnOfUnknownOptions("Queue.tryTake", options, { encoding: true });
-    const first = this.#firstIfAny(true);
-    return options?.encoding === undefined ? first : first.then((element) => element && decode(element, options));
+  tryTake(options?: AcquireOptions): Promise<Bytes | undefined>;
+  tryTake(options?: AcquireOptions & EncodingOption): Promise<Bytes | string | undefined> {
+    return this.#next("tryTake", options);
   }
 
   /** The oldest element, which stays in the queue; undefined when there is none. */
-  peek(options: AsText): Promise<string | undefined>;
+  peek(options: AcquireOptions & AsText): Promise<string | undefined>;
   /** As above, with the element as bytes. */
-  peek(): Promise<Bytes | undefined>;
-  peek(options?: EncodingOption): Promise<Bytes | string | undefined> {
-    warnOfUnknownOptions("Queue.peek", options, { encoding: true });
-    const first = this.#firstIfAny(false);
-    return options?.encoding === undefined ? first : first.then((element) => element && decode(element, options));
+  peek(options?: AcquireOptions): Promise<Bytes | undefined>;
+  peek(options?: AcquireOptions & EncodingOption): Promise<Bytes | string | undefined> {
+    return this.#next("peek", options);
   }
 
-  /** Confirms an empty result after a `sync`, because the server may lag. */
-  async #firstIfAny(take: boolean): Promise<Bytes | undefined> {
-    const first = await this.#first(take, () => this.#names());
-    return first ?? this.#first(take, () => this.#namesNow());
+  async #next(
+    method: "take" | "tryTake" | "peek",
+    options: (AcquireOptions & EncodingOption) | undefined,
+  ): Promise<Bytes | string | undefined> {
+    warnOfUnknownOptions(`Queue.${method}`, options, { signal: true, encoding: true });
+    const decode = decoderOf(options?.encoding);
+    const element = await this.#consumer.next(method, usableSignal(`Queue.${method}`, options));
+    return element && (decode?.(element) ?? element);
   }
 
-  async #first(take: boolean, list: () => Promise<string[]>, signal?: AbortSignal): Promise<Bytes | undefined> {
-    if (this.#listed !== undefined && since(this.#listed.at) < LISTING_TTL) {
-      const element = await this.#firstOf(this.#listed.names, take, signal);
-      if (element !== undefined) return element;
-    }
-    const at = now();
-    const names = contendersOf(await list(), [PREFIX]).map(({ name }) => name);
-    this.#listed = { names: names.reverse(), at };
-    return this.#firstOf(names, take, signal);
+  async #append(calls: Calls<Uint8Array, void>): Promise<void> {
+    const batch = calls.batch(BATCH_BYTES, (data) => data.length + this.#receipts.purpose.length + ELEMENT_BYTES);
+    const create = {
+      type: "create",
+      path: childPath(this.#path, ELEMENT_PREFIX),
+      acl: this.#acl,
+      mode: "persistent_sequential",
+    } as const;
+    const creates = batch.map(({ input }) => ({ ...create, data: input }));
+    const outcome = await calls.send(batch, (signal) => this.#receipts.commit(creates, signal));
+    if (outcome === "applied") for (const call of batch) call.resolve();
+    if (outcome === "conflict") await createIfMissing(this.#zk, this.#path, null, this.#acl);
   }
-
-  /** Tries `names` from the end, and pops those that are no longer in the queue. */
-  async #firstOf(names: string[], take: boolean, signal?: AbortSignal): Promise<Bytes | undefined> {
-    for (let name = names.at(-1); name !== undefined; name = names.at(-1)) {
-      const path = childPath(this.#path, name);
-      try {
-        const { data } = await retry(() => this.#zk.getData(path, { signal }));
-        if (take) await this.#receipts.commit([{ type: "delete", path }], signal);
-        if (take && names.at(-1) === name) names.pop();
-        return orEmpty(this.#zk, data);
-      } catch (error) {
-        // Another consumer took it.
-        if (!isZooKeeperError(error, "NONODE")) throw error;
-        if (names.at(-1) === name) names.pop();
-      }
-    }
-    return undefined;
-  }
-
-  /** Lists after a `sync`. */
-  async #namesNow(): Promise<string[]> {
-    try {
-      return await childrenCurrent(this.#zk, this.#path);
-    } catch (error) {
-      if (isZooKeeperError(error, "NONODE")) return [];
-      throw error;
-    }
-  }
-
-  /** `watch` fires on a new element, or when a missing queue is created. */
-  async #names(watch?: () => void, signal?: AbortSignal): Promise<string[]> {
-    for (;;) {
-      try {
-        return await retry(() => this.#zk.getChildren(this.#path, { watch, signal }));
-      } catch (error) {
-        if (!isZooKeeperError(error, "NONODE")) throw error;
-      }
-      if ((await retry(() => this.#zk.exists(this.#path, { watch, signal }))) === null) return [];
-    }
-  }
-}
-
-function decode<Bytes extends Uint8Array>(element: Bytes, options: EncodingOption | undefined): Bytes | string {
-  return decoderOf(options?.encoding)?.(element) ?? element;
 }

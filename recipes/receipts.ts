@@ -6,7 +6,7 @@
  */
 import { isZooKeeperError, TransactionError, ZooKeeperError } from "../core/client/index.ts";
 import type { Acl, WriteOperation, ZooKeeper } from "../core/client/index.ts";
-import { isRetryable } from "./retry.ts";
+import { isRetryable, retry } from "./retry.ts";
 import { createOwnNode, removeOwnNode } from "./own-node.ts";
 import { unlessAborted } from "./waiting.ts";
 
@@ -86,7 +86,7 @@ export class Receipts {
   readonly #acl: readonly Acl[] | undefined;
   readonly #pool: Pool;
   /** Recipes with the same path and ACL share receipts. */
-  readonly #purpose: string;
+  readonly purpose: string;
 
   /** Receipts are stored next to `path`, so that they are not mistaken for its children. */
   constructor(zk: ZooKeeper, path: string, acl: readonly Acl[] | undefined) {
@@ -94,15 +94,21 @@ export class Receipts {
     this.#parent = `${path}-receipts`;
     this.#acl = acl;
     this.#pool = Pool.of(zk);
-    this.#purpose = JSON.stringify([path, acl]);
+    this.purpose = JSON.stringify([path, acl]);
   }
 
   /** Applies `writes` exactly once. If it rejects, nothing was applied, unless the error has `outcomeUnknown` set. */
   async commit(writes: readonly WriteOperation[], signal?: AbortSignal): Promise<void> {
+    // Unlike the transaction, a read can be given up at any time, so it does the waiting for a connection.
+    if (this.#zk.state === "connecting") {
+      await retry(() => this.#zk.exists(this.#parent, { signal })).catch(() => signal?.throwIfAborted());
+    }
     await this.#pool.enter(signal);
     try {
       for (let done = false; !done;) {
-        const receipt = this.#pool.take(this.#purpose) ?? (await this.#newReceipt(signal));
+        const receipt =
+          this.#pool.take(this.purpose) ??
+          (await unlessAborted(this.#newReceipt(signal), signal, (late) => this.#pool.put(late)));
         done = await this.#attempt(receipt, writes, signal);
       }
     } finally {
@@ -147,15 +153,15 @@ export class Receipts {
   async #newReceipt(signal: AbortSignal | undefined): Promise<Receipt> {
     try {
       const { path } = await createOwnNode(this.#zk, this.#parent, "receipt-", { acl: this.#acl }, signal);
-      return { path, purpose: this.#purpose, version: 0 };
+      return { path, purpose: this.purpose, version: 0 };
     } catch (error) {
-      throw this.#explained(error);
+      throw this.#explained(withKnownOutcome(error));
     }
   }
 
   /** Explains NOAUTH on a path that the application never named. */
   #explained(error: unknown): unknown {
-    if (!isZooKeeperError(error, "NOAUTH")) return error;
+    if (!isZooKeeperError(error, "NOAUTH") || error.path === "/") return error;
     const detail =
       "this recipe stores receipts there: its ACL must allow creating the node, and creating and writing its children";
     return new ZooKeeperError(error.errno, this.#parent, detail);
@@ -164,4 +170,9 @@ export class Receipts {
 
 function unknown({ errno, path }: ZooKeeperError): ZooKeeperError {
   return new ZooKeeperError(errno, path, "the session ended before the reply arrived", true);
+}
+
+/** For the error of a request that only prepared a transaction, which therefore was not applied. */
+export function withKnownOutcome(error: unknown): unknown {
+  return isZooKeeperError(error) && error.outcomeUnknown ? new ZooKeeperError(error.errno, error.path) : error;
 }

@@ -1,9 +1,9 @@
 import { isZooKeeperError } from "../core/client/index.ts";
-import type { Acl, Data, NodeData, WriteOperation, ZooKeeper } from "../core/client/index.ts";
+import type { Acl, Data, NodeData, ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
 import type { AcquireOptions } from "./lock.ts";
-import { copyOf, createIfMissing, readCurrent } from "./plain-node.ts";
-import { Receipts } from "./receipts.ts";
+import { copyOf, createIfMissing } from "./plain-node.ts";
+import { AtomicValue } from "./atomic-value.ts";
 import { closeSignalOf, signalOf } from "./require.ts";
 import { acrossSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
@@ -11,7 +11,8 @@ import { callSafely, KeepAlive } from "./keep-alive.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
 import { Signal, unlessAborted } from "./waiting.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
-import { orEmpty } from "./bytes.ts";
+import { bytesOf } from "../core/client/operations.ts";
+import { asRead, orEmpty } from "./bytes.ts";
 
 /** Options of a {@link SharedValue}. */
 export interface SharedValueOptions<Bytes extends Uint8Array = Uint8Array> extends KeepAliveOptions {
@@ -61,27 +62,35 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
     return this.value;
   }
 
-  /** Replaces the value. Rejects with `outcomeUnknown` set if the session ends before the reply arrives. */
-  async set(value: Data): Promise<void> {
-    await this.update(() => value);
+  /**
+   * Replaces the value. Rejects with `outcomeUnknown` set if the session ends before the reply arrives, and with the
+   * signal's reason only if nothing was written.
+   */
+  async set(value: Data, options?: AcquireOptions): Promise<void> {
+    const kept = copyOf(value);
+    await this.update(() => kept, { signal: closeSignalOf("SharedValue.set", options) });
   }
 
-  /** Atomically replaces the value with `change(value)`, calling it again after a conflict. Rejects as `set`. */
-  async update(change: (value: Bytes) => Data): Promise<void> {
-    const { path } = this;
-    for (;;) {
-      const { zk, node } = await acrossSessions(this.#sessions, undefined, (client) => this.#read(client));
-      const changed = change(this.#bytesOf(node));
-      // Curator does not expect null data. Undefined is passed on to be refused: `change` forgot to return.
-      const data = changed === null ? "" : changed;
-      const write: WriteOperation = { type: "setData", path, data, version: node.stat.version };
+  /**
+   * Atomically replaces the value with `change(value)`, calling it again after a conflict. Concurrent updates of one
+   * client share a write, so readers see only the last. Rejects as `set`.
+   */
+  async update(change: (value: Bytes) => Data, options?: AcquireOptions): Promise<void> {
+    const signal = closeSignalOf("SharedValue.update", options);
+    const unknown = await acrossSessions(this.#sessions, signal, async (zk) => {
+      // Copied both ways, because the data also belongs to the updates before and after. Curator does not expect null.
+      const next = inThisContext(
+        (data: Uint8Array | null) => new Uint8Array(bytesOf(change(asRead(zk, new Uint8Array(data ?? [])))) ?? []),
+      );
       try {
-        return await new Receipts(zk, path, this.#options.acl).commit([write]);
+        return await new AtomicValue(zk, this.path, this.#initial, this.#options.acl).change(next, signal);
       } catch (error) {
-        const nothingDone = isZooKeeperError(error, "BADVERSION", "NONODE", "SESSIONEXPIRED") && !error.outcomeUnknown;
-        if (!nothingDone) throw error;
+        // The next session must not repeat it.
+        if (isZooKeeperError(error) && error.outcomeUnknown) return error;
+        throw error;
       }
-    }
+    });
+    if (unknown !== undefined) throw unknown;
   }
 
   /** Stops watching. The node stays, and `value` keeps the last value seen. */
@@ -108,17 +117,6 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
     }
   }
 
-  async #read(zk: ZooKeeper<Bytes>): Promise<{ readonly zk: ZooKeeper<Bytes>; readonly node: NodeData<Bytes> }> {
-    for (;;) {
-      try {
-        return { zk, node: await readCurrent(zk, this.path) };
-      } catch (error) {
-        if (!isZooKeeperError(error, "NONODE")) throw error;
-      }
-      await createIfMissing(zk, this.path, this.#initial, this.#options.acl);
-    }
-  }
-
   #bytesOf({ data }: NodeData<Bytes>): Bytes {
     return orEmpty(this.#sessions.newest, data);
   }
@@ -131,4 +129,19 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
     this.#changed = new Signal();
     callSafely(this.#options, () => this.#options.onChange?.(this.#bytesOf(node)));
   }
+}
+
+/** Lets another call's task run `f` in the current async context: a promise reaction keeps the one it was added in. */
+function inThisContext<A, R>(f: (argument: A) => R): (argument: A) => Promise<R> {
+  let call: (argument: A) => void;
+  const nextResult = (): Promise<R> =>
+    new Promise<A>((resolve) => (call = resolve)).then((argument) => {
+      result = nextResult();
+      return f(argument);
+    });
+  let result = nextResult();
+  return (argument) => {
+    call(argument);
+    return result;
+  };
 }

@@ -6,7 +6,7 @@ import type { ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
 
 /** Shares one listener per signal, because Node warns above ten. */
-const ABORTS = new Aborts();
+export const ABORTS: Aborts = new Aborts();
 
 /** Rejects with the signal's reason as soon as it aborts. `undo` receives a result that arrives afterwards. */
 export function unlessAborted<T>(

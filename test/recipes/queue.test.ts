@@ -33,7 +33,7 @@ test("queue: a consumer reuses its list of children, and skips elements that oth
   const [one, two] = [new Queue(zk, "/long"), new Queue(await server.client(), "/long")];
   const elements = Array.from({ length: 30 }, (_, index) => `${index}`);
   for (const element of elements) await one.offer(element);
-  const listed = vi.spyOn(zk, "getChildren");
+  const listed = vi.spyOn(zk, "getChildren2");
   const taken: string[] = [];
   while (taken.length < 30) for (const queue of [one, two]) taken.push(text(await queue.take()));
   expect(taken).toEqual(elements);

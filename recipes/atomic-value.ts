@@ -1,0 +1,83 @@
+/** A node whose data changes atomically and exactly once: the part that `Counter` and `SharedValue` share. */
+import { isZooKeeperError } from "../core/client/index.ts";
+import type { Acl, Data, NodeData, ZooKeeper } from "../core/client/index.ts";
+import { Calls } from "./calls.ts";
+import type { Call } from "./calls.ts";
+import { createIfMissing, readCurrent } from "./plain-node.ts";
+import { Receipts } from "./receipts.ts";
+import { inTurns } from "./turns.ts";
+import type { MayWrite } from "./turns.ts";
+
+/** Computes the next data, and must not modify its argument. It is called again after a conflict. */
+type Change = (data: Uint8Array | null) => Uint8Array | Promise<Uint8Array>;
+
+/** These limit the time for which one batch holds the event loop. */
+const CHANGES_MAX = 1000;
+const BYTES_MAX = 1024 * 1024;
+
+export class AtomicValue {
+  readonly #zk: ZooKeeper;
+  readonly #path: string;
+  readonly #initial: Data;
+  readonly #acl: readonly Acl[] | undefined;
+  readonly #receipts: Receipts;
+
+  constructor(zk: ZooKeeper, path: string, initial: Data, acl: readonly Acl[] | undefined) {
+    this.#zk = zk;
+    this.#path = path;
+    this.#initial = initial;
+    this.#acl = acl;
+    this.#receipts = new Receipts(zk, path, acl);
+  }
+
+  /** Reads after a `sync`, and creates the node if it is missing. */
+  async read(): Promise<NodeData> {
+    for (;;) {
+      try {
+        return await readCurrent(this.#zk, this.#path);
+      } catch (error) {
+        if (!isZooKeeperError(error, "NONODE")) throw error;
+      }
+      await createIfMissing(this.#zk, this.#path, this.#initial, this.#acl);
+    }
+  }
+
+  /** Concurrent changes of one client apply in the order of their calls, and share a write. */
+  change(change: Change, signal: AbortSignal | undefined): Promise<void> {
+    return Calls.submit<Change, void>(this.#zk, `change ${this.#receipts.purpose}`, change, signal, (calls) =>
+      inTurns(this.#zk, this.#path, this.#acl, calls.signal, (mayWrite) => this.#attempt(calls, mayWrite)),
+    );
+  }
+
+  async #attempt(calls: Calls<Change, void>, mayWrite: MayWrite): Promise<boolean> {
+    // Chosen before the read, so that no call sees data older than itself.
+    const due = calls.batch(CHANGES_MAX);
+    if (due.length === 0) return true;
+    const node = await this.read();
+    const { version } = node.stat;
+    if (!(await mayWrite([version]))) return false;
+    const batch: Call<Change, void>[] = [];
+    const thrown = new Map<Call<Change, void>, unknown>();
+    let { data } = node;
+    let bytes = 0;
+    for (const call of due) {
+      if (call.signal?.aborted === true) continue;
+      try {
+        data = await call.input(data);
+        batch.push(call);
+      } catch (error) {
+        thrown.set(call, error);
+      }
+      if ((bytes += data?.length ?? 0) > BYTES_MAX) break;
+    }
+    if (batch.length > 0) {
+      const write = { type: "setData", path: this.#path, data, version } as const;
+      const outcome = await calls.send(batch, (signal) => this.#receipts.commit([write], signal));
+      if (outcome !== "applied") return outcome === "failed";
+    }
+    for (const call of batch) call.resolve();
+    // Only now: until the write, these had seen data that might never exist.
+    for (const [call, error] of thrown) call.reject(error);
+    return true;
+  }
+}

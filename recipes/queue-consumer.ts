@@ -1,0 +1,157 @@
+/** Takes elements from a queue. Concurrent takes of one client share a listing, a watch and a transaction. */
+import { isZooKeeperError } from "../core/client/index.ts";
+import type { Acl, WatchOption, ZooKeeper } from "../core/client/index.ts";
+import { asRead, orEmpty } from "./bytes.ts";
+import { Calls } from "./calls.ts";
+import { contendersOf, Listing } from "./listing.ts";
+import type { Contender } from "./listing.ts";
+import { childPath } from "./paths.ts";
+import { Receipts } from "./receipts.ts";
+import { retry } from "./retry.ts";
+import { inTurns } from "./turns.ts";
+import type { MayWrite } from "./turns.ts";
+import { Signal, watchFor } from "./waiting.ts";
+
+export const ELEMENT_PREFIX = "qn-";
+const TAKES_MAX = 64;
+
+type Takes<Bytes> = Calls<undefined, Bytes | undefined>;
+
+export class QueueConsumer<Bytes extends Uint8Array> {
+  readonly #zk: ZooKeeper<Bytes>;
+  readonly #path: string;
+  readonly #acl: readonly Acl[] | undefined;
+  readonly #receipts: Receipts;
+  #listing: Listing;
+  /** No listed element is newer than this zxid. */
+  #listedAt = 0;
+  /** Elements to take at once. It is small under contention, because a loser has read them all for nothing. */
+  #width = 1;
+  /** Whether an element was found taken since the last take. */
+  #hasMissed = false;
+
+  constructor(zk: ZooKeeper<Bytes>, path: string, acl: readonly Acl[] | undefined) {
+    this.#zk = zk;
+    this.#path = path;
+    this.#acl = acl;
+    this.#receipts = new Receipts(zk, path, acl);
+    this.#listing = new Listing(zk, path);
+  }
+
+  /** The oldest element. If there is none, `take` waits, and the others resolve with undefined. */
+  next(method: "take" | "tryTake" | "peek", signal: AbortSignal | undefined): Promise<Bytes | undefined> {
+    const serve = (calls: Takes<Bytes>): Promise<void> => {
+      if (this.#listing.length === 0)
+        return method === "take" ? this.#listOrWait(calls.signal) : this.#listOrEnd(calls);
+      if (method === "peek") return this.#peek(calls);
+      return inTurns(this.#zk, this.#path, this.#acl, calls.signal, (mayWrite) => this.#take(calls, mayWrite));
+    };
+    return Calls.submit(this.#zk, `${method} ${this.#receipts.purpose}`, undefined, signal, serve);
+  }
+
+  async #peek(calls: Takes<Bytes>): Promise<void> {
+    const earlier = calls.batch(Infinity);
+    const [element] = await this.#read(this.#listing.oldest(1), calls.signal);
+    if (element === undefined) return this.#skipTaken();
+    for (const call of earlier) call.resolve(asRead(this.#zk, new Uint8Array(element)));
+  }
+
+  /** False if another consumer was faster, and there are elements left. */
+  async #take(calls: Takes<Bytes>, mayWrite: MayWrite): Promise<boolean> {
+    const oldest = this.#listing.oldest(calls.batch(this.#width).length);
+    if (oldest.length === 0) return true;
+    if (!(await mayWrite(oldest.map(({ sequence }) => sequence)))) return false;
+    const elements = await this.#read(oldest, calls.signal);
+    if (elements.length === 0 && !this.#hasMissed) {
+      // Beside one other consumer, the next element is usually there.
+      this.#hasMissed = true;
+      this.#width = 1;
+      this.#listing.drop(oldest.slice(0, 1));
+      return true;
+    }
+    const batch = calls.batch(TAKES_MAX).slice(0, elements.length);
+    const taken = oldest.slice(0, batch.length);
+    const deletes = taken.map(({ name }) => ({ type: "delete", path: childPath(this.#path, name) }) as const);
+    const outcome =
+      batch.length === 0 ? "conflict" : await calls.send(batch, (signal) => this.#receipts.commit(deletes, signal));
+    if (outcome === "applied") {
+      this.#width = Math.min(2 * this.#width, TAKES_MAX);
+      this.#hasMissed = false;
+      this.#listing.drop(taken);
+      batch.forEach((call, index) => call.resolve(elements[index]));
+    }
+    if (outcome !== "conflict") return true;
+    this.#width = 1;
+    await this.#skipTaken();
+    return this.#listing.length === 0;
+  }
+
+  /** The data of the elements before the first that is taken or unreadable. Rejects if the oldest is unreadable. */
+  async #read(oldest: readonly Contender[], signal: AbortSignal): Promise<Bytes[]> {
+    const listedAt = this.#listedAt;
+    const reads = oldest.map(({ name }) => retry(() => this.#zk.getData(childPath(this.#path, name), { signal })));
+    const elements: Bytes[] = [];
+    for (const read of await Promise.allSettled(reads)) {
+      if (read.status === "rejected") {
+        if (elements.length === 0 && !isZooKeeperError(read.reason, "NONODE")) throw read.reason;
+        break;
+      }
+      // The queue was deleted and created again, and repeats its names.
+      if (read.value.stat.czxid > listedAt) {
+        this.#listing = new Listing(this.#zk, this.#path);
+        break;
+      }
+      elements.push(orEmpty(this.#zk, read.value.data));
+    }
+    return elements;
+  }
+
+  /** Drops what other consumers have taken. */
+  async #skipTaken(): Promise<void> {
+    for (let count = 32; ; count *= 4) {
+      const taken = await this.#listing.confirm(count);
+      if (taken === undefined) return void (await this.#list());
+      if (taken.length < count) return;
+    }
+  }
+
+  /** Lists after a `sync`, because a lagging server could show an empty queue. */
+  async #listOrEnd(calls: Takes<Bytes>): Promise<void> {
+    const earlier = calls.batch(Infinity);
+    await this.#list({}, true);
+    if (this.#listing.length === 0) for (const call of earlier) call.resolve(undefined);
+  }
+
+  /** Waits for a new element if there is none, or for a missing queue to be created. */
+  async #listOrWait(signal: AbortSignal): Promise<void> {
+    const wakeup = new Signal();
+    const { watch, remove } = watchFor(this.#zk, this.#path, wakeup);
+    try {
+      const exists = await this.#list({ watch, signal });
+      if (this.#listing.length > 0) return;
+      if (!exists && (await retry(() => this.#zk.exists(this.#path, { watch, signal }))) !== null) return remove();
+      await wakeup.wait(signal);
+    } catch (error) {
+      remove();
+      throw error;
+    }
+  }
+
+  /** False if the queue's node is missing. */
+  async #list(options: WatchOption = {}, syncs = false): Promise<boolean> {
+    const [zk, path] = [this.#zk, this.#path];
+    try {
+      const [, { children, stat }] = await retry(() =>
+        Promise.all([syncs ? zk.sync(path) : undefined, zk.getChildren2(path, options)]),
+      );
+      this.#listing = new Listing(zk, path, contendersOf(children, [ELEMENT_PREFIX]));
+      // Some servers restore too low a pzxid from a snapshot.
+      this.#listedAt = Math.max(stat.pzxid, zk.lastZxidSeen);
+      return true;
+    } catch (error) {
+      if (!isZooKeeperError(error, "NONODE")) throw error;
+      this.#listing = new Listing(zk, path);
+      return false;
+    }
+  }
+}
