@@ -1,18 +1,19 @@
 import * as operations from "../core/client/operations.ts";
 import type { Data } from "../core/client/index.ts";
 import type { AcquireOptions } from "./lock.ts";
-import { childPath } from "./paths.ts";
+import { childPath, nodeName, parentPath } from "./paths.ts";
 import { PersistentNode } from "./persistent-node.ts";
 import type { PersistentNodeOptions } from "./persistent-node.ts";
 import type { Sessions } from "./sessions.ts";
 import { TreeCache } from "./tree-cache.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
-import { asRead } from "./bytes.ts";
-import { closeSignalOf, signalOf } from "./require.ts";
+import { asRead, orEmpty } from "./bytes.ts";
+import { Reporter } from "./reporter.ts";
+import { closeSignalOf, requireName, signalOf } from "./require.ts";
 
 /** Options of a {@link GroupMember}. */
 export interface GroupOptions<Bytes extends Uint8Array = Uint8Array> extends PersistentNodeOptions {
-  /** Called when a member joins, leaves or changes its data. */
+  /** Called when a member joins, leaves or changes its data. From 100 members on, one call may cover several changes. */
   readonly onChange?: ((members: ReadonlyMap<string, Bytes>) => void) | undefined;
 }
 
@@ -25,46 +26,59 @@ export class GroupMember<Bytes extends Uint8Array = Uint8Array> implements Async
   readonly id: string;
   readonly #sessions: Sessions<Bytes>;
   readonly #node: PersistentNode;
-  readonly #cache: TreeCache;
+  readonly #cache: TreeCache<Bytes>;
+  readonly #members: Map<string, Bytes> = new Map();
+  readonly #reporter: Reporter;
 
-  /** Starts to join the group at `path`. Null `data` is stored as empty, because it would break Curator's members. */
+  /**
+   * Starts to join the group at `path`. Null `data` is stored as empty, because it would break Curator's members. Throws
+   * a TypeError if `id` has a slash.
+   */
   constructor(sessions: Sessions<Bytes>, path: string, id: string, data: Data = "", options: GroupOptions<Bytes> = {}) {
     warnOfUnknownOptions("GroupMember", options, { acl: true, onError: true, onChange: true });
+    requireName("a member's id", id);
     const { acl, onError } = options;
     this.id = id;
     this.#sessions = sessions;
     this.#node = new PersistentNode(sessions, childPath(path, id), data ?? "", { acl, onError });
+    this.#reporter = new Reporter(
+      options,
+      () => this.#members.size,
+      () => options.onChange?.(this.members),
+    );
     this.#cache = new TreeCache(sessions, path, {
       onError,
-      onChange: () => options.onChange?.(this.members),
+      onChange: (changed, node) => {
+        if (changed !== path && parentPath(changed) === path) {
+          if (node === undefined) this.#members.delete(nodeName(changed));
+          else this.#members.set(nodeName(changed), orEmpty(sessions.newest, node.data));
+        }
+        this.#reporter.changed(path);
+      },
     });
   }
 
   /** The cached members' data by id. Always includes this member, as in Curator. */
   get members(): ReadonlyMap<string, Bytes> {
-    const { path } = this.#cache;
-    const dataOf = (name: string): Data => this.#cache.get(childPath(path, name))?.data ?? null;
-    const all: [string, Data][] = this.#cache.children(path).map((name) => [name, dataOf(name)]);
-    all.push([this.id, this.#node.data]);
-    return new Map(
-      all.map(([name, data]) => [name, asRead(this.#sessions.newest, operations.bytesOf(data) ?? new Uint8Array(0))]),
-    );
+    return new Map(this.#members).set(this.id, asRead(this.#sessions.newest, operations.bytesOf(this.#node.data)!));
   }
 
   /** Resolves when this member's node exists and the others are cached. Rejects with the signal's reason. */
   async ready(options?: AcquireOptions): Promise<void> {
     const signal = signalOf("GroupMember.ready", options);
     await Promise.all([this.#node.ready({ signal }), this.#cache.ready({ signal })]);
+    this.#reporter.flush();
   }
 
   /** Replaces this member's data. Resolves when it is written. */
-  setData(data: Data): Promise<void> {
-    return this.#node.setData(data ?? "");
+  setData(data: Data, options?: AcquireOptions): Promise<void> {
+    return this.#node.setData(data ?? "", options);
   }
 
   /** Leaves the group. Resolves and rejects as {@link PersistentNode.close}. */
   async close(options?: AcquireOptions): Promise<void> {
     const signal = closeSignalOf("GroupMember.close", options);
+    this.#reporter.flush();
     await Promise.all([this.#node.close({ signal }), this.#cache.close({ signal })]);
   }
 

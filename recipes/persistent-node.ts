@@ -64,12 +64,12 @@ export class PersistentNode implements AsyncDisposable {
     while (this.#written !== this.#wanted) await this.#keepAlive.until(this.#done, signal);
   }
 
-  /** Replaces the data. Resolves and rejects as `ready`. */
-  setData(data: Data): Promise<void> {
+  /** Replaces the data. Resolves and rejects as `ready`; after an abort the data is still written. */
+  setData(data: Data, options?: AcquireOptions): Promise<void> {
     this.#data = copyOf(data);
     this.#wanted++;
     this.#wakeup.notify();
-    return this.ready();
+    return this.ready({ signal: closeSignalOf("setData", options) });
   }
 
   /**
@@ -111,12 +111,17 @@ export class PersistentNode implements AsyncDisposable {
     let wakeup = new Signal();
     const changed = (): void => wakeup.notify();
     try {
+      // The name is usually free. A server that has just confirmed the create needs no `sync`.
+      let isCreated = this.#owners.size === 0 && !signal.aborted && (await this.#create(zk, false));
       for (;;) {
         this.#wakeup = wakeup = new Signal();
-        const stat = await existsCurrent(zk, this.path, changed);
+        const stat = await (isCreated
+          ? retry(() => zk.exists(this.path, { watch: changed }))
+          : existsCurrent(zk, this.path, changed));
+        isCreated = false;
         if (stat === null || (stat.ephemeralOwner !== zk.session.id && this.#owners.has(stat.ephemeralOwner))) {
           this.#written = 0;
-          if (!signal.aborted) await this.#create(zk, stat !== null);
+          if (!signal.aborted) isCreated = await this.#create(zk, stat !== null);
           signal.throwIfAborted();
           continue;
         }
@@ -131,8 +136,8 @@ export class PersistentNode implements AsyncDisposable {
     }
   }
 
-  /** The caller reads the node again to learn the outcome. */
-  async #create(zk: ZooKeeper, replace: boolean): Promise<void> {
+  /** After false, the caller reads the node again to learn the outcome. */
+  async #create(zk: ZooKeeper, replace: boolean): Promise<boolean> {
     const { path } = this;
     const wanted = this.#wanted;
     const create: WriteOperation = { type: "create", path, data: this.#data, acl: this.#acl, mode: "ephemeral" };
@@ -140,9 +145,11 @@ export class PersistentNode implements AsyncDisposable {
       if (replace) await zk.multi([{ type: "delete", path }, create]);
       else await withParents(zk, path, this.#acl, (parents) => zk.multi([...parents, create]));
       this.#wrote(wanted);
+      return true;
     } catch (error) {
       const raced = isZooKeeperError(error, "NODEEXISTS") || (replace && isZooKeeperError(error, "NONODE"));
       if (!raced && !(await isRetryable(error))) throw error;
+      return false;
     }
   }
 

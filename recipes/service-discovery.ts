@@ -1,8 +1,10 @@
 /** Service discovery, compatible with Curator's x-discovery. */
-import type { Acl } from "../core/client/index.ts";
+import type { Acl, NodeData } from "../core/client/index.ts";
 import type { AcquireOptions } from "./lock.ts";
-import { childPath } from "./paths.ts";
+import { childPath, parentPath } from "./paths.ts";
 import { PersistentNode } from "./persistent-node.ts";
+import { Reporter } from "./reporter.ts";
+import { requireName } from "./require.ts";
 import { decodeInstance, encodeInstance } from "./service-instance.ts";
 import type { ServiceInstance } from "./service-instance.ts";
 import type { Sessions } from "./sessions.ts";
@@ -33,7 +35,10 @@ const REGISTRATION = {
 
 /** Options of {@link Services}. */
 export interface ServicesOptions extends KeepAliveOptions {
-  /** Called with a service's instances when one is added, removed or changed. */
+  /**
+   * Called with a service's instances when one is added, removed or changed. From 100 instances on, one call may cover
+   * several changes.
+   */
   readonly onChange?: ((name: string, instances: ServiceInstance[]) => void) | undefined;
 }
 
@@ -46,12 +51,14 @@ export class RegisteredService implements AsyncDisposable {
   readonly instance: ServiceInstance;
   readonly #node: PersistentNode;
 
-  /** `path` is the parent of all services. Throws a TypeError if the payload is an array. */
+  /** `path` is the parent of all services. Throws a TypeError if the id has a slash or the payload is an array. */
   constructor(sessions: Sessions, path: string, registration: Registration, options: DiscoveryOptions = {}) {
     warnOfUnknownOptions("RegisteredService", options, { acl: true, onError: true });
     warnOfUnknownOptions("A service's registration", registration, REGISTRATION);
     const { name, id = crypto.randomUUID(), address = null, port = null, sslPort = null } = registration;
     const { payload = null, uriSpec = null } = registration;
+    if (`${name ?? ""}` === "") throw new TypeError("a registration needs the name of its service");
+    requireName("an instance's id", id);
     // Curator cannot read it, and then finds no other instance of the service either.
     if (Array.isArray(payload)) throw new TypeError("a payload cannot be an array: wrap it in an object");
     const registrationTimeUTC = Date.now();
@@ -84,43 +91,57 @@ export class RegisteredService implements AsyncDisposable {
 export class Services implements AsyncDisposable {
   readonly #cache: TreeCache;
   readonly #path: string;
+  /** By service, and then by path. */
+  readonly #instances: Map<string, Map<string, ServiceInstance>> = new Map();
+  readonly #reporter: Reporter;
 
   /** `path`: the parent of all services. */
   constructor(sessions: Sessions, path: string, options: ServicesOptions = {}) {
     warnOfUnknownOptions("Services", options, { onError: true, onChange: true });
     this.#path = path;
     const { onError, onChange } = options;
-    const emit = (node: string): void => {
-      const name = node.slice(childPath(path, "").length).split("/")[0]!;
-      if (name !== "") onChange?.(name, this.instances(name));
-    };
-    this.#cache = new TreeCache(sessions, path, { onError, onChange: emit });
+    const sizeOf = (name: string): number => this.#instances.get(name)?.size ?? 0;
+    this.#reporter = new Reporter(options, sizeOf, (name) => onChange?.(name, this.instances(name)));
+    this.#cache = new TreeCache(sessions, path, { onError, onChange: (changed, node) => this.#update(changed, node) });
   }
 
-  /** The names of services that have or had instances. */
+  /** The names of services that have or had instances. A name with a slash is listed while it has instances. */
   get names(): string[] {
-    return this.#cache.children(this.#path);
+    return [...new Set([...this.#cache.children(this.#path), ...this.#instances.keys()])];
   }
 
   /** The cached instances of a service; empty for an unknown name. */
   instances(name: string): ServiceInstance[] {
-    const parent = childPath(this.#path, name);
-    const nodes = this.#cache.children(parent).map((id) => this.#cache.get(childPath(parent, id)));
-    return nodes.flatMap((node) => (node && decodeInstance(node.data)) ?? []);
+    return [...(this.#instances.get(name)?.values() ?? [])];
   }
 
-  /** Resolves when all instances have been read, as {@link TreeCache.ready}. Rejects with the signal's reason. */
-  ready(options?: AcquireOptions): Promise<void> {
-    return this.#cache.ready(options);
+  /** Resolves when all instances have been read and reported, as {@link TreeCache.ready}. Rejects with the signal's reason. */
+  async ready(options?: AcquireOptions): Promise<void> {
+    await this.#cache.ready(options);
+    this.#reporter.flush();
   }
 
   /** Stops following changes. The cached instances stay readable. */
   close(options?: AcquireOptions): Promise<void> {
+    this.#reporter.flush();
     return this.#cache.close(options);
   }
 
   /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #update(path: string, node: NodeData | undefined): void {
+    if (path === this.#path) return;
+    const start = childPath(this.#path, "").length;
+    const name = parentPath(path).slice(start);
+    if (name === "") return this.#reporter.changed(path.slice(start));
+    const instances = this.#instances.get(name) ?? new Map<string, ServiceInstance>();
+    const instance = node && decodeInstance(node.data);
+    if (instance !== undefined) this.#instances.set(name, instances.set(path, instance));
+    else if (!instances.delete(path)) return;
+    if (instances.size === 0) this.#instances.delete(name);
+    this.#reporter.changed(name);
   }
 }

@@ -27,7 +27,9 @@ export interface UriSpec {
 }
 
 export function encodeInstance(instance: ServiceInstance): string {
-  const { name, id, address, port, sslPort, payload, registrationTimeUTC, serviceType, uriSpec } = instance;
+  const { address, port, sslPort, payload, registrationTimeUTC, serviceType, uriSpec } = instance;
+  // A caller without a type checker may pass a number, such as a process id.
+  const [name, id] = [instance.name, instance.id].map(String);
   // Only the fields that old Curator clients know: they refuse others.
   return JSON.stringify({ name, id, address, port, sslPort, payload, registrationTimeUTC, serviceType, uriSpec });
 }

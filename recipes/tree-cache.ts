@@ -17,12 +17,14 @@ export interface TreeCacheOptions<Bytes extends Uint8Array = Uint8Array> extends
 }
 
 /** Nodes that are read at the same time. */
-const READS_MAX = 64;
+const READS_MAX = 128;
 
 /** Paths to read: whole subtrees, and single nodes. */
 interface PendingReads {
   readonly trees: Set<string>;
   readonly nodes: Set<string>;
+  /** Those of `nodes` whose last event was a deletion, and which therefore need no request. */
+  readonly deleted: Set<string>;
 }
 
 /**
@@ -87,7 +89,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
   }
 
   async #follow(zk: ZooKeeper<Bytes>, signal: AbortSignal): Promise<void> {
-    const due: PendingReads = { trees: new Set(), nodes: new Set() };
+    const due: PendingReads = { trees: new Set(), nodes: new Set(), deleted: new Set() };
     let wakeup = new Signal();
     let watched = false;
     const onEvent = ({ type, path = this.path }: WatchEvent): void => {
@@ -98,7 +100,12 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
       if (isRemoved) watched = false;
       // Events may have been missed.
       const isGap = type === "none" || isRemoved;
-      if (isGap) this.#complete = false;
+      if (isGap) {
+        this.#complete = false;
+        due.deleted.clear();
+      }
+      if (type === "nodeDeleted") due.deleted.add(path);
+      else due.deleted.delete(path);
       (isGap ? due.trees : due.nodes).add(path);
       wakeup.notify();
     };
@@ -128,7 +135,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
     }
   }
 
-  async #readSome(zk: ZooKeeper<Bytes>, { trees, nodes }: PendingReads, signal: AbortSignal): Promise<void> {
+  async #readSome(zk: ZooKeeper<Bytes>, { trees, nodes, deleted }: PendingReads, signal: AbortSignal): Promise<void> {
     const deep = trees.size > 0;
     const due = deep ? trees : nodes;
     const batch: string[] = [];
@@ -136,26 +143,23 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
       due.delete(path);
       if (batch.push(path) === READS_MAX) break;
     }
-    const reads = batch.map(async (path) => {
-      const read = (): Promise<[NodeData<Bytes>, string[] | undefined]> =>
-        Promise.all([zk.getData(path, { signal }), deep ? zk.getChildren(path, { signal }) : undefined]);
-      try {
-        const [node, names] = await retry(read);
-        const parent = parentPath(path);
-        // Events arrive even under an unreadable parent. Cache the node only if its parent is cached.
-        if (path !== this.path && !this.#nodes.has(parent)) return void trees.add(parent);
+    const reads = await Promise.all(
+      batch.map(async (path) => (!deep && deleted.delete(path) ? undefined : read(zk, path, deep, signal))),
+    );
+    for (const [index, path] of batch.entries()) {
+      const { node, names } = reads[index] ?? {};
+      if (node === undefined) this.#remove(path);
+      // Events arrive even under an unreadable parent. Cache the node only if its parent is cached.
+      else if (path !== this.path && !this.#nodes.has(parentPath(path))) trees.add(parentPath(path));
+      else {
         this.#store(path, node);
-        if (names === undefined) return;
+        if (names === undefined) continue;
         // A linear search among 100,000 names would block for longer than a session timeout.
         const present = new Set(names);
         for (const name of this.children(path)) if (!present.has(name)) this.#remove(childPath(path, name));
         for (const name of names) trees.add(childPath(path, name));
-      } catch (error) {
-        if (!isZooKeeperError(error, "NONODE", "NOAUTH")) throw error;
-        this.#remove(path);
       }
-    });
-    await Promise.all(reads);
+    }
   }
 
   #store(path: string, node: NodeData<Bytes>): void {
@@ -179,5 +183,22 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
 
   #emit(path: string, node: NodeData<Bytes> | undefined): void {
     callSafely(this.#options, () => this.#options.onChange?.(path, node));
+  }
+}
+
+/** A node, and with `deep` its children's names. Undefined if it is missing or unreadable. */
+async function read<Bytes extends Uint8Array>(
+  zk: ZooKeeper<Bytes>,
+  path: string,
+  deep: boolean,
+  signal: AbortSignal,
+): Promise<{ readonly node: NodeData<Bytes>; readonly names?: string[] } | undefined> {
+  try {
+    const node = await retry(() => zk.getData(path, { signal }));
+    if (!deep) return { node };
+    return { node, names: node.stat.numChildren === 0 ? [] : await retry(() => zk.getChildren(path, { signal })) };
+  } catch (error) {
+    if (isZooKeeperError(error, "NONODE", "NOAUTH")) return undefined;
+    throw error;
   }
 }
