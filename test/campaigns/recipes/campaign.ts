@@ -4,12 +4,16 @@ import { onlyOption, range, seedRange } from "../runner.ts";
 import { EXACTLY_ONCE } from "./exactly-once.ts";
 import { CONVERGING } from "./converging.ts";
 import { LOCKS } from "./locks.ts";
+import { Setting } from "./setting.ts";
 
 export const CLAIMS = [...LOCKS, ...EXACTLY_ONCE, ...CONVERGING];
 
 /** Resolves with the number of runs, or with the report of the first failure. */
 export function work(options: { name: string; seed: number; runs: number }): Promise<number | string> {
-  return simulate(options, CLAIMS.find(({ name }) => name === options.name)!.body).then(
+  const { body } = CLAIMS.find(({ name }) => name === options.name)!;
+  return simulate({ ...options, config: { containerCheckInterval: 250 } }, (world) =>
+    body(world, new Setting(world)),
+  ).then(
     ({ runs }) => runs,
     (error: Error) => error.message,
   );

@@ -1,43 +1,15 @@
 /** Helpers for claims. A claim tests one recipe's guarantee, with processes that use it under generated faults. */
 import type { Millis } from "../../../core/actor.ts";
-import type { ZooKeeper } from "../../../core/client/index.ts";
-import { isZooKeeperError } from "../../../core/client/index.ts";
 import type { Lock } from "../../../recipes/index.ts";
-import { Sessions } from "../../../recipes/index.ts";
 import type { Environment, World } from "../../../testing/index.ts";
+import type { Setting } from "./setting.ts";
 
 export interface Claim {
   readonly name: string;
-  readonly body: (world: World) => void;
-}
-
-/** Runs `work`, and starts it over in a new session whenever the session expires. */
-export async function inSessions(
-  { connect }: Environment,
-  sessionTimeout: Millis,
-  work: (zk: ZooKeeper) => Promise<void>,
-): Promise<void> {
-  for (;;) {
-    const zk = await connect({ sessionTimeout, connectTimeout: Infinity });
-    try {
-      await work(zk);
-      return await zk.close();
-    } catch (error) {
-      if (!isZooKeeperError(error, "SESSIONEXPIRED")) throw error;
-    }
-  }
+  readonly body: (world: World, setting: Setting) => void;
 }
 
 export const RESTARTED = { restartAfter: 50 };
-
-/** Starts a process that does `work` with {@link inSessions}, and restarts after errors. */
-export function startClient(world: World, name: string, work: (zk: ZooKeeper, env: Environment) => Promise<void>) {
-  return world.process(name, (env) => inSessions(env, drawTimeout(env), (zk) => work(zk, env)), RESTARTED);
-}
-
-export function sessionsOf({ connect }: Environment, sessionTimeout: Millis): Sessions {
-  return new Sessions((carried) => connect({ sessionTimeout, ...carried }));
-}
 
 /** A random session timeout, so that sessions do not all expire at once. */
 export function drawTimeout({ random }: Environment): Millis {
