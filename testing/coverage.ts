@@ -65,6 +65,8 @@ export class RunCoverage {
   readonly notes: Set<string> = new Set();
   /** Warnings that a sound test may get too, by a key that is the same for similar ones. */
   readonly advisories: Map<string, string> = new Map();
+  /** The warning that the healing ended a fault of the test early. */
+  cutShort: string | undefined;
   contacts: Contacts | undefined;
   /** The entry of the option `known` that ended the run. */
   known: string | undefined;
@@ -205,6 +207,7 @@ export class Coverage {
     for (const note of run.notes) this.#notes.add(note);
     for (const [key, text] of run.advisories)
       if (!this.#advisories.has(key) && this.#advisories.size < ADVISORIES_MAX) this.#advisories.set(key, text);
+    if (run.cutShort !== undefined) this.#advisories.set("cut short", run.cutShort);
     if (run.contacts !== undefined) this.#contacts.add(run.contacts);
     if (run.known !== undefined) this.#known.set(run.known, this.#known.get(run.known)! + 1);
     this.#hasGeneratedFaults ||= run.hasGeneratedFaults;

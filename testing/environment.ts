@@ -73,16 +73,16 @@ export function environmentOf(
         };
       });
       process.clients.add(zk);
+      process.noteTimer(options.connectTimeout ?? 0);
       zk.onState((state) => {
         if (state === "expired" || state === "authFailed") log(`the session ended (${state})`);
       });
       await zk.connected();
       return zk;
     },
-    // As with setTimeout, an invalid delay counts as none.
     sleep(delay) {
       process.hasNewWork = true;
-      return new Promise((resolve) => void process.setTimer(resolve, Math.max(0, Number(delay) || 0)));
+      return process.sleep(delay);
     },
     load: async <T>(module: string | URL) => (await modulesOf(process).importEntry(resolveEntry(module))) as T,
     now: () => process.now,

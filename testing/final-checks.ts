@@ -29,7 +29,7 @@ const PENDING = "the check has not returned";
 /** All time limits count from the same instant. */
 export async function runFinalChecks(world: World): Promise<void> {
   if (world.violation !== undefined || world.finalChecks.length === 0) return;
-  world.heal();
+  world.endFaults("finished");
   await awaitQuorum(world);
   await checkAll(world, world.finalChecks, "after all faults healed");
 }

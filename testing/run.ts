@@ -131,11 +131,12 @@ export async function runIn(world: World, plan: RunPlan, body: Body): Promise<Om
   [timing.from, timing.lastStart] = [world.now, 0];
   const faults = armSchedule(world, drawn, world.now + faultPeriod);
   const isIdle = (): boolean => isDone() && (faultPeriod === Infinity || !hasServices());
-  const isQuiet = (await world.pass(faultPeriod, isIdle)) || (await letFaultsEnd(world, isIdle));
+  const endedEarly = (await world.pass(faultPeriod, isIdle)) || (await letFaultsEnd(world, isIdle));
+  const isQuiet = (await letOutageEnd(world, timing.from + faultPeriod)) ? world.violation !== undefined : endedEarly;
   const targets = world.clients;
   if (!isQuiet) {
     timing.noteTimers(world);
-    world.heal();
+    world.endFaults(endedEarly ? "finished" : "period");
     if (!(await world.pass(doneWithin, isDone))) {
       const { busy } = world;
       const verb = busy.length === 1 ? "has" : "have";
@@ -181,9 +182,25 @@ async function letFaultsEnd(world: World, isIdle: () => boolean): Promise<boolea
   return false;
 }
 
+/**
+ * Waits for the end of an outage that is to outlast a timeout, even if all processes finish: what they have abandoned
+ * acts only then. Goes past `periodEnd` only while the test cannot count on the healing. True if there was an outage.
+ */
+async function letOutageEnd(world: World, periodEnd: Millis): Promise<boolean> {
+  const { plan, timeouts, writtenFaults, coverage } = world;
+  if (timeouts.outageUntil <= world.now) return false;
+  const mustHeal = (): boolean =>
+    (plan.faultPeriod ?? plan.troubleFor) !== undefined ||
+    writtenFaults.isAnyActive(world.now) ||
+    coverage.timing.isBodyTimed(world);
+  await world.pass(Math.max(0, Math.min(periodEnd, timeouts.outageUntil) - world.now));
+  await world.pass(Math.max(0, timeouts.outageUntil - world.now), mustHeal);
+  return true;
+}
+
 /** Lets services run on after the faults: a paused one acts on stale state now, and a crash loop must end. */
 async function recover(world: World, within: Millis): Promise<void> {
-  if (world.healedAt === Infinity) world.heal();
+  if (world.healedAt === Infinity) world.endFaults("finished");
   const since = world.healedAt;
   await world.pass(Math.max(0, since + RECOVERY - world.now));
   const unstable = (): Supervisor[] => world.supervisors.filter((supervisor) => supervisor.isUnstable(since));

@@ -177,6 +177,7 @@ export async function runTest<Values>(
     step: settings.shard.of,
     count: Math.max(0, Math.ceil(((requested ?? runs) - settings.shard.nth + 1) / settings.shard.of)),
     isGenerated,
+    mayPartition: (plan.faults as readonly unknown[] | undefined)?.includes("partition") ?? true,
     isExhaustive: exhaustive,
     needsEverySeed: !isGenerated && options.runs !== undefined,
     period: period ?? scaled(FAULT_PERIOD, plan),

@@ -1,8 +1,11 @@
 /** Measures how one run uses time: how long its jobs work, and which timers its processes wait for. */
 import type { Millis } from "../core/actor.ts";
-import type { Fault } from "../sim/faults/table.ts";
+import type { CallPoint } from "../sim/faults/when.ts";
+import { POLL_MAX } from "./runtime/process-actor.ts";
+import type { Timeout } from "./search/timeouts.ts";
 import { TEST } from "./supervisor.ts";
 import type { World } from "./world.ts";
+import { durationOf } from "./written-faults.ts";
 
 export interface PendingTimer {
   /** The role of the process that set it. */
@@ -27,6 +30,10 @@ export class Timing {
   countsOnHealing = false;
   /** The world's time at the start of the fault period. */
   from: Millis = 0;
+  /** The world's time when the faults first healed. */
+  firstHealedAt: Millis = Infinity;
+  /** The timeouts that processes set until then. */
+  readonly timeouts: Map<CallPoint, Timeout> = new Map();
   #lastDeadline: Millis = 0;
 
   processStarted(now: Millis): void {
@@ -35,6 +42,12 @@ export class Timing {
   /** The body waits for a condition with a time limit of its own choice. */
   bodyWaitsUntil(deadline: Millis): void {
     this.#lastDeadline = Math.max(this.#lastDeadline, deadline);
+  }
+
+  /** The body sleeps or has set a time limit, so it may expect the faults to have healed. */
+  isBodyTimed({ now, testActor }: World): boolean {
+    const sleeps = [...testActor.timers].some(({ ref, delay }) => ref && delay > POLL_MAX);
+    return sleeps || this.#lastDeadline > now;
   }
 
   noteTimers(world: World): void {
@@ -54,14 +67,10 @@ export class Timing {
     const { wokeAt, now } = world.testActor;
     const waitedUntil = Math.max(this.#lastDeadline, world.now - (now - wokeAt)) - this.from;
     const { hits, generated } = world.coverage;
-    const lastsUntilHealed = (fault: Fault): boolean =>
-      "lasts" in fault
-        ? fault.lasts > defaultPeriod
-        : "down" in fault && fault.down > defaultPeriod && !world.clients.includes(fault.host);
     // A body that sleeps only to start a process later checks nothing at a set time.
     this.countsOnHealing =
       waitedUntil > Math.max(defaultPeriod - 1, this.lastStart + 1) ||
       world.healedAt - this.from < defaultPeriod ||
-      [...hits].some((fault) => !generated.has(fault) && lastsUntilHealed(fault));
+      [...hits].some((fault) => !generated.has(fault) && durationOf(fault, world.clients) > defaultPeriod);
   }
 }

@@ -17,7 +17,7 @@ import type { When } from "../sim/faults/when.ts";
 import type { ConnectOptions, Environment } from "./environment.ts";
 import { RunCoverage } from "./coverage.ts";
 import type { PlannedFault } from "./faults.ts";
-import { scaled } from "./faults.ts";
+import { GENERATED, scaled } from "./faults.ts";
 import type { FinalCheck } from "./final-checks.ts";
 import { validateFault, validateProcess } from "./options.ts";
 import { TreeReads } from "./report/tree-reads.ts";
@@ -28,6 +28,8 @@ import type { RunPlan } from "./run.ts";
 import { callers } from "./runtime/platform.ts";
 import { outOfSimulation, running } from "./runtime/runtime.ts";
 import { CallTriggers } from "./search/triggers.ts";
+import { isTimerPoint, Timeouts } from "./search/timeouts.ts";
+import { WrittenFaults } from "./written-faults.ts";
 import { Directories } from "./directories.ts";
 import { randomStream } from "./seeds.ts";
 import { Supervisor, TEST } from "./supervisor.ts";
@@ -84,6 +86,10 @@ export class World implements ProcessControl {
   readonly calls: CallTriggers = new CallTriggers(this);
   /** @internal */
   readonly treeReads: TreeReads = new TreeReads();
+  /** @internal */
+  readonly timeouts: Timeouts = new Timeouts(this);
+  /** @internal */
+  readonly writtenFaults: WrittenFaults = new WrittenFaults();
   readonly #streams = new Map<string, () => number>();
   readonly #processes: Map<string, Supervisor> = new Map();
   /** Hosts that the test has named. They may start later. */
@@ -115,10 +121,15 @@ export class World implements ProcessControl {
       return target !== undefined;
     };
     backend.onChange = () => this.#runChecks(this.#treeChecks);
-    runtime.onPoint = (actor, passed) =>
-      (actor.name !== TEST || passed.call !== undefined) && this.calls.reached(actor.name, passed);
+    runtime.onPoint = ({ name }, passed) => {
+      this.timeouts.reached(name, passed);
+      return (name !== TEST || passed.call !== undefined) && this.calls.reached(name, passed);
+    };
+    runtime.onTimer = ({ name }, delay) => this.timeouts.timerSet(name, delay);
     backend.onFault = (fault, scheduled = fault) => {
       this.coverage.struck(fault, backend.network, scheduled);
+      if (!this.coverage.generated.has(scheduled) && !GENERATED.has(scheduled))
+        this.writtenFaults.struck(fault, this.now, [...this.#processes.keys()]);
       if (fault.kind === "pause") this.#processes.get(fault.host)?.process.actor?.notePause();
       if (fault.kind === "stop" && this.coverage.generated.has(fault)) this.#processes.get(fault.host)?.redeploy();
     };
@@ -187,17 +198,16 @@ export class World implements ProcessControl {
     // A process that sleeps on the test's timer would wake up although it was killed or paused.
     const caller = running();
     const isProcess = caller !== undefined && caller !== this.testActor;
-    return isProcess
-      ? new Promise((resolve) => void caller.setTimer(resolve, Math.max(0, Number(delay) || 0)))
-      : this.#environment!.sleep(delay);
+    return isProcess ? caller.sleep(delay) : this.#environment!.sleep(delay);
   }
   /** Polls `condition` until it holds. Rejects with an AssertionError after `within` (default 30 s). */
   async until(condition: () => boolean, within?: Millis): Promise<void> {
     if (within !== undefined) this.coverage.timing.bodyWaitsUntil(this.now + within);
+    const isDefault = within === undefined;
     within ??= this.scaled(30_000) + (this.plan.learnedPeriod ?? 0);
-    const end = this.now + within;
+    const began = this.now;
     for (let value = valueOrFalseIfNoTree(condition); !value; value = valueOrFalseIfNoTree(condition)) {
-      if (this.now >= end)
+      if (this.now >= within + (isDefault ? Math.max(began, this.timeouts.outageUntil) : began))
         throw new AssertionError({
           message: `world.until: the condition was not met within ${within} ms: ${String(condition)} (${describeValue(value)})`,
         });
@@ -271,7 +281,16 @@ export class World implements ProcessControl {
     this.#healedAt = this.now;
     this.#logTriggers.disarm();
     this.calls.disarm();
+    this.timeouts.disarm();
+    const { timing } = this.coverage;
+    timing.firstHealedAt = Math.min(timing.firstHealedAt, this.now);
     this.backend.heal();
+  }
+  /** @internal The kit's own healing, which warns if it cuts short a fault of the test. */
+  endFaults(reason: "period" | "finished"): void {
+    const from = reason === "period" ? this.coverage.timing.from : undefined;
+    this.coverage.cutShort ??= this.writtenFaults.describeCutShort(this.now, from);
+    this.heal();
   }
   /** @internal Ends the sessions of a process by resuming and closing them from the test's host. */
   expire(process: ProcessActor): Promise<void> {
@@ -441,7 +460,7 @@ export class World implements ProcessControl {
     // has removed other faults, their process may never start.
     if (!isGenerated || !("passes" in when)) this.#noteHosts({ when, fault });
     if ("logs" in when) this.#logTriggers.arm(when, fault);
-    else if ("passes" in when) this.calls.arm(when, fault);
+    else if ("passes" in when) (isTimerPoint(when) ? this.timeouts : this.calls).arm(when, fault);
     else this.backend.arm(when, fault);
   }
   /** Arms a fault that must strike in some run. `site` identifies it across runs. */

@@ -85,6 +85,7 @@ export async function explain(
   const isSame = again.violation?.property === failed.violation!.property;
   const violation = isSame ? again.violation! : failed.violation!;
   const findings = new Set([...notes, ...failed.coverage.notes, ...again.coverage.notes]);
+  if (again.coverage.cutShort !== undefined) findings.add(again.coverage.cutShort);
   const paragraphs = [headlineOf(violation), ...findings];
   if (!isSame || again.hash !== failed.hash) {
     paragraphs.push(

@@ -2,9 +2,10 @@
 import timersPromises from "node:timers/promises";
 import { promisify } from "node:util";
 import { SHARED_MODULE } from "../violation.ts";
-import { callers, userLine } from "./platform.ts";
+import { callers, isUserSite, userLine } from "./platform.ts";
 import { bound, running } from "./runtime.ts";
 import type { ProcessActor } from "./process-actor.ts";
+import { TIMEOUT_MIN } from "./process-actor.ts";
 
 type Callback = (...args: unknown[]) => void;
 type AnyFunction = (...args: never[]) => unknown;
@@ -14,6 +15,7 @@ const BACKGROUND_MIN = 2000;
 
 /** What `setTimeout` returns in a simulated process; Node's has the same methods. */
 class SimulatedTimer {
+  onClose: (() => void) | undefined;
   readonly #process: ProcessActor;
   readonly #callback: () => void;
   readonly #delay: number;
@@ -59,6 +61,7 @@ class SimulatedTimer {
   }
   close(): void {
     this.#isClosed = true;
+    this.onClose?.();
     this.#process.clearTimer(this.#id);
   }
   [Symbol.dispose](): void {
@@ -76,7 +79,13 @@ export function delayOf(delay: unknown): number {
   return millis >= 1 && millis <= 0x7fff_ffff ? Math.trunc(millis) : 1;
 }
 
-function startTimer(process: ProcessActor, callback: Callback, delay: number, args: unknown[], every?: number): object {
+function startTimer(
+  process: ProcessActor,
+  callback: Callback,
+  delay: number,
+  args: unknown[],
+  every?: number,
+): SimulatedTimer {
   if (typeof callback !== "function") throw new TypeError("The callback of a timer must be a function");
   const timer: SimulatedTimer = new SimulatedTimer(
     process,
@@ -107,7 +116,12 @@ export function installGlobals(): void {
   const timeout = (callback: Callback, delay?: unknown, ...args: unknown[]): unknown => {
     const process = running();
     if (process === undefined) return setTimeout(callback, delay as number, ...args);
-    return startTimer(process, callback, delayOf(delay), args);
+    const millis = delayOf(delay);
+    const timer = startTimer(process, callback, millis, args);
+    // The simulator's tripwire wraps the global function.
+    if (millis >= TIMEOUT_MIN && isUserSite(callers(2).find((site) => !/tripwires\.[jt]s:/.test(site))))
+      timer.onClose = process.noteTimer(millis);
+    return timer;
   };
   const interval = (callback: Callback, delay?: unknown, ...args: unknown[]): unknown => {
     const process = running();
@@ -179,6 +193,7 @@ function installAbortSignal(): void {
     const reason = new DOMException("The operation was aborted due to timeout", "TimeoutError");
     const abort = bound(() => controller.abort(reason));
     process.refTimer(process.setTimer(abort, delay), false);
+    process.noteTimer(delay);
     return controller.signal;
   });
 }

@@ -33,9 +33,14 @@ export function isOwnFile(site: string): boolean {
   return file.startsWith(OWN_FOLDER) ? OWN_FILE.test(file.slice(OWN_FOLDER.length)) : CLIENT_PACKAGE.test(file);
 }
 
+/** For a result of {@link callers}: it is not in Node, the test kit or the test runner. */
+export function isUserSite(site: string | undefined): boolean {
+  return site !== undefined && !NOT_USERS.test(site) && !isOwnFile(site);
+}
+
 /** `file:line:column` of the innermost caller that is not Node, the test kit or the test runner. */
 export function userCaller(): string | undefined {
-  return callers(20).find((site) => !NOT_USERS.test(site) && !isOwnFile(site));
+  return callers(20).find(isUserSite);
 }
 
 /** As {@link userCaller}, and slower: the line is that of the source, if the file was compiled. */
@@ -45,5 +50,5 @@ export function userLine(): string | undefined {
   const { stack = "" } = new Error("caller");
   Error.stackTraceLimit = stackTraceLimit;
   const sites = stack.split("\n").map((frame) => /^\s+at (?:async )?(?:.*? \()?(.*:\d+:\d+)\)?$/.exec(frame)?.[1]);
-  return sites.find((site) => site !== undefined && !NOT_USERS.test(site) && !isOwnFile(site));
+  return sites.find(isUserSite);
 }

@@ -32,7 +32,9 @@ const READINGS_MAX = 3_000_000;
 /** After so many I/O operations in a row each takes a millisecond, so that a polling loop lets time pass. */
 const IO_STREAK_MAX = 1000;
 /** The longest timer that only polls, as `world.until` does. */
-const POLL_MAX: Millis = 5;
+export const POLL_MAX: Millis = 5;
+/** The usual delays and faults outlast a shorter timeout. */
+export const TIMEOUT_MIN: Millis = 100;
 const FIRST_EPHEMERAL_PORT = 49_152;
 let nextId = 1;
 
@@ -337,6 +339,16 @@ export class ProcessActor implements Actor {
     // Run an empty event, because a host reads its actor's next deadline only after an event.
     if (this.alive) this.host.run(() => {});
     return id;
+  }
+  /** Reports a one-time timer of the code under test, which may be a timeout. Call the result if it is cancelled. */
+  noteTimer(delay: Millis): (() => void) | undefined {
+    const counts = delay >= TIMEOUT_MIN && delay < Infinity && this.alive && this.variables !== undefined;
+    return counts ? this.#runtime.onTimer(this, Math.ceil(delay)) : undefined;
+  }
+  /** As with setTimeout, an invalid delay counts as none. */
+  sleep(delay: Millis): Promise<void> {
+    this.noteTimer(delay);
+    return new Promise((resolve) => void this.setTimer(resolve, Math.max(0, Number(delay) || 0)));
   }
   refTimer(id: number, ref: boolean, isBackground: boolean = false): void {
     const timer = this.#timers.get(id);

@@ -81,6 +81,8 @@ export class Runtime {
   onSignal: (pid: number, signal: string | number) => boolean = () => false;
   /** Called where a fault can be injected, such as at a reply. True if the data that has just arrived is lost. */
   onPoint: (process: ProcessActor, passed: Passed) => boolean = () => false;
+  /** See {@link ProcessActor.noteTimer}. */
+  onTimer: (process: ProcessActor, delay: number) => (() => void) | undefined = () => undefined;
   /** Console output. Returns true if it must not be printed. */
   onOutput: (process: string, text: string) => boolean = () => false;
   /** The files that the test's earlier runs wrote. */

@@ -24,6 +24,7 @@ export function sleep(
       signal?.removeEventListener("abort", abort);
       resolve(value);
     }, delay);
+    process.noteTimer(delay);
     process.hasNewWork ||= ref;
     process.refTimer(timer, ref, !ref);
     if (signal?.aborted === true) abort();

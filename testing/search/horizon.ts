@@ -8,11 +8,11 @@ import type { PendingTimer, Timing } from "../timing.ts";
 import type { ProcessPoint, Span } from "./schedule.ts";
 
 /** The most that is added to the default period. */
-const GROWTH_MAX: Millis = 65_000;
+export const GROWTH_MAX: Millis = 65_000;
 /** One probe follows services that have timers for this much longer than the default period. */
 const LOOK_AHEAD: Millis = 9000;
 /** A timer of more than a week is taken to only keep its process running. */
-const KEEP_ALIVE: Millis = 8 * 86_400_000;
+export const KEEP_ALIVE: Millis = 8 * 86_400_000;
 
 export interface Probe {
   /** The fault period of the probe's own run. */

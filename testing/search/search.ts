@@ -15,6 +15,7 @@ import type { Outcome, RunPlan } from "../run.ts";
 import type { Delayer } from "./delays.ts";
 import { Delays } from "./delays.ts";
 import { Horizon } from "./horizon.ts";
+import { Outages } from "./outages.ts";
 import { keepsSession } from "./point-faults.ts";
 import type { Race } from "./races.ts";
 import { findRaces, RaceQueue } from "./races.ts";
@@ -30,6 +31,7 @@ export interface SearchOptions {
   readonly step: number;
   readonly count: number;
   readonly isGenerated: boolean;
+  readonly mayPartition: boolean;
   readonly isExhaustive: boolean;
   /** The test may depend on getting each of its seeds, so none is replaced by a repetition. */
   readonly needsEverySeed: boolean;
@@ -50,9 +52,9 @@ const PLANNED_FROM = 10;
 /** The runs use these strategies round-robin. One that does not apply to the test gives its run to `points`. */
 // prettier-ignore
 const STRATEGIES = [
-  "random", "points", "points", "everyday", "race", "points", "race", "points",
-  "points", "race", "delays", "everyday", "points", "restart", "race", "points",
-  "random", "points", "race", "everyday", "points", "delays", "points", "race",
+  "random", "points", "points", "everyday", "race", "outage", "race", "points",
+  "points", "race", "delays", "everyday", "outage", "restart", "race", "points",
+  "random", "points", "race", "everyday", "outage", "delays", "points", "race",
   "random", "points", "race", "points", "points", "restart", "delays", "points",
 ] as const;
 /** What the code does may depend on the seed, so the probe is repeated. */
@@ -70,6 +72,7 @@ export class Search {
   readonly #delays: Delays;
   readonly #races: RaceQueue;
   readonly #horizon: Horizon;
+  readonly #outages: Outages;
   #probed: Probed = { points: [], races: [], lateKinds: 0 };
   /** The points of the current run at which a fault could strike. */
   readonly #passed: ProcessPoint[] = [];
@@ -82,6 +85,7 @@ export class Search {
     this.#planner = new OnlinePlanner(new Prng(first).fork("planner"));
     this.#delays = new Delays(new Prng(first).fork("delays"));
     this.#races = new RaceQueue(new Prng(first).fork("races"));
+    this.#outages = new Outages(period, isPeriodSet, isExhaustive ? Infinity : count);
     this.#horizon = new Horizon(period, !isPeriodSet && (isExhaustive || count >= PLANNED_FROM));
   }
 
@@ -109,6 +113,9 @@ export class Search {
     if (lateWork !== undefined && !isExhaustive) this.advisories.push(lateWork);
     if (lateBackgroundTimer !== undefined) this.advisories.push(lateBackgroundTimer);
     if (lateTimer !== undefined) this.advisories.push(lateTimer);
+    // A late timer may be that same timeout, and its advice is the same.
+    const { warning } = this.#outages;
+    if (warning !== undefined && lateTimer === undefined) this.advisories.push(warning);
   }
 
   *#sample(): Runs {
@@ -124,9 +131,14 @@ export class Search {
         this.#races.add(this.#probed.races, seed);
         continue;
       }
+      if (strategy === "outage" && this.#outages.pending > 0) {
+        yield* this.#outages.run(this.#lasting());
+        continue;
+      }
       const run = { seed, ...this.#lasting(), ...(isGenerated && this.#plan(strategy)) };
-      const { hash, coverage, faults } = yield run;
-      if (isGenerated) this.#horizon.learn(coverage.timing);
+      const outcome = yield run;
+      const { hash, faults } = outcome;
+      if (isGenerated) this.#learn(run.seed, outcome);
       // Some code is reached only after a fault or a delay, and has races of its own.
       const points = this.#passed.splice(0);
       if (run.search?.draws === "nothing" && faults.length > 0) this.#races.add(findRaces(points), run.seed, faults);
@@ -199,10 +211,15 @@ export class Search {
       return observe(point, isOpen ? state : "closed");
     };
     const { isExhaustive } = this.#options;
-    const { coverage } = yield { seed, ...this.#lasting(period), search: { draws: "nothing", isExhaustive, choose } };
-    this.#horizon.learn(coverage.timing);
+    const outcome = yield { seed, ...this.#lasting(period), search: { draws: "nothing", isExhaustive, choose } };
+    this.#learn(seed, outcome);
     const points = this.#passed.splice(0);
     this.#probed = { points, races: findRaces(points), lateKinds: late.size };
+  }
+
+  #learn(seed: number, outcome: Outcome): void {
+    this.#horizon.learn(outcome.coverage.timing);
+    if (this.#options.mayPartition) this.#outages.learn(seed, outcome, this.#horizon.period);
   }
 
   #lasting(period: Millis = this.#horizon.period): Pick<NextRun, "learnedPeriod"> {
@@ -237,7 +254,7 @@ export class Search {
         onTried: () => this.#planner.countTried(point.kind, fault),
       })),
     );
-    // A limit that was chosen to cover the faults may leave out the races, which come last.
+    // A limit that was chosen to cover the faults may leave out the races and outages, which come last.
     const coversFaults = placements.length < count;
     for (const { point, schedule } of races)
       placements.push({ faults: schedule(), onTried: () => this.#delays.countTried(point.kind) });
@@ -247,7 +264,9 @@ export class Search {
       if (coverage.placed > 0) onTried();
       else missed++;
     }
-    const needed = placements.length + probes;
+    const needed = placements.length + probes + this.#outages.pending;
+    for (let nth = placements.length + probes; nth < Math.min(needed, count); nth++)
+      yield* this.#outages.run(this.#lasting());
     this.#isComplete = needed <= count && !this.#horizon.needsProbe;
     const warn = (text: string): void => void this.warnings.push(text);
     if (missed > 0) warn(`Seed ${seed} missed ${missed} of its points when repeated. ${ADVICE}`);

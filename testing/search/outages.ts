@@ -1,0 +1,118 @@
+/**
+ * Plans outages that outlast the timeouts of the code under test (see timeouts.ts). Each repeats the run that showed a
+ * timeout, and partitions its process from the moment it is set until just after it has fired.
+ */
+import type { Millis } from "../../core/actor.ts";
+import { isolate } from "../../sim/faults/records.ts";
+import type { ScheduledFault } from "../../sim/faults/table.ts";
+import type { Outcome, RunPlan } from "../run.ts";
+import { GROWTH_MAX, KEEP_ALIVE } from "./horizon.ts";
+import type { Timeout } from "./timeouts.ts";
+
+interface Outage {
+  readonly timeout: Timeout;
+  readonly seed: number;
+  /** The faults that lead to the timeout. */
+  readonly faults: readonly ScheduledFault[];
+}
+
+/** The timeouts of one role that have about the same delay, as those with jitter do. */
+interface Group {
+  readonly example: Timeout;
+  /** The calls that have been queued. */
+  readonly calls: Set<string>;
+  readonly queue: Outage[];
+  attempts: number;
+  isOutlasted: boolean;
+}
+
+/** Covers a clock that drifts, and lets the code act on the timeout. */
+const lengthOf = ({ delay }: Timeout): Millis => Math.ceil(delay * 1.02) + 50;
+
+export class Outages {
+  readonly #groups = new Map<string, Group>();
+  readonly #period: Millis;
+  readonly #isPeriodSet: boolean;
+  #budget: Millis;
+
+  /** Outages add about a third to the virtual time of `runs` fault periods, beyond the first one of each group. */
+  constructor(period: Millis, isPeriodSet: boolean, runs: number) {
+    this.#period = period;
+    this.#isPeriodSet = isPeriodSet;
+    this.#budget = (runs * period) / 3;
+  }
+
+  /** Queues the first and the last timeout of each new call. `period`: the fault period that is learned so far. */
+  learn(seed: number, { coverage: { timing }, faults }: Outcome, period: Millis): void {
+    const found = new Map<string, Timeout[]>();
+    for (const timeout of timing.timeouts.values()) {
+      const { role, delay, call, at, isAfterFault } = timeout;
+      if (delay >= KEEP_ALIVE || (!isAfterFault && at - timing.from >= period)) continue;
+      const key = `${role} ${sizeOf(timeout)} ${call} ${isAfterFault}`;
+      const longest = this.#isPeriodSet ? timing.from + this.#period - at : this.#period + GROWTH_MAX;
+      if (!this.#groupOf(timeout).calls.has(key) && lengthOf(timeout) <= longest)
+        found.set(key, [...(found.get(key)?.slice(0, 1) ?? []), timeout]);
+    }
+    for (const nth of [0, 1]) {
+      for (const [key, { [nth]: timeout }] of found) {
+        if (timeout === undefined) continue;
+        const { calls, queue } = this.#groupOf(timeout);
+        calls.add(key);
+        queue.push({ timeout, seed, faults: timeout.isAfterFault ? faults : [] });
+      }
+    }
+  }
+
+  /** The number of outages that are still to be tried. */
+  get pending(): number {
+    return this.#open.reduce((sum, { queue }) => sum + queue.length, 0);
+  }
+
+  /** Yields the run of a pending outage: of the least tried group, and of those the longest. */
+  *run(plan: Pick<RunPlan, "learnedPeriod">): Generator<RunPlan, void, Outcome> {
+    const group = this.#open.sort((a, b) => a.attempts - b.attempts || b.example.delay - a.example.delay)[0]!;
+    // Timeouts that need no other fault come first.
+    const { timeout, seed, faults } = group.queue
+      .sort((a, b) => Number(a.timeout.isAfterFault) - Number(b.timeout.isAfterFault))
+      .shift()!;
+    const { when, peers, at, delay } = timeout;
+    const fault = isolate(when.process, peers, lengthOf(timeout));
+    group.attempts++;
+    this.#budget -= lengthOf(timeout);
+    const { coverage } = yield { ...plan, seed, faults: [...faults, { when, fault }], drawn: true };
+    // The clocks of the world and of the process round separately.
+    group.isOutlasted ||= coverage.hasStruck(fault) && coverage.timing.firstHealedAt >= at + delay - 1;
+  }
+
+  /** Names the longest timeout that neither an outage nor the usual faults have outlasted. */
+  get warning(): string | undefined {
+    const missed = [...this.#groups.values()].filter(({ isOutlasted }) => !isOutlasted);
+    const [group] = missed.sort((a, b) => b.example.delay - a.example.delay);
+    if (group === undefined || group.example.delay <= this.#period) return undefined;
+    const { delay, role, at } = group.example;
+    const period = Math.ceil((at + lengthOf(group.example)) / 1000) * 1000;
+    const advice =
+      group.attempts === 0 && group.queue.length > 0
+        ? "use more runs"
+        : `set faultPeriod: ${period}, and let the body expect no recovery before then`;
+    return `No outage outlasted a timeout of ${delay} ms in ${role}. Shorten it in the test, or ${advice}.`;
+  }
+
+  get #open(): Group[] {
+    return [...this.#groups.values()].filter(
+      ({ queue, attempts, example }) =>
+        queue.length > 0 && (attempts === 0 || this.#budget > 0 || example.delay <= this.#period),
+    );
+  }
+  #groupOf(timeout: Timeout): Group {
+    const key = `${timeout.role} ${sizeOf(timeout)}`;
+    if (!this.#groups.has(key))
+      this.#groups.set(key, { example: timeout, calls: new Set(), queue: [], attempts: 0, isOutlasted: false });
+    return this.#groups.get(key)!;
+  }
+}
+
+/** The same for delays that differ by less than about 40 %. */
+function sizeOf({ delay }: Timeout): number {
+  return Math.round(2 * Math.log2(delay));
+}

@@ -1,0 +1,105 @@
+/**
+ * Finds the timeouts among the timers that the processes of one run set, and injects the faults that wait for one. A
+ * timer is taken for a timeout if its process cancels it, or makes a call just after setting it. Its trigger is
+ * `{ process, passes: "timer of 10000 ms", nth }`, where `nth` counts from the start of the run.
+ */
+import type { Millis } from "../../core/actor.ts";
+import type { Fault } from "../../sim/faults/table.ts";
+import type { CallPoint } from "../../sim/faults/when.ts";
+import type { Passed } from "../runtime/points.ts";
+import { kindOfText } from "../runtime/points.ts";
+import type { World } from "../world.ts";
+
+export interface Timeout {
+  readonly when: CallPoint;
+  readonly role: string;
+  readonly delay: Millis;
+  /** The world's time when it was set. */
+  readonly at: Millis;
+  readonly isAfterFault: boolean;
+  /** The call that it limits; empty if it was only cancelled. */
+  readonly call: string;
+  /** The hosts that its process waits for. */
+  readonly peers: readonly string[];
+}
+type NewTimer = Omit<Timeout, "call" | "peers">;
+
+const TIMER = /^timer of \d+ ms$/;
+/** The time from setting a timeout to the call, which may have to connect first. */
+const CALL_WITHIN: Millis = 20;
+const CALLS: ReadonlySet<Passed["type"]> = new Set(["connected", "request", "written", "read", "send", "close"]);
+/** After an outage, the time for a client that the code has abandoned to connect. */
+const RECOVERY: Millis = 2000;
+
+export function isTimerPoint({ passes }: CallPoint): boolean {
+  return TIMER.test(passes);
+}
+
+export class Timeouts {
+  readonly #world: World;
+  readonly #counts = new Map<string, number>();
+  /** By process, the timers that it has set since its last call. */
+  readonly #unmatched = new Map<string, Set<NewTimer>>();
+  #waiting: { readonly when: CallPoint; readonly fault: Fault }[] = [];
+  #outageUntil: Millis = 0;
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** When the generated outages that timers have triggered, and the recovery from them, will be over. */
+  get outageUntil(): Millis {
+    return this.#outageUntil;
+  }
+
+  arm(when: CallPoint, fault: Fault): void {
+    this.#waiting.push({ when, fault });
+    // The first process sets its first timers just before the schedule is armed.
+    this.#strikeDue();
+  }
+  disarm(): void {
+    this.#waiting = [];
+  }
+
+  /** Returns the function to call if the timer is cancelled. */
+  timerSet(process: string, delay: Millis): () => void {
+    const world = this.#world;
+    const passes = `timer of ${delay} ms`;
+    const when = { process, nth: this.#countOf({ process, passes }) + 1, passes };
+    this.#counts.set(`${process} ${passes}`, when.nth);
+    this.#strikeDue();
+    if (world.healedAt !== Infinity) return () => {};
+    const { role } = world.supervisorOf(process);
+    const timer = { when, role, delay, at: world.now, isAfterFault: world.coverage.hasFaults };
+    const unmatched = this.#unmatched.get(process) ?? new Set();
+    this.#unmatched.set(process, unmatched.add(timer));
+    return () => void (world.now < timer.at + delay && this.#found(timer, "", undefined));
+  }
+
+  reached(process: string, { type, text, peer }: Passed): void {
+    if (!CALLS.has(type)) return;
+    for (const timer of this.#unmatched.get(process) ?? [])
+      if (this.#world.now - timer.at <= CALL_WITHIN) this.#found(timer, kindOfText(text), peer);
+    this.#unmatched.delete(process);
+  }
+
+  #found(timer: NewTimer, call: string, peer: string | undefined): void {
+    const { servers, coverage } = this.#world;
+    const peers = peer === undefined || servers.includes(peer) ? servers : [peer];
+    if (peer !== timer.when.process && !coverage.timing.timeouts.has(timer.when))
+      coverage.timing.timeouts.set(timer.when, { ...timer, call, peers });
+  }
+  #countOf({ process, passes }: Omit<CallPoint, "nth">): number {
+    return this.#counts.get(`${process} ${passes}`) ?? 0;
+  }
+  #strikeDue(): void {
+    const world = this.#world;
+    for (const due of this.#waiting.filter(({ when }) => this.#countOf(when) >= when.nth)) {
+      const { fault } = due;
+      this.#waiting = this.#waiting.filter((other) => other !== due);
+      if (world.coverage.generated.has(fault) && "lasts" in fault)
+        this.#outageUntil = Math.max(this.#outageUntil, world.now + fault.lasts + RECOVERY);
+      world.testActor.later(() => world.strike(fault));
+    }
+  }
+}
