@@ -19,7 +19,7 @@ import type { Spans } from "./lineage.ts";
 import { formatSpans, parseSpans, withSpan } from "./lineage.ts";
 import { entriesOf } from "./listing.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
-import type { DiskOutcome, FileEntry } from "../actor.ts";
+import type { FileEntry } from "../actor.ts";
 import { invariant } from "../invariant.ts";
 
 const BYTES_MAX = 4096;
@@ -55,11 +55,7 @@ export class Lineage implements SharedLineage {
   /** Call it before the epoch files are created. */
   *load(io: DiskIo, { lastZxid }: { readonly lastZxid: Zxid }): DiskJob {
     const listing = io.track(io.cx.list(SNAPSHOT_DIRECTORY));
-    const outcome = yield* readFile(io);
-    // The next start may read it again, and would then return to an identity that this run has replaced.
-    if (outcome.kind === "failed" && outcome.error !== "missing")
-      throw new StorageError(`${LINEAGE_FILE} cannot be read: ${outcome.detail}`, outcome.error);
-    const hasFile = this.#parse(io, outcome);
+    const hasFile = yield* this.#read(io);
     const hasEpochs = hasEpochFiles(entriesOf(yield* io.must(listing)));
     // If data was copied in, an existing lineage file describes the previous data.
     if (!hasEpochs && (hasFile || lastZxid > 0)) {
@@ -73,14 +69,14 @@ export class Lineage implements SharedLineage {
   /** The spans of the history in a directory with these files. */
   static *spansIn(io: DiskIo, files: readonly FileEntry[]): DiskJob<Spans> {
     const lineage = new Lineage();
-    if (hasEpochFiles(files)) lineage.#parse(io, yield* readFile(io));
+    if (hasEpochFiles(files)) yield* lineage.#read(io);
     return lineage.spans;
   }
 
   /** Begins a span for a standalone server in a former member's directory: the ensemble may reuse its zxids. */
   static *branch(io: DiskIo, last: Zxid, prng: Prng): DiskJob {
     const lineage = new Lineage();
-    if (!lineage.#parse(io, yield* readFile(io))) return;
+    if (!(yield* lineage.#read(io))) return;
     lineage.begin(last, nextZxid(last), prng);
     lineage.isOther = false;
     // A full disk does not stop a standalone server.
@@ -131,7 +127,11 @@ export class Lineage implements SharedLineage {
   }
 
   /** False if the file is missing or damaged. */
-  #parse(io: DiskIo, outcome: DiskOutcome): boolean {
+  *#read(io: DiskIo): DiskJob<boolean> {
+    const outcome = yield* io.outcome(readSmallFile(io.cx, LINEAGE_FILE, BYTES_MAX));
+    // The next start may read it again, and would take its identity and spans for those of this run's txns.
+    if (outcome.kind === "failed" && outcome.error !== "missing")
+      throw new StorageError(`${LINEAGE_FILE} cannot be read: ${outcome.detail}`, outcome.error);
     const whole = smallFileText(outcome, BYTES_MAX);
     if (whole === undefined) return false;
     const text = typeof whole === "string" ? whole.slice(0, whole.lastIndexOf("crc ")) : "";
@@ -151,10 +151,6 @@ export class Lineage implements SharedLineage {
     const other = this.isOther ? "other\n" : "";
     return `version 1\n${seeded}${other}${formatLineage(this)}`;
   }
-}
-
-function* readFile(io: DiskIo): DiskJob<DiskOutcome> {
-  return yield* io.outcome(readSmallFile(io.cx, LINEAGE_FILE, BYTES_MAX));
 }
 
 function hasEpochFiles(files: readonly FileEntry[]): boolean {

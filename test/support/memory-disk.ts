@@ -49,6 +49,8 @@ export class MemoryDisk implements EffectSink {
   protected eventTakes = 1;
   /** Bytes that may be stored; beyond it appends fail. */
   capacity: number = Infinity;
+  /** A file whose reads fail. */
+  unreadable: string | undefined;
   /** The requested operations, such as `sync log/version-2/log.1`. */
   readonly trace: string[] = [];
   halted: string | undefined;
@@ -223,6 +225,7 @@ export class MemoryDisk implements EffectSink {
 
   readAt(op: DiskOp, name: FileName, offset: number, length: number): void {
     this.#queue(op, `readAt ${name}`, () => {
+      if (name === this.unreadable) return failed("io");
       const file = this.files.get(name);
       if (file === undefined) return failed("missing");
       const end = Math.min(file.size, offset + length);
