@@ -4,8 +4,8 @@ import { hasUndecoded } from "./script.ts";
 
 /** With one dash they are refused as unknown options of the command. */
 const SHELL_OPTION = /^--(json|server|timeout|r|readonly|waitforconnection|client-configuration|help)(=|$)/;
-/** `{`, or the first line of a longer JSON value. */
-const JSON_START = /^[{[]+(".*[,:{[])?$/;
+/** A JSON string, which may lack its closing quote. */
+const JSON_STRING = /"(\\.|[^"\\])*"?/g;
 
 /** Why the command must not run, if there is a reason. `words` includes the command's name. */
 export function findMistake(words: readonly Word[]): string | undefined {
@@ -27,8 +27,9 @@ export function findMistakeInLine(words: readonly Word[]): string | undefined {
   if (mistake !== undefined) return mistake;
   if (isPlain(last, /^\\$/))
     return "a backslash does not continue a line; write the command on one line, or '\\' for a backslash as data";
-  if (/^(create|set)$/.test(words[0]!.text) && isPlain(last, JSON_START))
-    return `the data ends after ${last.text}; put single quotes around all of it, which may span lines`;
+  const fragment = /^(create|set)$/.test(words[0]!.text) ? words.find(isJsonFragment) : undefined;
+  if (fragment !== undefined)
+    return `the data ends after ${fragment.text}; put single quotes around all of it, which may span lines`;
   const path = words.find(({ text }) => text.startsWith("/"));
   for (const [i, word] of words.entries()) {
     const next = words[i + 1];
@@ -41,6 +42,16 @@ export function findMistakeInLine(words: readonly Word[]): string | undefined {
     if (isPlain(word, /\\$/)) return "a backslash does not escape a blank; quote the whole path";
   }
   return undefined;
+}
+
+/** The start of an array or object that a blank or the end of the line has cut off. `[1,5)` and `[::1]:2181` are not. */
+function isJsonFragment(word: Word): boolean {
+  if (!isPlain(word, /^[{[]/)) return false;
+  const syntax = word.text.replace(JSON_STRING, '"');
+  const expectsMore = /[,:{[]$/.test(syntax);
+  const isOpen = syntax.split(/[{[]/).length > syntax.split(/[}\]]/).length;
+  if (!isOpen) return expectsMore && /^[{[]+"/.test(syntax);
+  return expectsMore || syntax.replace(/true|false|null|-?\d[\d.eE+-]*|[{}[\]",:]/g, "") === "";
 }
 
 function isPlain({ text, quote }: Word, pattern: RegExp): boolean {
