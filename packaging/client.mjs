@@ -16,7 +16,7 @@ const stage = mkdtempSync(path.join(tmpdir(), "vivarium-client-"));
 try {
   const entries = Object.values(ENTRIES).map((name) => `dist/${name}.js`);
   for (const file of await modulesOf([...entries, KERBEROS_HELPER])) cpSync(file, path.join(stage, file));
-  for (const file of declarationsOf(entries.map((entry) => `./${entry}`))) write(file, structural(file));
+  for (const file of declarationsOf(entries.map((entry) => `./${entry}`))) cpSync(file, path.join(stage, file));
   await writeCommonJs();
   write("package.json", `${JSON.stringify(manifest(), undefined, 2)}\n`);
   cpSync("LICENSE", path.join(stage, "LICENSE"));
@@ -40,11 +40,6 @@ async function modulesOf(entryPoints) {
     if (dependency) throw new Error(`${file} imports ${dependency.path}, but vivarium-client has no dependencies`);
   }
   return Object.keys(metafile.inputs);
-}
-
-/** With `#private`, a class accepts only its own instances, and not the client that `vivarium/testing` gives to a test. */
-function structural(declarationFile) {
-  return readFileSync(declarationFile, "utf8").replace(/^\s*#private;\r?\n/gm, "");
 }
 
 /** For loaders that cannot require an ES module, such as jest's. Node and bundlers take the ES modules. */

@@ -86,6 +86,7 @@ export async function work(zk, section) {
 export const open = (hosts) => connect(hosts);
 `;
 const SIMULATION = `
+import { Mutex } from "vivarium/recipes";
 import { exclusive, simulate } from "vivarium/testing";
 const { open, work } = await import(new URL("application.js", import.meta.url));
 
@@ -100,6 +101,7 @@ await test(async ({ load }, section, hosts) => {
   await fresh.work(await fresh.open(hosts), section);
 });
 await test(async (_, section, hosts) => work(await open(hosts), section));
+await test(async (_, section, hosts) => new Mutex(await open(hosts), "/no/parents/lock").run(section));
 
 // The kit has to see this client's requests to find that a lost reply makes a second node.
 const duplicate = await simulate({ runs: 200 }, (world) => {
@@ -118,6 +120,7 @@ import { connect, ZooKeeperError } from "vivarium-client";
 import type { Stat, ZooKeeper } from "vivarium-client";
 import { LeaderLatch, Mutex, Sessions } from "vivarium-client/recipes";
 import { startServer } from "vivarium";
+import * as full from "vivarium/recipes";
 import { simulate } from "vivarium/testing";
 
 const work = (zk: ZooKeeper): Promise<Stat | null> => new Mutex(zk, "/lock").run(() => zk.exists("/"));
@@ -128,6 +131,14 @@ export const simulated = simulate({}, (world) => {
     new LeaderLatch(new Sessions((carried) => connect(carried)), "/leader");
   });
 });
+export const mixed = async (): Promise<unknown[]> => [
+  new full.Mutex(await connect("zk"), "/lock"),
+  (await new full.Queue(await connect("zk", { buffers: true }), "/queue").take()).readInt8(),
+  new full.LeaderLatch(new Sessions((carried) => connect("zk", carried)), "/leader"),
+  new LeaderLatch(new full.Sessions((carried) => connect("zk", carried)), "/leader"),
+  // @ts-expect-error A promise is no client.
+  new full.Mutex(connect("zk"), "/lock"),
+];
 export const code = (error: unknown): string | undefined => (error instanceof ZooKeeperError ? error.code : undefined);
 // @ts-expect-error The hosts are a string.
 void connect(2181);
@@ -165,7 +176,7 @@ describe("beside vivarium", () => {
     );
   });
 
-  test("a CommonJS project with module node16 compiles, and passes the kit's client to this package", () => {
+  test("a CommonJS project with module node16 compiles, and passes each package's clients to the other", () => {
     const options =
       "--noEmit --strict --module node16 --target es2023 --lib es2023,dom --types node --skipLibCheck false".split(" ");
     const tsc = path.join(ROOT, "node_modules/typescript/bin/tsc");
