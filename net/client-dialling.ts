@@ -9,6 +9,7 @@ import net from "node:net";
 import type { LookupFunction, Socket } from "node:net";
 import tls from "node:tls";
 import { Prng } from "../core/base/prng.ts";
+import { warnOfUnknownOptions } from "../core/base/warnings.ts";
 import type { Dialling } from "./host/tcp.ts";
 import { serverName } from "./tls/server-name.ts";
 
@@ -25,6 +26,15 @@ export interface ClientDiallingOptions {
   readonly resolveSrv?: ((name: string) => Promise<readonly dns.SrvRecord[]>) | undefined;
 }
 
+/** What `tls.connect` reads, for itself, its context and its socket. The client replaces `host`, `port` and `lookup`. */
+const TLS_NAMES = `ca cert key pfx passphrase crl servername checkServerIdentity rejectUnauthorized secureContext minVersion
+  maxVersion ciphers sigalgs ecdhCurve dhparam minDHSize honorCipherOrder secureOptions secureProtocol allowPartialTrustChain
+  certificateCompression clientCertEngine privateKeyEngine privateKeyIdentifier session sessionIdContext sessionTimeout
+  ticketKeys ALPNProtocols ALPNCallback SNICallback pskCallback requestCert requestOCSP enableTrace timeout signal
+  highWaterMark allowHalfOpen onread keepAlive keepAliveInitialDelay noDelay localAddress localPort family hints
+  autoSelectFamily autoSelectFamilyAttemptTimeout blockList path socket`;
+const TLS_OPTIONS = Object.fromEntries(TLS_NAMES.split(/\s+/).map((name) => [name, true]));
+
 type SocketOptions = Parameters<NonNullable<Dialling["open"]>>[2];
 interface Target {
   readonly host: string;
@@ -37,6 +47,7 @@ export function clientDialling(options: ClientDiallingOptions, seed: number): Di
   const lookup = rotating(options.lookup ?? ((name, how, done) => dns.lookup(name, how, done)), prng);
   const resolveSrv = options.resolveSrv ?? ((name) => dns.promises.resolveSrv(name));
   const secure = options.tls === true ? {} : options.tls || undefined;
+  warnOfUnknownOptions<object>("tls", secure, TLS_OPTIONS);
   const rounds = new Rounds(prng, () => 0);
 
   const locate = async (name: string): Promise<Target> => {

@@ -10,6 +10,7 @@ import type { ClientState, WatchListener } from "./events.ts";
 import { parseConnectString } from "./hosts.ts";
 import { bytesOf, keep } from "./operations.ts";
 import type { CreateOptions, Data, ReconfigOptions } from "./operations.ts";
+import { warnOfUnknownOptions } from "../base/warnings.ts";
 import type { OptionNames } from "../base/warnings.ts";
 import type { Acl } from "../protocol/data.ts";
 
@@ -47,7 +48,10 @@ export interface ClientOptions {
   readonly retry?: boolean | undefined;
   /** A state listener that is registered before the first connection. */
   readonly onState?: ((state: ClientState) => void) | undefined;
-  /** Ends the attempt to connect, which then rejects with the signal's reason. It has no effect once connected. */
+  /**
+   * Ends the attempt to connect, which then rejects with the signal's reason. It has no effect once connected, nor on
+   * the later sessions of a `Sessions`.
+   */
   readonly signal?: AbortSignalLike | undefined;
   /** Return data as Node's Buffers instead of plain Uint8Arrays, in recipes too. Default: false. */
   readonly buffers?: boolean | undefined;
@@ -163,6 +167,7 @@ export function configOf(hosts: string, options: ClientOptions): ClientConfig {
 
 function allCredentialsOf(list: NonNullable<ClientOptions["auth"]>): Credentials[] {
   if (!Array.isArray(list)) throw badArguments("auth must be an array of { scheme, auth }");
+  for (const entry of list) warnOfUnknownOptions("auth", entry, { scheme: true, auth: true });
   return list.map(({ scheme, auth }) => credentialsOf(scheme, auth));
 }
 

@@ -24,6 +24,18 @@ test("unknown options: ssl warns once that the connection is not encrypted", asy
   ]);
 });
 
+test("unknown options: keys inside tls and auth are checked too", async () => {
+  const tls = untyped({ serverName: "zk", CA: "", host: "zk", minVersion: "TLSv1.3", family: 4 });
+  const auth = [untyped({ scheme: "digest", auth: "ann", password: "secret" })];
+  const open = (): Promise<unknown> => server.client({ tls, auth, signal: AbortSignal.abort() });
+  expect(await warningsOf(() => expect(open()).rejects.toThrow("aborted"))).toEqual([
+    'auth ignores the unknown option "password". Its options are scheme, auth.',
+    'tls ignores the unknown option "serverName". Did you mean "servername"?',
+    'tls ignores the unknown option "CA". Did you mean "ca"?',
+    expect.stringContaining('tls ignores the unknown option "host". Its options are ca, cert, key'),
+  ]);
+});
+
 test("unknown options: calls and transactions name the nearest option, or all of them", async () => {
   const zk = await server.client();
   const warnings = await warningsOf(async () => {
