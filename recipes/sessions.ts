@@ -2,7 +2,7 @@ import { isFinal, isZooKeeperError } from "../core/client/index.ts";
 import type { Credentials, ZooKeeper } from "../core/client/index.ts";
 import { isConnectionLost } from "../core/client/errors.ts";
 import { OPENER, withOpener } from "../core/client/opener.ts";
-import { warnOfUnknownOptions } from "../core/client/options.ts";
+import { warnOfUnknownOptions, warnOnce } from "../core/client/options.ts";
 import { Outages } from "./outages.ts";
 import { closeSignalOf } from "./require.ts";
 import type { AcquireOptions } from "./lock.ts";
@@ -16,7 +16,8 @@ export interface Carried {
 
 /**
  * Opens a client: `(carried) => connect(hosts, { ...options, ...carried })`. If it always returns the same client,
- * there is only one session, and closing that client closes the {@link Sessions}.
+ * there is only one session, and closing that client closes the {@link Sessions}. The option `signal` applies only
+ * until the first session is open.
  */
 export type OpenSession<Bytes extends Uint8Array = Uint8Array> = (carried: Carried) => Promise<ZooKeeper<Bytes>>;
 
@@ -27,6 +28,9 @@ export interface SessionsOptions {
 }
 
 const CLOSED = "the sessions are closed";
+const ENDED_BY_SIGNAL =
+  "A signal has ended the attempt of Sessions to open the next session. If it is the client's option, " +
+  "write (carried) => connect(hosts, { ...options, ...carried }): it then limits only the first connection.";
 
 /**
  * Opens a new session when the previous one ends, for recipes that outlive a session. Share one per process.
@@ -102,8 +106,8 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
     let failure: unknown;
     for (let afresh = false; ;) {
       try {
-        const carried = { ...(afresh ? {} : this.#carried), [OPENER]: this.#adopt };
-        const zk = await withOpener(this.#adopt, () => this.#open(carried));
+        const carried = { ...(afresh ? {} : this.#carried), [OPENER]: this.#opener };
+        const zk = await withOpener(this.#opener, () => this.#open(carried));
         if (zk === this.#last) throw this.#sameClientError(zk);
         if (this.#credentials.length > 0 && !(await this.#authenticate(zk))) continue;
         if (!afresh || zk.state !== "connectedReadOnly") return this.#onOpened(zk);
@@ -111,6 +115,8 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
         await zk.close();
         afresh = false;
       } catch (error) {
+        const isAbort = /^(Abort|Timeout)Error$/.test((error as Error | undefined)?.name ?? "");
+        if (isAbort && this.#last !== undefined && !this.closed) warnOnce(ENDED_BY_SIGNAL);
         // The same error object again means that `open` returns one client, which has given up.
         if (!isConnectionLost(error) || this.closed || error === failure) throw error;
         failure = error;
@@ -121,12 +127,17 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
     }
   }
 
-  readonly #adopt = (zk: ZooKeeper): void => {
+  readonly #opener = (zk: ZooKeeper): boolean => {
+    this.#adopt(zk);
+    return this.#last !== undefined;
+  };
+
+  #adopt(zk: ZooKeeper): void {
     if (zk === this.#newest) return;
     this.#newest = zk as ZooKeeper<Bytes>;
     zk.onUnreachable((error) => this.outages.report(error));
     if (this.closed) this.#discard(zk);
-  };
+  }
 
   /** Closes a client that no recipe has used. Without a connection it has no session to wait for. */
   #discard(zk: ZooKeeper | undefined): void {

@@ -25,7 +25,7 @@ import { CredentialStore } from "./credentials.ts";
 import { badArguments, ZooKeeperError } from "./errors.ts";
 import type { ClientState, WatchEvent, WatcherType, WatchListener } from "./events.ts";
 import { FrameReader } from "./frames.ts";
-import { HostList } from "./hosts.ts";
+import { HostList } from "./host-list.ts";
 import { Login } from "./login.ts";
 import { closeSession, keep, removeWatches, setWatches } from "./operations.ts";
 import type { Operation, Reply } from "./operations.ts";
@@ -45,7 +45,7 @@ export interface ClientSink {
   stateChanged(state: ClientState, error: ZooKeeperError | undefined): void;
   /** A watch fired: call `listener` with `event` after the current event. */
   watchFired(listener: WatchListener, event: WatchEvent, context?: InContext): void;
-  /** An attempt to connect failed. `servers`: how many the client knows. `isExtra`: it is no part of a round of them. */
+  /** An attempt to connect failed. `servers`: the attempts in a round of all. `isExtra`: it is no part of a round. */
   attemptFailed?(server: Address, why: string, servers: number, isExtra?: boolean): void;
 }
 
@@ -115,7 +115,7 @@ export class Client implements Actor {
     this.#credentials = new CredentialStore(config.credentials);
     this.#search = new ReadWriteSearch(this.#hosts);
     this.#frames = new FrameReader(config.replyBytesMax);
-    this.#times = new SessionTimes(config, this.#hosts.count);
+    this.#times = new SessionTimes(config, this.#hosts);
     this.#session = config.session ?? { id: SESSION_NONE, password: PASSWORD_NONE };
     this.#provisional = config.session === undefined;
     this.#lastZxid = config.lastZxidSeen;
@@ -177,11 +177,10 @@ export class Client implements Actor {
   }
 
   /** Replaces the server list. A connection to a server that is not in it is dropped; the session continues. */
-  updateServers(cx: Context, servers: readonly Address[], completion: Completion<void>): void {
+  updateServers(cx: Context, servers: readonly Address[], completion: Completion<void>, isLearned = false): void {
     const refusal = this.refusal(undefined);
     if (refusal !== undefined) return completion.reject(refusal);
-    this.#hosts.replace(servers);
-    this.#times.setServerCount(servers.length);
+    this.#hosts.replace(servers, isLearned);
     const role = this.#role;
     if ("server" in role && !servers.includes(role.server))
       this.#onConnectionLost(cx, "the server was removed from the list");
@@ -390,6 +389,7 @@ export class Client implements Actor {
   /** Sends credentials first, since watches and requests need them. Watches precede requests, so no event is late. */
   #onSessionReady(cx: Context, { conn, server }: Connection, readOnly: boolean): void {
     this.#role = { kind: "connected", conn, server };
+    this.#hosts.reached(server);
     const again = this.#everConnected;
     this.#everConnected = true;
     this.#giveUpAt = Infinity;
@@ -513,14 +513,14 @@ export class Client implements Actor {
     // calls, nor the turn of a server that is up.
     const isExtra = attempted !== undefined && failure !== "other" && this.#backoff.isImmediate;
     if (isExtra && failure === "rejected") this.#hosts.prefer(attempted);
-    const until = this.#backoff.next(cx.now, role.kind === "connected" ? "lost" : failure, this.#hosts.count);
+    const until = this.#backoff.next(cx.now, role.kind === "connected" ? "lost" : failure, this.#hosts.knownCount);
     if (role.kind === "connected" && this.#backoff.isImmediate) this.#hosts.skip(role.server);
-    this.#role = { kind: "waiting", until };
+    this.#role = { kind: "waiting", until: failure === "other" && this.#hosts.isUrgent ? cx.now : until };
     this.#lastFailure = why;
     this.#calls.failInFlight(Code.CONNECTIONLOSS, why);
     if (role.kind === "connected") this.#setState("connecting", undefined);
     else if (!isExtra) this.#calls.attemptFailed(why);
-    if (attempted !== undefined) this.#sink.attemptFailed?.(attempted, why, this.#hosts.count, isExtra);
+    if (attempted !== undefined) this.#sink.attemptFailed?.(attempted, why, this.#hosts.round, isExtra);
   }
 
   #moveTo(cx: Context, server: Address): void {
@@ -568,7 +568,7 @@ export class Client implements Actor {
       return completion.reject(badArguments(`the request has ${length} bytes, the limit is ${limit}`, operation.path));
     }
     const frame: Uint8Array | undefined = undefined;
-    const attemptsLeft = this.#hosts.count;
+    const attemptsLeft = this.#hosts.round;
     const call: Call = { operation, completion, covered, since: cx.now, xid: 0, frame, attemptsLeft };
     const role = this.#role;
     if (role.kind === "connected") {

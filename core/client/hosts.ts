@@ -1,7 +1,5 @@
-/** The connect string, and the order in which servers are tried (Java: ConnectStringParser, StaticHostProvider). */
+/** The connect string (Java: ConnectStringParser). */
 import type { Address } from "../actor.ts";
-import type { Prng } from "../base/prng.ts";
-import { invariant } from "../invariant.ts";
 import { pathFault } from "../protocol/paths.ts";
 import { badArguments } from "./errors.ts";
 
@@ -60,54 +58,4 @@ function portOf(digits: string | undefined, server: string): number {
   const port = /^[0-9]{1,5}$/.test(digits) ? Number(digits) : 0;
   if (port < 1 || port > 65_535) throw badArguments(`not a port: "${server}"`);
   return port;
-}
-
-/** Cycles through the servers in a shuffled order, so that clients with one connect string spread out. */
-export class HostList {
-  readonly #prng: Prng;
-  #servers: Address[] = [];
-  #next = 0;
-
-  constructor(servers: readonly Address[], prng: Prng) {
-    this.#prng = prng;
-    this.replace(servers);
-  }
-
-  replace(servers: readonly Address[]): void {
-    invariant(servers.length > 0, "a client knows at least one server");
-    this.#servers = [...servers];
-    this.#next = 0;
-    for (let i = this.#servers.length - 1; i > 0; i--) {
-      const k = this.#prng.below(i + 1);
-      const server = this.#servers[i]!;
-      this.#servers[i] = this.#servers[k]!;
-      this.#servers[k] = server;
-    }
-  }
-
-  get count(): number {
-    return this.#servers.length;
-  }
-
-  next(): Address {
-    const server = this.#servers[this.#next]!;
-    this.#next = (this.#next + 1) % this.#servers.length;
-    return server;
-  }
-
-  /** The server after the first occurrence of `server`. */
-  after(server: Address): Address {
-    return this.#servers[(this.#servers.indexOf(server) + 1) % this.#servers.length]!;
-  }
-
-  /** Passes over `server` if it is the next one. */
-  skip(server: Address): void {
-    if (this.#servers[this.#next] === server) this.next();
-  }
-
-  /** Makes `server` the next one. */
-  prefer(server: Address): void {
-    const at = this.#servers.indexOf(server);
-    if (at >= 0) this.#next = at;
-  }
 }

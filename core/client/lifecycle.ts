@@ -1,5 +1,6 @@
 /** Tells the application about a client's connection: its first one, its states, and attempts that fail. */
 import type { Address } from "../actor.ts";
+import { warnOnce } from "../base/warnings.ts";
 import { Code } from "../protocol/codes.ts";
 import { Aborts } from "./aborting.ts";
 import type { AbortSignalLike } from "./aborting.ts";
@@ -12,6 +13,10 @@ import type { ZooKeeper } from "./zookeeper.ts";
 
 /** Shares one listener per signal among the clients that connect, because Node warns above ten. */
 const ABORTS = new Aborts();
+
+const SIGNAL_IGNORED =
+  'The client option "signal" has aborted, but it limits only the first connection of a Sessions, which keeps ' +
+  "connecting. Call sessions.close() to stop it.";
 
 export class Lifecycle {
   /** Resolves with the first connection; rejects when the client ends without one. */
@@ -40,9 +45,13 @@ export class Lifecycle {
     this.connected.catch(() => {});
   }
 
-  /** If `signal` aborts before the first connection, rejects `connected` with its reason and calls `abandon`. */
-  connectUnless(signal: AbortSignalLike, abandon: () => void): void {
+  /**
+   * If `signal` aborts before the first connection, rejects `connected` with its reason and calls `abandon`. A client that
+   * replaces an earlier session only warns: for the application, it reconnects.
+   */
+  connectUnless(signal: AbortSignalLike, isSuccessor: boolean, abandon: () => void): void {
     const giveUp = (): void => {
+      if (isSuccessor) return warnOnce(SIGNAL_IGNORED);
       this.#reject(signal.reason);
       abandon();
     };

@@ -5,6 +5,11 @@ import { warnOnce } from "../base/warnings.ts";
 const SERVER = /^server\.\d+=(\[[^\]]+\]|[^:]+):[^;]*;?([^;]*);?([^;]*)/;
 const CLIENT = /^(?:(.+):)?(\d+)/;
 const WILDCARD = /^(0\.0\.0\.0|\[?[0:]+\]?)$/;
+/** An address at which a client reaches its own machine. */
+const LOOPBACK =
+  /^((.+\.)?localhost[46]?(\.localdomain[46]?)?\.?|ip6-(localhost|loopback)|127(\.\d+)+|0\.0\.0\.0|\[[0:]+(1?|ffff:(127\.|7f..:).+)(%.+)?\]):\d+$/i;
+const ON_LOOPBACK =
+  'The option "followReconfig" skips members whose client address is on loopback, because no server of the connect string is.';
 const NO_ADDRESSES =
   'The option "followReconfig" has no effect while /zookeeper/config lists no client addresses. ' +
   'A server line gives one after a semicolon, as in "server.1=zk1:2888:3888;2181".';
@@ -35,6 +40,7 @@ export class Membership {
   readonly #secure: boolean;
   #given: readonly Address[];
   #others: readonly Address[];
+  #config = "";
   #members: readonly Address[] = [];
 
   /** With `secure`, a member that lists no TLS port is assumed to have that of the first server given. */
@@ -48,19 +54,30 @@ export class Membership {
   given(servers: readonly Address[]): Address[] {
     this.#given = servers;
     this.#others = servers;
+    this.#members = this.#usableMembers();
     return this.#servers();
   }
 
   /** The servers after a new configuration. Undefined if it changes nothing, or lists no client address. */
   configured(config: string): Address[] | undefined {
-    const port = this.#secure ? this.#given[0]!.split(":").at(-1) : undefined;
-    // An SRV record has no port, and lists the servers itself.
-    if (port === "0") return undefined;
-    const members = membersIn(config, port);
-    if (members.length === 0 && /^server\./m.test(config)) warnOnce(NO_ADDRESSES);
+    this.#config = config;
+    const members = this.#usableMembers();
     if (members.length === 0 || members.join() === this.#members.join()) return undefined;
     this.#members = members;
     return this.#servers();
+  }
+
+  #usableMembers(): Address[] {
+    const port = this.#secure ? this.#given[0]!.split(":").at(-1) : undefined;
+    // An SRV record has no port, and lists the servers itself.
+    if (port === "0") return [];
+    const members = membersIn(this.#config, port);
+    if (members.length === 0 && /^server\./m.test(this.#config)) warnOnce(NO_ADDRESSES);
+    if (this.#given.some((server) => LOOPBACK.test(server))) return members;
+    // An unrelated server on the client's machine would report the session as expired.
+    const remote = members.filter((member) => !LOOPBACK.test(member));
+    if (remote.length < members.length) warnOnce(ON_LOOPBACK);
+    return remote;
   }
 
   #servers(): Address[] {

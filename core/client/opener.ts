@@ -4,7 +4,8 @@
  */
 import type { ZooKeeper } from "./zookeeper.ts";
 
-export type Opener = (zk: ZooKeeper) => void;
+/** Returns whether the client replaces an earlier session. */
+export type Opener = (zk: ZooKeeper) => boolean;
 
 /** The key of an {@link Opener} among a client's options. A symbol, so that it replaces no option of the application. */
 export const OPENER: unique symbol = Symbol.for("vivarium.opener");
@@ -22,8 +23,8 @@ export function withOpener<T>(opener: Opener, open: () => T): T {
   }
 }
 
-export function notifyOpener(zk: ZooKeeper, options: object): void {
+export function notifyOpener(zk: ZooKeeper, options: object): boolean {
   const opener = (Reflect.get(options, OPENER) as Opener | undefined) ?? current;
   current = undefined;
-  opener?.(zk);
+  return opener?.(zk) === true;
 }

@@ -3,7 +3,7 @@
  * to find one with a quorum (Java: ClientCnxn.SendThread.pingRwServer).
  */
 import type { Address, ConnId, Context, Millis } from "../actor.ts";
-import type { HostList } from "./hosts.ts";
+import type { HostList } from "./host-list.ts";
 
 const INTERVAL_MIN: Millis = 100;
 const INTERVAL_MAX: Millis = 60_000;

@@ -1,6 +1,7 @@
 /** The client's ping, read and expiry deadlines, derived from the session timeout (Java: ClientCnxn). */
 import type { Millis } from "../actor.ts";
 import type { ClientConfig } from "./config.ts";
+import type { HostList } from "./host-list.ts";
 
 const PING_INTERVAL_MAX: Millis = 10_000;
 /** The ping is sent this much before half of the read timeout is over. */
@@ -15,26 +16,24 @@ const ATTEMPTS_MIN = 3;
 export class SessionTimes {
   /** The session timeout, as negotiated. */
   timeout: Millis;
-  /** The timeout of one step of connecting, so that every server is tried within the session timeout. */
-  attempt: Millis = 0;
   /** How often the server sent nothing for longer than {@link LONG_SILENCE}. */
   silences = 0;
-  #serverCount: number;
+  readonly #hosts: Pick<HostList, "attemptsPerTimeout">;
   /** Silence after which the connection is given up: early enough to reach another server in time. */
   #silence: Millis = 0;
   #pingAfter: Millis = 0;
   #lastHeard: Millis = 0;
   #lastSent: Millis = 0;
 
-  constructor(config: ClientConfig, serverCount: number) {
-    this.#serverCount = serverCount;
+  constructor(config: ClientConfig, hosts: Pick<HostList, "attemptsPerTimeout">) {
+    this.#hosts = hosts;
     this.timeout = config.sessionTimeout;
     this.#derive();
   }
 
-  setServerCount(count: number): void {
-    this.#serverCount = count;
-    this.#derive();
+  /** The timeout of one step of connecting, so that every server is tried within the session timeout. */
+  get attempt(): Millis {
+    return Math.max(Math.floor(this.timeout / Math.max(this.#hosts.attemptsPerTimeout, ATTEMPTS_MIN)), 1);
   }
 
   negotiated(timeout: Millis, now: Millis): void {
@@ -67,7 +66,6 @@ export class SessionTimes {
   }
 
   #derive(): void {
-    this.attempt = Math.max(Math.floor(this.timeout / Math.max(this.#serverCount, ATTEMPTS_MIN)), 1);
     this.#silence = Math.max(Math.floor((this.timeout * 2) / 3), 1);
     const half = Math.floor(this.#silence / 2);
     const early = half <= PING_MARGIN ? half : Math.max(half - PING_MARGIN, PING_MARGIN);

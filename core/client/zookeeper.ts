@@ -99,8 +99,8 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
     this.#membership = options.followReconfig ? new Membership(config.servers, this.#host.secure === true) : undefined;
     if (this.#membership !== undefined) void this.#followReconfig(this.#membership);
     const signal = usableSignal("The ZooKeeper client", options);
-    if (signal !== undefined) lifecycle.connectUnless(signal, () => this.#abandon());
-    notifyOpener(this, options);
+    const isSuccessor = notifyOpener(this, options);
+    if (signal !== undefined && !this.over) lifecycle.connectUnless(signal, isSuccessor, () => this.#abandon());
   }
 
   /** The current connection state. */
@@ -366,15 +366,16 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
 
   /**
    * Replaces the list of servers. If the current server is not in it, the session and its watches move to another one, and
-   * calls in flight reject with `CONNECTIONLOSS`. The chroot may be left out, but cannot change.
+   * calls in flight reject with `CONNECTIONLOSS`. The chroot may be left out, but cannot change. With `followReconfig`,
+   * the members remain as fallbacks.
    */
   updateServerList(hosts: string): Promise<void> {
     return this.#calls.promise("updateServerList", undefined, undefined, CALL_OPTIONS.call, (completion) => {
       const { servers, chroot } = parseConnectString(hosts);
       if (hosts.includes("/") && chroot !== this.#chroot)
         throw badArguments(`the chroot cannot change from ${this.#chroot} to ${chroot}`);
-      const all = this.#membership?.given(servers) ?? servers;
-      this.#calls.run(completion, undefined, (cx) => this.#client.updateServers(cx, all, completion));
+      this.#calls.run(completion, undefined, (cx) => this.#client.updateServers(cx, servers, completion));
+      this.#learn(this.#membership?.given(servers));
     });
   }
 
@@ -472,11 +473,16 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
         const servers = membership.configured(config?.data ?? "");
         if (servers === undefined || this.over) continue;
         this.#host.log?.("info", "the members have changed", { servers: servers.join() });
-        this.#host.run((cx) => this.#client.updateServers(cx, servers, { resolve() {}, reject() {} }));
+        this.#learn(servers);
       }
     } catch (error) {
       if (!this.over) warnOnce(`The client no longer follows reconfigurations: ${(error as Error).message}`);
     }
+  }
+
+  #learn(servers: readonly Address[] | undefined): void {
+    if (servers === undefined || this.over) return;
+    this.#host.run((cx) => this.#client.updateServers(cx, servers, { resolve() {}, reject() {} }, true));
   }
 
   #removeWatches(

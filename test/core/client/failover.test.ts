@@ -90,3 +90,56 @@ test.each(
   }
   expect(bench.peers.length).toBeLessThan(150);
 });
+
+/** A client that has connected to `a:2181`, and has then read the members from the configuration. */
+function withMembers(count: number, seed = 1, config: Partial<ClientConfig> = {}): ClientBench {
+  const bench = new ClientBench(config, seed);
+  bench.establish();
+  learn(bench, [bench.peer.server, ...serversOf(count)]);
+  return bench;
+}
+
+function learn(bench: ClientBench, servers: readonly Address[]): void {
+  bench.run((cx) => bench.client.updateServers(cx, servers, { resolve() {}, reject() {} }, true));
+}
+
+test.each([3, 300])("failover: the known server is tried first, and between %i members never reached", (count) => {
+  const bench = withMembers(count, 1, { expireLocally: false });
+  bench.drop("reset");
+  const call = bench.call(getData("/a"));
+  bench.advance(100);
+  for (let i = 1; i < 2 * count; i++) waitAfter(bench, "refused");
+  const tried = bench.peers.slice(1).map(({ server }) => server);
+  expect(tried.filter((_, i) => i % 2 === 0)).toEqual(Array(count).fill("a:2181"));
+  expect(new Set(tried.filter((_, i) => i % 2 === 1))).toEqual(new Set(serversOf(count)));
+  expect(call.settled).toBe(false);
+  bench.drop("refused");
+  expect(call.error?.code).toBe("CONNECTIONLOSS");
+});
+
+test("failover: if a server goes silent under two names, another member is tried within the session timeout", () => {
+  for (let seed = 1; seed <= 50; seed++) {
+    const bench = withMembers(3, seed);
+    bench.advance(8400);
+    expect(new Set(bench.peers.map(({ server }) => server)).size).toBe(3);
+  }
+});
+
+test("failover: after four short attempts, a slow server has its usual time, however many members there are", () => {
+  const bench = withMembers(300);
+  for (let i = 0; i < 5; i++) waitAfter(bench, "reset");
+  expect([bench.peer.server, bench.client.deadline() - bench.now]).toEqual(["a:2181", 3000]);
+});
+
+test("failover: a member that has served the client comes before new ones, until all are replaced", () => {
+  const bench = withMembers(1);
+  for (const cause of ["reset", "refused"] as const) waitAfter(bench, cause);
+  bench.establish();
+  learn(bench, serversOf(50));
+  waitAfter(bench, "reset");
+  expect(bench.peer.server).toBe("s0:2181");
+  bench.establish();
+  learn(bench, ["new:2181" as Address]);
+  bench.advance(1000);
+  expect(bench.peer.server).toBe("new:2181");
+});

@@ -1,7 +1,9 @@
 /** The option `followReconfig`. */
+import net from "node:net";
 import { expect, test } from "vitest";
 import type { Address } from "../../../core/actor.ts";
 import { Membership } from "../../../core/client/membership.ts";
+import { connect } from "../../../net/client.ts";
 import { simulate } from "../../../testing/index.ts";
 import { warningsOf } from "../../support/warnings.ts";
 
@@ -58,5 +60,54 @@ test("followReconfig: a client with a chroot leaves its only server when that is
     expect(zk.server).toBe("server1:2181");
     await admin.reconfig({ leaving: [1] });
     await world.until(() => zk.server !== undefined && zk.server !== "server1:2181");
+    expect(await zk.getEphemerals()).toEqual(["/mine"]);
+  }));
+
+test("membership: a member on loopback is used only while the connect string has such a server", async () => {
+  const hosts = "localhost LOCALHOST. zk.localhost 127.0.0.1 127.1.2.3 [::1] [0:0:0:0:0:0:0:1] [::ffff:127.0.0.1]";
+  const warnings = await warningsOf(() => {
+    for (const host of hosts.split(" ")) {
+      const config = `server.1=a:1:2;${host}:3\nserver.2=${host}:1:2;4\nserver.3=127.example:1:2;5`;
+      const membership = new Membership(["localhost.example:9"] as Address[], false);
+      const given = (server: string): Address[] => membership.given([server as Address]);
+      expect(membership.configured(config)).toEqual(["127.example:5", "localhost.example:9"]);
+      expect(given("127.0.0.1:9")).toEqual([`${host}:3`, `${host}:4`, "127.example:5", "127.0.0.1:9"]);
+      expect(given("[1::1]:9")).toEqual(["127.example:5", "[1::1]:9"]);
+    }
+  });
+  expect(warnings).toEqual([expect.stringContaining('"followReconfig" skips members')]);
+});
+
+test("followReconfig: a client that reaches only a balancer keeps its session when a connection goes silent", () =>
+  simulate({ runs: 4, faults: [], sessionTimeout: 4000, faultPeriod: 10_000 }, async (world) => {
+    let freeze: () => void;
+    const forward = (near: net.Socket): void => {
+      const far = net.connect(2181, "server1");
+      for (const socket of [near, far]) socket.on("error", () => {});
+      near.pipe(far).pipe(near);
+      freeze = () => void [near.unpipe(far), far.unpipe(near)];
+    };
+    await world.process("balancer", () => net.createServer(forward).listen(2181), { daemon: true }).done;
+    world.partition([["ann"], world.servers], 9000);
+    world.process("ann", async ({ sleep }) => {
+      const zk = await connect("balancer", { sessionTimeout: 4000, followReconfig: true });
+      await zk.create("/mine", "", { mode: "ephemeral" });
+      freeze();
+      await sleep(8000);
+      expect(await zk.getEphemerals()).toEqual(["/mine"]);
+      await zk.close();
+    });
+  }));
+
+test("followReconfig: updateServerList moves the session, and the members remain as fallbacks", () =>
+  simulate({ runs: 4, faults: [] }, async (world) => {
+    const zk = await world.connect({ hosts: "server1", followReconfig: true, retry: true });
+    await zk.create("/mine", "", { mode: "ephemeral" });
+    for (const server of ["server2:2181", "server3:2181"]) {
+      await zk.updateServerList(server);
+      await zk.sync("/");
+      expect(zk.server).toBe(server);
+    }
+    await zk.updateServerList("server1:9");
     expect(await zk.getEphemerals()).toEqual(["/mine"]);
   }));

@@ -5,7 +5,8 @@ import type { Address } from "../../../core/actor.ts";
 import { Prng } from "../../../core/base/prng.ts";
 import { isZooKeeperError, TransactionError, ZooKeeperError } from "../../../core/client/errors.ts";
 import { FrameReader } from "../../../core/client/frames.ts";
-import { HostList, parseConnectString } from "../../../core/client/hosts.ts";
+import { HostList } from "../../../core/client/host-list.ts";
+import { parseConnectString } from "../../../core/client/hosts.ts";
 import { keep } from "../../../core/client/operations.ts";
 import type { Operation } from "../../../core/client/operations.ts";
 import { configOf } from "../../../core/client/options.ts";
@@ -133,7 +134,7 @@ test.each([
   [30_000, 9000, 20_000],
   [120_000, 10_000, 80_000],
 ])("a session of %i ms has a ping interval of %i ms and a read timeout of %i ms", (timeout, ping, silence) => {
-  const times = new SessionTimes(configOf("a", {}), 3);
+  const times = new SessionTimes(configOf("a", {}), { attemptsPerTimeout: 3 });
   times.negotiated(timeout, 0);
   expect([times.pingAt, times.silentAt]).toEqual([ping, silence]);
   expect(times.pingAt).toBeLessThan(times.silentAt);

@@ -1,0 +1,100 @@
+/**
+ * The order in which servers are tried (Java: StaticHostProvider). It is shuffled, so that clients spread out.
+ *
+ * A server is known if the application has named it, or it has served this client. A member that is only listed in the
+ * ensemble's configuration may be unreachable from here, while the known servers may be gone for good. So attempts
+ * begin with a known server, and alternate between the two kinds.
+ */
+import type { Address } from "../actor.ts";
+import type { Prng } from "../base/prng.ts";
+import { invariant } from "../invariant.ts";
+
+/** While attempts alternate, this many share the third of the session timeout that a silent connection leaves. */
+const SHORT_ATTEMPTS = 4;
+
+export class HostList {
+  readonly #prng: Prng;
+  /** Never empty. In both lists the next server is the first. */
+  #known: Address[] = [];
+  #listed: Address[] = [];
+  #isListedNext = false;
+  #wasListed = false;
+  /** Since the last connection. */
+  #attempts = 0;
+
+  constructor(servers: readonly Address[], prng: Prng) {
+    this.#prng = prng;
+    this.replace(servers);
+  }
+
+  /** `isLearned`: the list comes from the ensemble's configuration, so its new servers do not count as known. */
+  replace(servers: readonly Address[], isLearned = false): void {
+    invariant(servers.length > 0, "a client knows at least one server");
+    const all = [...servers];
+    for (let i = all.length - 1; i > 0; i--) {
+      const k = this.#prng.below(i + 1);
+      [all[i], all[k]] = [all[k]!, all[i]!];
+    }
+    const known = isLearned ? all.filter((server) => this.#known.includes(server)) : all;
+    this.#known = known.length > 0 ? known : all;
+    this.#listed = all.filter((server) => !this.#known.includes(server));
+    this.#isListedNext = false;
+  }
+
+  get knownCount(): number {
+    return this.#known.length;
+  }
+
+  /** The attempts that it takes to try every server. */
+  get round(): number {
+    return this.#listed.length === 0 ? this.#known.length : 2 * Math.max(this.#known.length, this.#listed.length);
+  }
+
+  /** How many attempts like the current one must fit in the session timeout. */
+  get attemptsPerTimeout(): number {
+    if (this.#isShort) return 3 * SHORT_ATTEMPTS;
+    return this.#known.length + (this.#wasListed ? this.#listed.length : 0);
+  }
+
+  /** Whether the next attempt is a short one too, so that there is no time for a delay after a timeout. */
+  get isUrgent(): boolean {
+    return this.#isShort && this.#attempts > 0 && this.#attempts < SHORT_ATTEMPTS;
+  }
+
+  get #isShort(): boolean {
+    return this.#listed.length > 0 && this.#attempts <= SHORT_ATTEMPTS;
+  }
+
+  next(): Address {
+    this.#attempts++;
+    this.#wasListed = this.#isListedNext;
+    this.#isListedNext = !this.#wasListed && this.#listed.length > 0;
+    return rotate(this.#wasListed ? this.#listed : this.#known, 1).at(-1)!;
+  }
+
+  /** `server` has accepted the session. */
+  reached(server: Address): void {
+    const at = this.#listed.indexOf(server);
+    if (at >= 0) this.#known.push(...this.#listed.splice(at, 1));
+    this.#isListedNext = false;
+    this.#attempts = 0;
+  }
+
+  /** Passes over `server` if it is the next known one. */
+  skip(server: Address): void {
+    if (this.#known[0] === server) rotate(this.#known, 1);
+  }
+
+  /** Makes `server` the next one. */
+  prefer(server: Address): void {
+    this.#isListedNext = this.#listed.includes(server);
+    const servers = this.#isListedNext ? this.#listed : this.#known;
+    rotate(servers, servers.lastIndexOf(server));
+  }
+}
+
+/** Moves the first `count` servers to the end. */
+function rotate(servers: Address[], count: number): Address[] {
+  servers.push(...servers.splice(0, count));
+  return servers;
+}
