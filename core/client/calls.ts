@@ -36,6 +36,8 @@ const XID_MAX = 0x7fff_ffff;
 export class Calls {
   readonly #inFlight: Deque<Call> = new Deque();
   readonly #unsent: Deque<Call> = new Deque();
+  /** For each path, the last call in flight that sets a watch. */
+  readonly #watching: Map<string | undefined, Call> = new Map();
   #lastXid: Xid;
 
   constructor(lastXid: Xid = 0) {
@@ -46,6 +48,7 @@ export class Calls {
   sent(call: Call, xid: Xid = this.nextXid()): Xid {
     call.xid = xid;
     this.#inFlight.push(call);
+    if (call.operation.watch !== undefined) this.#watching.set(call.operation.path, call);
     return xid;
   }
 
@@ -69,16 +72,12 @@ export class Calls {
 
   /** The call that a reply answers, or undefined if replies are out of order. */
   answered(xid: Xid): Call | undefined {
-    return this.#inFlight.peek()?.xid === xid ? this.#inFlight.shift() : undefined;
+    return this.#inFlight.peek()?.xid === xid ? this.#shift() : undefined;
   }
 
   /** Whether the server has been asked to watch a path, and has not answered yet. */
   mayWatch(path: string): boolean {
-    for (let i = 0; i < this.#inFlight.length; i++) {
-      const { operation } = this.#inFlight.at(i)!;
-      if (operation.watch !== undefined && operation.path === path) return true;
-    }
-    return false;
+    return this.#watching.has(path);
   }
 
   oldest(): Call | undefined {
@@ -87,7 +86,7 @@ export class Calls {
 
   /** Rejects the calls in flight with `outcomeUnknown`. */
   failInFlight(errno: number, detail?: string): void {
-    for (let call = this.#inFlight.shift(); call !== undefined; call = this.#inFlight.shift()) {
+    for (let call = this.#shift(); call !== undefined; call = this.#shift()) {
       reject(call, errno, detail, true);
     }
   }
@@ -106,6 +105,13 @@ export class Calls {
     for (let call = this.#unsent.shift(); call !== undefined; call = this.#unsent.shift()) {
       reject(call, errno, detail, false);
     }
+  }
+
+  #shift(): Call | undefined {
+    const call = this.#inFlight.shift();
+    if (call?.operation.watch !== undefined && this.#watching.get(call.operation.path) === call)
+      this.#watching.delete(call.operation.path);
+    return call;
   }
 }
 

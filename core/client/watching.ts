@@ -48,7 +48,7 @@ export class Watching {
   state: ClientState = "connecting";
   readonly #registry: WatchRegistry;
   /** RemoveWatches requests in flight, with the kinds of persistent watch that each removes. */
-  readonly #removals: Set<{ readonly serverPath: string; readonly kinds: readonly WatchKind[] }> = new Set();
+  readonly #removals: Map<string, Set<readonly WatchKind[]>> = new Map();
   readonly #contexts: WatchContexts = new WatchContexts();
   readonly #root: Chroot;
   readonly #fireWatch: FireWatch;
@@ -146,12 +146,14 @@ export class Watching {
     let refused: ZooKeeperError | undefined;
     const isTaken = (kind: "persistent" | "persistentRecursive"): boolean =>
       serverTypes.includes(WatcherTypes.any) || serverTypes.includes(WatcherTypes[kind]);
-    const removal = { serverPath, kinds: (["persistent", "persistentRecursive"] as const).filter(isTaken) };
-    this.#removals.add(removal);
+    const removal = (["persistent", "persistentRecursive"] as const).filter(isTaken);
+    const removals = this.#removals.get(serverPath) ?? new Set();
+    this.#removals.set(serverPath, removals.add(removal));
     const settled = (error: ZooKeeperError | undefined): void => {
       refused ??= error;
       if (--left > 0) return;
-      this.#removals.delete(removal);
+      removals.delete(removal);
+      if (removals.size === 0) this.#removals.delete(serverPath);
       finish(refused);
     };
     const each: Completion<unknown> = { resolve: () => settled(undefined), reject: settled };
@@ -163,7 +165,7 @@ export class Watching {
   }
 
   #leaving(serverPath: string): WatchKind[] {
-    return [...this.#removals].flatMap((removal) => (removal.serverPath === serverPath ? removal.kinds : []));
+    return [...(this.#removals.get(serverPath) ?? [])].flat();
   }
 
   #serverPath({ path, absolute }: Operation<unknown>): string {
