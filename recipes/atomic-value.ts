@@ -54,8 +54,8 @@ export class AtomicValue {
     const due = calls.batch(CHANGES_MAX);
     if (due.length === 0) return true;
     const node = await this.read();
-    const { version } = node.stat;
-    if (!(await mayWrite([version]))) return false;
+    const { version, mzxid } = node.stat;
+    if (!(await mayWrite({ numbers: [version], path: this.#path, zxid: mzxid }))) return false;
     const batch: Call<Change, void>[] = [];
     const thrown = new Map<Call<Change, void>, unknown>();
     let { data } = node;

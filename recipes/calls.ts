@@ -53,15 +53,10 @@ export class Calls<Input, Output> {
     return this.#abandoned.signal;
   }
 
-  /** The oldest call, and the next ones while their sizes add up to at most `limit`. */
-  batch(limit: number, sizeOf: (input: Input) => number = () => 1): Call<Input, Output>[] {
+  /** The oldest calls that may share a transaction. */
+  batch(countMax: number): Call<Input, Output>[] {
     const batch: Call<Input, Output>[] = [];
-    let size = 0;
-    for (const call of this.#pending) {
-      size += call.isAlone === true ? Infinity : sizeOf(call.input);
-      if (size > limit && batch.length > 0) break;
-      batch.push(call);
-    }
+    for (const call of this.#pending) if (batch.push(call) === countMax || call.isAlone === true) break;
     return batch;
   }
 
@@ -94,7 +89,7 @@ export class Calls<Input, Output> {
   }
 
   #add(input: Input, signal: AbortSignal | undefined): Promise<Output> {
-    return new Promise((resolve, reject) => {
+    return new Promise<Output>((resolve, reject) => {
       const stop = signal && ABORTS.on(signal, () => this.#abort(call));
       const settling =
         <T>(settle: (outcome: T) => void) =>
@@ -105,7 +100,7 @@ export class Calls<Input, Output> {
         };
       const call: Call<Input, Output> = { input, signal, resolve: settling(resolve), reject: settling(reject) };
       this.#pending.add(call);
-    });
+    }).then(undefined, rethrowToCaller);
   }
 
   #abort(call: Call<Input, Output>): void {
@@ -122,4 +117,10 @@ export class Calls<Input, Output> {
       for (const call of this.#pending) call.reject(known);
     }
   }
+}
+
+/** The error's stack ends in the task that serves the calls. This gives it that of a caller. */
+function rethrowToCaller(error: unknown): never {
+  if (isZooKeeperError(error)) Error.captureStackTrace?.(error, rethrowToCaller);
+  throw error;
 }

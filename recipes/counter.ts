@@ -1,7 +1,7 @@
 import type { Acl, ZooKeeper } from "../core/client/index.ts";
 import { AtomicValue } from "./atomic-value.ts";
 import type { AcquireOptions } from "./lock.ts";
-import { closeSignalOf, requireClient } from "./require.ts";
+import { lenientSignalOf, requireClient } from "./require.ts";
 import { unlessAborted } from "./waiting.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
 
@@ -29,7 +29,7 @@ export class Counter {
 
   /** Reads the value after a `sync`. Rejects with a RangeError if the node does not hold a safe integer. */
   async get(options?: AcquireOptions): Promise<number> {
-    const { data } = await unlessAborted(this.#value.read(), closeSignalOf("Counter.get", options));
+    const { data } = await unlessAborted(this.#value.read(), lenientSignalOf("Counter.get", options));
     return this.#numberIn(data);
   }
 
@@ -40,7 +40,7 @@ export class Counter {
     let sum = 0;
     await this.#value.change(
       (data) => this.#dataOf((sum = this.#numberIn(data) + delta)),
-      closeSignalOf("Counter.add", options),
+      lenientSignalOf("Counter.add", options),
     );
     return sum;
   }
@@ -52,7 +52,7 @@ export class Counter {
       previous = decode(data);
       return this.#dataOf(value);
     };
-    await this.#value.change(replace, closeSignalOf("Counter.set", options));
+    await this.#value.change(replace, lenientSignalOf("Counter.set", options));
     return previous;
   }
 

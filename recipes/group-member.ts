@@ -9,7 +9,7 @@ import { TreeCache } from "./tree-cache.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
 import { asRead, orEmpty } from "./bytes.ts";
 import { Reporter } from "./reporter.ts";
-import { closeSignalOf, requireName, signalOf } from "./require.ts";
+import { lenientSignalOf, requireName, signalOf } from "./require.ts";
 
 /** Options of a {@link GroupMember}. */
 export interface GroupOptions<Bytes extends Uint8Array = Uint8Array> extends PersistentNodeOptions {
@@ -77,7 +77,7 @@ export class GroupMember<Bytes extends Uint8Array = Uint8Array> implements Async
 
   /** Leaves the group. Resolves and rejects as {@link PersistentNode.close}. */
   async close(options?: AcquireOptions): Promise<void> {
-    const signal = closeSignalOf("GroupMember.close", options);
+    const signal = lenientSignalOf("GroupMember.close", options);
     this.#reporter.flush();
     await Promise.all([this.#node.close({ signal }), this.#cache.close({ signal })]);
   }

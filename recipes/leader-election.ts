@@ -2,7 +2,7 @@ import { candidatesAt } from "./candidates.ts";
 import { acquire } from "./lock.ts";
 import type { AcquireOptions, Lock } from "./lock.ts";
 import type { NodeOptions } from "./own-node.ts";
-import { closeSignalOf, signalOf } from "./require.ts";
+import { lenientSignalOf, signalOf } from "./require.ts";
 import { acrossSessions, requireSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
@@ -72,7 +72,7 @@ export class LeaderElection {
 
   /** The candidates' ids in election order. The first leads or is about to. */
   candidates(options?: AcquireOptions): Promise<string[]> {
-    const signal = closeSignalOf("candidates", options);
+    const signal = lenientSignalOf("candidates", options);
     return acrossSessions(this.#sessions, signal, (zk) =>
       unlessAborted(candidatesAt(zk, this.#path, this.#prefix), signal),
     );

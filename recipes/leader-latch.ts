@@ -1,7 +1,7 @@
 import { CANDIDATE_OPTIONS, LeaderElection } from "./leader-election.ts";
 import type { CandidateOptions } from "./leader-election.ts";
 import type { AcquireOptions, Lock } from "./lock.ts";
-import { closeSignalOf, signalOf } from "./require.ts";
+import { lenientSignalOf, signalOf } from "./require.ts";
 import type { Sessions } from "./sessions.ts";
 import { Signal, unlessAborted } from "./waiting.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
@@ -59,7 +59,7 @@ export class LeaderLatch implements AsyncDisposable {
   /** Leaves the election. Resolves when the current term, if any, is released. */
   async close(options?: AcquireOptions): Promise<void> {
     this.#closing.abort(new Error("the latch is closed"));
-    await unlessAborted(this.#running, closeSignalOf("LeaderLatch.close", options));
+    await unlessAborted(this.#running, lenientSignalOf("LeaderLatch.close", options));
   }
 
   /** Calls `close`, for `await using`. */

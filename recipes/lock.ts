@@ -4,7 +4,7 @@ import { hasTurn, untilTurn } from "./wait-queue.ts";
 import type { WaitQueue } from "./wait-queue.ts";
 import { createOwnNode, removeOwnNode } from "./own-node.ts";
 import type { NodeOptions, OwnNode } from "./own-node.ts";
-import { closeSignalOf, signalOf } from "./require.ts";
+import { lenientSignalOf, signalOf } from "./require.ts";
 import { SessionLease } from "./session-lease.ts";
 import type { LostError } from "./session-lease.ts";
 import { Signal, unlessAborted } from "./waiting.ts";
@@ -83,7 +83,7 @@ export class Lock implements AsyncDisposable {
       // Callers need not await the release.
       this.#released.catch(() => {});
     }
-    return unlessAborted(this.#released, closeSignalOf("Lock.release", options));
+    return unlessAborted(this.#released, lenientSignalOf("Lock.release", options));
   }
 
   /** Calls `release`, for `await using`. */

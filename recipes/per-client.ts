@@ -10,21 +10,35 @@ export function perClient<T>(): (zk: ZooKeeper) => Map<string, T> {
   };
 }
 
-const runsOf = perClient<{ readonly current: Promise<unknown>; next?: Promise<unknown> }>();
+interface Runs {
+  count: number;
+  next?: { readonly start: () => void; readonly result: Promise<unknown> } | undefined;
+}
+
+const runsOf = perClient<Runs>();
+const RUNS_MAX = 8;
 
 /**
- * Runs one `task` at a time for each `key`. Calls that arrive meanwhile share the next run, so every result comes from a
- * run that began after its call. Tasks with equal keys must be interchangeable.
+ * Runs `task`, unless eight with this `key` are running. Such calls share the next run, so every result comes from a run
+ * that began after its call. Tasks with equal keys must be interchangeable.
  */
 export function shared<T>(zk: ZooKeeper, key: string, task: () => Promise<T>): Promise<T> {
-  const runs = runsOf(zk);
-  const start = (): Promise<T> => {
-    const current = task();
-    const end = (): void => void (runs.get(key)!.next === undefined && runs.delete(key));
-    runs.set(key, { current });
-    current.then(end, end);
-    return current;
-  };
-  const run = runs.get(key);
-  return run === undefined ? start() : ((run.next ??= run.current.then(start, start)) as Promise<T>);
+  const runs = runsOf(zk).get(key) ?? { count: 0 };
+  runsOf(zk).set(key, runs);
+  const run = (): Promise<T> =>
+    task().finally(() => {
+      if (runs.next !== undefined) runs.next.start();
+      else if (--runs.count === 0) runsOf(zk).delete(key);
+      runs.next = undefined;
+    });
+  if (runs.count < RUNS_MAX) {
+    runs.count++;
+    return run();
+  }
+  if (runs.next === undefined) {
+    let start = (): void => {};
+    const result = new Promise<void>((resolve) => (start = resolve)).then(run);
+    runs.next = { start, result };
+  }
+  return runs.next.result as Promise<T>;
 }

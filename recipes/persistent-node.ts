@@ -4,7 +4,7 @@ import { retry, isRetryable } from "./retry.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { withParents } from "./parents.ts";
 import { copyOf, existsCurrent } from "./plain-node.ts";
-import { closeSignalOf, signalOf } from "./require.ts";
+import { lenientSignalOf, signalOf } from "./require.ts";
 import { acrossSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
 import { KeepAlive } from "./keep-alive.ts";
@@ -69,7 +69,7 @@ export class PersistentNode implements AsyncDisposable {
     this.#data = copyOf(data);
     this.#wanted++;
     this.#wakeup.notify();
-    return this.ready({ signal: closeSignalOf("setData", options) });
+    return this.ready({ signal: lenientSignalOf("setData", options) });
   }
 
   /**
@@ -79,7 +79,7 @@ export class PersistentNode implements AsyncDisposable {
   close(options?: AcquireOptions): Promise<void> {
     // Delete only once: afterwards the name may have a new owner, even in this session.
     this.#closed ??= this.#close();
-    return unlessAborted(this.#closed, closeSignalOf("PersistentNode.close", options));
+    return unlessAborted(this.#closed, lenientSignalOf("PersistentNode.close", options));
   }
 
   /** Calls `close`, for `await using`. */

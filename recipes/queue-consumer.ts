@@ -27,7 +27,7 @@ export class QueueConsumer<Bytes extends Uint8Array> {
   #listedAt = 0;
   /** Elements to take at once. It is small under contention, because a loser has read them all for nothing. */
   #width = 1;
-  /** Whether an element was found taken since the last take. */
+  /** Whether the last read found its element taken. */
   #hasMissed = false;
 
   constructor(zk: ZooKeeper<Bytes>, path: string, acl: readonly Acl[] | undefined) {
@@ -60,29 +60,27 @@ export class QueueConsumer<Bytes extends Uint8Array> {
   async #take(calls: Takes<Bytes>, mayWrite: MayWrite): Promise<boolean> {
     const oldest = this.#listing.oldest(calls.batch(this.#width).length);
     if (oldest.length === 0) return true;
-    if (!(await mayWrite(oldest.map(({ sequence }) => sequence)))) return false;
-    const elements = await this.#read(oldest, calls.signal);
-    if (elements.length === 0 && !this.#hasMissed) {
-      // Beside one other consumer, the next element is usually there.
-      this.#hasMissed = true;
-      this.#width = 1;
-      this.#listing.drop(oldest.slice(0, 1));
-      return true;
+    const paths = oldest.map(({ name }) => childPath(this.#path, name));
+    const write = { numbers: oldest.map(({ sequence }) => sequence), path: paths[0]!, zxid: Infinity };
+    const [elements, isAllowed] = await Promise.all([this.#read(oldest, calls.signal), mayWrite(write)]);
+    const isBehind = this.#hasMissed && elements.length === 0;
+    this.#hasMissed = elements.length === 0 && !isBehind;
+    if (elements.length > 0) {
+      const batch = calls.batch(elements.length);
+      if (batch.length === 0 || !isAllowed) return batch.length === 0;
+      const deletes = paths.slice(0, batch.length).map((path) => ({ type: "delete", path }) as const);
+      const outcome = await calls.send(batch, (signal) => this.#receipts.commit(deletes, signal));
+      if (outcome === "applied") {
+        this.#width = Math.min(2 * this.#width, TAKES_MAX);
+        this.#listing.drop(oldest.slice(0, batch.length));
+        batch.forEach((call, index) => call.resolve(elements[index]));
+      }
+      if (outcome !== "conflict") return true;
     }
-    const batch = calls.batch(TAKES_MAX).slice(0, elements.length);
-    const taken = oldest.slice(0, batch.length);
-    const deletes = taken.map(({ name }) => ({ type: "delete", path: childPath(this.#path, name) }) as const);
-    const outcome =
-      batch.length === 0 ? "conflict" : await calls.send(batch, (signal) => this.#receipts.commit(deletes, signal));
-    if (outcome === "applied") {
-      this.#width = Math.min(2 * this.#width, TAKES_MAX);
-      this.#hasMissed = false;
-      this.#listing.drop(taken);
-      batch.forEach((call, index) => call.resolve(elements[index]));
-    }
-    if (outcome !== "conflict") return true;
     this.#width = 1;
-    await this.#skipTaken();
+    // After a conflict of several, it is not known which one is taken.
+    if (elements.length <= 1) this.#listing.drop(oldest.slice(0, 1));
+    if (isBehind || this.#listing.length === 0) await this.#skipTaken();
     return this.#listing.length === 0;
   }
 
@@ -108,7 +106,7 @@ export class QueueConsumer<Bytes extends Uint8Array> {
 
   /** Drops what other consumers have taken. */
   async #skipTaken(): Promise<void> {
-    for (let count = 32; ; count *= 4) {
+    for (let count = 8; ; count *= 8) {
       const taken = await this.#listing.confirm(count);
       if (taken === undefined) return void (await this.#list());
       if (taken.length < count) return;

@@ -1,21 +1,16 @@
 import { usableSignal } from "../core/client/aborting.ts";
 import { decoderOf } from "../core/client/decoding.ts";
-import { requireOptions } from "../core/client/errors.ts";
-import type { Acl, AsText, Data, EncodingOption, ZooKeeper } from "../core/client/index.ts";
-import { bytesOf } from "../core/client/operations.ts";
+import { isZooKeeperError, requireOptions } from "../core/client/errors.ts";
+import type { Acl, AsText, Data, EncodingOption, WriteOperation, ZooKeeper } from "../core/client/index.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
-import { Calls } from "./calls.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { childPath } from "./paths.ts";
+import { shared } from "./per-client.ts";
 import { copyOf, createIfMissing } from "./plain-node.ts";
 import { ELEMENT_PREFIX, QueueConsumer } from "./queue-consumer.ts";
 import { Receipts } from "./receipts.ts";
-import { closeSignalOf, requireClient } from "./require.ts";
-
-/** The size of a transaction that combines offers: a quarter of what a server accepts by default. */
-const BATCH_BYTES = 256 * 1024;
-/** Counted for each element besides its data, path and ACL. It keeps a batch below 512 elements. */
-const ELEMENT_BYTES = 512;
+import { lenientSignalOf, requireClient } from "./require.ts";
+import { unlessAborted } from "./waiting.ts";
 
 /**
  * A FIFO queue, compatible with Curator's SimpleDistributedQueue, but not with its DistributedQueue.
@@ -25,7 +20,7 @@ const ELEMENT_BYTES = 512;
  * avoid that, `peek` under a {@link Mutex} and take it after the work. A new element wakes every waiting client, so
  * use tens of clients, not thousands.
  *
- * Concurrent calls of one client share transactions and keep their order, and contending clients take turns. A call
+ * Concurrent takes of one client share transactions and keep their order, and contending clients take turns. A call
  * that rejects with its signal's reason has changed nothing: once its write is sent, it waits for the outcome.
  *
  * Clients must be allowed to create `<path>-receipts` and to create and write its children, or offers and takes reject
@@ -54,12 +49,21 @@ export class Queue<Bytes extends Uint8Array = Uint8Array> {
 
   /** Appends an element. Null is stored as empty. */
   async offer(data: Data, options?: AcquireOptions): Promise<void> {
-    const signal = closeSignalOf("Queue.offer", options);
+    const signal = lenientSignalOf("Queue.offer", options);
     // Copied, because the write may wait. Never null: Curator's consumers lose an element without data.
-    const element = bytesOf(copyOf(data ?? ""))!;
-    await Calls.submit<Uint8Array, void>(this.#zk, `offer ${this.#receipts.purpose}`, element, signal, (calls) =>
-      this.#append(calls),
-    );
+    const kept = copyOf(data ?? "");
+    const path = childPath(this.#path, ELEMENT_PREFIX);
+    const element: WriteOperation = { type: "create", path, data: kept, acl: this.#acl, mode: "persistent_sequential" };
+    const create = (): Promise<void> => createIfMissing(this.#zk, this.#path, null, this.#acl);
+    for (;;) {
+      signal?.throwIfAborted();
+      try {
+        return await this.#receipts.commit([element], signal);
+      } catch (error) {
+        if (!isZooKeeperError(error, "NONODE") || error.outcomeUnknown) throw error;
+      }
+      await unlessAborted(shared(this.#zk, `create ${this.#receipts.purpose}`, create), signal);
+    }
   }
 
   /**
@@ -98,19 +102,5 @@ export class Queue<Bytes extends Uint8Array = Uint8Array> {
     const decode = decoderOf(options?.encoding);
     const element = await this.#consumer.next(method, usableSignal(`Queue.${method}`, options));
     return element && (decode?.(element) ?? element);
-  }
-
-  async #append(calls: Calls<Uint8Array, void>): Promise<void> {
-    const batch = calls.batch(BATCH_BYTES, (data) => data.length + this.#receipts.purpose.length + ELEMENT_BYTES);
-    const create = {
-      type: "create",
-      path: childPath(this.#path, ELEMENT_PREFIX),
-      acl: this.#acl,
-      mode: "persistent_sequential",
-    } as const;
-    const creates = batch.map(({ input }) => ({ ...create, data: input }));
-    const outcome = await calls.send(batch, (signal) => this.#receipts.commit(creates, signal));
-    if (outcome === "applied") for (const call of batch) call.resolve();
-    if (outcome === "conflict") await createIfMissing(this.#zk, this.#path, null, this.#acl);
   }
 }

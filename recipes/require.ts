@@ -26,7 +26,7 @@ export function signalOf(method: string, options: AcquireOptions | undefined): A
 }
 
 /** As {@link signalOf}, but only warns: for methods that may be a listener, or whose argument earlier releases ignored. */
-export function closeSignalOf(method: string, options: AcquireOptions | undefined): AbortSignal | undefined {
+export function lenientSignalOf(method: string, options: AcquireOptions | undefined): AbortSignal | undefined {
   warnOfUnknownOptions(method, options, { signal: true });
   return usableSignal(method, options);
 }
@@ -37,7 +37,7 @@ export function trySignalOf(options: AcquireOptions | undefined): AbortSignal | 
     options === undefined ||
     (typeof options === "object" && Object.keys(options ?? {}).every((key) => key === "signal"))
   )
-    return closeSignalOf("tryAcquire", options);
+    return lenientSignalOf("tryAcquire", options);
   warnOnce("tryAcquire takes only { signal }. To wait, use acquire({ signal: AbortSignal.timeout(ms) }).");
   return usableSignal("tryAcquire", options);
 }

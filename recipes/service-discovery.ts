@@ -5,7 +5,7 @@ import { childPath, parentPath } from "./paths.ts";
 import { PersistentNode } from "./persistent-node.ts";
 import { Reporter } from "./reporter.ts";
 import { requireName } from "./require.ts";
-import { decodeInstance, encodeInstance } from "./service-instance.ts";
+import { copyOfInstance, decodeInstance, encodeInstance } from "./service-instance.ts";
 import type { ServiceInstance } from "./service-instance.ts";
 import type { Sessions } from "./sessions.ts";
 import { TreeCache } from "./tree-cache.ts";
@@ -110,9 +110,9 @@ export class Services implements AsyncDisposable {
     return [...new Set([...this.#cache.children(this.#path), ...this.#instances.keys()])];
   }
 
-  /** The cached instances of a service; empty for an unknown name. */
+  /** Copies of the cached instances of a service; empty for an unknown name. */
   instances(name: string): ServiceInstance[] {
-    return [...(this.#instances.get(name)?.values() ?? [])];
+    return Array.from(this.#instances.get(name)?.values() ?? [], copyOfInstance);
   }
 
   /** Resolves when all instances have been read and reported, as {@link TreeCache.ready}. Rejects with the signal's reason. */

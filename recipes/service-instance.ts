@@ -55,3 +55,11 @@ export function decodeInstance(data: Uint8Array | null): ServiceInstance | undef
     return undefined;
   }
 }
+
+export function copyOfInstance(instance: ServiceInstance): ServiceInstance {
+  return { ...instance, payload: copyOfJson(instance.payload), uriSpec: copyOfJson(instance.uriSpec) };
+}
+
+function copyOfJson<T>(value: T): T {
+  return typeof value === "object" && value !== null ? (JSON.parse(JSON.stringify(value)) as T) : value;
+}

@@ -4,7 +4,7 @@ import { isConnectionLost } from "../core/client/errors.ts";
 import { OPENER, withOpener } from "../core/client/opener.ts";
 import { warnOfUnknownOptions, warnOnce } from "../core/client/options.ts";
 import { Outages } from "./outages.ts";
-import { closeSignalOf } from "./require.ts";
+import { lenientSignalOf } from "./require.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { unlessAborted } from "./waiting.ts";
 
@@ -73,16 +73,16 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
 
   /**
    * The current session's client, opening one if needed. Waits while no server is reachable. Rejects after `close`, and
-   * with what `open` rejects with, such as `AUTHFAILED`; the next call then tries again.
+   * with what `open` rejects with, such as `AUTHFAILED`; the next call then tries again. An abort ends only this wait.
    */
-  current(): Promise<ZooKeeper<Bytes>> {
+  current(options?: AcquireOptions): Promise<ZooKeeper<Bytes>> {
     if (this.closed) return Promise.reject(new Error(CLOSED));
     if (this.#client !== undefined && isFinal(this.#client.state)) this.#leave(this.#client);
     if (this.#current === undefined) {
       this.#current = unlessAborted(this.#openNext(), this.#closing.signal);
       this.#current.catch(() => (this.#current = undefined));
     }
-    return this.#current;
+    return unlessAborted(this.#current, lenientSignalOf("Sessions.current", options));
   }
 
   /**
@@ -90,7 +90,7 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
    * this object. `signal` is that of the client's `close`.
    */
   async close(options?: AcquireOptions): Promise<void> {
-    const signal = closeSignalOf("Sessions.close", options);
+    const signal = lenientSignalOf("Sessions.close", options);
     this.#closing.abort(new Error(CLOSED));
     // A client that is still being opened, and not known here yet, is closed on arrival.
     if (this.#newest !== this.#client) this.#discard(this.#newest);

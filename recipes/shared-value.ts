@@ -4,7 +4,7 @@ import { retry } from "./retry.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { copyOf, createIfMissing } from "./plain-node.ts";
 import { AtomicValue } from "./atomic-value.ts";
-import { closeSignalOf, signalOf } from "./require.ts";
+import { lenientSignalOf, signalOf } from "./require.ts";
 import { acrossSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
 import { callSafely, KeepAlive } from "./keep-alive.ts";
@@ -68,7 +68,7 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
    */
   async set(value: Data, options?: AcquireOptions): Promise<void> {
     const kept = copyOf(value);
-    await this.update(() => kept, { signal: closeSignalOf("SharedValue.set", options) });
+    await this.update(() => kept, { signal: lenientSignalOf("SharedValue.set", options) });
   }
 
   /**
@@ -76,7 +76,7 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
    * client share a write, so readers see only the last. Rejects as `set`.
    */
   async update(change: (value: Bytes) => Data, options?: AcquireOptions): Promise<void> {
-    const signal = closeSignalOf("SharedValue.update", options);
+    const signal = lenientSignalOf("SharedValue.update", options);
     const unknown = await acrossSessions(this.#sessions, signal, async (zk) => {
       // Copied both ways, because the data also belongs to the updates before and after. Curator does not expect null.
       const next = inThisContext(
@@ -95,7 +95,7 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
 
   /** Stops watching. The node stays, and `value` keeps the last value seen. */
   close(options?: AcquireOptions): Promise<void> {
-    return unlessAborted(this.#keepAlive.close(), closeSignalOf("SharedValue.close", options));
+    return unlessAborted(this.#keepAlive.close(), lenientSignalOf("SharedValue.close", options));
   }
 
   /** Calls `close`, for `await using`. */

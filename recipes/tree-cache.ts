@@ -3,7 +3,7 @@ import type { NodeData, WatchEvent, ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { childPath, nodeName, parentPath } from "./paths.ts";
-import { closeSignalOf, signalOf } from "./require.ts";
+import { lenientSignalOf, signalOf } from "./require.ts";
 import type { Sessions } from "./sessions.ts";
 import { callSafely, KeepAlive } from "./keep-alive.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
@@ -23,8 +23,6 @@ const READS_MAX = 128;
 interface PendingReads {
   readonly trees: Set<string>;
   readonly nodes: Set<string>;
-  /** Those of `nodes` whose last event was a deletion, and which therefore need no request. */
-  readonly deleted: Set<string>;
 }
 
 /**
@@ -80,7 +78,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
 
   /** Stops following changes. The cached nodes stay readable. */
   close(options?: AcquireOptions): Promise<void> {
-    return unlessAborted(this.#keepAlive.close(), closeSignalOf("TreeCache.close", options));
+    return unlessAborted(this.#keepAlive.close(), lenientSignalOf("TreeCache.close", options));
   }
 
   /** Calls `close`, for `await using`. */
@@ -89,7 +87,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
   }
 
   async #follow(zk: ZooKeeper<Bytes>, signal: AbortSignal): Promise<void> {
-    const due: PendingReads = { trees: new Set(), nodes: new Set(), deleted: new Set() };
+    const due: PendingReads = { trees: new Set(), nodes: new Set() };
     let wakeup = new Signal();
     let watched = false;
     const onEvent = ({ type, path = this.path }: WatchEvent): void => {
@@ -100,12 +98,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
       if (isRemoved) watched = false;
       // Events may have been missed.
       const isGap = type === "none" || isRemoved;
-      if (isGap) {
-        this.#complete = false;
-        due.deleted.clear();
-      }
-      if (type === "nodeDeleted") due.deleted.add(path);
-      else due.deleted.delete(path);
+      if (isGap) this.#complete = false;
       (isGap ? due.trees : due.nodes).add(path);
       wakeup.notify();
     };
@@ -135,7 +128,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
     }
   }
 
-  async #readSome(zk: ZooKeeper<Bytes>, { trees, nodes, deleted }: PendingReads, signal: AbortSignal): Promise<void> {
+  async #readSome(zk: ZooKeeper<Bytes>, { trees, nodes }: PendingReads, signal: AbortSignal): Promise<void> {
     const deep = trees.size > 0;
     const due = deep ? trees : nodes;
     const batch: string[] = [];
@@ -143,9 +136,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
       due.delete(path);
       if (batch.push(path) === READS_MAX) break;
     }
-    const reads = await Promise.all(
-      batch.map(async (path) => (!deep && deleted.delete(path) ? undefined : read(zk, path, deep, signal))),
-    );
+    const reads = await Promise.all(batch.map((path) => read(zk, path, deep, signal)));
     for (const [index, path] of batch.entries()) {
       const { node, names } = reads[index] ?? {};
       if (node === undefined) this.#remove(path);

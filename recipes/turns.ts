@@ -1,26 +1,36 @@
 /**
  * Fairness for optimistic writes, which a distant client would always lose to near ones.
  *
- * A client that keeps losing queues under `<path>-receipts/turns`. Before every 16th write to the node or queue, the
- * writer looks there, and backs off by queuing too if a client waits. So the first in the queue wins within 16 writes.
- * No guarantee depends on a turn: a client that cannot take one writes without it.
+ * A client that keeps losing queues under `<path>-receipts/turns`, and the others leave every 16th write to the first
+ * in that queue. No other guarantee depends on this: a client that cannot take or see turns writes without them.
  */
 import { isZooKeeperError, Perms } from "../core/client/index.ts";
 import type { Acl, ZooKeeper } from "../core/client/index.ts";
+import { now, since } from "./instants.ts";
 import { createOwnNode, removeOwnNode } from "./own-node.ts";
-import type { OwnNode } from "./own-node.ts";
-import { childPath, nodeName } from "./paths.ts";
+import { childPath } from "./paths.ts";
 import { contendersIn, untilTurn } from "./wait-queue.ts";
 import type { WaitQueue } from "./wait-queue.ts";
+import { Signal, unlessAborted, watchFor } from "./waiting.ts";
 
 const PREFIX = "turn-";
-const LOSSES_MAX = 3;
-const WRITES_PER_LOOK = 16;
-/** Milliseconds after which a turn is taken away: its client may have crashed, and its session lasts much longer. */
-const TURN_MAX = 1000;
+const LOSSES_MAX = 8;
+const WRITES_PER_TURN = 16;
+/** Milliseconds for which the others wait. A client asks for as long as it has been losing, and may have crashed since. */
+const TURN_MIN = 1000;
+const TURN_MAX = 5000;
 
-/** False if the writer must back off. `numbers` count the writes: the node's version, or sequence numbers. */
-export type MayWrite = (numbers: readonly number[]) => Promise<boolean>;
+/** A write that is about to be sent. */
+export interface Write {
+  /** Its place among all writes: the node's version, or the sequence numbers of elements. */
+  readonly numbers: readonly number[];
+  /** The contested node, and a zxid after which it has not changed. */
+  readonly path: string;
+  readonly zxid: number;
+}
+
+/** False if the writer has backed off, and must read again. */
+export type MayWrite = (write: Write) => Promise<boolean>;
 
 /** Repeats `attempt`, a read and a write, while it resolves with false because it lost or backed off. */
 export async function inTurns(
@@ -31,47 +41,63 @@ export async function inTurns(
   attempt: (mayWrite: MayWrite) => Promise<boolean>,
 ): Promise<void> {
   const queue = { parent: `${path}-receipts/turns`, prefixes: [PREFIX] };
-  let othersWait = false;
-  const mayWrite = async (numbers: readonly number[]): Promise<boolean> => {
-    if (numbers.some((number) => (number + 1) % WRITES_PER_LOOK === 0))
-      othersWait = ((await zk.exists(queue.parent).catch(ignoreRefusal))?.numChildren ?? 0) > 0;
-    return !othersWait;
-  };
-  for (let losses = 0; losses < LOSSES_MAX; losses++) {
-    if (await attempt(mayWrite)) return;
-    if (othersWait) break;
-  }
-  // Curator's writers do not back off, so a turn can pass without a win.
+  const mayWrite: MayWrite = async (write) =>
+    write.numbers.every((number) => (number + 1) % WRITES_PER_TURN !== 0) ||
+    (await backOff(zk, queue, write, signal).catch(ignoreRefusal)) !== true;
   for (;;) {
-    const own = await createOwnNode(zk, queue.parent, PREFIX, { acl: acl?.map(forTurns) }, signal).catch(ignoreRefusal);
+    const began = now();
+    for (let losses = 0; losses < LOSSES_MAX; losses++) if (await attempt(mayWrite)) return;
+    const node = { data: `${Math.ceil(since(began))}`, acl: acl?.map(forTurns) };
+    const own = await createOwnNode(zk, queue.parent, PREFIX, node, signal).catch(ignoreRefusal);
+    if (own === undefined) continue;
+    const leaving = new AbortController();
     try {
-      if (own !== undefined) await untilTurnOrStall(zk, queue, own, signal).catch(ignoreRefusal);
-      for (let losses = 0; losses <= WRITES_PER_LOOK; losses++) if (await attempt(() => Promise.resolve(true))) return;
+      const turn = untilTurn(zk, queue, own, leaving.signal).catch(() => {});
+      // A client ahead may have crashed.
+      for (let pause = TURN_MIN; !(await resolvesWithin(turn, pause, signal)); pause *= 2)
+        if (await attempt(mayWrite)) return;
+      // Curator's writers do not back off, so a turn can pass without a win.
+      for (let losses = 0; losses < 2 * WRITES_PER_TURN; losses++)
+        if (await attempt(() => Promise.resolve(true))) return;
     } finally {
-      if (own !== undefined) void removeOwnNode(zk, own.path).catch(() => {});
+      leaving.abort();
+      void removeOwnNode(zk, own.path).catch(() => {});
     }
   }
 }
 
-/** If one turn lasts too long, deletes all turns before `own`: several clients may have crashed together. */
-async function untilTurnOrStall(zk: ZooKeeper, queue: WaitQueue, own: OwnNode, signal: AbortSignal): Promise<void> {
-  const turn = untilTurn(zk, queue, own, signal);
-  let first: string | undefined;
-  for (let pause = TURN_MAX / 10; !(await resolvesWithin(turn, pause)); pause = TURN_MAX) {
-    const names = (await contendersIn(zk, queue)).map(({ name }) => name);
-    if (names[0] === first) {
-      const earlier = names.slice(0, Math.max(names.indexOf(nodeName(own.path)), 0));
-      return void (await Promise.all(earlier.map((name) => removeOwnNode(zk, childPath(queue.parent, name)))));
-    }
-    first = names[0];
+/** If a client has its turn, waits until that ends or the node changes, and resolves with true. */
+async function backOff(zk: ZooKeeper, queue: WaitQueue, write: Write, signal: AbortSignal): Promise<boolean> {
+  const turns = (await contendersIn(zk, queue)).map(({ name }) => childPath(queue.parent, name));
+  if (turns[0] === undefined) return false;
+  const wakeup = new Signal();
+  const [onTurn, onNode] = [watchFor(zk, turns[0], wakeup), watchFor(zk, write.path, wakeup)];
+  const reads = [
+    zk.getData(turns[0], { watch: onTurn.watch, encoding: "utf8" }),
+    zk.getData(write.path, { watch: onNode.watch }),
+  ] as const;
+  try {
+    await Promise.allSettled(reads);
+    const [{ data }, { stat }] = await Promise.all(reads);
+    const limit = Math.min(Math.max(Number(data) || 0, TURN_MIN), TURN_MAX);
+    if (stat.mzxid > write.zxid || (await resolvesWithin(wakeup.wait(undefined), limit, signal))) return true;
+  } finally {
+    onTurn.remove();
+    onNode.remove();
   }
+  // All of them, because several clients may have crashed together.
+  await Promise.all(turns.map((turn) => removeOwnNode(zk, turn)));
+  return false;
 }
 
-function resolvesWithin(promise: Promise<unknown>, delay: number): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => resolve(false), delay);
-    promise.finally(() => clearTimeout(timer)).then(() => resolve(true), reject);
-  });
+async function resolvesWithin(promise: Promise<unknown>, delay: number, signal: AbortSignal): Promise<boolean> {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const late = new Promise<boolean>((resolve) => (timer = setTimeout(() => resolve(false), delay)));
+  try {
+    return await unlessAborted(Promise.race([promise.then(() => true), late]), signal);
+  } finally {
+    clearTimeout(timer);
+  }
 }
 
 /** A client that may take a turn must be able to wait for it, and to end it. */
@@ -79,7 +105,7 @@ function forTurns(entry: Acl): Acl {
   return entry.perms & Perms.CREATE ? { ...entry, perms: entry.perms | Perms.READ | Perms.DELETE } : entry;
 }
 
-/** If the session is over, the next attempt says so. */
+/** If the session is over, the next request says so. */
 function ignoreRefusal(error: unknown): undefined {
   if (!isZooKeeperError(error)) throw error;
 }

@@ -4,6 +4,7 @@
  * Turns come in the order of the nodes, so of a client's contenders only the first needs a watch. It watches the nearest
  * node that blocks it, which avoids the herd effect. All of them share one listing.
  */
+import { isZooKeeperError } from "../core/client/index.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
 import { byCreation, contendersOf, Listing } from "./listing.ts";
 import type { Contender } from "./listing.ts";
@@ -65,6 +66,7 @@ class Waiters {
   /** The waiter whose blocker is watched. */
   #first: Waiter | undefined;
   #wakeup: Signal = new Signal();
+  readonly #wake = (): void => this.#wakeup.notify();
 
   constructor(zk: ZooKeeper, queue: WaitQueue) {
     this.#zk = zk;
@@ -131,6 +133,7 @@ class Waiters {
       this.#first = this.#waiting.get(contender.name);
       if (this.#first !== undefined) {
         const blocker = isReader ? writer : previous;
+        if (blocker !== undefined && writer === undefined) this.#watchOwn(contender);
         if (blocker !== undefined || index >= confirmed) return blocker;
         this.#settle(contender.name, true);
       }
@@ -138,6 +141,13 @@ class Waiters {
       if (!isReader) writer = contender;
     }
     return undefined;
+  }
+
+  /** For a writer that waits only for readers: if its node is deleted, the readers behind it have their turn. */
+  #watchOwn({ name }: Contender): void {
+    retry(() => this.#zk.getData(childPath(this.#queue.parent, name), { watch: this.#wake })).catch(
+      (error) => isZooKeeperError(error, "NONODE") && this.#wake(),
+    );
   }
 
   #settle(name: string, hasTurn: boolean): void {

@@ -16,7 +16,7 @@ const ABORTS = new Aborts();
 
 const SIGNAL_IGNORED =
   'The client option "signal" has aborted, but it limits only the first connection of a Sessions, which keeps ' +
-  "connecting. Call sessions.close() to stop it.";
+  "connecting. Call sessions.close() to stop it, or limit one wait with sessions.current({ signal }).";
 
 export class Lifecycle {
   /** Resolves with the first connection; rejects when the client ends without one. */

@@ -39,8 +39,9 @@ export async function withParents<T>(
   path: string,
   parents: Parents,
   attempt: (missing: readonly WriteOperation[]) => Promise<T>,
+  isParentMissing = false,
 ): Promise<T> {
-  let missing: WriteOperation[] = [];
+  let missing = isParentMissing ? await missingParents(path, parents) : [];
   for (;;) {
     try {
       return await attempt(missing);

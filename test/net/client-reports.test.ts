@@ -8,7 +8,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { connect, open } from "../../net/connect.ts";
 import type { RequestMessage, StateMessage, ZooKeeperError } from "../../net/connect.ts";
 import { freePort } from "../../real/servers/free-port.ts";
-import { GroupMember, LeaderLatch, Mutex, PersistentNode, Sessions, TreeCache } from "../../recipes/index.ts";
+import { Counter, GroupMember, LeaderLatch, Mutex, PersistentNode, Sessions, TreeCache } from "../../recipes/index.ts";
 import { simulate } from "../../testing/index.ts";
 import { TestServer } from "../recipes/server.ts";
 import { warningsOf } from "../support/warnings.ts";
@@ -137,6 +137,7 @@ test("an error's stack names the function that awaits the call", async () => {
     () => zk.delete("/missing", { recursive: true }),
     () => zk.create("/a/b", "", { recursive: true, acl: [] }),
     () => new Mutex(zk, "/lock", { acl: [] }).acquire({ signal }),
+    () => new Counter(zk, "/sum", { acl: [] }).add(1, { signal }),
     () => connect(hosts, { connectTimeout: 1 }),
     () => zk.close().then(() => zk.exists("/")),
   ];

@@ -23,6 +23,18 @@ test("read-write lock: readers share, a writer is exclusive, and later contender
   expect(order).toEqual(["write", "read"]);
 });
 
+test("read-write lock: a reader joins the holders when the node of the writer before it is deleted", async () => {
+  const zk = await server.client();
+  const lock = new ReadWriteLock(zk, "/skipped");
+  const held = await lock.read.acquire();
+  const [write, read] = [lock.write.acquire(), lock.read.acquire()];
+  const names = await childrenCount(zk, "/skipped", 3);
+  await zk.sync("/");
+  await zk.delete(`/skipped/${names.find((name) => name.includes("WRIT"))}`);
+  await Promise.all([await read, held].map((each) => each.release()));
+  expect((await write).held).toBe(true);
+});
+
 test("a semaphore grants at most its permits, and a released one goes to the longest waiter", async () => {
   const zk = await server.client();
   const semaphore = new Semaphore(zk, "/seats", 2);

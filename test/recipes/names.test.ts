@@ -45,9 +45,11 @@ test("names: a service with a slash or a numeric id is reported, and an id with 
     const services = new Services(sessions, "/all", {
       onChange: (name, all) => (reported[name] = all.map(({ id }) => id)),
     });
-    const api = new RegisteredService(sessions, "/all", { name: "team/api", id: 7 });
+    const api = new RegisteredService(sessions, "/all", { name: "team/api", id: 7, payload: { zone: 1 } });
     await world.sleep(200);
     expect([reported, services.names]).toEqual([{ team: [], "team/api": ["7"] }, ["team", "team/api"]]);
+    services.instances("team/api")[0].payload.zone++;
+    expect(services.instances("team/api")[0].payload).toEqual({ zone: 1 });
     await api.close();
     await world.until(() => reported["team/api"].length === 0, 100);
     for (const id of ["rack/one", ""]) {

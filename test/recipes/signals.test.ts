@@ -29,6 +29,7 @@ test("signals: without a server every call ends on time, and no aborted change i
     await world.until(() => zk.state === "connecting");
     const [before, options] = [world.now, { signal: AbortSignal.timeout(200) }];
     const outcomes = await Promise.allSettled([
+      new Sessions((carried) => world.connect(carried)).current(options),
       counter.get(options),
       counter.add(1, options),
       counter.set(5, options),

@@ -6,6 +6,7 @@ import {
   SharedValue,
   TreeCache,
 } from "../../../recipes/index.ts";
+import { createIfMissing } from "../../../recipes/plain-node.ts";
 import { converges, eventually } from "../../../testing/index.ts";
 import type { Environment, World } from "../../../testing/index.ts";
 import type { Claim } from "./claim.ts";
@@ -74,6 +75,8 @@ const treeCache: Claim = {
     );
     for (const name of ["bob", "cat"]) {
       setting.startClient(name, async (zk, env) => {
+        // Creates a missing chroot, which a cache does not.
+        await createIfMissing(zk, setting.path("/other"), null, undefined);
         for (let count = 0; count < 20; count++) {
           await setting.each(async (index) => {
             const parent = ["/tree", "/tree/a", "/tree/b"][Math.floor(env.random() * 3)]!;
