@@ -1,9 +1,13 @@
-import type { Millis } from "../core/actor.ts";
+import type { Address, Millis } from "../core/actor.ts";
+import { parseConnectString } from "../core/client/hosts.ts";
 import type { ClientOptions } from "../core/client/options.ts";
 import { ZooKeeper } from "../core/client/zookeeper.ts";
 import { captureContext, NODE_HOOKS, withReplayOption } from "../net/client-hooks.ts";
+import { open } from "../net/client.ts";
 import { logTo } from "../net/plain-logger.ts";
 import type { PlainLogger } from "../net/plain-logger.ts";
+import { isLoopback } from "./runtime/addresses.ts";
+import { serviceAddress } from "./runtime/link.ts";
 import { randomOf } from "./runtime/globals.ts";
 import { modulesOf, resolveEntry } from "./runtime/modules/registry.ts";
 import type { ProcessActor } from "./runtime/process-actor.ts";
@@ -43,6 +47,7 @@ export function environmentOf(
   process: ProcessActor,
   run: number,
   servers: string,
+  longestSession: Millis,
   log: (text: string) => void,
 ): Environment {
   return {
@@ -52,26 +57,11 @@ export function environmentOf(
       log(text);
       process.passes({ type: "step", text: `log ${text}` });
     },
-    async connect({ hosts = servers, logger, ...options } = {}) {
-      const zk = new ZooKeeper(hosts, withReplayOption(options), process.prng.next(), (actor) => {
-        if (options.sessionTimeout === undefined) process.sessions.withDefaultTimeout.add(actor);
-        const host = process.launch(actor);
-        process.hasNewWork = true;
-        return {
-          ...NODE_HOOKS,
-          ...host,
-          log: logTo(logger, undefined),
-          // A listener runs in the client's process, even if the test registered it.
-          captureContext() {
-            const context = captureContext();
-            return (f) => context(() => process.run(f));
-          },
-          run(event) {
-            process.hasNewWork = true;
-            host.run(event);
-          },
-        };
-      });
+    async connect({ hosts = servers, ...options } = {}) {
+      // Only sockets reach another process, such as a proxy.
+      const zk = parseConnectString(hosts).servers.some((address) => isOfProcess(address, process))
+        ? open(hosts, { ...options, sessionTimeout: options.sessionTimeout ?? longestSession })
+        : openOnHost(process, hosts, options);
       process.clients.add(zk);
       process.noteTimer(options.connectTimeout ?? 0);
       zk.onState((state) => {
@@ -88,4 +78,34 @@ export function environmentOf(
     now: () => process.now,
     random: () => randomOf(process),
   };
+}
+
+function isOfProcess(address: Address, { name, names, acceptors }: ProcessActor): boolean {
+  const colon = address.lastIndexOf(":");
+  const [host, port] = [address.slice(0, colon), Number(address.slice(colon + 1))];
+  const isOwn = isLoopback(host) && acceptors.has(serviceAddress(name, port, "loopback"));
+  return isOwn || names.isProcess(names.hostOf(host) ?? "");
+}
+
+/** A client that runs directly on the host of its process, which is faster than over simulated sockets. */
+function openOnHost(process: ProcessActor, hosts: string, { logger, ...options }: ConnectOptions): ZooKeeper {
+  return new ZooKeeper(hosts, withReplayOption(options), process.prng.next(), (actor) => {
+    if (options.sessionTimeout === undefined) process.sessions.withDefaultTimeout.add(actor);
+    const host = process.launch(actor);
+    process.hasNewWork = true;
+    return {
+      ...NODE_HOOKS,
+      ...host,
+      log: logTo(logger, undefined),
+      // A listener runs in the client's process, even if the test registered it.
+      captureContext() {
+        const context = captureContext();
+        return (f) => context(() => process.run(f));
+      },
+      run(event) {
+        process.hasNewWork = true;
+        host.run(event);
+      },
+    };
+  });
 }

@@ -6,6 +6,7 @@ import { constants } from "node:os";
 import { types } from "node:util";
 import type { Millis } from "../core/actor.ts";
 import type { Boot } from "./backend/backend.ts";
+import { DEFAULT_SESSION } from "./coverage.ts";
 import type { Environment } from "./environment.ts";
 import { environmentOf } from "./environment.ts";
 import { mapStack } from "./runtime/modules/compile.ts";
@@ -95,9 +96,10 @@ export class Supervisor {
       // A job that had finished before it was killed does not run again.
       if (this.process.ended && (!this.isService || this.#isFinishedJob || world.plan.jobsOnly === true)) return;
       if (run > 1) world.coverage.restarts++;
+      const longestSession = world.plan.config?.maxSessionTimeout ?? world.plan.sessionTimeout ?? DEFAULT_SESSION;
       void this.#run(
         actor,
-        environmentOf(actor, run, world.connectString, (text) => world.log(name, text)),
+        environmentOf(actor, run, world.connectString, longestSession, (text) => world.log(name, text)),
       );
     });
     if (name !== TEST) {

@@ -5,6 +5,7 @@
 import type { Actor, Address, ConnId, Context, Facts, Millis } from "../../core/actor.ts";
 import type { ProcessHost } from "../backend/backend.ts";
 import type { Addresses } from "./addresses.ts";
+import { running } from "./runtime.ts";
 
 export class ChildActor implements Context {
   readonly actor: Actor;
@@ -48,6 +49,11 @@ export class ChildActor implements Context {
   }
   connect(address: Address): ConnId {
     const to = this.#names.addressOf(address);
+    // A socket's address of a process has a suffix after the port.
+    if (this.#names.isProcess(to.replace(/:\d+$/, "")))
+      running()?.warn(
+        `The kit's connect cannot reach ${to}: it reaches a process only if hosts names one that has started. Use connect from "vivarium".`,
+      );
     const conn = this.#outer.connect(this.#host.addressOf(to));
     this.#owners.set(conn, this);
     this.#addresses.set(conn, to);
