@@ -75,6 +75,8 @@ export class RunCoverage {
   restarts = 0;
   hash = 0;
   hasGeneratedFaults = false;
+  /** A process made a request to a server or another process before the faults healed. */
+  hasCalls = false;
   /** The faults that the test kit has generated, unlike those that the test wrote. */
   readonly generated: Set<Fault> = new Set();
   /** The number of generated faults whose fault point was reached. */
@@ -163,6 +165,7 @@ export class RunCoverage {
 export const DEFAULT_SESSION: Millis = 2000;
 
 const ADVISORIES_MAX = 10;
+const ALL_KNOWN = "Every run ended with a known finding, so nothing after it was tested.";
 
 export class Coverage {
   readonly #goals = new Map<string, { readonly goal: Goal; runs: number; misses: number }>();
@@ -176,6 +179,8 @@ export class Coverage {
     hash: 0,
   };
   #hasGeneratedFaults = false;
+  #hasCalls = false;
+  #late: readonly string[] = [];
   #points: Readonly<PointCoverage> = {};
   readonly #advisories = new Map<string, string>();
   readonly #contacts = new Contacts();
@@ -186,7 +191,8 @@ export class Coverage {
   }
 
   /** Adds the fault-point coverage and the warnings of the search over all runs. */
-  addSearch({ coverage, warnings, advisories }: Search): void {
+  addSearch({ coverage, warnings, advisories, late }: Search): void {
+    this.#late = late;
     this.#points = coverage;
     for (const warning of warnings) this.#notes.add(warning);
     for (const text of advisories) this.#advisories.set(text, text);
@@ -211,6 +217,7 @@ export class Coverage {
     if (run.contacts !== undefined) this.#contacts.add(run.contacts);
     if (run.known !== undefined) this.#known.set(run.known, this.#known.get(run.known)! + 1);
     this.#hasGeneratedFaults ||= run.hasGeneratedFaults;
+    this.#hasCalls ||= run.hasCalls;
     for (const [key, goal] of run.goals) {
       const entry = this.#goals.get(key) ?? { goal, runs: 0, misses: 0 };
       if (goal.reached) entry.runs++;
@@ -230,7 +237,23 @@ export class Coverage {
     return [...this.#notes];
   }
 
-  /** The warnings that fail a `strict` test. */
+  /** Adds a warning that a sound test may get too. */
+  advise(text: string): void {
+    this.#advisories.set(text, text);
+  }
+
+  /** Why the runs have tested nothing, if so. That fails a `strict` test however few they were. */
+  get whyEmpty(): string | undefined {
+    if (this.#totals.runs === 0) return undefined;
+    if (this.#isAllKnown) return ALL_KNOWN;
+    const [late] = this.#hasCalls ? [] : this.#late;
+    return this.#contacts.warning?.text ?? (late && `No process made a request before the faults healed. ${late}`);
+  }
+  get #isAllKnown(): boolean {
+    return [...this.#known.values()].reduce((sum, runs) => sum + runs, 0) === this.#totals.runs;
+  }
+
+  /** The warnings that fail a `strict` test that has had all its runs. */
   get strictWarnings(): string[] {
     const totals = this.#totals;
     const entries = [...this.#goals.values()];
@@ -249,10 +272,8 @@ export class Coverage {
         "No generated fault struck: the runs ended first. Await all work, or mark services with daemon: true.",
       );
     // A single run may be one example of a fast-check property.
-    if (totals.runs > 1 && [...this.#known.values()].reduce((sum, runs) => sum + runs, 0) === totals.runs)
-      warnings.push("Every run ended with a known finding, so nothing after it was tested.");
+    if (totals.runs > 1 && this.#isAllKnown) warnings.push(ALL_KNOWN);
     const unconnected = this.#contacts.warning;
-    // A test with faults of its own may keep its processes from connecting on purpose.
     if (unconnected?.hasTried === true && this.#hasGeneratedFaults) warnings.unshift(unconnected.text);
     return warnings;
   }

@@ -54,6 +54,9 @@ const OPTIONS = exactly({
   config: v.exactOptional(SERVER_SETTINGS.schema),
   ensemble: v.exactOptional(ENSEMBLE_SETTINGS.schema),
   regressions: v.exactOptional(v.array(v.string("expected a path or URL"), "expected a list of saved runs")),
+  runFor: v.exactOptional(count),
+  nearRegressions: v.exactOptional(natural),
+  backup: v.exactOptional(v.string("expected a path or URL")),
   known: v.exactOptional(
     v.array(
       v.pipe(v.string("expected text or a regular expression"), v.nonEmpty("empty text would match every finding")),
@@ -76,6 +79,8 @@ export function validateOptions(options: SimulateOptions, body: unknown, faultPe
   const parsed = read(OPTIONS, JSON.parse(json), refuse);
   if (parsed.exhaustive === true && parsed.faults !== undefined && typeof parsed.faults[0] !== "string")
     throw refuse("exhaustive generates the faults: omit the option faults, or list kinds in it");
+  if ((parsed.nearRegressions ?? 0) > 0 && parsed.regressions === undefined)
+    throw refuse("nearRegressions needs the option regressions");
   const healAt = parsed.faultPeriod ?? parsed.troubleFor ?? scaled(faultPeriod, parsed);
   for (const [i, fault] of (parsed.faults ?? []).entries()) {
     if (typeof fault === "string" || !("at" in fault.when) || fault.when.at < healAt) continue;

@@ -20,10 +20,15 @@ export interface Regression {
   readonly saved: SavedRun;
 }
 
+/** For an option that takes a path from the working directory, or a URL. */
+export function toPath(name: string | URL): string {
+  return String(name).startsWith("file:") ? path.relative("", fileURLToPath(name)) : String(name);
+}
+
 /** Throws an error that names a file that is missing or invalid. */
 export function readRegressions(files: readonly (string | URL)[]): Regression[] {
   return files.map((name) => {
-    const file = String(name).startsWith("file:") ? path.relative("", fileURLToPath(name)) : String(name);
+    const file = toPath(name);
     return { file, saved: readRun(file) };
   });
 }
@@ -43,6 +48,11 @@ function worldOf({ version = 1, learnedPeriod }: SavedRun): Omit<RunPlan, "seed"
     prolongsOnce: isBefore4,
     delaysFailover: version < 5,
   };
+}
+
+/** The test with the values of `saved`, if they could be saved. */
+export function subjectOf<Values>(subject: Subject<Values>, { values }: SavedRun): Subject<Values> {
+  return values === undefined ? subject : { ...subject, source: undefined, given: decodeValues(values) as Values };
 }
 
 /** The body with the values of `saved`. Those that could not be saved are generated and shrunk again from the seed. */

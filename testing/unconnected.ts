@@ -10,6 +10,7 @@ export class Contacts {
   #hasProcesses = false;
   #hasSession = false;
   #hasClient = false;
+  /** In some run a job or the body called another process, and all daemons were listening. */
   #hasPeers = false;
   #hasDialedServer = false;
   /** A process has dialed a server's host, at any port. */
@@ -28,12 +29,16 @@ export class Contacts {
       world.servers.some((server) => names.addressOf(address).startsWith(`${server}:`)),
     );
     for (const { process, sessions } of world.supervisors) {
+      contacts.#hasPeers ||=
+        process.actor!.hasPeers && process.options.daemon !== true && process.actor!.acceptors.size === 0;
       if (process.name === TEST) continue;
       contacts.#hasProcesses = true;
       contacts.#hasSession ||= sessions.size > 0;
       contacts.#hasClient ||= process.actor!.clients.size > 0;
-      contacts.#hasPeers ||= process.actor!.hasPeers;
     }
+    contacts.#hasPeers &&= world.supervisors.every(
+      ({ process: { options, actor } }) => options.daemon !== true || actor!.acceptors.size > 0,
+    );
     for (const name of unknownNames) contacts.#unknownNames.add(name);
     for (const address of dialed) contacts.#dialed.add(address);
     return contacts;

@@ -122,6 +122,8 @@ export class World implements ProcessControl {
     };
     backend.onChange = () => this.#runChecks(this.#treeChecks);
     runtime.onPoint = ({ name }, passed) => {
+      if (name !== TEST && this.#healedAt === Infinity && ["request", "send"].includes(passed.type))
+        this.coverage.hasCalls = true;
       this.timeouts.reached(name, passed);
       return (name !== TEST || passed.call !== undefined) && this.calls.reached(name, passed);
     };

@@ -35,12 +35,13 @@ export async function torture({ plan }: Mode, test: ModeTest, { first, count }: 
 export async function timelineOfSeed({ plan, title }: Mode, test: ModeTest, seed: number): Promise<string> {
   const recorder = new Recorder();
   const outcome = await runOnce({ ...plan, seed }, test, recorder);
-  return recorder.format(title, { ...outcome, violation: outcome.violation && reworded(outcome.violation) });
+  return recorder.report(undefined, title, { ...outcome, violation: outcome.violation && reworded(outcome.violation) })
+    .timeline;
 }
 
 /** Writes the HTML page of one seed's run, and returns a line that says where. */
 export async function draw({ plan, title }: Mode, test: ModeTest, seed: number, file: string): Promise<string> {
   const recorder = new Recorder();
   const outcome = await runOnce({ ...plan, seed }, test, recorder);
-  return recorder.draw(file, title, { ...outcome, violation: outcome.violation && reworded(outcome.violation) });
+  return recorder.report(file, title, { ...outcome, violation: outcome.violation && reworded(outcome.violation) }).page;
 }

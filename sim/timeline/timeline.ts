@@ -17,6 +17,7 @@ import { TimelineBuilder } from "./builder.ts";
 import { formatPassed } from "./passed.ts";
 import { Subjects, formatVerdict } from "./verdict.ts";
 import { plural, seconds, sentence, wrap } from "../base/text.ts";
+import type { Call } from "../workload/history.ts";
 import type { Act } from "../workload/steps.ts";
 import { isConformance } from "../scenario/probe-names.ts";
 import type { ProbeStart } from "../run/probe-runner.ts";
@@ -71,6 +72,10 @@ export interface Ending {
   readonly struck?: number;
   /** Picks, from all txns, more that are always listed. */
   readonly keyTxns?: (txns: readonly Operation[]) => readonly Operation[];
+  /** Requests that are always listed. */
+  readonly keyCalls?: readonly Call[];
+  /** Events that get no line. */
+  readonly omitted?: ReadonlySet<RunEvent>;
 }
 
 /** Builds the timeline of a recorded run, simulated or real. */
@@ -84,10 +89,11 @@ export function buildTimeline(
   const { full = false, toldMax = full ? Infinity : LISTED_MAX, mutants, budget = waiversFor(scenario) } = options;
   const isFinalCheck =
     full || violation !== undefined ? undefined : finalChecksOf(scenario, conformance[0]?.at ?? Infinity);
-  const events = log.events().filter((event) => isFinalCheck?.(event) !== true);
+  const events = log.events().filter((event) => isFinalCheck?.(event) !== true && ending.omitted?.has(event) !== true);
   const operations = new Operations(log.history, log.truth.payloads, log.reusedZxids());
   const subjects = violation === undefined ? undefined : new Subjects(violation, operations, log.history.calls);
   const keys = new Set(ending.keyTxns?.(operations.txns));
+  for (const call of ending.keyCalls ?? []) keys.add(operations.ofCall(call));
   const servers = serversOf(scenario);
   const steps: ReadonlySet<Act> = new Set(scenario.clients.flatMap((client) => client.steps));
   const builder = new TimelineBuilder(
@@ -131,16 +137,25 @@ export function formatTimeline(
 ): string {
   const shown = lines.map((line) => formatLine(line, width, names));
   const plain = (text: string): string[] => wrap(text, width);
-  return [...opening.flatMap(plain), "", ...shown, "", ...formatCauses(causes, width), ...verdict.flatMap(plain)].join(
-    "\n",
-  );
+  return [
+    ...opening.flatMap(plain),
+    "",
+    ...shown,
+    "",
+    ...formatCauses(causes, width, names),
+    ...verdict.flatMap(plain),
+  ].join("\n");
 }
 
 /** A numbered list and an empty line; nothing without causes. */
-export function formatCauses(causes: Timeline["causes"] = [], width: number = WIDTH): string[] {
+export function formatCauses(
+  causes: Timeline["causes"] = [],
+  width: number = WIDTH,
+  names?: readonly string[],
+): string[] {
   if (causes.length === 0) return [];
   const items = causes.map(({ at, text }, i) =>
-    hanging(`${`${i + 1}.`.padStart(4)} ${seconds(at).padStart(7)}  `, sentence(text), width),
+    hanging(`${`${i + 1}.`.padStart(4)} ${seconds(at).padStart(7)}  `, sentence(text, names), width),
   );
   return ["Causes:", ...items, ""];
 }

@@ -9,7 +9,7 @@ import { CLIENT_FAULTS } from "../faults.ts";
 import type { RealOptions } from "./real.ts";
 import { RealBackend } from "./real.ts";
 import { listUnstruck } from "../regressions.ts";
-import { drawRun, formatRun } from "../report/recorder.ts";
+import { reportRun } from "../report/recorder.ts";
 import { pathOf } from "../report/saved-run.ts";
 import { catchUncaught } from "../runtime/uncaught.ts";
 import type { Body, Outcome, RunPlan } from "../run.ts";
@@ -65,7 +65,7 @@ async function runForReal(name: string, plan: RunPlan, body: Body, backend: Real
   world.onLog((process, text) => logged.push({ at: backend.now, process, text }));
   const release = catchUncaught();
   try {
-    await backend.start();
+    await backend.start(plan.serverFiles);
     const outcome = await runIn(world, plan, body);
     const { violation } = outcome;
     const isSaved = plan.drawn === true && outcome.coverage.known === undefined;
@@ -106,8 +106,10 @@ function formatRealRun(
     clock.now = at;
     eventLog.said(process, text);
   }
-  const page = drawRun(`${pathOf({ test: name, seed: world.seed })}-real.html`, name, world, eventLog, outcome);
-  return [formatRun(name, world, eventLog, outcome, `${outcome.lasted} ms with real servers`), page].join("\n\n");
+  const file = `${pathOf({ test: name, seed: world.seed })}-real.html`;
+  const end = `${outcome.lasted} ms with real servers`;
+  const { timeline, page } = reportRun(file, name, world, eventLog, { ...outcome, end });
+  return `${timeline}\n\n${page}`;
 }
 
 /** Restricts generated faults to the kinds that exist for real processes, and lets a cut follow its process. */

@@ -2,7 +2,8 @@
  * The real backend: servers are child processes behind a fault proxy, and time is real. Processes under test stay in
  * this Node process, each on its own host; a crash or pause drops or delays their events.
  */
-import { rmSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import path from "node:path";
 import type { Actor, Address, Context, Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import { apacheClassPath, apacheLines, ApacheProcess } from "../../real/servers/apache.ts";
@@ -25,6 +26,7 @@ import type { Boot, Backend, ProcessHost } from "./backend.ts";
 import { Runtime, outOfSimulation, running } from "../runtime/runtime.ts";
 import { Addresses } from "../runtime/addresses.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
+import type { ServerFiles } from "../backup.ts";
 import { RealServices } from "./real-services.ts";
 import { makeRunDirectory } from "../../real/servers/run-directory.ts";
 import type { RealKind } from "../settings.ts";
@@ -126,9 +128,15 @@ export class RealBackend implements Backend {
   }
 
   /** Resolves when the servers have agreed on a leader. */
-  async start(): Promise<void> {
+  async start(files: ServerFiles = new Map()): Promise<void> {
     const { ensemble } = this;
     const locals = await ensemble.layOut(this.#directory, this.#lines);
+    for (const [name, bytes] of files) {
+      for (const file of locals.map(({ directory }) => path.join(directory, name))) {
+        mkdirSync(path.dirname(file), { recursive: true });
+        writeFileSync(file, bytes);
+      }
+    }
     await ensemble.start(async (otherwise, condition) => {
       const until = monotonicMicros() + START_MS * MICROS_PER_MILLI;
       while (!condition()) {

@@ -20,6 +20,7 @@ import { NO_CONN } from "../../sim/world/network/endpoint.ts";
 import { FAST_NETWORK, LINUX_NETWORK } from "../../sim/world/network/network.ts";
 import { hostLink } from "../runtime/link.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
+import type { ServerFiles } from "../backup.ts";
 import { SessionLog } from "./session-log.ts";
 import { Runtime } from "../runtime/runtime.ts";
 import { Addresses } from "../runtime/addresses.ts";
@@ -42,6 +43,8 @@ export interface BackendOptions {
   readonly ensemble?: Partial<EnsembleConfig>;
   /** Aliases for servers and processes: `{ "zk1.example.com": "server1" }`. */
   readonly names?: Readonly<Record<string, string>>;
+  /** What each server has on its disk at the start. */
+  readonly serverFiles?: ServerFiles | undefined;
   /** A second seed, which changes the network latencies and nothing else. */
   readonly latencies?: number | undefined;
   readonly listeners?: readonly FactListener[];
@@ -77,6 +80,8 @@ export class SimulatedBackend implements Backend {
       boot: (options, bootSeed) => new Peer(options, bootSeed),
       onExit: (host, exit) => this.#onExit(host, exit),
     });
+    for (const [file, bytes] of options.serverFiles ?? [])
+      for (const server of this.servers) this.#ensemble.host(server).disk.put(file, bytes);
     this.runtime = new Runtime(new Addresses(this.servers, names));
     this.simulator.hear(this.#trees);
     this.#sessions.struck = (fault, scheduled) => this.onFault(fault, scheduled);

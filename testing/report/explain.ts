@@ -50,10 +50,8 @@ export async function replay(name: string, plan: RunPlan & SavedRun, body: Body)
       "Another build saved this run. Its failure needs other network latencies here, which this replay uses.",
     );
   if (isPrecondition(violation?.error)) throw violation!.error;
-  const page = recorder.draw(`${pathOf(plan)}-replay.html`, name, outcome);
-  const text = [...coverage.notes, recorder.format(name, outcome), `${compareWithSaved(plan, outcome)}\n${page}`].join(
-    "\n\n",
-  );
+  const { timeline, page } = recorder.report(`${pathOf(plan)}-replay.html`, name, outcome);
+  const text = [...coverage.notes, timeline, `${compareWithSaved(plan, outcome)}\n${page}`].join("\n\n");
   if (violation !== undefined) throw new SimulationError(text, violation, plan.seed, undefined);
   console.log(text);
   return coverage;
@@ -111,10 +109,7 @@ export async function explain(
     test?.file,
     keep,
   );
-  const page = recorder.draw(file.replace(/json$/, "html"), name, again);
-  paragraphs.push(
-    recorder.format(name, again),
-    `${page}\nTo replay:\n  VIVARIUM_REPLAY=${file} ${commandFor(test, process)}`,
-  );
+  const { timeline, page } = recorder.report(file.replace(/json$/, "html"), name, again);
+  paragraphs.push(timeline, `${page}\nTo replay:\n  VIVARIUM_REPLAY=${file} ${commandFor(test, process)}`);
   return new SimulationError(paragraphs.join("\n\n"), violation, seed, file);
 }

@@ -18,12 +18,14 @@ import { formatTimeline, missedOf, buildTimeline } from "../../sim/timeline/time
 import { ClientHistory } from "../../sim/workload/history.ts";
 import { formatAct } from "../../sim/workload/steps.ts";
 import { renderPage } from "../../viewer/html.ts";
+import { causesOf } from "../../viewer/record/causes.ts";
 import { Probe } from "../../viewer/record/probe.ts";
 import type { Run } from "../../viewer/record/run.ts";
 import { recordRun } from "../../viewer/record/run.ts";
 import type { RunObserver, Outcome } from "../run.ts";
 import { LIVENESS, wordingOf } from "../violation.ts";
 import { captureOutput } from "./console-output.ts";
+import { refusedAmong } from "./refused-calls.ts";
 import { readSettings } from "../settings.ts";
 import { TEST } from "../supervisor.ts";
 import type { SimulatedBackend } from "../backend/simulated.ts";
@@ -79,16 +81,12 @@ export class Recorder implements RunObserver {
     world.onLog((process, text) => this.#eventLog.said(process, text));
   }
 
-  format(name: string, outcome: Outcome): string {
+  report(file: string | undefined, name: string, outcome: Outcome): RunReport {
     const { events, lasted, violation } = outcome;
     const end = `${events} events in ${lasted} ms of virtual time`;
-    const timeline = formatRun(name, this.#world!, this.#eventLog, outcome, end);
-    if (violation?.property !== LIVENESS) return timeline;
-    return [timeline, ...this.#world!.unfinished.flatMap((process) => this.#formatLastReply(process))].join("\n");
-  }
-
-  draw(file: string, name: string, outcome: Outcome): string {
-    return drawRun(file, name, this.#world!, this.#eventLog, outcome, this.#probe);
+    const { timeline, page } = reportRun(file, name, this.#world!, this.#eventLog, { ...outcome, end }, this.#probe);
+    const hung = violation?.property === LIVENESS ? this.#world!.unfinished : [];
+    return { timeline: [timeline, ...hung.flatMap((process) => this.#formatLastReply(process))].join("\n"), page };
   }
 
   /** A process that hangs is often retrying one request. */
@@ -104,40 +102,50 @@ export class Recorder implements RunObserver {
   }
 }
 
-type Ending = Pick<Outcome, "violation" | "faults">;
-
-/** `end` summarizes the size of the run. */
-export function formatRun(name: string, world: World, eventLog: EventLog, outcome: Ending, end: string): string {
-  return formatTimeline(runOf(name, world, eventLog, outcome, end, readSettings(process.env).fullTimeline).timeline);
+interface Ending extends Pick<Outcome, "violation" | "faults"> {
+  /** Summarizes the size of the run. */
+  readonly end: string;
 }
 
-/** Writes the run page and returns a line about it. It never throws, since that would hide the failure itself. */
-export function drawRun(
-  file: string,
+interface RunReport {
+  readonly timeline: string;
+  /** A line about the run page. */
+  readonly page: string;
+}
+
+/** Formats the timeline, and writes the run page to `file`, if any. An error with the page must not hide the failure itself. */
+export function reportRun(
+  file: string | undefined,
   name: string,
   world: World,
   eventLog: EventLog,
-  outcome: Ending,
+  ending: Ending,
   probe?: Probe,
-): string {
+): RunReport {
+  let { timeline } = runOf(name, world, eventLog, ending, readSettings(process.env).fullTimeline);
+  let page = `Run page: ${file}`;
   try {
-    const recording = recordRun({ ...runOf(name, world, eventLog, outcome, "no violation", true), probe });
+    const recording = recordRun({ ...runOf(name, world, eventLog, { ...ending, end: "no violation" }, true), probe });
+    timeline = { ...timeline, causes: causesOf(recording) };
+    if (file === undefined) return { timeline: formatTimeline(timeline), page: "" };
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, renderPage({ recording }));
-    return `Run page: ${file}`;
   } catch (error) {
-    return `The run page cannot be written: ${(error as Error).message}`;
+    page = `The run page cannot be written: ${(error as Error).message}`;
   }
+  return { timeline: formatTimeline(timeline), page };
 }
 
-function runOf(
-  name: string,
-  world: World,
-  eventLog: EventLog,
-  { violation, faults }: Ending,
-  end: string,
-  full = false,
-): Run {
+/** The healings that follow another one, with no fault between them. */
+function repeatedHealings(eventLog: EventLog, { coverage }: World): Set<RunEvent> {
+  const faults = eventLog
+    .events()
+    .filter((event) => event.kind === "fault")
+    .filter(({ fault, scheduled }) => fault.kind === "heal" || coverage.hits.has(scheduled));
+  return new Set(faults.filter(({ fault }, i) => fault.kind === "heal" && faults[i - 1]?.fault.kind === "heal"));
+}
+
+function runOf(name: string, world: World, eventLog: EventLog, { violation, faults, end }: Ending, full: boolean): Run {
   const described = scenario({
     name,
     seed: world.seed,
@@ -155,7 +163,16 @@ function runOf(
     if (event === firstError || (event.kind === "fault" && hits.has(event.scheduled))) return "key";
     return event.kind === "said" && event.text.startsWith(PRINTS) ? "minor" : undefined;
   };
-  const ending = { violation: worded, end, missed, struck: struck.length, keyTxns: world.treeReads.writesAmong };
+  const isOfInterest = (path: string): boolean => world.treeReads.covers(path) || violation!.what.includes(path);
+  const ending = {
+    violation: worded,
+    end,
+    missed,
+    struck: struck.length,
+    keyTxns: world.treeReads.writesAmong,
+    keyCalls: violation === undefined ? [] : refusedAmong(eventLog.history.calls, isOfInterest),
+    omitted: repeatedHealings(eventLog, world),
+  };
   const timeline = {
     ...buildTimeline(described, eventLog, ending, full ? { full } : { toldMax: FULL_REQUESTS_MAX, weightOf }),
     names: [...world.clients, TEST],

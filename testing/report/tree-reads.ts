@@ -29,7 +29,7 @@ export class TreeReads {
       const { call, writes, error, closes } = operation;
       if (closes !== undefined && owners.has(closes)) all.push(operation);
       if (call === undefined || !writes || error !== undefined) continue;
-      const paths = pathsOf(call).filter((path) => this.#covers(path));
+      const paths = pathsOf(call).filter((path) => this.covers(path));
       if (paths.length === 0) continue;
       all.push(operation);
       for (const path of paths) lastOfNode.set(path, operation);
@@ -41,7 +41,7 @@ export class TreeReads {
     return [...new Set([...newest.filter((one) => last.has(one)), ...newest])].slice(0, WRITES_MAX);
   };
 
-  #covers(path: string): boolean {
+  covers(path: string): boolean {
     return [...this.#roots].some((root) => isBelow(path, root));
   }
 }

@@ -50,6 +50,8 @@ export interface Span {
 export interface RunSearch {
   /** What is generated before the run: a random schedule, nothing, or the nth routine event (see everyday.ts). */
   readonly draws: "random" | "nothing" | number;
+  /** Faults of an earlier run to start with. */
+  readonly given?: readonly ScheduledFault[];
   /** Also offer the points inside `writeFile`. Sampling skips them, as many tests' stubs overwrite files in place. */
   readonly isExhaustive?: boolean;
   /** Default: the whole fault period. */
@@ -81,6 +83,7 @@ export function armSchedule(world: World, drawn: boolean, healAt: Millis): reado
     schedule.push(...faults);
     for (const fault of faults) world.schedule(fault, true);
   };
+  add(plan.search?.given ?? []);
   const only = plan.faults as readonly string[] | undefined;
   const scope: FaultScope = { servers: world.servers, clients: world.clients, from: world.now, to: healAt, only };
   const draws = plan.search?.draws ?? "random";

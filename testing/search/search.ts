@@ -30,6 +30,8 @@ export interface SearchOptions {
   readonly first: number;
   readonly step: number;
   readonly count: number;
+  /** The real time for the search is used up. */
+  readonly isOutOfTime: () => boolean;
   readonly isGenerated: boolean;
   readonly mayPartition: boolean;
   readonly isExhaustive: boolean;
@@ -66,6 +68,8 @@ export class Search {
   readonly warnings: string[] = [];
   /** Warnings that a sound test may get too. */
   readonly advisories: string[] = [];
+  /** Of those, the ones about work and timers that come after the faults. */
+  readonly late: string[] = [];
   readonly #options: SearchOptions;
   readonly #prng: Prng;
   readonly #planner: OnlinePlanner;
@@ -110,19 +114,23 @@ export class Search {
     yield* isExhaustive ? this.#exhaustive() : this.#sample();
     if (!isGenerated) return;
     const { lateWork, lateTimer, lateBackgroundTimer } = this.#horizon;
-    if (lateWork !== undefined && !isExhaustive) this.advisories.push(lateWork);
-    if (lateBackgroundTimer !== undefined) this.advisories.push(lateBackgroundTimer);
-    if (lateTimer !== undefined) this.advisories.push(lateTimer);
+    for (const text of [isExhaustive ? undefined : lateWork, lateBackgroundTimer, lateTimer])
+      if (text !== undefined) this.late.push(text);
+    this.advisories.push(...this.late);
     // A late timer may be that same timeout, and its advice is the same.
     const { warning } = this.#outages;
     if (warning !== undefined && lateTimer === undefined) this.advisories.push(warning);
   }
 
   *#sample(): Runs {
-    const { first, step, count, isGenerated, needsEverySeed } = this.#options;
+    const { first, step, count, isGenerated, needsEverySeed, isOutOfTime } = this.#options;
     const repeats = count >= PLANNED_FROM && !needsEverySeed;
     let firstHash: number | undefined;
     for (let nth = 0; nth < (repeats ? count - 1 : count); nth++) {
+      if (nth > 0 && isOutOfTime()) {
+        if (nth < PLANNED_FROM) return;
+        break;
+      }
       const seed = first + nth * step;
       const strategy = count < PLANNED_FROM ? "random" : STRATEGIES[nth % STRATEGIES.length]!;
       const mayProbe = isGenerated && count >= PLANNED_FROM && nth > 0 && strategy !== "everyday";
@@ -243,7 +251,7 @@ export class Search {
   }
 
   *#exhaustive(): Runs {
-    const { first: seed, count } = this.#options;
+    const { first: seed, count, isOutOfTime } = this.#options;
     let probes = 0;
     for (; probes < count && this.#horizon.needsProbe; probes++) yield* this.#probe(seed);
     if (probes === 0) return;
@@ -258,23 +266,24 @@ export class Search {
     const coversFaults = placements.length < count;
     for (const { point, schedule } of races)
       placements.push({ faults: schedule(), onTried: () => this.#delays.countTried(point.kind) });
-    let missed = 0;
-    for (const { faults, onTried } of placements.slice(0, count - probes)) {
+    let [missed, runs] = [0, probes];
+    const mayGoOn = (): boolean => runs < count && !isOutOfTime();
+    for (; runs - probes < placements.length && mayGoOn(); runs++) {
+      const { faults, onTried } = placements[runs - probes]!;
       const { coverage } = yield { seed, faults, drawn: true, ...this.#lasting() };
       if (coverage.placed > 0) onTried();
       else missed++;
     }
     const needed = placements.length + probes + this.#outages.pending;
-    for (let nth = placements.length + probes; nth < Math.min(needed, count); nth++)
-      yield* this.#outages.run(this.#lasting());
-    this.#isComplete = needed <= count && !this.#horizon.needsProbe;
+    for (; runs < needed && mayGoOn(); runs++) yield* this.#outages.run(this.#lasting());
+    this.#isComplete = needed <= runs && !this.#horizon.needsProbe;
     const warn = (text: string): void => void this.warnings.push(text);
     if (missed > 0) warn(`Seed ${seed} missed ${missed} of its points when repeated. ${ADVICE}`);
     if (lateKinds > 0)
       warn(`${lateKinds} kinds of point come only after the fault period and were not tried. Raise faultPeriod.`);
     if (this.#isComplete) return;
     (coversFaults ? this.advisories : this.warnings).push(
-      `The exhaustive search stopped after ${count} runs. It needs runs: ${needed}.`,
+      `The exhaustive search stopped after ${runs} runs. It needs runs: ${needed}.`,
     );
   }
 }

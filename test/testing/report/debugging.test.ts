@@ -33,7 +33,7 @@ test("kit timeline: lists the last write of each node that the property read, an
 test("kit timeline: VIVARIUM_TIMELINE=full lists every request, and another value is refused", async () => {
   vi.stubEnv("VIVARIUM_TIMELINE", "full");
   const { message } = await failureOf(simulate({ ...ONCE, doneWithin: 2000 }, strayAmongBusy));
-  expect(message.match(/ann calls exists on/g)).toHaveLength(20);
+  expect(message.split("Causes:")[0]!.match(/ann calls exists on/g)).toHaveLength(20);
   vi.stubEnv("VIVARIUM_TIMELINE", "all");
   await expect(simulate(ONCE, () => {})).rejects.toThrow("VIVARIUM_TIMELINE is all: expected full");
 });

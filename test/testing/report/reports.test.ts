@@ -1,8 +1,8 @@
 /** A report shows the cause. */
 import fs from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
-import type { Environment } from "../../../testing/index.ts";
-import { simulate } from "../../../testing/index.ts";
+import type { Environment, World } from "../../../testing/index.ts";
+import { eventually, simulate } from "../../../testing/index.ts";
 import { failureOf, ONCE } from "../failure.ts";
 
 test("the report of a long crash loop still shows the fault behind it and the first error", async () => {
@@ -41,4 +41,32 @@ test("a process's console output is in the timeline, and is not printed again by
   expect(message).toMatch(/Found in run 1, with seed 1; 1 more run shrank \d+ scheduled faults? to 0\./);
   expect(message).toMatch(/ann: prints starting now\.\n.*ann: prints by descriptor/);
   expect([starts, printed.length]).toEqual([3, 1]);
+});
+
+/** Ann ignores that her registration is refused, among many other requests. */
+function unregistered(world: World) {
+  world.process("ann", async ({ connect, sleep }) => {
+    const zk = await connect();
+    await zk.create("/members/ann").catch(() => {});
+    for (let i = 0; i < 20; i++) await zk.create(`/other/${i}`).catch(() => zk.exists("/"));
+    world.pause("ann", 10);
+    await sleep(3500);
+  });
+  const isRegistered = () => {
+    if (!world.tree("/members").has("/members/ann")) throw new Error("ann is missing");
+    return true;
+  };
+  eventually(world, "all are registered", isRegistered, 100);
+}
+
+test("a timeline numbers its causes, keeps a refused request, and heals once", async () => {
+  const { message } = await failureOf(simulate(ONCE, unregistered));
+  expect(message).toMatch(/ann creates \/members\/ann.*NONODE[^]*\nCauses:\n +1\. +[\d.]+ +ann /);
+  expect(message.match(/All faults healed/g)).toHaveLength(1);
+});
+
+test("known matches the error that the condition of eventually throws, and strict fails if no run is left", async () => {
+  const options = { ...ONCE, known: ["ann is missing"] };
+  expect((await simulate(options, unregistered)).known).toEqual({ "ann is missing": 1 });
+  expect((await failureOf(simulate({ ...options, strict: true }, unregistered))).message).toContain("Every run ended");
 });

@@ -42,7 +42,9 @@ test("fault period: a failure after the default period is saved with the learned
 });
 
 test("fault period: one that the test sets is kept, and a warning names the work after it", async () => {
-  const { warnings } = await simulate({ ...QUICK, faultPeriod: 3000 }, bug("after seconds of work"));
+  const run = (strict: boolean) => simulate({ ...QUICK, faultPeriod: 3000, strict }, bug("after seconds of work"));
+  expect(await messageOf(run(true))).toContain("No process made a request before the faults healed");
+  const { warnings } = await run(false);
   expect(warnings.join()).toMatch(/none reached "ann: create \/results\/r" at 50\d\d ms.*set faultPeriod: 7000/);
 });
 
@@ -83,10 +85,10 @@ test("timers: a period of 10 s is reached", async () => {
   expect(await messageOf(simulate(QUICK, periodic(10_000, false)))).toMatch(/^both do the job/);
 });
 
-test("timers: one beyond the bound gets a warning, and does not fail strict", async () => {
+test("timers: one beyond the bound gets a warning, and fails strict only if no request came before it", async () => {
   const warning = /timer of 3600000 ms in ann fires.*faultPeriod: 3601000/;
   expect((await simulate(QUICK, periodic(3_600_000, true))).warnings.join()).toMatch(warning);
-  expect((await simulate(QUICK, periodic(3_600_000, false))).warnings.join()).toMatch(warning);
+  expect(await messageOf(simulate(QUICK, periodic(3_600_000, false)))).toMatch(warning);
 });
 
 test("exhaustive: it finds a race, and a bug after the default period", async () => {
@@ -124,9 +126,33 @@ test.each<[string, (its: Environment) => unknown, string]>([
   expect(message).toContain(cause);
 });
 
-test("no session: a process that never tries to connect gets a warning, and passes strict", async () => {
-  const { warnings } = await simulate({ ...QUICK, runs: 2 }, (world) => world.process("ann", () => {}, DAEMON));
+test("no session: a process that never tries to connect gets a warning", async () => {
+  const { warnings } = await simulate({ ...QUICK, runs: 2, strict: false }, (world) =>
+    world.process("ann", () => {}, DAEMON),
+  );
   expect(warnings).toEqual(["No process got a ZooKeeper session in any run. None tried to connect."]);
+});
+
+test.each<[string, (its: Environment) => unknown, object]>([
+  ["a promise", () => new Promise(() => {}), {}],
+  ["a timer", ({ sleep, connect }) => sleep(3_600_000).then(() => connect()), {}],
+  [
+    "another process",
+    () =>
+      net
+        .connect(80, "api")
+        .on("error", () => {})
+        .write("config"),
+    { faults: [] },
+  ],
+  ["an unknown host, without faults", ({ connect }) => connect({ hosts: "zk.prod" }), { faults: [] }],
+])("no session: a process that waits for %s fails strict, also in a shard", async (_, main, options) => {
+  vi.stubEnv("VIVARIUM_SHARD", "1/2");
+  const run = simulate({ ...QUICK, runs: 2, ...options }, (world) => {
+    world.process("api", () => net.createServer().listen(80), DAEMON);
+    world.process("ann", main, DAEMON);
+  });
+  expect(await messageOf(run)).toMatch(/^no warnings: No process got a ZooKeeper session/);
 });
 
 test("restartAfter: an error without a fault is named once, and one after a fault is not", async () => {

@@ -1,0 +1,78 @@
+/** The option `backup`. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { gzipSync } from "node:zlib";
+import { afterAll, expect, test } from "vitest";
+import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
+import type { SessionId } from "../../core/base/ids.ts";
+import type { Zxid } from "../../core/base/zxid.ts";
+import { OPEN_ACL_UNSAFE } from "../../core/protocol/data.ts";
+import { OpCode } from "../../core/protocol/op-codes.ts";
+import { emptyTree } from "../../core/storage/empty-tree.ts";
+import { NO_LISTENER } from "../../core/tree/data-tree.ts";
+import { encodeImage } from "../../net/backup/image.ts";
+import type { World } from "../../testing/index.ts";
+import { simulate } from "../../testing/index.ts";
+import { fullTest } from "../support/size.ts";
+import { failureOf, ONCE } from "./failure.ts";
+import { buffer } from "node:stream/consumers";
+
+const backup = new URL("../compat/fixtures/00d93169/backup", import.meta.url);
+const BYTES = readFileSync(backup);
+const directory = mkdtempSync(path.join(tmpdir(), "vivarium-backup-"));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+function fileOf(name: string, bytes: Uint8Array | string): string {
+  writeFileSync(path.join(directory, name), bytes);
+  return path.join(directory, name);
+}
+
+async function addsNode(world: World) {
+  const before = world.tree();
+  await (await world.connect()).create("/app/new");
+  expect(world.tree().size).toBe(before.size + 1);
+  expect(world.tree().get("/app/new")!.czxid).toBeGreaterThan(before.get("/app")!.czxid);
+}
+
+test("backup: each run starts from it, and its nodes survive a crash of all servers", () =>
+  simulate({ ...ONCE, runs: 2, backup }, async (world) => {
+    await addsNode(world);
+    const before = world.tree();
+    for (const server of world.servers) world.crash(server, 10);
+    await world.settle();
+    expect(world.tree()).toEqual(before);
+  }));
+
+test("backup: it may be compressed, and a failure has its timeline and page", async () => {
+  const run = simulate({ ...ONCE, servers: 1, backup: fileOf("snapshot.7.gz", gzipSync(BYTES)) }, async (world) => {
+    await (await world.connect()).create("/app");
+  });
+  expect((await failureOf(run)).message).toMatch(/creates \/app.*NODEEXISTS[^]*Run page: /);
+});
+
+fullTest("backup: real servers start from it", () => simulate({ ...ONCE, backup, real: "vivarium" }, addsNode));
+
+test("backup: its ephemeral nodes are left out", async () => {
+  const tree = emptyTree(DEFAULT_SERVER_CONFIG);
+  const [type, clientId] = [OpCode.create, 7n as SessionId] as const;
+  for (const [i, node] of ["/kept", "/owned"].entries()) {
+    const txn = { type, path: node, data: null, acl: OPEN_ACL_UNSAFE, ephemeral: i > 0, parentCVersion: i + 1 };
+    tree.apply({ type, clientId, cxid: 0, zxid: (i + 1) as Zxid, time: 0 }, txn, NO_LISTENER);
+  }
+  const bytes = await buffer(encodeImage({ tree, sessions: new Map([[clientId, 30_000]]) }, DEFAULT_SERVER_CONFIG));
+  await simulate({ ...ONCE, backup: fileOf("owned", bytes) }, (world) => {
+    expect([...world.tree().keys()]).toEqual(["/kept"]);
+  });
+});
+
+test.each([
+  ["missing", path.join(directory, "missing")],
+  ["a directory", directory],
+  ["empty", fileOf("empty", "")],
+  ["an error message", fileOf("error", '{"error":"missing credentials"}')],
+  ["truncated", fileOf("short", BYTES.subarray(0, 300))],
+  ["damaged", fileOf("damaged", BYTES.with(300, BYTES[300]! ^ 1))],
+])("backup: a file that is %s is refused by name", async (_, file) => {
+  await expect(simulate({ backup: file }, () => {})).rejects.toThrow(`backup: cannot read ${file} as a snapshot: `);
+});

@@ -1,0 +1,91 @@
+/** Executes the runs that a search plans, up to the first failure, which is shrunk, saved and reported. */
+import { inspect } from "node:util";
+import type { Millis } from "../core/actor.ts";
+import { plural } from "../sim/base/text.ts";
+import type { Coverage } from "./coverage.ts";
+import { faultsToSave } from "./regressions.ts";
+import { explain } from "./report/explain.ts";
+import { encodeValues } from "./report/saved-run.ts";
+import { runChecks, selfCheck } from "./report/self-check.ts";
+import { shrinkFaults } from "./report/shrink.ts";
+import type { Outcome, RunObserver, RunPlan } from "./run.ts";
+import { FileHistory } from "./runtime/file-history.ts";
+import type { Subject } from "./search/values.ts";
+import { bodyWith, runSeed } from "./search/values.ts";
+import type { RunningTest } from "./settings.ts";
+
+export interface Test<Values> {
+  readonly name: string;
+  /** The runner's test, for the command that replays a failure. */
+  readonly origin: RunningTest | undefined;
+  readonly plan: Omit<RunPlan, "seed">;
+  readonly subject: Subject<Values>;
+  /** It is one example of a fast-check property. */
+  readonly isExample: boolean;
+  readonly shrinkFor: Millis;
+  /** The files of its regressions, which a saved run must not replace. */
+  readonly keep: readonly string[];
+  readonly coverage: Coverage;
+}
+
+/** The slow checks for real timers and shared promises run in the first 3 runs, and then in every 10th. */
+const WATCHED_FIRST = 3;
+const WATCHED_EVERY = 10;
+/** The fast-check properties whose first example has had the slow checks. */
+const watched = new Set<string>();
+
+/** Resolves with the number of runs. `near`: the file of the regression that they vary. */
+export async function runAll<Values>(
+  test: Test<Values>,
+  plans: Generator<RunPlan, void, Outcome>,
+  near?: string,
+): Promise<number> {
+  const { name, plan, subject, isExample, coverage } = test;
+  const fileHistory = new FileHistory();
+  let nth = 1;
+  for (let next = plans.next(); next.done !== true; nth++) {
+    const { seed, learnedPeriod } = next.value;
+    // The checks are slow, and a fast-check property calls `simulate` for each of its examples.
+    const hasSlowChecks = isExample ? !watched.has(name) : nth <= WATCHED_FIRST || nth % WATCHED_EVERY === 0;
+    if (isExample) watched.add(name);
+    const observers = (): RunObserver[] => [runChecks(fileHistory), ...(hasSlowChecks ? [selfCheck()] : [])];
+    const result = await runSeed({ ...plan, ...next.value }, subject, observers);
+    coverage.add(result.outcome.coverage);
+    const where = near === undefined ? `run ${nth}` : `run ${nth} near ${near}`;
+    if (result.outcome.violation !== undefined)
+      throw await report(test, { ...plan, seed, learnedPeriod }, result, where);
+    next = plans.next(result.outcome);
+  }
+  return nth - 1;
+}
+
+async function report<Values>(
+  { name, origin, subject, isExample, shrinkFor, keep }: Test<Values>,
+  plan: RunPlan,
+  { values, outcome, foundWith }: Awaited<ReturnType<typeof runSeed<Values>>>,
+  where: string,
+): Promise<Error> {
+  const { source } = subject;
+  const small = await shrinkFaults(plan, bodyWith(subject, values), outcome, performance.now() + shrinkFor);
+  const hasValues = source !== undefined || values !== undefined;
+  const encoded = hasValues ? encodeValues(values) : undefined;
+  const shrunkFrom = `${plural(small.tries, "more run")} shrank ${plural(outcome.faults.length, "scheduled fault")} to ${small.faults.length}`;
+  const notes = [
+    `Found in ${where}, with seed ${plan.seed}${small.tries === 0 ? "" : `; ${shrunkFrom}`}.`,
+    ...(hasValues ? [`Values: ${source?.describe(values) ?? inspect(values, { depth: 5 })}`] : []),
+    ...outcome.coverage.notes,
+  ];
+  if (encoded === undefined && source === undefined && (isExample || hasValues)) {
+    notes.push(
+      "The saved run has the faults but no other generated values. To replay those, use forAll from vivarium/testing/fast-check, or pass plain data in the option values.",
+    );
+  }
+  const shrunk = { ...plan, faults: small.faults, drawn: small.drawn };
+  const unshrunk = source !== undefined && encoded === undefined ? foundWith : undefined;
+  return explain(
+    shrunk,
+    bodyWith(subject, values),
+    { ...small, faults: faultsToSave(small) },
+    { name, test: origin, notes, values: encoded, foundWith: unshrunk, keep },
+  );
+}
