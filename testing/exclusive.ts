@@ -51,10 +51,10 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
   const inside = new Set<Holder>();
   const creator = running()?.name ?? TEST;
   if (creator !== TEST)
-    world.coverage.notes.add(
+    world.runner.coverage.notes.add(
       `"${name}" was created inside a process. Each call of exclusive makes a separate section: create it once, in the test body.`,
     );
-  const goal = world.coverage.goal(
+  const goal = world.runner.coverage.goal(
     "property",
     name,
     `"${name}" was never exercised: it was not entered twice in any run`,

@@ -5,7 +5,7 @@
 import { types } from "node:util";
 import type { Millis } from "../core/actor.ts";
 import { describeError } from "./violation.ts";
-import type { World } from "./world.ts";
+import type { Runner } from "./runner.ts";
 
 export interface FinalCheck {
   readonly property: string;
@@ -27,54 +27,54 @@ const ASYNC_GRACE: Millis = 1000;
 const PENDING = "the check has not returned";
 
 /** All time limits count from the same instant. */
-export async function runFinalChecks(world: World): Promise<void> {
-  if (world.violation !== undefined || world.finalChecks.length === 0) return;
-  world.endFaults("finished");
-  await awaitQuorum(world);
-  await checkAll(world, world.finalChecks, "after all faults healed");
+export async function runFinalChecks(runner: Runner): Promise<void> {
+  if (runner.violation !== undefined || runner.finalChecks.length === 0) return;
+  runner.endFaults("finished");
+  await awaitQuorum(runner);
+  await checkAll(runner, runner.finalChecks, "after all faults healed");
 }
 
 /**
  * Waits until the sessions that no process uses any more have expired. Their nodes may have satisfied a check, so the
  * checks of the current state run again.
  */
-export async function outlastAbandonedSessions(world: World): Promise<void> {
-  const abandoned = world.abandonedSessions();
-  if (world.violation !== undefined || abandoned.length === 0) return;
-  await awaitQuorum(world);
-  const end = world.now + 1.5 * Math.max(...abandoned.map(({ timeout }) => timeout));
-  while (world.violation === undefined && world.now < end && world.abandonedSessions().length > 0)
-    await world.pass(5 * POLL);
-  const stateChecks = world.finalChecks.filter(({ isHistory }) => isHistory !== true);
-  await checkAll(world, stateChecks, "after the abandoned sessions expired");
+export async function outlastAbandonedSessions(runner: Runner): Promise<void> {
+  const abandoned = runner.abandonedSessions();
+  if (runner.violation !== undefined || abandoned.length === 0) return;
+  await awaitQuorum(runner);
+  const end = runner.now + 1.5 * Math.max(...abandoned.map(({ timeout }) => timeout));
+  while (runner.violation === undefined && runner.now < end && runner.abandonedSessions().length > 0)
+    await runner.pass(5 * POLL);
+  const stateChecks = runner.finalChecks.filter(({ isHistory }) => isHistory !== true);
+  await checkAll(runner, stateChecks, "after the abandoned sessions expired");
 }
 
 /** Repeats the checks of histories, which grow while daemons keep running. */
-export function checkHistories(world: World): void {
-  for (const { property, missing, isHistory } of world.finalChecks) {
-    const what = isHistory === true && world.violation === undefined ? world.observe(missing) : undefined;
-    if (typeof what === "string") world.reportViolation(property, what);
+export function checkHistories(runner: Runner): void {
+  for (const { property, missing, isHistory } of runner.finalChecks) {
+    const what = isHistory === true && runner.violation === undefined ? runner.observe(missing) : undefined;
+    if (typeof what === "string") runner.reportViolation(property, what);
   }
 }
 
 /** The committed tree is not known until the servers have a leader again. */
-async function awaitQuorum(world: World): Promise<void> {
-  const end = world.now + QUORUM_WITHIN;
-  // Polls, because `world.pass` tests its condition only after code under test has run.
-  while (!world.backend.united && world.violation === undefined && world.now < end) await world.pass(POLL);
+async function awaitQuorum(runner: Runner): Promise<void> {
+  const end = runner.now + QUORUM_WITHIN;
+  // Polls, because `runner.pass` tests its condition only after code under test has run.
+  while (!runner.backend.united && runner.violation === undefined && runner.now < end) await runner.pass(POLL);
 }
 
-async function checkAll(world: World, checks: readonly FinalCheck[], since: string): Promise<void> {
-  let open = checks.toSorted((a, b) => a.within - b.within).map((check) => new PolledCheck(world, check, since));
+async function checkAll(runner: Runner, checks: readonly FinalCheck[], since: string): Promise<void> {
+  let open = checks.toSorted((a, b) => a.within - b.within).map((check) => new PolledCheck(runner, check, since));
   // Check after every change of the tree, because a node that is gone for an instant violates `staysFor`.
-  world.watchClosely(() => {
+  runner.watchClosely(() => {
     for (const attempt of open) if (attempt.isHolding) attempt.evaluate();
   });
   const isDecided = (): boolean => (open = open.filter((attempt) => !attempt.decide())).length === 0;
-  while (world.violation === undefined && !isDecided()) {
+  while (runner.violation === undefined && !isDecided()) {
     const next = Math.min(...open.map((attempt) => attempt.nextPollAt));
-    await world.pass(
-      Math.max(1, next - world.now),
+    await runner.pass(
+      Math.max(1, next - runner.now),
       () => isDecided() || open.some(({ nextPollAt }) => nextPollAt < next),
     );
   }
@@ -83,7 +83,7 @@ async function checkAll(world: World, checks: readonly FinalCheck[], since: stri
 
 /** The state of one check while it is polled. */
 class PolledCheck {
-  readonly #world: World;
+  readonly #runner: Runner;
   readonly #check: FinalCheck;
   readonly #since: string;
   readonly #deadline: Millis;
@@ -96,11 +96,11 @@ class PolledCheck {
   /** When an async check may be called again. */
   #callAt: Millis = 0;
 
-  constructor(world: World, check: FinalCheck, since: string) {
-    this.#world = world;
+  constructor(runner: Runner, check: FinalCheck, since: string) {
+    this.#runner = runner;
     this.#check = check;
     this.#since = since;
-    this.#deadline = world.now + check.within;
+    this.#deadline = runner.now + check.within;
   }
 
   get isHolding(): boolean {
@@ -108,7 +108,7 @@ class PolledCheck {
   }
   /** When the check must be evaluated next, even if no code under test runs until then. */
   get nextPollAt(): Millis {
-    const { now } = this.#world;
+    const { now } = this.#runner;
     const grace = this.#deadline + ASYNC_GRACE;
     const times = this.isHolding ? [this.#holdsSince + (this.#check.staysFor ?? 0)] : [this.#deadline, grace];
     // A condition on the clock changes without any event.
@@ -116,15 +116,15 @@ class PolledCheck {
   }
 
   evaluate(): void {
-    const world = this.#world;
-    if (this.#calledAt !== undefined || world.now < this.#callAt) return;
+    const runner = this.#runner;
+    if (this.#calledAt !== undefined || runner.now < this.#callAt) return;
     try {
-      const missing = world.observe(this.#check.missing);
+      const missing = runner.observe(this.#check.missing);
       if (!types.isPromise(missing)) return this.#record(missing);
-      this.#calledAt = world.now;
+      this.#calledAt = runner.now;
       void missing.catch(describeError).then((what) => {
         this.#calledAt = undefined;
-        this.#callAt = world.now + ASYNC_POLL;
+        this.#callAt = runner.now + ASYNC_POLL;
         this.#record(what);
       });
     } catch (error) {
@@ -135,7 +135,7 @@ class PolledCheck {
 
   /** True once it has passed or failed. */
   decide(): boolean {
-    const { now } = this.#world;
+    const { now } = this.#runner;
     const { property, within, staysFor = 0 } = this.#check;
     const hasPassed = (): boolean => this.#answeredAt >= this.#holdsSince + staysFor;
     if (hasPassed()) return true;
@@ -146,12 +146,12 @@ class PolledCheck {
     if (this.isHolding || now < this.#deadline + (this.#calledAt === undefined ? 0 : ASYNC_GRACE)) return false;
     const limit = within === 0 ? "" : `, ${within} ms ${this.#since}`;
     const breaks = this.#breaks === 0 ? "" : `; it held before, but never for ${staysFor} ms`;
-    this.#world.reportViolation(property, `${this.#missing}${limit}${breaks}`);
+    this.#runner.reportViolation(property, `${this.#missing}${limit}${breaks}`);
     return true;
   }
 
   #record(missing: string | undefined): void {
-    const { now } = this.#world;
+    const { now } = this.#runner;
     // After the time limit, a check that has broken must not start over.
     if (this.#breaks > 0 && !this.isHolding && now > this.#deadline) return;
     if (missing !== undefined && this.isHolding) this.#breaks++;

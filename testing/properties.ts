@@ -32,14 +32,14 @@ export function never(world: World, property: string, happens: () => boolean): v
  * `always`. A boolean is for use inside a process; declare the name in the body with `false` if that line may never run.
  */
 export function sometimes(world: World, property: string, reached: boolean | (() => boolean)): void {
-  const goal = world.coverage.goal("sometimes", property, `"${property}" was never reached`);
+  const goal = world.runner.coverage.goal("sometimes", property, `"${property}" was never reached`);
   if (typeof reached === "function") world.watchClosely(() => (goal.reached ||= ask(reached)), property);
   else goal.reached ||= ask(() => reached);
 }
 
 /** A property about nodes is vacuous unless they exist at some time. */
 function expectNodes(world: World, property: string, path: string, where: "at" | "below"): void {
-  const goal = world.coverage.goal(
+  const goal = world.runner.coverage.goal(
     "property",
     property,
     `"${property}" was never exercised: no node ever existed ${where} ${path}`,
@@ -75,7 +75,7 @@ export function eventually(
     throw new TypeError(`${property}: expected milliseconds, or { within, staysFor } in milliseconds`);
   const describe = (value: unknown): string | undefined =>
     value ? undefined : `it does not hold (${describeValue(value)})`;
-  world.finalChecks.push({ property, within, staysFor, missing: () => mapMaybeAsync(holds(), describe) });
+  world.runner.finalChecks.push({ property, within, staysFor, missing: () => mapMaybeAsync(holds(), describe) });
 }
 
 function mapMaybeAsync<T, Result>(value: T | PromiseLike<T>, then: (value: T) => Result): Result | Promise<Result> {
@@ -91,7 +91,7 @@ export function noOrphans(world: World, path: string, within: Millis = world.sca
       : `${left.slice(0, 5).join(", ")} ${left.length === 1 ? "is" : "are"} still there`;
   };
   expectNodes(world, `no orphans below ${path}`, path, "below");
-  world.finalChecks.push({ property: `no orphans below ${path}`, within, missing });
+  world.runner.finalChecks.push({ property: `no orphans below ${path}`, within, missing });
 }
 
 type Cached = ReadonlyMap<string, string | null>;
@@ -116,7 +116,7 @@ export function converges(
     return gone === undefined ? undefined : `the cache has ${gone}, which is not there`;
   };
   expectNodes(world, property, path, "at");
-  world.finalChecks.push({ property, within, missing: () => mapMaybeAsync(cache(), compare) });
+  world.runner.finalChecks.push({ property, within, missing: () => mapMaybeAsync(cache(), compare) });
 }
 
 /**
@@ -134,8 +134,8 @@ export function linearizable<State, Input, Output>(
     if (verdict.kind === "undecided") return "undecided: too many concurrent operations; use fewer processes or calls";
     return verdict.kind === "violation" ? verdict.explanation : undefined;
   };
-  world.finalChecks.push({ property, within: 0, missing, isHistory: true });
-  const goal = world.coverage.goal("property", property, `"${property}" was never exercised: no call returned`);
+  world.runner.finalChecks.push({ property, within: 0, missing, isHistory: true });
+  const goal = world.runner.coverage.goal("property", property, `"${property}" was never exercised: no call returned`);
   // Timestamps must increase strictly, or a call made right after a reply would count as concurrent with it.
   let latest: Micros = 0;
   // In seconds, as in timelines.

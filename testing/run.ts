@@ -1,6 +1,6 @@
 /**
  * Executes one run of a simulated test: setup, a period with faults, healing, and then the checks that jobs finish and
- * services (daemons) recover. `world` is the test's interface to the simulator, and `world.pass` advances its time. A
+ * services (daemons) recover. `runner` holds the state of the run, and `runner.pass` advances its time. A
  * "drawn" fault schedule is one that was generated from the seed.
  */
 import type { Millis } from "../core/actor.ts";
@@ -24,6 +24,7 @@ import type { BackendOptions } from "./backend/simulated.ts";
 import { SimulatedBackend } from "./backend/simulated.ts";
 import type { Violation } from "./violation.ts";
 import { LIVENESS } from "./violation.ts";
+import { Runner } from "./runner.ts";
 import { World } from "./world.ts";
 
 export interface RunPlan extends BackendOptions {
@@ -72,7 +73,7 @@ export interface Outcome {
 export type Body = (world: World) => unknown;
 export interface RunObserver {
   readonly listeners?: readonly FactListener[];
-  attach?(world: World, backend: SimulatedBackend): void;
+  attach?(runner: Runner, backend: SimulatedBackend): void;
   /** Called when the run has ended, whatever its outcome. */
   detach?(): void;
 }
@@ -95,19 +96,19 @@ export async function runOnce(plan: RunPlan, body: Body, ...observers: readonly 
     ...withServerSettings(plan),
     listeners: [...(plan.listeners ?? []), ...listeners],
   });
-  const world = new World(plan, backend);
+  const runner = new Runner(plan, backend);
   const release = catchUncaught();
-  for (const observer of observers) observer.attach?.(world, backend);
+  for (const observer of observers) observer.attach?.(runner, backend);
   try {
     if (plan.delaysFailover === true) Reflect.set(globalThis, DELAYS_FAILOVER, true);
     backend.start();
-    const outcome = await runIn(world, plan, body);
+    const outcome = await runIn(runner, plan, body);
     const { hash, events } = backend.simulator;
-    world.coverage.hash = hash;
+    runner.coverage.hash = hash;
     return { ...outcome, hash, events };
   } finally {
     Reflect.deleteProperty(globalThis, DELAYS_FAILOVER);
-    world.end();
+    runner.end();
     for (const observer of observers) observer.detach?.();
     release();
     removeTripwires();
@@ -115,70 +116,72 @@ export async function runOnce(plan: RunPlan, body: Body, ...observers: readonly 
 }
 
 /** Runs the test on either backend, once its servers have a leader. */
-export async function runIn(world: World, plan: RunPlan, body: Body): Promise<Omit<Outcome, "hash" | "events">> {
+export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<Omit<Outcome, "hash" | "events">> {
   const {
     drawn = isDrawn(plan.faults),
-    faultPeriod = plan.troubleFor ?? plan.learnedPeriod ?? world.scaled(FAULT_PERIOD),
-    doneWithin = world.scaled(DONE_WITHIN),
+    faultPeriod = plan.troubleFor ?? plan.learnedPeriod ?? runner.scaled(FAULT_PERIOD),
+    doneWithin = runner.scaled(DONE_WITHIN),
   } = plan;
-  const { coverage } = world;
-  world.begin(() => body(world));
-  const isDone = (): boolean => world.unfinished.length === 0;
-  const hasServices = (): boolean => plan.jobsOnly !== true && world.supervisors.some(({ isService }) => isService);
+  const { coverage } = runner;
+  const world = new World(runner);
+  runner.begin(() => body(world));
+  const isDone = (): boolean => runner.unfinished.length === 0;
+  const hasServices = (): boolean => plan.jobsOnly !== true && runner.supervisors.some(({ isService }) => isService);
   // Random schedules are drawn for the processes that the body starts first.
-  await world.pass(drawn ? SETUP_MAX : 1, () => world.clients.length > 0 || isDone());
+  await runner.pass(drawn ? SETUP_MAX : 1, () => runner.clients.length > 0 || isDone());
   const { timing } = coverage;
-  [timing.from, timing.lastStart] = [world.now, 0];
-  const faults = armSchedule(world, drawn, world.now + faultPeriod);
+  [timing.from, timing.lastStart] = [runner.now, 0];
+  const faults = armSchedule(runner, drawn, runner.now + faultPeriod);
   const isIdle = (): boolean => isDone() && (faultPeriod === Infinity || !hasServices());
-  const endedEarly = (await world.pass(faultPeriod, isIdle)) || (await letFaultsEnd(world, isIdle));
-  const isQuiet = (await letOutageEnd(world, timing.from + faultPeriod)) ? world.violation !== undefined : endedEarly;
-  const targets = world.clients;
+  const endedEarly = (await runner.pass(faultPeriod, isIdle)) || (await letFaultsEnd(runner, isIdle));
+  const isQuiet = (await letOutageEnd(runner, timing.from + faultPeriod)) ? runner.violation !== undefined : endedEarly;
+  const targets = runner.clients;
   if (!isQuiet) {
-    timing.noteTimers(world);
-    world.endFaults(endedEarly ? "finished" : "period");
-    if (!(await world.pass(doneWithin, isDone))) {
-      const { busy } = world;
+    timing.noteTimers(runner);
+    runner.endFaults(endedEarly ? "finished" : "period");
+    if (!(await runner.pass(doneWithin, isDone))) {
+      const { busy } = runner;
       const verb = busy.length === 1 ? "has" : "have";
-      world.reportViolation(LIVENESS, `${busy.join(", ")} ${verb} not finished ${doneWithin} ms after the last fault`);
+      runner.reportViolation(LIVENESS, `${busy.join(", ")} ${verb} not finished ${doneWithin} ms after the last fault`);
     }
   }
-  timing.noteEnd(world, world.scaled(FAULT_PERIOD));
+  timing.noteEnd(runner, runner.scaled(FAULT_PERIOD));
   // The final checks come before the recovery period, which would otherwise add to their time limits.
-  await runFinalChecks(world);
-  if (plan.jobsOnly !== true && (hasServices() || world.finalChecks.length > 0)) await outlastAbandonedSessions(world);
-  if (world.violation === undefined && hasServices()) await recover(world, doneWithin);
-  if (world.violation === undefined) world.requireHosts();
-  timing.noteTimers(world);
-  coverage.expiries += world.backend.expiries;
-  for (const name of coverage.hasGeneratedFaults ? world.clients : []) {
+  await runFinalChecks(runner);
+  if (plan.jobsOnly !== true && (hasServices() || runner.finalChecks.length > 0))
+    await outlastAbandonedSessions(runner);
+  if (runner.violation === undefined && hasServices()) await recover(runner, doneWithin);
+  if (runner.violation === undefined) runner.requireHosts();
+  timing.noteTimers(runner);
+  coverage.expiries += runner.backend.expiries;
+  for (const name of coverage.hasGeneratedFaults ? runner.clients : []) {
     const unmet = `${name} started after the fault period, so no fault struck it. Start it sooner, or raise faultPeriod`;
     coverage.goal("start", name, unmet).reached = targets.includes(name);
   }
-  coverage.contacts = Contacts.of(world);
-  coverage.known = world.violation && matchKnown(plan.known ?? [], world.violation);
+  coverage.contacts = Contacts.of(runner);
+  coverage.known = runner.violation && matchKnown(plan.known ?? [], runner.violation);
   if (coverage.known !== undefined && !coverage.hasFaults) {
     const text = `The known finding ${coverage.known} ends a run without any fault, so the code after it may never be tested.`;
     coverage.advisories.set(text, text);
   }
-  const violation = coverage.known === undefined ? world.violation : undefined;
-  return { violation, faults, drawn, lasted: world.now, coverage };
+  const violation = coverage.known === undefined ? runner.violation : undefined;
+  return { violation, faults, drawn, lasted: runner.now, coverage };
 }
 
 /**
  * Prolongs the fault period until the generated faults that a process's calls triggered, and the generated shutdowns,
  * are over. A pause that heals early would expire no session. True if the run ended meanwhile.
  */
-async function letFaultsEnd(world: World, isIdle: () => boolean): Promise<boolean> {
+async function letFaultsEnd(runner: Runner, isIdle: () => boolean): Promise<boolean> {
   // A test that sets the period, or whose body is still running, may count on the time of the healing.
   const mayProlong =
-    (world.plan.faultPeriod ?? world.plan.troubleFor) === undefined && !world.unfinished.includes(TEST);
-  for (let times = world.plan.prolongsOnce === true ? 1 : PROLONGATIONS; mayProlong && times > 0; times--) {
-    const left = world.calls.placedUntil - world.now;
-    if (left > 0 && (await world.pass(left, isIdle))) return true;
+    (runner.plan.faultPeriod ?? runner.plan.troubleFor) === undefined && !runner.unfinished.includes(TEST);
+  for (let times = runner.plan.prolongsOnce === true ? 1 : PROLONGATIONS; mayProlong && times > 0; times--) {
+    const left = runner.calls.placedUntil - runner.now;
+    if (left > 0 && (await runner.pass(left, isIdle))) return true;
   }
-  while (world.supervisors.some(({ isRedeploying }) => isRedeploying))
-    if (await world.pass(RECOVERY / 10, isIdle)) return true;
+  while (runner.supervisors.some(({ isRedeploying }) => isRedeploying))
+    if (await runner.pass(RECOVERY / 10, isIdle)) return true;
   return false;
 }
 
@@ -186,36 +189,36 @@ async function letFaultsEnd(world: World, isIdle: () => boolean): Promise<boolea
  * Waits for the end of an outage that is to outlast a timeout, even if all processes finish: what they have abandoned
  * acts only then. Goes past `periodEnd` only while the test cannot count on the healing. True if there was an outage.
  */
-async function letOutageEnd(world: World, periodEnd: Millis): Promise<boolean> {
-  const { plan, timeouts, writtenFaults, coverage } = world;
-  if (timeouts.outageUntil <= world.now) return false;
+async function letOutageEnd(runner: Runner, periodEnd: Millis): Promise<boolean> {
+  const { plan, timeouts, writtenFaults, coverage } = runner;
+  if (timeouts.outageUntil <= runner.now) return false;
   const mustHeal = (): boolean =>
     (plan.faultPeriod ?? plan.troubleFor) !== undefined ||
-    writtenFaults.isAnyActive(world.now) ||
-    coverage.timing.isBodyTimed(world);
-  await world.pass(Math.max(0, Math.min(periodEnd, timeouts.outageUntil) - world.now));
-  await world.pass(Math.max(0, timeouts.outageUntil - world.now), mustHeal);
+    writtenFaults.isAnyActive(runner.now) ||
+    coverage.timing.isBodyTimed(runner);
+  await runner.pass(Math.max(0, Math.min(periodEnd, timeouts.outageUntil) - runner.now));
+  await runner.pass(Math.max(0, timeouts.outageUntil - runner.now), mustHeal);
   return true;
 }
 
 /** Lets services run on after the faults: a paused one acts on stale state now, and a crash loop must end. */
-async function recover(world: World, within: Millis): Promise<void> {
-  if (world.healedAt === Infinity) world.endFaults("finished");
-  const since = world.healedAt;
-  await world.pass(Math.max(0, since + RECOVERY - world.now));
-  const unstable = (): Supervisor[] => world.supervisors.filter((supervisor) => supervisor.isUnstable(since));
-  const end = world.now + Math.min(within, world.scaled(DONE_WITHIN));
-  while (unstable().length > 0 && world.now < end && !(await world.pass(RECOVERY / 10)));
+async function recover(runner: Runner, within: Millis): Promise<void> {
+  if (runner.healedAt === Infinity) runner.endFaults("finished");
+  const since = runner.healedAt;
+  await runner.pass(Math.max(0, since + RECOVERY - runner.now));
+  const unstable = (): Supervisor[] => runner.supervisors.filter((supervisor) => supervisor.isUnstable(since));
+  const end = runner.now + Math.min(within, runner.scaled(DONE_WITHIN));
+  while (unstable().length > 0 && runner.now < end && !(await runner.pass(RECOVERY / 10)));
   for (const { process, failures, lastFailedAt } of unstable()) {
     // A short `doneWithin` can end the wait just after a restart that has not failed.
     if (lastFailedAt < since && process.actor!.alive) continue;
-    if (failures > 1 || !world.coverage.hasFaults)
-      world.reportViolation(
+    if (failures > 1 || !runner.coverage.hasFaults)
+      runner.reportViolation(
         `${process.name} fails`,
         `it crashes at every start, even without faults: ${process.failure}`,
       );
   }
-  checkHistories(world);
+  checkHistories(runner);
 }
 
 /** The plan with the server settings that its options imply. */

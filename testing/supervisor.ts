@@ -16,7 +16,7 @@ import { ProcessActor } from "./runtime/process-actor.ts";
 import { variablesOf } from "./runtime/process.ts";
 import type { Main, SimulatedProcess } from "./simulated-process.ts";
 import { describeError, isBug, isError, ProcessExit } from "./violation.ts";
-import type { World } from "./world.ts";
+import type { Runner } from "./runner.ts";
 
 /** The process that runs the test body. Generated faults spare it. */
 export const TEST = "test";
@@ -39,7 +39,7 @@ export class Supervisor {
   lastFailedAt: Millis = 0;
   /** How long it stays down after the next SIGTERM. */
   downAfterStop: Millis = Infinity;
-  readonly #world: World;
+  readonly #runner: Runner;
   /** A function, or a module's file. */
   readonly #main: Main | string;
   /**
@@ -57,11 +57,11 @@ export class Supervisor {
   #startedAt: Millis = 0;
   #shortestFailedStart: Millis = Infinity;
 
-  constructor(world: World, process: SimulatedProcess, main: Main | string | URL) {
-    this.#world = world;
+  constructor(runner: Runner, process: SimulatedProcess, main: Main | string | URL) {
+    this.#runner = runner;
     this.process = process;
     this.#main = typeof main === "function" ? main : resolveEntry(main);
-    const twin = world.supervisors.find((other) => other.role !== TEST && String(other.#main) === String(this.#main));
+    const twin = runner.supervisors.find((other) => other.role !== TEST && String(other.#main) === String(this.#main));
     this.role = twin?.role ?? process.name;
   }
 
@@ -80,7 +80,7 @@ export class Supervisor {
    */
   isUnstable(since: Millis): boolean {
     if (!this.isService || this.#isFinishedJob || this.failures === 0) return false;
-    const uptime = this.process.actor!.alive ? this.#world.now - Math.max(since, this.#startedAt) : 0;
+    const uptime = this.process.actor!.alive ? this.#runner.now - Math.max(since, this.#startedAt) : 0;
     return uptime < this.#shortestFailedStart * 1.25 + 250;
   }
 
@@ -90,16 +90,16 @@ export class Supervisor {
   }
 
   readonly boot: Boot = (host, prng, run) => {
-    const world = this.#world;
+    const runner = this.#runner;
     const { name, options } = this.process;
-    const actor: ProcessActor = new ProcessActor(host, prng, world.backend.runtime, () => {
+    const actor: ProcessActor = new ProcessActor(host, prng, runner.backend.runtime, () => {
       // A job that had finished before it was killed does not run again.
-      if (this.process.ended && (!this.isService || this.#isFinishedJob || world.plan.jobsOnly === true)) return;
-      if (run > 1) world.coverage.restarts++;
-      const longestSession = world.plan.config?.maxSessionTimeout ?? world.plan.sessionTimeout ?? DEFAULT_SESSION;
+      if (this.process.ended && (!this.isService || this.#isFinishedJob || runner.plan.jobsOnly === true)) return;
+      if (run > 1) runner.coverage.restarts++;
+      const longestSession = runner.plan.config?.maxSessionTimeout ?? runner.plan.sessionTimeout ?? DEFAULT_SESSION;
       void this.#run(
         actor,
-        environmentOf(actor, run, world.connectString, longestSession, (text) => world.log(name, text)),
+        environmentOf(actor, run, runner.connectString, longestSession, (text) => runner.log(name, text)),
       );
     });
     if (name !== TEST) {
@@ -111,12 +111,12 @@ export class Supervisor {
     actor.sessions.onOpened = (id, requested, granted) => {
       this.sessions.set(id, granted);
       this.longestSession = Math.max(this.longestSession ?? 0, granted);
-      world.coverage.sessionOpened(requested, granted, world.plan);
+      runner.coverage.sessionOpened(requested, granted, runner.plan);
     };
     if (this.#isRedeploying) this.downAfterStop = Infinity;
     this.#isRedeploying = this.#hasEmittedBeforeExit = false;
     this.#phase = "main";
-    this.#startedAt = world.now;
+    this.#startedAt = runner.now;
     return (this.process.actor = actor);
   };
 
@@ -156,7 +156,7 @@ export class Supervisor {
     if (this.#phase === "returned") this.#isBackground = !idle;
     if (!idle) return;
     if (typeof this.#main === "string" && !actor.hasActed) {
-      this.#world.coverage.notes.add(
+      this.#runner.coverage.notes.add(
         `${actor.name} ended without using the network or a timer. Its module must start its work when loaded, or in its default export.`,
       );
     }
@@ -186,18 +186,18 @@ export class Supervisor {
    * if it does not exit in time.
    */
   redeploy(): void {
-    const world = this.#world;
+    const runner = this.#runner;
     const actor = this.process.actor!;
     if (!actor.alive || this.#isRedeploying || this.#phase === "stopping") return;
     this.#isRedeploying = true;
-    this.downAfterStop = world.scaled(REDEPLOY_DOWN);
-    const { testActor } = world;
+    this.downAfterStop = runner.scaled(REDEPLOY_DOWN);
+    const { testActor } = runner;
     const kill = (): void => {
       if (!actor.alive) return;
-      world.log(actor.name, `has not exited ${world.scaled(SHUTDOWN_MAX)} ms after SIGTERM`);
+      runner.log(actor.name, `has not exited ${runner.scaled(SHUTDOWN_MAX)} ms after SIGTERM`);
       this.#exit(actor, this.downAfterStop);
     };
-    testActor.refTimer(testActor.setTimer(kill, world.scaled(SHUTDOWN_MAX)), false);
+    testActor.refTimer(testActor.setTimer(kill, runner.scaled(SHUTDOWN_MAX)), false);
   }
   /** The `stop` fault has reached the process. */
   stop(): void {
@@ -209,7 +209,7 @@ export class Supervisor {
   threw(actor: ProcessActor, thrown: unknown): void {
     if (!actor.alive) return;
     const { process } = this;
-    const world = this.#world;
+    const runner = this.#runner;
     const isExit = thrown instanceof ProcessExit;
     // A typical uncaughtException listener logs the error and exits.
     const error = isExit && isBug(actor.handledError) ? actor.handledError : thrown;
@@ -218,7 +218,7 @@ export class Supervisor {
       const listeners = actor.events.listeners("exit");
       actor.events.removeAllListeners("exit");
       try {
-        for (const listener of listeners) world.backend.runtime.as(actor, () => listener(error.code));
+        for (const listener of listeners) runner.backend.runtime.as(actor, () => listener(error.code));
       } catch (inListener) {
         return this.threw(actor, inListener);
       }
@@ -227,50 +227,50 @@ export class Supervisor {
       const isStopping = this.#phase === "stopping";
       if (error.code === 0 || (isStopping && error.code === 128 + constants.signals.SIGTERM)) {
         if (!isStopping && (actor.name === TEST || (process.options.daemon === true && !actor.hasActed))) {
-          world.coverage.notes.add(`${actor.name} exited with code 0 before the run ended, and did not restart.`);
+          runner.coverage.notes.add(`${actor.name} exited with code 0 before the run ended, and did not restart.`);
         }
-        world.log(actor.name, `exits with code ${error.code}`);
+        runner.log(actor.name, `exits with code ${error.code}`);
         const down = isStopping ? this.downAfterStop : Infinity;
         if (down === Infinity) process.finish({ value: undefined });
         return this.#exit(actor, down);
       }
     }
     if (this.#isRedeploying && !isBug(error)) {
-      world.log(actor.name, `throws ${describeError(error)}`);
+      runner.log(actor.name, `throws ${describeError(error)}`);
       return this.#exit(actor, this.downAfterStop);
     }
     const { restartAfter } = process.options;
     // With no restart, and no fault that could explain it, the process has failed at its only start.
-    const neverWorked = (restartAfter === Infinity || this.#isFinishedJob) && !world.coverage.hasFaults;
+    const neverWorked = (restartAfter === Infinity || this.#isFinishedJob) && !runner.coverage.hasFaults;
     if (restartAfter !== undefined && !isBug(error) && !neverWorked) {
       this.failures++;
-      this.lastFailedAt = world.now;
-      this.#shortestFailedStart = Math.min(this.#shortestFailedStart, world.now - this.#startedAt);
+      this.lastFailedAt = runner.now;
+      this.#shortestFailedStart = Math.min(this.#shortestFailedStart, runner.now - this.#startedAt);
       process.failure = describeError(error);
-      if (!world.coverage.hasFaults) {
-        world.coverage.advisories.set(
+      if (!runner.coverage.hasFaults) {
+        runner.coverage.advisories.set(
           `${this.role} ${kindOfText(process.failure)}`,
           `${actor.name} died without any fault, and restartAfter hid it: ${process.failure}`,
         );
       }
-      world.log(actor.name, `throws ${process.failure}`);
+      runner.log(actor.name, `throws ${process.failure}`);
       return this.#exit(actor, restartAfter);
     }
     if (isError(error) && error.stack !== undefined) Reflect.set(error, "stack", mapStack(error.stack));
     process.finish({ error });
-    world.fail(`${actor.name} fails`, error);
+    runner.fail(`${actor.name} fails`, error);
   }
 
   #exit(actor: ProcessActor, down: Millis): void {
-    const world = this.#world;
+    const runner = this.#runner;
     this.downAfterStop = Infinity;
     if (down === Infinity) this.abandon();
     const crash = (): void =>
-      world.backend.strike(world.coverage.uncounted({ kind: "crash", host: actor.name, seed: 0, down }));
+      runner.backend.strike(runner.coverage.uncounted({ kind: "crash", host: actor.name, seed: 0, down }));
     if (!actor.hasPeers) return crash();
     // The kernel still sends what the process wrote before it exited.
     actor.exiting = true;
-    actor.host.run(() => world.testActor.later(crash));
+    actor.host.run(() => runner.testActor.later(crash));
   }
 }
 

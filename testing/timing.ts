@@ -4,7 +4,7 @@ import type { CallPoint } from "../sim/faults/when.ts";
 import { POLL_MAX } from "./runtime/process-actor.ts";
 import type { Timeout } from "./search/timeouts.ts";
 import { TEST } from "./supervisor.ts";
-import type { World } from "./world.ts";
+import type { Runner } from "./runner.ts";
 import { durationOf } from "./written-faults.ts";
 
 export interface PendingTimer {
@@ -45,13 +45,13 @@ export class Timing {
   }
 
   /** The body sleeps or has set a time limit, so it may expect the faults to have healed. */
-  isBodyTimed({ now, testActor }: World): boolean {
+  isBodyTimed({ now, testActor }: Runner): boolean {
     const sleeps = [...testActor.timers].some(({ ref, delay }) => ref && delay > POLL_MAX);
     return sleeps || this.#lastDeadline > now;
   }
 
-  noteTimers(world: World): void {
-    for (const { process, role, isService } of world.supervisors) {
+  noteTimers(runner: Runner): void {
+    for (const { process, role, isService } of runner.supervisors) {
       if (role === TEST || !process.actor!.alive || (process.ended && !isService)) continue;
       for (const { delay, ref, every, isBackground } of process.actor!.timers) {
         if (ref || every !== undefined) this.timers.push({ role, delay, isOfService: isService });
@@ -61,16 +61,16 @@ export class Timing {
   }
 
   /** Called when the body and all jobs have finished. */
-  noteEnd(world: World, defaultPeriod: Millis): void {
-    this.workedFor = world.now - this.from;
-    this.hasServices = world.supervisors.some(({ isService }) => isService);
-    const { wokeAt, now } = world.testActor;
-    const waitedUntil = Math.max(this.#lastDeadline, world.now - (now - wokeAt)) - this.from;
-    const { hits, generated } = world.coverage;
+  noteEnd(runner: Runner, defaultPeriod: Millis): void {
+    this.workedFor = runner.now - this.from;
+    this.hasServices = runner.supervisors.some(({ isService }) => isService);
+    const { wokeAt, now } = runner.testActor;
+    const waitedUntil = Math.max(this.#lastDeadline, runner.now - (now - wokeAt)) - this.from;
+    const { hits, generated } = runner.coverage;
     // A body that sleeps only to start a process later checks nothing at a set time.
     this.countsOnHealing =
       waitedUntil > Math.max(defaultPeriod - 1, this.lastStart + 1) ||
-      world.healedAt - this.from < defaultPeriod ||
-      [...hits].some((fault) => !generated.has(fault) && durationOf(fault, world.clients) > defaultPeriod);
+      runner.healedAt - this.from < defaultPeriod ||
+      [...hits].some((fault) => !generated.has(fault) && durationOf(fault, runner.clients) > defaultPeriod);
   }
 }

@@ -1,7 +1,7 @@
 /** Notices a test in which no process ever gets a ZooKeeper session, and says what they tried. */
 import { clientAddressOf } from "../sim/ensemble/ensemble.ts";
 import { TEST } from "./supervisor.ts";
-import type { World } from "./world.ts";
+import type { Runner } from "./runner.ts";
 
 const LISTED_MAX = 3;
 
@@ -18,17 +18,17 @@ export class Contacts {
   readonly #unknownNames = new Set<string>();
   readonly #dialed = new Set<string>();
 
-  static of(world: World): Contacts {
+  static of(runner: Runner): Contacts {
     const contacts = new Contacts();
-    const { names } = world.backend.runtime;
+    const { names } = runner.backend.runtime;
     const { unknownNames, dialed } = names;
     contacts.#hasDialedServer = [...dialed].some((address) =>
-      world.servers.some((server) => names.addressOf(address) === clientAddressOf(server)),
+      runner.servers.some((server) => names.addressOf(address) === clientAddressOf(server)),
     );
     contacts.#hasDialedHost = [...dialed].some((address) =>
-      world.servers.some((server) => names.addressOf(address).startsWith(`${server}:`)),
+      runner.servers.some((server) => names.addressOf(address).startsWith(`${server}:`)),
     );
-    for (const { process, sessions } of world.supervisors) {
+    for (const { process, sessions } of runner.supervisors) {
       contacts.#hasPeers ||=
         process.actor!.hasPeers && process.options.daemon !== true && process.actor!.acceptors.size === 0;
       if (process.name === TEST) continue;
@@ -36,7 +36,7 @@ export class Contacts {
       contacts.#hasSession ||= sessions.size > 0;
       contacts.#hasClient ||= process.actor!.clients.size > 0;
     }
-    contacts.#hasPeers &&= world.supervisors.every(
+    contacts.#hasPeers &&= runner.supervisors.every(
       ({ process: { options, actor } }) => options.daemon !== true || actor!.acceptors.size > 0,
     );
     for (const name of unknownNames) contacts.#unknownNames.add(name);

@@ -16,7 +16,7 @@ import type { Body, Outcome, RunPlan } from "../run.ts";
 import { runIn, withServerSettings } from "../run.ts";
 import { SimulationError } from "../report/simulation-error.ts";
 import { readSettings } from "../settings.ts";
-import { World } from "../world.ts";
+import { Runner } from "../runner.ts";
 
 export interface RealRuns extends RealOptions {
   readonly coverage: Coverage;
@@ -58,15 +58,15 @@ export async function simulateForReal(
 }
 
 async function runForReal(name: string, plan: RunPlan, body: Body, backend: RealBackend): Promise<RunCoverage> {
-  const world = new World(plan, backend);
+  const runner = new Runner(plan, backend);
   if (readSettings(process.env).breaks)
-    world.coverage.notes.add("VIVARIUM_BREAK needs simulated servers, whose runs repeat exactly.");
+    runner.coverage.notes.add("VIVARIUM_BREAK needs simulated servers, whose runs repeat exactly.");
   const logged: LogLine[] = [];
-  world.onLog((process, text) => logged.push({ at: backend.now, process, text }));
+  runner.onLog((process, text) => logged.push({ at: backend.now, process, text }));
   const release = catchUncaught();
   try {
     await backend.start(plan.serverFiles);
-    const outcome = await runIn(world, plan, body);
+    const outcome = await runIn(runner, plan, body);
     const { violation } = outcome;
     const isSaved = plan.drawn === true && outcome.coverage.known === undefined;
     const missed = isSaved ? listUnstruck(plan.faults as readonly PlannedFault[], outcome.coverage) : undefined;
@@ -74,7 +74,7 @@ async function runForReal(name: string, plan: RunPlan, body: Body, backend: Real
     if (violation === undefined) return outcome.coverage;
     if (isPrecondition(violation.error)) throw violation.error;
     const summary = headlineOf(violation);
-    const timeline = formatRealRun(name, world, backend, outcome, logged);
+    const timeline = formatRealRun(name, runner, backend, outcome, logged);
     const realTimeNote = `This run used real time: seed ${plan.seed} repeats its faults, but the outcome may differ.`;
     const busy = `This machine was busy, and up to ${backend.lateness} ms late. VIVARIUM_SLOWER=3 gives servers more time.`;
     const text = [
@@ -86,14 +86,14 @@ async function runForReal(name: string, plan: RunPlan, body: Body, backend: Real
     ].join("\n\n");
     throw new SimulationError(text, violation, plan.seed, undefined);
   } finally {
-    world.end();
+    runner.end();
     release();
   }
 }
 
 function formatRealRun(
   name: string,
-  world: World,
+  runner: Runner,
   { ensemble, history }: RealBackend,
   outcome: Pick<Outcome, "violation" | "faults" | "lasted">,
   logged: readonly LogLine[],
@@ -106,9 +106,9 @@ function formatRealRun(
     clock.now = at;
     eventLog.said(process, text);
   }
-  const file = `${pathOf({ test: name, seed: world.seed })}-real.html`;
+  const file = `${pathOf({ test: name, seed: runner.seed })}-real.html`;
   const end = `${outcome.lasted} ms with real servers`;
-  const { timeline, page } = reportRun(file, name, world, eventLog, { ...outcome, end });
+  const { timeline, page } = reportRun(file, name, runner, eventLog, { ...outcome, end });
   return `${timeline}\n\n${page}`;
 }
 

@@ -14,9 +14,9 @@ export async function breakpointFor(plan: RunPlan, body: Body): Promise<RunObser
   const steps: number[] = [];
   let violatedAt: number | undefined;
   const counter: RunObserver = {
-    attach: (world, { simulator }) =>
-      world.watch(() => {
-        if (world.violation === undefined) steps.push(simulator.events);
+    attach: (runner, { simulator }) =>
+      runner.watch(() => {
+        if (runner.violation === undefined) steps.push(simulator.events);
         else violatedAt ??= simulator.events;
       }),
   };
@@ -24,13 +24,13 @@ export async function breakpointFor(plan: RunPlan, body: Body): Promise<RunObser
   // The steps at the violation's own event have already run the code that caused it.
   const lastSafe = steps.findLastIndex((step) => step < (violatedAt ?? events));
   return {
-    attach(world) {
-      const { notes } = world.coverage;
+    attach(runner) {
+      const { notes } = runner.coverage;
       if (violation === undefined) return void notes.add("VIVARIUM_BREAK did not stop: the run has no violation.");
       if (inspector.url() === undefined) notes.add(NO_DEBUGGER);
       if (lastSafe < 0) return stop(violation);
       let step = 0;
-      world.watch(() => void (step++ === lastSafe && stop(violation)));
+      runner.watch(() => void (step++ === lastSafe && stop(violation)));
     },
   };
 }

@@ -2,12 +2,12 @@
 import { SimulatedBackend } from "../backend/simulated.ts";
 import type { SimulatedProcess } from "../simulated-process.ts";
 import { TEST } from "../supervisor.ts";
-import type { World } from "../world.ts";
+import type { Runner } from "../runner.ts";
 
 const LISTED_MAX = 5;
 
-export function describeHang(world: World, { name, actor, failure }: SimulatedProcess): string {
-  const watches = world.backend instanceof SimulatedBackend ? world.watches(name) : [];
+export function describeHang(runner: Runner, { name, actor, failure }: SimulatedProcess): string {
+  const watches = runner.backend instanceof SimulatedBackend ? runner.watches(name) : [];
   const waits = [...new Set([...watches.map(({ kind, path }) => `a ${kind} watch on ${path}`), ...actor!.waitsFor])];
   if (waits.length > LISTED_MAX) waits.splice(LISTED_MAX, Infinity, `${waits.length - LISTED_MAX} more`);
   const details = failure === undefined ? [] : [`restarted after ${failure}`];

@@ -30,7 +30,7 @@ import { readSettings } from "../settings.ts";
 import { TEST } from "../supervisor.ts";
 import type { SimulatedBackend } from "../backend/simulated.ts";
 import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
-import type { World } from "../world.ts";
+import type { Runner } from "../runner.ts";
 
 /** How many client requests a timeline shows in full. */
 const FULL_REQUESTS_MAX = 12;
@@ -45,7 +45,7 @@ export class Recorder implements RunObserver {
   );
   readonly listeners: readonly FactListener[] = [this.#eventLog, this.#diskContents];
   #probe: Probe | undefined;
-  #world: World | undefined;
+  #runner: Runner | undefined;
   #simulator: Simulator | undefined;
 
   readonly #output: RunObserver;
@@ -66,10 +66,10 @@ export class Recorder implements RunObserver {
     this.#output.detach!();
   }
 
-  attach(world: World, backend: SimulatedBackend): void {
+  attach(runner: Runner, backend: SimulatedBackend): void {
     const { simulator, runtime } = backend;
-    this.#output.attach!(world, backend);
-    this.#world = world;
+    this.#output.attach!(runner, backend);
+    this.#runner = runner;
     this.#simulator = simulator;
     const history = new ClientHistory(
       () => simulator.now,
@@ -78,14 +78,14 @@ export class Recorder implements RunObserver {
     this.#eventLog.attach(simulator, history, this.#diskContents);
     this.#probe = new Probe(simulator, this.#diskContents);
     runtime.traffic = new TrafficLog(history);
-    world.onLog((process, text) => this.#eventLog.said(process, text));
+    runner.onLog((process, text) => this.#eventLog.said(process, text));
   }
 
   report(file: string | undefined, name: string, outcome: Outcome): RunReport {
     const { events, lasted, violation } = outcome;
     const end = `${events} events in ${lasted} ms of virtual time`;
-    const { timeline, page } = reportRun(file, name, this.#world!, this.#eventLog, { ...outcome, end }, this.#probe);
-    const hung = violation?.property === LIVENESS ? this.#world!.unfinished : [];
+    const { timeline, page } = reportRun(file, name, this.#runner!, this.#eventLog, { ...outcome, end }, this.#probe);
+    const hung = violation?.property === LIVENESS ? this.#runner!.unfinished : [];
     return { timeline: [timeline, ...hung.flatMap((process) => this.#formatLastReply(process))].join("\n"), page };
   }
 
@@ -95,7 +95,7 @@ export class Recorder implements RunObserver {
     const call = calls.findLast(({ client, answered }) => client === process && answered !== Infinity);
     if (call === undefined) return [];
     const { request } = call;
-    const node = "path" in request ? this.#world!.backend.tree(request.path).get(request.path) : undefined;
+    const node = "path" in request ? this.#runner!.backend.tree(request.path).get(request.path) : undefined;
     const isOwn = connections.some(({ client, session }) => client === process && session === node?.ephemeralOwner);
     const owner = isOwn ? `, and the node is ${process}'s own` : "";
     return [`Last reply to ${process}: ${process} ${formatAct(request)}: ${answerOf(call)}${owner}.`];
@@ -117,15 +117,15 @@ interface RunReport {
 export function reportRun(
   file: string | undefined,
   name: string,
-  world: World,
+  runner: Runner,
   eventLog: EventLog,
   ending: Ending,
   probe?: Probe,
 ): RunReport {
-  let { timeline } = runOf(name, world, eventLog, ending, readSettings(process.env).fullTimeline);
+  let { timeline } = runOf(name, runner, eventLog, ending, readSettings(process.env).fullTimeline);
   let page = `Run page: ${file}`;
   try {
-    const recording = recordRun({ ...runOf(name, world, eventLog, { ...ending, end: "no violation" }, true), probe });
+    const recording = recordRun({ ...runOf(name, runner, eventLog, { ...ending, end: "no violation" }, true), probe });
     timeline = { ...timeline, causes: causesOf(recording) };
     if (file === undefined) return { timeline: formatTimeline(timeline), page: "" };
     mkdirSync(dirname(file), { recursive: true });
@@ -137,7 +137,7 @@ export function reportRun(
 }
 
 /** The healings that follow another one, with no fault between them. */
-function repeatedHealings(eventLog: EventLog, { coverage }: World): Set<RunEvent> {
+function repeatedHealings(eventLog: EventLog, { coverage }: Runner): Set<RunEvent> {
   const faults = eventLog
     .events()
     .filter((event) => event.kind === "fault")
@@ -145,37 +145,43 @@ function repeatedHealings(eventLog: EventLog, { coverage }: World): Set<RunEvent
   return new Set(faults.filter(({ fault }, i) => fault.kind === "heal" && faults[i - 1]?.fault.kind === "heal"));
 }
 
-function runOf(name: string, world: World, eventLog: EventLog, { violation, faults, end }: Ending, full: boolean): Run {
+function runOf(
+  name: string,
+  runner: Runner,
+  eventLog: EventLog,
+  { violation, faults, end }: Ending,
+  full: boolean,
+): Run {
   const described = scenario({
     name,
-    seed: world.seed,
-    voters: world.servers.length,
-    clients: world.clients.map(() => ({})),
+    seed: runner.seed,
+    voters: runner.servers.length,
+    clients: runner.clients.map(() => ({})),
     faults: [...faults],
-    calmAt: world.healedAt,
+    calmAt: runner.healedAt,
   });
   const worded = violation && { ...wordingOf(violation), at: violation.at };
   const missed = missedOf(faults, eventLog);
-  const { hits, faults: struck } = world.coverage;
+  const { hits, faults: struck } = runner.coverage;
   const firstError = eventLog.events().find((event) => event.kind === "said" && event.text.startsWith("throws "));
   // Highlight the first error and the injected faults, but not the crashes that only implement a restart.
   const weightOf = (event: RunEvent): Weight | undefined => {
     if (event === firstError || (event.kind === "fault" && hits.has(event.scheduled))) return "key";
     return event.kind === "said" && event.text.startsWith(PRINTS) ? "minor" : undefined;
   };
-  const isOfInterest = (path: string): boolean => world.treeReads.covers(path) || violation!.what.includes(path);
+  const isOfInterest = (path: string): boolean => runner.treeReads.covers(path) || violation!.what.includes(path);
   const ending = {
     violation: worded,
     end,
     missed,
     struck: struck.length,
-    keyTxns: world.treeReads.writesAmong,
+    keyTxns: runner.treeReads.writesAmong,
     keyCalls: violation === undefined ? [] : refusedAmong(eventLog.history.calls, isOfInterest),
-    omitted: repeatedHealings(eventLog, world),
+    omitted: repeatedHealings(eventLog, runner),
   };
   const timeline = {
     ...buildTimeline(described, eventLog, ending, full ? { full } : { toldMax: FULL_REQUESTS_MAX, weightOf }),
-    names: [...world.clients, TEST],
+    names: [...runner.clients, TEST],
   };
-  return { servers: world.servers, clients: world.clients, log: eventLog, timeline, violation: worded };
+  return { servers: runner.servers, clients: runner.clients, log: eventLog, timeline, violation: worded };
 }

@@ -14,7 +14,7 @@ import type { PlannedFault, FaultScope } from "../faults.ts";
 import { CLIENT_FAULTS, drawClientFaults, drawOutage, drawServiceFaults, GENERATED, scaledFault } from "../faults.ts";
 import type { Passed } from "../runtime/points.ts";
 import { TEST } from "../supervisor.ts";
-import type { World } from "../world.ts";
+import type { Runner } from "../runner.ts";
 import { drawEveryday } from "./everyday.ts";
 import type { Site } from "./point-faults.ts";
 import { delayNamesAt, faultNamesAt, faultsAt } from "./point-faults.ts";
@@ -68,41 +68,41 @@ export function isDrawn(faults: readonly (PlannedFault | string)[] = CLIENT_FAUL
 }
 
 /** Returns the schedule. A generated one grows while the run lasts. */
-export function armSchedule(world: World, drawn: boolean, healAt: Millis): readonly ScheduledFault[] {
-  const { plan, backend } = world;
+export function armSchedule(runner: Runner, drawn: boolean, healAt: Millis): readonly ScheduledFault[] {
+  const { plan, backend } = runner;
   if (!isDrawn(plan.faults)) {
     return (plan.faults as readonly PlannedFault[]).map((entry) => {
-      if (drawn || GENERATED.has(entry.fault)) world.schedule(entry, drawn);
-      else world.scheduleTracked(entry, JSON.stringify(entry.when));
+      if (drawn || GENERATED.has(entry.fault)) runner.schedule(entry, drawn);
+      else runner.scheduleTracked(entry, JSON.stringify(entry.when));
       return { when: entry.when, fault: entry.fault };
     });
   }
-  world.coverage.hasGeneratedFaults = true;
+  runner.coverage.hasGeneratedFaults = true;
   const schedule: ScheduledFault[] = [];
   const add = (faults: readonly ScheduledFault[]): void => {
     schedule.push(...faults);
-    for (const fault of faults) world.schedule(fault, true);
+    for (const fault of faults) runner.schedule(fault, true);
   };
   add(plan.search?.given ?? []);
   const only = plan.faults as readonly string[] | undefined;
-  const scope: FaultScope = { servers: world.servers, clients: world.clients, from: world.now, to: healAt, only };
+  const scope: FaultScope = { servers: runner.servers, clients: runner.clients, from: runner.now, to: healAt, only };
   const draws = plan.search?.draws ?? "random";
-  if (plan.search !== undefined) injectAtPoints(world, plan.search, scope, schedule);
-  const { offset = 0, length = healAt - world.now, busyFor = length } = plan.search?.span ?? {};
-  const from = world.now + offset;
+  if (plan.search !== undefined) injectAtPoints(runner, plan.search, scope, schedule);
+  const { offset = 0, length = healAt - runner.now, busyFor = length } = plan.search?.span ?? {};
+  const from = runner.now + offset;
   if (typeof draws === "number")
     add(drawEveryday(backend.fork("everyday"), draws, { ...scope, from, to: from + length, busyFor }));
   if (draws !== "nothing" && schedule.length === 0)
-    drawRandom(world, { ...scope, from, to: from + busyFor }, (faults) =>
+    drawRandom(runner, { ...scope, from, to: from + busyFor }, (faults) =>
       add(faults.map((one) => scaledFault(one, plan))),
     );
   return schedule;
 }
 
-function drawRandom(world: World, scope: FaultScope, add: (faults: readonly ScheduledFault[]) => void): void {
-  const { plan, backend } = world;
+function drawRandom(runner: Runner, scope: FaultScope, add: (faults: readonly ScheduledFault[]) => void): void {
+  const { plan, backend } = runner;
   const prng: Prng = backend.fork("outage");
-  const hasDaemons = plan.jobsOnly !== true && world.supervisors.some(({ process }) => process.options.daemon);
+  const hasDaemons = plan.jobsOnly !== true && runner.supervisors.some(({ process }) => process.options.daemon);
   const outage = hasDaemons && prng.chance(1, 3) ? drawOutage(prng, scope) : [];
   if (outage.length > 0) return add(outage);
   add(drawClientFaults(backend.fork("faults"), scope));
@@ -112,14 +112,14 @@ function drawRandom(world: World, scope: FaultScope, add: (faults: readonly Sche
       add(
         drawServiceFaults(backend.fork(`faults of ${name}`), name, {
           ...scope,
-          from: Math.max(scope.from, world.now + 1),
+          from: Math.max(scope.from, runner.now + 1),
         }),
       );
   };
 }
 
 function injectAtPoints(
-  world: World,
+  runner: Runner,
   { choose, isExhaustive = false }: RunSearch,
   scope: FaultScope,
   schedule: ScheduledFault[],
@@ -129,34 +129,34 @@ function injectAtPoints(
   const cutOffAt = new Map<string, Millis>();
   const owners = new Set<string>();
   const expiries = (): Millis[] =>
-    Array.from(cutOffAt, ([name, at]) => at + (world.supervisorOf(name).longestSession ?? 0) + EXPIRY_ROUNDING);
-  world.calls.placeWith((when, passed) => {
+    Array.from(cutOffAt, ([name, at]) => at + (runner.supervisorOf(name).longestSession ?? 0) + EXPIRY_ROUNDING);
+  runner.calls.placeWith((when, passed) => {
     // While a fault outlasts the period, its recovery can get further ones.
-    const isAfterFaultPeriod = world.now >= Math.max(healAt, world.calls.placedUntil) || world.healedAt !== Infinity;
-    const { hasFaults } = world.coverage;
+    const isAfterFaultPeriod = runner.now >= Math.max(healAt, runner.calls.placedUntil) || runner.healedAt !== Infinity;
+    const { hasFaults } = runner.coverage;
     // Skip the points after the fault period of a run that had faults: there are many, and a run without faults passes
     // most of them too.
     if ((isAfterFaultPeriod && hasFaults) || (passed.type === "truncated" && !isExhaustive)) return [];
-    const site = siteOf(world, when, passed);
+    const site = siteOf(runner, when, passed);
     // The test's body gets no faults, but its calls can race with those of a process.
     const allowed = when.process === TEST ? [] : only;
     if (passed.call?.isEphemeral === true || (passed.type === "written" && passed.call!.isMulti === true))
       owners.add(when.process);
     const point: ProcessPoint = {
-      kind: `${world.supervisorOf(when.process).role}: ${when.passes}`,
+      kind: `${runner.supervisorOf(when.process).role}: ${when.passes}`,
       faults: faultNamesAt(site, allowed),
       type: passed.type,
       process: when.process,
       when,
       call: passed.call,
-      at: world.now - from,
-      session: site.session ?? (site.longestSession || world.scaled(DEFAULT_SESSION)),
+      at: runner.now - from,
+      session: site.session ?? (site.longestSession || runner.scaled(DEFAULT_SESSION)),
       delays: delayNamesAt(site, allowed),
       hasEphemeral: owners.has(when.process),
       expiries,
       scheduleOf: (name, lasts) => faultsAt(site, name, lasts).map((fault) => ({ when, fault })),
     };
-    const recovery = world.now < world.calls.placedUntil ? "recovering" : "recovered";
+    const recovery = runner.now < runner.calls.placedUntil ? "recovering" : "recovered";
     const placed = choose(point, isAfterFaultPeriod ? "closed" : hasFaults ? recovery : "fresh");
     if (placed.some(({ fault }) => fault.kind === "crash" || ("lasts" in fault && fault.lasts > point.session)))
       cutOffAt.set(point.process, point.at);
@@ -165,15 +165,15 @@ function injectAtPoints(
   });
 }
 
-function siteOf(world: World, { process }: CallPoint, { type, peer }: Passed): Site {
-  const supervisor = world.supervisorOf(process);
-  const longest = Math.max(...world.supervisors.map(({ longestSession = 0 }) => longestSession));
+function siteOf(runner: Runner, { process }: CallPoint, { type, peer }: Passed): Site {
+  const supervisor = runner.supervisorOf(process);
+  const longest = Math.max(...runner.supervisors.map(({ longestSession = 0 }) => longestSession));
   return {
     type,
     process,
     peer,
-    servers: world.servers,
-    leader: world.leader,
+    servers: runner.servers,
+    leader: runner.leader,
     session: supervisor.longestSession,
     longestSession: longest,
     handlesSigterm: supervisor.process.actor!.events.listenerCount("SIGTERM") > 0,

@@ -8,7 +8,7 @@ import type { Fault } from "../../sim/faults/table.ts";
 import type { CallPoint } from "../../sim/faults/when.ts";
 import type { Passed } from "../runtime/points.ts";
 import { kindOfText } from "../runtime/points.ts";
-import type { World } from "../world.ts";
+import type { Runner } from "../runner.ts";
 
 export interface Timeout {
   readonly when: CallPoint;
@@ -36,15 +36,15 @@ export function isTimerPoint({ passes }: CallPoint): boolean {
 }
 
 export class Timeouts {
-  readonly #world: World;
+  readonly #runner: Runner;
   readonly #counts = new Map<string, number>();
   /** By process, the timers that it has set since its last call. */
   readonly #unmatched = new Map<string, Set<NewTimer>>();
   #waiting: { readonly when: CallPoint; readonly fault: Fault }[] = [];
   #outageUntil: Millis = 0;
 
-  constructor(world: World) {
-    this.#world = world;
+  constructor(runner: Runner) {
+    this.#runner = runner;
   }
 
   /** When the generated outages that timers have triggered, and the recovery from them, will be over. */
@@ -63,28 +63,28 @@ export class Timeouts {
 
   /** Returns the function to call if the timer is cancelled. */
   timerSet(process: string, delay: Millis): () => void {
-    const world = this.#world;
+    const runner = this.#runner;
     const passes = `timer of ${delay} ms`;
     const when = { process, nth: this.#countOf({ process, passes }) + 1, passes };
     this.#counts.set(`${process} ${passes}`, when.nth);
     this.#strikeDue();
-    if (world.healedAt !== Infinity) return () => {};
-    const { role } = world.supervisorOf(process);
-    const timer = { when, role, delay, at: world.now, isAfterFault: world.coverage.hasFaults };
+    if (runner.healedAt !== Infinity) return () => {};
+    const { role } = runner.supervisorOf(process);
+    const timer = { when, role, delay, at: runner.now, isAfterFault: runner.coverage.hasFaults };
     const unmatched = this.#unmatched.get(process) ?? new Set();
     this.#unmatched.set(process, unmatched.add(timer));
-    return () => void (world.now < timer.at + delay && this.#found(timer, "", undefined));
+    return () => void (runner.now < timer.at + delay && this.#found(timer, "", undefined));
   }
 
   reached(process: string, { type, text, peer }: Passed): void {
     if (!CALLS.has(type)) return;
     for (const timer of this.#unmatched.get(process) ?? [])
-      if (this.#world.now - timer.at <= CALL_WITHIN) this.#found(timer, kindOfText(text), peer);
+      if (this.#runner.now - timer.at <= CALL_WITHIN) this.#found(timer, kindOfText(text), peer);
     this.#unmatched.delete(process);
   }
 
   #found(timer: NewTimer, call: string, peer: string | undefined): void {
-    const { servers, coverage } = this.#world;
+    const { servers, coverage } = this.#runner;
     const peers = peer === undefined || servers.includes(peer) ? servers : [peer];
     if (peer !== timer.when.process && !coverage.timing.timeouts.has(timer.when))
       coverage.timing.timeouts.set(timer.when, { ...timer, call, peers });
@@ -93,13 +93,13 @@ export class Timeouts {
     return this.#counts.get(`${process} ${passes}`) ?? 0;
   }
   #strikeDue(): void {
-    const world = this.#world;
+    const runner = this.#runner;
     for (const due of this.#waiting.filter(({ when }) => this.#countOf(when) >= when.nth)) {
       const { fault } = due;
       this.#waiting = this.#waiting.filter((other) => other !== due);
-      if (world.coverage.generated.has(fault) && "lasts" in fault)
-        this.#outageUntil = Math.max(this.#outageUntil, world.now + fault.lasts + RECOVERY);
-      world.testActor.later(() => world.strike(fault));
+      if (runner.coverage.generated.has(fault) && "lasts" in fault)
+        this.#outageUntil = Math.max(this.#outageUntil, runner.now + fault.lasts + RECOVERY);
+      runner.testActor.later(() => runner.strike(fault));
     }
   }
 }

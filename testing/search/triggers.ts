@@ -9,7 +9,7 @@ import { SERVER_ROLES, serversInRole } from "../../sim/faults/roles.ts";
 import type { CallPoint } from "../../sim/faults/when.ts";
 import type { Passed } from "../runtime/points.ts";
 import { kindOfText } from "../runtime/points.ts";
-import type { World } from "../world.ts";
+import type { Runner } from "../runner.ts";
 
 /** Chooses the faults to inject at a point. `when` is the trigger that identifies the point in a replay. */
 export type Placer = (when: CallPoint, passed: Passed) => readonly Fault[];
@@ -19,14 +19,14 @@ const NONE: readonly Fault[] = [];
 const RECOVERY: Millis = 300;
 
 export class CallTriggers {
-  readonly #world: World;
+  readonly #runner: Runner;
   #placedUntil: Millis = 0;
   #placer: Placer | undefined;
   #waiting: { readonly when: CallPoint; readonly fault: Fault; left: number }[] = [];
   readonly #counts = new Map<string, number>();
 
-  constructor(world: World) {
-    this.#world = world;
+  constructor(runner: Runner) {
+    this.#runner = runner;
   }
 
   /** When the generated faults injected so far, and the recovery from them, will be over. */
@@ -47,17 +47,17 @@ export class CallTriggers {
 
   /** Injects the faults that are due at this point. Returns true if the data that has just arrived is lost. */
   reached(process: string, passed: Passed): boolean {
-    const world = this.#world;
+    const runner = this.#runner;
     const due = this.#due(process, passed);
     if (due.length === 0) return false;
-    for (const fault of due.filter((one) => world.coverage.generated.has(one))) {
+    for (const fault of due.filter((one) => runner.coverage.generated.has(one))) {
       const lasts = "lasts" in fault ? fault.lasts : "down" in fault ? fault.down : 0;
-      this.#placedUntil = Math.max(this.#placedUntil, world.now + lasts + world.scaled(RECOVERY));
-      world.coverage.placed++;
+      this.#placedUntil = Math.max(this.#placedUntil, runner.now + lasts + runner.scaled(RECOVERY));
+      runner.coverage.placed++;
     }
-    const strike = (): void => due.forEach((fault) => world.strike(fault));
+    const strike = (): void => due.forEach((fault) => runner.strike(fault));
     // A ZooKeeper call's point is reached inside an event of the host, which no fault may interrupt.
-    if (passed.peer !== undefined && world.servers.includes(passed.peer)) world.testActor.later(strike);
+    if (passed.peer !== undefined && runner.servers.includes(passed.peer)) runner.testActor.later(strike);
     else strike();
     return due.some((fault) =>
       fault.kind === "cut"
@@ -68,7 +68,7 @@ export class CallTriggers {
 
   /** Whether `name` is the host `peer`, or a role that it has. */
   #standsFor(name: string, peer: string | undefined): boolean {
-    const { servers, leader, clients } = this.#world;
+    const { servers, leader, clients } = this.#runner;
     if (!SERVER_ROLES.includes(name) || clients.includes(name)) return name === peer;
     return serversInRole(name, servers, leader, (server) => server !== leader).some((server) => server === peer);
   }
@@ -85,7 +85,7 @@ export class CallTriggers {
     const nth = (this.#counts.get(key) ?? 0) + 1;
     this.#counts.set(key, nth);
     const placed = this.#placer({ process, nth, passes }, passed);
-    for (const fault of placed) this.#world.coverage.generated.add(fault);
+    for (const fault of placed) this.#runner.coverage.generated.add(fault);
     return [...due, ...placed];
   }
 }

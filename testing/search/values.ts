@@ -11,6 +11,7 @@ import { isSameFailure } from "../report/shrink.ts";
 import type { Body, Outcome, RunObserver, RunPlan } from "../run.ts";
 import { runOnce } from "../run.ts";
 import { isPrecondition } from "../violation.ts";
+import type { Runner } from "../runner.ts";
 import type { World } from "../world.ts";
 
 /** Where the body's values come from. */
@@ -121,16 +122,16 @@ function move(faults: readonly ScheduledFault[], before: Calls, after: Calls): S
 class CallCounter implements RunObserver, Calls {
   readonly #points: { readonly process: string; readonly passes: string; readonly isWrite: boolean }[] = [];
   readonly #lines: { readonly process: string; readonly text: string }[] = [];
-  #world: World | undefined;
+  #runner: Runner | undefined;
 
   get hosts(): readonly string[] {
-    return [...this.#world!.servers, ...this.#world!.clients];
+    return [...this.#runner!.servers, ...this.#runner!.clients];
   }
 
-  attach(world: World): void {
-    this.#world = world;
-    world.onLog((process, text) => this.#lines.push({ process, text }));
-    world.calls.placeWith(({ process, passes }, { type }) => {
+  attach(runner: Runner): void {
+    this.#runner = runner;
+    runner.onLog((process, text) => this.#lines.push({ process, text }));
+    runner.calls.placeWith(({ process, passes }, { type }) => {
       this.#points.push({ process, passes, isWrite: type === "written" });
       return [];
     });
