@@ -5,6 +5,7 @@ import { Calls } from "./calls.ts";
 import type { Call } from "./calls.ts";
 import { createIfMissing, readCurrent } from "./plain-node.ts";
 import { Receipts } from "./receipts.ts";
+import type { Commit } from "./receipts.ts";
 import { inTurns } from "./turns.ts";
 import type { MayWrite } from "./turns.ts";
 
@@ -56,6 +57,16 @@ export class AtomicValue {
     const node = await this.read();
     const { version, mzxid } = node.stat;
     if (!(await mayWrite({ numbers: [version], path: this.#path, zxid: mzxid }))) return false;
+    return this.#receipts.whenReady(calls.signal, (commit) => this.#write(calls, due, node, commit));
+  }
+
+  /** False after a conflict. */
+  async #write(
+    calls: Calls<Change, void>,
+    due: Call<Change, void>[],
+    node: NodeData,
+    commit: Commit,
+  ): Promise<boolean> {
     const batch: Call<Change, void>[] = [];
     const thrown = new Map<Call<Change, void>, unknown>();
     let { data } = node;
@@ -71,8 +82,8 @@ export class AtomicValue {
       if ((bytes += data?.length ?? 0) > BYTES_MAX) break;
     }
     if (batch.length > 0) {
-      const write = { type: "setData", path: this.#path, data, version } as const;
-      const outcome = await calls.send(batch, (signal) => this.#receipts.commit([write], signal));
+      const write = { type: "setData", path: this.#path, data, version: node.stat.version } as const;
+      const outcome = await calls.send(batch, (signal) => commit([write], signal));
       if (outcome !== "applied") return outcome === "failed";
     }
     for (const call of batch) call.resolve();

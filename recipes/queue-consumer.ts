@@ -7,6 +7,7 @@ import { contendersOf, Listing } from "./listing.ts";
 import type { Contender } from "./listing.ts";
 import { childPath } from "./paths.ts";
 import { Receipts } from "./receipts.ts";
+import type { Commit } from "./receipts.ts";
 import { retry } from "./retry.ts";
 import { inTurns } from "./turns.ts";
 import type { MayWrite } from "./turns.ts";
@@ -60,28 +61,35 @@ export class QueueConsumer<Bytes extends Uint8Array> {
   async #take(calls: Takes<Bytes>, mayWrite: MayWrite): Promise<boolean> {
     const oldest = this.#listing.oldest(calls.batch(this.#width).length);
     if (oldest.length === 0) return true;
-    const paths = oldest.map(({ name }) => childPath(this.#path, name));
-    const write = { numbers: oldest.map(({ sequence }) => sequence), path: paths[0]!, zxid: Infinity };
+    const path = childPath(this.#path, oldest[0]!.name);
+    const write = { numbers: oldest.map(({ sequence }) => sequence), path, zxid: Infinity };
     const [elements, isAllowed] = await Promise.all([this.#read(oldest, calls.signal), mayWrite(write)]);
     const isBehind = this.#hasMissed && elements.length === 0;
     this.#hasMissed = elements.length === 0 && !isBehind;
     if (elements.length > 0) {
-      const batch = calls.batch(elements.length);
-      if (batch.length === 0 || !isAllowed) return batch.length === 0;
-      const deletes = paths.slice(0, batch.length).map((path) => ({ type: "delete", path }) as const);
-      const outcome = await calls.send(batch, (signal) => this.#receipts.commit(deletes, signal));
-      if (outcome === "applied") {
-        this.#width = Math.min(2 * this.#width, TAKES_MAX);
-        this.#listing.drop(oldest.slice(0, batch.length));
-        batch.forEach((call, index) => call.resolve(elements[index]));
-      }
-      if (outcome !== "conflict") return true;
+      if (!isAllowed) return false;
+      if (await this.#receipts.whenReady(calls.signal, (commit) => this.#delete(calls, oldest, elements, commit)))
+        return true;
     }
     this.#width = 1;
     // After a conflict of several, it is not known which one is taken.
     if (elements.length <= 1) this.#listing.drop(oldest.slice(0, 1));
     if (isBehind || this.#listing.length === 0) await this.#skipTaken();
     return this.#listing.length === 0;
+  }
+
+  /** Gives `elements` to the oldest calls. False after a conflict. */
+  async #delete(calls: Takes<Bytes>, oldest: Contender[], elements: Bytes[], commit: Commit): Promise<boolean> {
+    const batch = calls.batch(elements.length);
+    if (batch.length === 0) return true;
+    const taken = oldest.slice(0, batch.length);
+    const deletes = taken.map(({ name }) => ({ type: "delete", path: childPath(this.#path, name) }) as const);
+    const outcome = await calls.send(batch, (signal) => commit(deletes, signal));
+    if (outcome !== "applied") return outcome === "failed";
+    this.#width = Math.min(2 * this.#width, TAKES_MAX);
+    this.#listing.drop(taken);
+    batch.forEach((call, index) => call.resolve(elements[index]));
+    return true;
   }
 
   /** The data of the elements before the first that is taken or unreadable. Rejects if the oldest is unreadable. */

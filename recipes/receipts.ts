@@ -10,6 +10,8 @@ import { isRetryable, retry } from "./retry.ts";
 import { createOwnNode, removeOwnNode } from "./own-node.ts";
 import { unlessAborted } from "./waiting.ts";
 
+export type Commit = Receipts["commit"];
+
 interface Receipt {
   readonly path: string;
   /** The recipe path and ACL for which the receipt can be reused. */
@@ -98,21 +100,30 @@ export class Receipts {
   }
 
   /** Applies `writes` exactly once. If it rejects, nothing was applied, unless the error has `outcomeUnknown` set. */
-  async commit(writes: readonly WriteOperation[], signal?: AbortSignal): Promise<void> {
+  commit(writes: readonly WriteOperation[], signal?: AbortSignal): Promise<void> {
+    return this.whenReady(signal, (commit) => commit(writes, signal));
+  }
+
+  /** Waits for a connection and for room among the client's transactions. `use` may then choose its writes, and commit once. */
+  async whenReady<T>(signal: AbortSignal | undefined, use: (commit: Commit) => Promise<T>): Promise<T> {
     // Unlike the transaction, a read can be given up at any time, so it does the waiting for a connection.
     if (this.#zk.state === "connecting") {
       await retry(() => this.#zk.exists(this.#parent, { signal })).catch(() => signal?.throwIfAborted());
     }
     await this.#pool.enter(signal);
     try {
-      for (let done = false; !done;) {
-        const receipt =
-          this.#pool.take(this.purpose) ??
-          (await unlessAborted(this.#newReceipt(signal), signal, (late) => this.#pool.put(late)));
-        done = await this.#attempt(receipt, writes, signal);
-      }
+      return await use((writes, each) => this.#commit(writes, each));
     } finally {
       this.#pool.leave();
+    }
+  }
+
+  async #commit(writes: readonly WriteOperation[], signal: AbortSignal | undefined): Promise<void> {
+    for (let done = false; !done;) {
+      const receipt =
+        this.#pool.take(this.purpose) ??
+        (await unlessAborted(this.#newReceipt(signal), signal, (late) => this.#pool.put(late)));
+      done = await this.#attempt(receipt, writes, signal);
     }
   }
 

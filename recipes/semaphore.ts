@@ -83,8 +83,9 @@ export class Semaphore {
   async #untilFree(lease: OwnNode, signal: AbortSignal | undefined): Promise<boolean> {
     const { parent } = this.#leases;
     // Counting costs the same for any number of permits.
-    const stat = await retry(() => this.#zk.exists(parent));
-    if (stat === null || stat.numChildren <= this.#permits) return stat !== null;
+    const [stat, own] = await retry(() => Promise.all([this.#zk.exists(parent), this.#zk.exists(lease.path)]));
+    if (stat === null || own === null) return false;
+    if (stat.numChildren <= this.#permits) return true;
     // A change usually frees a permit, so the read after one sets no watch.
     for (let watches = true; ; watches = !watches) {
       const wakeup = new Signal();

@@ -39,7 +39,7 @@ test.each([
   ["Mutex.run", 4.2, (zk) => new Mutex(zk, "/a/b").run(() => {})],
   ["Mutex.tryAcquire", 2.2, (zk) => new Mutex(zk, "/a/b").tryAcquire()],
   ["a read lock", 1.2, (zk) => new ReadWriteLock(zk, "/a/b").read.acquire()],
-  ["Semaphore.acquire", 6.2, (zk) => new Semaphore(zk, "/seats", SIZE).acquire()],
+  ["Semaphore.acquire", 7.2, (zk) => new Semaphore(zk, "/seats", SIZE).acquire()],
   ["DoubleBarrier", 7, passBarrier],
 ])("burst: %s costs at most %s requests a call, and no listing for each", (_, requests, call) =>
   inSimulation(async (world) => {
@@ -163,4 +163,23 @@ test("burst: contenders that come during an outage keep their order", () =>
     const order: number[] = [];
     await times(5, (index) => new Mutex(zk, "/lock").run(() => order.push(index)));
     expect(order).toEqual([0, 1, 2, 3, 4]);
+  }));
+
+test("burst: takes that keep timing out still get elements while the client is busy with offers", () =>
+  inSimulation(async (world) => {
+    const [zk, end] = [await world.connect(), 700];
+    world.strike({ kind: "slow", from: "test", to: world.servers[0], by: 20, lasts: 2000 });
+    const [queue, other] = [new Queue(zk, "/queue"), new Queue(zk, "/other")];
+    await Promise.all([queue.offer("a").then(() => queue.take()), other.offer("a")]);
+    const [began, taken] = [world.now, [] as number[]];
+    const repeat = async (call) => {
+      while (world.now < began + end) await call().catch(() => {});
+    };
+    const take = () => queue.take({ signal: AbortSignal.timeout(100) }).then(() => taken.push(world.now - began));
+    await Promise.all([
+      times(130, () => repeat(() => other.offer("a"))),
+      times(20, (index) => world.sleep(5 * index).then(() => repeat(take))),
+      world.sleep(150).then(() => zk.create("/queue/qn-", "", { mode: "persistent_sequential" })),
+    ]);
+    expect(taken[0]).toBeLessThan(end);
   }));

@@ -78,6 +78,19 @@ test("a semaphore continues after all its leases are deleted", async () => {
   expect((await waiting).token).toBeGreaterThan(held.token);
 });
 
+test("a semaphore grants no permit for a lease that is deleted as soon as it is created", async () => {
+  const zk = await server.client();
+  const semaphore = new Semaphore(zk, "/revoked", 2);
+  await semaphore.acquire();
+  const create2 = zk.create2.bind(zk);
+  zk.create2 = async (...args) => {
+    const created = await create2(...args);
+    if (created.path.endsWith("lease-0000000001")) await zk.delete(created.path);
+    return created;
+  };
+  expect((await semaphore.acquire()).path).toMatch(/lease-0000000002$/);
+});
+
 test("a semaphore refuses an invalid number of permits", async () => {
   const zk = await server.client();
   expect(() => new Semaphore(zk, "/none", 0)).toThrow("permits must be a positive integer, not 0");
