@@ -41,10 +41,10 @@ interface Target {
   readonly port: number;
 }
 
-/** `seed` decides with which of several addresses to begin. */
-export function clientDialling(options: ClientDiallingOptions, seed: number): Dialling {
+/** `seed` decides with which of several addresses to begin. `resolved` gets an address of each name that is looked up. */
+export function clientDialling(options: ClientDiallingOptions, seed: number, resolved?: Map<string, string>): Dialling {
   const prng = new Prng(seed);
-  const lookup = rotating(options.lookup ?? ((name, how, done) => dns.lookup(name, how, done)), prng);
+  const lookup = rotating(options.lookup ?? ((name, how, done) => dns.lookup(name, how, done)), prng, resolved);
   const resolveSrv = options.resolveSrv ?? ((name) => dns.promises.resolveSrv(name));
   const secure = options.tls === true ? {} : options.tls || undefined;
   warnOfUnknownOptions<object>("tls", secure, TLS_OPTIONS);
@@ -112,7 +112,7 @@ class Rounds {
 }
 
 /** Each call begins with another address. Node then tries them all until one takes the connection. */
-function rotating(lookup: LookupFunction, prng: Prng): LookupFunction {
+function rotating(lookup: LookupFunction, prng: Prng, resolved: Map<string, string> | undefined): LookupFunction {
   const rounds = new Rounds(prng, (count) => prng.below(count));
   return (name, options, done) =>
     lookup(name, { ...options, all: true }, (error, found) => {
@@ -121,6 +121,7 @@ function rotating(lookup: LookupFunction, prng: Prng): LookupFunction {
       const addresses = found as dns.LookupAddress[];
       const first = rounds.next(name, addresses.length);
       const rotated = [...addresses.slice(first), ...addresses.slice(0, first)];
+      if (rotated[0] !== undefined) resolved?.set(name, rotated[0].address);
       if (options.all === true) done(null, rotated);
       else done(null, rotated[0]!.address, rotated[0]!.family);
     });

@@ -73,7 +73,8 @@ export function open(hosts: string, options: ConnectOptions = {}): ZooKeeper {
   const seed = drawSeed();
   const log = logTo(logger, facts);
   return new ZooKeeper(hosts, { ...withReplayOption(portable), saslMechanism: mechanismOf(options) }, seed, (actor) => {
-    const dialling = clientDialling({ tls, lookup, resolveSrv }, seed);
+    const resolved = new Map<string, string>();
+    const dialling = clientDialling({ tls, lookup, resolveSrv }, seed, resolved);
     const host = new NetHost(actor, { facts: log && { ...NO_FACTS, log }, dialling, wallClock: false });
     host.start();
     void host.halted.then(({ code, reason }) => {
@@ -86,6 +87,7 @@ export function open(hosts: string, options: ConnectOptions = {}): ZooKeeper {
       close: () => void host.close(),
       yield: (f) => void setImmediate(f),
       secure: Boolean(tls),
+      resolved,
       log,
     };
   });

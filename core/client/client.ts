@@ -515,7 +515,7 @@ export class Client implements Actor {
     if (isExtra && failure === "rejected") this.#hosts.prefer(attempted);
     const until = this.#backoff.next(cx.now, role.kind === "connected" ? "lost" : failure, this.#hosts.knownCount);
     if (role.kind === "connected" && this.#backoff.isImmediate) this.#hosts.skip(role.server);
-    this.#role = { kind: "waiting", until: failure === "other" && this.#hosts.isUrgent ? cx.now : until };
+    this.#role = { kind: "waiting", until: this.#hosts.isUrgentAfter(failure) ? cx.now : until };
     this.#lastFailure = why;
     this.#calls.failInFlight(Code.CONNECTIONLOSS, why);
     if (role.kind === "connected") this.#setState("connecting", undefined);

@@ -8,6 +8,7 @@
 import type { Address } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
 import { invariant } from "../invariant.ts";
+import type { Failure } from "./backoff.ts";
 
 /** While attempts alternate, this many share the third of the session timeout that a silent connection leaves. */
 const SHORT_ATTEMPTS = 4;
@@ -56,9 +57,10 @@ export class HostList {
     return this.#known.length + (this.#wasListed ? this.#listed.length : 0);
   }
 
-  /** Whether the next attempt is a short one too, so that there is no time for a delay after a timeout. */
-  get isUrgent(): boolean {
-    return this.#isShort && this.#attempts > 0 && this.#attempts < SHORT_ATTEMPTS;
+  /** Whether the next attempt is a short one without a delay: after a timeout, or for a member after a known server was down. */
+  isUrgentAfter(failure: Failure): boolean {
+    if (!this.#isShort || this.#attempts === 0 || this.#attempts >= SHORT_ATTEMPTS) return false;
+    return failure === "other" || (failure === "down" && this.#isListedNext);
   }
 
   get #isShort(): boolean {

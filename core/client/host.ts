@@ -15,6 +15,8 @@ export interface ClientHost {
   yield(f: () => void): void;
   /** The transport is TLS, whose ports the ensemble's configuration does not list. */
   readonly secure?: boolean | undefined;
+  /** An IP address for each host name that has been dialled. */
+  readonly resolved?: ReadonlyMap<string, string> | undefined;
   /** Receives the lines that the actor does not log: failed connection attempts, and why the client ended. */
   readonly log?: Facts["log"] | undefined;
   /** Captures the current async context, for a listener that is being registered. */

@@ -38,13 +38,15 @@ function membersIn(config: string, port?: string): Address[] {
  */
 export class Membership {
   readonly #secure: boolean;
+  readonly #resolved: ReadonlyMap<string, string> | undefined;
   #given: readonly Address[];
   #others: readonly Address[];
   #config = "";
   #members: readonly Address[] = [];
 
   /** With `secure`, a member that lists no TLS port is assumed to have that of the first server given. */
-  constructor(given: readonly Address[], secure: boolean) {
+  constructor(given: readonly Address[], secure: boolean, resolved?: ReadonlyMap<string, string>) {
+    this.#resolved = resolved;
     this.#secure = secure;
     this.#given = given;
     this.#others = given;
@@ -73,11 +75,16 @@ export class Membership {
     if (port === "0") return [];
     const members = membersIn(this.#config, port);
     if (members.length === 0 && /^server\./m.test(this.#config)) warnOnce(NO_ADDRESSES);
-    if (this.#given.some((server) => LOOPBACK.test(server))) return members;
+    if (this.#given.some((server) => this.#isOnLoopback(server))) return members;
     // An unrelated server on the client's machine would report the session as expired.
     const remote = members.filter((member) => !LOOPBACK.test(member));
     if (remote.length < members.length) warnOnce(ON_LOOPBACK);
     return remote;
+  }
+
+  #isOnLoopback(server: Address): boolean {
+    const ip = this.#resolved?.get(server.slice(0, server.lastIndexOf(":")));
+    return LOOPBACK.test(server) || (ip !== undefined && LOOPBACK.test(ip.includes(":") ? `[${ip}]:0` : `${ip}:0`));
   }
 
   #servers(): Address[] {

@@ -96,7 +96,9 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
     this.#toBuffer = options.buffers ? this.#host.toBuffer : undefined;
     if (options.buffers && !this.buffers) warnOnce('The option "buffers" is ignored: the host has no toBuffer.');
     if (options.onState !== undefined) this.onState(options.onState);
-    this.#membership = options.followReconfig ? new Membership(config.servers, this.#host.secure === true) : undefined;
+    this.#membership = options.followReconfig
+      ? new Membership(config.servers, this.#host.secure === true, this.#host.resolved)
+      : undefined;
     if (this.#membership !== undefined) void this.#followReconfig(this.#membership);
     const signal = usableSignal("The ZooKeeper client", options);
     const isSuccessor = notifyOpener(this, options);
