@@ -65,7 +65,7 @@ export class RunCoverage {
   readonly notes: Set<string> = new Set();
   /** Warnings that a sound test may get too, by a key that is the same for similar ones. */
   readonly advisories: Map<string, string> = new Map();
-  /** The warning that the healing ended a fault of the test early. */
+  /** The warning that a fault of the test did not last as written. */
   cutShort: string | undefined;
   contacts: Contacts | undefined;
   /** The entry of the option `known` that ended the run. */

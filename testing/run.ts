@@ -151,7 +151,11 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   if (plan.jobsOnly !== true && (hasServices() || runner.finalChecks.length > 0))
     await outlastAbandonedSessions(runner);
   if (runner.violation === undefined && hasServices()) await recover(runner, doneWithin);
-  if (runner.violation === undefined) runner.requireHosts();
+  if (runner.violation === undefined) {
+    runner.requireHosts();
+    const services = runner.clients.filter((name) => runner.supervisorOf(name).isService);
+    coverage.cutShort ??= runner.writtenFaults.describeUnfinished(runner.now, timing.from, services);
+  }
   timing.noteTimers(runner);
   coverage.expiries += runner.backend.expiries;
   for (const name of coverage.hasGeneratedFaults ? runner.clients : []) {

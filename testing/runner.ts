@@ -52,6 +52,8 @@ export class Runner implements ProcessControl {
   readonly treeReads: TreeReads = new TreeReads();
   readonly timeouts: Timeouts = new Timeouts(this);
   readonly writtenFaults: WrittenFaults = new WrittenFaults();
+  /** The crashes that stand for an exit that the test has not asked for with `stop`. */
+  readonly exits: WeakSet<Fault> = new WeakSet();
   readonly #processes: Map<string, Supervisor> = new Map();
   /** Hosts that the test has named. They may start later. */
   readonly #namedHosts: Set<string> = new Set();
@@ -90,8 +92,11 @@ export class Runner implements ProcessControl {
     runtime.onTimer = ({ name }, delay) => this.timeouts.timerSet(name, delay);
     backend.onFault = (fault, scheduled = fault) => {
       this.coverage.struck(fault, backend.network, scheduled);
-      if (!this.coverage.generated.has(scheduled) && !GENERATED.has(scheduled))
-        this.writtenFaults.struck(fault, this.now, [...this.#processes.keys()]);
+      const isWritten =
+        !this.coverage.generated.has(scheduled) && !GENERATED.has(scheduled) && !this.exits.has(scheduled);
+      if (isWritten) this.writtenFaults.struck(fault, this.now, [...this.#processes.keys()]);
+      const overlap = this.writtenFaults.noteOverlap(fault, this.now, isWritten, this.servers);
+      if (!this.exits.has(scheduled)) this.coverage.cutShort ??= overlap;
       if (fault.kind === "pause") this.#processes.get(fault.host)?.process.actor?.notePause();
       if (fault.kind === "stop" && this.coverage.generated.has(fault)) this.#processes.get(fault.host)?.redeploy();
     };

@@ -265,8 +265,9 @@ export class Supervisor {
     const runner = this.#runner;
     this.downAfterStop = Infinity;
     if (down === Infinity) this.abandon();
-    const crash = (): void =>
-      runner.backend.strike(runner.coverage.uncounted({ kind: "crash", host: actor.name, seed: 0, down }));
+    const fault = runner.coverage.uncounted({ kind: "crash", host: actor.name, seed: 0, down });
+    if (this.#phase !== "stopping" || this.#isRedeploying) runner.exits.add(fault);
+    const crash = (): void => runner.backend.strike(fault);
     if (!actor.hasPeers) return crash();
     // The kernel still sends what the process wrote before it exited.
     actor.exiting = true;

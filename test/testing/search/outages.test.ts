@@ -146,3 +146,45 @@ test("faults by hand: a failure's report names one that the final checks ended",
   });
   expect((await failureOf(run)).message).toContain("because all processes had finished");
 });
+
+async function warningsOfService(inject: (world: World) => unknown, options: object = {}) {
+  const { warnings } = await simulate({ ...ONCE, servers: 1, ...options }, async (world) => {
+    world.process("ann", ({ connect }) => connect(), { daemon: true });
+    await world.sleep(100);
+    await inject(world);
+  });
+  return warnings.join();
+}
+
+test.each([
+  ["pause", "ann"],
+  ["pause", "server1"],
+  ["crash", "ann"],
+] as const)("faults by hand: a pause during a %s of %s gets a warning if it would last longer", async (kind, host) => {
+  const pause = (after: number, lasts: number) =>
+    warningsOfService(async (world) => {
+      world[kind](host, 300);
+      await world.sleep(after);
+      world.pause(host, lasts);
+    });
+  expect(await pause(100, 900)).toContain(`"${host} is paused for 900 ms" had no effect`);
+  expect(await pause(100, 100)).toBe("");
+  expect(await pause(400, 900)).toBe("");
+});
+
+test("faults by hand: a warning names one that a generated crash shortens", async () => {
+  const crash = (isGenerated: boolean, kind: "pause" | "crash" = "pause") =>
+    warningsOfService((world) => {
+      world[kind]("ann", 2000);
+      world.schedule({ when: { at: 500 }, fault: { kind: "crash", host: "ann", seed: 0, down: 10 } }, isGenerated);
+    });
+  expect(await crash(true)).toContain("was ended early");
+  expect(await crash(true, "crash")).toBe("");
+  expect(await crash(false)).toBe("");
+});
+
+test.each(["crash", "stop"] as const)("faults by hand: a %s that outlasts the run gets a warning", async (kind) => {
+  expect(await warningsOfService((world) => world[kind]("ann", 9000))).toMatch(/never ran again.*faultPeriod: 10000/);
+  expect(await warningsOfService((world) => world[kind]("ann", 9000), { faultPeriod: 10_000 })).toBe("");
+  expect(await warningsOfService((world) => world[kind]("ann", Infinity))).toBe("");
+});
