@@ -12,6 +12,7 @@ import { readSettings } from "../settings.ts";
 import { breakpointFor } from "./breakpoint.ts";
 import { headlineOf, isPrecondition } from "../violation.ts";
 import { muted } from "./console-output.ts";
+import { isTimerPoint } from "../search/timeouts.ts";
 import { Recorder } from "./recorder.ts";
 import { commandFor } from "./replay-command.ts";
 import { compareWithSaved, isOfOtherBuild, failureOf, pathOf, saveRun } from "./saved-run.ts";
@@ -84,6 +85,12 @@ export async function explain(
   const violation = isSame ? again.violation! : failed.violation!;
   const findings = new Set([...notes, ...failed.coverage.notes, ...again.coverage.notes]);
   if (again.coverage.cutShort !== undefined) findings.add(again.coverage.cutShort);
+  for (const { when } of failed.drawn ? failed.faults : []) {
+    if ("passes" in when && isTimerPoint(when))
+      findings.add(
+        `An outage was generated to outlast a ${when.passes} in ${when.process}. A process that may give up then needs restartAfter; faultPeriod limits the length of outages.`,
+      );
+  }
   const paragraphs = [headlineOf(violation), ...findings];
   if (!isSame || again.hash !== failed.hash) {
     paragraphs.push(

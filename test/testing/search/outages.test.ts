@@ -37,6 +37,7 @@ test.each<[string, Wait]>([
 ])("timeouts: a leak after one from %s is found", async (_, wait) => {
   const { message } = await failureOf(simulate(QUICK, (world) => startHelper(world, wait)));
   expect(message).toMatch(/^no session leaks/);
+  expect(message).toContain("to outlast a timer of 10000 ms in ann");
 });
 
 test("timeouts: the finding replays, and is a regression that the fix passes", async () => {
