@@ -249,6 +249,10 @@ export class Coverage {
     const [late] = this.#hasCalls ? [] : this.#late;
     return this.#contacts.warning?.text ?? (late && `No process made a request before the faults healed. ${late}`);
   }
+  /** Faults were to be generated, and none struck. */
+  get lacksFaults(): boolean {
+    return this.#hasGeneratedFaults && this.#totals.faults === 0;
+  }
   get #isAllKnown(): boolean {
     return [...this.#known.values()].reduce((sum, runs) => sum + runs, 0) === this.#totals.runs;
   }
@@ -267,7 +271,7 @@ export class Coverage {
           `"${goal.name}" found no connection in ${misses} of ${totals.runs} runs. world.loseReply and world.disconnect cut a client from whichever server it uses.`,
         );
     }
-    if (this.#hasGeneratedFaults && totals.faults === 0)
+    if (this.lacksFaults)
       warnings.push(
         "No generated fault struck: the runs ended first. Await all work, or mark services with daemon: true.",
       );

@@ -146,7 +146,13 @@ export async function runTest<Values>(
   const finish = (hasAllRuns: boolean): Summary => {
     const { summary } = coverage;
     if (runFor < Infinity) console.log(`vivarium: ${name}: ${describeProgress(summary, performance.now() - began)}`);
-    const failure = failureOf(coverage, { strict, isExample, hasAllRuns, isReal: kind !== undefined });
+    const failure = failureOf(coverage, {
+      strict,
+      isExample,
+      hasAllRuns,
+      isReal: kind !== undefined,
+      isOutOfTime: isOutOfTime(),
+    });
     if (failure !== undefined) throw errorOf(failure, summary, from);
     warn(name, isExample && kind === undefined ? coverage.notes : summary.warnings);
     return summary;

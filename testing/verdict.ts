@@ -13,17 +13,20 @@ interface Circumstances {
   readonly hasAllRuns: boolean;
   /** Real servers cause warnings of their own. */
   readonly isReal: boolean;
+  /** The time that `runFor` allows has passed. */
+  readonly isOutOfTime: boolean;
 }
 
 export function failureOf(
   coverage: Coverage,
-  { strict, isExample, hasAllRuns, isReal }: Circumstances,
+  { strict, isExample, hasAllRuns, isReal, isOutOfTime }: Circumstances,
 ): Violation | undefined {
   const [goal] = isExample ? coverage.unmet("sometimes") : coverage.unmet("fault", "sometimes");
   if (hasAllRuns && goal !== undefined)
     return { property: goal.kind === "fault" ? "every armed fault strikes" : goal.name, what: goal.unmet, at: 0 };
   const [warning] = hasAllRuns ? coverage.strictWarnings : isReal ? [] : coverage.notes;
-  const what = warning ?? (isExample ? undefined : coverage.whyEmpty);
+  const tooShort = isOutOfTime && coverage.lacksFaults ? "No generated fault struck within runFor." : undefined;
+  const what = warning ?? (isExample ? undefined : (coverage.whyEmpty ?? tooShort));
   return strict && what !== undefined ? { property: "no warnings", what, at: 0 } : undefined;
 }
 

@@ -44,6 +44,14 @@ test.each([false, true])("runFor: the search stops, and says how far it got (exh
   expect(console.log).toHaveBeenCalledWith(expect.stringMatching(/1 run with \d+ faults? in [\d.]+ s/));
 });
 
+test("runFor: strict fails if the time ends before any fault", async () => {
+  const run = simulate({ runFor: 1, servers: 1, exhaustive: true, strict: true }, (world) => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
+    writer(Infinity)(world);
+  });
+  await expect(run).rejects.toThrow("No generated fault struck within runFor");
+});
+
 test("runFor: only an explicit number of runs limits it", async () => {
   const options = { runFor: HOUR, servers: 1, faults: [] };
   expect((await failureOf(simulate(options, ({ seed }) => assert.ok(seed < 102)))).seed).toBe(102);
