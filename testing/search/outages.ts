@@ -1,6 +1,7 @@
 /**
  * Plans outages that outlast the timeouts of the code under test (see timeouts.ts). Each repeats the run that showed a
- * timeout, and partitions its process from the moment it is set until just after it has fired.
+ * timeout, and partitions its process from the moment it is set until just after it has fired. If the process then tries
+ * again, one longer outage follows, to use up its retries.
  */
 import type { Millis } from "../../core/actor.ts";
 import { isolate } from "../../sim/faults/records.ts";
@@ -11,6 +12,7 @@ import type { Timeout } from "./timeouts.ts";
 
 interface Outage {
   readonly timeout: Timeout;
+  readonly lasts: Millis;
   readonly seed: number;
   /** The faults that lead to the timeout. */
   readonly faults: readonly ScheduledFault[];
@@ -24,10 +26,13 @@ interface Group {
   readonly queue: Outage[];
   attempts: number;
   isOutlasted: boolean;
+  hasRetried?: boolean;
 }
 
 /** Covers a clock that drifts, and lets the code act on the timeout. */
 const lengthOf = ({ delay }: Timeout): Millis => Math.ceil(delay * 1.02) + 50;
+/** The longer outage, in timeouts: ten attempts, with as much time between them. */
+const RETRIES = 20;
 
 export class Outages {
   readonly #groups = new Map<string, Group>();
@@ -49,8 +54,7 @@ export class Outages {
       const { role, delay, call, at, isAfterFault } = timeout;
       if (delay >= KEEP_ALIVE || (!isAfterFault && at - timing.from >= period)) continue;
       const key = `${role} ${sizeOf(timeout)} ${call} ${isAfterFault}`;
-      const longest = this.#isPeriodSet ? timing.from + this.#period - at : this.#period + GROWTH_MAX;
-      if (!this.#groupOf(timeout).calls.has(key) && lengthOf(timeout) <= longest)
+      if (!this.#groupOf(timeout).calls.has(key) && lengthOf(timeout) <= this.#longest(at - timing.from))
         found.set(key, [...(found.get(key)?.slice(0, 1) ?? []), timeout]);
     }
     for (const nth of [0, 1]) {
@@ -58,7 +62,7 @@ export class Outages {
         if (timeout === undefined) continue;
         const { calls, queue } = this.#groupOf(timeout);
         calls.add(key);
-        queue.push({ timeout, seed, faults: timeout.isAfterFault ? faults : [] });
+        queue.push({ timeout, lasts: lengthOf(timeout), seed, faults: timeout.isAfterFault ? faults : [] });
       }
     }
   }
@@ -72,16 +76,25 @@ export class Outages {
   *run(plan: Pick<RunPlan, "learnedPeriod">): Generator<RunPlan, void, Outcome> {
     const group = this.#open.sort((a, b) => a.attempts - b.attempts || b.example.delay - a.example.delay)[0]!;
     // Timeouts that need no other fault come first.
-    const { timeout, seed, faults } = group.queue
+    const { timeout, lasts, seed, faults } = group.queue
       .sort((a, b) => Number(a.timeout.isAfterFault) - Number(b.timeout.isAfterFault))
       .shift()!;
     const { when, peers, at, delay } = timeout;
-    const fault = isolate(when.process, peers, lengthOf(timeout));
+    const fault = isolate(when.process, peers, lasts);
     group.attempts++;
-    this.#budget -= lengthOf(timeout);
+    this.#budget -= lasts;
     const { coverage } = yield { ...plan, seed, faults: [...faults, { when, fault }], drawn: true };
     // The clocks of the world and of the process round separately.
     group.isOutlasted ||= coverage.hasStruck(fault) && coverage.timing.firstHealedAt >= at + delay - 1;
+    const { timeouts, from } = coverage.timing;
+    const isRetry = (next: Timeout): boolean =>
+      next.when.process === when.process &&
+      next.at >= at + delay - 1 &&
+      next.call === timeout.call &&
+      next.delay >= delay;
+    if (group.hasRetried === true || ![...timeouts.values()].some(isRetry)) return;
+    group.hasRetried = true;
+    group.queue.unshift({ timeout, lasts: Math.min(RETRIES * delay, this.#longest(at - from)), seed, faults });
   }
 
   /** Names the longest timeout that neither an outage nor the usual faults have outlasted. */
@@ -98,6 +111,10 @@ export class Outages {
     return `No outage outlasted a timeout of ${delay} ms in ${role}. Shorten it in the test, or ${advice}.`;
   }
 
+  /** The longest outage that can begin so long into the fault period. */
+  #longest(after: Millis): Millis {
+    return this.#isPeriodSet ? this.#period - after : this.#period + GROWTH_MAX;
+  }
   get #open(): Group[] {
     return [...this.#groups.values()].filter(
       ({ queue, attempts, example }) =>

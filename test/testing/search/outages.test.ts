@@ -40,6 +40,19 @@ test.each<[string, Wait]>([
   expect(message).toContain("to outlast a timer of 10000 ms in ann");
 });
 
+test("timeouts: a process that tries again gets an outage that uses up its attempts", async () => {
+  const run = (attempts: number) =>
+    simulate({ ...QUICK, runs: 25 }, (world) => {
+      world.process("ann", async ({ connect }) => {
+        for (let left = attempts; left > 0; left--)
+          if (await connect({ connectTimeout: 1000 }).catch(() => false)) return;
+        assert.fail("gave up");
+      });
+    });
+  expect((await failureOf(run(8))).message).toContain("gave up");
+  await run(Infinity);
+});
+
 test("timeouts: the finding replays, and is a regression that the fix passes", async () => {
   const found = (await simulate(QUICK, (world) => startHelper(world)).catch(
     (error: unknown) => error,
