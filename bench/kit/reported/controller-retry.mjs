@@ -1,38 +1,7 @@
 // A broker repeats its election transaction after a lost reply and takes its own success for a defeat, so no broker acts as controller.
 // Report: https://github.com/apache/kafka/pull/5101
-import { isZooKeeperError } from "vivarium/client";
-import { eventually, simulate } from "vivarium/testing";
-
-const mode = process.argv[2];
-if (!["buggy", "fixed", "control", "control-fixed"].includes(mode) || process.argv.length > 3) {
-  console.error("usage: node controller-retry.mjs buggy|fixed|control|control-fixed");
-  process.exit(2);
-}
-const fixed = mode.endsWith("fixed");
-const control = mode.startsWith("control");
-
-/** A rejection handler that swallows these codes. */
-const ignore =
-  (...codes) =>
-  (error) => {
-    if (!codes.some((code) => isZooKeeperError(error, code))) throw error;
-  };
-
-async function retrying(sleep, action) {
-  for (;;) {
-    try {
-      return await action();
-    } catch (error) {
-      if (!isZooKeeperError(error, "CONNECTIONLOSS")) throw error;
-      await sleep(100);
-    }
-  }
-}
-
-function deferred() {
-  let resolve;
-  return { promise: new Promise((then) => (resolve = then)), resolve };
-}
+import { eventually } from "vivarium/testing";
+import { control, deferred, fixed, ignore, retrying, stage } from "./harness.mjs";
 
 const text = (data) => (typeof data === "string" ? data : Buffer.from(data ?? []).toString());
 
@@ -87,13 +56,4 @@ async function test(world) {
   });
 }
 
-const name = "controller-retry";
-try {
-  await simulate(control ? { name, faults: [], runs: 3 } : { name }, test);
-  console.log(`${name} ${mode}: passed`);
-  process.exit(0);
-} catch (error) {
-  const line = String(error?.message ?? error).split("\n")[0];
-  console.log(`${name} ${mode}: ${error?.violation ? "violation" : "error"}: ${line}`);
-  process.exit(error?.violation ? 1 : 2);
-}
+await stage("controller-retry", test);

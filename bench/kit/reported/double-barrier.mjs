@@ -1,38 +1,6 @@
 // A fast worker leaves the tutorial's barrier before a slow one has counted all workers, and all then wait forever.
 // Report: https://github.com/apache/zookeeper/pull/618
-import { isZooKeeperError } from "vivarium/client";
-import { simulate } from "vivarium/testing";
-
-const mode = process.argv[2];
-if (!["buggy", "fixed", "control", "control-fixed"].includes(mode) || process.argv.length > 3) {
-  console.error("usage: node double-barrier.mjs buggy|fixed|control|control-fixed");
-  process.exit(2);
-}
-const fixed = mode.endsWith("fixed");
-const control = mode.startsWith("control");
-
-/** A rejection handler that swallows these codes. */
-const ignore =
-  (...codes) =>
-  (error) => {
-    if (!codes.some((code) => isZooKeeperError(error, code))) throw error;
-  };
-
-async function retrying(sleep, action) {
-  for (;;) {
-    try {
-      return await action();
-    } catch (error) {
-      if (!isZooKeeperError(error, "CONNECTIONLOSS")) throw error;
-      await sleep(100);
-    }
-  }
-}
-
-function deferred() {
-  let resolve;
-  return { promise: new Promise((then) => (resolve = then)), resolve };
-}
+import { control, deferred, fixed, ignore, retrying, stage } from "./harness.mjs";
 
 const WORKERS = ["ann", "bob", "cat"];
 const members = (children) =>
@@ -75,13 +43,4 @@ async function test(world) {
   // The requirement is the kit's own: every worker gets through.
 }
 
-const name = "double-barrier";
-try {
-  await simulate(control ? { name, faults: [], runs: 3 } : { name }, test);
-  console.log(`${name} ${mode}: passed`);
-  process.exit(0);
-} catch (error) {
-  const line = String(error?.message ?? error).split("\n")[0];
-  console.log(`${name} ${mode}: ${error?.violation ? "violation" : "error"}: ${line}`);
-  process.exit(error?.violation ? 1 : 2);
-}
+await stage("double-barrier", test);

@@ -1,38 +1,6 @@
 // A put creates an empty node and then sets its data, so a watcher can read an empty value.
 // Report: https://github.com/docker/libkv/pull/148
-import { isZooKeeperError } from "vivarium/client";
-import { simulate } from "vivarium/testing";
-
-const mode = process.argv[2];
-if (!["buggy", "fixed", "control", "control-fixed"].includes(mode) || process.argv.length > 3) {
-  console.error("usage: node empty-put.mjs buggy|fixed|control|control-fixed");
-  process.exit(2);
-}
-const fixed = mode.endsWith("fixed");
-const control = mode.startsWith("control");
-
-/** A rejection handler that swallows these codes. */
-const ignore =
-  (...codes) =>
-  (error) => {
-    if (!codes.some((code) => isZooKeeperError(error, code))) throw error;
-  };
-
-async function retrying(sleep, action) {
-  for (;;) {
-    try {
-      return await action();
-    } catch (error) {
-      if (!isZooKeeperError(error, "CONNECTIONLOSS")) throw error;
-      await sleep(100);
-    }
-  }
-}
-
-function deferred() {
-  let resolve;
-  return { promise: new Promise((then) => (resolve = then)), resolve };
-}
+import { control, deferred, fixed, ignore, retrying, stage } from "./harness.mjs";
 
 async function put(zk, sleep, path, value) {
   if (!(await zk.exists(path))) {
@@ -80,13 +48,4 @@ async function test(world) {
   );
 }
 
-const name = "empty-put";
-try {
-  await simulate(control ? { name, faults: [], runs: 3 } : { name }, test);
-  console.log(`${name} ${mode}: passed`);
-  process.exit(0);
-} catch (error) {
-  const line = String(error?.message ?? error).split("\n")[0];
-  console.log(`${name} ${mode}: ${error?.violation ? "violation" : "error"}: ${line}`);
-  process.exit(error?.violation ? 1 : 2);
-}
+await stage("empty-put", test);

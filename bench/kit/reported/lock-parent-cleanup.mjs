@@ -1,38 +1,7 @@
 // A release removes the empty lock directory between another client's ensure-path and its create, so that acquire fails.
 // Report: https://github.com/python-zk/kazoo/issues/563
 import { isZooKeeperError } from "vivarium/client";
-import { simulate } from "vivarium/testing";
-
-const mode = process.argv[2];
-if (!["buggy", "fixed", "control", "control-fixed"].includes(mode) || process.argv.length > 3) {
-  console.error("usage: node lock-parent-cleanup.mjs buggy|fixed|control|control-fixed");
-  process.exit(2);
-}
-const fixed = mode.endsWith("fixed");
-const control = mode.startsWith("control");
-
-/** A rejection handler that swallows these codes. */
-const ignore =
-  (...codes) =>
-  (error) => {
-    if (!codes.some((code) => isZooKeeperError(error, code))) throw error;
-  };
-
-function deferred() {
-  let resolve;
-  return { promise: new Promise((then) => (resolve = then)), resolve };
-}
-
-async function waitForTurn(zk, directory, mine) {
-  for (;;) {
-    const queue = (await zk.getChildren(directory)).sort((a, b) => a.slice(-10) - b.slice(-10));
-    const place = queue.indexOf(mine.slice(directory.length + 1));
-    if (place < 0) throw new Error("the lock node is gone");
-    if (place === 0) return;
-    const changed = deferred();
-    if (await zk.exists(`${directory}/${queue[place - 1]}`, { watch: changed.resolve })) await changed.promise;
-  }
-}
+import { control, fixed, ignore, stage, waitForTurn } from "./harness.mjs";
 
 async function acquire(zk, directory, afterEnsure) {
   for (;;) {
@@ -80,13 +49,4 @@ async function test(world) {
   }
 }
 
-const name = "lock-parent-cleanup";
-try {
-  await simulate(control ? { name, faults: [], runs: 3 } : { name }, test);
-  console.log(`${name} ${mode}: passed`);
-  process.exit(0);
-} catch (error) {
-  const line = String(error?.message ?? error).split("\n")[0];
-  console.log(`${name} ${mode}: ${error?.violation ? "violation" : "error"}: ${line}`);
-  process.exit(error?.violation ? 1 : 2);
-}
+await stage("lock-parent-cleanup", test);

@@ -1,33 +1,7 @@
 // Create-or-set forgets its or-set part after it has created the parents, so one of two writers fails.
 // Report: https://github.com/apache/curator/issues/1234
 import { isZooKeeperError } from "vivarium/client";
-import { simulate } from "vivarium/testing";
-
-const mode = process.argv[2];
-if (!["buggy", "fixed", "control", "control-fixed"].includes(mode) || process.argv.length > 3) {
-  console.error("usage: node upsert-with-parents.mjs buggy|fixed|control|control-fixed");
-  process.exit(2);
-}
-const fixed = mode.endsWith("fixed");
-const control = mode.startsWith("control");
-
-/** A rejection handler that swallows these codes. */
-const ignore =
-  (...codes) =>
-  (error) => {
-    if (!codes.some((code) => isZooKeeperError(error, code))) throw error;
-  };
-
-async function retrying(sleep, action) {
-  for (;;) {
-    try {
-      return await action();
-    } catch (error) {
-      if (!isZooKeeperError(error, "CONNECTIONLOSS")) throw error;
-      await sleep(100);
-    }
-  }
-}
+import { control, fixed, ignore, retrying, stage } from "./harness.mjs";
 
 async function upsert(zk, sleep, path, value) {
   try {
@@ -70,13 +44,4 @@ async function test(world) {
   }
 }
 
-const name = "upsert-with-parents";
-try {
-  await simulate(control ? { name, faults: [], runs: 3 } : { name }, test);
-  console.log(`${name} ${mode}: passed`);
-  process.exit(0);
-} catch (error) {
-  const line = String(error?.message ?? error).split("\n")[0];
-  console.log(`${name} ${mode}: ${error?.violation ? "violation" : "error"}: ${line}`);
-  process.exit(error?.violation ? 1 : 2);
-}
+await stage("upsert-with-parents", test);

@@ -1,33 +1,7 @@
 // Service discovery handles expiry but not a reconnect: if the read that renews its watch is lost, it never hears of a change again.
 // Report: https://github.com/airbnb/synapse/pull/287
-import { isZooKeeperError } from "vivarium/client";
-import { eventually, simulate } from "vivarium/testing";
-
-const mode = process.argv[2];
-if (!["buggy", "fixed", "control", "control-fixed"].includes(mode) || process.argv.length > 3) {
-  console.error("usage: node watch-lost-on-reconnect.mjs buggy|fixed|control|control-fixed");
-  process.exit(2);
-}
-const fixed = mode.endsWith("fixed");
-const control = mode.startsWith("control");
-
-/** A rejection handler that swallows these codes. */
-const ignore =
-  (...codes) =>
-  (error) => {
-    if (!codes.some((code) => isZooKeeperError(error, code))) throw error;
-  };
-
-async function retrying(sleep, action) {
-  for (;;) {
-    try {
-      return await action();
-    } catch (error) {
-      if (!isZooKeeperError(error, "CONNECTIONLOSS")) throw error;
-      await sleep(100);
-    }
-  }
-}
+import { eventually } from "vivarium/testing";
+import { control, fixed, ignore, retrying, stage } from "./harness.mjs";
 
 async function test(world) {
   const setup = await world.connect();
@@ -90,13 +64,4 @@ async function test(world) {
   });
 }
 
-const name = "watch-lost-on-reconnect";
-try {
-  await simulate(control ? { name, faults: [], runs: 3 } : { name }, test);
-  console.log(`${name} ${mode}: passed`);
-  process.exit(0);
-} catch (error) {
-  const line = String(error?.message ?? error).split("\n")[0];
-  console.log(`${name} ${mode}: ${error?.violation ? "violation" : "error"}: ${line}`);
-  process.exit(error?.violation ? 1 : 2);
-}
+await stage("watch-lost-on-reconnect", test);
