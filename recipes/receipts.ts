@@ -4,7 +4,7 @@
  * Each transaction also bumps the version of a receipt, an ephemeral node of this session. A retry that finds the
  * version changed proves that an earlier attempt was applied. The outcome is unknown only if the session ends first.
  */
-import { Deque } from "../core/base/deque.ts";
+import { Deque } from "../core/client/calls.ts";
 import { isZooKeeperError, TransactionError, ZooKeeperError } from "../core/client/index.ts";
 import type { Acl, WriteOperation, ZooKeeper } from "../core/client/index.ts";
 import { isRetryable, retry } from "./retry.ts";

@@ -11,6 +11,7 @@ import type { Coverage as PointCoverage } from "../sim/search/coverage.ts";
 import type { RunPlan } from "./run.ts";
 import type { KnownFinding } from "./known.ts";
 import type { Search } from "./search/search.ts";
+import { DEFAULT_SESSION } from "./faults.ts";
 import { Timing } from "./timing.ts";
 import { Contacts } from "./unconnected.ts";
 
@@ -160,9 +161,6 @@ export class RunCoverage {
     }
   }
 }
-
-/** The session timeout that default durations are chosen for. */
-export const DEFAULT_SESSION: Millis = 2000;
 
 const ADVISORIES_MAX = 10;
 const ALL_KNOWN = "Every run ended with a known finding, so nothing after it was tested.";

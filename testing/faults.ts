@@ -10,7 +10,6 @@ import { drawFaults } from "../sim/faults/schedule.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { FAULT_KINDS } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";
-import { DEFAULT_SESSION } from "./coverage.ts";
 import { ENTERS } from "../sim/faults/when.ts";
 import { isolate } from "../sim/faults/records.ts";
 
@@ -37,6 +36,9 @@ export interface PlannedFault extends ScheduledFault {
 
 /** The faults that the fast-check arbitrary has produced. A test does not fail if they are never injected. */
 export const GENERATED: WeakSet<object> = new WeakSet();
+
+/** The session timeout that default durations are chosen for. */
+export const DEFAULT_SESSION: Millis = 2000;
 
 /** Stretches a default duration for sessions longer than the default. */
 export function scaled(duration: Millis, { sessionTimeout = 0 }: { readonly sessionTimeout?: Millis }): Millis {

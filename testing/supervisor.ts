@@ -6,7 +6,7 @@ import { constants } from "node:os";
 import { types } from "node:util";
 import type { Millis } from "../core/actor.ts";
 import type { Boot } from "./backend/backend.ts";
-import { DEFAULT_SESSION } from "./coverage.ts";
+import { DEFAULT_SESSION } from "./faults.ts";
 import type { Environment } from "./environment.ts";
 import { environmentOf } from "./environment.ts";
 import { mapStack } from "./runtime/modules/compile.ts";

@@ -118,3 +118,6 @@ export class Calls {
 function reject(call: Call, errno: number, detail: string | undefined, outcomeUnknown: boolean): void {
   call.completion.reject(new ZooKeeperError(errno, call.operation.path, detail, outcomeUnknown));
 }
+
+// For the recipes, which import nothing of core but the client.
+export { Deque };

@@ -9,9 +9,16 @@ import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { CallPoint } from "../../sim/faults/when.ts";
 import type { RunState } from "../../sim/search/online-planner.ts";
 import type { FaultPoint } from "../../sim/search/planner.ts";
-import { DEFAULT_SESSION } from "../coverage.ts";
 import type { PlannedFault, FaultScope } from "../faults.ts";
-import { CLIENT_FAULTS, drawClientFaults, drawOutage, drawServiceFaults, GENERATED, scaledFault } from "../faults.ts";
+import {
+  CLIENT_FAULTS,
+  DEFAULT_SESSION,
+  drawClientFaults,
+  drawOutage,
+  drawServiceFaults,
+  GENERATED,
+  scaledFault,
+} from "../faults.ts";
 import type { Passed } from "../runtime/points.ts";
 import { TEST } from "../supervisor.ts";
 import type { Runner } from "../runner.ts";
