@@ -75,16 +75,19 @@ export class Membership {
     if (port === "0") return [];
     const members = membersIn(this.#config, port);
     if (members.length === 0 && /^server\./m.test(this.#config)) warnOnce(NO_ADDRESSES);
-    if (this.#given.some((server) => this.#isOnLoopback(server))) return members;
+    if (this.#given.some((server) => LOOPBACK.test(server) || this.#isLocalMember(server, members))) return members;
     // An unrelated server on the client's machine would report the session as expired.
     const remote = members.filter((member) => !LOOPBACK.test(member));
     if (remote.length < members.length) warnOnce(ON_LOOPBACK);
     return remote;
   }
 
-  #isOnLoopback(server: Address): boolean {
-    const ip = this.#resolved?.get(server.slice(0, server.lastIndexOf(":")));
-    return LOOPBACK.test(server) || (ip !== undefined && LOOPBACK.test(ip.includes(":") ? `[${ip}]:0` : `${ip}:0`));
+  /** Whether `server` is another name for a member on loopback. At any other port it may be a proxy to another machine. */
+  #isLocalMember(server: Address, members: readonly Address[]): boolean {
+    const port = server.slice(server.lastIndexOf(":"));
+    const ip = this.#resolved?.get(server.slice(0, -port.length));
+    if (ip === undefined || !LOOPBACK.test((ip.includes(":") ? `[${ip}]` : ip) + port)) return false;
+    return members.some((member) => LOOPBACK.test(member) && member.endsWith(port));
   }
 
   #servers(): Address[] {

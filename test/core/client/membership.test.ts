@@ -78,10 +78,18 @@ test("membership: a member on loopback is used only while the connect string has
   expect(warnings).toEqual([expect.stringContaining('"followReconfig" skips members')]);
 });
 
-test.each(["127.0.1.1", "::1"])("membership: a name that resolves to %s allows members on loopback", (ip) => {
-  const membership = new Membership(["zk:9"] as Address[], false, new Map([["zk", ip]]));
-  expect(membership.configured("server.1=localhost:1:2;3")).toEqual(["localhost:3", "zk:9"]);
-});
+test.each(["127.0.1.1", "::1"])(
+  "membership: a name that resolves to %s allows members on loopback only at a member's port",
+  (ip) => {
+    const membership = new Membership(["zk:9"] as Address[], false, new Map([["zk", ip]]));
+    expect(membership.configured("server.1=localhost:1:2;3")).toBeUndefined();
+    expect(membership.configured("server.1=localhost:1:2;3\nserver.2=localhost:7:8;9")).toEqual([
+      "localhost:3",
+      "localhost:9",
+      "zk:9",
+    ]);
+  },
+);
 
 test("followReconfig: a client that reaches only a balancer keeps its session when a connection goes silent", () =>
   simulate({ runs: 4, faults: [], sessionTimeout: 4000, faultPeriod: 10_000 }, async (world) => {
