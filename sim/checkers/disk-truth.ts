@@ -5,8 +5,7 @@
  * faults.
  */
 import type { DiskOutcome } from "../../core/actor.ts";
-import { adler32 } from "../../core/base/checksums.ts";
-import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
+import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
 import { intAt } from "../../core/storage/snapshot-body.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
@@ -17,68 +16,12 @@ import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 import { traitsOf } from "../faults/table.ts";
 import { DefaultMap } from "../base/default-map.ts";
-
-const LOG_FILE = /^\w+\/version-2\/log\.[0-9a-f]+$/;
-const SNAPSHOT_FILE = /^\w+\/version-2\/snapshot\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
-const EPOCH_FILE = /\/(acceptedEpoch|currentEpoch)(\.tmp)?$/;
-
-type EpochFile = "acceptedEpoch" | "currentEpoch";
-
-interface ParsedName {
-  /** The path, with `log/` normalized to `data/`. */
-  readonly name: string;
-  readonly isLog: boolean;
-  readonly snapshot: number | undefined;
-  readonly epoch: EpochFile | undefined;
-  /** An epoch file that is still being written, and is renamed afterwards. */
-  readonly isTemporary: boolean;
-}
-
-interface Entry {
-  readonly zxid: number;
-  /** The offset after the entry. */
-  readonly end: number;
-}
-
-/** How much of one file would survive a power loss. */
-interface FileState {
-  parsed: ParsedName;
-  entries: Entry[];
-  /** Bytes appended, and how many of them are durable. */
-  size: number;
-  synced: number;
-  /** Its directory entry is durable. */
-  isLinked: boolean;
-  /** An fsync has failed, so later ones prove nothing. */
-  syncFailed: boolean;
-  /** An append has failed, so the server writes and syncs nothing more until it restarts. */
-  appendFailed: boolean;
-  text: string;
-}
-
-class Server {
-  files: Map<string, FileState> = new Map();
-  /** Snapshots and epochs that are durable. */
-  snapshot = -1;
-  acceptedEpoch = -1;
-  currentEpoch = -1;
-  mayBeDamaged = false;
-  /** The txns that were durable before damage. Kept until the server has a valid history again. */
-  readonly lostTxns: Set<number> = new Set();
-  lostSnapshot = -1;
-}
-
-function parseName(name: string): ParsedName {
-  const snapshot = SNAPSHOT_FILE.exec(name);
-  const epoch = EPOCH_FILE.exec(name);
-  return {
-    name,
-    isLog: LOG_FILE.test(name),
-    snapshot: snapshot === null ? undefined : Number.parseInt(snapshot[1]!, 16),
-    epoch: epoch?.[1] as EpochFile | undefined,
-    isTemporary: epoch?.[2] !== undefined,
-  };
-}
+import type { EpochFile, ParsedName } from "./disk/file-names.ts";
+import { normalize, parseName } from "./disk/file-names.ts";
+import type { Entry } from "./disk/log-entries.ts";
+import { find, readEntries } from "./disk/log-entries.ts";
+import type { FileState } from "./disk/server-files.ts";
+import { newestSnapshot, recordIfDurable, Server } from "./disk/server-files.ts";
 
 export type FilesOf = (host: string) => Iterable<readonly [name: string, bytes: Uint8Array]>;
 
@@ -346,56 +289,6 @@ export class DiskTruth implements Checker {
   }
 }
 
-/** `log/…` and `data/…` are one volume in some scenarios. In the others they never hold files of the same name. */
-function normalize(name: string): string {
-  return name.startsWith("log/") ? `data/${name.slice(4)}` : name;
-}
-
-/** Records a snapshot or an epoch once its bytes and its directory entry are durable. */
-function recordIfDurable(server: Server, state: FileState): void {
-  if (!state.isLinked || state.synced < state.size) return;
-  const { snapshot, epoch, isTemporary } = state.parsed;
-  if (snapshot !== undefined) server.snapshot = Math.max(server.snapshot, snapshot);
-  else if (epoch !== undefined && !isTemporary) server[epoch] = Number(state.text);
-}
-
-function newestSnapshot(server: Server): number {
-  let newest = -1;
-  for (const { parsed, isLinked, synced, size } of server.files.values()) {
-    if (parsed.snapshot !== undefined && isLinked && synced >= size) newest = Math.max(newest, parsed.snapshot);
-  }
-  return newest;
-}
-
-/** The entries before the first incomplete or corrupt one. */
-function readEntries(bytes: Uint8Array): Entry[] {
-  const entries: Entry[] = [];
-  let at = FILE_HEADER_BYTES;
-  while (at + ENTRY_OVERHEAD_BYTES <= bytes.length) {
-    const sum = intAt(bytes, at + 4) >>> 0;
-    const length = intAt(bytes, at + 8);
-    const start = at + ENTRY_PREFIX_BYTES;
-    const end = start + length + 1;
-    if (length <= 0 || end > bytes.length || bytes[end - 1] !== ENTRY_END) break;
-    if (adler32(bytes, start, start + length) !== sum) break;
-    entries.push({ zxid: zxidIn(bytes, start), end });
-    at = end;
-  }
-  return entries;
-}
-
 function textOf(bytes: Uint8Array): string {
   return String.fromCharCode(...bytes);
-}
-
-/** Entries are in order of zxid. */
-function find(entries: readonly Entry[], zxid: number): Entry | undefined {
-  let low = 0;
-  let high = entries.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (entries[middle]!.zxid < zxid) low = middle + 1;
-    else high = middle;
-  }
-  return entries[low]?.zxid === zxid ? entries[low] : undefined;
 }

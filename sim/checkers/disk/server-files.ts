@@ -1,0 +1,47 @@
+/** The checkers' record of one server's files, and of how much of each is durable. */
+import type { ParsedName } from "./file-names.ts";
+import type { Entry } from "./log-entries.ts";
+
+/** How much of one file would survive a power loss. */
+export interface FileState {
+  parsed: ParsedName;
+  entries: Entry[];
+  /** Bytes appended, and how many of them are durable. */
+  size: number;
+  synced: number;
+  /** Its directory entry is durable. */
+  isLinked: boolean;
+  /** An fsync has failed, so later ones prove nothing. */
+  syncFailed: boolean;
+  /** An append has failed, so the server writes and syncs nothing more until it restarts. */
+  appendFailed: boolean;
+  text: string;
+}
+
+export class Server {
+  files: Map<string, FileState> = new Map();
+  /** Snapshots and epochs that are durable. */
+  snapshot = -1;
+  acceptedEpoch = -1;
+  currentEpoch = -1;
+  mayBeDamaged = false;
+  /** The txns that were durable before damage. Kept until the server has a valid history again. */
+  readonly lostTxns: Set<number> = new Set();
+  lostSnapshot = -1;
+}
+
+/** Records a snapshot or an epoch once its bytes and its directory entry are durable. */
+export function recordIfDurable(server: Server, state: FileState): void {
+  if (!state.isLinked || state.synced < state.size) return;
+  const { snapshot, epoch, isTemporary } = state.parsed;
+  if (snapshot !== undefined) server.snapshot = Math.max(server.snapshot, snapshot);
+  else if (epoch !== undefined && !isTemporary) server[epoch] = Number(state.text);
+}
+
+export function newestSnapshot(server: Server): number {
+  let newest = -1;
+  for (const { parsed, isLinked, synced, size } of server.files.values()) {
+    if (parsed.snapshot !== undefined && isLinked && synced >= size) newest = Math.max(newest, parsed.snapshot);
+  }
+  return newest;
+}
