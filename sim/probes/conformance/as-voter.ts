@@ -15,13 +15,29 @@ import { expectBytes, expectEqual } from "../expect.ts";
 import type { Field } from "../jute.ts";
 import { jute, restOf, formatFields, sized } from "../jute.ts";
 import type { Ballot } from "./peer-wire.ts";
-import { MALFORMED_PACKETS, ballot, configText, expectVote, greet, listenAs, sendVote } from "./peer-wire.ts";
+import {
+  GREETING,
+  MALFORMED_PACKETS,
+  ballot,
+  configText,
+  expectVote,
+  greet,
+  greeting,
+  listenAs,
+  sendVote,
+} from "./peer-wire.ts";
 import type { Testbed } from "./testbed.ts";
 import { INIT_TIME, TICK } from "./testbed.ts";
 
 /** No timer fires unless a case sets it. */
 const NO_TIMERS = { finalizeWait: 4000, minNotificationInterval: 4000, maxNotificationInterval: 4000 };
 const FINALIZE_WAIT: Millis = 150;
+/** The oldest form of a notification has no epoch. A ballot with an epoch needs a version after it. */
+const [OLDEST_BYTES, BALLOT_BYTES] = [28, 36];
+
+function notification(vote: Ballot, end: { version: number; config?: string; configLength?: number }): Field {
+  return [ballot(vote), end.version, end.config ?? end.configLength ?? []];
+}
 
 export function probeAsVoter(bed: Testbed): void {
   bed.server = nameOf(1);
@@ -58,6 +74,11 @@ function ordering(bed: Testbed): void {
   const { prng } = bed;
   const { own, voters } = begin(bed);
   const sender = voters[0]!;
+  const endings = [
+    { version: 1 },
+    { version: 2 },
+    ...["", "unreadable", configText(bed)].map((config) => ({ version: 2, config })),
+  ];
   let proposal = own;
   let isReminded = false;
   const near = (value: number): number => value + prng.below(3) - 1;
@@ -72,21 +93,16 @@ function ordering(bed: Testbed): void {
     };
     const laterRound = { ...vote, round: proposal.round + 1 };
     const malformed = [
-      jute(ballot(laterRound)).subarray(0, pick(prng, [27, 29, 36])),
-      [ballot(laterRound), 2, null],
-      [ballot(laterRound), 2, 9],
-      ...[{ state: 4 }, { state: -1 }, { zxid: -2 }, { epoch: -2 }, { round: 2 ** 50 }].map((field) => [
-        ballot({ ...laterRound, ...field } as Ballot),
-        1,
-      ]),
+      jute(ballot(laterRound)).subarray(0, pick(prng, [OLDEST_BYTES - 1, OLDEST_BYTES + 1, BALLOT_BYTES])),
+      notification(laterRound, { version: 2, configLength: -1 }),
+      notification(laterRound, { version: 2, configLength: 9 }),
+      ...[{ state: 4 }, { state: -1 }, { zxid: -2 }, { epoch: -2 }, { round: 2 ** 50 }].map((field) =>
+        notification({ ...laterRound, ...field } as Ballot, { version: 1 }),
+      ),
     ];
     sender.sendBytes(sized(pick<Field>(prng, malformed)));
     sender.sendBytes(
-      sized(
-        isOldest
-          ? jute(ballot(vote)).subarray(0, 28)
-          : [ballot(vote), pick<Field>(prng, [1, 2, [2, ""], [2, "unreadable"], [2, configText(bed)]])],
-      ),
+      sized(isOldest ? jute(ballot(vote)).subarray(0, OLDEST_BYTES) : notification(vote, pick(prng, endings))),
     );
     const counts = vote.leader !== 99 && zxid !== -1;
     let recipients: ProbeConnection[] = [];
@@ -171,29 +187,36 @@ function repeating(bed: Testbed): void {
 
 function greetings(bed: Testbed): void {
   const { own } = begin(bed);
-  const open = (greeting: Field): ProbeConnection => bed.host.connect(bed.server, "election").sendBytes(jute(greeting));
+  const open = (sent: Field): ProbeConnection => bed.host.connect(bed.server, "election").sendBytes(jute(sent));
   const ANONYMOUS = 2n ** 63n - 1n;
+  const idOnly = ({ id, frameLength }: { id: bigint; frameLength?: number }): Field => [id, frameLength ?? []];
   for (const wrong of [
-    -5n,
-    2n ** 60n,
-    1n,
-    [-65_536n, -1n, "h:1"],
-    [-65_536n, 9n, 0],
-    [-65_536n, 9n, 2049],
-    [99n, 0],
-    [99n, -1],
-    [99n, 2 ** 19 + 1],
+    ...[-5n, 2n ** 60n, 1n].map((id) => idOnly({ id })),
+    greeting({ id: -1n, address: "h:1" }),
+    ...[0, 2049].map((length) => greeting({ id: 9n, length })),
+    ...[0, -1, 2 ** 19 + 1].map((frameLength) => idOnly({ id: 99n, frameLength })),
   ])
     open(wrong).expectClosed(`the greeting ${formatFields(wrong)}`, DELIVERY);
-  for (const valid of [98n, ANONYMOUS, [-65_535n, 97n, "h:1|g:1"], [-65_536n, ANONYMOUS, "h"]])
-    expectVote(bed, open([valid, sized(ballot(own), 1)]), `its answer after the greeting ${formatFields(valid)}`, own);
+  for (const valid of [
+    idOnly({ id: 98n }),
+    idOnly({ id: ANONYMOUS }),
+    greeting({ version: GREETING.addressList, id: 97n, address: "h:1|g:1" }),
+    greeting({ id: ANONYMOUS, address: "h" }),
+  ])
+    expectVote(
+      bed,
+      open([valid, sized(notification(own, { version: 1 }))]),
+      `its answer after the greeting ${formatFields(valid)}`,
+      own,
+    );
   // The higher id connects: a lower one is called back, at the first of its addresses that works.
   listenAs(bed, 0, "election");
-  open([-65_535n, 0n, "0.0.0.0:1|h:1|server0:3888"]).expectClosed("the greeting of a lower id", DELIVERY);
+  const lower = greeting({ version: GREETING.addressList, id: 0n, address: "0.0.0.0:1|h:1|server0:3888" });
+  open(lower).expectClosed("the greeting of a lower id", DELIVERY);
   bed.expectWithin("its call back", 0, 0, follows(bed));
-  const greeting = jute(-65_536n, 1n, "server1:3888");
-  expectBytes("its greeting", restOf(bed.host.accepted[0]!.read("its greeting", greeting.length)), greeting);
-  const unfinished = open(-65_536n);
+  const expected = jute(greeting({ id: 1n, address: "server1:3888" }));
+  expectBytes("its greeting", restOf(bed.host.accepted[0]!.read("its greeting", expected.length)), expected);
+  const unfinished = open(GREETING.oneAddress);
   const early = bed.host.connect(bed.server, "quorum");
   bed.expectClosedWithin("the end of a learner's early connection", 1000, 1000, early);
   bed.expectClosedWithin("the end of an unfinished greeting", 2000, 2000, unfinished);

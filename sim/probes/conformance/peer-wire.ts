@@ -43,10 +43,17 @@ export function expectVote(bed: Testbed, voter: ProbeConnection, what: string, v
   });
 }
 
+/** Its protocol versions, with one address and with several. Before 3.5, a greeting was only the sender's id. */
+export const GREETING = { oneAddress: -65_536n, addressList: -65_535n } as const;
+
+/** `length` stands for an address of which only the length is sent. */
+export function greeting(fields: { version?: bigint; id: bigint } & ({ address: string } | { length: number })): Field {
+  return [fields.version ?? GREETING.oneAddress, fields.id, "address" in fields ? fields.address : fields.length];
+}
+
 export function greet(bed: Testbed, id: number): ProbeConnection {
-  return bed.host
-    .connect(bed.server, "election")
-    .sendBytes(jute(-65_536n, BigInt(id), `${nameOf(id)}:${PORTS.election}`));
+  const own = greeting({ id: BigInt(id), address: `${nameOf(id)}:${PORTS.election}` });
+  return bed.host.connect(bed.server, "election").sendBytes(jute(own));
 }
 
 /** Takes over the port of a stopped server. Connections arrive in `bed.host.accepted`. */
