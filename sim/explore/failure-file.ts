@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import type { MutantName, Mutants } from "../../core/mutants.ts";
 import { MUTANT_NAMES } from "../../core/mutants.ts";
-import { fingerprint } from "./report.ts";
+import { fingerprint } from "./fingerprint.ts";
 import { labelOf } from "../checkers/invariants.ts";
 import { parseJson } from "../base/json.ts";
 import type { Report, Violation } from "../run/report.ts";

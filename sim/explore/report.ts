@@ -15,6 +15,7 @@ import { count, flag, millis, oneOf, text, whole } from "../base/schema.ts";
 import type { Coverage } from "../search/coverage.ts";
 import type { Choices } from "./explore-seed.ts";
 import { exploreSeed } from "./explore-seed.ts";
+import { fingerprint } from "./fingerprint.ts";
 
 /** `count` seeds: `first`, `first + every`, … */
 export interface Seeds {
@@ -146,7 +147,7 @@ export function readReport(json: string): CampaignReport {
   throw new ReportError(`is not a report of a campaign: ${v.getDotPath(issue) ?? "as a whole"}: ${issue.message}`);
 }
 
-/** Only a report that will be saved gets the build's fingerprint, which takes seconds. */
+/** Only a report that will be saved gets the build's fingerprint, which takes a second unless it is recorded. */
 export function newReport(choices: Choices, first: number, every: number, isSaved = true): CampaignReport {
   return {
     choices,
@@ -172,16 +173,4 @@ export function changeSince({ build, choices, failures }: CampaignReport): strin
     if (now.hash.toString(16) !== hash) return `seed ${seed} now gives a different run`;
   }
   return undefined;
-}
-
-/** The first seed has a random schedule, and the second a small scenario with derived and dense runs. */
-export const FINGERPRINT_SEEDS: readonly number[] = [1, 3];
-let cachedFingerprint: string | undefined;
-
-/** A hash of a few runs, which changes with the build's protocol, generators, planner or latencies. */
-export function fingerprint(): string {
-  cachedFingerprint ??= FINGERPRINT_SEEDS.flatMap((seed, i) => exploreSeed(seed, { planner: i > 0 }).runs)
-    .reduce((sum, { hash }) => BigInt.asUintN(64, sum + BigInt(hash)), 0n)
-    .toString(16);
-  return cachedFingerprint;
 }

@@ -8,7 +8,7 @@ import type { Choices, Outcome } from "../../../sim/explore/explore-seed.ts";
 import { exploreSeed, findNondeterminism, scenarioOf } from "../../../sim/explore/explore-seed.ts";
 import { joinReports } from "../../../sim/explore/join-reports.ts";
 import type { CampaignReport } from "../../../sim/explore/report.ts";
-import { changeSince, FINGERPRINT_SEEDS, newReport, readReport } from "../../../sim/explore/report.ts";
+import { changeSince, newReport, readReport } from "../../../sim/explore/report.ts";
 import { readSettings, writeSettings } from "../../../sim/explore/settings.ts";
 import { Tally } from "../../../sim/explore/tally.ts";
 import { formatCampaign, writeJunit } from "../../../sim/explore/format-campaign.ts";
@@ -21,8 +21,9 @@ import { CROSSINGS } from "../../../sim/run/crossings.ts";
 import { MARKS, LOG_MARKS } from "../../../sim/run/marks.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
 import { fullTest, sized } from "../../support/size.ts";
+import { fingerprintRuns } from "../../../sim/explore/fingerprint.ts";
 
-const SEEDS = sized(6, 12);
+const SEEDS = sized(4, 12);
 const OUTCOMES = Array.from({ length: SEEDS }, (_, index) => exploreSeed(index + 1, {}));
 
 /** As one machine of `of` would report of the seeds 1 to {@link SEEDS}. */
@@ -56,9 +57,9 @@ test("a seed gives the same runs under another hash key", () => {
 
 test("resume: an interrupted campaign ends with the same report as an uninterrupted one", () => {
   const first = new Tally(newReport({}, 1, 1));
-  for (const outcome of OUTCOMES.slice(0, 5)) first.add(outcome);
+  for (const outcome of OUTCOMES.slice(0, 3)) first.add(outcome);
   const second = new Tally(readReport(JSON.stringify(first.report(0.4, false))));
-  for (const outcome of OUTCOMES.slice(5)) second.add(outcome);
+  for (const outcome of OUTCOMES.slice(3)) second.add(outcome);
   expect(second.report(1, true)).toEqual(shard(1, 1));
 });
 
@@ -191,10 +192,8 @@ test("failures that differ only in host numbers and zxids are grouped as one kin
   expect(xml).toContain('message="client3\'s &quot;setData&quot; &lt;b&gt; &amp; more"');
 });
 
-test("a build's fingerprint includes both scenario generators and the fault planner", () => {
-  const [random, small] = FINGERPRINT_SEEDS as [number, number];
-  expect([random, small].map((seed) => scenarioOf(seed, {}).about.includes("small"))).toEqual([false, true]);
-  expect(OUTCOMES[small - 1]!.runs.length).toBeGreaterThan(2);
+test("a build's fingerprint includes a derived run beside those of the three generators", () => {
+  expect(fingerprintRuns().length).toBeGreaterThan(3);
 });
 
 test("resuming a campaign refuses a report whose recorded failure no longer occurs", () => {
