@@ -17,6 +17,7 @@ const SCENARIO_FIELDS: OptionNames<Scenario> = {
   seed: true,
   voters: true,
   observers: true,
+  firstId: true,
   standalone: true,
   config: true,
   ensemble: true,

@@ -5,6 +5,11 @@ export function nameOf(id: number): string {
   return `server${id}`;
 }
 
+/** The inverse of {@link nameOf}. */
+export function idOf(server: string): number {
+  return Number(server.slice("server".length));
+}
+
 /** `server.counter`. The timestamp in a session id is left out, because these two parts identify it. */
 export function formatSession(session: bigint): string {
   const id = BigInt.asUintN(64, session);

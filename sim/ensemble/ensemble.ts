@@ -13,14 +13,17 @@ import type { Fault } from "../faults/table.ts";
 import type { SimHost } from "../world/host/host.ts";
 import { address } from "../world/world.ts";
 import { Simulator, SIMULATOR_OPTIONS } from "../faults/simulator.ts";
-import { nameOf } from "../base/names.ts";
+import { idOf, nameOf } from "../base/names.ts";
 import type { Range } from "../base/random.ts";
 import type { Hierarchy } from "./electorate.ts";
 import { isHierarchical } from "./electorate.ts";
-import { PORTS } from "../wire/tap.ts";
+import { MOVED_PORTS, PORTS } from "../wire/tap.ts";
 import type { Disk } from "../world/disk/disk.ts";
 import { knownOptions, warnOfUnknownOptions } from "../../core/base/warnings.ts";
 import type { OptionNames } from "../../core/base/warnings.ts";
+import { Peer } from "../../core/server/peer.ts";
+import type { PortName } from "./ports.ts";
+import { listenersOf, PORT_NAMES } from "./ports.ts";
 
 /** Options of an {@link Ensemble}. */
 export interface EnsembleOptions extends SimulatorOptions {
@@ -28,6 +31,8 @@ export interface EnsembleOptions extends SimulatorOptions {
   readonly servers: number;
   /** The number of observers, whose ids follow the voters'. Default 0. */
   readonly observers?: number;
+  /** The id of the first server. The others follow it. Default 1. */
+  readonly firstId?: number;
   /** The voters' weights, by id from 1; 1 beyond the list. */
   readonly weights?: readonly number[];
   /** The voters' groups for a hierarchical quorum, by id from 1; 1 beyond the list. */
@@ -42,7 +47,7 @@ export interface EnsembleOptions extends SimulatorOptions {
   readonly ensemble?: Partial<EnsembleConfig>;
   /** Default: {@link FAST_DISK}. */
   readonly disk?: DiskProfile;
-  /** Each server's clock. Default: {@link STEADY_CLOCK}. */
+  /** Each server's clock, by its position from 1. Default: {@link STEADY_CLOCK}. */
   readonly clockOf?: (id: number) => ClockProfile;
   /** Logs and snapshots share one directory, as when dataLogDir is not set. */
   readonly oneVolume?: boolean;
@@ -89,12 +94,12 @@ export class Ensemble {
   readonly #lostPower = new Set<string>();
 
   constructor(options: EnsembleOptions) {
-    const { servers, observers = 0 } = options;
-    const ids = Array.from({ length: servers + observers }, (_, index) => index + 1);
+    const { servers, observers = 0, firstId = 1 } = options;
+    const ids = Array.from({ length: servers + observers }, (_, index) => index + firstId);
     this.names = ids.map(nameOf);
     this.voters = this.names.slice(0, servers);
     this.members = [
-      ...ids.map((id) => memberLine(id, id <= servers)),
+      ...ids.map((id) => memberLine(id, id < firstId + servers)),
       ...hierarchyLines(ids.slice(0, servers), options),
     ].join("\n");
     this.oneVolume = options.oneVolume ?? false;
@@ -104,10 +109,14 @@ export class Ensemble {
       ended: (host, power) => void (power && this.#lostPower.add(host)),
       fact: (host, name) => void (name === "recovered" && this.#lostPower.delete(host)),
     };
+    const moves: FactListener = {
+      hears: ["activated"],
+      fact: (host) => this.#followPorts(host, this.host(host).actor),
+    };
     warnOfUnknownOptions("Ensemble", options, ENSEMBLE_OPTIONS);
     this.world = new Simulator({
       ...knownOptions(options, SIMULATOR_OPTIONS),
-      listeners: [this.roles, powerLosses, ...(options.listeners ?? [])],
+      listeners: [this.roles, powerLosses, moves, ...(options.listeners ?? [])],
       hostsInRole: (role) =>
         serversInRole(role, this.names, this.leader(), (name) => this.roles.of(name).code === ROLE_CODES.following),
     });
@@ -200,7 +209,7 @@ export class Ensemble {
   }
 
   /** @internal The settings with which the server `name` starts on `disk`. */
-  configOf(name: string, disk: Disk, losesPower = false, myid: number = this.names.indexOf(name) + 1): ServerConfig {
+  configOf(name: string, disk: Disk, losesPower = false, myid: number = idOf(name)): ServerConfig {
     const ensemble: EnsembleConfig = {
       ...this.#ensemble,
       peerType: this.voters.includes(name) ? "participant" : "observer",
@@ -214,19 +223,24 @@ export class Ensemble {
     };
   }
 
+  #followPorts(name: string, actor: Actor | undefined): void {
+    const own = this.#config.reconfigEnabled && actor instanceof Peer && actor.view.current.members.get(actor.myId);
+    if (own) this.host(name).listenAt(listenersOf(name, own));
+  }
+
   #addServer(options: EnsembleOptions, id: number): void {
     const name = nameOf(id);
     this.world.addHost({
       name,
-      boot: (seed, run, myid) => options.boot(this.configOf(name, this.host(name).disk, false, myid), seed, run, name),
-      listens: [
-        { address: clientAddressOf(name), port: "client" },
-        { address: address(`${name}:${PORTS.quorum}`), port: "quorum" },
-        { address: address(`${name}:${PORTS.election}`), port: "election" },
-      ],
+      boot: (seed, run, myid) => {
+        const actor = options.boot(this.configOf(name, this.host(name).disk, false, myid), seed, run, name);
+        this.#followPorts(name, actor);
+        return actor;
+      },
+      listens: listenersOf(name),
       ...(options.disk && { disk: options.disk }),
       ...(options.turn && { turn: options.turn }),
-      ...(options.clockOf && { clock: options.clockOf(id) }),
+      ...(options.clockOf && { clock: options.clockOf(this.names.indexOf(name) + 1) }),
       oneVolume: this.oneVolume,
     });
   }
@@ -265,27 +279,29 @@ export function clientAddressOf(name: string): Address {
 
 function hierarchyLines(voters: readonly number[], hierarchy: Hierarchy): string[] {
   if (!isHierarchical(hierarchy)) return [];
-  const groupOf = (id: number): number => hierarchy.groups?.[id - 1] ?? 1;
+  const groupOf = (id: number): number => hierarchy.groups?.[id - voters[0]!] ?? 1;
   return [
     ...Array.from(
       new Set(voters.map(groupOf)),
       (n) => `group.${n}=${voters.filter((id) => groupOf(id) === n).join(":")}`,
     ),
-    ...voters.map((id) => `weight.${id}=${hierarchy.weights?.[id - 1] ?? 1}`),
+    ...voters.map((id) => `weight.${id}=${hierarchy.weights?.[id - voters[0]!] ?? 1}`),
   ];
 }
 
 /** A line of the dynamic configuration: `server.1=server1:2888:3888:participant;server1:2181`. */
-export function memberLine(id: number, votes: boolean): string {
+export function memberLine(id: number, votes: boolean, moved: readonly PortName[] = []): string {
   const name = nameOf(id);
   const role = votes ? "participant" : "observer";
-  return `server.${id}=${name}:${PORTS.quorum}:${PORTS.election}:${role};${name}:${PORTS.client}`;
+  const [client, quorum, election] = PORT_NAMES.map((port) => (moved.includes(port) ? MOVED_PORTS : PORTS)[port]);
+  return `server.${id}=${name}:${quorum}:${election}:${role};${name}:${client}`;
 }
 
 const ENSEMBLE_OPTIONS: OptionNames<EnsembleOptions> = {
   ...SIMULATOR_OPTIONS,
   servers: true,
   observers: true,
+  firstId: true,
   weights: true,
   groups: true,
   turn: true,

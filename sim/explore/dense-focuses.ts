@@ -10,6 +10,10 @@ import type { ScheduledFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { Act } from "../workload/steps.ts";
 import type { RequestMix } from "./draw-steps.ts";
+import { idOf } from "../base/names.ts";
+import { memberLine } from "../ensemble/ensemble.ts";
+import { PORT_NAMES } from "../ensemble/ports.ts";
+import { LOSABLE } from "../faults/kinds/lose-files.ts";
 
 /** What a focus may aim its faults at. */
 export interface Targets {
@@ -22,7 +26,7 @@ export interface Targets {
 }
 
 export interface Focus extends Partial<
-  Pick<Scenario, "voters" | "observers" | "config" | "ensemble" | "limits" | "connectionTokens">
+  Pick<Scenario, "voters" | "observers" | "config" | "ensemble" | "limits" | "connectionTokens" | "quorumSasl">
 > {
   /** The network has a window of a few hundred bytes, and the send queues are as small. */
   readonly isNarrow?: true;
@@ -31,11 +35,17 @@ export interface Focus extends Partial<
   readonly mix?: Partial<Pick<RequestMix, "dataMax" | "quota" | "directories">>;
   /** So many more nodes are created first, which makes a snapshot last. */
   readonly extraNodes?: number;
+  /** Clients set their watches again in requests of about so many bytes. */
+  readonly watchBatch?: number;
   /** Called for each of a few moments of the run. */
   readonly faults?: (targets: Targets) => readonly ScheduledFault[];
   /** What all clients do at each of these moments. */
   readonly together?: (targets: Targets) => readonly Act[];
 }
+
+const REQUEST_MAX = 1200;
+/** A setData of /d0 without its data. */
+const SET_DATA_BYTES = 23;
 
 export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
   "fuzzy snapshots": (prng) => ({
@@ -193,6 +203,63 @@ export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
       faultAt(at, { kind: "slowDisk", host: pick(prng, servers), by: prng.below(tick), lasts: tick }),
       faultAt(at, { kind: "block", from: pick(prng, servers), to: "servers", lasts: 1 + prng.below(3 * tick) }),
     ],
+  }),
+  // Only one server moves: two that have each missed the other's move could not connect.
+  "moved ports": (prng) => {
+    const position = pick(prng, [0, 1, -1, -1]);
+    return {
+      config: { reconfigEnabled: true },
+      quorumSasl: false,
+      together: ({ servers }) => {
+        const moved = PORT_NAMES.filter(() => prng.chance(2, 3));
+        return [{ op: "reconfig", joining: memberLine(idOf(servers.at(position)!), true, moved) }];
+      },
+      faults: ({ at }) => [crashAt(at + prng.below(60), "leader", { down: 1 + prng.below(60) })],
+    };
+  },
+  "damaged files": (prng) => {
+    const position = prng.below(60);
+    return {
+      voters: pick(prng, [3, 3, 5]),
+      config: { reconfigEnabled: false },
+      faults: ({ servers, at }) => {
+        const [host, down] = [servers[position % servers.length]!, 1 + prng.below(30)];
+        if (prng.chance(1, 3)) return [faultAt(at, { kind: "loseFiles", host, files: pick(prng, LOSABLE), down })];
+        const [name, offset, mask] = [pick(prng, ["/log.", "/snapshot."]), prng.below(1 << 20), 1 << prng.below(8)];
+        return [faultAt(at, { kind: "rot", host, name, offset, mask }), crashAt(at + prng.below(60), host, { down })];
+      },
+    };
+  },
+  "full disks": (prng) => ({
+    mix: { dataMax: 3000 },
+    faults: ({ servers, at }) => [
+      faultAt(at, { kind: "diskFull", host: pick(prng, servers), room: prng.below(2000), lasts: 10 + prng.below(100) }),
+    ],
+  }),
+  // The watches of a session do not fit into one request.
+  "largest requests": (prng) => ({
+    config: { juteMaxBuffer: REQUEST_MAX, largeRequestThreshold: -1 },
+    watchBatch: REQUEST_MAX / 3,
+    together: () => [
+      { op: "setData", path: "/d0", data: REQUEST_MAX - SET_DATA_BYTES - prng.below(2) },
+      ...["a", "é", "木", "b"].flatMap((letter): Act[] => [
+        { op: "exists", path: `/d0/${letter.padEnd(REQUEST_MAX / 4, "w")}`, watch: true },
+        { op: "create", path: `/d0/${letter.padEnd(REQUEST_MAX / 4, "n")}` },
+      ]),
+      { op: "multi", ops: Array.from({ length: 40 }, () => ({ op: "setData", path: "/d0" })) },
+    ],
+    faults: ({ clients, at }) =>
+      clients.map((from) => faultAt(at + 50, { kind: "cut", from, to: "servers", how: "reset" })),
+  }),
+  // Of five voters, a leader and its follower can share txns that are never committed.
+  "minority with a leader": (prng) => ({
+    voters: 5,
+    ensemble: { syncLimit: 2 },
+    faults: ({ servers, tick, at }) => {
+      const minority = [servers.at(-1 - prng.below(2)), pick(prng, servers)];
+      const groups = [true, false].map((isIn) => servers.filter((name) => minority.includes(name) === isIn));
+      return servers.length < 3 ? [] : [faultAt(at, { kind: "partition", groups, oneWay: false, lasts: 4 * tick })];
+    },
   }),
 };
 

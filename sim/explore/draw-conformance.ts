@@ -1,30 +1,36 @@
-/** Assigns seeds to the conformance probes: scripted protocol tests, which need only one run in 1,000 seeds. */
-import { CONFORMANCE_NAMES } from "../scenario/probe-names.ts";
+/** Generates the scenario of a conformance probe: a scripted protocol test. */
+import type { ConformanceName } from "../scenario/probe-names.ts";
 import { conformanceFits } from "../probes/conformance/table.ts";
 import { allowsProbes, scenario } from "../scenario/scenario.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 
-/** The number of seeds in a default campaign (one run of `vivarium explore`). */
-const PERIOD = 1000;
+const SETTINGS: Partial<Record<ConformanceName, Scenario["config"]>> = {
+  reconfig: { reconfigEnabled: true, skipAcl: true },
+  addresses: { reconfigEnabled: true },
+  bounds: { digestEnabled: false },
+};
 
-/** The probes have consecutive seeds from `first` on. Undefined if this seed has none, or the options rule it out. */
+/** Undefined if the options rule the probe out. */
 export function drawConformance(
   seed: number,
-  first: number,
+  name: ConformanceName,
   options: DrawOptions,
   standalone: boolean,
 ): Scenario | undefined {
-  const name = CONFORMANCE_NAMES[(seed % PERIOD) - first];
-  if (name === undefined) return undefined;
   const probed = scenario({
     name: `${standalone ? "standalone-" : ""}seed-${seed}`,
     about: `The conformance probe "${name}".`,
     seed,
-    config: { ...(name === "reconfig" && { reconfigEnabled: true, skipAcl: true }), ...options.config },
+    config: { ...SETTINGS[name], ...options.config },
     ...(standalone
       ? { standalone, voters: 1 }
-      : { voters: options.servers ?? 3, ensemble: { ...options.ensemble }, phases: ["service"] }),
+      : {
+          voters: options.servers ?? 3,
+          observers: Number(name === "opcodes"),
+          ensemble: { ...options.ensemble },
+          phases: ["service"],
+        }),
     calmAt: 200,
     probes: [name],
   });

@@ -6,6 +6,7 @@ import { sessionTimeoutsOf, tickOf } from "../scenario/bounds.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { Dialect } from "../workload/dialect.ts";
+import { FIRST_XID_MAX } from "../workload/dialect.ts";
 import { isPossibleUnder } from "../workload/library/chroot.ts";
 import type { ModeName, MultiStep, Step } from "../workload/steps.ts";
 import { hasClass } from "../workload/steps.ts";
@@ -172,6 +173,7 @@ function asRawClient(prng: Prng, plan: ClientPlan, base: Scenario): ClientPlan {
     ...(sometimes() && { firstPassword: pick(prng, ["empty", "null"] as const) }),
     ...(sometimes() && { resumeTimeout: drawTimeout(prng, base) }),
     ...(sometimes() && { forgetsZxid: true }),
+    ...(sometimes() && { firstXid: pick(prng, [0x7ff0, 0xfff0, FIRST_XID_MAX]) }),
     ...(sometimes() && { oldSetWatches: true }),
     ...(sometimes() && { watchesPerPacket: 1 + prng.below(3) }),
     ...(sometimes() && { watchesSince: pick(prng, ["zero", "event"] as const) }),

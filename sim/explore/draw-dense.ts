@@ -9,7 +9,7 @@ import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import { crashAt, faultAt, isolate } from "../faults/records.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
 import { tickOf } from "../scenario/bounds.ts";
-import type { Scenario } from "../scenario/scenario.ts";
+import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { clientsOf, scenario, serversOf } from "../scenario/scenario.ts";
 import type { Pace } from "../search/dense-planner.ts";
 import type { DiskProfile } from "../world/disk/disk.ts";
@@ -25,6 +25,8 @@ import { drawDenseConfig, drawDenseEnsemble, drawLimits } from "./draw-dense-set
 import { withRestores } from "./draw-features.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawClock } from "./draw-scenario.ts";
+import { serverIdMax, withFirstId } from "../scenario/server-ids.ts";
+import { STEADY_CLOCK } from "../world/host/clock.ts";
 
 export interface DenseRun {
   readonly scenario: Scenario;
@@ -36,7 +38,7 @@ const WARM_UP: Millis = 40;
 /** How long a server looks for a leader before it serves read-only. */
 const READ_ONLY_AFTER: Millis = 2000;
 /** About half the number of focuses, so that neighbouring seeds do not repeat each other's. */
-const FOCUS_STRIDE = 9;
+const FOCUS_STRIDE = 12;
 /** Under a saturating load, clients send as fast as they are answered, so many writes are pending at each moment. */
 const LOADS = ["steady", "saturating", "steady", "saturating, no faults", "saturating"] as const;
 const SLICING_LIMITS: readonly LimitName[] = ["snapshotNodesPerEvent", "catchUpBytesPerEvent"];
@@ -90,18 +92,30 @@ export function drawDense(seed: number, nth: number, options: DrawOptions = {}):
     prng,
   );
   if (load === "saturating, no faults" && !isLong)
-    return { scenario: { ...busy, faults: [] }, pace: { faults: 0, from: base.calmAt, until: base.calmAt } };
+    return {
+      scenario: withIds({ ...busy, faults: [] }, prng),
+      pace: { faults: 0, from: base.calmAt, until: base.calmAt },
+    };
   const faults = [...busy.faults, ...drawFaults(prng.fork("faults"), base, until)].filter(
     ({ when, fault }) => (options.only?.includes(fault.kind) ?? true) && (!("at" in when) || when.at < base.calmAt),
   );
   return {
-    scenario: withRestores({ ...busy, faults }, prng.fork("restores")),
+    scenario: withIds(withRestores({ ...busy, faults }, prng.fork("restores")), prng),
     pace: {
       faults: pick(prng, isSaturated ? [0, 1, 3, 6] : [2, 6, 10, 14, 20]),
       from: prng.chance(1, 6) ? 0 : WARM_UP,
       until: base.calmAt,
     },
   };
+}
+
+/** A session id holds its server's id and 40 bits of the time. In some runs, either is at a bound or changes its sign. */
+function withIds(base: Scenario, prng: Prng): Scenario {
+  const servers = serversOf(base);
+  const wallOrigin = pick(prng, [2 ** 41 - 2 ** 30, 2 ** 41 + 2 ** 39 - 200]);
+  const clocks = prng.chance(1, 6) ? servers.map(() => ({ ...STEADY_CLOCK, wallOrigin })) : base.clocks;
+  if (prng.chance(3, 5)) return { ...base, clocks };
+  return withFirstId({ ...base, clocks }, pick(prng, [0, 9, 127, 127, serverIdMax(base) + 1 - servers.length]));
 }
 
 /** The campaign's options prevail over the focus, and the focus over what is drawn. */
@@ -161,7 +175,7 @@ function drawSettings(
     ...((isSaturated || oneIn(3)) && { turn: [1, pick(prng, [100, 400, 1000])] as const }),
     clocks: oneIn(4) ? serversOf({ voters, observers }).map(() => drawClock(prng)) : [],
     ...(oneIn(6) && isStatic && drawHierarchy(prng, voters)),
-    ...(oneIn(30) && { quorumSasl: true }),
+    ...((focus.quorumSasl ?? oneIn(30)) && { quorumSasl: true }),
     ...(connectionTokens !== undefined && { connectionTokens }),
   };
 }
@@ -173,7 +187,7 @@ function drawHierarchy(prng: Prng, voters: number): Pick<Scenario, "weights" | "
 }
 
 /** Adds the faults and the steps of a focus, at a few moments when clients are busy. */
-function withFocus(base: Scenario, { faults, together }: Focus, prng: Prng): Scenario {
+function withFocus(base: Scenario, { faults, together, watchBatch }: Focus, prng: Prng): Scenario {
   const servers = serversOf(base);
   const times = base.clients.flatMap(({ steps }) => steps.flatMap(({ at }) => (at > 0 ? [at] : [])));
   const moments = Array.from({ length: 2 + prng.below(3) }, (): Targets => ({
@@ -184,9 +198,17 @@ function withFocus(base: Scenario, { faults, together }: Focus, prng: Prng): Sce
     at: pick(prng, times),
   }));
   const added = moments.flatMap((targets) => (together?.(targets) ?? []).map((act) => ({ ...act, at: targets.at })));
+  // A removed server restarts with the first configuration, and would not find a voter that has moved.
+  const reconfigures = added.some(({ op }) => op === "reconfig");
   const clients = base.clients.map((client) => {
+    const drawn = client.steps.filter(({ op }) => !reconfigures || op !== "reconfig");
     const own = added.filter((step) => isPossibleUnder(client.chroot ?? "", step));
-    return { ...client, steps: [...own, ...client.steps].sort((a, b) => a.at - b.at) };
+    const batch = client.library === true ? { watchBatch } : { dialect: { ...client.dialect, watchesPerPacket: 2 } };
+    return {
+      ...client,
+      ...(watchBatch !== undefined && (batch as Partial<ClientPlan>)),
+      steps: [...own, ...drawn].sort((a, b) => a.at - b.at),
+    };
   });
   return { ...base, clients, faults: moments.flatMap((targets) => faults?.(targets) ?? []) };
 }

@@ -12,13 +12,13 @@ import { PROCEDURES } from "./procedures.ts";
 /** The latest time at which faults heal. They heal sooner if a step has waited too long. */
 const CALM_AT: Millis = 60_000;
 
-export function drawProcedure(seed: number): Scenario {
+export function drawProcedure(seed: number, chosen?: string): Scenario {
   const prng = new Prng(seed).fork("procedure");
   const rarely = (of: number): boolean => prng.chance(1, of);
   // Every seventh seed has a procedure, but some of each 13 have other scenarios. Neither number divides that of the
   // kinds, so these come in turn.
   const kinds = Object.keys(PROCEDURES);
-  const kind = kinds[Math.abs(seed) % kinds.length]!;
+  const kind = chosen ?? kinds[Math.abs(seed) % kinds.length]!;
   const draft = new ProcedureDraft(prng);
   const { servers, clones } = PROCEDURES[kind]!(draft);
   draft.finish(servers);

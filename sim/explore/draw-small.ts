@@ -30,11 +30,11 @@ const DISKS: readonly DiskProfile[] = [
   { ...FAST_DISK, append: [1, 400], sync: [100, 4000], names: [5, 1500], notify: [1, 300] },
 ];
 
-/** Undefined if the options rule out the operation that this seed selects. */
-export function drawSmall(seed: number, options: DrawOptions = {}): Scenario | undefined {
+/** Undefined if the options rule out the operation: `chosen`, or else the one that this seed selects. */
+export function drawSmall(seed: number, options: DrawOptions = {}, chosen?: string): Scenario | undefined {
   const prng = new Prng(seed).fork("small");
   const rarely = (of: number): boolean => prng.chance(1, of);
-  const name = pick(prng, Object.keys(OPERATIONS));
+  const name = chosen ?? pick(prng, Object.keys(OPERATIONS));
   const voters = options.servers ?? (rarely(name === "reconfig" ? 2 : 10) ? 4 + prng.below(2) : 3);
   const observers = rarely(4) ? 1 : 0;
   const servers = serversOf({ voters, observers });

@@ -49,6 +49,8 @@ export const SEQUENCE_KINDS = [
   "watchAndMove",
   "manyWatches",
   "login",
+  "versions",
+  "emptyValues",
 ] as const;
 type Kind = (typeof REQUEST_KINDS)[number] | (typeof SEQUENCE_KINDS)[number] | "reconfig" | "wrongPassword";
 
@@ -211,6 +213,27 @@ const KINDS: Readonly<Record<Kind, (prng: Prng, mix: RequestMix, servers: readon
       const path = somePath(prng, mix);
       const removal: Act = { op: "removeWatches", path, type: pick(prng, WATCHER_TYPES) };
       return [...drawWatches(prng, () => path), ...(prng.chance(1, 2) ? [removal] : [])];
+    },
+    /** Each request that takes a version, with a likely one or one at a bound. */
+    versions: (prng, mix) => {
+      const at = { path: somePath(prng, mix), version: pick(prng, [0, 0, 1, 1, 2, -2, 2 ** 31 - 1, -(2 ** 31)]) };
+      const acts: Act[] = [
+        { op: "setACL", ...at, acl: pick(prng, mix.acls) },
+        { op: "setData", ...at, data: 1 },
+        { op: "multi", ops: [{ op: "check", ...at }] },
+        { op: "delete", ...at },
+      ];
+      return [pick(prng, acts), pick(prng, acts)];
+    },
+    /** Null data, empty data, an empty multi, and the root. */
+    emptyValues: (prng, mix) => {
+      const path = prng.chance(1, 4) ? "/" : somePath(prng, mix);
+      const write: Act = {
+        op: pick(prng, ["create", "setData"] as const),
+        path,
+        ...(prng.chance(1, 3) && { data: 0 }),
+      };
+      return [prng.chance(1, 6) ? { op: "multi", ops: [] } : write, { op: "getData", path, watch: true }];
     },
     login: (prng) => [{ op: "addAuth", user: pick(prng, ["alice", "bob"]) }, { op: "whoAmI" }],
     wrongPassword: (prng, _mix, servers) => ({ op: "reconnect", to: pick(prng, servers), wrongPassword: true }),

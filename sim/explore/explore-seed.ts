@@ -23,6 +23,8 @@ import { drawStandalone } from "./draw-standalone.ts";
 import { PROCEDURE_FROM } from "./procedure-draft.ts";
 import type { SearchOptions, Triggered } from "./search-seed.ts";
 import { SeedSearch } from "./search-seed.ts";
+import { isSurveySeed, PERIOD, surveyOf } from "./survey.ts";
+import { CONFORMANCE_NAMES } from "../scenario/probe-names.ts";
 
 /** The options of a campaign (a run of many seeds), which apply to all its scenarios. */
 export interface Choices extends Omit<DrawOptions, "servers"> {
@@ -58,8 +60,7 @@ const PROCEDURE_EVERY = 7;
 const BUSY_EVERY = 19;
 /** One in this many of the remaining seeds has a random schedule. The others have small scenarios. */
 const RANDOM_ONE_IN = 2;
-/** Probes are cheap, so the first seeds have one each beside their other runs. Where a seed is one run, later ones do. */
-const PROBES_FROM = 1;
+/** Where a seed is one run, the probes have the seeds from this one on. */
 const LONE_PROBES_FROM = 21;
 /** The planner's budget of simulator events: about four runs of a small scenario. */
 const EVENTS_PER_SEED = 10_000;
@@ -78,10 +79,11 @@ function generate(
   const { servers, planner = true, ...rest } = choices;
   const prng = new Prng(seed).fork("servers");
   const options = { ...rest, ...drawServers(prng, servers) };
-  const probe = planner ? undefined : drawConformance(seed, LONE_PROBES_FROM, options, choices.standalone === true);
+  const name = planner ? undefined : CONFORMANCE_NAMES[(seed % PERIOD) - LONE_PROBES_FROM];
+  const probe = name && drawConformance(seed, name, options, choices.standalone === true);
   if (probe !== undefined) return { scenario: probe, from: 0, events: 0 };
-  const events = planner ? EVENTS_PER_SEED : 0;
-  const isDefault = [servers, choices.only, choices.config, choices.ensemble].every((one) => one === undefined);
+  const events = planner && (choices.standalone === true || !isSurveySeed(seed)) ? EVENTS_PER_SEED : 0;
+  const isDefault = hasDefaults(choices);
   if (choices.standalone ?? (isDefault && seed % STANDALONE_EVERY === STANDALONE_EVERY - 1))
     return { scenario: drawStandalone(seed, choices), from: 0, events: events / 4 };
   const nth = Math.floor(seed / STANDALONE_EVERY);
@@ -98,16 +100,22 @@ function generate(
   return { scenario: drawScenario(seed, options), from: OPERATION_FROM, events: isDerived ? events : 0 };
 }
 
-function runProbe(search: SeedSearch, seed: number, { servers, ...rest }: Choices): void {
+function hasDefaults({ servers, only, config, ensemble }: Choices): boolean {
+  return [servers, only, config, ensemble].every((one) => one === undefined);
+}
+
+function runSurvey(search: SeedSearch, seed: number, choices: Choices): void {
+  const { servers, standalone, ...rest } = choices;
   const options = { ...rest, ...drawServers(new Prng(seed).fork("servers"), servers) };
-  const probe = drawConformance(seed, PROBES_FROM, options, rest.standalone === true);
-  if (probe !== undefined && !search.hasFailed) search.runAlone({ ...probe, failFast: true });
+  const isAny = standalone === undefined && hasDefaults(choices);
+  for (const one of surveyOf(seed, options, isAny ? "any" : standalone === true ? "standalone" : "ensemble"))
+    if (!search.hasFailed) search.runAlone(one);
 }
 
 /** Adds dense runs to a seed's other runs, until they have spent their budget or one fails. */
 function runDense(search: SeedSearch, seed: number, { servers, ...rest }: Choices): void {
   const prng = new Prng(seed).fork("dense servers");
-  for (let nth = 0, spent = 0; spent < DENSE_EVENTS && !search.hasFailed; nth++) {
+  for (let nth = 0, spent = 0; (isSurveySeed(seed) ? nth < 2 : spent < DENSE_EVENTS) && !search.hasFailed; nth++) {
     const dense = drawDense(seed, nth, { ...rest, ...drawServers(prng, servers) });
     search.runDense({ ...dense, scenario: { ...dense.scenario, failFast: true } });
     spent += search.reports.at(-1)!.events;
@@ -136,7 +144,7 @@ export function exploreSeed(
     const { scenario: first, ...limits } = generate(seed, choices);
     search = new SeedSearch({ ...first, failFast: true }, { ...options, only: choices.only, ...limits });
     search.run();
-    if (choices.planner !== false) runProbe(search, seed, choices);
+    if (choices.planner !== false) runSurvey(search, seed, choices);
     if (choices.planner !== false && choices.standalone !== true) runDense(search, seed, choices);
     const { reports, scenario, coverage, triggered } = search;
     const last = reports.at(-1)!;

@@ -144,9 +144,11 @@ export class ProbeConnection {
   callRaw(type: number, body: Field, expected: number = Code.OK): Reader {
     return this.sendRaw(type, (w) => w.raw(jute(body))).expectReply(`${opName(type)} ${formatFields(body)}`, expected);
   }
-  ping(): void {
+  ping(): Reader {
     this.sendFrame((w) => writeRequestHeader(w, Xids.ping, OpCode.ping));
-    expectEqual("the xid of a ping's reply", readReplyHeader(this.frame("a ping")).xid, Xids.ping);
+    const r = this.frame("a ping");
+    expectEqual("the xid of a ping's reply", readReplyHeader(r).xid, Xids.ping);
+    return r;
   }
   closeSession(): void {
     this.call({ op: "closeSession" });

@@ -7,6 +7,8 @@ import { Writer } from "../../core/jute/writer.ts";
 export type Field = number | bigint | boolean | string | null | Uint8Array | readonly Field[];
 
 export const OPEN_ACL: Field = [1, 31, "world", "anyone"];
+export const MULTI_END: Field = [-1, true, -1];
+export const multiPart = (type: number, ...body: Field[]): Field => [type, false, -1, body];
 
 export function jute(...fields: Field[]): Uint8Array {
   const w = new Writer();

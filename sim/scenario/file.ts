@@ -88,6 +88,7 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
   seed: v.optional(whole, DEFAULT_SCENARIO.seed),
   voters: v.optional(v.pipe(count, v.maxValue(9, "expected 9 voters at most")), DEFAULT_SCENARIO.voters),
   observers: v.optional(atMost(natural, 10_000), 0),
+  firstId: v.exactOptional(atMost(natural, 255)),
   standalone: v.exactOptional(flag),
   config: v.optional(SERVER_SETTINGS.schema, {}),
   ensemble: v.optional(ENSEMBLE_SETTINGS.schema, {}),

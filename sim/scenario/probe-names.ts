@@ -18,6 +18,9 @@ export const CONFORMANCE_NAMES = [
   "leader",
   "learner",
   "followers",
+  "opcodes",
+  "bounds",
+  "addresses",
 ] as const;
 export type ConformanceName = (typeof CONFORMANCE_NAMES)[number];
 

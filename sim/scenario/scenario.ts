@@ -58,6 +58,8 @@ export interface Scenario {
   readonly voters: number;
   /** The number of observers. Default 0. */
   readonly observers: number;
+  /** The id of the first server: with 127, they are `server127`, `server128`, … Lists by id begin with it. Default 1. */
+  readonly firstId?: number;
   /** Runs a standalone server instead of an ensemble. Needs `voters: 1`. */
   readonly standalone?: boolean;
   /** Overrides of the server settings. */
@@ -108,6 +110,7 @@ export interface Scenario {
 
 /** Optional fields that only the simulator honours. */
 export const FEATURES = [
+  "firstId",
   "probes",
   "sizes",
   "limits",
@@ -150,8 +153,12 @@ export function scenario(
 }
 
 /** Servers in order of id, observers last. */
-export function serversOf({ voters, observers }: Pick<Scenario, "voters" | "observers">): string[] {
-  return Array.from({ length: voters + observers }, (_, i) => nameOf(i + 1));
+export function serversOf({
+  voters,
+  observers,
+  firstId = 1,
+}: Pick<Scenario, "voters" | "observers" | "firstId">): string[] {
+  return Array.from({ length: voters + observers }, (_, i) => nameOf(i + firstId));
 }
 export function clientsOf({ clients, procedure }: Pick<Scenario, "clients" | "procedure">): string[] {
   if (procedure !== undefined) return procedure.clones === undefined ? ["client1"] : ["client1", "client2"];

@@ -6,6 +6,7 @@ import type { Scenario } from "./scenario.ts";
 import { hostsOf } from "../faults/table.ts";
 import { hostsOfWhen } from "../faults/when.ts";
 import { whyNotInLibrary } from "../workload/library/operations.ts";
+import { serverIdMax } from "./server-ids.ts";
 
 /** Each client is a simulated host; the limit is that of `observers`. */
 const CLIENTS_MAX = 10_000;
@@ -17,6 +18,12 @@ export function* problemsOf(scenario: Scenario): Iterable<string> {
   const servers = serversOf(scenario);
   if (scenario.standalone === true && servers.length > 1) yield 'standalone: expected "voters": 1 and no observers';
   if (scenario.procedure !== undefined) yield* problemsOfProcedure(scenario, scenario.procedure);
+  const { firstId = 1 } = scenario;
+  const lastId = firstId + servers.length - 1;
+  if (firstId !== 1 && (scenario.standalone === true || (scenario.procedure ?? scenario.probes) !== undefined))
+    yield 'firstId: cannot be combined with "standalone", "procedure" or "probes"';
+  if (firstId !== 1 && lastId > serverIdMax(scenario))
+    yield `firstId: the last server would have the id ${lastId}; expected ${serverIdMax(scenario)} at most`;
   for (const key of ["weights", "groups"] as const)
     if (scenario[key] !== undefined && scenario.config.reconfigEnabled === true)
       yield `${key}: cannot be combined with reconfigEnabled`;
@@ -42,8 +49,8 @@ export function* problemsOf(scenario: Scenario): Iterable<string> {
     const role = hostsOfWhen(when).find((name) => SERVER_ROLES.includes(name));
     if (role !== undefined) yield `faults.${i}.when: a trigger names a host; only the fault can name the role ${role}`;
     yield* unknownHosts(hostsOf(faults[i]!), `faults.${i}`, [...allHosts, ...roles]);
-    if (fault.kind === "twin" && fault.id > servers.length) {
-      yield `faults.${i}.fault.id: no server has the id ${fault.id}; expected 1 to ${servers.length}`;
+    if (fault.kind === "twin" && (fault.id < firstId || fault.id > lastId)) {
+      yield `faults.${i}.fault.id: no server has the id ${fault.id}; expected ${firstId} to ${lastId}`;
     }
     if ("at" in when && when.at >= calmAt) {
       yield `faults.${i}.when.at: all faults heal at ${calmAt} ms; use an earlier time or a later "calmAt"`;

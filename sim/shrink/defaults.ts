@@ -2,6 +2,7 @@
 import type { Scenario } from "../scenario/scenario.ts";
 import { DEFAULT_CLIENT, DEFAULT_SCENARIO, FEATURES } from "../scenario/scenario.ts";
 import type { Failure } from "./search.ts";
+import { withFirstId } from "../scenario/server-ids.ts";
 
 const ENVIRONMENT = ["network", "disk", "clocks", "config", "ensemble", "oneVolume"] as const;
 
@@ -24,7 +25,7 @@ export function* withoutClosingPhases({ scenario }: Failure): Iterable<Scenario>
 export function* defaultEnvironment({ scenario }: Failure): Iterable<Scenario> {
   for (const key of ["trouble", ...FEATURES] as const) {
     const { [key]: dropped, ...rest } = scenario;
-    if (dropped !== undefined) yield rest;
+    if (dropped !== undefined) yield key === "firstId" ? withFirstId(scenario, 1) : rest;
   }
   const { probes = [] } = scenario;
   if (probes.length > 1) for (const probe of probes) yield { ...scenario, probes: [probe] };

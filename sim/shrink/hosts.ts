@@ -6,11 +6,11 @@ import type { Step } from "../workload/steps.ts";
 
 const HOST = /^(server|client)(\d+)$/;
 
-/** Removes the server with this id, which counts from 1. */
+/** Removes the server at this position, which counts from 1. */
 export function withoutServer(scenario: Scenario, id: number): Scenario {
-  const { voters, observers, clocks } = scenario;
+  const { voters, observers, clocks, firstId = 1 } = scenario;
   const fewer = id <= voters ? { voters: voters - 1 } : { observers: observers - 1 };
-  return rename({ ...scenario, ...fewer, clocks: clocks.filter((_, i) => i !== id - 1) }, "server", id);
+  return rename({ ...scenario, ...fewer, clocks: clocks.filter((_, i) => i !== id - 1) }, "server", id + firstId - 1);
 }
 
 /** Removes the client with this number, which counts from 1. */

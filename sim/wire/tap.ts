@@ -3,6 +3,8 @@ import type { End } from "../world/network/impairments.ts";
 
 /** Every server listens on these ports, on a host of its own. */
 export const PORTS = { client: 2181, quorum: 2888, election: 3888 } as const;
+/** The ports to which a reconfiguration can move a server. */
+export const MOVED_PORTS = { client: 2182, quorum: 2889, election: 3889 } as const;
 
 export interface TappedEnd {
   readonly host: { readonly name: string };
@@ -21,7 +23,9 @@ export interface Tappable {
 /** The server's host name if `address` is a server's port of this kind; otherwise undefined. */
 export function serverAt(address: string, port: keyof typeof PORTS): string | undefined {
   const suffix = `:${PORTS[port]}`;
-  return address.endsWith(suffix) ? address.slice(0, -suffix.length) : undefined;
+  return address.endsWith(suffix) || address.endsWith(`:${MOVED_PORTS[port]}`)
+    ? address.slice(0, -suffix.length)
+    : undefined;
 }
 
 export function isInitiator({ to, host }: TappedEnd): boolean {

@@ -244,7 +244,7 @@ export class SimClient implements ScenarioClient {
 
   #request(cx: Context, request: Request): void {
     const type = typeOf(request);
-    const xid = request.op === "addAuth" ? Xids.auth : ++this.#xid;
+    const xid = request.op === "addAuth" ? Xids.auth : (this.#options.dialect?.firstXid ?? 1) + this.#xid++;
     if (request.op === "addAuth" && !this.#users.includes(request.user)) this.#users = [...this.#users, request.user];
     this.#sent.push(this.#options.history.ask(this.#connection!, xid, type, request, this.#users));
     this.#send(cx, xid, request);

@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { Schema } from "../base/schema.ts";
-import { count, exactly, flag, int32, millis, oneOf } from "../base/schema.ts";
+import { atMost, count, exactly, flag, int32, millis, oneOf } from "../base/schema.ts";
 import type { Rearmed } from "./history.ts";
 
 /** How a client that speaks the protocol itself departs from Java's client. Every field is optional. */
@@ -17,6 +17,8 @@ export interface Dialect {
   readonly resumeTimeout?: Millis;
   /** A new session starts from zxid 0, so it may see an older state than the session before. */
   readonly forgetsZxid?: boolean;
+  /** The xid of a session's first request. Default 1. */
+  readonly firstXid?: number;
   /** It sends setWatches instead of setWatches2 when it has no persistent watch. */
   readonly oldSetWatches?: boolean;
   /** The most paths in one setWatches request. Default: all. */
@@ -25,12 +27,16 @@ export interface Dialect {
   readonly watchesSince?: "zero" | "event";
 }
 
+/** The checkers order a session's requests by xid, so it must not wrap. */
+export const FIRST_XID_MAX = 0x7ff0_0000;
+
 export const dialectSchema: Schema<Dialect> = exactly({
   protocolVersion: v.exactOptional(int32),
   omitsReadOnly: v.exactOptional(flag),
   firstPassword: v.exactOptional(oneOf(["empty", "null"])),
   resumeTimeout: v.exactOptional(millis),
   forgetsZxid: v.exactOptional(flag),
+  firstXid: v.exactOptional(atMost(count, FIRST_XID_MAX)),
   oldSetWatches: v.exactOptional(flag),
   watchesPerPacket: v.exactOptional(count),
   watchesSince: v.exactOptional(oneOf(["zero", "event"])),

@@ -120,7 +120,7 @@ export class WaiverTracker implements Waivers, FactListener {
   /** One server's data loss excuses no other server's disk, and an observer's excuses no quorum. */
   #waives(invariant: string, violation: string): boolean {
     if (this.#fixed !== undefined) return !mustHold(this.#fixed, invariant);
-    const voters = serversOf({ voters: this.#scenario.voters, observers: 0 });
+    const voters = serversOf({ ...this.#scenario, observers: 0 });
     if (invariant === "R4" && !this.#onlyDetectableWipes) return true;
     this.#isHistoryLost ||=
       showsLostHistory(invariant, violation) && voters.some((host) => this.#loss.counted.has(host));

@@ -5,12 +5,10 @@ import { OpCode, opName } from "../../../core/protocol/op-codes.ts";
 import { nameOf } from "../../base/names.ts";
 import { expectBytes, expectEqual } from "../expect.ts";
 import type { Field } from "../jute.ts";
-import { OPEN_ACL, jute, restOf, formatFields, sized } from "../jute.ts";
+import { MULTI_END as END, OPEN_ACL, jute, multiPart as part, restOf, formatFields, sized } from "../jute.ts";
 import type { Testbed } from "./testbed.ts";
 
 const { OK, BADARGUMENTS, MARSHALLINGERROR, NONODE, INVALIDACL, BADVERSION, NOAUTH } = Code;
-const END: Field = [-1, true, -1];
-const part = (type: number, ...body: Field[]): Field => [type, false, -1, body];
 const node = (path: Field, flags = 0, acl: Field = OPEN_ACL): Field => [path, "data", acl, flags];
 
 /** Valid requests: the type, what follows the path, and the code for a null path (null: see OWN_CASES). */

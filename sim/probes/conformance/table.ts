@@ -24,6 +24,9 @@ import type { Testbed } from "./testbed.ts";
 import { probeAsFollowers } from "./as-followers.ts";
 import { probeSasl } from "./sasl.ts";
 import type { ConformanceName } from "../../scenario/probe-names.ts";
+import { probeAddresses } from "./addresses.ts";
+import { probeBounds } from "./bounds.ts";
+import { probeOpcodes } from "./opcodes.ts";
 
 interface Conformance {
   readonly run: (bed: Testbed) => void;
@@ -36,6 +39,7 @@ interface Conformance {
 const isFixed = ({ config }: Scenario): boolean => config.reconfigEnabled !== true;
 const survivesOne = (scenario: Scenario): boolean =>
   isFixed(scenario) && scenario.voters >= 3 && !isHierarchical(scenario);
+const reconfigures = (scenario: Scenario): boolean => !isFixed(scenario) && scenario.voters >= 3;
 const admitsPeers = (scenario: Scenario): boolean => survivesOne(scenario) && scenario.quorumSasl !== true;
 
 export const CONFORMANCE: Readonly<Record<ConformanceName, Conformance>> = {
@@ -51,11 +55,14 @@ export const CONFORMANCE: Readonly<Record<ConformanceName, Conformance>> = {
   files: { run: probeFiles },
   damage: { run: probeDamage, fits: survivesOne, provokes: ["D4"] },
   isolation: { run: probeIsolation, fits: survivesOne },
-  reconfig: { run: probeReconfig, fits: (scenario) => !isFixed(scenario) && scenario.voters >= 3 },
+  reconfig: { run: probeReconfig, fits: reconfigures },
   voter: { run: probeAsVoter, fits: admitsPeers, provokes: ["L4"] },
   leader: { run: probeAsLeader, fits: admitsPeers, provokes: ["L4", "A3"] },
   followers: { run: probeAsFollowers, fits: admitsPeers, provokes: ["D1"] },
   learner: { run: probeAsLearner, fits: admitsPeers, provokes: ["L4"] },
+  opcodes: { run: probeOpcodes, fits: (scenario) => isFixed(scenario) && !isHierarchical(scenario) },
+  bounds: { run: probeBounds, fits: survivesOne },
+  addresses: { run: probeAddresses, fits: (scenario) => reconfigures(scenario) && scenario.quorumSasl !== true },
 };
 
 export function conformanceFits(name: ConformanceName, scenario: Scenario): boolean {

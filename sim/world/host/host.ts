@@ -44,6 +44,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   /** The host's simulated disk. */
   readonly disk: Disk;
 
+  #listens: HostParts["listens"];
   #actor: Actor | undefined;
   #outbox: Outbox;
   #run = 0;
@@ -64,6 +65,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#parts = parts;
     this.name = parts.name;
     this.clock = parts.clock;
+    this.#listens = parts.listens;
     this.#facts = new HostFacts(parts.name, parts.listeners);
     this.disk = parts.disk(this);
     this.#effects = new Effects(this, world.network, this.disk, world.trace, (exit) => this.#halted(exit));
@@ -116,8 +118,15 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#exit = undefined;
     this.#outbox = this.#newOutbox();
     this.#actor = this.#parts.boot(this.#parts.prng.fork(`run ${this.#run}`).next(), this.#run, this.#myidOverride);
-    for (const { address, port } of this.#parts.listens) this.#world.network.listen(address, this, port);
+    for (const { address, port } of this.#listens) this.#world.network.listen(address, this, port);
     this.#schedule(this.#world.agenda.now, Kind.start);
+  }
+
+  /** @internal Replaces the listeners of a process that runs or boots. Accepted connections stay open. */
+  listenAt(listens: HostParts["listens"]): void {
+    for (const { address } of this.#listens) this.#world.network.unlisten(address);
+    for (const { address, port } of listens) this.#world.network.listen(address, this, port);
+    this.#listens = listens;
   }
 
   /** Restarts after `delay`, unless it is running by then. */
@@ -398,7 +407,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#pauseQueue.end();
     this.#wakeAt = Infinity;
     this.#effects.clear();
-    for (const { address } of this.#parts.listens) if (!power) this.#world.network.unlisten(address);
+    for (const { address } of this.#listens) if (!power) this.#world.network.unlisten(address);
     this.#world.network.abandon(this, power);
     this.disk.crash(survival, prng);
     for (const listener of this.#parts.listeners.all) listener.ended?.(this.name, power, exit);

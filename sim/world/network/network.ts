@@ -64,6 +64,8 @@ export class Network {
   #taps: readonly Tap[] = [];
   readonly #prng: Prng;
   readonly #listeners: Map<Address, Listener> = new Map();
+  /** A connection outlives the listener that accepted it. */
+  readonly #ports: Map<Address, Port> = new Map();
   readonly #sides: Set<Side> = new Set();
   /** The blocked links as `from>to`, with the number of faults that block each. */
   readonly #blocks: Map<string, number> = new Map();
@@ -92,6 +94,7 @@ export class Network {
 
   listen(address: Address, host: NetworkUser, port: Port): void {
     this.#listeners.set(address, { host, port });
+    this.#ports.set(address, port);
   }
   unlisten(address: Address): void {
     this.#listeners.delete(address);
@@ -164,7 +167,7 @@ export class Network {
   }
 
   portOf(side: Side): Port {
-    return this.#listeners.get(side.to)!.port;
+    return this.#ports.get(side.to)!;
   }
   /** Undefined if no host listens there. */
   portAt(address: Address): Port | undefined {

@@ -28,6 +28,8 @@ import { ClientAuth } from "../../../core/server/clients/auth.ts";
 import { Discovery } from "../../../core/zab/leader/discovery.ts";
 import { around, returning, violationWith } from "../../support/planted-bugs.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
+import { ClientSessions } from "../../../core/server/clients/sessions.ts";
+import { SimHost } from "../../../sim/world/host/host.ts";
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -59,14 +61,22 @@ const PROBE_BUGS: Record<ConformanceName, () => unknown> = {
   voter: around(Demotion, "isBetter", (_, __, vote, than) => vote.leader > than.leader),
   leader: around(LeaderLink, "onClosed", (onClosed, _, ...args) => onClosed(...args) ?? "no retry"),
   learner: returning(CommittedLog, "has", false),
+  opcodes: returning(ClientSessions, "admitLocal", Code.OK),
+  bounds: misconfigured({ juteMaxBuffer: 999 }),
+  addresses: returning(SimHost, "listenAt"),
 };
 
 test.each(CONFORMANCE_NAMES)("the check %s passes on a correct server, and fails on a buggy one", (name) => {
-  const given = scenario({ probes: [name], calmAt: 100, config: { reconfigEnabled: name === "reconfig" } });
+  const given = scenario({
+    probes: [name],
+    calmAt: 100,
+    config: { reconfigEnabled: name === "reconfig" || name === "addresses" },
+  });
   const run = (seed: number) => runScenario({ ...given, seed }, { brief: true });
   expect(run(1)).toMatchObject({ violation: undefined, conformance: [{ name }] });
   PROBE_BUGS[name]();
-  const { violation } = run([1, 2, 3].find((seed) => run(seed).violation !== undefined) ?? 4);
+  let violation;
+  for (const seed of [1, 2, 3, 4]) violation ??= run(seed).violation;
   expect(violation).toMatchObject({ invariant: "P1", what: expect.stringContaining(`"${name}"`) });
 });
 

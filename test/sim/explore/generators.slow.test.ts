@@ -11,6 +11,14 @@ import type { Mark } from "../../../sim/run/marks.ts";
 import { formatIneffective } from "../../../sim/timeline/ineffective.ts";
 import { runWithHistory } from "../../support/simulated.ts";
 import { sample, sized } from "../../support/size.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { FOCUSES } from "../../../sim/explore/dense-focuses.ts";
+import { drawDense } from "../../../sim/explore/draw-dense.ts";
+import { PROCEDURES } from "../../../sim/explore/procedures.ts";
+import { OPCODE_CASES } from "../../../sim/probes/conformance/opcodes.ts";
+import { CONFORMANCE } from "../../../sim/probes/conformance/table.ts";
+import { serversOf } from "../../../sim/scenario/scenario.ts";
+import { withFirstId } from "../../../sim/scenario/server-ids.ts";
 
 const seeds = (length: number) => Array.from({ length }, (_, i) => i + 1);
 const SMALL = seeds(250).map((seed) => drawSmall(seed)!);
@@ -78,16 +86,31 @@ test.each(sample(EFFECTIVE, 4))("the generated setting %s.%s affects at least on
   expect(drawn.slice(0, 30).some(changesRun)).toBe(true);
 });
 
-test("the first seeds run each conformance probe once, beside their other runs", () => {
-  const alone = vi.spyOn(SeedSearch.prototype, "runAlone").mockImplementation(() => {});
-  const report = { ...runScenario(SMALL[0]!), events: Infinity };
-  for (const other of ["run", "runDense"] as const)
-    vi.spyOn(SeedSearch.prototype, other).mockImplementation(function (this: SeedSearch) {
+test("the first twelve seeds have every probe, operation, procedure and focus", () => {
+  const report = runScenario(SMALL[0]!);
+  const abouts: string[] = [];
+  for (const method of ["run", "runAlone", "runDense"] as const)
+    vi.spyOn(SeedSearch.prototype, method).mockImplementation(function (this: SeedSearch, given) {
+      abouts.push((given?.scenario ?? given)?.about);
       this.reports.push(report);
     });
   onTestFinished(() => void vi.restoreAllMocks());
-  for (const seed of seeds(99)) exploreSeed(seed, {});
-  expect(alone.mock.calls.flatMap(([{ probes }]) => probes)).toEqual(CONFORMANCE_NAMES);
+  for (const seed of seeds(12)) exploreSeed(seed, {});
+  const tables = { probe: CONFORMANCE, operation: OPERATIONS, procedure: PROCEDURES, focus: FOCUSES };
+  const all = Object.entries(tables).flatMap(([kind, table]) => Object.keys(table).map((name) => `${kind} "${name}"`));
+  expect(all.filter((one) => !abouts.join().includes(one))).toEqual([]);
+});
+
+test("the probe of opcodes has a case for each one in the protocol's table", () => {
+  expect(new Set(Object.keys(OPCODE_CASES))).toEqual(new Set(Object.keys(OpCode)));
+});
+
+test("dense scenarios have server ids at each bound, which can be renumbered from 1", () => {
+  const drawn = seeds(60).map((seed) => drawDense(seed, 0).scenario);
+  expect(drawn.flatMap(serversOf)).toEqual(expect.arrayContaining(["server0", "server128", "server254", "server255"]));
+  for (const one of drawn.filter(({ firstId }) => firstId !== undefined).slice(0, 6))
+    expect(withFirstId(readScenario(writeScenario(withFirstId(one, 1))), one.firstId!)).toEqual(one);
+  expect(() => readScenario('{ "firstId": 254 }')).toThrow("the last server would have the id 256");
 });
 
 test("a campaign without the planner runs each conformance probe once in 1,000 seeds", () => {
@@ -109,7 +132,7 @@ test("a failure that needed an added, targeted fault is reproduced by its seed a
 });
 
 test("the fault planner injects only the requested kinds of fault, and none when it is off", () => {
-  const placed = seeds(sized(3, 12)).flatMap((seed) => Object.values(exploreSeed(seed, { only: ["pause"] }).coverage));
+  const placed = seeds(sized(2, 12)).flatMap((seed) => Object.values(exploreSeed(seed, { only: ["pause"] }).coverage));
   expect(new Set(placed.flatMap((row) => Object.keys(row)))).toEqual(new Set(["pause", "pause of a peer"]));
   expect(exploreSeed(1, { planner: false })).toMatchObject({ hash: runScenario(drawScenario(1)).hash, coverage: {} });
 });

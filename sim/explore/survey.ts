@@ -1,0 +1,55 @@
+/**
+ * Breadth first: the first seeds of each thousand share out every probe, operation and procedure, one run each. Their
+ * dense runs have every focus. The next seeds repeat the probes that draw only some of their cases.
+ */
+import { Prng } from "../../core/base/prng.ts";
+import { CONFORMANCE_NAMES } from "../scenario/probe-names.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { drawConformance } from "./draw-conformance.ts";
+import { drawProcedure } from "./draw-procedure.ts";
+import type { DrawOptions } from "./draw-scenario.ts";
+import { drawSmall } from "./draw-small.ts";
+import { OPERATIONS } from "./operations.ts";
+import { PROCEDURES } from "./procedures.ts";
+
+/** The number of seeds in a default campaign (one run of `vivarium explore`). */
+export const PERIOD = 1000;
+export const SURVEY_SEEDS = 12;
+const REPEATED = [
+  "voter",
+  "damage",
+  "limits",
+  "leader",
+  "learner",
+  "isolation",
+  "reconfig",
+  "followers",
+  "files",
+  "handover",
+] as const;
+const PROBES_UNTIL = SURVEY_SEEDS + 4 * REPEATED.length;
+/** These probes have cases that only a standalone server has. */
+const STANDALONE_PROBES = ["opcodes", "files", "metrics", "reports"] as const;
+
+export function isSurveySeed(seed: number): boolean {
+  return seed % PERIOD >= 1 && seed % PERIOD <= SURVEY_SEEDS;
+}
+
+/** `servers`: the campaign allows only ensembles, only standalone servers, or has no options that rule anything out. */
+export function surveyOf(seed: number, options: DrawOptions, servers: "ensemble" | "standalone" | "any"): Scenario[] {
+  const nth = (seed % PERIOD) - 1;
+  if (nth < 0 || nth >= PROBES_UNTIL) return [];
+  const prng = new Prng(seed).fork("survey");
+  const share = <T>(all: readonly T[]): T[] => all.filter((_, i) => i % SURVEY_SEEDS === nth);
+  const probes = isSurveySeed(seed) ? share(CONFORMANCE_NAMES) : [REPEATED[(nth - SURVEY_SEEDS) % REPEATED.length]!];
+  const voters = !isSurveySeed(seed) && nth % 3 === 0 && { servers: 5 };
+  const runs = probes.map((name) => drawConformance(seed, name, { ...voters, ...options }, servers === "standalone"));
+  if (servers !== "standalone")
+    runs.push(...share(Object.keys(OPERATIONS)).map((name) => drawSmall(prng.next(), options, name)));
+  if (servers === "any")
+    runs.push(
+      ...share(STANDALONE_PROBES).map((name) => drawConformance(seed, name, options, true)),
+      ...share(Object.keys(PROCEDURES)).map((kind) => drawProcedure(prng.next(), kind)),
+    );
+  return runs.flatMap((one) => (one ? [{ ...one, name: one.name.replace(/\d+$/, `${seed}`), failFast: true }] : []));
+}
