@@ -2,12 +2,7 @@
  * Tracks the current voters: the initial ones, until a reconfig txn names others. Servers report to `fact` when they
  * activate a configuration, and the first to do so is the leader that committed it.
  */
-import { decodeUtf8 } from "../../core/jute/utf8.ts";
-import { Reader } from "../../core/jute/reader.ts";
-import { OpCode } from "../../core/protocol/op-codes.ts";
-import { readTxnEntry } from "../../core/protocol/txns.ts";
-import { QuorumConfig } from "../../core/quorum/config.ts";
-import { intAt } from "../../core/storage/snapshot-body.ts";
+import { configInTxn } from "../model/config-model.ts";
 import type { FactListener } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
 import { nameOf } from "../base/names.ts";
@@ -38,14 +33,8 @@ export class Voters implements FactListener {
   }
 }
 
-/** The offset of the type in a serialized txn, after session, cxid, zxid and time. */
-const TYPE_AT = 28;
-
 /** The voters after a reconfig txn; undefined for any other txn. */
 export function votersIn(payload: Uint8Array): Electorate | undefined {
-  if (intAt(payload, TYPE_AT) !== OpCode.reconfig) return undefined;
-  const txn = readTxnEntry(new Reader(payload))?.txn;
-  if (txn?.type !== OpCode.reconfig || txn.data === null) return undefined;
-  const config = QuorumConfig.parse(decodeUtf8(txn.data, 0, txn.data.length));
-  return "error" in config ? undefined : majorityOf(config.voters.map(nameOf));
+  const config = configInTxn(payload);
+  return config && majorityOf(config.voters.map(nameOf));
 }

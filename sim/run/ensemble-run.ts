@@ -122,7 +122,14 @@ export class EnsembleRun {
     const peers = new Map<string, Peer>();
     const peerOf = (host: string): Peer | undefined => peers.get(host);
     const firstCounter = scenario.ensemble.initialCounter ?? 0;
-    const setup = { names, voters: voters.current, firstCounter, disks: truth, peerOf };
+    const setup = {
+      names,
+      voters: voters.current,
+      firstCounter,
+      disks: truth,
+      peerOf,
+      now: () => this.ensemble.world.now,
+    };
     const wrongStep = (this.#wrongStep = new WrongStep({
       failFast: scenario.failFast === true,
       report,
@@ -130,7 +137,7 @@ export class EnsembleRun {
       now: () => this.now,
       stopChecks: () => this.stopStepChecks(),
     }));
-    this.steps = new StepChecker(setup, () => this.ensemble.world.now, wrongStep.reportStep);
+    this.steps = new StepChecker(setup, wrongStep.reportStep);
     this.recoveries = new RecoveryCheck(
       memberRecovery(this.steps, this.states, mutants, wrongStep.reportCopy),
       () => this.ensemble,

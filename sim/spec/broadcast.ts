@@ -4,20 +4,36 @@ import { configIn, contains, epochOf, isCommitted, isQuorum, previous, votesIn, 
 import type { Config, LeaderAction, LinkAction, ServerAction, Zxid } from "./state.ts";
 import { hasSent } from "./state.ts";
 
-/** The leader appends a txn to its history. A reconfig txn has `members`. */
-export const propose: LeaderAction<{ zxid: Zxid; members?: Pick<Config, "voters" | "isQuorum"> | undefined }> = {
+type Members = Pick<Config, "voters" | "isQuorum" | "lines">;
+
+/** The part of Propose for a reconfig txn, which has `members`. A run takes it when the txn's bytes first appear. */
+export const reconfigure: LeaderAction<{ zxid: Zxid; members?: Members | undefined }> = {
+  name: "Reconfigure",
+  guards: [
+    needs("Z1", "a reconfiguration waits until the previous one is committed",
+      ({ term, zxid, members }, state) =>
+        members === undefined || isCommitted(state, configIn(state, zxid, term.config))),
+  ],
+  effect({ term, zxid, members }, state) {
+    if (members) state.configs.push({ ...members, version: zxid, base: configIn(state, zxid, term.config) });
+  },
+};
+
+/** The leader appends a txn to its history. */
+export const propose: typeof reconfigure = {
   name: "Propose",
   guards: [
-    expects("I1", "only an established leader proposes", ({ term }) => term.phase === "broadcast"),
+    expects("I1", "only an established leader proposes",
+      ({ server, term }) => server.term === term && term.phase === "broadcast"),
     expects("I1", "a leader proposes in its own epoch", ({ term, zxid }) => epochOf(zxid) === term.epoch),
     expects("D5", "zxids are consecutive",
-      ({ term, zxid }) => term.first === 0 ? zxid > zxidOf(term.epoch, 0) : zxid === term.history + 1),
-    needs("Z1", "a reconfiguration waits until the previous one is committed",
-      ({ term, members }, state) =>
-        members === undefined || isCommitted(state, configIn(state, term.history, term.config))),
+      ({ term, zxid }, { firstCounter }) =>
+        zxid - 1 === (term.first > 0 ? term.history : zxidOf(term.epoch, term.currentEpoch > 0 ? 0 : firstCounter))),
+    ...reconfigure.guards,
   ],
-  effect({ server, term, zxid, members }, state) {
-    if (members) state.configs.push({ ...members, version: zxid, base: configIn(state, term.history, term.config) });
+  effect(args, state) {
+    const { server, term, zxid } = args;
+    reconfigure.effect!(args, state);
     term.first ||= zxid;
     term.history = server.history = zxid;
   },
@@ -63,6 +79,7 @@ export const ack: LinkAction<{ zxid: Zxid }> = {
 export const commit: LeaderAction<{ zxid: Zxid }> = {
   name: "Commit",
   guards: [
+    expects("Q1", "the leader has not left its role", ({ server, term }) => server.term === term),
     expects("Q1", "the leader commits its next proposal",
       ({ term, zxid }, state) => zxid <= term.history && previous(state, zxid) === term.committed),
     needs("Q1", "a quorum has acknowledged the txn", ({ server, term, zxid }, state) => {
@@ -97,6 +114,7 @@ export const sendCommit: LinkAction<{ zxid: Zxid; activates: boolean }> = {
 export const deliver: LinkAction<{ zxid: Zxid }> = {
   name: "Deliver",
   guards: [
+    expects("Q1", "the learner has not left its role", ({ link }) => !link.learner.isLooking),
     expects("Q1", "the leader has sent the txn's COMMIT",
       ({ link, zxid }, state) => contains(state, link.committed, zxid)),
   ],
@@ -124,6 +142,7 @@ export const activate: ServerAction<{ config: Config; applied: Zxid | undefined 
     expects("Q1", "a serving server has applied the configuration's txn",
       ({ config, applied = Infinity }) => applied >= config.version),
   ],
+  effect: ({ server, config }) => void (server.config = config),
 };
 
 /** A learner sends a request of its own, or of a client. */

@@ -1,5 +1,6 @@
 /** Phase 1, discovery: a prospective leader gets a quorum's promise for a new epoch, and selects the initial history. */
 import { expects, needs, needsQuorum } from "./action.ts";
+import { mayJoin } from "./election.ts";
 import { configIn, configKnownTo, contains, deciding, isMoreRecent, isQuorum, votesIn, zxidOf } from "./histories.ts";
 import type { Config, LeaderAction, Link, LinkAction, Server, ServerAction, State, Term, Zxid } from "./state.ts";
 
@@ -7,12 +8,12 @@ import type { Config, LeaderAction, Link, LinkAction, Server, ServerAction, Stat
 export const lead: ServerAction<{ config: Config }> = {
   name: "Lead",
   guards: [
-    expects("Z1", "a server leads only if it was elected or designated",
-      ({ server }, { designated }) => server.elected === server.name || designated.has(server.name)),
+    expects("Z1", "a server leads only if it was elected or designated", ({ server }) => mayJoin(server, server.name)),
     needs("R1", "a damaged server does not lead", ({ server }) => !server.isDamaged),
   ],
   effect({ server, config }) {
     [server.term, server.link] = [termOf(server, config), undefined];
+    [server.isLooking, server.elected, server.designated] = [false, server.name, ""];
   },
 };
 
@@ -21,7 +22,7 @@ export const cepoch: ServerAction<{ leader: Server; acceptedEpoch: number; isLog
   name: "CEpoch",
   guards: [
     expects("Z1", "a learner connects to an elected or designated leader",
-      ({ server, leader }, { designated }) => server.elected === leader.name || designated.has(leader.name)),
+      ({ server, leader }) => !server.isLooking && mayJoin(server, leader.name)),
     needs("D3", "CEPOCH has the durable acceptedEpoch", (args) => args.acceptedEpoch === args.server.acceptedEpoch),
   ],
   effect({ server, leader, acceptedEpoch, isLogless }, state) {
@@ -30,7 +31,7 @@ export const cepoch: ServerAction<{ leader: Server; acceptedEpoch: number; isLog
     const nothingSent = { reported: undefined, install: undefined, required: 0, proposed: 0, committed: 0, syncs: [] };
     const term = termOf(leader, state.config);
     server.link = { learner: server, isLogless, acceptedEpoch, term, last: "CEPOCH", ...nothingSent };
-    server.term = undefined;
+    [server.term, server.isLooking, server.elected, server.designated] = [undefined, false, leader.name, ""];
   },
 };
 
@@ -43,9 +44,9 @@ export const chooseEpoch: LeaderAction<{ epoch: number }> = {
       ({ term, epoch }) => epoch > term.acceptedEpoch),
     needs("D3", "the new epoch is the leader's durable acceptedEpoch",
       ({ server, epoch }) => server.acceptedEpoch >= epoch),
-    expects("Z1", "a quorum has sent CEPOCH with an earlier epoch", ({ server, epoch }, { configs }) => {
+    expects("Z1", "a quorum has sent CEPOCH with an earlier epoch", ({ server, term, epoch }, state) => {
       const earlier = [...server.heardEpochs].flatMap(([name, accepted]) => (accepted < epoch ? [name] : []));
-      return configs.some((config) => config.isQuorum(new Set([server.name, ...earlier])));
+      return isQuorum(state, term.config, new Set([server.name, ...earlier]));
     }),
   ],
   effect({ server, term, epoch }) {

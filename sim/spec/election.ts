@@ -1,56 +1,69 @@
 /** Phase 0, the election. It only names a prospective leader, so no guarantee depends on these guards. */
 import { expects } from "./action.ts";
 import { isMoreRecent } from "./histories.ts";
-import type { LinkAction, ServerAction, Zxid } from "./state.ts";
+import type { LinkAction, Server, ServerAction, Zxid } from "./state.ts";
+import { newProcess } from "./state.ts";
 
-interface Ballot {
-  readonly candidate: string;
-  readonly round: number;
-}
+/** A server leaves its role. Only an established leader may lead again without an election, for a restore. */
+export const look: ServerAction = {
+  name: "Look",
+  guards: [],
+  effect({ server }) {
+    if (server.term !== undefined && server.term.phase !== "broadcast") server.elected = "";
+    [server.isLooking, server.term] = [true, undefined];
+  },
+};
+
+/** A process ends, and with it all messages that were sent to it. */
+export const stop: ServerAction = {
+  name: "Stop",
+  guards: [],
+  effect: ({ server }) => void Object.assign(server, newProcess()),
+};
 
 /** A LOOKING notification. `currentEpoch` and `history` are the candidate's. */
-export const vote: ServerAction<Ballot & { currentEpoch: number; history: Zxid }> = {
+export const vote: ServerAction<{ to: Server; candidate: string; round: number; currentEpoch: number; history: Zxid }> = {
   name: "Vote",
   guards: [
     expects("R1", "a damaged server votes for no candidate", ({ server }) => !server.isDamaged),
-    expects("Z1", "a vote states the voter's own currentEpoch and history, or repeats a candidate's vote",
-      ({ server, candidate, currentEpoch, history }, { candidacies }) =>
+    expects("Z1", "a server with a role casts no vote", ({ server }) => server.isLooking),
+    expects("Z1", "the rounds of an election never decrease", ({ server, round }) => round >= server.round),
+    expects("Z1", "a vote states the voter's own currentEpoch and history, or repeats one that was sent to it",
+      ({ server, candidate, currentEpoch, history }) =>
         (candidate === server.name && currentEpoch === server.currentEpoch && history === server.history) ||
-        candidacies.has(`${candidate} ${currentEpoch} ${history}`)),
+        server.candidacies.has(`${candidate} ${currentEpoch} ${history}`)),
     expects("Z1", "a server that has always been a voter votes for no history older than its own",
       ({ server, currentEpoch, history }, state) =>
         !isMoreRecent(state, [server.currentEpoch, server.history], [currentEpoch, history]) ||
         state.configs.some(({ voters }) => !voters.includes(server.name))),
   ],
-  effect({ server, candidate, round, currentEpoch, history }, { votes, candidacies }) {
-    candidacies.add(`${candidate} ${currentEpoch} ${history}`);
-    const ballot = `${candidate} ${round}`;
-    votes.set(ballot, (votes.get(ballot) ?? new Set<string>()).add(server.name));
+  effect({ server, to, candidate, round, currentEpoch, history }) {
+    to.candidacies.add(`${candidate} ${currentEpoch} ${history}`);
+    const ballot = to.ballots.findLast((one) => one.candidate === candidate && one.round === round);
+    if (ballot === undefined) to.ballots.push({ candidate, round, voters: new Set([to.name, server.name]) });
+    else ballot.voters.add(server.name);
+    server.round = round;
   },
 };
 
 /** A FOLLOWING, OBSERVING or LEADING notification. */
-export const announce: ServerAction<Ballot> = {
+export const announce: ServerAction<{ to: Server; candidate: string }> = {
   name: "Announce",
   guards: [
-    expects("Z1", "a quorum has voted for the leader in one round, or an earlier leader has designated it",
-      ({ server, candidate, round }, { votes, results, designated, configs }) => {
-        const ballot = `${candidate} ${round}`;
-        if (results.has(ballot) || designated.has(candidate)) return true;
-        return configs.some((config) => config.isQuorum(new Set(votes.get(ballot)).add(server.name)));
-      }),
+    expects("Z1", "a server names the leader of its role, or the winner of its election",
+      ({ server, candidate }) => server.isLooking ? hasWon(server, candidate) : mayJoin(server, candidate)),
   ],
-  effect: ({ candidate, round }, { results }) => void results.add(`${candidate} ${round}`),
+  effect: ({ to, candidate }) => void to.announced.add(candidate),
 };
 
 /** A server ends its election. */
-export const elect: ServerAction<Ballot> = {
+export const elect: ServerAction<{ candidate: string }> = {
   name: "Elect",
-  guards: announce.guards,
-  effect(args, state) {
-    announce.effect!(args, state);
-    args.server.elected = args.candidate;
-  },
+  guards: [
+    expects("Z1", "a quorum of the server's configuration has sent it votes of one round, or a server has announced the leader",
+      ({ server, candidate }) => hasWon(server, candidate)),
+  ],
+  effect: ({ server, candidate }) => void ([server.elected, server.designated, server.round] = [candidate, "", 0]),
 };
 
 /** A leader names its successor: with the commit of a reconfiguration, or for a restore. */
@@ -60,5 +73,17 @@ export const designate: LinkAction<{ successor: string }> = {
     expects("Z1", "a leader designates itself, or a voter of the committed configuration",
       ({ link, successor }, state) => successor === link.term.leader || state.config.voters.includes(successor)),
   ],
-  effect: ({ successor }, { designated }) => void designated.add(successor),
+  effect({ link, successor }, { servers }) {
+    servers.get(link.term.leader)!.designated = successor;
+    if (link.learner.link === link) link.learner.designated = successor;
+  },
 };
+
+export function mayJoin({ elected, designated }: Server, leader: string): boolean {
+  return leader === elected || leader === designated;
+}
+
+function hasWon({ name, announced, ballots, round, config }: Server, candidate: string): boolean {
+  if (announced.has(candidate) || (candidate === name && config.isQuorum(new Set([name])))) return true;
+  return ballots.some((one) => one.candidate === candidate && one.round >= round && config.isQuorum(one.voters));
+}

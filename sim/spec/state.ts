@@ -14,16 +14,27 @@ export interface State {
   /** Every configuration that was proposed, and the newest one that is committed. */
   readonly configs: Config[];
   config: Config;
-  /** The election: the voters of each ballot (a candidate and a round), and the ballots that have won. */
-  readonly votes: Map<string, Set<string>>;
-  readonly results: Set<string>;
-  /** Each candidate with a currentEpoch and a history that a vote has stated for it. */
-  readonly candidacies: Set<string>;
-  /** Servers that a leader has named as its successor. */
-  readonly designated: Set<string>;
+  /** The counter after which an ensemble's first txn comes. It is 0 except in tests of a rollover. */
+  readonly firstCounter: number;
 }
 
-export interface Server {
+/** What a server loses when its process ends. */
+export interface Process {
+  isLooking: boolean;
+  /** The round of its last vote in the present election. */
+  round: number;
+  /** What it was sent: votes, each candidate with a currentEpoch and a history, and the leaders of servers with a role. */
+  readonly ballots: { readonly candidate: string; readonly round: number; readonly voters: Set<string> }[];
+  readonly candidacies: Set<string>;
+  readonly announced: Set<string>;
+  /** Its leader, and the successor that this leader has named. */
+  elected: string;
+  designated: string;
+  /** The lowest acceptedEpoch that each learner has sent it since it last chose an epoch. */
+  readonly heardEpochs: Map<string, number>;
+}
+
+export interface Server extends Process {
   readonly name: string;
   /** Durable: it follows no earlier epoch (the paper's f.p), and it has adopted this epoch's history (f.a). */
   acceptedEpoch: number;
@@ -35,10 +46,8 @@ export interface Server {
   isDamaged: boolean;
   /** The history that it last showed to clients. */
   served: Zxid;
-  /** The winner of its last election. */
-  elected: string;
-  /** The lowest acceptedEpoch that each learner has sent it since it last chose an epoch. */
-  readonly heardEpochs: Map<string, number>;
+  /** Its active configuration. */
+  config: Config;
   /** A server has at most one of these: it leads, or it is a learner (a follower or an observer). */
   term: Term | undefined;
   link: Link | undefined;
@@ -104,6 +113,8 @@ export interface Config {
   /** The configuration that it replaces. */
   readonly base: Config | undefined;
   readonly voters: readonly string[];
+  /** Each member's id, addresses and role. */
+  readonly lines?: string | undefined;
   isQuorum(servers: ReadonlySet<string>): boolean;
 }
 
@@ -112,12 +123,16 @@ export type ServerAction<Args = object> = Action<Args & { readonly server: Serve
 export type LeaderAction<Args = object> = ServerAction<Args & { readonly term: Term }>;
 export type LinkAction<Args = object> = Action<Args & { readonly link: Link }, State>;
 
-export function initialState(names: readonly string[], config: Config): State {
+export function newProcess(): Process {
+  const heard = { ballots: [], candidacies: new Set<string>(), announced: new Set<string>(), heardEpochs: new Map() };
+  return { isLooking: true, round: 0, elected: "", designated: "", ...heard };
+}
+
+export function initialState(names: readonly string[], config: Config, firstCounter = 0): State {
   const empty = { acceptedEpoch: 0, currentEpoch: 0, history: 0, durable: 0, isDamaged: false, served: 0 };
-  const idle = { ...empty, elected: "", term: undefined, link: undefined };
-  const servers = new Map(names.map((name): [string, Server] => [name, { name, ...idle, heardEpochs: new Map() }]));
-  const election = { candidacies: new Set<string>(), results: new Set<string>(), designated: new Set<string>() };
-  return { servers, epochs: new Map(), configs: [config], config, votes: new Map(), ...election };
+  const idle = { ...empty, config, term: undefined, link: undefined };
+  const servers = new Map(names.map((name): [string, Server] => [name, { name, ...idle, ...newProcess() }]));
+  return { servers, epochs: new Map(), configs: [config], config, firstCounter };
 }
 
 export function hasSent(link: Link, message: Handshake): boolean {

@@ -72,4 +72,5 @@ export const loadConfig: ServerAction<{ active: Config; newest: Config }> = {
         !contains(state, server.history, newest.base!.version) ||
         active.version >= newest.base!.version),
   ],
+  effect: ({ server, active }) => void (server.config = active),
 };

@@ -113,7 +113,8 @@ export const ackLd: LinkAction = {
 export const establish: LeaderAction = {
   name: "Establish",
   guards: [
-    expects("I2", "a leader is established once, after discovery", ({ term }) => term.phase === "synchronization"),
+    expects("I2", "a leader is established once, after discovery",
+      ({ server, term }) => server.term === term && term.phase === "synchronization"),
     needs("Q2", "the leader's currentEpoch is durable", ({ server, term }) => server.currentEpoch === term.epoch),
     needsQuorum("a quorum has acknowledged NEWLEADER",
       ({ term }, state) => isQuorum(state, term.config, new Set([term.leader, ...term.acks.keys()]))),

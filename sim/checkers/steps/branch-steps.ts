@@ -36,6 +36,7 @@ export class BranchSteps extends ZabSteps implements FactListener {
   declare readonly setup: BranchSetup;
   /** How many steps took effect unchecked, by kind. */
   readonly skipped: Map<string, number> = new Map();
+  override readonly hasOneHistory = false;
   readonly #empty: Branch;
   readonly #branches = new WeakMap<Server | Term, Branch>();
   /** The branch of the last leader to end discovery, unless an operator has acted since. Only there is an epoch unique. */
@@ -104,10 +105,8 @@ export class BranchSteps extends ZabSteps implements FactListener {
     } else if (name === "role" && b > 0 && a !== ROLE_CODES.readonly) {
       this.#reconfigured.delete(host);
       this.#aheadOfLeader.delete(host);
+      this.#proxies.delete(host);
     }
-  }
-  log(host: string): void {
-    this.#enterHost(host);
   }
   did(host: string): void {
     this.#enterHost(host);
@@ -119,6 +118,10 @@ export class BranchSteps extends ZabSteps implements FactListener {
 
   override nameOf(id: number, host: string): string {
     return this.setup.nameOf(id, host);
+  }
+
+  override configOf(_host: string, { version }: QuorumConfig): Config {
+    return configAt(this.state, version);
   }
 
   override copyOf(host: string): Server {
@@ -154,10 +157,12 @@ export class BranchSteps extends ZabSteps implements FactListener {
   override readConfigs(server: Server, { view: { current, lastSeen } }: Peer): void {
     const { name } = server;
     if (!this.#reconfigured.has(name) && this.#isKnown(current, name) && this.#isKnown(lastSeen, name)) return;
+    if (!this.#reconfigured.has(name)) this.skip("configurations that the server's history lacks");
     const config: Config = { ...majorityOf(this.#votersOf(current, name)), version: 0, base: undefined };
     const pending: Config = { ...majorityOf(this.#votersOf(lastSeen, name)), version: lastSeen.version, base: config };
     const configs = lastSeen.sameMembers(current) ? [config] : [config, pending];
     this.#move(server, { ...fork(this.state), config, configs });
+    server.config = config;
   }
 
   override select(term: Term, epoch: number, restores = false): void {
@@ -200,7 +205,7 @@ export class BranchSteps extends ZabSteps implements FactListener {
   }
 
   override take<Args>(host: string, action: Action<Args, State>, args: NoInfer<Args>, describe: Describe): void {
-    if ((action as unknown) === activate && this.looking.has(host))
+    if ((action as unknown) === activate && this.server(host).isLooking)
       return this.#activateHeard(this.server(host), describe);
     super.take(host, action, args, describe);
     if ((action as unknown) === lead) this.#branches.set(this.server(host).term!, this.state);
@@ -242,11 +247,12 @@ export class BranchSteps extends ZabSteps implements FactListener {
     const knowing = [own, ...this.#led, ...this.setup.names.map((host) => this.branchOf(host))].filter((branch) =>
       this.#isKnown(current, name, branch),
     );
-    const branch = knowing.find((one) => isCommitted(one, this.configOf(current.version, one))) ?? knowing[0];
+    const branch = knowing.find((one) => isCommitted(one, configAt(one, current.version))) ?? knowing[0];
     if (branch !== own) this.#reconfigured.add(name);
+    server.config = { ...majorityOf(this.#votersOf(current, name)), version: 0, base: undefined };
     if (branch === undefined) return this.skip("configurations of a history that is gone");
     this.state = branch;
-    super.take(name, activate, { server, config: this.configOf(current.version), applied: undefined }, describe);
+    super.take(name, activate, { server, config: configAt(branch, current.version), applied: undefined }, describe);
     this.state = own;
   }
 
@@ -255,7 +261,7 @@ export class BranchSteps extends ZabSteps implements FactListener {
   }
 
   #isKnown(config: QuorumConfig, host: string, branch: Branch = this.state): boolean {
-    return this.configOf(config.version, branch).voters.toSorted().join() === this.#votersOf(config, host).join();
+    return configAt(branch, config.version).voters.toSorted().join() === this.#votersOf(config, host).join();
   }
 
   #enterHost(host: string): Server | undefined {
@@ -285,4 +291,9 @@ export class BranchSteps extends ZabSteps implements FactListener {
     if (learner.history !== history) learner.history = learner.durable = history;
     this.#move(learner, theirs);
   }
+}
+
+/** A branch's first configuration has whatever version its operator's files had. */
+function configAt({ configs }: State, version: number): Config {
+  return configs.find((config) => config.version === version) ?? configs[0]!;
 }

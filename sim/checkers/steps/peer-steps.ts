@@ -1,8 +1,6 @@
 /** Takes the specification's action for each message between servers, at the moment when it is sent. */
 import { counterOf } from "../../../core/base/zxid.ts";
 import { Reader } from "../../../core/jute/reader.ts";
-import type { Notification } from "../../../core/protocol/election-messages.ts";
-import { PeerState } from "../../../core/protocol/election-messages.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { PacketStream } from "../../../core/protocol/quorum-packets.ts";
 import {
@@ -12,17 +10,17 @@ import {
   readIntData,
   readRequestHead,
 } from "../../../core/protocol/quorum-packets.ts";
-import { formatZxid } from "../../base/names.ts";
 import { ack, answerSync, forward, sendCommit, sendProposal } from "../../spec/broadcast.ts";
 import { ackE, cepoch, newEpoch } from "../../spec/discovery.ts";
-import { announce, designate, vote } from "../../spec/election.ts";
+import { designate } from "../../spec/election.ts";
 import { epochOf } from "../../spec/histories.ts";
 import type { Link, LinkAction, Server } from "../../spec/state.ts";
 import { ackLd, commitLd, diff, endSnap, newLeader, snap, trunc } from "../../spec/synchronization.ts";
-import { ElectionDecoder, QuorumDecoder } from "../../wire/peer-decoders.ts";
+import { QuorumDecoder } from "../../wire/peer-decoders.ts";
 import { formatPacket } from "../../wire/quorum-packet-format.ts";
 import type { TappedEnd } from "../../wire/tap.ts";
 import { isInitiator, serverAt } from "../../wire/tap.ts";
+import { electionSteps } from "./election-steps.ts";
 import type { ZabSteps } from "./zab-steps.ts";
 import { formatLink, formatServer } from "./zab-steps.ts";
 
@@ -32,9 +30,6 @@ export class PeerSteps {
   readonly #steps: ZabSteps;
   /** By the leader's end, from the learner's first packet on. */
   readonly #links = new WeakMap<TappedEnd, Link>();
-
-  /** The latest round in which each process has voted. */
-  readonly #rounds = new WeakMap<object, number>();
 
   constructor(steps: ZabSteps) {
     this.#steps = steps;
@@ -49,8 +44,7 @@ export class PeerSteps {
     const { servers } = this.#steps.state;
     const [server, other] = [servers.get(end.host.name), servers.get(to)];
     if (server === undefined || other === undefined) return undefined;
-    if (serverAt(end.to, "election") !== undefined)
-      return new ElectionDecoder({ notification: (n) => n && this.#onNotification(server, n) }, isInitiator(end));
+    if (serverAt(end.to, "election") !== undefined) return electionSteps(this.#steps, server, other, isInitiator(end));
     if (!isInitiator(end))
       return new QuorumDecoder({ packet: (packet) => this.#fromLeader(server, this.#links.get(end), packet) });
     let link: Link | undefined;
@@ -60,26 +54,6 @@ export class PeerSteps {
       if (end.peer !== undefined && link !== undefined) this.#links.set(end.peer, link);
     };
     return new QuorumDecoder({ packet });
-  }
-
-  #onNotification(server: Server, { state, leader, zxid, round, peerEpoch }: Notification): void {
-    const steps = this.#steps;
-    if (leader < 0) return;
-    const candidate = steps.nameOf(leader, server.name);
-    steps.enter(server);
-    if (state !== PeerState.looking)
-      return steps.take(server.name, announce, { server, candidate, round }, () => [
-        `names ${candidate} as the leader of round ${round}`,
-      ]);
-    if (zxid < 0) return;
-    const args = { server, candidate, round, currentEpoch: peerEpoch, history: steps.historyOf(zxid), zxid };
-    const peer = steps.setup.peerOf(server.name)!;
-    const latest = this.#rounds.get(peer) ?? 0;
-    this.#rounds.set(peer, Math.max(latest, round));
-    // The last vote of an election may leave when its server already has a role, or has begun a later round.
-    if (!steps.looking.has(server.name) || round < latest) return vote.effect!(args, steps.state);
-    const did = `votes for ${candidate} with currentEpoch ${peerEpoch} and ${formatZxid(zxid)}`;
-    steps.take(server.name, vote, args, () => [did, formatServer(server)]);
   }
 
   #onConnected(server: Server, leader: Server, { type, zxid }: Packet): Link | undefined {
@@ -137,7 +111,8 @@ export class PeerSteps {
     switch (type) {
       case PacketType.leaderInfo: {
         const [epoch, last] = [epochOf(zxid), steps.lastTerms.get(leader.name)];
-        const term = last?.epoch === epoch && leader.term!.acceptedEpoch === leader.acceptedEpoch ? last : leader.term!;
+        const isLast = last?.epoch === epoch && leader.term?.acceptedEpoch === leader.acceptedEpoch;
+        const term = isLast ? last : (leader.term ?? last!);
         steps.chooseEpoch(leader, term, epoch);
         return take(newEpoch, { link, term, epoch });
       }
@@ -154,6 +129,7 @@ export class PeerSteps {
       case PacketType.upToDate:
         return take(commitLd, { link });
       case PacketType.proposal:
+        steps.onTxn(leader.name, zxid, data!);
         return take(sendProposal, { link, zxid });
       case PacketType.inform:
       case PacketType.informAndActivate:

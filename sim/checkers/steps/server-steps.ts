@@ -1,17 +1,17 @@
 /** Takes the specification's action for each transition (`fact`, `log`) and each durable write (`did`) of a server. */
 import type { DiskOutcome } from "../../../core/actor.ts";
-import { LOSS_ACCEPTED } from "../../../core/server/accepted-loss.ts";
-import { EPOCH_NOT_WRITTEN } from "../../../core/storage/epochs.ts";
+import { ACCEPT_LOSS_REQUEST } from "../../../core/server/loss-request.ts";
+import { LOSS_EPOCH_JUMP } from "../../../core/storage/epochs.ts";
 import { RESTORE_STORED } from "../../../core/storage/restore-files.ts";
 import { formatZxid } from "../../base/names.ts";
-import { majorityOf } from "../../ensemble/electorate.ts";
+import { readConfig } from "../../model/config-model.ts";
 import type { FactListener } from "../../faults/simulator.ts";
 import { accept, activate, commit, deliver, propose, serve } from "../../spec/broadcast.ts";
 import { lead } from "../../spec/discovery.ts";
-import { elect } from "../../spec/election.ts";
+import { elect, look, stop } from "../../spec/election.ts";
 import { epochOf, previous, truncated } from "../../spec/histories.ts";
 import type { Server, State, Term } from "../../spec/state.ts";
-import { loadConfig, persist, restart, writeAcceptedEpoch, writeCurrentEpoch } from "../../spec/storage.ts";
+import { loadConfig, persist, restart } from "../../spec/storage.ts";
 import { establish } from "../../spec/synchronization.ts";
 import type { DiskRequest } from "../../world/disk/disk.ts";
 import type { FactName } from "../../world/host/facts.ts";
@@ -19,7 +19,7 @@ import { ROLE_CODES, SYNC_CODES } from "../../world/host/facts.ts";
 import type { ZabSteps } from "./zab-steps.ts";
 import { formatLink, formatServer } from "./zab-steps.ts";
 import type { Peer } from "../../../core/server/peer.ts";
-import type { ReportStep } from "./steps.ts";
+import { EpochSteps } from "./epoch-steps.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import { Steps } from "./steps.ts";
 
@@ -28,6 +28,7 @@ const SUBSCRIBED_EVENTS = [
   "adopted",
   "recovered",
   "role",
+  "elected",
   "synced",
   "logged",
   "established",
@@ -42,29 +43,29 @@ export class ServerSteps implements FactListener {
   readonly #steps: ZabSteps;
   /** Servers that have recovered since their last start. */
   readonly #running = new Set<string>();
-  readonly #serving = new Set<string>();
-  /** The last currentEpoch that each server has put in place. It is checked then, since it may be durable at once. */
-  readonly #adopting = new Map<string, number>();
-  /** The violation of such a write waits until the write has ended, so that a timeline shows it. */
-  readonly #held = new Map<string, Parameters<ReportStep>>();
-  /** The epoch files of each server that it has not replaced since a write failed. See {@link #onWriteFailed}. */
-  readonly #uncertain = new Map<string, Set<string>>();
+  readonly #epochs: EpochSteps;
+  /** An operator has allowed a loss of data, with a command or a setting. */
+  #isLossAllowed = false;
 
   constructor(steps: ZabSteps) {
     this.#steps = steps;
+    this.#epochs = new EpochSteps(steps);
   }
 
   fact(host: string, fact: FactName, a: number | bigint, b: number): void {
     const server = this.#steps.state.servers.get(host);
     if (server === undefined || this.#steps.isOff) return;
     const [name, value] = [fact as (typeof SUBSCRIBED_EVENTS)[number], Number(a)];
+    const term = server.term ?? this.#steps.lastTerms.get(host);
     switch (name) {
       case "promised":
         // A running server's write is taken from its disk.
-        if (!this.#running.has(host)) this.#onEpochs(this.#steps, server, value, server.currentEpoch, "restarts with");
-        return;
+        if (this.#running.has(host)) return this.#epochs.relies(server, "acceptedEpoch");
+        return this.#epochs.take(this.#steps, server, value, server.currentEpoch, "restarts with");
       case "adopted":
-        return this.#reportHeld(host);
+        return this.#epochs.relies(server, "currentEpoch");
+      case "elected":
+        return this.#onElected(server, this.#steps.nameOf(value, host));
       case "recovered":
         return this.#onRecovered(server);
       case "role":
@@ -74,13 +75,13 @@ export class ServerSteps implements FactListener {
       case "logged":
         return this.#accept(server, value);
       case "established":
-        return this.#onEstablished(server, server.term!, value);
+        return this.#onEstablished(server, term!, value);
       case "proposed":
-        return this.#onProposed(server, server.term!, value);
+        return this.#onProposed(server, term!, value);
       case "committed":
-        return server.term === undefined ? this.#deliver(server, value) : this.#commit(server, server.term, value);
+        return server.link === undefined ? this.#commit(server, term!, value) : this.#deliver(server, value);
       case "activated":
-        return this.#onActivated(server, value);
+        return this.#onActivated(server);
       default:
         name satisfies never;
     }
@@ -89,41 +90,34 @@ export class ServerSteps implements FactListener {
   log(host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
     const steps = this.#steps;
     const server = steps.state.servers.get(host);
-    if (server === undefined) return;
-    if (message === "a leader is elected") {
-      const [candidate, round] = [steps.nameOf(Number(fields["leader"]), host), Number(fields["round"])];
-      steps.readConfigs(server, steps.setup.peerOf(host)!);
-      steps.take(host, elect, { server, candidate, round }, () => [`elects ${candidate} in round ${round}`]);
-    } else if (message === RESTORE_STORED) steps.select(server.term!, epochOf(Number(fields["zxid"])), true);
-    else if (message === EPOCH_NOT_WRITTEN) this.#onWriteFailed(server);
-    else if (message === LOSS_ACCEPTED) steps.acceptLoss(server);
+    if (server === undefined || steps.isOff || message !== RESTORE_STORED) return;
+    steps.enter(server);
+    steps.select(server.term!, epochOf(Number(fields["zxid"])), true);
   }
 
-  did(host: string, { verb, name, otherName }: DiskRequest, outcome: DiskOutcome): void {
-    if (outcome.kind === "failed" || !this.#running.has(host) || this.#steps.isOff) return;
-    const server = this.#steps.server(host);
-    if (verb === "rename" && otherName.endsWith("/currentEpoch")) this.#onAdopting(server);
-    const { disks } = this.#steps.setup;
-    const uncertain = this.#uncertain.get(host);
-    if (verb === "rename") uncertain?.delete(otherName.slice(otherName.lastIndexOf("/") + 1));
-    if (verb === "syncDirectory") {
-      const epochIn = (file: "acceptedEpoch" | "currentEpoch"): number =>
-        uncertain?.has(file) === true ? server[file] : disks.epochOf(host, file);
-      this.#onEpochs(this.#steps, server, epochIn("acceptedEpoch"), epochIn("currentEpoch"), "writes");
-    }
+  did(host: string, request: DiskRequest, outcome: DiskOutcome): void {
+    if (!this.#running.has(host) || this.#steps.isOff) return;
+    const [server, { verb, name }] = [this.#steps.server(host), request];
+    this.#epochs.did(server, request, outcome);
+    if (outcome.kind === "failed") return;
+    this.#isLossAllowed ||= name === ACCEPT_LOSS_REQUEST;
     if (verb === "syncDirectory" || (verb === "sync" && name.includes("/log."))) this.#persist(server);
+    this.#noteLoss(server);
   }
 
   ended(host: string): void {
-    this.#reportHeld(host);
-    this.#running.delete(host);
-    this.#uncertain.delete(host);
-    this.#serving.delete(host);
+    const steps = this.#steps;
+    if (!steps.state.servers.has(host)) return;
+    this.#epochs.ended(host);
+    stop.effect!({ server: steps.server(host) }, steps.state);
+    for (const table of [this.#running, steps.serving, steps.lastTerms, steps.pastLeaders, steps.lastRounds])
+      table.delete(host);
   }
 
   /** Checks a server that has started on a copy of the disk of `host`. It need not find the txns after `least`. */
   checkRestart(host: string, copy: Peer, did: string, least: number | undefined, report: ReportViolation): void {
     const steps = this.#steps;
+    this.#readProposedConfig(host, copy);
     const server = steps.copyOf(host);
     server.durable = truncated(
       steps.state,
@@ -136,17 +130,34 @@ export class ServerSteps implements FactListener {
       this.#restart(new Steps(steps.state, (invariant, what) => report(invariant, what)), server, copy, did);
   }
 
-  #reportHeld(host: string): void {
-    const [invariant, what] = this.#held.get(host) ?? [];
-    if (this.#held.delete(host)) this.#steps.fail(invariant!, what!);
+  /** A server that accepts a loss skips many epochs, without a leader that has asked for them. */
+  #noteLoss(server: Server): void {
+    if (this.#isLossAllowed && server.isLooking && server.acceptedEpoch >= server.currentEpoch + LOSS_EPOCH_JUMP)
+      this.#steps.acceptLoss(server);
+  }
+
+  /** The file of a proposed configuration may be all that is left of its txn. */
+  #readProposedConfig(host: string, { ensemble }: Peer): void {
+    const config = readConfig(ensemble.proposedMembers ?? "");
+    this.#steps.onSeen(host, config.version, config);
+  }
+
+  #onElected(server: Server, candidate: string): void {
+    const steps = this.#steps;
+    steps.readConfigs(server, steps.setup.peerOf(server.name)!);
+    steps.take(server.name, elect, { server, candidate }, () => [`elects ${candidate} in round ${server.round}`]);
   }
 
   #onRecovered(server: Server): void {
     const peer = this.#steps.setup.peerOf(server.name)!;
+    this.#readProposedConfig(server.name, peer);
+    this.#steps.unseen.delete(server.name);
     this.#steps.endInstall(server, peer);
     this.#steps.beforeRestart(server, peer);
     this.#restart(this.#steps, server, peer, "restarts");
     this.#running.add(server.name);
+    this.#isLossAllowed ||= peer.ensemble.recoverFromBestCopy === true;
+    if (server.isDamaged || server.currentEpoch === 0) this.#noteLoss(server);
   }
 
   #historyOf({ database }: Peer): number | undefined {
@@ -160,52 +171,15 @@ export class ServerSteps implements FactListener {
       `${did} with txns up to ${formatZxid(history!)}`,
       `it had txns up to ${formatZxid(server.history)}, durable up to ${formatZxid(server.durable)}`,
     ]);
-    this.#onEpochs(steps, server, peer.epochs.accepted, peer.epochs.current, `${did} with`);
+    this.#epochs.take(steps, server, peer.epochs.accepted, peer.epochs.current, `${did} with`);
     const { current, lastSeen } = peer.view;
-    const [active, newest] = [this.#steps.configOf(current.version), this.#steps.configOf(lastSeen.version)];
+    const active = this.#steps.configOf(server.name, current, steps);
+    const newest = this.#steps.configOf(server.name, lastSeen, steps);
     const configs = `the active configuration ${formatZxid(current.version)} and the newest ${formatZxid(lastSeen.version)}`;
     steps.take(server.name, loadConfig, { server, active, newest }, () => [
       `${did} with ${configs}`,
       formatServer(server),
     ]);
-  }
-
-  #onEpochs(steps: Steps<State>, server: Server, acceptedEpoch: number, currentEpoch: number, did: string): void {
-    const { name } = server;
-    if (acceptedEpoch !== server.acceptedEpoch) {
-      steps.take(name, writeAcceptedEpoch, { server, epoch: acceptedEpoch }, () => [
-        `${did} acceptedEpoch ${acceptedEpoch}`,
-        formatServer(server),
-      ]);
-    }
-    if (currentEpoch === server.currentEpoch) return;
-    const args = { server, epoch: currentEpoch };
-    const isChecked = currentEpoch > server.currentEpoch && currentEpoch === this.#adopting.get(name);
-    if (isChecked) writeCurrentEpoch.effect!(args, steps.state);
-    else steps.take(name, writeCurrentEpoch, args, () => [`${did} currentEpoch ${currentEpoch}`, formatServer(server)]);
-  }
-
-  /** A failed write may reach the disk anyway. No peer has heard of it, so it is a step only if a restart finds it. */
-  #onWriteFailed(server: Server): void {
-    const { accepted, current } = this.#steps.setup.peerOf(server.name)!.epochs;
-    server.acceptedEpoch = Math.min(server.acceptedEpoch, accepted);
-    server.currentEpoch = Math.min(server.currentEpoch, current);
-    this.#uncertain.set(server.name, new Set(["acceptedEpoch", "currentEpoch"]));
-  }
-
-  #onAdopting(server: Server): void {
-    const steps = this.#steps;
-    const epoch = steps.setup.disks.writtenEpochOf(server.name, "currentEpoch");
-    const violation = steps.firstViolationOf(() => {
-      if (server.link !== undefined) steps.finishInstall(server.link);
-      if (server.term !== undefined) steps.select(server.term, epoch);
-      steps.check(server.name, writeCurrentEpoch, { server, epoch }, () => [
-        `writes currentEpoch ${epoch}`,
-        formatServer(server),
-      ]);
-    });
-    if (violation !== undefined) this.#held.set(server.name, violation);
-    this.#adopting.set(server.name, epoch);
   }
 
   /** The durable part ends before the first txn that a power loss could take. */
@@ -226,16 +200,20 @@ export class ServerSteps implements FactListener {
     const steps = this.#steps;
     const { name } = server;
     if (role === ROLE_CODES.readonly) return;
-    this.#serving.delete(name);
+    steps.serving.delete(name);
+    steps.changedAt.set(name, steps.setup.now());
     if (role === ROLE_CODES.looking) {
       // A server that is stopping may still finish an installation, at its next start.
       const peer = steps.setup.peerOf(name)!;
       if (this.#running.has(name) && steps.hasInstalled(server, peer)) steps.endInstall(server, peer);
-      return void steps.looking.add(name);
+      if (server.term !== undefined) steps.lastTerms.set(name, server.term);
+      steps.pastLeaders.of(name).add(server.elected).add(server.designated);
+      look.effect!({ server }, steps.state);
+      return this.#running.has(name) ? this.#noteLoss(server) : undefined;
     }
-    steps.looking.delete(name);
+    server.isLooking = false;
     if (epoch > 0) {
-      this.#serving.add(name);
+      steps.serving.add(name);
       const history = steps.applied(name);
       steps.take(name, serve, { server, history }, () => [
         `serves in epoch ${epoch} with ${formatZxid(history)}`,
@@ -243,10 +221,9 @@ export class ServerSteps implements FactListener {
       ]);
     } else if (role === ROLE_CODES.leading) {
       steps.installing.delete(name);
-      if (server.term !== undefined) steps.lastTerms.set(name, server.term);
       const peer = steps.setup.peerOf(name)!;
       steps.readConfigs(server, peer);
-      const config = steps.configOf(peer.view.lastSeen.version);
+      const config = steps.configOf(name, peer.view.lastSeen);
       steps.take(name, lead, { server, config }, () => ["begins to lead"]);
     }
   }
@@ -275,12 +252,8 @@ export class ServerSteps implements FactListener {
   }
 
   #onProposed(server: Server, term: Term, zxid: number): void {
-    const { lastSeen } = this.#steps.setup.peerOf(server.name)!.view;
-    const members =
-      lastSeen.version === zxid
-        ? majorityOf(lastSeen.voters.map((id) => this.#steps.nameOf(id, server.name)))
-        : undefined;
-    this.#steps.take(server.name, propose, { server, term, zxid, members }, () => [
+    this.#steps.unseen.of(server.name).set(zxid, term);
+    this.#steps.take(server.name, propose, { server, term, zxid }, () => [
       `proposes ${formatZxid(zxid)} after ${formatZxid(term.history)}`,
     ]);
   }
@@ -292,12 +265,14 @@ export class ServerSteps implements FactListener {
     ]);
   }
 
-  #onActivated(server: Server, version: number): void {
+  #onActivated(server: Server): void {
     const steps = this.#steps;
-    const applied = this.#serving.has(server.name) ? steps.applied(server.name) : undefined;
-    const args = { server, config: steps.configOf(version), applied };
+    const { current } = steps.setup.peerOf(server.name)!.view;
+    steps.changedAt.set(server.name, steps.setup.now());
+    const applied = steps.serving.has(server.name) ? steps.applied(server.name) : undefined;
+    const args = { server, config: steps.configOf(server.name, current), applied };
     steps.take(server.name, activate, args, () => [
-      `activates configuration ${formatZxid(version)}`,
+      `activates configuration ${formatZxid(current.version)}`,
       formatServer(server),
     ]);
   }

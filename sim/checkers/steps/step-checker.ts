@@ -1,6 +1,5 @@
 /** Checks that each message, durable write and transition of a server is an enabled action of the specification. */
 import type { ReportStep } from "./steps.ts";
-import type { Micros } from "../../base/time.ts";
 import type { FactListener } from "../../faults/simulator.ts";
 import type { Tappable, TappedEnd } from "../../wire/tap.ts";
 import { isInitiator, serverAt } from "../../wire/tap.ts";
@@ -29,11 +28,13 @@ export class StepChecker {
   readonly #sessions: SessionSteps;
   #hasTwin = false;
 
-  constructor(setup: ZabSetup, now: () => Micros, report: ReportStep) {
+  constructor(setup: ZabSetup, report: ReportStep) {
+    const { now } = setup;
     // Ids in messages no longer identify servers once one runs with another's id. The rules about quorums still hold.
     const reportUnlessTwin: ReportStep = (id, ...rest) =>
       this.#hasTwin && id === "Z1" ? undefined : report(id, ...rest);
     this.zab = new ZabSteps(setup, reportUnlessTwin);
+    setup.disks.onAppended = (host, zxid, txn) => this.zab.onTxn(host, zxid, txn);
     this.servers = new ServerSteps(this.zab);
     const serverOf = (host: string) => {
       const peer = setup.peerOf(host);
@@ -55,7 +56,7 @@ export class StepChecker {
   /** The parts of the run that were not checked, because the specification does not describe them. */
   get unchecked(): string[] {
     const twin = this.#hasTwin ? "the guards of Z1, once a server ran with another's id" : undefined;
-    return [twin, this.zab.unchecked].filter((part) => part !== undefined);
+    return [twin, this.zab.unchecked ?? this.#sessions.unchecked].filter((part) => part !== undefined);
   }
 
   /** Call it before the servers start. */
@@ -69,8 +70,7 @@ export class StepChecker {
     const peerOf = (host: string): Peer | undefined => ensemble.host(host).actor as Peer | undefined;
     const firstCounter = ensemble.configOf(names[0]!, world.host(names[0]!).disk).ensemble!.initialCounter;
     const checker = new StepChecker(
-      { names, voters: majorityOf(voters), firstCounter, disks, peerOf },
-      () => world.now,
+      { names, voters: majorityOf(voters), firstCounter, disks, peerOf, now: () => world.now },
       report,
     );
     for (const listener of checker.listeners) world.hear(listener);

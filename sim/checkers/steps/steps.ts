@@ -43,6 +43,11 @@ export class Steps<State> {
     }
   }
 
+  /** Reports a field of a message that no action reads, and that has another value than `rule` gives it. */
+  wrongField(host: string, did: string, rule: string): void {
+    if (!this.isOff) this.fail("Z1", `${host} ${did}, but the protocol requires: ${rule}`);
+  }
+
   /** Returns the violation instead of reporting it. */
   firstViolationOf(takeSteps: () => void): Parameters<ReportStep> | undefined {
     const captured = (this.#captured = []);

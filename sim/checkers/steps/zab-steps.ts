@@ -1,9 +1,16 @@
 /** Translates between servers and the specification of Zab: zxids, configurations, and the steps that leave no trace. */
 import { counterOf } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
+import type { QuorumConfig } from "../../../core/quorum/config.ts";
 import type { Peer } from "../../../core/server/peer.ts";
+import { DefaultMap } from "../../base/default-map.ts";
 import { formatZxid, nameOf } from "../../base/names.ts";
 import type { Electorate } from "../../ensemble/electorate.ts";
+import { majorityOf } from "../../ensemble/electorate.ts";
+import type { Micros } from "../../base/time.ts";
+import type { ConfigText } from "../../model/config-model.ts";
+import { configInTxn, formatMembers, readConfig } from "../../model/config-model.ts";
+import { reconfigure } from "../../spec/broadcast.ts";
 import { chooseEpoch, select } from "../../spec/discovery.ts";
 import { epochOf, truncated } from "../../spec/histories.ts";
 import type { Config, Link, Server, State, Term } from "../../spec/state.ts";
@@ -19,6 +26,7 @@ export interface ZabSetup {
   /** testingonly.initialZxid */
   readonly firstCounter: number;
   readonly disks: DiskTruth;
+  readonly now: () => Micros;
   /** The running server. Only its tree's zxid, its settings and its configurations are read. */
   readonly peerOf: (host: string) => Peer | undefined;
 }
@@ -27,13 +35,22 @@ export class ZabSteps extends Steps<State> {
   readonly setup: ZabSetup;
   /** Learners that have begun a TRUNC or SNAP, with its zxid as the packet has it. */
   readonly installing: Map<string, number> = new Map();
-  /** Servers that are in an election, or about to begin one. */
-  readonly looking: Set<string> = new Set();
+  readonly serving: Set<string> = new Set();
+  /** When each server last changed its role or its configuration. */
+  readonly changedAt: Map<string, Micros> = new Map();
+  /** For each process: the leaders that it has had, and the round of its last vote. */
+  readonly pastLeaders: DefaultMap<string, Set<string>> = new DefaultMap(() => new Set());
+  readonly lastRounds: Map<string, number> = new Map();
+  /** Each leader's proposals whose bytes have not appeared yet. */
+  readonly unseen: DefaultMap<string, Map<number, Term>> = new DefaultMap(() => new Map());
+  /** No operator replaces a history or a configuration. */
+  readonly hasOneHistory: boolean = true;
+  readonly #configs = new Map<string, Config>();
   /** Each server's term before its present one. Its last packets leave after the next term has begun. */
   readonly lastTerms: Map<string, Term> = new Map();
 
   constructor(setup: ZabSetup, report: ReportStep) {
-    super(initialState(setup.names, { ...setup.voters, version: 0, base: undefined }), report);
+    super(initialState(setup.names, { ...setup.voters, version: 0, base: undefined }, setup.firstCounter), report);
     this.setup = setup;
   }
 
@@ -74,14 +91,47 @@ export class ZabSteps extends Steps<State> {
     return zxid < 0 ? -1 : this.historyOf(zxid, state);
   }
 
-  /** The first leader gives the initial configuration the start of its epoch as a version. */
-  configOf(version: number, { configs }: State = this.state): Config {
-    return configs.find((config) => config.version === version) ?? configs[0]!;
+  /** The leader `host` has sent or logged a txn. */
+  onTxn(host: string, zxid: number, payload: Uint8Array): void {
+    if (this.unseen.of(host).has(zxid)) this.onSeen(host, zxid, configInTxn(payload));
   }
 
-  /** Zab ends where a loss of committed txns is accepted. */
+  onSeen(host: string, zxid: number, config: ConfigText | undefined): void {
+    const [server, term] = [this.server(host), this.unseen.of(host).get(zxid)];
+    if (!this.unseen.of(host).delete(zxid) || config === undefined) return;
+    const voters = majorityOf(config.voters.map((id) => this.nameOf(id, host)));
+    const args = { server, term: term!, zxid, members: { ...voters, lines: formatMembers(config.members) } };
+    const did = `proposes the configuration ${formatZxid(config.version)} as ${formatZxid(zxid)}`;
+    this.enter(server);
+    this.take(host, reconfigure, args, () => [did]);
+    if (config.version !== zxid) this.wrongField(host, did, "a configuration's version is its zxid");
+  }
+
+  /** Undefined unless a leader has proposed it. A leader gives the first one the start of its epoch as a version. */
+  configIn(text: string): Config | undefined {
+    if (this.#configs.has(text)) return this.#configs.get(text);
+    const { version, members, voters } = readConfig(text);
+    const config = this.state.configs.find((one) => one.version === (counterOf(version as Zxid) === 0 ? 0 : version));
+    if (config?.voters.join() !== voters.map(nameOf).join()) return undefined;
+    if (config.lines !== undefined && config.lines !== formatMembers(members)) return undefined;
+    this.#configs.set(text, config);
+    return config;
+  }
+
+  /** The configuration that a server uses. `steps` reports one that it has made up. */
+  configOf(host: string, used: QuorumConfig, steps: Steps<State> = this): Config {
+    const config = this.configIn(used.text());
+    if (config !== undefined) return config;
+    const did = `uses the configuration ${formatZxid(used.version)} with ${formatMembers(readConfig(used.text()).members)}`;
+    steps.wrongField(host, did, "a configuration is the first one, or a leader has proposed it");
+    return this.state.configs[0]!;
+  }
+
+  /** Zab ends where a loss of committed txns is accepted. That takes faults on the disks of too many voters. */
   acceptLoss({ name }: Server): void {
-    this.stopAfter(`${name} accepted a loss of data`);
+    const { names, disks } = this.setup;
+    const intact = new Set(names.filter((one) => !disks.mayBeDamaged(one) && !this.server(one).isDamaged));
+    if (this.state.configs.some((one) => !one.isQuorum(intact))) this.stopAfter(`${name} accepted a loss of data`);
   }
 
   /** A leader's choice of an epoch shows when it first uses one. */

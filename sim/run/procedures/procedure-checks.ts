@@ -50,6 +50,7 @@ export class ProcedureChecks {
         voters: majorityOf([]),
         firstCounter: scenario.ensemble.initialCounter ?? 0,
         disks,
+        now: () => world.now,
         peerOf: (host) => processes.get(host) as Peer | undefined,
         nameOf: (id, host) => deployment.nameOf(id, host),
       },
@@ -72,13 +73,15 @@ export class ProcedureChecks {
     );
     const damage = { mayBeDamaged: (host: string) => this.#damaged.has(host) };
     this.#recoveries = new RecoveryCheck(this.#subject(), () => ensemble, damage, wrongStep.reportCopy);
-    disks.onAppended = (host, zxid, txn) => void zab.branchOf(host).txns.set(zxid, txn);
+    disks.onAppended = (host, zxid, txn) => {
+      zab.branchOf(host).txns.set(zxid, txn);
+      zab.onTxn(host, zxid, txn);
+    };
     const members: FactListener = {
       hears: [...servers.hears, "durable"],
       fact: (host, name, a, b) => this.#onFact(host, name, Number(a), b),
       log: (host, level, message, fields) => {
         if (this.#isStandalone(host)) return;
-        zab.log(host);
         servers.log(host, level, message, fields);
       },
       did: (host, request, outcome) => {

@@ -1,0 +1,35 @@
+/** Reference model of a configuration's text and of a reconfig request. It shares no logic with the server. */
+import { Reader } from "../../core/jute/reader.ts";
+import { decodeUtf8 } from "../../core/jute/utf8.ts";
+import { OpCode } from "../../core/protocol/op-codes.ts";
+import { readTxnEntry } from "../../core/protocol/txns.ts";
+import { intAt } from "../../core/storage/snapshot-body.ts";
+
+export interface ConfigText {
+  readonly version: number;
+  /** What follows `server.N=`, by id. */
+  readonly members: ReadonlyMap<number, string>;
+  readonly voters: readonly number[];
+}
+
+/** The offset of the type in a serialized txn, after session, cxid, zxid and time. */
+const TYPE_AT = 28;
+
+export function readConfig(text: string): ConfigText {
+  const lines = Array.from(text.matchAll(/(?:^|,)\s*(?:server\.)?(\d+)\s*=\s*([^,\s]+)/gm));
+  const members = new Map(lines.map(([, id, line]) => [Number(id), line!] as const).sort(([a], [b]) => a - b));
+  const voters = [...members].flatMap(([id, line]) => (/:observer(;|$)/i.test(line) ? [] : id));
+  return { version: Number.parseInt(/^version=(\w+)/m.exec(text)?.[1] ?? "0", 16), members, voters };
+}
+
+/** The configuration in a serialized reconfig txn; undefined for any other txn. */
+export function configInTxn(payload: Uint8Array): ConfigText | undefined {
+  const txn = intAt(payload, TYPE_AT) === OpCode.reconfig ? readTxnEntry(new Reader(payload))?.txn : undefined;
+  return txn?.type === OpCode.reconfig && txn.data ? readConfig(decodeUtf8(txn.data, 0, txn.data.length)) : undefined;
+}
+
+/** Equal for equal members, also if a line leaves out the default role or client host. */
+export function formatMembers(members: ConfigText["members"]): string {
+  const lines = [...members].sort(([a], [b]) => a - b).map(([id, line]) => `${id}=${line}`);
+  return lines.join(", ").toLowerCase().replaceAll(":participant", "").replaceAll(";0.0.0.0:", ";");
+}
