@@ -36,7 +36,7 @@ import { Marks } from "./marks.ts";
 import { Operator } from "./operator.ts";
 import type { Report, RunOptions, Violation } from "./report.ts";
 import type { CreateProbes, ProbeRunner } from "./probe-runner.ts";
-import { STEP_PREMISE, StepChecker } from "../checkers/steps/step-checker.ts";
+import { clocksOf, STEP_PREMISE, StepChecker } from "../checkers/steps/step-checker.ts";
 import { RECOVERY_PREMISE, RecoveryCheck } from "../checkers/recovery-check/recovery-check.ts";
 import { memberRecovery } from "../checkers/recovery-check/subjects.ts";
 import { WrongStep } from "./wrong-step.ts";
@@ -128,7 +128,7 @@ export class EnsembleRun {
       firstCounter,
       disks: truth,
       peerOf,
-      now: () => this.ensemble.world.now,
+      ...clocksOf(() => this.ensemble.world),
     };
     const wrongStep = (this.#wrongStep = new WrongStep({
       failFast: scenario.failFast === true,

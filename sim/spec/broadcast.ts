@@ -4,7 +4,7 @@ import { configIn, contains, epochOf, isCommitted, isQuorum, previous, votesIn, 
 import type { Config, LeaderAction, LinkAction, ServerAction, Zxid } from "./state.ts";
 import { hasSent } from "./state.ts";
 
-type Members = Pick<Config, "voters" | "isQuorum" | "lines">;
+type Members = Omit<Config, "version" | "base">;
 
 /** The part of Propose for a reconfig txn, which has `members`. A run takes it when the txn's bytes first appear. */
 export const reconfigure: LeaderAction<{ zxid: Zxid; members?: Members | undefined }> = {

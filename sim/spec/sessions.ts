@@ -8,7 +8,9 @@ export interface Session {
   password: string | undefined;
   /** The epoch in which its createSession was committed. Infinity for a local session. */
   openedIn: number;
-  /** `closing`: it has expired or its client has asked to close it, but that is not committed. */
+  /** From its createSession. */
+  timeout?: number;
+  /** `closing`: its client has asked to close it, but that is not committed. */
   status: "open" | "closing" | "closed";
 }
 
@@ -20,7 +22,8 @@ export interface Hello {
   readonly password: string;
   readonly lastZxidSeen: Zxid;
   readonly timeout: number;
-  readonly allowsReadOnly: boolean;
+  /** Undefined if the request lacks the field. */
+  readonly allowsReadOnly: boolean | undefined;
   /** The session when the request was sent. */
   readonly before: Readonly<Session> | undefined;
 }
@@ -42,7 +45,7 @@ export const grant: Action<Handshake & Pick<Hello, "session" | "password" | "tim
   name: "GrantSession",
   guards: [
     expects("Z1", "a server serves in a quorum, or read-only to a client that allows it",
-      ({ hello, server }) => server.isReadOnly ? hello.allowsReadOnly : server.epoch > 0),
+      ({ hello, server }) => server.isReadOnly ? hello.allowsReadOnly === true : server.epoch > 0),
     needs("C3", "the server has every txn that the client has seen",
       ({ hello, server }) => hello.lastZxidSeen <= server.lastZxid),
     needs("S1", "the session was not closed before the request", ({ hello }) => hello.before?.status !== "closed"),

@@ -113,7 +113,8 @@ export interface Config {
   /** The configuration that it replaces. */
   readonly base: Config | undefined;
   readonly voters: readonly string[];
-  /** Each member's id, addresses and role. */
+  /** Of a proposed configuration: its other members, and each member's id, addresses and role. */
+  readonly observers?: readonly string[];
   readonly lines?: string | undefined;
   isQuorum(servers: ReadonlySet<string>): boolean;
 }

@@ -2,7 +2,6 @@
 import { counterOf } from "../../../core/base/zxid.ts";
 import { Reader } from "../../../core/jute/reader.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import type { PacketStream } from "../../../core/protocol/quorum-packets.ts";
 import {
   packetName,
   PacketType,
@@ -21,17 +20,21 @@ import { formatPacket } from "../../wire/quorum-packet-format.ts";
 import type { TappedEnd } from "../../wire/tap.ts";
 import { isInitiator, serverAt } from "../../wire/tap.ts";
 import { electionSteps } from "./election-steps.ts";
+import type { Packet } from "./link-fields.ts";
+import { LinkFields } from "./link-fields.ts";
+import type { SessionSteps } from "./session-steps.ts";
 import type { ZabSteps } from "./zab-steps.ts";
 import { formatLink, formatServer } from "./zab-steps.ts";
-
-type Packet = Pick<PacketStream, "type" | "zxid" | "data">;
 
 export class PeerSteps {
   readonly #steps: ZabSteps;
   /** By the leader's end, from the learner's first packet on. */
-  readonly #links = new WeakMap<TappedEnd, Link>();
+  readonly #links = new WeakMap<TappedEnd, LinkFields>();
+  readonly #sessions: SessionSteps;
 
-  constructor(steps: ZabSteps) {
+  constructor(steps: ZabSteps, sessions: SessionSteps) {
+    this.#sessions = sessions;
+    sessions.seesLinks = () => !steps.isOff;
     this.#steps = steps;
   }
 
@@ -45,13 +48,19 @@ export class PeerSteps {
     const [server, other] = [servers.get(end.host.name), servers.get(to)];
     if (server === undefined || other === undefined) return undefined;
     if (serverAt(end.to, "election") !== undefined) return electionSteps(this.#steps, server, other, isInitiator(end));
-    if (!isInitiator(end))
-      return new QuorumDecoder({ packet: (packet) => this.#fromLeader(server, this.#links.get(end), packet) });
-    let link: Link | undefined;
+    const isLearner = isInitiator(end);
+    let fields: LinkFields | undefined;
     const packet = (one: Packet): void => {
-      if (link !== undefined) return this.#fromLearner(link, one);
-      link = this.#onConnected(server, other, one);
-      if (end.peer !== undefined && link !== undefined) this.#links.set(end.peer, link);
+      if (this.isOff) return;
+      if (!isLearner) this.#fromLeader(server, (fields ??= this.#links.get(end))?.link, one);
+      else if (fields !== undefined) this.#fromLearner(fields.link, one);
+      else {
+        const link = this.#onConnected(server, other, one);
+        fields = link && new LinkFields(link, this.#steps, this.#sessions);
+        if (end.peer !== undefined && fields !== undefined) this.#links.set(end.peer, fields);
+      }
+      const rule = isLearner ? fields?.fromLearner(one) : fields?.fromLeader(one);
+      if (rule !== undefined) this.#steps.wrongField(server.name, formatSend(to, one), rule);
     };
     return new QuorumDecoder({ packet });
   }
@@ -97,11 +106,11 @@ export class PeerSteps {
     }
   }
 
-  /** Pings, and the answers about a session or a restore, change no variable. session-steps.ts checks their result. */
+  /** Pings, and the answers about a session or a restore, change no variable. link-fields.ts checks them. */
   #fromLeader(leader: Server, link: Link | undefined, packet: Packet): void {
     const { type, zxid, data } = packet;
     const steps = this.#steps;
-    if (link === undefined || steps.isOff || type === PacketType.ping) return;
+    if (link === undefined) return;
     steps.enter(type === PacketType.leaderInfo ? leader : link.term);
     const take = <Args>(action: LinkAction<Args>, args: NoInfer<Args> & { link: Link }): void =>
       steps.take(leader.name, action, args, () => [formatSend(link.learner.name, packet), formatLink(link)]);
@@ -150,5 +159,5 @@ export class PeerSteps {
 }
 
 function formatSend(to: string, { type, zxid, data }: Packet): string {
-  return `sends ${to} ${formatPacket(type, zxid, data).line}`;
+  return `sends ${to} ${formatPacket(type, zxid, data).line ?? packetName(type)}`;
 }

@@ -252,7 +252,7 @@ export class ServerSteps implements FactListener {
   }
 
   #onProposed(server: Server, term: Term, zxid: number): void {
-    this.#steps.unseen.of(server.name).set(zxid, term);
+    this.#steps.unseen.of(server.name).set(zxid, { term, wall: this.#steps.setup.wallOf(server.name) });
     this.#steps.take(server.name, propose, { server, term, zxid }, () => [
       `proposes ${formatZxid(zxid)} after ${formatZxid(term.history)}`,
     ]);

@@ -2,13 +2,14 @@
 import type { ServerConfig } from "../../../core/config.ts";
 import type { Reader } from "../../../core/jute/reader.ts";
 import type { ConnectRequest, ConnectResponse } from "../../../core/protocol/headers.ts";
-import { EventType } from "../../../core/protocol/headers.ts";
+import { EventType, Xids } from "../../../core/protocol/headers.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { SetWatchesRequest } from "../../../core/protocol/requests.ts";
 import { readSetWatchesRequest } from "../../../core/protocol/requests.ts";
 import { RESTORE_STORED } from "../../../core/storage/restore-files.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../../core/tree/node-table.ts";
+import { DefaultMap } from "../../base/default-map.ts";
 import { formatSession, formatZxid } from "../../base/names.ts";
 import type { Micros } from "../../base/time.ts";
 import type { FactListener } from "../../faults/simulator.ts";
@@ -18,6 +19,8 @@ import { grant, refuse, rewatch } from "../../spec/sessions.ts";
 import { ClientDecoder } from "../../wire/client-decoder.ts";
 import type { FactName } from "../../world/host/facts.ts";
 import { ROLE_CODES } from "../../world/host/facts.ts";
+import type { Contact } from "./contacts.ts";
+import { Contacts } from "./contacts.ts";
 import type { ReportStep } from "./steps.ts";
 import { Steps } from "./steps.ts";
 
@@ -27,6 +30,8 @@ const EVENTS: Readonly<Record<Rewatch["kind"], Readonly<Record<number, WatchEven
   exists: { [EventType.nodeCreated]: "NodeCreated" },
   children: { [EventType.nodeDeleted]: "NodeDeleted", [EventType.nodeChildrenChanged]: "NodeChildrenChanged" },
 };
+
+const SYNC_CONNECTED = 3;
 
 export interface SessionSetup {
   readonly now: () => Micros;
@@ -40,16 +45,24 @@ export interface SessionSetup {
 interface Serving {
   readonly epoch: number;
   readonly isReadOnly: boolean;
+  readonly leads: boolean;
   /** Replies leave at the end of an event, in which the role may have ended. */
   until: Micros;
 }
 
 export class SessionSteps extends Steps<Sessions> implements FactListener {
-  readonly hears: readonly FactName[] = ["role", "sessionOpened", "sessionClosed"];
+  readonly hears: readonly FactName[] = ["role", "sessionOpened", "sessionClosed", "logged", "applied"];
+  readonly contacts: Contacts = new Contacts();
+  /** Whether the packets between servers are still being decoded. */
+  seesLinks: () => boolean = () => false;
   readonly #setup: SessionSetup;
   readonly #serving = new Map<string, Serving>();
   /** A restore brings back the sessions of its backup, so all that is known of earlier epochs is forgotten. */
   #restoredIn = 0;
+  /** The last txn that was logged in each epoch. */
+  readonly #logged = new Map<number, number>();
+  /** A session expires before its closeSession is committed. So a refusal is a step once its server applies a later txn. */
+  readonly #refusals = new DefaultMap<string, { readonly after: number; readonly take: () => void }[]>(() => []);
 
   constructor(setup: SessionSetup, report: ReportStep) {
     super(new Map(), report);
@@ -60,27 +73,38 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
   fact(host: string, name: FactName, a: number | bigint, b: number): void {
     if (name === "role") {
       const isReadOnly = a === ROLE_CODES.readonly;
-      if (b > 0 || isReadOnly) this.#serving.set(host, { epoch: isReadOnly ? 0 : b, isReadOnly, until: Infinity });
+      if (b > 0 || isReadOnly)
+        this.#serving.set(host, {
+          epoch: isReadOnly ? 0 : b,
+          isReadOnly,
+          leads: a === ROLE_CODES.leading,
+          until: Infinity,
+        });
       else this.ended(host);
       return;
     }
     const { epoch = 0, until } = this.#servingOf(host) ?? {};
     if (until !== Infinity || (epoch < this.#restoredIn && !this.#setup.isStandalone(host))) return;
+    if (name === "logged") return void this.#logged.set(epoch, Math.max(Number(a), this.#logged.get(epoch) ?? 0));
     this.#enter(host);
+    if (name === "applied") {
+      for (const due = this.#refusals.of(host); a > (due[0]?.after ?? Infinity);) due.shift()!.take();
+      return;
+    }
     const session = this.#sessionOf(BigInt(a));
     if (name === "sessionClosed") session.status = "closed";
-    else session.openedIn = Math.min(session.openedIn, epoch);
+    else [session.openedIn, session.timeout] = [Math.min(session.openedIn, epoch), b];
   }
 
-  log(host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
-    if (message.endsWith("session expired") && fields["session"] !== undefined)
-      this.#onClosing(host, BigInt.asIntN(64, BigInt(fields["session"] as string)));
+  log(_host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
     if (message !== RESTORE_STORED) return;
     this.#restoredIn = epochOf(Number(fields["zxid"]));
     this.state.clear();
+    this.#refusals.clear();
   }
 
   ended(host: string): void {
+    this.#refusals.delete(host);
     const serving = this.#serving.get(host);
     if (serving?.until === Infinity) serving.until = this.#setup.now();
   }
@@ -88,22 +112,57 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
   /** The decoder of one connection of `client` to the server `host`. */
   decoderOf(client: string, host: string): ClientDecoder {
     let hello: Hello;
+    let contact: Contact;
+    const wrong = (rule: string): void => this.wrongField(host, `answers ${client}`, rule);
     let [session, restoredIn] = [0n, 0];
     const requests: (SetWatchesRequest & { readonly xid: number })[] = [];
     let events: { readonly type: number; readonly path: string | null }[] = [];
     return new ClientDecoder({
-      connectRequest: (request) => ([hello, restoredIn] = [this.#helloOf(host, request), this.#restoredIn]),
+      connectRequest: (request) => {
+        [hello, restoredIn] = [this.#helloOf(host, request), this.#restoredIn];
+        contact = this.contacts.open(host, hello.session, hello.timeout);
+      },
       connectResponse: (response) => {
+        if (hello === undefined) return;
         session = response.sessionId;
-        if (hello !== undefined && restoredIn === this.#restoredIn) this.#onAnswer(client, host, hello, response);
+        contact.session ||= session;
+        [contact.unanswered, contact.answeredAt] = [contact.unanswered - 1, this.#setup.now()];
+        if (
+          response.protocolVersion !== 0 ||
+          response.passwd?.length !== 16 ||
+          (session === 0n) !== (response.timeOut === 0)
+        )
+          wrong("a ConnectResponse has the version 0, a password, and a session unless its timeout is 0");
+        if (restoredIn === this.#restoredIn) this.#onAnswer(client, host, hello, response, contact);
       },
       request: ({ xid, type }, body: Reader) => {
+        contact.unanswered++;
+        const renews =
+          xid > 0 ? type !== OpCode.sasl && type !== OpCode.auth : xid === Xids.ping && contact.unanswered === 1;
+        if (renews && contact.unreported === undefined && this.#isGlobal(host, session))
+          contact.unreported = { xid, answeredAt: Infinity };
         if (type === OpCode.closeSession) this.#onClosing(host, session || hello.session);
         if (type === OpCode.setWatches || type === OpCode.setWatches2)
           requests.push({ ...readSetWatchesRequest(body), xid });
       },
-      notification: (event, { zxid }) => void (zxid < 0 && events.push(event)),
-      reply: ({ xid, zxid, err }) => {
+      notification: (event, { zxid, err }) => {
+        if (err !== 0 || event.state !== SYNC_CONNECTED)
+          wrong("a watch event has no error, and the state SyncConnected");
+        if (zxid < 0) events.push(event);
+      },
+      reply: ({ xid, zxid, err }, body) => {
+        if (hello === undefined) return;
+        contact.answeredAt = this.#setup.now();
+        if (contact.unreported?.xid === xid)
+          contact.unreported.answeredAt = Math.min(contact.unreported.answeredAt, contact.answeredAt);
+        if (--contact.unanswered < 0) wrong("a request has one reply");
+        if (xid < 0 && body.remaining > 0) wrong("the reply to a ping, an auth packet or setWatches has no body");
+        if (
+          xid === Xids.ping &&
+          err === 0 &&
+          (zxid < hello.lastZxidSeen || zxid > (this.#setup.serverOf(host)?.tree.shownZxid ?? zxid))
+        )
+          wrong("the reply to a ping has a zxid that the server has applied, and that is not behind the client");
         if (xid !== requests[0]?.xid) return;
         const request = requests.shift()!;
         const tree = this.#setup.serverOf(host)?.tree;
@@ -118,7 +177,12 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
     this.state = this.#setup.sessionsOf?.(host) ?? this.state;
   }
 
-  #helloOf(host: string, { sessionId, passwd, lastZxidSeen, timeOut, readOnly }: ConnectRequest): Hello {
+  #isGlobal(host: string, session: bigint): boolean {
+    this.#enter(host);
+    return (this.state.get(session)?.openedIn ?? Infinity) < Infinity;
+  }
+
+  #helloOf(host: string, { sessionId, passwd, lastZxidSeen, timeOut, readOnly, hasReadOnly }: ConnectRequest): Hello {
     this.#enter(host);
     const known = this.state.get(sessionId);
     return {
@@ -126,16 +190,17 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
       password: String(passwd),
       lastZxidSeen,
       timeout: timeOut,
-      allowsReadOnly: readOnly,
+      allowsReadOnly: hasReadOnly ? readOnly : undefined,
       before: known && { ...known },
     };
   }
 
-  #onAnswer(client: string, host: string, hello: Hello, { sessionId, passwd, timeOut }: ConnectResponse): void {
+  #onAnswer(client: string, host: string, hello: Hello, response: ConnectResponse, { isValidated }: Contact): void {
+    const { sessionId, passwd, timeOut, readOnly, hasReadOnly } = response;
     const found = this.#setup.serverOf(host);
     if (found === undefined) return;
     this.#enter(host);
-    const { epoch = 0, isReadOnly = false } = this.#servingOf(host) ?? {};
+    const { epoch = 0, isReadOnly = false, leads = true } = this.#servingOf(host) ?? {};
     const { minSessionTimeout, maxSessionTimeout } = found.config;
     const server: Answering = {
       lastZxid: found.tree.shownZxid,
@@ -143,10 +208,21 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
       isReadOnly,
       timeouts: [minSessionTimeout, maxSessionTimeout],
     };
-    if (timeOut <= 0)
-      return this.take(host, refuse, { hello, server }, () => [
-        `tells ${client} that session ${formatSession(hello.session)} has expired`,
-      ]);
+    if (timeOut <= 0) {
+      const did = `told ${client} that session ${formatSession(hello.session)} has expired`;
+      const take = (): void => this.take(host, refuse, { hello, server }, () => [did]);
+      return void this.#refusals.of(host).push({ after: this.#logged.get(epoch) ?? 0, take });
+    }
+    const wrong = (rule: string): void =>
+      this.wrongField(host, `grants ${client} session ${formatSession(sessionId)}`, rule);
+    if (hasReadOnly !== (hello.allowsReadOnly !== undefined) || readOnly !== isReadOnly)
+      wrong("a ConnectResponse says whether the server is read-only, if the request has that field");
+    if (hello.session === 0n && Number(BigInt.asUintN(8, sessionId >> 56n)) !== found.config.serverId % 256)
+      wrong("a new session's id begins with its server's");
+    if (hello.session === 0n && timeOut !== (this.state.get(sessionId)?.timeout ?? timeOut))
+      wrong("createSession has the timeout that the client is told");
+    if (!leads && !isValidated && (hello.before?.openedIn ?? Infinity) <= epoch && this.seesLinks())
+      wrong("a learner resumes a global session only after its leader has called it valid");
     this.take(host, grant, { hello, server, session: sessionId, password: String(passwd), timeout: timeOut }, () => [
       `grants ${client} session ${formatSession(sessionId)} for ${timeOut} ms`,
       `the client has seen ${formatZxid(hello.lastZxidSeen)} and asks for ${hello.timeout} ms; the server has ${formatZxid(server.lastZxid)}`,
@@ -186,7 +262,7 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
   }
 
   #servingOf(host: string): Serving | undefined {
-    if (this.#setup.isStandalone(host)) return { epoch: 1, isReadOnly: false, until: Infinity };
+    if (this.#setup.isStandalone(host)) return { epoch: 1, isReadOnly: false, leads: true, until: Infinity };
     const serving = this.#serving.get(host);
     return serving !== undefined && serving.until >= this.#setup.now() ? serving : undefined;
   }

@@ -1,6 +1,6 @@
 /** Checks that each message, durable write and transition of a server is an enabled action of the specification. */
 import type { ReportStep } from "./steps.ts";
-import type { FactListener } from "../../faults/simulator.ts";
+import type { FactListener, Simulator } from "../../faults/simulator.ts";
 import type { Tappable, TappedEnd } from "../../wire/tap.ts";
 import { isInitiator, serverAt } from "../../wire/tap.ts";
 import { PeerSteps } from "./peer-steps.ts";
@@ -61,7 +61,7 @@ export class StepChecker {
 
   /** Call it before the servers start. */
   listen(network: Tappable): void {
-    listen(network, this.#sessions, new PeerSteps(this.zab));
+    listen(network, this.#sessions, new PeerSteps(this.zab, this.#sessions));
   }
 
   /** For an ensemble without SASL between its servers, which have not started. `disks` must be listening already. */
@@ -70,7 +70,7 @@ export class StepChecker {
     const peerOf = (host: string): Peer | undefined => ensemble.host(host).actor as Peer | undefined;
     const firstCounter = ensemble.configOf(names[0]!, world.host(names[0]!).disk).ensemble!.initialCounter;
     const checker = new StepChecker(
-      { names, voters: majorityOf(voters), firstCounter, disks, peerOf, now: () => world.now },
+      { names, voters: majorityOf(voters), firstCounter, disks, peerOf, ...clocksOf(() => world) },
       report,
     );
     for (const listener of checker.listeners) world.hear(listener);
@@ -80,6 +80,10 @@ export class StepChecker {
   stop(): void {
     this.zab.isOff = this.#sessions.isOff = true;
   }
+}
+
+export function clocksOf(world: () => Simulator): Pick<ZabSetup, "now" | "wallOf"> {
+  return { now: () => world().now, wallOf: (host) => world().host(host).clock.wall(world().now) };
 }
 
 /** Gives the bytes of each connection to its decoder. */

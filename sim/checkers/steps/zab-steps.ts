@@ -1,6 +1,7 @@
 /** Translates between servers and the specification of Zab: zxids, configurations, and the steps that leave no trace. */
 import { counterOf } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
+import { Reader } from "../../../core/jute/reader.ts";
 import type { QuorumConfig } from "../../../core/quorum/config.ts";
 import type { Peer } from "../../../core/server/peer.ts";
 import { DefaultMap } from "../../base/default-map.ts";
@@ -20,6 +21,9 @@ import type { DiskTruth } from "../disk-truth.ts";
 import type { ReportStep } from "./steps.ts";
 import { Steps } from "./steps.ts";
 
+/** In a serialized txn, after session, cxid and zxid. */
+const TIME_AT = 20;
+
 export interface ZabSetup {
   readonly names: readonly string[];
   readonly voters: Electorate;
@@ -27,6 +31,7 @@ export interface ZabSetup {
   readonly firstCounter: number;
   readonly disks: DiskTruth;
   readonly now: () => Micros;
+  readonly wallOf: (host: string) => number;
   /** The running server. Only its tree's zxid, its settings and its configurations are read. */
   readonly peerOf: (host: string) => Peer | undefined;
 }
@@ -41,8 +46,8 @@ export class ZabSteps extends Steps<State> {
   /** For each process: the leaders that it has had, and the round of its last vote. */
   readonly pastLeaders: DefaultMap<string, Set<string>> = new DefaultMap(() => new Set());
   readonly lastRounds: Map<string, number> = new Map();
-  /** Each leader's proposals whose bytes have not appeared yet. */
-  readonly unseen: DefaultMap<string, Map<number, Term>> = new DefaultMap(() => new Map());
+  /** Each leader's proposals whose bytes have not appeared yet, with the time on its wall clock. */
+  readonly unseen: DefaultMap<string, Map<number, { term: Term; wall: number }>> = new DefaultMap(() => new Map());
   /** No operator replaces a history or a configuration. */
   readonly hasOneHistory: boolean = true;
   readonly #configs = new Map<string, Config>();
@@ -93,14 +98,26 @@ export class ZabSteps extends Steps<State> {
 
   /** The leader `host` has sent or logged a txn. */
   onTxn(host: string, zxid: number, payload: Uint8Array): void {
-    if (this.unseen.of(host).has(zxid)) this.onSeen(host, zxid, configInTxn(payload));
+    const wall = this.unseen.of(host).get(zxid)?.wall;
+    if (wall === undefined) return;
+    const time = new Reader(payload, TIME_AT).long();
+    if (time !== wall)
+      this.wrongField(
+        host,
+        `gives ${formatZxid(zxid)} the time ${time} at ${wall}`,
+        "a txn has the time of its leader's clock",
+      );
+    this.onSeen(host, zxid, configInTxn(payload));
   }
 
   onSeen(host: string, zxid: number, config: ConfigText | undefined): void {
-    const [server, term] = [this.server(host), this.unseen.of(host).get(zxid)];
+    const [server, term] = [this.server(host), this.unseen.of(host).get(zxid)?.term];
     if (!this.unseen.of(host).delete(zxid) || config === undefined) return;
     const voters = majorityOf(config.voters.map((id) => this.nameOf(id, host)));
-    const args = { server, term: term!, zxid, members: { ...voters, lines: formatMembers(config.members) } };
+    const observers = [...config.members.keys()].flatMap((id) =>
+      config.voters.includes(id) ? [] : this.nameOf(id, host),
+    );
+    const args = { server, term: term!, zxid, members: { ...voters, observers, lines: formatMembers(config.members) } };
     const did = `proposes the configuration ${formatZxid(config.version)} as ${formatZxid(zxid)}`;
     this.enter(server);
     this.take(host, reconfigure, args, () => [did]);

@@ -12,7 +12,7 @@ import { fork, modelOf } from "../../checkers/steps/branch.ts";
 import { PeerSteps } from "../../checkers/steps/peer-steps.ts";
 import { ServerSteps } from "../../checkers/steps/server-steps.ts";
 import { SessionSteps } from "../../checkers/steps/session-steps.ts";
-import { listen, STEP_PREMISE } from "../../checkers/steps/step-checker.ts";
+import { clocksOf, listen, STEP_PREMISE } from "../../checkers/steps/step-checker.ts";
 import type { ServerDatabase } from "../../checkers/whole-state.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
 import type { FactListener } from "../../faults/simulator.ts";
@@ -50,7 +50,7 @@ export class ProcedureChecks {
         voters: majorityOf([]),
         firstCounter: scenario.ensemble.initialCounter ?? 0,
         disks,
-        now: () => world.now,
+        ...clocksOf(() => world),
         peerOf: (host) => processes.get(host) as Peer | undefined,
         nameOf: (id, host) => deployment.nameOf(id, host),
       },
@@ -91,7 +91,7 @@ export class ProcedureChecks {
       ended: (host) => servers.ended(host),
     };
     for (const listener of [members, this.#sessions, this.#recoveries]) world.hear(listener);
-    listen(world.network, this.#sessions, new PeerSteps(zab));
+    listen(world.network, this.#sessions, new PeerSteps(zab, this.#sessions));
   }
 
   get premises(): [string, number][] {

@@ -7,7 +7,6 @@ import type { SessionId } from "../../../core/base/ids.ts";
 import { SESSION_NONE } from "../../../core/base/ids.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { ZXID_ZERO } from "../../../core/base/zxid.ts";
-import type { Completion } from "../../../core/client/calls.ts";
 import type { ClientConfig } from "../../../core/client/config.ts";
 import { DEFAULT_CLIENT_CONFIG } from "../../../core/client/config.ts";
 import type { ClientState } from "../../../core/client/events.ts";
@@ -28,7 +27,6 @@ export interface LibraryClientOptions extends ScenarioClientOptions {
 const REOPEN_DELAY_MAX: Millis = 30;
 /** The library's default suits timeouts of 30 s; those of scenarios are a second or so. */
 const RECONNECT_DELAYS_PER_TIMEOUT = 8;
-const IGNORED: Completion<void> = { resolve() {}, reject() {} };
 /** These steps wait for a connection. The library queues all others itself. */
 const NEED_CONNECTION: ReadonlySet<string> = new Set<Act["op"]>([
   "reconnect",
@@ -136,7 +134,7 @@ export class LibraryClient implements ScenarioClient {
     if (isFinal(session.state)) return this.#forgetSession(cx);
     if (this.#left !== undefined && this.#left !== session.traffic) {
       this.#left = undefined;
-      this.#updateServers(cx, session, [...this.#options.servers.values()]);
+      session.updateServers(cx, [...this.#options.servers.values()]);
     }
     for (let step = this.#nextStep(); step !== undefined && step.at <= this.#now; step = this.#nextStep()) {
       if (!isPossibleUnder(this.#chroot, step)) {
@@ -179,16 +177,12 @@ export class LibraryClient implements ScenarioClient {
   #reconnect(cx: Context, session: LibrarySession, to: Address | undefined): void {
     if (to !== undefined) {
       this.#left = session.traffic;
-      this.#updateServers(cx, session, [to]);
+      session.updateServers(cx, [to]);
     }
     if (!this.#isConnected) return;
     const { conn } = session.traffic!;
     cx.close(conn);
     session.onClosed(cx, conn, "reset");
-  }
-
-  #updateServers(cx: Context, session: LibrarySession, servers: readonly Address[]): void {
-    session.run(cx, (tapped) => session.client.updateServers(tapped, servers, IGNORED));
   }
 
   #open(cx: Context): void {

@@ -5,6 +5,7 @@
 import type { WatchEvent, WatcherType, WatchListener } from "../../../core/client/events.ts";
 import { isFinal } from "../../../core/client/events.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
+import type { Watch } from "../watches.ts";
 import { formatWatch, isPersistent, REMOVES } from "../watches.ts";
 import type { Listener, Observation } from "./caller-log.ts";
 import type { ServerWatches } from "./server-watches.ts";
@@ -77,6 +78,10 @@ export class Listeners {
   checkAllSet(watches: ServerWatches): void {
     const missing = watches.findMissing(this.#active.keys());
     if (missing !== undefined) this.#caller.report("K2", `has a ${formatWatch(missing)} that its server does not have`);
+  }
+
+  has({ kind, path }: Watch): boolean {
+    return [...this.#active.keys()].some((one) => one.kind === kind && one.path === path);
   }
 
   checkAllEnded(): void {

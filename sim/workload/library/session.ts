@@ -24,6 +24,7 @@ import { watchOf } from "../watches.ts";
 import type { Listener, Observation } from "./caller-log.ts";
 import { Listeners } from "./listeners.ts";
 import { operationOf } from "./operations.ts";
+import { SessionFields } from "./session-fields.ts";
 import type { Caller, PendingCall } from "./traffic.ts";
 import { Traffic } from "./traffic.ts";
 
@@ -54,6 +55,9 @@ export class LibrarySession {
   readonly #observer: SessionObserver;
   readonly #log: Observation[] = [];
   readonly #listeners: Listeners;
+  readonly #fields: SessionFields;
+  /** The connect string. */
+  #hosts: readonly Address[];
   /** Unsettled calls that are one request each, in order. */
   readonly #pending: PendingCall[] = [];
   /** Unsettled addAuth and removeWatches calls. The library decides what to send for them. */
@@ -63,6 +67,8 @@ export class LibrarySession {
   /** A call was rejected with SESSIONEXPIRED that no server sent. */
   #rejectedAsExpired = false;
   #now: Millis = 0;
+  #sentAt: Millis = 0;
+  #dialledAt: Millis | undefined;
   #receivedAt: Millis = Infinity;
 
   constructor(
@@ -77,6 +83,12 @@ export class LibrarySession {
     this.#servers = servers;
     this.#observer = observer;
     this.#listeners = new Listeners(caller, this.#log);
+    this.#fields = new SessionFields(
+      config,
+      (watch) => this.#listeners.has(watch),
+      (what) => caller.report("K1", what),
+    );
+    this.#hosts = config.servers;
     caller.history.callers.push({ client: caller.name, observations: this.#log });
     this.client = new Client(config, seed, {
       stateChanged: (state) => this.#onState(state),
@@ -97,7 +109,9 @@ export class LibrarySession {
   /** Passes one event or call to the library, records its packets, and checks that no call is left hanging. */
   run(cx: Context, action: (tapped: Context) => void): void {
     this.#now = cx.now;
+    this.#dialledAt = undefined;
     action(this.#tap(cx));
+    this.#checkDeadline();
     const isOver = isFinal(this.#state);
     const isConnected = this.#state === "connected";
     const stuck = this.#pending.find(({ sent }) =>
@@ -117,11 +131,13 @@ export class LibrarySession {
       if (traffic.connection !== undefined) this.#receivedAt = cx.now;
     }
     this.run(cx, (tapped) => this.client.onReceived(tapped, conn, bytes));
+    if (traffic?.conn === conn && traffic.connection !== undefined && !traffic.isOver && this.#state === "connecting")
+      this.#caller.report("K3", "leaves its server after a valid packet");
     if (traffic?.conn !== conn || this.#state !== "connected") return;
     const watches = traffic.settledWatches;
     if (watches !== undefined) this.#listeners.checkAllSet(watches);
     const { history, name: client } = this.#caller;
-    history.onHeard?.({ client, session: this.id!, server: traffic.server, timeout: this.client.sessionTimeout });
+    history.onHeard?.({ client, session: this.id!, server: traffic.server, timeout: this.#fields.timeout });
   }
 
   onClosed(cx: Context, conn: ConnId, cause: CloseCause): void {
@@ -133,8 +149,15 @@ export class LibrarySession {
     this.run(cx, (tapped) => this.client.onDeadline(tapped));
     if (before === "connected" && this.#state !== before && this.#isSilentFor(2))
       this.#caller.history.timedOut(connection!, cx.now - this.#receivedAt);
+    else if (before === "connected" && this.#state === "connecting")
+      this.#caller.report("K3", `leaves its server only ${cx.now - this.#receivedAt} ms after a packet`);
     if (this.#state === before && this.#isSilentFor(before === "connected" ? 2 : 4))
       this.#caller.report("K3", `is still ${before} after ${cx.now - this.#receivedAt} ms without a packet`);
+  }
+
+  updateServers(cx: Context, servers: readonly Address[]): void {
+    this.#hosts = servers;
+    this.run(cx, (tapped) => this.client.updateServers(tapped, servers, { resolve() {}, reject() {} }));
   }
 
   call(cx: Context, request: Request): void {
@@ -237,7 +260,7 @@ export class LibrarySession {
     this.#state = state;
     const wrong = this.#explainState(state, previous);
     if (wrong !== undefined) this.#caller.report("K3", `went from ${previous} to ${state}${wrong}`);
-    if (state === "connected") this.id = this.client.session.id;
+    if (state === "connected") [this.id, this.#sentAt] = [this.client.session.id, this.#now];
     else this.#log.push({ kind: "disconnected" });
     this.#observer.onState(state);
   }
@@ -262,9 +285,23 @@ export class LibrarySession {
     }
   }
 
+  /** A ping is due after a third of the session timeout, and an attempt has its server's share of it. */
+  #checkDeadline(): void {
+    const { timeout } = this.#fields;
+    const due =
+      this.#state === "connected"
+        ? Math.min(this.#sentAt + timeout / 3, this.#receivedAt + (2 * timeout) / 3)
+        : (this.#dialledAt ?? Infinity) + timeout / this.#hosts.length;
+    if (!isFinal(this.#state) && this.client.deadline() > Math.floor(due) + 1)
+      this.#caller.report(
+        "K3",
+        `is ${this.#state} with a timeout of ${timeout} ms, and would not act for ${this.client.deadline() - this.#now} ms`,
+      );
+  }
+
   /** The library drops a connection after 2/3 of the session timeout without a packet, and the session after 4/3. */
   #isSilentFor(thirds: number): boolean {
-    return this.#now - this.#receivedAt >= Math.floor((this.client.sessionTimeout * thirds) / 3);
+    return this.#now - this.#receivedAt >= Math.floor((this.#fields.timeout * thirds) / 3);
   }
 
   #checkExpected(result: StepResult): void {
@@ -283,11 +320,14 @@ export class LibrarySession {
       facts: NO_FACTS,
       connect: (to) => {
         const [server] = [...this.#servers].find(([, address]) => address === to)!;
-        this.traffic = new Traffic(cx.connect(to), server, this.#caller, this.#pending);
+        this.traffic = new Traffic(cx.connect(to), server, this.#caller, this.#pending, this.#fields);
+        this.#dialledAt = cx.now;
+        if (!this.#hosts.includes(to)) this.#caller.report("K3", `dials ${server}, which is not in its list`);
         return this.traffic.conn;
       },
       send: (conn, bytes, start, end) => {
         if (this.traffic?.conn === conn) this.traffic.decoder.sent(bytes.subarray(start, end));
+        this.#sentAt = cx.now;
         cx.send(conn, bytes, start, end);
       },
       close: (conn) => cx.close(conn),

@@ -22,6 +22,7 @@ import type { Call, ClientHistory, Connection, KeepAlive, Rearmed } from "../his
 import type { Request } from "../steps.ts";
 import { formatAct, WATCHER_TYPES } from "../steps.ts";
 import { ServerWatches } from "./server-watches.ts";
+import type { SessionFields } from "./session-fields.ts";
 import { ClientDecoder } from "../../wire/client-decoder.ts";
 import type { ClientPackets } from "../../wire/client-decoder.ts";
 import type {
@@ -59,16 +60,18 @@ export class Traffic implements ClientPackets {
   #watches: ServerWatches | undefined;
   isExpired = false;
   /** The library must end the connection, and reads no further. */
-  #isOver = false;
+  isOver = false;
   #resume: KeepAlive | undefined;
   readonly #pings: KeepAlive[] = [];
   readonly #auths: Call[] = [];
   readonly #inFlight: (Call | { readonly watches: Rearmed; readonly keepAlive: KeepAlive })[] = [];
   readonly #caller: Caller;
+  readonly #fields: SessionFields;
   readonly #pending: readonly PendingCall[];
 
   /** `pending`: the calls that the library must send, in order. The session keeps the list current. */
-  constructor(conn: ConnId, server: string, caller: Caller, pending: readonly PendingCall[]) {
+  constructor(conn: ConnId, server: string, caller: Caller, pending: readonly PendingCall[], fields: SessionFields) {
+    this.#fields = fields;
     this.conn = conn;
     this.server = server;
     this.#caller = caller;
@@ -78,7 +81,7 @@ export class Traffic implements ClientPackets {
   /** The server's watches, unless a request is in flight that may change them. */
   get settledWatches(): ServerWatches | undefined {
     const changesWatches = this.#inFlight.some((one) => "watches" in one || one.request.op === "removeWatches");
-    return changesWatches || this.#isOver ? undefined : this.#watches;
+    return changesWatches || this.isOver ? undefined : this.#watches;
   }
 
   request({ xid, type }: RequestHeader, r: Reader): void {
@@ -86,18 +89,23 @@ export class Traffic implements ClientPackets {
     if (connection === undefined) return this.#caller.report("K1", "sent a request before its session was established");
     const { history, users } = this.#caller;
     const ask = (request: Request): Call => history.ask(connection, xid, type, request, users);
+    if (type !== OpCode.ping && type !== OpCode.auth) this.#fields.sends(xid, users);
     switch (type) {
       case OpCode.ping:
         return void this.#pings.push(history.keepAlive("ping", connection.session, server));
       case OpCode.auth: {
         const auth = readAuthPacket(r).auth!;
-        return void this.#auths.push(ask({ op: "addAuth", user: decodeUtf8(auth, 0, auth.length).split(":")[0]! }));
+        const user = decodeUtf8(auth, 0, auth.length).split(":")[0]!;
+        this.#fields.authenticates(user);
+        return void this.#auths.push(ask({ op: "addAuth", user }));
       }
       case OpCode.setWatches:
       case OpCode.setWatches2: {
         if (this.#inFlight.some((one) => "watches" in one)) history.modes.add("library's watches in several packets");
         const keepAlive = history.keepAlive("setWatches", connection.session, server);
-        return void this.#inFlight.push({ watches: readRearmed(type, r), keepAlive });
+        const watches = readRearmed(type, r);
+        this.#fields.rewatches(watches);
+        return void this.#inFlight.push({ watches, keepAlive });
       }
       // The library decides which removals the server has to know of.
       case OpCode.removeWatches: {
@@ -115,29 +123,34 @@ export class Traffic implements ClientPackets {
     }
   }
 
-  connectRequest({ sessionId: session }: ConnectRequest): void {
+  connectRequest(request: ConnectRequest): void {
+    const session = request.sessionId;
+    this.#fields.connects(request);
     const { history } = this.#caller;
     if (session === SESSION_NONE) return;
     if (!history.resumed.has(session)) history.resumed.set(session, history.now);
     this.#resume = history.keepAlive("resume", session, this.server);
   }
 
-  connectResponse({ timeOut, sessionId }: ConnectResponse): void {
+  connectResponse(response: ConnectResponse): void {
+    const { timeOut, sessionId } = response;
     const { history, name } = this.#caller;
-    this.#isOver = this.isExpired = timeOut <= 0;
+    this.isOver = this.isExpired = timeOut <= 0;
     if (this.isExpired) return;
+    this.#fields.granted(response);
     if (this.#resume !== undefined) this.#resume.answered = history.now;
     this.connection = history.connected(name, sessionId, this.server);
     this.#watches = new ServerWatches(this.connection);
   }
 
   notification({ type, path }: WatcherEvent, { zxid }: ReplyHeader): void {
-    if (this.#isOver) return;
+    if (this.isOver) return;
+    this.#fields.received(zxid, false);
     this.connection!.heard.push({ kind: "event", at: this.#caller.history.now, zxid, type, path: path ?? "" });
   }
 
   reply({ xid, zxid, err }: ReplyHeader, r: Reader): void {
-    if (this.#isOver) return;
+    if (this.isOver) return;
     const { heard } = this.connection!;
     const caller = this.#caller;
     const at = caller.history.now;
@@ -152,15 +165,16 @@ export class Traffic implements ClientPackets {
     if (zxid > 0 && zxid < caller.lastZxid)
       caller.report("C3", `got a reply with zxid ${zxid} after zxid ${caller.lastZxid}`);
     caller.lastZxid = Math.max(caller.lastZxid, zxid);
+    this.#fields.received(zxid, xid > 0);
     if ("watches" in sent) {
       sent.keepAlive.answered = at;
       if (err === Code.OK) heard.push({ kind: "rearmed", at, zxid, watches: sent.watches });
-      else this.#isOver = true;
+      else this.isOver = true;
       return;
     }
     caller.history.answer(sent, zxid, err, r.bytes.slice(r.offset, r.end));
     heard.push({ kind: "reply", at, zxid, call: sent });
-    this.#isOver = sent.request.op === "closeSession";
+    this.isOver = sent.request.op === "closeSession";
   }
 }
 

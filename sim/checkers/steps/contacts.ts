@@ -1,0 +1,41 @@
+/** The clients' connections to each server, from which follows what a learner may tell its leader about sessions. */
+import type { ServerConfig } from "../../../core/config.ts";
+import type { Touch } from "../../../core/protocol/quorum-packets.ts";
+import { DefaultMap } from "../../base/default-map.ts";
+import type { Micros } from "../../base/time.ts";
+
+export interface Contact {
+  /** 0 until a new session is granted. */
+  session: bigint;
+  /** As requested. */
+  readonly timeout: number;
+  /** The handshake and the requests without a reply, and the time of the last reply. */
+  unanswered: number;
+  answeredAt: Micros;
+  /** The first request since the server last reported the session. */
+  unreported: { readonly xid: number; answeredAt: Micros } | undefined;
+  /** The leader has called the session valid since the handshake. */
+  isValidated: boolean;
+}
+
+export class Contacts extends DefaultMap<string, Set<Contact>> {
+  constructor() {
+    super(() => new Set());
+  }
+
+  open(host: string, session: bigint, timeout: number): Contact {
+    const contact = { session, timeout, unanswered: 1, answeredAt: -1, unreported: undefined, isValidated: false };
+    this.of(host).add(contact);
+    return contact;
+  }
+
+  /** Whether a client can have made `host` renew this session since the time `since`. */
+  explains(host: string, { id, timeout }: Touch, since: Micros, config: ServerConfig): boolean {
+    for (const one of this.of(host)) {
+      const granted = Math.min(Math.max(one.timeout, config.minSessionTimeout), config.maxSessionTimeout);
+      const isActive = one.unanswered > 0 || one.answeredAt >= since;
+      if (isActive && (one.session === id || one.session === 0n) && granted === timeout) return true;
+    }
+    return false;
+  }
+}

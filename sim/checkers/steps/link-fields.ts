@@ -1,0 +1,175 @@
+/** The rules for those fields of one link's packets that no action of the specification reads. Methods return a broken rule. */
+import { counterOf } from "../../../core/base/zxid.ts";
+import type { ServerConfig } from "../../../core/config.ts";
+import { Reader } from "../../../core/jute/reader.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import type { PacketStream, RequestHead } from "../../../core/protocol/quorum-packets.ts";
+import * as packets from "../../../core/protocol/quorum-packets.ts";
+import { PacketType } from "../../../core/protocol/quorum-packets.ts";
+import type { Micros } from "../../base/time.ts";
+import { readConfig } from "../../model/config-model.ts";
+import { configIn, contains, previous, zxidOf } from "../../spec/histories.ts";
+import type { Link } from "../../spec/state.ts";
+import { hasSent } from "../../spec/state.ts";
+import type { SessionSteps } from "./session-steps.ts";
+import type { ZabSteps } from "./zab-steps.ts";
+
+export type Packet = Pick<PacketStream, "type" | "zxid" | "data">;
+
+export class LinkFields {
+  readonly link: Link;
+  readonly #steps: ZabSteps;
+  readonly #sessions: SessionSteps;
+  readonly #settings: ServerConfig;
+  #isObserver = false;
+  #acknowledged = 0;
+  /** At the last ping: its zxid, and how far the leader had committed. */
+  #ping = { zxid: -1, committed: 0 };
+  /** When the learner answered a ping: the last time, and the time before. */
+  #reports: readonly [last: Micros, before: Micros] = [-1, -1];
+  /** Forwarded writes that are not proposed, and syncs that are not answered. A sync is due before the txn `dueBy`. */
+  readonly #forwarded: (RequestHead & { dueBy?: number })[] = [];
+  readonly #revalidating: bigint[] = [];
+  /** The sessions whose closeSession the leader has sent. */
+  readonly #closed = new Set<bigint>();
+
+  constructor(link: Link, steps: ZabSteps, sessions: SessionSteps) {
+    this.link = link;
+    this.#steps = steps;
+    this.#sessions = sessions;
+    this.#settings = steps.setup.peerOf(link.learner.name)!.config;
+  }
+
+  fromLearner({ type, zxid, data }: Packet): string | undefined {
+    const [{ learner, term, required }, steps] = [this.link, this.#steps];
+    switch (type) {
+      case PacketType.followerInfo:
+      case PacketType.observerInfo: {
+        const info = packets.readLearnerInfo(data);
+        this.#isObserver = type === PacketType.observerInfo;
+        if (!info || steps.nameOf(info.serverId, learner.name) !== learner.name) return "a learner sends its own id";
+        const version = counterOf(info.configVersion) === 0 ? 0 : info.configVersion;
+        const isActive = version === learner.config.version || !steps.hasOneHistory;
+        return isActive ? this.#wrongRole() : "a learner sends the version of its active configuration";
+      }
+      case PacketType.ack: {
+        if (counterOf(zxid) === 0) return zxid === zxidOf(term.epoch, 0) ? undefined : "ACK-LD has the leader's epoch";
+        const isNext = previous(steps.state, zxid) === Math.max(this.#acknowledged, required);
+        this.#acknowledged = zxid;
+        return isNext && !this.#isObserver ? undefined : "a follower acknowledges each proposal once, and in order";
+      }
+      case PacketType.request:
+        return void this.#forwarded.push(packets.readRequestHead(new Reader(data!)));
+      case PacketType.revalidate: {
+        const asked = packets.readRevalidate(data)!;
+        this.#revalidating.push(asked.id);
+        const isAsked = this.#sessions.contacts.explains(learner.name, asked, steps.setup.now(), this.#settings);
+        return isAsked ? undefined : "REVALIDATE has the session and the timeout of a client's handshake";
+      }
+      case PacketType.ping:
+        if (zxid > this.#ping.zxid) return "the answer to a ping repeats its zxid";
+        return data === null ? undefined : (this.#wrongTouches(data) ?? this.#wrongConfig());
+      default:
+        return undefined;
+    }
+  }
+
+  fromLeader({ type, zxid, data }: Packet): string | undefined {
+    const [{ link }, steps] = [this, this.#steps];
+    const { term } = link;
+    if (type === PacketType.diff) {
+      const last = steps.historyOf(zxid);
+      const isRight = last >= link.proposed && contains(steps.state, term.committed, last);
+      return isRight ? undefined : "DIFF names a committed txn that is not before the learner's";
+    }
+    if (!hasSent(link, "NEWLEADER")) return undefined;
+    switch (type) {
+      case PacketType.newLeader: {
+        const text = packets.readTextData(data);
+        if (readConfig(text).version === 0 && steps.setup.peerOf(term.leader)?.config.reconfigEnabled)
+          return "a configuration that can change has a version";
+        const isRight =
+          !steps.hasOneHistory || steps.configIn(text) === configIn(steps.state, link.committed, term.config);
+        return isRight ? undefined : "NEWLEADER has the newest configuration of the history that it covers";
+      }
+      case PacketType.proposal:
+        return this.#isObserver ? "only a follower gets PROPOSAL" : this.#onTxn(zxid, data!);
+      case PacketType.inform:
+      case PacketType.informAndActivate:
+        if (!this.#isObserver) return "only an observer gets INFORM";
+        return this.#onTxn(zxid, type === PacketType.inform ? data! : data!.subarray(8)) ?? this.#onCommit(zxid);
+      case PacketType.commit:
+      case PacketType.commitAndActivate:
+        return this.#onCommit(zxid);
+      case PacketType.sync:
+        return this.#forwarded.shift()?.type === OpCode.sync
+          ? undefined
+          : "a leader takes a learner's requests in order";
+      case PacketType.revalidate: {
+        const { session, valid } = packets.readRevalidateReply(data)!;
+        if (session !== this.#revalidating.shift()) return "a leader answers each REVALIDATE, in order";
+        for (const one of this.#sessions.contacts.of(link.learner.name))
+          one.isValidated ||= valid && one.session === session;
+        return valid && this.#closed.has(session) ? "a session is not valid once its end is proposed" : undefined;
+      }
+      case PacketType.ping: {
+        const isBehind = link.committed < this.#ping.committed;
+        this.#ping = { zxid, committed: term.committed };
+        if (isBehind) return "a leader sends every commit to each learner after NEWLEADER";
+        const isRight = this.#isObserver || steps.historyOf(zxid) === link.proposed;
+        return isRight ? undefined : "a ping names the last proposal, which the follower was sent";
+      }
+      default:
+        return undefined;
+    }
+  }
+
+  #onTxn(zxid: number, payload: Uint8Array): string | undefined {
+    const r = new Reader(payload);
+    const [session, cxid, own, , type] = [r.sessionId(), r.int(), r.zxid(), r.long(), r.int()];
+    if (own !== zxid) return "a packet has the zxid of its txn";
+    if (type === OpCode.closeSession) this.#closed.add(session);
+    const at = this.#forwarded.findIndex((one) => one.session === session && one.cxid === cxid);
+    if (at < 0 || (type === OpCode.closeSession && this.#forwarded[at]!.type !== type)) return undefined;
+    for (const earlier of this.#forwarded.slice(0, at)) {
+      if (earlier.type !== OpCode.sync) return "a leader proposes each write of a learner, in order";
+      earlier.dueBy ??= zxid;
+    }
+    return void this.#forwarded.splice(at, 1);
+  }
+
+  #onCommit(zxid: number): string | undefined {
+    return zxid >= (this.#forwarded[0]?.dueBy ?? Infinity) ? "a leader answers a sync before a later write" : undefined;
+  }
+
+  /** An answer may take several packets, so a missing session shows at the next one. */
+  #wrongTouches(data: Uint8Array): string | undefined {
+    const [{ name }, { contacts }, now] = [this.link.learner, this.#sessions, this.#steps.setup.now()];
+    if (now > this.#reports[0]) this.#reports = [now, this.#reports[0]];
+    const [touches, before] = [packets.readTouches(data) ?? [], this.#reports[1]];
+    if (!touches.every((touch) => contacts.explains(name, touch, before, this.#settings)))
+      return "a learner reports only sessions that it has heard from since the last ping, with their timeouts";
+    for (const one of contacts.of(name)) {
+      if (one.unreported === undefined) continue;
+      if (before < 0 || touches.some(({ id }) => id === one.session)) one.unreported = undefined;
+      else if (one.unreported.answeredAt < before) return "a learner reports each session that it has heard from";
+    }
+    return undefined;
+  }
+
+  #wrongConfig(): string | undefined {
+    const [{ name, config }, steps] = [this.link.learner, this.#steps];
+    if (!steps.hasOneHistory || !steps.serving.has(name)) return undefined;
+    const isBehind = config.version < configIn(steps.state, steps.applied(name)).version;
+    return isBehind ? "a serving learner has activated each configuration that it has applied" : this.#wrongRole();
+  }
+
+  /** A server that a configuration does not list follows, without a vote. */
+  #wrongRole(): string | undefined {
+    const { name, config } = this.link.learner;
+    const observes = config.observers?.includes(name) ?? !config.voters.includes(name);
+    return observes === this.#isObserver || !this.#steps.hasOneHistory
+      ? undefined
+      : "a learner has the role that its configuration gives it";
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * Derives the fields that the client library chooses itself, and its deadlines, from its settings and from the packets
+ * of one session. It reports a difference as K1.
+ */
+import type { Millis } from "../../../core/actor.ts";
+import type { ClientConfig } from "../../../core/client/config.ts";
+import type { ConnectRequest, ConnectResponse } from "../../../core/protocol/headers.ts";
+import { formatZxid } from "../../base/names.ts";
+import type { Rearmed } from "../history.ts";
+import type { Watch } from "../watches.ts";
+import { formatWatch } from "../watches.ts";
+
+const LISTS = {
+  data: "data",
+  exist: "exists",
+  child: "child",
+  persistent: "persistent",
+  recursive: "persistent recursive",
+} as const;
+/** Java's limit for the paths of one setWatches request. */
+const BATCH_CHARACTERS = 128 * 1024;
+
+export class SessionFields {
+  /** The requested timeout, until a server has granted one. */
+  timeout: Millis;
+  readonly #config: ClientConfig;
+  readonly #isWatched: (watch: Watch) => boolean;
+  readonly #report: (what: string) => void;
+  #key = `0 ${String(new Uint8Array(16))}`;
+  /** The newest zxid in the reply to a call, and in any packet but the reply to a ping. */
+  #answered: number;
+  #seen: number;
+  #xid = 0;
+  /** On this connection: the users whose credentials are sent, and whether a call is. */
+  #users: string[] = [];
+  #hasCalled = false;
+
+  constructor(config: ClientConfig, isWatched: (watch: Watch) => boolean, report: (what: string) => void) {
+    this.#config = config;
+    this.#isWatched = isWatched;
+    this.#report = report;
+    this.timeout = config.sessionTimeout;
+    this.#answered = this.#seen = config.lastZxidSeen;
+  }
+
+  connects({ protocolVersion, lastZxidSeen, timeOut, sessionId, passwd, readOnly }: ConnectRequest): void {
+    [this.#users, this.#hasCalled] = [[], false];
+    if (`${sessionId} ${String(passwd)}` !== this.#key)
+      this.#report("connects with another session or password than it was given");
+    if (lastZxidSeen !== this.#seen)
+      this.#report(`connects with the zxid ${formatZxid(lastZxidSeen)}, but has seen ${formatZxid(this.#seen)}`);
+    if (protocolVersion !== 0 || timeOut !== this.#config.sessionTimeout || readOnly !== this.#config.readOnly)
+      this.#report("connects with another version, timeout or readOnly than its settings have");
+  }
+
+  granted({ timeOut, sessionId, passwd, readOnly }: ConnectResponse): void {
+    this.timeout = timeOut;
+    if (!readOnly) this.#key = `${sessionId} ${String(passwd)}`;
+  }
+
+  received(zxid: number, answersCall: boolean): void {
+    this.#seen = Math.max(this.#seen, zxid);
+    if (answersCall) this.#answered = Math.max(this.#answered, zxid);
+  }
+
+  authenticates(user: string): void {
+    this.#users.push(user);
+  }
+
+  /** A call or a setWatches, whose xid is negative. `users`: those that the caller has authenticated as. */
+  sends(xid: number, users: readonly string[]): void {
+    const missing = users.find((user) => !this.#users.includes(user));
+    if (missing !== undefined) this.#report(`sends xid ${xid} before the credentials of ${missing}`);
+    if (xid < 0) return;
+    if (xid <= this.#xid && this.#xid < 2 ** 31 - 2) this.#report(`sends xid ${xid} after xid ${this.#xid}`);
+    [this.#xid, this.#hasCalled] = [xid, true];
+  }
+
+  /** After a call, the library may not have read all replies that have arrived. */
+  rewatches(sent: Rearmed): void {
+    if (this.#hasCalled ? sent.seen > this.#answered : sent.seen !== this.#answered)
+      this.#report(
+        `sets watches again from ${formatZxid(sent.seen)}, but its last result is of ${formatZxid(this.#answered)}`,
+      );
+    const watches = Object.entries(LISTS).flatMap(([list, kind]) =>
+      sent[list as keyof typeof LISTS].map((path) => ({ kind, path })),
+    );
+    const characters = watches.reduce((sum, { path }) => sum + path.length, 0);
+    if (watches.length > 1 && characters > (this.#config.watchBatchCharacters ?? BATCH_CHARACTERS))
+      this.#report(`sets watches again with ${characters} characters in one request`);
+    const ended = this.#hasCalled ? undefined : watches.find((watch) => !this.#isWatched(watch));
+    if (ended !== undefined) this.#report(`sets a ${formatWatch(ended)} again, which has no listener`);
+  }
+}
