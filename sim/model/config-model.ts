@@ -33,3 +33,17 @@ export function formatMembers(members: ConfigText["members"]): string {
   const lines = [...members].sort(([a], [b]) => a - b).map(([id, line]) => `${id}=${line}`);
   return lines.join(", ").toLowerCase().replaceAll(":participant", "").replaceAll(";0.0.0.0:", ";");
 }
+
+/** Describes how the configuration `after` differs from `before` with a request's changes; undefined if it does not. */
+export function explainReconfig(
+  { joining = "", leaving = "" }: { readonly joining?: string; readonly leaving?: string },
+  before: string,
+  after: string,
+): string | undefined {
+  const left = new Set(leaving.match(/\d+/g)?.map(Number));
+  const kept = [...readConfig(before).members].filter(([id]) => !left.has(id));
+  const [found, expected] = [readConfig(after).members, new Map([...kept, ...readConfig(joining).members])].map(
+    formatMembers,
+  );
+  return found === expected ? undefined : `has the members ${found}, not ${expected}`;
+}

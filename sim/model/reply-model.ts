@@ -6,6 +6,7 @@ import type { Acl, Stat } from "../../core/protocol/data.ts";
 import { Perms, readStat, readStringVector, writeAclVector, writeStat } from "../../core/protocol/data.ts";
 import { readMultiResponse, writeMultiResult } from "../../core/protocol/multi.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
+import { readWhoAmIResponse } from "../../core/protocol/responses.ts";
 import type { SessionId } from "../../core/base/ids.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import type { Call } from "../workload/history.ts";
@@ -25,6 +26,14 @@ const PART_HEADER_BYTES = 9;
 /** Describes how a read's reply differs from the model; undefined if it does not. */
 export function explainRead(call: Call, model: TreeModel, rules: Pick<Rules, "skipAcl">): string | undefined {
   const { request, users, err } = call;
+  if (request.op === "whoAmI") {
+    const ids = readWhoAmIResponse(new Reader(call.body)).clientInfo ?? [];
+    return compareNames(
+      ids.flatMap(({ authScheme, user }) => (authScheme === "digest" ? [user] : [])),
+      users,
+    );
+  }
+  if (request.op === "sync") return compareNames([new Reader(call.body).string()], [request.path]);
   if (!hasClass(request, "read")) return undefined;
   switch (request.op) {
     case "getData":
@@ -125,8 +134,11 @@ export function explainWriteReply(call: Call, path: string | undefined, model: T
       break;
     case "delete":
       break;
-    case "multi":
     case "reconfig":
+      w.buffer(node!.data);
+      writeStat(w, statOf(path, node!, model));
+      break;
+    case "multi":
     case "closeSession":
       return undefined;
     default:
@@ -135,8 +147,12 @@ export function explainWriteReply(call: Call, path: string | undefined, model: T
   return equal(w, body, 0) ? undefined : `returned a stat that ${path} did not have`;
 }
 
-/** Compares each result of a multi with its part of the txn. */
-export function explainMultiReply({ err, body, zxid }: Call, parts: readonly SubTxn[]): string | undefined {
+/** Compares each result of a multi with its part of the txn. `stats`: of the node after each create and setData. */
+export function explainMultiReply(
+  { err, body, zxid }: Call,
+  parts: readonly SubTxn[],
+  stats: Stat[] = [],
+): string | undefined {
   const failed = parts.some(({ type }) => type === OpCode.error);
   if (err !== Code.OK) return failed ? undefined : `returned ${codeName(err)} although it took effect`;
   const results = readMultiResponse(new Reader(body));
@@ -144,6 +160,8 @@ export function explainMultiReply({ err, body, zxid }: Call, parts: readonly Sub
   const wrong = parts.findIndex((part, i) => {
     const result = results[i]!;
     if (failed) return result.type !== OpCode.error || result.err !== (part.type === OpCode.error ? part.err : Code.OK);
+    const stat = "data" in part ? stats.shift() : undefined;
+    if (stat !== undefined && "stat" in result && wrongFields(result.stat, stat).length > 0) return true;
     if (
       "stat" in result &&
       (result.stat.mzxid !== zxid || result.stat.version !== ("version" in part ? part.version : 0))
@@ -158,7 +176,7 @@ function hasStat(mode: string | undefined): boolean {
   return mode === "container" || mode === "persistentWithTtl" || mode === "persistentSequentialWithTtl";
 }
 
-function statOf(path: string, node: ModelNode, model: TreeModel): Stat {
+export function statOf(path: string, node: ModelNode, model: TreeModel): Stat {
   const children = node.children.size;
   return {
     czxid: node.czxid as Zxid,
@@ -189,15 +207,19 @@ function equal(w: Writer, body: Uint8Array, from: number): boolean {
 
 function compareNames(found: readonly (string | null)[] | null, expected: readonly string[]): string | undefined {
   const names = new Set(found ?? []);
-  if (names.size === expected.length && expected.every((name) => names.has(name))) return undefined;
-  return `returned ${[...names].join(", ") || "none"}, expected ${expected.join(", ") || "none"}`;
+  if ((found?.length ?? 0) === expected.length && expected.every((name) => names.has(name))) return undefined;
+  return `returned ${found?.join(", ") || "none"}, expected ${expected.join(", ") || "none"}`;
 }
 
 function differenceOf(body: Uint8Array, statAt: number, expected: Stat): string {
   const r = new Reader(body);
   r.offset = statAt;
   const found = readStat(r);
-  const fields = (Object.keys(expected) as (keyof Stat)[]).filter((field) => found[field] !== expected[field]);
+  const fields = wrongFields(found, expected);
   if (r.failed || fields.length === 0) return "returned the wrong data";
   return `returned ${fields.map((field) => `${field} ${found[field]}, expected ${expected[field]}`).join("; ")}`;
+}
+
+function wrongFields(found: Stat, expected: Stat): (keyof Stat)[] {
+  return (Object.keys(expected) as (keyof Stat)[]).filter((field) => found[field] !== expected[field]);
 }

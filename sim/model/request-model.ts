@@ -2,6 +2,7 @@
  * Reference model of writes: the result that a request must have on a given tree. ZooKeeper's rules are applied in the
  * order of their errors' precedence (Java: PrepRequestProcessor). It shares no logic with the server.
  */
+import { decodeUtf8 } from "../../core/jute/utf8.ts";
 import { Code, codeName } from "../../core/protocol/codes.ts";
 import type { Acl } from "../../core/protocol/data.ts";
 import { Perms } from "../../core/protocol/data.ts";
@@ -10,6 +11,7 @@ import { TTL_MAX } from "../../core/protocol/txns.ts";
 import type { SubTxn, TxnEntry } from "../../core/protocol/txns.ts";
 import { ACLS, bytesOf, digestIdOf } from "../workload/encode.ts";
 import type { CreateStep, MultiStep, Request, SetDataStep } from "../workload/steps.ts";
+import { explainReconfig } from "./config-model.ts";
 import { roomFor } from "./quota-model.ts";
 import type { TreeModel } from "./tree-model.ts";
 import { formatAcl, parentOf } from "./tree-model.ts";
@@ -47,6 +49,8 @@ export interface Rules {
   readonly enforceQuota: boolean;
   /** Quotas count applied txns only, so this many writes in flight may overshoot a quota or be refused early. */
   readonly inFlight: number;
+  /** The members that the reconfig txn `zxid` replaces, if they are known. The tree need not have them. */
+  readonly membersBefore?: (zxid: number) => string | undefined;
 }
 
 export interface Expected {
@@ -203,7 +207,15 @@ export function explainWrite(
 ): string | undefined {
   const { txn } = entry;
   const predictor = new RequestModel(model, users, rules);
-  if (!hasClass(request, "write") || request.op === "reconfig" || request.op === "closeSession") return undefined;
+  if (!hasClass(request, "write")) return undefined;
+  if (request.op === "reconfig" && txn.type === OpCode.reconfig) {
+    const before = rules.membersBefore?.(entry.header.zxid);
+    return before && explainReconfig(request, before, decodeUtf8(txn.data!, 0, txn.data!.length));
+  }
+  if (request.op === "reconfig" || request.op === "closeSession")
+    return txn.type === OpCode[request.op] || txn.type === OpCode.error
+      ? undefined
+      : `is a ${opName(txn.type)} transaction`;
   if (request.op !== "multi") return explainPart(request, txn as SubTxn, predictor.expect(request), users);
   if (txn.type !== OpCode.multi) return `is a ${opName(txn.type)} transaction`;
   return explainMulti(request.ops, txn.txns, predictor, users);
@@ -237,7 +249,8 @@ function explainPart(
   const err = txn.type === OpCode.error ? txn.err : Code.OK;
   if (err === Code.QUOTAEXCEEDED && expected.mayExceed === true) return undefined;
   if (err !== expected.err) return `returned ${codeName(err)}, expected ${codeName(expected.err)}`;
-  if (txn.type === OpCode.error || !("path" in txn)) return undefined;
+  if (txn.type === OpCode.error) return undefined;
+  if (request.op !== "create" && txn.type !== OpCode[request.op]) return `is a ${opName(txn.type)} transaction`;
   const path = expected.path ?? request.path;
   if (txn.path !== path) return `is about ${txn.path}, not ${path}`;
   if ((request.op === "create" || request.op === "setACL") && "acl" in txn) {
@@ -245,7 +258,7 @@ function explainPart(
     if (found !== sent) return `gives ${path} the ACL ${found}, not ${sent}`;
   }
   if (request.op === "create" && !hasMode(txn, request)) return `creates ${path} in another mode than was requested`;
-  if (!("data" in txn) || !("data" in request)) return undefined;
+  if (!("data" in txn) || (request.op !== "create" && request.op !== "setData")) return undefined;
   return isSame(txn.data, bytesOf(request.data)) ? undefined : `has other data for ${path} than was sent`;
 }
 

@@ -226,6 +226,7 @@ export class TreeModel {
       case OpCode.setACL: {
         const node = this.nodes.get(txn.path);
         if (node === undefined) return `setACL of missing node ${txn.path}`;
+        if (txn.version !== node.aversion + 1) return `setACL of ${txn.path} skips a version`;
         node.acl = txn.acl;
         node.aversion = txn.version;
         return undefined;

@@ -63,6 +63,8 @@ export class EnsembleRun {
   readonly admin: Admin = new Admin(() => this.ensemble.world);
   /** For each checker, how many checks it made. */
   readonly premises: Map<string, number> = new Map();
+  /** What the phases could not check. */
+  readonly unchecked: string[] = [];
   /** The invariants that are suspended, because a fault such as a lost disk is beyond Zab's fault model. */
   readonly waivers: WaiverTracker;
   readonly steps: StepChecker;
@@ -202,6 +204,7 @@ export class EnsembleRun {
     this.premises.set("S1", this.#deadSessions.premises);
     this.premises.set("P1", this.probes.count);
     this.marks.countClientMarks(this.history);
+    const uncheckedSteps = [...this.steps.unchecked, ...this.unchecked];
     return {
       hash: world.hash,
       ...this.#wrongStep.verdict(
@@ -213,7 +216,7 @@ export class EnsembleRun {
       marks: this.marks.seen,
       crossed: this.crossings.list(this.history),
       waived: { givesUp: this.waivers.givesUp },
-      ...(this.steps.unchecked.length > 0 && { uncheckedSteps: this.steps.unchecked }),
+      ...(uncheckedSteps.length > 0 && { uncheckedSteps }),
       conformance: this.probes.conformance,
     };
   }

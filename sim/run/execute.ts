@@ -19,6 +19,8 @@ import { runStandalone } from "./standalone.ts";
 import { stayHealthy } from "./phases/healthy.ts";
 import { withTripwires } from "../world/kernel/tripwires.ts";
 
+const AFTER_LOSS = "the clients' results, after a loss of data";
+
 export function execute(given: Scenario, options: RunOptions, createProbes: CreateProbes): Report {
   // The liveness checks need a client.
   const scenario = given.clients.length > 0 ? given : { ...given, clients: [DEFAULT_CLIENT] };
@@ -38,7 +40,7 @@ function runPhases(run: EnsembleRun): void {
   if (run.isOver) return;
   recover(run);
   // Clients that have seen lost writes are never served again, and histories need not converge.
-  if (!mustHold(run.waivers, "L1")) return;
+  if (!mustHold(run.waivers, "L1")) return void run.unchecked.push(AFTER_LOSS);
   if (run.has("service")) serveClients(run);
   if (run.has("watches")) notifyWatchers(run);
   if (run.has("pausedLearner")) pauseLearner(run);
@@ -47,9 +49,11 @@ function runPhases(run: EnsembleRun): void {
   converge(run);
   // The last restarts may have exposed a corrupt file.
   if (mustHold(run.waivers, "L1")) checkFinalHistory(run);
+  else run.unchecked.push(AFTER_LOSS);
   // Conformance probes forge histories.
   run.states.isOff = true;
   run.stopStepChecks();
   if (!run.isOver && !isWaived(run.waivers, "memory")) run.probes.runConformance(run.ensemble, run.checkers.truth);
+  if (run.probes.conformance.length > 0) run.unchecked.push("the steps during conformance probes");
   checkBusyWaiting(run.ensemble, run.report);
 }

@@ -52,7 +52,7 @@ export interface Report {
   readonly crossed?: readonly string[];
   /** The guarantees that were not checked, because faults that took effect can break them. */
   readonly waived?: Waivers;
-  /** The parts of the run that were not checked against the specification of Zab. Absent if there are none. */
+  /** The parts of the run that were not checked against the specification. Absent if there are none. */
   readonly uncheckedSteps?: readonly string[];
   /** The scripted protocol tests that ran. */
   readonly conformance?: readonly ProbeStart[];

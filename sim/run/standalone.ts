@@ -186,6 +186,11 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   const { acknowledgements, lost, kept } = log;
   const premises = new Map(Object.entries({ recoveries: log.recoveries, acknowledgements, lost, kept }));
   premises.set(STEP_PREMISE, handshakes.premises).set(RECOVERY_PREMISE, recoveries.premises);
+  const uncheckedSteps = [
+    handshakes.unchecked,
+    log.restored.size > 0 && history.callers.length > 0 && "the library's listeners in a run with a restore",
+    probes.conformance.length > 0 && "the steps during conformance probes",
+  ].filter((part) => typeof part === "string");
   return {
     hash: world.hash,
     ...wrongStep.verdict(violation ?? waivers.deferredViolation(now())),
@@ -194,6 +199,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     premises,
     marks: marks.seen,
     waived: { givesUp: waivers.givesUp },
+    ...(uncheckedSteps.length > 0 && { uncheckedSteps }),
     conformance: probes.conformance,
   };
 }

@@ -11,6 +11,7 @@ import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import { CONTAINER_OWNER } from "../../../core/tree/owner.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import { formatSession, formatZxid } from "../../base/names.ts";
+import { statOf } from "../../model/reply-model.ts";
 import type { Rules } from "../../model/request-model.ts";
 import { parentOf, TreeModel } from "../../model/tree-model.ts";
 import type { ClientPlan, Scenario } from "../../scenario/scenario.ts";
@@ -76,8 +77,9 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
     premises.set(invariant, (premises.get(invariant) ?? 0) + times);
   };
   let zxid = 0;
-  const model = new TreeModel((path, change, node) => {
+  const model: TreeModel = new TreeModel((path, change, node) => {
     const parent = model.nodes.get(parentOf(path));
+    if (change !== "deleted") writes.stats.push(statOf(path, node, model));
     reads.onChange(path, change, zxid, node.acl, parent?.acl ?? node.acl);
   });
   const reads = new ReadsAndWatches(history.connections, model, options, count);

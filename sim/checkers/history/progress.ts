@@ -9,6 +9,7 @@ import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Electorate } from "../../ensemble/electorate.ts";
 import { formatZxid } from "../../base/names.ts";
 import type { Call, ClientHistory, Timeout } from "../../workload/history.ts";
+import { isWrite } from "../../workload/history.ts";
 import type { Health } from "../health.ts";
 import type { Terms } from "./expiry.ts";
 
@@ -58,7 +59,8 @@ export function checkAnswers(
 ): void {
   for (const timeout of timeouts) {
     const { client, server, from, to } = timeout;
-    if (!health.isUndisturbed(servers, timeout) || isBehindBacklog(terms, timeout, sendTimesOf(txns, calls))) continue;
+    if (!health.isUndisturbed(servers, timeout)) continue;
+    if (isBehindBacklog(terms, timeout, sendTimesOf(txns, calls)) && !isOvertaken(timeout, calls)) continue;
     report(
       "L8",
       `${server} left ${client} without a reply for ${(to - from) / MICROS_PER_MILLI} ms, although nothing failed`,
@@ -76,4 +78,10 @@ function isBehindBacklog(terms: Terms, { from, to }: Timeout, sent: ReadonlyMap<
   const isEarlier = (zxid: number): boolean =>
     (terms.proposed.get(zxid) ?? Infinity) <= from || (sent.get(zxid) ?? Infinity) <= pinged;
   return [...terms.committed].some(([zxid, at]) => late <= at && at <= to && isEarlier(zxid));
+}
+
+/** Whether its server took a write that was sent after the client's ping, and committed it while the client waited. */
+function isOvertaken({ server, from, to }: Timeout, calls: readonly Call[]): boolean {
+  const isLater = ({ asked, answered }: Call): boolean => asked > (from + to) / 2 && answered < to;
+  return calls.some((call) => call.server === server && isLater(call) && isWrite(call.request) && call.err === 0);
 }

@@ -23,6 +23,14 @@ import type { HistoryOptions } from "./check-history.ts";
 import type { Count } from "./txns.ts";
 import { hasClass } from "../../workload/steps.ts";
 
+/** These errors of a read do not depend on the tree. */
+const REFUSALS: ReadonlySet<number> = new Set([
+  Code.SESSIONEXPIRED,
+  Code.SESSIONMOVED,
+  Code.THROTTLEDOP,
+  Code.BADARGUMENTS,
+]);
+
 interface ClientCursor {
   readonly client: string;
   readonly connections: Connection[];
@@ -126,9 +134,8 @@ export class ReadsAndWatches {
 
   #checkRead({ client }: ClientCursor, call: Call): void {
     const { request, zxid, server, err } = call;
-    if (hasClass(request, "session")) return;
-    // Other errors do not depend on the tree: the session has ended, or the server is not serving.
-    if (err !== Code.OK && err !== Code.NONODE && err !== Code.NOAUTH) return;
+    if (hasClass(request, "session") && request.op !== "sync" && request.op !== "whoAmI") return;
+    if (hasClass(request, "read") ? REFUSALS.has(err) : err !== Code.OK) return;
     this.#count("C4");
     const path = "path" in request ? request.path : "";
     const what = `${client}'s ${request.op} ${path} at ${server} as of ${formatZxid(zxid)}`;

@@ -3,7 +3,8 @@
  * with the result that ZooKeeper specifies ("data model"). E2 is about sessions that expire too early.
  */
 import { Code, codeName } from "../../../core/protocol/codes.ts";
-import { OpCode } from "../../../core/protocol/op-codes.ts";
+import type { Stat } from "../../../core/protocol/data.ts";
+import { OpCode, opName } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import { formatSession, formatZxid } from "../../base/names.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
@@ -34,6 +35,8 @@ interface Session {
 }
 
 export class Writes {
+  /** Of each node that the present txn has created or changed, just afterwards. */
+  stats: Stat[] = [];
   readonly #model: TreeModel;
   readonly #options: HistoryOptions;
   readonly #report: ReportViolation;
@@ -67,7 +70,8 @@ export class Writes {
   /** Call it before the txn is applied to the model. */
   before(entry: TxnEntry): void {
     const call = this.#callOf(entry);
-    if (call === undefined) return;
+    this.stats = [];
+    if (call === undefined) return this.#checkUnrequested(entry);
     const { zxid } = entry.header;
     const found = this.#zxids.get(call);
     if (found !== undefined) {
@@ -100,7 +104,9 @@ export class Writes {
     if (call.err !== err && txn.type !== OpCode.multi) report(`${reply}; the history says ${codeName(err)}`);
     const path = "path" in txn ? txn.path : undefined;
     const wrong =
-      txn.type === OpCode.multi ? explainMultiReply(call, txn.txns) : explainWriteReply(call, path, this.#model);
+      txn.type === OpCode.multi
+        ? explainMultiReply(call, txn.txns, this.stats)
+        : explainWriteReply(call, path, this.#model);
     if (wrong !== undefined) report(`, ${formatZxid(header.zxid)}, ${wrong}`);
   }
 
@@ -127,6 +133,17 @@ export class Writes {
         this.#report("C7", reply, call.answered);
       }
     }
+  }
+
+  /** Probes have sessions too, whose requests are not recorded. */
+  #checkUnrequested({ header: { clientId, cxid, type, zxid } }: TxnEntry): void {
+    const ownTypes: number[] = clientId === 0n ? [OpCode.deleteContainer] : [OpCode.createSession, OpCode.closeSession];
+    if (cxid === 0 && (type === OpCode.error || ownTypes.includes(type))) return;
+    if (clientId !== 0n && !this.#sessions.has(clientId)) return;
+    this.#report(
+      "C7",
+      `${formatZxid(zxid)} is a ${opName(type)} with the xid ${cxid}, which session ${formatSession(clientId)} never sent`,
+    );
   }
 
   /** A write in flight during a session move may arrive late and be refused. closeSession works on any connection. */

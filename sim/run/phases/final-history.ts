@@ -30,6 +30,7 @@ export function checkFinalHistory(run: EnsembleRun): void {
   const chain = run.checkers.agreement.historyUpTo(lastZxid, run.checkers.truth.payloads);
   if (chain !== undefined) checkChain(run, chain, stalled === undefined);
   else if (stalled === undefined) run.report("I6", `the history up to ${formatZxid(lastZxid)} cannot be reconstructed`);
+  else run.unchecked.push("the history of an ensemble that has stalled");
   run.violation ??= stalled;
 }
 
@@ -47,9 +48,16 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   // A restore or a loss of data (any waiver except `uptime`, which only lets a server exit) may begin another history.
   if (run.admin.restores.length === 0 && run.waivers.givesUp.every(({ what }) => what === "uptime"))
     run.setAside.check(chain, report);
-  const { model, premises } = checkHistory(run.history, txns, { ...rules, restored, report });
+  const membersBefore = (zxid: number): string | undefined => {
+    const base = run.steps.zab.state.configs.find(({ version }) => version === zxid)?.base;
+    return base && (base.lines ?? run.ensemble.members);
+  };
+  const { model, premises } = checkHistory(run.history, txns, { ...rules, membersBefore, restored, report });
   for (const [name, times] of premises) run.premises.set(name, times);
   const restoredAt = restored[0]?.zxid ?? Infinity;
+  if (restoredAt < Infinity && run.history.callers.length > 0)
+    run.unchecked.push("the library's listeners after a restore");
+  if (!compare) run.unchecked.push("the final state of an ensemble that has stalled");
   run.premises.set("K2", checkListeners(run.history.callers, txns, { ...rules, restoredAt, report }));
   const late = checkTimeliness(calls, chain, run.terms.committed, staleReadLimitOf(run.scenario), report);
   run.premises.set("C8", late);
