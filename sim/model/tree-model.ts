@@ -124,7 +124,7 @@ export class TreeModel {
 
   /** Takes the nodes and sessions of `backup`, as of `zxid`. The configuration stays, and no change is reported. */
   restore(backup: TreeModel, zxid: number): void {
-    const config = this.nodes.get(CONFIG_PATH)!;
+    const config = { ...this.nodes.get(CONFIG_PATH)!, czxid: zxid };
     this.nodes.clear();
     for (const [path, node] of backup.nodes) this.nodes.set(path, path === CONFIG_PATH ? config : copyNode(node));
     this.sessions.clear();

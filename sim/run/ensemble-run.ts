@@ -4,28 +4,16 @@
  */
 import type { Actor, Millis } from "../../core/actor.ts";
 import { Peer } from "../../core/server/peer.ts";
-import type { EnsembleCheckers } from "../checkers/all.ts";
-import { ensembleCheckers } from "../checkers/all.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
-import { DeadSessions } from "../checkers/dead-sessions.ts";
-import { Fallbacks } from "../checkers/fallbacks.ts";
-import { Files } from "../checkers/files.ts";
-import { Health } from "../checkers/health.ts";
-import { Terms } from "../checkers/history/expiry.ts";
-import { SetAside } from "../checkers/set-aside.ts";
-import { SnapshotPace } from "../checkers/snapshot-pace.ts";
-import { Voters, votersIn } from "../checkers/voters.ts";
+import { votersIn } from "../checkers/voters.ts";
 import type { ServerDatabase } from "../checkers/whole-state.ts";
-import { WholeState } from "../checkers/whole-state.ts";
 import { WaiverTracker } from "../checkers/waivers/tracker.ts";
 import { STEADY_CLOCK } from "../world/host/clock.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
-import type { FactListener } from "../faults/simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
-import { aftereffectsOf, recoveryLimitOf } from "../scenario/bounds.ts";
+import { recoveryLimitOf } from "../scenario/bounds.ts";
 import { featureSettings, withQuorumAuth } from "../scenario/features.ts";
 import type { PhaseName, Scenario } from "../scenario/scenario.ts";
-import { DEFAULT_PHASES, serversOf } from "../scenario/scenario.ts";
+import { DEFAULT_PHASES } from "../scenario/scenario.ts";
 import { Admin } from "../workload/admin.ts";
 import { ClientHistory } from "../workload/history.ts";
 import type { ScenarioClient } from "../workload/scenario-client.ts";
@@ -36,9 +24,10 @@ import { Marks } from "./marks.ts";
 import { Operator } from "./operator.ts";
 import type { Report, RunOptions, Violation } from "./report.ts";
 import type { CreateProbes, ProbeRunner } from "./probe-runner.ts";
-import { clocksOf, STEP_PREMISE, StepChecker } from "../checkers/steps/step-checker.ts";
-import { RECOVERY_PREMISE, RecoveryCheck } from "../checkers/recovery-check/recovery-check.ts";
-import { memberRecovery } from "../checkers/recovery-check/subjects.ts";
+import { STEP_PREMISE } from "../checkers/steps/step-checker.ts";
+import { RECOVERY_PREMISE } from "../checkers/recovery-check/recovery-check.ts";
+import type { RunCheckers } from "./run-checkers.ts";
+import { runCheckers } from "./run-checkers.ts";
 import { WrongStep } from "./wrong-step.ts";
 
 const EVENTS_MAX = 2_000_000;
@@ -52,14 +41,11 @@ interface Inspectable extends Actor {
 export class EnsembleRun {
   readonly scenario: Scenario;
   readonly ensemble: Ensemble;
-  readonly checkers: EnsembleCheckers;
+  readonly checkers: RunCheckers;
   readonly history: ClientHistory;
   readonly clients: ScenarioClient[];
   /** Counts the rare protocol branches that the run reached. */
   readonly marks: Marks = new Marks();
-  readonly setAside: SetAside = new SetAside();
-  readonly epochs: Epochs = new Epochs();
-  readonly terms: Terms = new Terms(() => this.ensemble.world.now);
   readonly admin: Admin = new Admin(() => this.ensemble.world);
   /** For each checker, how many checks it made. */
   readonly premises: Map<string, number> = new Map();
@@ -67,21 +53,13 @@ export class EnsembleRun {
   readonly unchecked: string[] = [];
   /** The invariants that are suspended, because a fault such as a lost disk is beyond Zab's fault model. */
   readonly waivers: WaiverTracker;
-  readonly steps: StepChecker;
-  readonly recoveries: RecoveryCheck<Peer>;
-  readonly files: Files;
-  readonly states: WholeState;
-  readonly health: Health;
-  readonly snapshots: SnapshotPace;
   /** Scripted clients and peers. They may break some invariants on purpose. */
   readonly probes: ProbeRunner;
   readonly operator: Operator;
-  readonly voters: Voters;
   /** The time allowed for electing a leader that all servers follow. */
   readonly recoveryLimit: Millis;
   /** The thresholds that the servers have crossed so far. */
   readonly crossings: Crossings;
-  readonly #deadSessions: DeadSessions;
   readonly #wrongStep: WrongStep;
   readonly #phases: readonly PhaseName[];
   violation: Violation | undefined;
@@ -95,80 +73,29 @@ export class EnsembleRun {
     const { mutants, brief = false } = options;
     this.#phases = (scenario.phases ?? DEFAULT_PHASES).filter((name) => !brief || name !== "idle");
     this.recoveryLimit = recoveryLimitOf(scenario);
-    const names = serversOf(scenario);
     this.waivers = new WaiverTracker(scenario, (host) => this.ensemble.host(host).disk, options.budget);
-    const voters = (this.voters = new Voters(
-      names.slice(0, scenario.voters),
-      (zxid) => this.checkers.truth.payloads.get(zxid),
-      scenario,
-    ));
     const { report } = this;
-    this.checkers = ensembleCheckers(
-      report,
-      (host) => this.ensemble.host(host).disk.files(),
-      new Set(names),
-      () => voters.current,
-      scenario.ensemble.initialCounter,
-      scenario.oneVolume,
-    );
-    this.operator = new Operator(this.waivers, this.checkers.truth, this.marks, report);
-    const { truth } = this.checkers;
     this.probes = createProbes(scenario, report);
-    this.snapshots = new SnapshotPace(scenario.config, report);
-    this.files = new Files(scenario.config, () => this.ensemble.world, truth, report);
-    this.states = new WholeState(this.checkers, (host) => this.databaseOf(host), report);
-    this.checkers.agreement.explainDigests = this.states.explainDigests;
-    this.health = new Health(() => this.ensemble.world.now, aftereffectsOf(scenario));
-    this.#deadSessions = new DeadSessions(scenario, () => this.ensemble.world, report);
     this.crossings = new Crossings(scenario);
     const peers = new Map<string, Peer>();
-    const peerOf = (host: string): Peer | undefined => peers.get(host);
-    const firstCounter = scenario.ensemble.initialCounter ?? 0;
-    const setup = {
-      names,
-      voters: voters.current,
-      firstCounter,
-      disks: truth,
-      peerOf,
-      ...clocksOf(() => this.ensemble.world),
-    };
-    const wrongStep = (this.#wrongStep = new WrongStep({
+    this.#wrongStep = new WrongStep({
       failFast: scenario.failFast === true,
       report,
       isWaived: (invariant, what) => this.isOver || this.waivers.excuses(invariant, what),
       now: () => this.now,
       stopChecks: () => this.stopStepChecks(),
-    }));
-    this.steps = new StepChecker(setup, wrongStep.reportStep);
-    this.recoveries = new RecoveryCheck(
-      memberRecovery(this.steps, this.states, mutants, wrongStep.reportCopy),
-      () => this.ensemble,
-      truth,
-      wrongStep.reportCopy,
-    );
+    });
+    this.checkers = runCheckers(this, (host) => peers.get(host), this.#wrongStep, options);
+    this.operator = new Operator(this.waivers, this.checkers.truth, this.marks, report);
     this.ensemble = new Ensemble({
       ...ensembleOptionsIn(scenario),
       ...featureSettings(scenario, this.probes.audit, this.crossings.onThreshold),
       servers: scenario.voters,
       listeners: [
         this.waivers,
-        this.files,
-        this.snapshots,
-        this.checkers.listener,
-        ...this.steps.listeners,
-        this.states,
-        this.recoveries,
-        this.health,
-        this.#deadSessions,
-        new Fallbacks(truth, report, (host, isReplay) =>
-          isReplay ? this.recoveries.explainDigest(host) : this.states.explainDigests(host),
-        ),
-        voters,
+        ...this.checkers.listeners,
         this.marks,
         this.crossings,
-        this.setAside,
-        this.epochs,
-        this.terms,
         this.operator,
         this.admin,
         ...(options.listeners ?? []),
@@ -185,10 +112,10 @@ export class EnsembleRun {
     const { world } = this.ensemble;
     this.history = new ClientHistory(
       () => world.now,
-      (server) => this.epochs.of(server),
+      (server) => this.checkers.epochs.of(server),
     );
-    this.#deadSessions.watch(this.history);
-    this.steps.listen(world.network);
+    this.checkers.deadSessions.watch(this.history);
+    this.checkers.steps.listen(world.network);
     this.checkers.repairs.network = world.network;
     options.attach?.(world, this.history, this.checkers.truth);
     this.clients = startClients(scenario, this.ensemble, this.history, report, this.admin);
@@ -198,13 +125,13 @@ export class EnsembleRun {
   toReport(): Report {
     const { world } = this.ensemble;
     for (const checker of this.checkers.all) this.premises.set(checker.name, checker.premises);
-    this.premises.set(STEP_PREMISE, this.steps.premises);
-    this.premises.set(RECOVERY_PREMISE, this.recoveries.premises);
-    this.premises.set("whole state", this.states.premises);
-    this.premises.set("S1", this.#deadSessions.premises);
+    this.premises.set(STEP_PREMISE, this.checkers.steps.premises);
+    this.premises.set(RECOVERY_PREMISE, this.checkers.recoveries.premises);
+    this.premises.set("whole state", this.checkers.states.premises);
+    this.premises.set("S1", this.checkers.deadSessions.premises);
     this.premises.set("P1", this.probes.count);
     this.marks.countClientMarks(this.history);
-    const uncheckedSteps = [...this.steps.unchecked, ...this.unchecked];
+    const uncheckedSteps = [...this.checkers.steps.unchecked, ...this.unchecked];
     return {
       hash: world.hash,
       ...this.#wrongStep.verdict(
@@ -222,8 +149,8 @@ export class EnsembleRun {
   }
 
   stopStepChecks(): void {
-    this.steps.stop();
-    this.recoveries.isOff = true;
+    this.checkers.steps.stop();
+    this.checkers.recoveries.isOff = true;
   }
 
   has(phase: PhaseName): boolean {
@@ -286,21 +213,6 @@ export class EnsembleRun {
     const usable = this.ensemble.names.filter((host) => !repairs.waiting.has(host) && !this.faulty.includes(host));
     // A reconfiguration that is logged and not committed needs a quorum of its voters too.
     const pending = [...truth.payloads].flatMap(([zxid, txn]) => (zxid > commits.newest && votersIn(txn)) || []);
-    return [this.voters.current, ...pending].some((voters) => !voters.isQuorum(new Set(usable)));
-  }
-}
-
-/** Each server's currentEpoch, from the "adopted" events that it reports. */
-class Epochs implements FactListener {
-  readonly hears: readonly FactName[] = ["adopted"];
-  readonly #epochs: Map<string, number> = new Map();
-  newest = 0;
-  of(server: string): number {
-    return this.#epochs.get(server) ?? 0;
-  }
-  fact(host: string, name: FactName, epoch: number | bigint): void {
-    if (name !== "adopted") return;
-    this.#epochs.set(host, Number(epoch));
-    this.newest = Math.max(this.newest, Number(epoch));
+    return [this.checkers.voters.current, ...pending].some((voters) => !voters.isQuorum(new Set(usable)));
   }
 }

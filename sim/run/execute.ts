@@ -51,7 +51,7 @@ function runPhases(run: EnsembleRun): void {
   if (mustHold(run.waivers, "L1")) checkFinalHistory(run);
   else run.unchecked.push(AFTER_LOSS);
   // Conformance probes forge histories.
-  run.states.isOff = true;
+  run.checkers.states.isOff = true;
   run.stopStepChecks();
   if (!run.isOver && !isWaived(run.waivers, "memory")) run.probes.runConformance(run.ensemble, run.checkers.truth);
   if (run.probes.conformance.length > 0) run.unchecked.push("the steps during conformance probes");

@@ -40,12 +40,14 @@ export interface HistoryOptions extends Rules {
   readonly localSessions: boolean;
   /** The counter that the first epoch begins from (testingonly.initialZxid). */
   readonly firstCounter: number;
+  /** The limit for the reply to a multiRead is low enough to be reached. */
+  readonly limitsMultiRead?: boolean;
   /** The restores among the txns, in order. */
   readonly restored?: readonly Restored[];
   readonly report: ReportViolation;
 }
 
-export function rulesOf({ config, ensemble, clients, faults }: Scenario): Omit<HistoryOptions, "report"> {
+export function rulesOf({ config, ensemble, clients, faults, limits }: Scenario): Omit<HistoryOptions, "report"> {
   return {
     skipAcl: config.skipAcl ?? false,
     extendedTypes: config.extendedTypesEnabled ?? false,
@@ -54,6 +56,7 @@ export function rulesOf({ config, ensemble, clients, faults }: Scenario): Omit<H
     clocksJump: faults.some(({ fault }) => fault.kind === "stepWall"),
     neverUsedMax: config.containerMaxNeverUsedInterval ?? 0,
     localSessions: ensemble.localSessionsEnabled ?? false,
+    limitsMultiRead: limits?.multiReadReplyMaxBytes !== undefined,
     firstCounter: ensemble.initialCounter ?? 0,
   };
 }

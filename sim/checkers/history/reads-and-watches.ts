@@ -136,6 +136,7 @@ export class ReadsAndWatches {
     const { request, zxid, server, err } = call;
     if (hasClass(request, "session") && request.op !== "sync" && request.op !== "whoAmI") return;
     if (hasClass(request, "read") ? REFUSALS.has(err) : err !== Code.OK) return;
+    if (request.op === "multiRead" && err === Code.MARSHALLINGERROR && this.#options.limitsMultiRead) return;
     this.#count("C4");
     const path = "path" in request ? request.path : "";
     const what = `${client}'s ${request.op} ${path} at ${server} as of ${formatZxid(zxid)}`;

@@ -14,6 +14,7 @@ export interface Contact {
   answeredAt: Micros;
   /** The first request since the server last reported the session. */
   unreported: { readonly xid: number; answeredAt: Micros } | undefined;
+  reportedAt: Micros;
   /** The leader has called the session valid since the handshake. */
   isValidated: boolean;
 }
@@ -24,7 +25,15 @@ export class Contacts extends DefaultMap<string, Set<Contact>> {
   }
 
   open(host: string, session: bigint, timeout: number): Contact {
-    const contact = { session, timeout, unanswered: 1, answeredAt: -1, unreported: undefined, isValidated: false };
+    const contact = {
+      session,
+      timeout,
+      unanswered: 1,
+      answeredAt: -1,
+      unreported: undefined,
+      reportedAt: -1,
+      isValidated: false,
+    };
     this.of(host).add(contact);
     return contact;
   }

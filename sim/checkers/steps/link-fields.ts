@@ -150,9 +150,10 @@ export class LinkFields {
     if (!touches.every((touch) => contacts.explains(name, touch, before, this.#settings)))
       return "a learner reports only sessions that it has heard from since the last ping, with their timeouts";
     for (const one of contacts.of(name)) {
-      if (one.unreported === undefined) continue;
-      if (before < 0 || touches.some(({ id }) => id === one.session)) one.unreported = undefined;
-      else if (one.unreported.answeredAt < before) return "a learner reports each session that it has heard from";
+      if (before < 0 || touches.some(({ id }) => id === one.session))
+        [one.unreported, one.reportedAt] = [undefined, now];
+      else if ((one.unreported?.answeredAt ?? now) < before)
+        return "a learner reports each session that it has heard from";
     }
     return undefined;
   }

@@ -12,6 +12,7 @@ import { NO_NODE } from "../../../core/tree/node-table.ts";
 import { DefaultMap } from "../../base/default-map.ts";
 import { formatSession, formatZxid } from "../../base/names.ts";
 import type { Micros } from "../../base/time.ts";
+import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { FactListener } from "../../faults/simulator.ts";
 import { epochOf } from "../../spec/histories.ts";
 import type { Answering, Hello, Rewatch, Session, Sessions, WatchEvent } from "../../spec/sessions.ts";
@@ -139,7 +140,9 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
         contact.unanswered++;
         const renews =
           xid > 0 ? type !== OpCode.sasl && type !== OpCode.auth : xid === Xids.ping && contact.unanswered === 1;
-        if (renews && contact.unreported === undefined && this.#isGlobal(host, session))
+        // A server renews a session once in a millisecond of its clock.
+        const isNews = this.#setup.now() > contact.reportedAt + 2 * MICROS_PER_MILLI;
+        if (renews && isNews && contact.unreported === undefined && this.#isGlobal(host, session))
           contact.unreported = { xid, answeredAt: Infinity };
         if (type === OpCode.closeSession) this.#onClosing(host, session || hello.session);
         if (type === OpCode.setWatches || type === OpCode.setWatches2)

@@ -11,7 +11,7 @@ export function failLeader(run: EnsembleRun): void {
   const { recoveryLimit } = run;
   const { seed } = run.scenario;
   const trouble = run.scenario.trouble && currentTroubleName(run.scenario.trouble);
-  const electorate = run.voters.current;
+  const electorate = run.checkers.voters.current;
   const { names } = run.ensemble;
   const leader = run.ensemble.leader();
   if (trouble === undefined || run.isOver || leader === undefined) return;

@@ -35,7 +35,8 @@ export function checkFinalHistory(run: EnsembleRun): void {
 }
 
 function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean): void {
-  const { payloads } = run.checkers.truth;
+  const { truth, terms, health, setAside, steps, epochs } = run.checkers;
+  const { payloads } = truth;
   const txns = chain
     .filter((zxid) => payloads.has(zxid))
     .map((zxid): TxnEntry => readTxnEntry(new Reader(payloads.get(zxid)!))!);
@@ -47,9 +48,9 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   run.premises.set("B1", run.admin.restores.length);
   // A restore or a loss of data (any waiver except `uptime`, which only lets a server exit) may begin another history.
   if (run.admin.restores.length === 0 && run.waivers.givesUp.every(({ what }) => what === "uptime"))
-    run.setAside.check(chain, report);
+    setAside.check(chain, report);
   const membersBefore = (zxid: number): string | undefined => {
-    const base = run.steps.zab.state.configs.find(({ version }) => version === zxid)?.base;
+    const base = steps.zab.state.configs.find(({ version }) => version === zxid)?.base;
     return base && (base.lines ?? run.ensemble.members);
   };
   const { model, premises } = checkHistory(run.history, txns, { ...rules, membersBefore, restored, report });
@@ -59,24 +60,21 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
     run.unchecked.push("the library's listeners after a restore");
   if (!compare) run.unchecked.push("the final state of an ensemble that has stalled");
   run.premises.set("K2", checkListeners(run.history.callers, txns, { ...rules, restoredAt, report }));
-  const late = checkTimeliness(calls, chain, run.terms.committed, staleReadLimitOf(run.scenario), report);
+  const late = checkTimeliness(calls, chain, terms.committed, staleReadLimitOf(run.scenario), report);
   run.premises.set("C8", late);
-  run.premises.set(
-    "end of a silent session",
-    checkExpiry(txns, run.history, run.terms, run.health, run.scenario, report),
-  );
-  checkSessionMoves(txns, run.history, run.terms, report);
+  run.premises.set("end of a silent session", checkExpiry(txns, run.history, terms, health, run.scenario, report));
+  checkSessionMoves(txns, run.history, terms, report);
   const configs = [...payloads.values()].flatMap((txn) => votersIn(txn) ?? []);
   const electorates = [majorityOf(run.ensemble.voters, run.scenario), ...configs];
-  run.premises.set("L7", checkProgress(run.terms, run.health, electorates, report));
-  if (run.has("answers")) checkAnswers(run.history, txns, run.terms, run.health, run.ensemble.names, report);
+  run.premises.set("L7", checkProgress(terms, health, electorates, report));
+  if (run.has("answers")) checkAnswers(run.history, txns, terms, health, run.ensemble.names, report);
   if (!compare) return;
-  const since = run.terms.leaders.get(run.epochs.newest)?.since ?? Infinity;
+  const since = terms.leaders.get(epochs.newest)?.since ?? Infinity;
   const { now } = run.ensemble.world;
   const removed = premises.get("removal by servers")!;
   const walls = run.ensemble.names.map((name) => run.ensemble.host(name).clock.wall(now));
   const wall = rules.clocksJump ? -Infinity : Math.min(...walls);
-  checkReaping(model, { removed, committed: run.terms.committed, since, now, wall }, run.scenario.config, report);
+  checkReaping(model, { removed, committed: terms.committed, since, now, wall }, run.scenario.config, report);
   for (const name of run.ensemble.names) {
     const { tree, sessions } = run.databaseOf(name)!;
     const difference = model.difference(tree, CONFIG_PATH) ?? model.sessionDifference(sessions.committed());

@@ -22,10 +22,10 @@ export function stayHealthy(run: EnsembleRun): void {
   if (!run.isOver) run.probes.runClients(run.ensemble);
   if (run.has("expiry")) expireSession(run);
   else if (run.has("idle")) run.runTo(IDLE_UNTIL);
-  run.files.checkPurged(healthySince);
+  run.checkers.files.checkPurged(healthySince);
   // A run without an idle phase may get here during a snapshot.
-  run.runUntil(SNAPSHOT_WITHIN, () => !run.snapshots.isOverdue);
-  run.snapshots.check();
+  run.runUntil(SNAPSHOT_WITHIN, () => !run.checkers.snapshots.isOverdue);
+  run.checkers.snapshots.check();
   checkJoined(run);
   const moved = names.find((name, i) => roles.of(name) !== before[i]);
   if (moved !== undefined && !run.scenario.ensemble.initialCounter)
@@ -84,8 +84,8 @@ function expectEnd(run: EnsembleRun, isDead: (session: bigint) => boolean, bound
     return found === undefined;
   };
   // A new leader gives every session its whole timeout again.
-  for (let epoch = -1; epoch < run.epochs.newest && !isOver();) {
-    epoch = run.epochs.newest;
+  for (let epoch = -1; epoch < run.checkers.epochs.newest && !isOver();) {
+    epoch = run.checkers.epochs.newest;
     run.runUntil(bound, isOver);
   }
   run.expect("E2", `${left} of a dead client does not expire in time`, 0, isOver);

@@ -26,7 +26,7 @@ function recoverQuorum(run: EnsembleRun): void {
   const down = ensemble.voters.filter((name) => !ensemble.host(name).running);
   const absent = down[Math.abs(scenario.seed) % down.length];
   const others = ensemble.names.filter((name) => name !== absent);
-  const isQuorum = run.voters.current.isQuorum(new Set(others));
+  const isQuorum = run.checkers.voters.current.isQuorum(new Set(others));
   if (absent === undefined || !isQuorum || scenario.config.reconfigEnabled === true) return;
   ensemble.start(...others, ...clientsOf(scenario));
   run.faulty = [absent];
@@ -37,7 +37,7 @@ function recoverQuorum(run: EnsembleRun): void {
 /** All servers have applied the same txns, and have the role that the configuration gives them. */
 export function converge(run: EnsembleRun): void {
   const findObserving = (): string | undefined =>
-    run.voters.current.voters.find((name) => run.ensemble.roles.of(name).code === ROLE_CODES.observing);
+    run.checkers.voters.current.voters.find((name) => run.ensemble.roles.of(name).code === ROLE_CODES.observing);
   run.runUntil(run.recoveryLimit, () => findObserving() === undefined);
   const observing = findObserving();
   if (observing !== undefined)

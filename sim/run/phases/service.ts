@@ -57,7 +57,7 @@ export function pauseLearner(run: EnsembleRun): void {
   if (run.isOver || leader === undefined) return;
   const clientsAt = (server: string): number => run.clients.filter((client) => client.server === server).length;
   const [late] = names.filter((name) => name !== leader).sort((a, b) => clientsAt(a) - clientsAt(b));
-  const electorate = run.voters.current;
+  const electorate = run.checkers.voters.current;
   const others = new Set(electorate.voters.filter((name) => name !== late));
   if (late === undefined || !electorate.isQuorum(others)) return;
   const asking = run.clients.flatMap((client, i) => (client.server === late ? [] : [i]));
@@ -96,5 +96,5 @@ function sendRequests(
 
 /** Changes when an epoch begins or runs out of zxids, which may leave a request without a reply. */
 function termOf(run: EnsembleRun): number {
-  return run.epochs.newest + (run.marks.seen.get("epoch ran out of zxids") ?? 0);
+  return run.checkers.epochs.newest + (run.marks.seen.get("epoch ran out of zxids") ?? 0);
 }

@@ -25,7 +25,7 @@ export class SessionFields {
   timeout: Millis;
   readonly #config: ClientConfig;
   readonly #isWatched: (watch: Watch) => boolean;
-  readonly #report: (what: string) => void;
+  readonly #wrong: (what: string) => void;
   #key = `0 ${String(new Uint8Array(16))}`;
   /** The newest zxid in the reply to a call, and in any packet but the reply to a ping. */
   #answered: number;
@@ -38,7 +38,7 @@ export class SessionFields {
   constructor(config: ClientConfig, isWatched: (watch: Watch) => boolean, report: (what: string) => void) {
     this.#config = config;
     this.#isWatched = isWatched;
-    this.#report = report;
+    this.#wrong = report;
     this.timeout = config.sessionTimeout;
     this.#answered = this.#seen = config.lastZxidSeen;
   }
@@ -46,11 +46,11 @@ export class SessionFields {
   connects({ protocolVersion, lastZxidSeen, timeOut, sessionId, passwd, readOnly }: ConnectRequest): void {
     [this.#users, this.#hasCalled] = [[], false];
     if (`${sessionId} ${String(passwd)}` !== this.#key)
-      this.#report("connects with another session or password than it was given");
+      this.#wrong("connects with another session or password than it was given");
     if (lastZxidSeen !== this.#seen)
-      this.#report(`connects with the zxid ${formatZxid(lastZxidSeen)}, but has seen ${formatZxid(this.#seen)}`);
+      this.#wrong(`connects with the zxid ${formatZxid(lastZxidSeen)}, but has seen ${formatZxid(this.#seen)}`);
     if (protocolVersion !== 0 || timeOut !== this.#config.sessionTimeout || readOnly !== this.#config.readOnly)
-      this.#report("connects with another version, timeout or readOnly than its settings have");
+      this.#wrong("connects with another version, timeout or readOnly than its settings have");
   }
 
   granted({ timeOut, sessionId, passwd, readOnly }: ConnectResponse): void {
@@ -70,16 +70,16 @@ export class SessionFields {
   /** A call or a setWatches, whose xid is negative. `users`: those that the caller has authenticated as. */
   sends(xid: number, users: readonly string[]): void {
     const missing = users.find((user) => !this.#users.includes(user));
-    if (missing !== undefined) this.#report(`sends xid ${xid} before the credentials of ${missing}`);
+    if (missing !== undefined) this.#wrong(`sends xid ${xid} before the credentials of ${missing}`);
     if (xid < 0) return;
-    if (xid <= this.#xid && this.#xid < 2 ** 31 - 2) this.#report(`sends xid ${xid} after xid ${this.#xid}`);
+    if (xid <= this.#xid && this.#xid < 2 ** 31 - 2) this.#wrong(`sends xid ${xid} after xid ${this.#xid}`);
     [this.#xid, this.#hasCalled] = [xid, true];
   }
 
   /** After a call, the library may not have read all replies that have arrived. */
   rewatches(sent: Rearmed): void {
     if (this.#hasCalled ? sent.seen > this.#answered : sent.seen !== this.#answered)
-      this.#report(
+      this.#wrong(
         `sets watches again from ${formatZxid(sent.seen)}, but its last result is of ${formatZxid(this.#answered)}`,
       );
     const watches = Object.entries(LISTS).flatMap(([list, kind]) =>
@@ -87,8 +87,8 @@ export class SessionFields {
     );
     const characters = watches.reduce((sum, { path }) => sum + path.length, 0);
     if (watches.length > 1 && characters > (this.#config.watchBatchCharacters ?? BATCH_CHARACTERS))
-      this.#report(`sets watches again with ${characters} characters in one request`);
+      this.#wrong(`sets watches again with ${characters} characters in one request`);
     const ended = this.#hasCalled ? undefined : watches.find((watch) => !this.#isWatched(watch));
-    if (ended !== undefined) this.#report(`sets a ${formatWatch(ended)} again, which has no listener`);
+    if (ended !== undefined) this.#wrong(`sets a ${formatWatch(ended)} again, which has no listener`);
   }
 }

@@ -118,6 +118,7 @@ test.each([
 test("a timeline names the final checks that passed or did not apply, and omits the restarts they cause", () => {
   const { lines, verdict } = timelineOf(scenario({ probes: ["quotas", "reconfig"], calmAt: 100 }), { brief: true });
   expect(verdict.slice(1)).toEqual([
+    "Not checked against the specification: the steps during conformance probes.",
     "Conformance probes that passed: quotas.",
     "Conformance probes that do not apply to this run: reconfig.",
   ]);

@@ -29,6 +29,8 @@ const UNCOMMITTED = [...establish("a", "b", 1), ...propose("a")];
 
 export const SEARCHES = {
   "one leader": { ...THREE, epochs: 1, terms: 1, links: 2, txns: 1, restarts: 1 },
+  "two txns": { ...THREE, from: establish("a", "b", 1), epochs: 1, links: 1, txns: 2, restarts: 1 },
+  "failover after two proposals": { ...THREE, from: establish("a", "b", 1), epochs: 2, terms: 1, links: 1, txns: 2 },
   "two leaders": { ...THREE, epochs: 2, terms: 2, links: 2, txns: 1 },
   "damage after a commit": { ...THREE, from: COMMITTED, epochs: 2, terms: 1, links: 1, damages: 1, restores: 1 },
   "failover after a commit": { ...THREE, from: COMMITTED, epochs: 3, terms: 2, links: 2 },
@@ -64,6 +66,15 @@ export const SEARCHES = {
     terms: 1,
     links: 1,
     reconfigs: 1,
+  },
+  "a restart during a reconfiguration": {
+    configs: ["abc", "a"],
+    from: establish("a", "b", 1),
+    epochs: 2,
+    terms: 1,
+    links: 1,
+    reconfigs: 1,
+    restarts: 1,
   },
   "reconfigurations of two leaders": {
     configs: ["abc", "a"],

@@ -12,8 +12,8 @@ const { ACTIONS, exhaust, SEARCHES, walk, WALKS }: typeof Model = await import(
 );
 
 const WALKS_EACH = 300 * Number(process.env["CI_SCALE"] ?? 1);
-/** These change no variable that a guarantee depends on, and have no necessary guard. */
-const NOT_EXPLORED = ["Activate", "AnswerSync", "Deliver", "EndSnap", "Forward", "LoadConfig"];
+/** These change no variable that a guarantee depends on, and have no necessary guard. Reconfigure is a part of Propose. */
+const NOT_EXPLORED = ["Activate", "AnswerSync", "Deliver", "EndSnap", "Forward", "LoadConfig", "Reconfigure"];
 
 /** The search that shows why a guard is needed, by a part of its rule. */
 const SHOWN_BY: Record<keyof typeof SEARCHES, readonly string[]> = {
@@ -59,6 +59,9 @@ const SHOWN_BY: Record<keyof typeof SEARCHES, readonly string[]> = {
   "two voters": ["a quorum has promised"],
   "a committed reconfiguration": ["the newest configuration"],
   "a reconfiguration": [],
+  "two txns": [],
+  "failover after two proposals": [],
+  "a restart during a reconfiguration": [],
   "reconfigurations of two leaders": ["waits until the previous one"],
 };
 const NECESSARY = new Map(

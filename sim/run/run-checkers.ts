@@ -1,0 +1,119 @@
+/** Creates the checkers of one run of an ensemble, in the order in which they have to hear of events. */
+import type { Peer } from "../../core/server/peer.ts";
+import type { EnsembleCheckers } from "../checkers/all.ts";
+import { ensembleCheckers } from "../checkers/all.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import { DeadSessions } from "../checkers/dead-sessions.ts";
+import { Fallbacks } from "../checkers/fallbacks.ts";
+import { Files } from "../checkers/files.ts";
+import { Health } from "../checkers/health.ts";
+import { Terms } from "../checkers/history/expiry.ts";
+import { SetAside } from "../checkers/set-aside.ts";
+import { SnapshotPace } from "../checkers/snapshot-pace.ts";
+import { Voters } from "../checkers/voters.ts";
+import type { ServerDatabase } from "../checkers/whole-state.ts";
+import { WholeState } from "../checkers/whole-state.ts";
+import type { FactListener } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
+import { aftereffectsOf } from "../scenario/bounds.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { serversOf } from "../scenario/scenario.ts";
+import type { Ensemble } from "../ensemble/ensemble.ts";
+import type { RunOptions } from "./report.ts";
+import { clocksOf, StepChecker } from "../checkers/steps/step-checker.ts";
+import { RecoveryCheck } from "../checkers/recovery-check/recovery-check.ts";
+import { memberRecovery } from "../checkers/recovery-check/subjects.ts";
+import type { WrongStep } from "./wrong-step.ts";
+
+/** `ensemble` is read only once the run has begun. */
+interface Run {
+  readonly scenario: Scenario;
+  readonly ensemble: Ensemble;
+  readonly report: ReportViolation;
+  databaseOf(name: string): ServerDatabase | undefined;
+}
+
+export interface RunCheckers extends EnsembleCheckers {
+  readonly voters: Voters;
+  readonly steps: StepChecker;
+  readonly recoveries: RecoveryCheck<Peer>;
+  readonly files: Files;
+  readonly states: WholeState;
+  readonly health: Health;
+  readonly snapshots: SnapshotPace;
+  readonly deadSessions: DeadSessions;
+  readonly setAside: SetAside;
+  readonly epochs: Epochs;
+  readonly terms: Terms;
+  /** A checker comes after those that it queries. */
+  readonly listeners: readonly FactListener[];
+}
+
+export function runCheckers(
+  run: Run,
+  peerOf: (host: string) => Peer | undefined,
+  { reportStep, reportCopy }: WrongStep,
+  { mutants }: RunOptions,
+): RunCheckers {
+  const { scenario, report } = run;
+  const world = (): Ensemble["world"] => run.ensemble.world;
+  const clocks = clocksOf(world);
+  const names = serversOf(scenario);
+  const firstCounter = scenario.ensemble.initialCounter ?? 0;
+  const voters: Voters = new Voters(names.slice(0, scenario.voters), (zxid) => truth.payloads.get(zxid), scenario);
+  const guarantees = ensembleCheckers(
+    report,
+    (host) => run.ensemble.host(host).disk.files(),
+    new Set(names),
+    () => voters.current,
+    firstCounter,
+    scenario.oneVolume,
+  );
+  const { truth } = guarantees;
+  const states = new WholeState(guarantees, (host) => run.databaseOf(host), report);
+  guarantees.agreement.explainDigests = states.explainDigests;
+  const steps = new StepChecker(
+    { names, voters: voters.current, firstCounter, disks: truth, peerOf, ...clocks },
+    reportStep,
+  );
+  const recoveries = new RecoveryCheck(
+    memberRecovery(steps, states, mutants, reportCopy),
+    () => run.ensemble,
+    truth,
+    reportCopy,
+  );
+  const first = {
+    files: new Files(scenario.config, world, truth, report),
+    snapshots: new SnapshotPace(scenario.config, report),
+  };
+  const last = {
+    states,
+    recoveries,
+    health: new Health(clocks.now, aftereffectsOf(scenario)),
+    deadSessions: new DeadSessions(scenario, world, report),
+    fallbacks: new Fallbacks(truth, report, (host, isReplay) =>
+      isReplay ? recoveries.explainDigest(host) : states.explainDigests(host),
+    ),
+    voters,
+    setAside: new SetAside(),
+    epochs: new Epochs(),
+    terms: new Terms(clocks.now),
+  };
+  const listeners = [...Object.values(first), guarantees.listener, ...steps.listeners, ...Object.values(last)];
+  return { ...guarantees, ...first, steps, ...last, listeners };
+}
+
+/** Each server's currentEpoch, from the "adopted" events that it reports. */
+class Epochs implements FactListener {
+  readonly hears: readonly FactName[] = ["adopted"];
+  readonly #epochs: Map<string, number> = new Map();
+  newest = 0;
+  of(server: string): number {
+    return this.#epochs.get(server) ?? 0;
+  }
+  fact(host: string, name: FactName, epoch: number | bigint): void {
+    if (name !== "adopted") return;
+    this.#epochs.set(host, Number(epoch));
+    this.newest = Math.max(this.newest, Number(epoch));
+  }
+}
