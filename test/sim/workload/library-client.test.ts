@@ -64,19 +64,31 @@ test.each<[string, string, Scenario, () => unknown]>([
   ],
   [
     "does not send its last zxid",
-    "C3",
+    "K1",
     { ...deposed, phases: [], clients: deposed.clients.map((client) => ({ ...client, library: true })) },
     around(PacketWriter, "connect", (connect, _, _zxid, ...rest) => connect(0, ...rest)),
   ],
   [
     "does not authenticate again",
-    "C4",
+    "K1",
     plan([
       ...at(300, { op: "addAuth", user: "alice" }, { op: "create", path, acl: "alice" }),
       ...at(400, { op: "reconnect" }, { op: "getData", path }),
     ]),
     returning(CredentialStore, "startOver", []),
   ],
+  [
+    "sets a watch again that has no listener",
+    "K1",
+    interrupted,
+    returning(Watching, "batches", [{ data: [], exist: ["/b"], child: [], persistent: [], persistentRecursive: [] }]),
+  ],
+  ...(["nextAt", "attempt"] as const).map((time): [string, string, Scenario, () => unknown] => [
+    `waits too long (${time})`,
+    "K3",
+    interrupted,
+    () => vi.spyOn(SessionTimes.prototype, time, "get").mockReturnValue(60_000),
+  ]),
   ["leaves calls unsettled when it loses its connection", "K1", interrupted, returning(Calls, "failInFlight")],
   ["returns a wrong path", "K1", plan(at(300, { op: "create", path })), returning(Chroot, "toClient", "/b")],
   [

@@ -1,0 +1,132 @@
+/** A wrong field or step is reported where it is sent, although none of these runs comes to harm. */
+import { expect, test, vi } from "vitest";
+import { Election } from "../../../core/election/election.ts";
+import { FastLeaderElection } from "../../../core/election/fast-leader-election.ts";
+import { Messenger } from "../../../core/election/messenger.ts";
+import { encodeUtf8, decodeUtf8 } from "../../../core/jute/utf8.ts";
+import { PrepareStage } from "../../../core/pipeline/prepare.ts";
+import { Membership } from "../../../core/server/membership.ts";
+import { Peer } from "../../../core/server/peer.ts";
+import { PeerLifecycle } from "../../../core/server/peer-lifecycle.ts";
+import { SessionTracker } from "../../../core/session/tracker.ts";
+import { Broadcast } from "../../../core/zab/leader/broadcast.ts";
+import { LearnerTable } from "../../../core/zab/leader/learner-table.ts";
+import { LearnerConfig } from "../../../core/zab/learner/config.ts";
+import { LeaderLink } from "../../../core/zab/learner/leader-link.ts";
+import { Learner } from "../../../core/zab/learner/learner.ts";
+import { LeaderReconfigGate } from "../../../core/zab/reconfig.ts";
+import { clientAt } from "../../../scenarios/client-at.ts";
+import { checkAnswers } from "../../../sim/checkers/history/progress.ts";
+import { crashAt } from "../../../sim/faults/records.ts";
+import { scenario } from "../../../sim/index.ts";
+import { around, returning, violationWith } from "../../support/planted-bugs.ts";
+
+const given = scenario({
+  observers: 1,
+  config: { reconfigEnabled: true, skipAcl: true },
+  clients: [
+    clientAt(
+      "server1",
+      [
+        { at: 100, op: "sync", path: "/" },
+        { at: 100, op: "create", path: "/a" },
+        { at: 170, op: "exists", path: "/a" },
+        { at: 400, op: "reconnect", to: "server2" },
+        { at: 450, op: "reconfig", leaving: "4" },
+        { at: 500, op: "setData", path: "/a" },
+      ],
+      { pipeline: 4 },
+    ),
+  ],
+  faults: [crashAt(700, "server3", { down: 100 })],
+  phases: [],
+  calmAt: 900,
+  failFast: true,
+});
+
+const touches = (change) => around(SessionTracker, "takeTouched", (take, tracker) => change(take(), tracker));
+const proposing = (from: RegExp, to: string) =>
+  around(LeaderReconfigGate, "prepare", (prepare, _, ...args) => {
+    const txn = prepare(...args);
+    return { ...txn, data: encodeUtf8(decodeUtf8(txn.data, 0, txn.data.length).replace(from, to)) };
+  });
+
+test.each([
+  ["reports each session that it has heard from", touches(() => [])],
+  [
+    "reports only sessions that it has heard",
+    touches((_, all) => Array.from(all.committed(), ([id, timeout]) => ({ id, timeout }))),
+  ],
+  ["with their timeouts", touches((list) => list.map(({ id, timeout }) => ({ id, timeout: timeout + 1 })))],
+  [
+    "only after its leader has called it valid",
+    around(Learner, "revalidate", (_, __, cx, _id, _timeout, answer) => answer(cx, true)),
+  ],
+  ["the session has ended, or the password is wrong", returning(SessionTracker, "reopen", false)],
+  ["acknowledges each proposal once", around(LeaderLink, "ack", (ack, _, zxid) => (ack(zxid), ack(zxid)))],
+  ["a ping names the last proposal", around(LearnerTable, "ping", (ping, _, zxid) => ping(zxid + 1))],
+  ["answers a sync before a later write", returning(Broadcast, "syncLearner")],
+  ["has activated each configuration", returning(LearnerConfig, "onCommitted")],
+  [
+    "that can change has a version",
+    around(Membership, "propose", (propose, _, cx, config) => config.version % 2 ** 32 && propose(cx, config)),
+  ],
+  ["a configuration's version is its zxid", proposing(/version=1/, "version=2")],
+  ["has the members", proposing(/server1:2181/, "server1:2182")],
+  [
+    "is the first one, or a leader has proposed it",
+    around(Membership, "activate", (activate, _, cx, config, ...rest) =>
+      activate(cx, config.withVersion(config.version + 99), ...rest),
+    ),
+  ],
+  [
+    "the time of its leader's clock",
+    around(PrepareStage, "prepare", (prepare, _, cx, ...rest) => prepare(late(cx), ...rest)),
+  ],
+  [
+    "zxids are consecutive",
+    () => {
+      around(
+        PeerLifecycle,
+        "takeRole",
+        (take, life, ...args) => ((life.election.host.ensemble.initialCounter = 7), take(...args)),
+      )();
+      around(Peer, "serve", (serve, { database: { tree } }, cx) => ((tree.lastProcessedZxid = 2 ** 32), serve(cx)))();
+    },
+  ],
+  ["a report has durable epochs", around(Peer, "report", (report) => ({ ...report(), acceptedEpoch: 9 }))],
+  ["names the epoch of its leader", returning(Election, "setVoteEpoch")],
+  [
+    "LEADING if and only if",
+    around(Messenger, "send", (send, _, cx, id, state, ...rest) => send(cx, id, state && 2, ...rest)),
+  ],
+  [
+    "has sent it votes of one round",
+    around(
+      FastLeaderElection,
+      "lookForLeader",
+      (look, election, cx) => (
+        look(cx),
+        election.round > 1 && election.own.leader > 0 && election.decide(cx, election.own)
+      ),
+    ),
+  ],
+])("a server is reported that breaks the rule: %s", (rule, plant) => {
+  expect(violationWith(plant, given)?.what).toContain(rule);
+});
+
+function late(cx) {
+  return new Proxy(cx, { get: (_, key) => (key === "wall" ? cx.wall - 1 : (cx[key]?.bind?.(cx) ?? cx[key])) });
+}
+
+test.each([
+  [400, []],
+  [600, ["L8"]],
+])("a backlog excuses a timeout unless a write overtakes the client's ping: one sent at %d", (asked, reported) => {
+  const timeouts = [{ client: "client1", server: "server1", from: 0, to: 1000 }];
+  const calls = [{ server: "server1", request: { op: "create" }, asked, answered: 950, err: 0 }];
+  const terms = { proposed: new Map([[1, 0]]), committed: new Map([[1, 900]]) };
+  const report = vi.fn();
+  checkAnswers({ timeouts, calls }, [], terms, { isUndisturbed: () => true }, [], report);
+  expect(report.mock.calls.map(([id]) => id)).toEqual(reported);
+});
