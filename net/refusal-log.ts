@@ -7,7 +7,7 @@ export const REFUSAL_INTERVAL: Millis = 60_000;
 /** Warnings in one interval, for each message and port. */
 export const REFUSALS_MAX = 10;
 
-/** What anybody who reaches a port can cause, without a session or a server id. */
+/** What any host that reaches a port can cause, without a session or a server id. */
 const REFUSALS: ReadonlyMap<string, (fields: Fields) => boolean> = new Map([
   ["TLS handshake failed", (): boolean => true],
   ["no TLS connection", (): boolean => true],

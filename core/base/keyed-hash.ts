@@ -1,5 +1,5 @@
 /**
- * The hash of every table whose keys a client or a peer chooses: HalfSipHash-1-3. Without its key, nobody can choose
+ * The hash of every table whose keys a client or a peer chooses: HalfSipHash-1-3. Without its key, no client can choose
  * entries that share a bucket. A host sets a secret key for its process; the simulator keeps the default.
  *
  * Only speed may depend on a hash: no table is iterated in the order of its buckets, and no hash leaves the process.

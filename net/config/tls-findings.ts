@@ -4,7 +4,7 @@ import type { Findings } from "./findings.ts";
 import type { Property } from "./properties.ts";
 import { withoutPrefix } from "./system-properties.ts";
 
-/** Such keys choose this server's own certificate or open a store. Ignoring one admits nobody. */
+/** Such keys choose this server's own certificate or open a store. Ignoring one grants no access. */
 const HARMLESS = /key\.?store|password(path)?$|store\.type$|sslProvider$|^ssl\.(client\.)?enabled?$/i;
 const STORE_DETAIL = /^(ssl\.(?:quorum\.)?(?:client\.key|server\.trust)Store)\.(?:password|passwordPath|type)$/;
 /** The JVM's switch, which is Apache's default for `ssl.crl` and `ssl.quorum.crl`. */

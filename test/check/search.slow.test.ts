@@ -37,7 +37,7 @@ test("10,000 operations on 100 keys by 20 clients get the right verdict, with or
   expect(findOrder({ operations }, register).kind).toBe("linearizable");
   expect(verifyOrder({ operations }, register).kind).toBe("linearizable");
   const wrong = operations.findLastIndex(({ input }) => input.f === "read");
-  const changed = operations.with(wrong, { ...operations[wrong]!, output: "nobody wrote this" });
+  const changed = operations.with(wrong, { ...operations[wrong]!, output: "no client wrote this" });
   expect(findOrder({ operations: changed }, register)).toMatchObject({ kind: "violation", operation: changed[wrong] });
   expect(verifyOrder({ operations: changed }, register)).toMatchObject({
     kind: "violation",

@@ -52,7 +52,7 @@ function names(...addresses: readonly string[]): { readonly lookup: LookupFuncti
   const lookup: LookupFunction = (name, _options, done) => {
     asked.push(name);
     const found = addresses.map((address) => ({ address, family: net.isIP(address) }));
-    setImmediate(() => (found.length > 0 ? done(null, found) : done(new Error(`nobody is called ${name}`), [])));
+    setImmediate(() => (found.length > 0 ? done(null, found) : done(new Error(`no host is called ${name}`), [])));
   };
   return { lookup, asked };
 }
@@ -240,7 +240,7 @@ test("when no server can be reached, the error says why", async () => {
     );
   };
   expect(await failure("zk.example", { lookup: names().lookup })).toBe(
-    "CONNECTIONLOSS: no server could be reached in time; the server cannot be reached: nobody is called zk.example",
+    "CONNECTIONLOSS: no server could be reached in time; the server cannot be reached: no host is called zk.example",
   );
   expect(await failure("127.0.0.1:1")).toContain("the server refused the connection: connect ECONNREFUSED 127.0.0.1:1");
   expect(await failure("_zk._tcp.example", { resolveSrv: async () => [] })).toContain(

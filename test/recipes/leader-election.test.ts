@@ -100,7 +100,7 @@ test("a Sessions provider does not busy-loop while its client is being closed", 
   const closed = (await mine.current()).close();
   let asked = 0;
   await acrossSessions(mine, undefined, async (zk) => {
-    if (++asked > 2) throw new Error("asked in vain");
+    if (++asked > 2) throw new Error("asked too often");
     await zk.exists("/");
   });
   expect(asked).toBe(2);

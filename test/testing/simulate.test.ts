@@ -76,7 +76,7 @@ test("replaying the saved run of another test prints a warning", async () => {
 
 test("the saved runs of different tests get different file names", () => {
   const run = { property: "p", seed: 1, faults: [] };
-  const long = "a suite whose name is longer than what anybody wants to read";
+  const long = "a suite whose name is longer than what a user wants to read";
   const tests = [[`${long} > a`], [`${long} > b`], ["замок"], ["очередь"], ["one", "a.test.js"], ["one", "b.test.js"]];
   const files = tests.map(([name, source]) => saveRun({ ...run, test: name! }, source));
   for (const file of new Set(files)) rmSync(file);

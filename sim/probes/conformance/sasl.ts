@@ -16,7 +16,7 @@ import type { Testbed } from "./testbed.ts";
 import { SYNC_TIME } from "./testbed.ts";
 
 const MISTAKES = [
-  { username: "nobody" },
+  { username: "absent" },
   { realm: "other" },
   { nonce: "0" },
   { qop: "auth-conf" },

@@ -211,7 +211,7 @@ export class Generator {
       [8, { type: 100, scheme: "digest", auth: pick(prng, CREDENTIALS) }],
       [1, { type: 100, scheme: "digest", auth: "super:adm" }],
       [1, { type: 100, scheme: "ip", auth: "1.2.3.4" }],
-      [1, { type: 100, scheme: pick(prng, ["world", "nobody", "auth", ""]), auth: "x" }],
+      [1, { type: 100, scheme: pick(prng, ["world", "unknown", "auth", ""]), auth: "x" }],
       [1, { type: 102, token: "token" }],
       // The largest frame accepted, and one byte more.
       [1, { type: 5, path: "/a", data: { fill: FILL_MAX + prng.below(2) }, version: -1 }],

@@ -103,7 +103,7 @@ export const INVALID_ACLS: readonly AclList[] = [
   [],
   [{ perms: 31, scheme: "world", id: "someone" }],
   [{ perms: 31, scheme: "world", id: "" }],
-  [{ perms: 31, scheme: "nobody", id: "x" }],
+  [{ perms: 31, scheme: "unknown", id: "x" }],
   [{ perms: 31, scheme: "super", id: "" }],
   [{ perms: 31, scheme: "", id: "anyone" }],
   [{ perms: 31, scheme: null, id: "anyone" }],
@@ -120,7 +120,7 @@ export const INVALID_ACLS: readonly AclList[] = [
   [{ perms: 31, scheme: "ip", id: "localhost" }],
   [
     { perms: 31, ...WORLD },
-    { perms: 31, scheme: "nobody", id: "x" },
+    { perms: 31, scheme: "unknown", id: "x" },
   ],
 ];
 

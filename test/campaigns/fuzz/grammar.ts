@@ -46,7 +46,7 @@ const ACLS: readonly (readonly RawAcl[] | null)[] = [
   [{ perms: 31, scheme: "digest", id: "u:hash" }],
   [{ perms: 31, scheme: "ip", id: "10.0.0.0/8" }],
   [{ perms: 31, scheme: "ip", id: "::1/200" }],
-  [{ perms: -1, scheme: "nobody", id: "x" }],
+  [{ perms: -1, scheme: "unknown", id: "x" }],
   [{ perms: 31, scheme: null, id: null }],
   [{ perms: 31, scheme: "world", id: "someone" }],
   Array.from({ length: 40 }, (_, i) => ({ perms: i % 3, scheme: "ip", id: `10.0.0.${i % 7}` })),

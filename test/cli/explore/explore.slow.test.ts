@@ -168,7 +168,7 @@ const unusable: readonly (readonly [args: string, complaint: string])[] = [
   ["--only crash,flood", 'Unknown fault kind "flood"; there are crash, '],
   ["--set colour=red", 'no setting is "colour"; there are tickTime, '],
   ["--set localSessionsEnabled=yes", "expected localSessionsEnabled to be a boolean."],
-  ["--mutant nobody", "There are ack-before-sync, "],
+  ["--mutant unknown", "There are ack-before-sync, "],
   ["--out /dev/null/x", "vivarium: --out: /dev/null/x cannot be used (part of the path is a file)"],
   ["--out other", "vivarium: --out: other is not empty and holds no campaign; choose another directory"],
   ["--out torn", "vivarium: torn/report.json is not JSON, or only the beginning of it"],

@@ -69,12 +69,12 @@ test.each<[string, RawAcl[] | null]>([
   ["null", null],
   ["empty", []],
   ["with a null scheme", [{ perms: 1, scheme: null, id: "x" }]],
-  ["with the world under another id", [entry(31, "world", "nobody")]],
+  ["with the world under another id", [entry(31, "world", "unknown")]],
   ["of an unknown scheme", [entry(31, "nonsense", "x")]],
   ["of an unknown scheme with a null id", [{ perms: 1, scheme: "nonsense", id: null }]],
   ["of scheme super", [entry(31, "super", "")]],
   ["with a digest that is none", [entry(31, "digest", "a")]],
-  ["with auth and nobody authenticated", [...CREATOR_ALL_ACL]],
+  ["with auth and no authenticated user", [...CREATOR_ALL_ACL]],
   ["with a bad entry behind a good one", [entry(31, "world", "anyone"), entry(31, "ip", "x")]],
 ])("ACL: a list that is %s is invalid", (_what, acl) => {
   expect(fixup(acl)).toBe(Code.INVALIDACL);

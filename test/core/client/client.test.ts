@@ -120,7 +120,7 @@ test.each([
   ["of a negative length", Uint8Array.of(0xff, 0xff, 0xff, 0xff)],
   ["of a length beyond the bound", Uint8Array.of(0x7f, 0xff, 0xff, 0xff)],
   ["without a body where there must be one", reply(1, 5)],
-  ["that nobody asked for", reply(9, 5)],
+  ["without a request", reply(9, 5)],
   ["to credentials that were never sent", reply(Xids.auth, 0)],
   ["that is a notification cut short", reply(Xids.notification, -1, 0, (w) => w.int(1))],
 ])("client: a packet %s closes the connection, and the client keeps running", (_, bytes) => {
@@ -201,7 +201,7 @@ test("client: the reconnect backoff grows until a connection stays up", () => {
   const waits = Array.from({ length: 100 }, refused);
   for (const [i, waited] of waits.entries()) expect(waited).toBeLessThanOrEqual(Math.min(100 * 2 ** i, 1000));
   expect(waits.reduce((sum, waited) => sum + waited)).toBeGreaterThan(40_000);
-  // Whoever takes connections and drops them is not asked more often.
+  // A server that accepts connections and drops them is not dialled more often.
   const dropped = Array.from({ length: 20 }, () => {
     bench.establish();
     return refused();
@@ -322,7 +322,7 @@ test("client: shuts down if the first connection times out, and later calls fail
   bench.advance(1);
   expect(bench.states).toEqual(["closed"]);
   expect(call.error?.code).toBe("CONNECTIONLOSS");
-  // Whoever repeats calls until there is a connection would never end.
+  // A caller that repeats calls until there is a connection would never end.
   expect(bench.call(getData("/a")).error?.code).toBe("SESSIONEXPIRED");
 });
 

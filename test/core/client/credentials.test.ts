@@ -93,7 +93,7 @@ test("client: moves from a read-only to a read-write server, and replaces a read
   expect(first.closed).toBe(true);
   expect(probe.closed).toBe(true);
   expect(call.error?.code).toBe("CONNECTIONLOSS");
-  // A moment later: whoever answers to that name then may be somebody else, and one goes back and forth.
+  // A moment later: the name may then resolve to another server, and the client would go back and forth.
   bench.advance(100);
   expect(bench.peer.server).toBe(probe.server);
   expect(bench.establish()).toMatchObject({ sessionId: 0n });

@@ -79,7 +79,7 @@ interface Produced {
   readonly unknown: number[];
 }
 
-/** Somebody takes the jobs away, as soon as they are there. Returns how often each was there to be taken. */
+/** A consumer deletes the jobs as soon as they are there. Returns how often each was there to be taken. */
 function consume(consumer: Application): Map<string, Set<number>> {
   const taken = new Map<string, Set<number>>();
   const look = (): void =>

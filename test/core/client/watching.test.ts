@@ -415,7 +415,7 @@ test("client watches: a persistent watch is sent again after a concurrent one-sh
   bench.call(addWatch("/x", "persistent", bench.listener("x")));
   bench.call(getData("/x", bench.listener("once")));
   bench.call(addWatch("/y", "persistentRecursive", bench.listener("y")));
-  // Nobody wants this one any more, and it has been set all the same.
+  // No listener wants this watch any more, and it has been set all the same.
   bench.call(exists("/y", bench.listener("late"))).withdrawn = true;
   bench.call(getChildren("/y", bench.listener("children")));
   bench.requests();
@@ -433,7 +433,7 @@ test("client watches: a persistent watch is sent again after a concurrent one-sh
   // The server has set it before, and the recursive one takes its place.
   bench.deliver(reply(10, 60, 0, noChildren));
   expect(readSetWatchesRequest(bench.request().body)).toMatchObject({ childWatches: ["/y"] });
-  // Something has changed before it was set again: it may have been what nobody was told of.
+  // Something has changed before it was set again: the listener may have missed that change.
   bench.deliver(joined(reply(Xids.setWatches, 60), reply(Xids.setWatches, 61)));
   expect(bench.log).toEqual(["y: none connected"]);
 });

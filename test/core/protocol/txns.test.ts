@@ -208,9 +208,9 @@ test("txn codec: a txn that cannot be applied to any tree fails to decode", () =
 test("txn codec: a null ACL decodes as open, and an entry with a null field matches no id", () => {
   const body = (acl: string) => hex(`00000002 2f61 ffffffff ${acl} 00 00000001`);
   expect(readTxnEntry(entryOf(OpCode.create, body("ffffffff")))?.txn).toMatchObject({ acl: OPEN_ACL_UNSAFE });
-  const nobody = [{ perms: 31, scheme: "", id: "" }];
+  const emptyId = [{ perms: 31, scheme: "", id: "" }];
   const nulls = body("00000001 0000001f ffffffff ffffffff");
-  expect(readTxnEntry(entryOf(OpCode.create, nulls))?.txn).toMatchObject({ acl: nobody });
+  expect(readTxnEntry(entryOf(OpCode.create, nulls))?.txn).toMatchObject({ acl: emptyId });
 });
 
 test("txn codec: a zxid that is not a safe integer fails to decode", () => {

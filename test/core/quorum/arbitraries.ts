@@ -33,7 +33,7 @@ const voter = server(fc.constantFrom("", ":participant", ":PARTICIPANT"));
 const observer = server(fc.constantFrom(":observer", ":Observer"));
 const id = fc.integer({ min: 0, max: 300 });
 
-/** What somebody may write: entries in any order, separated in any way. */
+/** What an operator may write: entries in any order, separated in any way. */
 const majorityText = fc
   .tuple(
     fc.uniqueArray(id, { minLength: 1, maxLength: 9 }),

@@ -14,7 +14,7 @@ const reconfigBody: Body = (w) => {
   writeReconfigRequest(w, { joiningServers: null, leavingServers: null, newMembers: null, curConfigId: -1 as Zxid });
 };
 const NONE: readonly RawAcl[] = [{ perms: 0, scheme: "world", id: "anyone" }];
-const BAD_ACL: readonly RawAcl[] = [{ perms: 31, scheme: "nobody", id: "x" }];
+const BAD_ACL: readonly RawAcl[] = [{ perms: 31, scheme: "unknown", id: "x" }];
 
 /** A server where `/none` allows nothing, `/mine` is ephemeral, `/full` is at its quota and `/node` is as it should be. */
 function furnished(): RawClient {

@@ -191,7 +191,7 @@ test("any xid is echoed in the reply, except that a ping reply always has -2", (
 
 test("auth with an unknown scheme gets AUTHFAILED with zxid 0, then the connection is closed", () => {
   const bench = new ServerBench();
-  for (const scheme of ["nobody", "world", "", null, "sasl"]) {
+  for (const scheme of ["unknown", "world", "", null, "sasl"]) {
     const client = new RawClient(bench);
     expect(client.auth(scheme, "user:password")).toEqual({ xid: -4, zxid: 0, err: -115, body: new Uint8Array(0) });
     expect(client.closed).toBe(true);

@@ -16,7 +16,7 @@ import { ServerBench } from "../../support/server-bench.ts";
 
 const { nodeCreated, nodeDeleted, nodeDataChanged, nodeChildrenChanged } = EventType;
 
-/** A server with `/a`, somebody who changes things and somebody who watches. */
+/** A server with `/a`, a client that writes and a client that watches. */
 function scene(): { bench: ServerBench; writer: RawClient; watcher: RawClient } {
   const bench = new ServerBench();
   const writer = new RawClient(bench);

@@ -136,7 +136,7 @@ test("log tail: a gap is reported at once if the log starts after the requested 
   const disk = without(history, "log.100000001", "log.100000005");
   expect(allAfter(disk, packZxid(1, 7))).toEqual(["gap", []]);
   expect(begin(without(history, "log"), 5).state).toBe("ready");
-  // The very next one will do: whoever has it had the one before.
+  // The very next one will do: a server that has it had the one before.
   expect(allAfter(disk, packZxid(1, 8))[0]).toBe("end");
 });
 
@@ -145,7 +145,7 @@ test("log tail: a gap is reported if the requested zxid is not in this server's 
   const disk = diskWith(history.files());
   for (const from of [packZxid(1, 13), packZxid(2, 40), packZxid(3, 40)])
     expect(allAfter(disk, from)).toEqual(["gap", []]);
-  // But nobody logs the first zxid of an epoch.
+  // But no server logs the first zxid of an epoch.
   expect(allAfter(disk, packZxid(4, 0))).toEqual(["end", []]);
   expect(allAfter(disk, packZxid(2, 0))).toEqual(["end", history.zxids.filter((zxid) => zxid > packZxid(2, 0))]);
 });

@@ -46,7 +46,7 @@ test("ACL cache: a snapshot's ACLs get new ids, and unused ones are dropped", ()
   expect([cache.load(0, bob(1)), cache.load(-1, bob(1))]).toEqual([false, false]);
   expect(cache.useLoaded(2 ** 40)).toBe(2);
   expect(cache.useLoaded(OPEN_ACL_ID)).toBe(OPEN_ACL_ID);
-  // One that the snapshot does not define is closed to everybody.
+  // One that the snapshot does not define is closed to every client.
   const unknown = cache.useLoaded(9);
   expect(cache.aclOf(unknown)[0]!.perms).toBe(0);
   cache.finishLoad();

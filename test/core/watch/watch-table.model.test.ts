@@ -159,7 +159,7 @@ class Pair {
         expected = this.naive.deleted(step.path, step.acl, step.parentAcl);
         break;
     }
-    // Each connection's events in their order; the order between connections is nobody's promise.
+    // Each connection's events in their order; the order between connections is not guaranteed.
     for (let one = 0; one < 4; one++) {
       expect(this.told.filter((event) => event[0] === one)).toEqual(expected.filter((event) => event[0] === one));
     }

@@ -25,7 +25,7 @@ test("discovery: a voter with possibly committed txns that the leader lacks does
 test("discovery: a voter ahead of the leader counts for its quorum if its extra txns cannot be committed", () => {
   const found = discovery([1, 2, 3, 4]);
   expect([found.promise(2, 1, z(6)), found.isPromised]).toEqual(["newer", false]);
-  // Servers 2 and 4 alone are no quorum, so 1:6 is nobody's; and the promise of 2 is needed.
+  // Servers 2 and 4 alone are no quorum, so 1:6 is not committed; and the promise of 2 is needed.
   expect([found.promise(3, 1, z(5)), found.isPromised]).toEqual(["counted", true]);
 });
 

@@ -476,7 +476,7 @@ describe("reconfiguration", () => {
     expect(bench.run().serving).toBe(false);
     four.ack(z("1:0"));
     expect(bench.run().serving).toBe(true);
-    expect(bench.journal).toContain("config 0:1 in force, nobody designated");
+    expect(bench.journal).toContain("config 0:1 in force, no server designated");
   });
 
   test("a leader that an inherited reconfig removes informs its learners and steps down", () => {
@@ -493,7 +493,7 @@ describe("reconfiguration", () => {
     bench.run();
     for (const learner of learners) learner.ack(z("1:0"));
     bench.run();
-    expect(bench.left).toBe("the configuration changed, nobody leads");
+    expect(bench.left).toBe("the configuration changed, no server leads");
     expect(learners[0]!.takeHeard().at(-1)).toBe("UPTODATE -1");
   });
 });

@@ -214,7 +214,7 @@ describe("becoming established", () => {
       "config 1:0 proposed",
       "adopted 1",
       "established 1 with 0:0",
-      "config 1:0 in force, nobody designated",
+      "config 1:0 in force, no server designated",
       "serves",
     ]);
   });

@@ -98,7 +98,7 @@ export class LearnerBench extends RoleBench {
     this.boot();
   }
 
-  /** Nobody's configuration has `stranger`. */
+  /** No configuration has `stranger`. */
   makeStranger(stranger: number = this.myId): void {
     const others = new Map([...this.view.current.members].filter(([id]) => id !== stranger));
     this.view.current = new QuorumConfig(others, 0 as Zxid);

@@ -247,7 +247,7 @@ test("learner sync: the leader does not time out while the learner waits for its
 
 // TRUNC
 
-/** Logged in epoch 1, the last two by nobody else. */
+/** Logged in epoch 1, the last two by no other server. */
 function diverged(): { readonly mine: History; readonly theirs: History } {
   const mine = new History(1).fill(5);
   const theirs = mine.forkAt(packZxid(1, 3));

@@ -413,7 +413,7 @@ test("learner: the leader's config is ignored with reconfig off; else used at on
   expect(on.trace.filter((line) => line.startsWith("activated"))).toEqual([]);
   on.trace.length = 0;
   on.say(upToDate());
-  expect(on.trace).toEqual(["config 1:0 in force, nobody designated", "serves", "said ACK 0x100000000"]);
+  expect(on.trace).toEqual(["config 1:0 in force, no server designated", "serves", "said ACK 0x100000000"]);
   const bad = inDiff(new LearnerBench({ config: { reconfigEnabled: true } }), 1);
   bad.say(newLeader(1, "nonsense"));
   expect(bad.left).toContain("the leader's configuration is invalid");
@@ -436,6 +436,6 @@ test("learner: if the leader's config changes this server's role, it returns to 
   bench.say(newLeader(1, `${MEMBERS}\nversion=100000000`));
   bench.run();
   bench.say(upToDate());
-  expect(bench.left).toBe("the configuration changed, nobody leads");
+  expect(bench.left).toBe("the configuration changed, no server leads");
   expect(bench.serving).toBe(false);
 });

@@ -160,7 +160,7 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
     this.unapplied = this.role.stop(cx);
   }
   leaveForConfig(cx: Context, designated: number | undefined): void {
-    this.leave(cx, `the configuration changed, ${designated ?? "nobody"} leads`);
+    this.leave(cx, `the configuration changed, ${designated ?? "no server"} leads`);
   }
   handOver(cx: Context, designated: number): void {
     this.leave(cx, `${designated} leads next`);
@@ -209,7 +209,7 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
   }
   activateConfig(_cx: Context, config: QuorumConfig, designated: number | undefined): boolean {
     this.view.current = config;
-    this.note(`config ${show(config.version)} in force, ${designated ?? "nobody"} designated`);
+    this.note(`config ${show(config.version)} in force, ${designated ?? "no server"} designated`);
     return this.changesRole;
   }
 }

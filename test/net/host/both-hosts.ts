@@ -79,7 +79,7 @@ export class SimWorld implements World {
   }
 
   unusedAddress(): Promise<Address> {
-    return Promise.resolve("nobody:2181" as Address);
+    return Promise.resolve("unknown:2181" as Address);
   }
   end(): Promise<void> {
     return Promise.resolve();

@@ -29,7 +29,7 @@ afterEach(async () => {
 async function start(settings: TlsSettings, plainToo = false, facts: Facts = NO_FACTS): Promise<NetHost> {
   const actor: Actor = {
     onStarted() {},
-    onAccepted: (cx, conn, port, _from, subject) => cx.send(conn, Buffer.from(`${port} ${subject ?? "nobody"}\n`)),
+    onAccepted: (cx, conn, port, _from, subject) => cx.send(conn, Buffer.from(`${port} ${subject ?? "anonymous"}\n`)),
     onConnected() {},
     onReceived: (cx, conn, bytes) => cx.send(conn, bytes),
     onDrained() {},
@@ -112,15 +112,15 @@ test("a refused certificate is logged with address and reason, and a bare TCP pr
 
 test("clientAuth=want accepts clients without a certificate, but not with an untrusted one", async () => {
   const host = await start({ ...SERVER, clientAuth: "want" });
-  expect(await talk(host, {}, "x")).toBe("secureClient nobody\nx");
+  expect(await talk(host, {}, "x")).toBe("secureClient anonymous\nx");
   const stranger = { cert: read("stranger.pem"), key: read("stranger.pem") };
   expect(await talk(host, stranger, "x")).toMatch(/^(error|closed)/);
 });
 
 test("with port unification, one port accepts both TLS and plaintext connections", async () => {
   const host = await start({ ...SERVER, clientAuth: "none" }, true);
-  expect(await talk(host, {}, "x")).toBe("secureClient nobody\nx");
-  expect(await talk(host, undefined, "ruok")).toBe("secureClient nobody\nruok");
+  expect(await talk(host, {}, "x")).toBe("secureClient anonymous\nx");
+  expect(await talk(host, undefined, "ruok")).toBe("secureClient anonymous\nruok");
 });
 
 test("a port for both TLS and plaintext closes a connection that sends no first byte in time", async () => {
@@ -139,7 +139,7 @@ test.each([
   const closed = new Promise((resolve) => socket.on("close", resolve).on("error", () => {}));
   await new Promise((resolve) => socket.once("connect", resolve));
   // By then it has been accepted as well.
-  expect(await talk(host, {}, "x")).toBe("secureClient nobody\nx");
+  expect(await talk(host, {}, "x")).toBe("secureClient anonymous\nx");
   await (how === "ends" ? host.close() : host.kill());
   const secure = tls.connect({ socket, ca: read("ca.pem"), servername: "localhost" });
   let secured = false;
@@ -161,7 +161,7 @@ test("PKCS12 key stores, protocols and Java's names of cipher suites are underst
     protocol: "TLSv1.2",
     cipherSuites: ["TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"],
   });
-  expect(await talk(host, { maxVersion: "TLSv1.2" }, "x")).toBe("secureClient nobody\nx");
+  expect(await talk(host, { maxVersion: "TLSv1.2" }, "x")).toBe("secureClient anonymous\nx");
   expect(await talk(host, { minVersion: "TLSv1.3" }, "x")).toMatch(/^(error|closed)/);
   expect(openSslName("TLS_RSA_WITH_AES_128_CBC_SHA256")).toBe("AES128-SHA256");
   expect(openSslName("TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256")).toBe("ECDHE-RSA-CHACHA20-POLY1305");
@@ -171,7 +171,7 @@ test("PKCS12 key stores, protocols and Java's names of cipher suites are underst
 test("a PKCS12 key store with the legacy encryption of Windows and cert-manager can be read", async () => {
   const settings = { keyStore: file("old-way.p12"), clientAuth: "none" } as const;
   const host = await start({ ...settings, keyStorePassword: "secret" });
-  expect(await talk(host, {}, "x")).toBe("secureClient nobody\nx");
+  expect(await talk(host, {}, "x")).toBe("secureClient anonymous\nx");
   expect(() => tlsListener({ ...settings, keyStorePassword: "wrong" }, false, where)).toThrow(/cannot be decrypted/);
 });
 
@@ -223,10 +223,10 @@ test("a list of cipher suites or of protocols admits nothing that it leaves out"
   const open = { ...SERVER, clientAuth: "none" } as const;
   const cipherSuites = ["TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"];
   const oldSuites = await start({ ...open, cipherSuites });
-  expect(await talk(oldSuites, {}, "x")).toBe("secureClient nobody\nx");
+  expect(await talk(oldSuites, {}, "x")).toBe("secureClient anonymous\nx");
   expect(await talk(oldSuites, { minVersion: "TLSv1.3" }, "x")).toMatch(/^error/);
   const gap = await start({ ...open, enabledProtocols: ["TLSv1.1", "TLSv1.3"] });
-  expect(await talk(gap, {}, "x")).toBe("secureClient nobody\nx");
+  expect(await talk(gap, {}, "x")).toBe("secureClient anonymous\nx");
   expect(await talk(gap, { maxVersion: "TLSv1.2" }, "x")).toMatch(/^error/);
   await expect(start({ ...open, cipherSuites, protocol: "TLSv1.3" })).rejects.toThrow(
     /ciphersuites: names no suite of TLS 1.3/,

@@ -1,4 +1,4 @@
-/** Campaigns without their threads: what many seeds come to, whoever lives through them and in how many parts. */
+/** Campaigns without their threads: many seeds give one result, however they are divided among workers. */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import type { Actor } from "../../../core/actor.ts";

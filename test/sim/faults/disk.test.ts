@@ -59,7 +59,7 @@ test("lyingSync: a power loss while fsync is ignored loses synced data, and a la
   expect(writer([{ when: { at: 47 }, fault: powerLoss }], 48).log).toBe("abcde");
   expect(writer([lying, { when: { at: 47 }, fault: powerLoss }], 48).log).toBe("abc");
   expect(writer([lying, { when: { at: 57 }, fault: powerLoss }], 58).log).toBe("abcdef");
-  // Nobody notices while the power is there.
+  // The server notices nothing until a power loss.
   expect(writer([lying, { when: { at: 47 }, fault: { ...powerLoss, power: "everything" } }], 48).log).toBe("abcde");
 });
 

@@ -54,7 +54,7 @@ test("a client that is killed or stopped opens a new session and finishes its re
   const cases: (readonly [fault: Fault, goesOnAt: Millis])[] = [
     [{ kind: "crash", host: "client1", seed: 1, down: 100 }, 1500],
     [{ kind: "stop", host: "client1" }, 1500],
-    // Everybody is there from the calm on.
+    // Every host runs once the faults have healed.
     [{ kind: "crash", host: "client1", seed: 1, down: Infinity }, 3000],
   ];
   for (const [fault, goesOnAt] of cases) {

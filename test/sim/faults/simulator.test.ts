@@ -182,7 +182,7 @@ test("findDivergence: reports the first differing event of a nondeterministic ru
       const { world } = pair([]);
       attach(world.trace);
       world.run({ until: 50 });
-      if (stray) world.note("somebody", `draw ${++hidden}`);
+      if (stray) world.note("stranger", `draw ${++hidden}`);
       world.run({ until: 80 });
     });
     return found === undefined ? undefined : formatDivergence(found);
@@ -190,7 +190,7 @@ test("findDivergence: reports the first differing event of a nondeterministic ru
   expect(run(false)).toBeUndefined();
   const report = run(true)!;
   expect(report).toContain("the same seed gave two runs; they diverge at event");
-  expect(report).toMatch(/1 .*somebody +noted +draw 1\n +2 .*somebody +noted +draw 2$/);
+  expect(report).toMatch(/1 .*stranger +noted +draw 1\n +2 .*stranger +noted +draw 2$/);
 });
 
 test("recording a transcript of the packets does not change the run", () => {
