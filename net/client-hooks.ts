@@ -3,7 +3,7 @@ import { AsyncResource } from "node:async_hooks";
 import { channel } from "node:diagnostics_channel";
 import { DELAYS_FAILOVER } from "../core/client/backoff.ts";
 import type { ClientState } from "../core/client/events.ts";
-import type { ClientHost } from "../core/client/host.ts";
+import type { ClientHost } from "../core/client/zookeeper.ts";
 import type { ZooKeeper } from "../core/client/zookeeper.ts";
 
 /** The message of `vivarium:request:start`, and again of `vivarium:request:end`. It holds no data or credentials. */

@@ -77,9 +77,10 @@ const SIM_ROWS: readonly (readonly string[])[] = [
 ];
 const CLIENT_MAY_IMPORT = ["base", "jute", "protocol", "client"];
 /** Where promises begin, and the asynchronous iterations over them. */
-const PROMISES_ALLOWED = "zookeeper dispatcher delivery lifecycle following parents subtree transaction-builder"
-  .split(" ")
-  .map((name) => `core/client/${name}.ts`);
+const PROMISES_ALLOWED =
+  "zookeeper dispatcher delivery lifecycle following parents subtree transaction-builder tree-calls"
+    .split(" ")
+    .map((name) => `core/client/${name}.ts`);
 
 test("the specification imports nothing but itself", () => {
   const files = SOURCES.filter((file) => file.startsWith("sim/spec/"));
@@ -133,16 +134,26 @@ test("importing the testing kit or torture loads no module of sim/probes", () =>
   expect([...loaded].filter((file) => file.startsWith("sim/probes/"))).toEqual([]);
 });
 
-test("no module imports itself through others at run time", () => {
+test.each([
+  ["at run time", SOURCES, eagerImports],
+  ...["core/client/", "core/election/"].map((folder) => {
+    const isInside = (file: string) => file.startsWith(folder);
+    return [
+      `in ${folder}, even for a type`,
+      SOURCES.filter(isInside),
+      (file) => resolvedImports(file).filter(isInside),
+    ];
+  }),
+])("no module imports itself through others %s", (_, files, targetsOf) => {
   const cycles: string[] = [];
   const done = new Set<string>();
   const visit = (file: string, trail: readonly string[]): void => {
     if (trail.includes(file)) return void cycles.push([...trail.slice(trail.indexOf(file)), file].join(" > "));
     if (done.has(file)) return;
-    for (const target of eagerImports(file)) visit(target, [...trail, file]);
+    for (const target of targetsOf(file)) visit(target, [...trail, file]);
     done.add(file);
   };
-  for (const file of SOURCES) visit(file, []);
+  for (const file of files) visit(file, []);
   expect(cycles).toEqual([]);
 });
 

@@ -8,22 +8,21 @@ import type { Client } from "./client.ts";
 import { later, Pending, restack, runIn } from "./delivery.ts";
 import { requireOptions } from "./errors.ts";
 import type { ZooKeeperError } from "./errors.ts";
-import type { ClientHost, InContext } from "./host.ts";
+import type { HostOf, InContext } from "./host.ts";
 import type { Operation } from "./operations.ts";
 import type { CallOptions } from "./options.ts";
 import { submitRepeatedly } from "./repeating.ts";
 import type { Repeater } from "./repeating.ts";
-import type { ZooKeeper } from "./zookeeper.ts";
 
-export class Dispatcher {
+export class Dispatcher<Owner> {
   readonly aborts: Aborts = new Aborts();
-  readonly #zk: ZooKeeper;
+  readonly #zk: Owner;
   readonly #client: Client;
-  readonly #host: ClientHost;
+  readonly #host: HostOf<Owner>;
   readonly #retry: boolean;
   readonly #repeater: Repeater;
 
-  constructor(zk: ZooKeeper, client: Client, host: ClientHost, retry: boolean) {
+  constructor(zk: Owner, client: Client, host: HostOf<Owner>, retry: boolean) {
     this.#zk = zk;
     this.#client = client;
     this.#host = host;

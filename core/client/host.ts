@@ -1,17 +1,17 @@
 /** What the promise API needs from its platform. */
 import type { Context, Facts } from "../actor.ts";
-import type { ZooKeeper } from "./zookeeper.ts";
+import type { ClientState } from "./events.ts";
 
 /** Calls `f` in the async context that was current when this function was made. */
 export type InContext = (f: () => void) => void;
 
 /** Runs one client's actor on a transport. The optional members add what only the platform has. */
-export interface ClientHost {
+export interface HostOf<Owner> {
   /** Runs `f` as an event of the actor. Never called during another one. */
   run(f: (cx: Context) => void): void;
   /** Releases the host's resources. No more events will be run. */
   close(): void;
-  /** Runs `f` in a later turn of the event loop, even after {@link ClientHost.close}. */
+  /** Runs `f` in a later turn of the event loop, even after {@link close}. */
   yield(f: () => void): void;
   /** The transport is TLS, whose ports the ensemble's configuration does not list. */
   readonly secure?: boolean | undefined;
@@ -26,12 +26,11 @@ export interface ClientHost {
   /** Called as a call begins. The function that it may return is called with the outcome, in the caller's context. */
   readonly callStarted?:
     | ((
-        client: ZooKeeper,
+        client: Owner,
         method: string,
         path: string | undefined,
       ) => ((failure?: { error: unknown }) => void) | undefined)
     | undefined;
   /** Called with every new state, and with the reason for a final one. */
-  readonly stateChanged?:
-    ((client: ZooKeeper, state: ZooKeeper["state"], error: Error | undefined) => void) | undefined;
+  readonly stateChanged?: ((client: Owner, state: ClientState, error: Error | undefined) => void) | undefined;
 }

@@ -44,7 +44,8 @@ export type {
   WatchOption,
 } from "./options.ts";
 export type { ReadOperation, ReadResult, WriteOperation, WriteResult } from "./transactions.ts";
-export type { ClientHost, InContext } from "./host.ts";
+export type { InContext } from "./host.ts";
+export type { ClientHost } from "./zookeeper.ts";
 export { Transaction } from "./transaction-builder.ts";
 export { ZooKeeper } from "./zookeeper.ts";
 export type { StateListener } from "./zookeeper.ts";

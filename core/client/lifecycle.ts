@@ -8,8 +8,7 @@ import { later, Listeners } from "./delivery.ts";
 import { ZooKeeperError } from "./errors.ts";
 import { isFinal } from "./events.ts";
 import type { ClientState } from "./events.ts";
-import type { ClientHost } from "./host.ts";
-import type { ZooKeeper } from "./zookeeper.ts";
+import type { HostOf } from "./host.ts";
 
 /** Shares one listener per signal among the clients that connect, because Node warns above ten. */
 const ABORTS = new Aborts();
@@ -18,14 +17,14 @@ const SIGNAL_IGNORED =
   'The client option "signal" has aborted, but it limits only the first connection of a Sessions, which keeps ' +
   "connecting. Call sessions.close() to stop it, or limit one wait with sessions.current({ signal }).";
 
-export class Lifecycle {
+export class Lifecycle<Owner> {
   /** Resolves with the first connection; rejects when the client ends without one. */
   readonly connected: Promise<void>;
   readonly states: Listeners<ClientState> = new Listeners();
   readonly unreachable: Listeners<ZooKeeperError> = new Listeners();
   readonly closing: Listeners<void> = new Listeners();
-  readonly #zk: ZooKeeper;
-  readonly #host: () => ClientHost;
+  readonly #zk: Owner;
+  readonly #host: () => HostOf<Owner>;
   #resolve!: () => void;
   #reject!: (error: unknown) => void;
   #stopWatchingSignal: (() => void) | undefined;
@@ -34,7 +33,7 @@ export class Lifecycle {
   readonly #causes: Map<Address, string> = new Map();
 
   /** `host` is not called before the client's constructor has returned. */
-  constructor(zk: ZooKeeper, host: () => ClientHost) {
+  constructor(zk: Owner, host: () => HostOf<Owner>) {
     this.#zk = zk;
     this.#host = host;
     this.connected = new Promise<void>((resolve, reject) => {

@@ -2,18 +2,17 @@
  * Gives `Sessions` the client that its `open` function makes, before the client has connected, so that it can report
  * failed attempts and end them.
  */
-import type { ZooKeeper } from "./zookeeper.ts";
 
 /** Returns whether the client replaces an earlier session. */
-export type Opener = (zk: ZooKeeper) => boolean;
+type Opener<Client> = (zk: Client) => boolean;
 
 /** The key of an {@link Opener} among a client's options. A symbol, so that it replaces no option of the application. */
 export const OPENER: unique symbol = Symbol.for("vivarium.opener");
 
-let current: Opener | undefined;
+let current: Opener<never> | undefined;
 
 /** Also passes `opener` the first client that `open` makes before it returns, since `open` may ignore its argument. */
-export function withOpener<T>(opener: Opener, open: () => T): T {
+export function withOpener<Client, T>(opener: Opener<Client>, open: () => T): T {
   const outer = current;
   current = opener;
   try {
@@ -23,8 +22,8 @@ export function withOpener<T>(opener: Opener, open: () => T): T {
   }
 }
 
-export function notifyOpener(zk: ZooKeeper, options: object): boolean {
-  const opener = (Reflect.get(options, OPENER) as Opener | undefined) ?? current;
+export function notifyOpener(zk: object, options: object): boolean {
+  const opener = (Reflect.get(options, OPENER) ?? current) as Opener<object> | undefined;
   current = undefined;
   return opener?.(zk) === true;
 }

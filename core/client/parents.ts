@@ -5,7 +5,7 @@ import type { CreateCallOptions } from "./options.ts";
 import { parentOf } from "./paths.ts";
 import { LOSSES_MAX } from "./repeating.ts";
 import type { WriteOperation } from "./transactions.ts";
-import type { ZooKeeper } from "./zookeeper.ts";
+import type { TreeCalls } from "./tree-calls.ts";
 
 /** How to find and create missing parents. */
 export interface Parents extends Pick<CreateOptions, "acl" | "mode"> {
@@ -60,7 +60,7 @@ export async function withParents<T>(
  * The node itself is a request of its own, with the outcomes of any create.
  */
 export async function createWithParents<T>(
-  zk: ZooKeeper,
+  zk: TreeCalls,
   path: string,
   { acl, parentAcl = acl, signal }: CreateCallOptions,
   create: () => Promise<T>,

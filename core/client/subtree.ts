@@ -11,7 +11,7 @@ import { badArguments, isConnectionLost, isZooKeeperError, ZooKeeperError } from
 import type { VersionOption } from "./options.ts";
 import { CONFIG_NODE } from "./paths.ts";
 import type { WriteOperation } from "./transactions.ts";
-import type { ZooKeeper } from "./zookeeper.ts";
+import type { TreeCalls } from "./tree-calls.ts";
 
 export interface SubtreeOptions extends Pick<VersionOption, "signal" | "version"> {
   /** The most deletes in one transaction. Default: 1000. */
@@ -30,7 +30,7 @@ const ROUNDS_MAX = 1000;
 const SYSTEM_NODES = ["/", "/zookeeper", "/zookeeper/quota", CONFIG_NODE];
 
 /** Resolves with the number of nodes whose deletion a server confirmed. */
-export async function deleteSubtree(zk: ZooKeeper, path: string, options: SubtreeOptions = {}): Promise<number> {
+export async function deleteSubtree(zk: TreeCalls, path: string, options: SubtreeOptions = {}): Promise<number> {
   const { signal, version } = options;
   if (SYSTEM_NODES.includes(zk.chroot === "/" ? path : path === "/" ? zk.chroot : zk.chroot + path))
     throw badArguments("this node belongs to ZooKeeper and cannot be deleted; nothing below it was deleted", path);
@@ -66,7 +66,7 @@ export async function deleteSubtree(zk: ZooKeeper, path: string, options: Subtre
 
 /** Read after a sync, by when a lost request has been decided. Undefined if the node is unreadable. */
 async function currentStat(
-  zk: ZooKeeper,
+  zk: TreeCalls,
   path: string,
   signal: SubtreeOptions["signal"],
 ): Promise<Stat | null | undefined> {
@@ -81,13 +81,13 @@ async function currentStat(
 
 class Descendants {
   deleted = 0;
-  readonly #zk: ZooKeeper;
+  readonly #zk: TreeCalls;
   readonly #root: string;
   readonly #options: SubtreeOptions;
   /** Nodes whose children cannot be listed, with the error. One without children can still be deleted. */
   readonly #unreadable: Map<string, ZooKeeperError> = new Map();
 
-  constructor(zk: ZooKeeper, root: string, options: SubtreeOptions) {
+  constructor(zk: TreeCalls, root: string, options: SubtreeOptions) {
     this.#zk = zk;
     this.#root = root;
     this.#options = options;

@@ -2,14 +2,13 @@ import { requireOptions } from "./errors.ts";
 import type { CreateOptions, Data } from "./operations.ts";
 import type { CallOptions, VersionOption } from "./options.ts";
 import type { WriteOperation, WriteResult } from "./transactions.ts";
-import type { ZooKeeper } from "./zookeeper.ts";
 
 /** Collects operations for one atomic `multi`. Get one from {@link ZooKeeper.transaction}. */
 export class Transaction {
   readonly #operations: WriteOperation[] = [];
-  readonly #commit: ZooKeeper["multi"];
+  readonly #commit: (operations: readonly WriteOperation[], options?: CallOptions) => Promise<WriteResult[]>;
 
-  constructor(commit: ZooKeeper["multi"]) {
+  constructor(commit: (operations: readonly WriteOperation[], options?: CallOptions) => Promise<WriteResult[]>) {
     this.#commit = commit;
   }
 

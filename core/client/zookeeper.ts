@@ -18,7 +18,7 @@ import { isFinal } from "./events.ts";
 import type { AddWatchMode, ClientState, WatcherType, WatchListener } from "./events.ts";
 import { follow } from "./following.ts";
 import type { Followed } from "./following.ts";
-import type { ClientHost } from "./host.ts";
+import type { HostOf } from "./host.ts";
 import { parseConnectString } from "./hosts.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import { Membership } from "./membership.ts";
@@ -57,6 +57,9 @@ import { encodedOnce } from "./repeating.ts";
 /** Receives each new state. An error that it throws becomes an unhandled rejection; the client continues. */
 export type StateListener = (state: ClientState) => void;
 
+/** Runs the actor of a {@link ZooKeeper} on a transport. */
+export interface ClientHost extends HostOf<ZooKeeper> {}
+
 /**
  * A client with one session. Get one from `connect` or `open`. It reconnects by itself, and calls execute in order.
  *
@@ -69,8 +72,8 @@ export type StateListener = (state: ClientState) => void;
 export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
   readonly #client: Client;
   readonly #host: ClientHost;
-  readonly #lifecycle: Lifecycle;
-  readonly #calls: Dispatcher;
+  readonly #lifecycle: Lifecycle<ZooKeeper>;
+  readonly #calls: Dispatcher<ZooKeeper>;
   readonly #chroot: string;
   readonly #toBuffer: Decode | undefined;
   readonly #membership: Membership | undefined;
@@ -82,7 +85,7 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
   constructor(hosts: string, options: ClientOptions, seed: number, start: (actor: Actor) => ClientHost) {
     warnOfUnknownOptions("The ZooKeeper client", options, CLIENT_OPTIONS);
     const config = { ...configOf(hosts, options), delaysFailover: Reflect.get(options, DELAYS_FAILOVER) === true };
-    const lifecycle = new Lifecycle(this, () => this.#host);
+    const lifecycle = new Lifecycle<ZooKeeper>(this, () => this.#host);
     this.#lifecycle = lifecycle;
     this.#chroot = config.chroot;
     this.#client = new Client(config, seed, {
@@ -92,7 +95,7 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
       watchFired: (listener, event, context) => later(() => runIn(context, () => listener(event))),
     });
     this.#host = start(this.#client);
-    this.#calls = new Dispatcher(this, this.#client, this.#host, options.retry ?? false);
+    this.#calls = new Dispatcher<ZooKeeper>(this, this.#client, this.#host, options.retry ?? false);
     this.#toBuffer = options.buffers ? this.#host.toBuffer : undefined;
     if (options.buffers && !this.buffers) warnOnce('The option "buffers" is ignored: the host has no toBuffer.');
     if (options.onState !== undefined) this.onState(options.onState);

@@ -18,13 +18,14 @@ import { ReconfigRound } from "./additions/reconfig-rounds.ts";
 import { SplitVote } from "./additions/split-vote.ts";
 import { relayVote } from "./additions/vote-relay.ts";
 import { VoteReminders } from "./additions/vote-reminders.ts";
-import type { Election, ElectionHost } from "./election.ts";
+import type { ElectionHost } from "./host.ts";
+import type { Algorithm, ElectionParts } from "./parts.ts";
 import { ROUND_MAX } from "./messenger.ts";
 import type { CastVote, Vote } from "./vote.ts";
 import { castOf, isLedBy, NO_VOTE, supporters } from "./vote.ts";
 import { invariant } from "../invariant.ts";
 
-export class FastLeaderElection {
+export class FastLeaderElection implements Algorithm {
   /** logicalclock */
   round = 0;
   /** {@link initialVote} when this election began. */
@@ -39,7 +40,7 @@ export class FastLeaderElection {
   #timeout: Millis = 0;
   /** The two waits on recvqueue: notTimeout and finalizeWait. */
   readonly #timers: TimerTable<"notify" | "finalize"> = new TimerTable();
-  readonly #election: Election;
+  readonly #election: ElectionParts;
   readonly #host: ElectionHost;
   readonly #prng: Prng;
   // The state of the additions, each replaced when its election, round or proposal ends.
@@ -49,7 +50,7 @@ export class FastLeaderElection {
   #reconfigRound = new ReconfigRound();
   #reminders = new VoteReminders();
 
-  constructor(election: Election, prng: Prng) {
+  constructor(election: ElectionParts, prng: Prng) {
     this.#election = election;
     this.#host = election.host;
     this.demotion = new Demotion(election);

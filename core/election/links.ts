@@ -10,7 +10,7 @@ import { readGreeting, writeGreeting, writeWithReport } from "../protocol/electi
 import type { Greeting } from "../protocol/election-messages.ts";
 import { Writer } from "../jute/writer.ts";
 import { addressesOf, usableAddresses } from "./addresses.ts";
-import type { ElectionHost } from "./election.ts";
+import type { ElectionHost } from "./host.ts";
 import {
   CALLBACK_WAIT,
   GREETING_TIMEOUT,

@@ -11,7 +11,8 @@
  */
 import type { Context, Millis } from "../actor.ts";
 import { formatZxid } from "../base/zxid.ts";
-import type { Election, ElectionHost } from "../election/election.ts";
+import type { Election } from "../election/election.ts";
+import type { ElectionHost } from "../election/host.ts";
 import type { Standing } from "../protocol/election-messages.ts";
 import { StorageError } from "../storage/disk-runner.ts";
 import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../storage/epochs.ts";

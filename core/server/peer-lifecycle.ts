@@ -7,7 +7,7 @@
 import type { Context, DiskOp, DiskOutcome, Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
 import { epochOf, formatZxid, packZxid } from "../base/zxid.ts";
-import type { ElectionHost } from "../election/election.ts";
+import type { ElectionHost } from "../election/host.ts";
 import { Election } from "../election/election.ts";
 import type { Vote } from "../election/vote.ts";
 import { EXIT_DATA_DIRECTORY, EXIT_OK, EXIT_UNEXPECTED_ERROR } from "../exit-codes.ts";

@@ -10,7 +10,7 @@ import type { SessionId } from "../base/ids.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { packZxid } from "../base/zxid.ts";
 import type { EnsembleConfig, ServerConfig } from "../config.ts";
-import type { ElectionHost, Screened } from "../election/election.ts";
+import type { ElectionHost, Screened } from "../election/host.ts";
 import type { Vote } from "../election/vote.ts";
 import { EXIT_INVALID_INVOCATION } from "../exit-codes.ts";
 import { invariant } from "../invariant.ts";

@@ -9,7 +9,8 @@
 import type { Context, Millis } from "../actor.ts";
 import { packZxid } from "../base/zxid.ts";
 import { coversHistory } from "../election/additions/demotion.ts";
-import type { Election, ElectionHost, Screened } from "../election/election.ts";
+import type { Election } from "../election/election.ts";
+import type { ElectionHost, Screened } from "../election/host.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import type { Bugs } from "../mutants.ts";
 import type { Notification } from "../protocol/election-messages.ts";

@@ -8,7 +8,7 @@ import { EventEmitter } from "node:events";
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome } from "../../core/actor.ts";
 import type { Millis, Port } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
-import type { ClientHost } from "../../core/client/host.ts";
+import type { ClientHost } from "../../core/client/zookeeper.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import type { ProcessHost } from "../backend/backend.ts";
 import { isFinal } from "../../core/client/events.ts";

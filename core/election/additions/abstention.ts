@@ -5,16 +5,15 @@
 import type { Context, Millis } from "../../actor.ts";
 import type { Notification } from "../../protocol/election-messages.ts";
 import { PeerState } from "../../protocol/election-messages.ts";
-import type { Election } from "../election.ts";
-import type { FastLeaderElection } from "../fast-leader-election.ts";
+import type { Algorithm, ElectionParts } from "../parts.ts";
 import type { Vote } from "../vote.ts";
 import { castOf, NO_VOTE } from "../vote.ts";
 import { isLeadersOwnClaim } from "./direct-join.ts";
 import { QUERY_INTERVAL_MAX } from "./non-voter-queries.ts";
 
 export class Abstention {
-  readonly #election: Election;
-  readonly #algorithm: FastLeaderElection;
+  readonly #election: ElectionParts;
+  readonly #algorithm: Algorithm;
   readonly #own: Vote;
   readonly #lookingVoters: Set<number> = new Set();
   #isSecondCheck = false;
@@ -22,7 +21,7 @@ export class Abstention {
   #queryAt: Millis;
   #queryInterval: Millis;
 
-  constructor(cx: Context, election: Election, algorithm: FastLeaderElection) {
+  constructor(cx: Context, election: ElectionParts, algorithm: Algorithm) {
     this.#election = election;
     this.#algorithm = algorithm;
     this.#own = algorithm.initialVote();

@@ -2,7 +2,7 @@
  * An addition to FastLeaderElection: a candidate that this server has repeatedly failed to follow is ranked last
  * ("demoted"). In Java the best vote wins even if no server can follow that candidate.
  */
-import type { Election } from "../election.ts";
+import type { ElectionParts } from "../parts.ts";
 import type { Vote } from "../vote.ts";
 import { outranks } from "./reconfig-rounds.ts";
 
@@ -11,9 +11,9 @@ export class Demotion {
   attemptsMax = 1;
   /** Candidates that no quorum would follow. split-vote.ts finds them. */
   rejected: ReadonlySet<number> = new Set();
-  readonly #election: Election;
+  readonly #election: ElectionParts;
 
-  constructor(election: Election) {
+  constructor(election: ElectionParts) {
     this.#election = election;
   }
 

@@ -7,13 +7,19 @@
 import type { Context } from "../../actor.ts";
 import { PeerState } from "../../protocol/election-messages.ts";
 import type { QuorumView } from "../../quorum/view.ts";
-import type { Election } from "../election.ts";
+import type { ElectionParts } from "../parts.ts";
 import type { CastVote, Vote } from "../vote.ts";
 import { coversHistory } from "./demotion.ts";
 import { epochOf } from "../../base/zxid.ts";
 
 /** The sender says that it leads, with a history as recent as `own`. The leader just left is not retried at once. */
-export function isLeadersOwnClaim(cx: Context, election: Election, from: number, vote: CastVote, own: Vote): boolean {
+export function isLeadersOwnClaim(
+  cx: Context,
+  election: ElectionParts,
+  from: number,
+  vote: CastVote,
+  own: Vote,
+): boolean {
   if (vote.state !== PeerState.leading || vote.leader !== from) return false;
   // An established leader reports its new epoch with the zxid that it was elected with, and has every txn of that epoch.
   const hasOwnEpoch =
@@ -33,7 +39,7 @@ export function isLeadersOwnClaim(cx: Context, election: Election, from: number,
  */
 export function isFollowedButUnreachable(
   cx: Context,
-  { host, links }: Election,
+  { host, links }: ElectionParts,
   { leader }: Vote,
   heard: Iterable<number>,
 ): boolean {

@@ -3,12 +3,12 @@
  * a notification also removes the sender's earlier vote, and is logged once.
  */
 import type { Context } from "../../actor.ts";
-import type { FastLeaderElection } from "../fast-leader-election.ts";
+import type { Algorithm } from "../parts.ts";
 
 export class MissingHistory {
   readonly #logged: Set<number> = new Set();
 
-  onNotification(cx: Context, algorithm: FastLeaderElection, server: number): void {
+  onNotification(cx: Context, algorithm: Algorithm, server: number): void {
     if (algorithm.received.delete(server)) algorithm.checkQuorum(cx);
     if (this.#logged.has(server)) return;
     this.#logged.add(server);

@@ -6,9 +6,9 @@ import type { Millis } from "../../actor.ts";
 import type { Prng } from "../../base/prng.ts";
 import { PeerState } from "../../protocol/election-messages.ts";
 import type { QuorumView } from "../../quorum/view.ts";
-import type { Election } from "../election.ts";
-import type { FastLeaderElection } from "../fast-leader-election.ts";
+import type { Algorithm, ElectionParts } from "../parts.ts";
 import type { Vote } from "../vote.ts";
+import type { Demotion } from "./demotion.ts";
 import { outranks } from "./reconfig-rounds.ts";
 
 export class SplitVote {
@@ -18,7 +18,10 @@ export class SplitVote {
    * Returns the vote to propose next. If the choice is unchanged, the number of failures that demotes a candidate
    * doubles, so eventually no reachable candidate is demoted for failures and the voters rank alike.
    */
-  resolve({ host, links }: Election, { received, outOfElection, own, proposal, demotion }: FastLeaderElection): Vote {
+  resolve(
+    { host, links }: ElectionParts,
+    { received, outOfElection, own, proposal, demotion }: Algorithm & { readonly demotion: Demotion },
+  ): Vote {
     const votes = new Map([...received].filter(([, { state }]) => state === PeerState.looking));
     if (!host.view.containsQuorum([...votes.keys()])) return proposal;
     const isHeard = (id: number): boolean => id === host.myId || votes.has(id) || outOfElection.has(id);

@@ -4,11 +4,11 @@
  */
 import type { Context } from "../../actor.ts";
 import { ZXID_NONE } from "../../protocol/quorum-packets.ts";
-import type { FastLeaderElection } from "../fast-leader-election.ts";
+import type { Algorithm } from "../parts.ts";
 import type { Vote } from "../vote.ts";
-import type { ElectionHost } from "../election.ts";
+import type { ElectionHost } from "../host.ts";
 
-export function relayVote(cx: Context, host: ElectionHost, algorithm: FastLeaderElection, vote: Vote): void {
+export function relayVote(cx: Context, host: ElectionHost, algorithm: Algorithm, vote: Vote): void {
   if (vote.round < algorithm.round || !host.view.isVoter(vote.leader) || vote.zxid === ZXID_NONE) return;
   // A server without a history could not promise an epoch to the leader that it helps to elect.
   if (host.lastZxid() === ZXID_NONE) return;

@@ -9,7 +9,7 @@ import type { Zxid } from "../../../core/base/zxid.ts";
 import type { EnsembleConfig } from "../../../core/config.ts";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
 import { Election } from "../../../core/election/election.ts";
-import type { ElectionHost } from "../../../core/election/election.ts";
+import type { ElectionHost } from "../../../core/election/host.ts";
 import type { Vote } from "../../../core/election/vote.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import type { EffectSink } from "../../../core/outbox.ts";
