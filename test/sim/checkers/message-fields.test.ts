@@ -1,6 +1,6 @@
 /**
  * The audit of messages: each field of core/protocol has a rule that derives its value without the sender's word, or a
- * reason why it has none. A rule is a file of sim and a piece of its text. files.test.ts does the same for files.
+ * reason why it has none. A rule is a file of sim and a piece of its text.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
