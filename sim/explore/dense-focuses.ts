@@ -251,6 +251,15 @@ export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
     faults: ({ clients, at }) =>
       clients.map((from) => faultAt(at + 50, { kind: "cut", from, to: "servers", how: "reset" })),
   }),
+  // Pings and ACKs queue behind writes.
+  "low bandwidth": (prng) => ({
+    ensemble: { syncLimit: 30 },
+    together: () => Array.from({ length: 12 }, () => ({ op: "setData", path: "/d0", data: 150 })),
+    faults: ({ tick, at }) => {
+      const [from, to] = prng.chance(2, 3) ? ["followers", "leader"] : ["leader", "follower"];
+      return [faultAt(at, { kind: "narrow", from, to, bytesPerMilli: 3 + prng.below(8), lasts: 12 * tick })];
+    },
+  }),
   // Of five voters, a leader and its follower can share txns that are never committed.
   "minority with a leader": (prng) => ({
     voters: 5,

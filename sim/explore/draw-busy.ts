@@ -10,12 +10,12 @@ import { crashAt, faultAt } from "../faults/records.ts";
 
 const [LEARNER, OTHER, LEADER] = ["server1", "server2", "server3"];
 const LEAVES_AT: Millis = 60;
-/** When the learner returns. The fault search adds its faults from this time on. */
-export const BUSY_FROM: Millis = 150;
+/** When the learner returns. */
+const BUSY_FROM: Millis = 150;
 
-export function drawBusy(seed: number): Scenario {
+export function drawBusy(seed: number, sync?: "SNAP" | "DIFF"): Scenario {
   const prng = new Prng(seed).fork("busy");
-  const isSnap = prng.chance(1, 2);
+  const isSnap = sync === undefined ? prng.chance(1, 2) : sync === "SNAP";
   const nodes = isSnap ? 25 + prng.below(30) : 38 + prng.below(5);
   const [writes, every] = isSnap ? [75, 2] : [50, 1];
   const lasts = writes * every;

@@ -46,7 +46,7 @@ const LOST_PINGS: Cause = {
   backlog: "events",
 };
 
-const CAUSES: readonly Cause[] = [
+export const CAUSES: readonly Cause[] = [
   { faults: (hosts) => isolate(hosts, "reset"), backlog: "events" },
   { faults: (hosts) => isolate(hosts, "reset"), readOnly: true },
   LOST_PINGS,

@@ -61,6 +61,10 @@ const FAILING_OPERATIONS = [
   ["sync", "Epoch"],
   ["rename", "Epoch"],
   ["append", "lineage"],
+  ["readAt", "snapshot."],
+  ["readAt", "Epoch"],
+  ["rename", "zoo.cfg"],
+  ["list", ""],
 ] as const;
 
 /** The `nth` dense run of a seed. */
@@ -243,7 +247,7 @@ function drawFaults(prng: Prng, base: Scenario, until: Millis): ScheduledFault[]
   // A server joins late, or falls behind while the others commit.
   if (prng.chance(1, 6)) faults.push(crashAt(0, pick(prng, servers), { down: prng.below(until) }));
   if (prng.chance(1, 4)) faults.push(...some(2, (target, at) => crashAt(at, target, { down: 30 + prng.below(200) })));
-  if (prng.chance(1, 4))
+  if (prng.chance(1, 3))
     faults.push(
       ...some(4, (target, at) => {
         const [verb, name] = pick(prng, FAILING_OPERATIONS);

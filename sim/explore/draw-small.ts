@@ -21,8 +21,7 @@ import { drawOperations, OPERATIONS } from "./operations.ts";
 
 /** The first leader serves by this time. */
 const WARM_UP: Millis = 120;
-/** The fault search adds its faults from this time on. */
-export const OPERATION_FROM: Millis = 180;
+const OPERATION_AT: Millis = 200;
 const SYNC_LIMIT = 2;
 const DISKS: readonly DiskProfile[] = [
   FAST_DISK,
@@ -49,7 +48,7 @@ export function drawSmall(seed: number, options: DrawOptions = {}, chosen?: stri
     voters: servers.slice(0, voters),
     leader,
     learner,
-    at: OPERATION_FROM + 20,
+    at: OPERATION_AT,
     timeout,
   });
   const { faults = [] } = operation;

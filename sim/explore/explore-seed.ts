@@ -1,7 +1,7 @@
 /**
  * Generates, runs and checks the scenarios of one seed. The same seed and choices give the same outcome on every
- * machine and in every thread; the last run of every hundredth seed is repeated to verify that. The planner derives
- * more runs from a seed's first scenario by adding faults, and dense runs follow those.
+ * machine and in every thread; the last run of every hundredth seed is repeated to verify that. Dense runs follow
+ * a seed's first scenario. They have no procedure and no standalone server, so the planner repeats those with faults.
  */
 import { Prng } from "../../core/base/prng.ts";
 import type { MutantName } from "../../core/mutants.ts";
@@ -11,14 +11,14 @@ import type { Scenario } from "../scenario/scenario.ts";
 import type { Report, RunOptions, Violation } from "../run/report.ts";
 import { runScenario } from "../replay/run-scenario.ts";
 import type { Coverage } from "../search/coverage.ts";
-import { BUSY_FROM, drawBusy } from "./draw-busy.ts";
+import { drawBusy } from "./draw-busy.ts";
 import { drawConformance } from "./draw-conformance.ts";
 import { drawDeadSession } from "./draw-dead-session.ts";
 import { drawDense } from "./draw-dense.ts";
 import { drawProcedure } from "./draw-procedure.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawScenario } from "./draw-scenario.ts";
-import { drawSmall, OPERATION_FROM } from "./draw-small.ts";
+import { drawSmall } from "./draw-small.ts";
 import { drawStandalone } from "./draw-standalone.ts";
 import { PROCEDURE_FROM } from "./procedure-draft.ts";
 import type { SearchOptions, Triggered } from "./search-seed.ts";
@@ -62,42 +62,36 @@ const BUSY_EVERY = 19;
 const RANDOM_ONE_IN = 2;
 /** Where a seed is one run, the probes have the seeds from this one on. */
 const LONE_PROBES_FROM = 21;
-/** The planner's budget of simulator events: about four runs of a small scenario. */
+/** The planner's budget of simulator events: about four runs of a procedure. */
 const EVENTS_PER_SEED = 10_000;
 /** No dense run starts once a seed's dense runs have had this many events. They then have about two thirds of its time. */
 const DENSE_EVENTS = 11_000;
 
-/** The seed's first scenario, from which the planner derives the others. */
+/** The seed's first scenario. */
 export function scenarioOf(seed: number, choices: Choices): Scenario {
   return { ...generate(seed, choices).scenario, failFast: true };
 }
 
-function generate(
-  seed: number,
-  choices: Choices,
-): Pick<SearchOptions, "from" | "events" | "only"> & { scenario: Scenario } {
+function generate(seed: number, choices: Choices): Partial<SearchOptions> & { scenario: Scenario } {
   const { servers, planner = true, ...rest } = choices;
   const prng = new Prng(seed).fork("servers");
   const options = { ...rest, ...drawServers(prng, servers) };
   const name = planner ? undefined : CONFORMANCE_NAMES[(seed % PERIOD) - LONE_PROBES_FROM];
   const probe = name && drawConformance(seed, name, options, choices.standalone === true);
-  if (probe !== undefined) return { scenario: probe, from: 0, events: 0 };
-  const events = planner && (choices.standalone === true || !isSurveySeed(seed)) ? EVENTS_PER_SEED : 0;
+  if (probe !== undefined) return { scenario: probe };
+  const events = planner ? EVENTS_PER_SEED : 0;
   const isDefault = hasDefaults(choices);
   if (choices.standalone ?? (isDefault && seed % STANDALONE_EVERY === STANDALONE_EVERY - 1))
     return { scenario: drawStandalone(seed, choices), from: 0, events: events / 4 };
   const nth = Math.floor(seed / STANDALONE_EVERY);
   const dead = seed % STANDALONE_EVERY === DEAD_SESSION_AT ? drawDeadSession(seed, nth, options) : undefined;
-  if (dead !== undefined) return { scenario: dead, from: OPERATION_FROM, events };
+  if (dead !== undefined) return { scenario: dead };
   const isUnconstrained = isDefault && planner && choices.standalone === undefined;
   if (isUnconstrained && seed % PROCEDURE_EVERY === 0)
     return { scenario: drawProcedure(seed), from: PROCEDURE_FROM, events, only: PROCEDURE_FAULTS };
-  if (isUnconstrained && seed % BUSY_EVERY === 0) return { scenario: drawBusy(seed), from: BUSY_FROM, events };
+  if (isUnconstrained && seed % BUSY_EVERY === 0) return { scenario: drawBusy(seed) };
   const small = planner && !prng.chance(1, RANDOM_ONE_IN) ? drawSmall(seed, options) : undefined;
-  if (small !== undefined) return { scenario: small, from: OPERATION_FROM, events };
-  // A random schedule is long, so a derived run spends most of its time before its fault.
-  const isDerived = prng.chance(1, 4);
-  return { scenario: drawScenario(seed, options), from: OPERATION_FROM, events: isDerived ? events : 0 };
+  return { scenario: small ?? drawScenario(seed, options) };
 }
 
 function hasDefaults({ servers, only, config, ensemble }: Choices): boolean {
@@ -142,7 +136,10 @@ export function exploreSeed(
   let search: SeedSearch | undefined;
   try {
     const { scenario: first, ...limits } = generate(seed, choices);
-    search = new SeedSearch({ ...first, failFast: true }, { ...options, only: choices.only, ...limits });
+    search = new SeedSearch(
+      { ...first, failFast: true },
+      { ...options, only: choices.only, from: 0, events: 0, ...limits },
+    );
     search.run();
     if (choices.planner !== false) runSurvey(search, seed, choices);
     if (choices.planner !== false && choices.standalone !== true) runDense(search, seed, choices);

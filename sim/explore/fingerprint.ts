@@ -2,7 +2,7 @@
 import type { Report } from "../run/report.ts";
 import { drawDense } from "./draw-dense.ts";
 import { drawScenario } from "./draw-scenario.ts";
-import { drawSmall, OPERATION_FROM } from "./draw-small.ts";
+import { drawSmall } from "./draw-small.ts";
 import { RECORDED_FINGERPRINT } from "./recorded-fingerprint.ts";
 import { SeedSearch } from "./search-seed.ts";
 
@@ -20,7 +20,7 @@ export function computeFingerprint(): string {
 
 /** A small scenario, one that is derived from it, a random one and a dense one. */
 export function fingerprintRuns(): readonly Report[] {
-  const search = new SeedSearch(drawSmall(11)!, { from: OPERATION_FROM, events: 2500 });
+  const search = new SeedSearch(drawSmall(11)!, { from: 0, events: 2500 });
   search.run();
   search.runAlone(drawScenario(20));
   search.runDense(drawDense(5, 0));

@@ -9,7 +9,7 @@ import type { ScheduledFault } from "../faults/table.ts";
 import type { Simulator } from "../faults/simulator.ts";
 import type { Report, RunOptions } from "../run/report.ts";
 import { runScenario } from "../replay/run-scenario.ts";
-import { waiversFor } from "../scenario/bounds.ts";
+import { tickOf, waiversFor } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { Coverage } from "../search/coverage.ts";
@@ -18,10 +18,10 @@ import { DensePlanner } from "../search/dense-planner.ts";
 import type { DenseRun } from "./draw-dense.ts";
 import type { Placement } from "../search/planner.ts";
 import { Planner } from "../search/planner.ts";
-import { denseFaultNames, DISK_ERROR, faultNames, faultsAt } from "../search/server-faults.ts";
+import { denseFaultNames, faultNames, faultsAt } from "../search/server-faults.ts";
 import type { ServerPoint } from "../search/server-points.ts";
 import { ServerPoints } from "../search/server-points.ts";
-import { deriveScenario } from "./derive-scenario.ts";
+import { crashAt } from "../faults/records.ts";
 
 export interface SearchOptions extends Pick<RunOptions, "mutants"> {
   /** Kinds of fault; all if absent. */
@@ -38,8 +38,8 @@ export interface Triggered {
   struck: number;
 }
 
-/** How many more faults may follow the first one of a derived run. */
-const FOLLOWING = [0, 2, 4, 6, 8];
+/** About how many more faults may follow the first one of a derived run. */
+const FOLLOWING = [0, 1, 2, 4, 6];
 
 /** Only in this last part of a dense run may a server stay down for longer than that. */
 const LAST_STRETCH: Millis = 200;
@@ -79,9 +79,13 @@ export class SeedSearch {
   }
 
   /** Runs a scenario once, and places faults while it lasts. */
-  runDense({ scenario, pace }: DenseRun): void {
-    const prng = new Prng(scenario.seed).fork("dense faults");
-    const planner = new DensePlanner(prng, pace, denseFaultNames(serversOf(scenario).length, this.#options.only));
+  runDense(run: DenseRun): void {
+    const names = denseFaultNames(serversOf(run.scenario).length, this.#options.only);
+    this.#runPlacing(run, names, new Prng(run.scenario.seed).fork("dense faults"));
+  }
+
+  #runPlacing({ scenario, pace }: DenseRun, names: readonly string[], prng: Prng): ServerPoints {
+    const planner = new DensePlanner(prng, pace, names);
     this.scenario = scenario;
     const recorder = this.#run((point, world) => {
       const name = planner.choose(point, point.at);
@@ -97,6 +101,7 @@ export class SeedSearch {
     this.#count(this.scenario.faults, recorder);
     addCoverage(this.#denseCoverage, planner.coverage);
     if (this.scenario !== scenario) this.#confirm();
+    return recorder;
   }
 
   /** The first scenario and those derived from it. Stops at the first violation. */
@@ -124,28 +129,21 @@ export class SeedSearch {
     if (this.#options.events > 0) this.#planner.record(scenario, points);
   }
 
-  #runDerived({ schedule: parent, point: first, fault: firstFault }: Placement<Scenario, ServerPoint>): void {
-    const placed = faultsAt(first, firstFault, parent, this.#prng);
-    const more = pick(this.#prng, FOLLOWING);
-    const mayRestart = this.#options.only?.includes("crash") ?? true;
-    const derived = deriveScenario(parent, first, { placed, more, mayRestart }, this.#prng);
-    this.scenario = derived;
-    const choose = this.#planner.follow(more);
-    const points: ServerPoint[] = [];
-    const tried: [ServerPoint, string][] = [[first, firstFault]];
-    const recorder = this.#run((point, world) => {
-      if (!point.follows(placed[0]!.fault)) return;
-      points.push(point);
-      const fault = choose(point);
-      // It is too late to fail an operation that has taken effect.
-      if (fault === undefined || fault === DISK_ERROR) return;
-      this.#strike(faultsAt(point, fault, derived, this.#prng), world);
-      tried.push([point, fault]);
-    });
-    this.#count([...placed, ...this.scenario.faults.slice(derived.faults.length)], recorder);
-    this.#planner.record(this.scenario, points);
-    if (recorder.hasStruck(placed[0]!.fault)) for (const one of tried) this.#planner.countTried(...one);
-    if (this.scenario !== derived) this.#confirm();
+  /** Repeats the first run up to a point, injects a fault there, and places more in the recovery from it. */
+  #runDerived({ schedule: parent, point, fault }: Placement<Scenario, ServerPoint>): void {
+    const prng = this.#prng;
+    const placed = faultsAt(point, fault, parent, prng);
+    const more = pick(prng, FOLLOWING);
+    // Long enough for the other servers to notice an unresponsive one.
+    const calmAt = point.at + ((parent.ensemble.syncLimit ?? 5) + 3 + more) * tickOf(parent.config);
+    const names = faultNames(serversOf(parent).length, this.#options.only).elsewhere;
+    const faults = [...parent.faults.filter(({ when }) => !("at" in when) || when.at < calmAt), ...placed];
+    // The last restart shows what the disks hold.
+    if (names.includes("crash") && prng.chance(1, 2))
+      faults.push(crashAt(calmAt - 1, "servers", { power: "nothing", down: 1 }));
+    const pace = { faults: more, from: more === 0 ? calmAt : point.at + 1, until: calmAt };
+    const recorder = this.#runPlacing({ scenario: { ...parent, faults, calmAt }, pace }, names, prng);
+    if (recorder.hasStruck(placed[0]!.fault)) this.#planner.countTried(point, fault);
   }
 
   /** Injects faults into the run that lasts, and adds them to its scenario. */

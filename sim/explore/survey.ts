@@ -11,6 +11,8 @@ import type { DrawOptions } from "./draw-scenario.ts";
 import { drawSmall } from "./draw-small.ts";
 import { OPERATIONS } from "./operations.ts";
 import { PROCEDURES } from "./procedures.ts";
+import { drawBusy } from "./draw-busy.ts";
+import { CAUSES, drawDeadSession } from "./draw-dead-session.ts";
 
 /** The number of seeds in a default campaign (one run of `vivarium explore`). */
 export const PERIOD = 1000;
@@ -40,7 +42,8 @@ export function surveyOf(seed: number, options: DrawOptions, servers: "ensemble"
   const nth = (seed % PERIOD) - 1;
   if (nth < 0 || nth >= PROBES_UNTIL) return [];
   const prng = new Prng(seed).fork("survey");
-  const share = <T>(all: readonly T[]): T[] => all.filter((_, i) => i % SURVEY_SEEDS === nth);
+  let dealt = 0;
+  const share = <T>(all: readonly T[]): T[] => all.filter(() => dealt++ % SURVEY_SEEDS === nth);
   const probes = isSurveySeed(seed) ? share(CONFORMANCE_NAMES) : [REPEATED[(nth - SURVEY_SEEDS) % REPEATED.length]!];
   const voters = !isSurveySeed(seed) && nth % 3 === 0 && { servers: 5 };
   const runs = probes.map((name) => drawConformance(seed, name, { ...voters, ...options }, servers === "standalone"));
@@ -50,6 +53,8 @@ export function surveyOf(seed: number, options: DrawOptions, servers: "ensemble"
     runs.push(
       ...share(STANDALONE_PROBES).map((name) => drawConformance(seed, name, options, true)),
       ...share(Object.keys(PROCEDURES)).map((kind) => drawProcedure(prng.next(), kind)),
+      ...share([...CAUSES.keys()]).map((cause) => drawDeadSession(prng.next(), cause, options)),
+      ...share(["SNAP", "DIFF"] as const).map((sync) => drawBusy(prng.next(), sync)),
     );
   return runs.flatMap((one) => (one ? [{ ...one, name: one.name.replace(/\d+$/, `${seed}`), failFast: true }] : []));
 }

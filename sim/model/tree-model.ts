@@ -152,7 +152,8 @@ export class TreeModel {
       if (path === ignored) continue;
       const n = tree.find(path);
       if (n === NO_NODE) return `${path} is missing${this.#lastChangeOf(path)}`;
-      const expected = { ...node, data: dataOf(this, path, node) };
+      const data = dataOf(this, path, node);
+      const expected = data === node.data ? node : { ...node, data };
       for (const field of FIELDS) {
         const found = tree[field](n);
         if (isSame(found, expected[field])) continue;

@@ -26,8 +26,6 @@ interface Recorded<Schedule, Point> {
 
 /** How much likelier than a common kind a rare one is chosen. */
 const RARE_WEIGHT = 8;
-/** About the total weight of the points in one recovery from a fault. */
-const RECOVERY_WEIGHT = 300;
 
 export class Planner<Schedule, Point extends FaultPoint> {
   readonly coverage: Coverage = {};
@@ -71,35 +69,6 @@ export class Planner<Schedule, Point extends FaultPoint> {
     const { schedule, kinds } = this.#prng.chance(1, 3) ? this.#runs.at(-1)! : this.#runs[0]!;
     const point = this.#pick(this.#pick(kinds));
     return { schedule, point, fault: this.#pick(point.faults) };
-  }
-
-  /**
-   * Places up to `count` faults during a run, each in the recovery from the one before, which saves repeating the run
-   * for each. Call the result at every point; it returns the fault to inject there, if any.
-   */
-  follow(count: number): (point: Point) => string | undefined {
-    // Each run allows only some faults, so that the same fault recurs, which some bugs need.
-    const allowed = new Map<string, boolean>();
-    const isAllowed = (fault: string): boolean => {
-      if (!allowed.has(fault)) allowed.set(fault, this.#prng.chance(1, 2));
-      return allowed.get(fault)!;
-    };
-    const passed = new Map<string, number>();
-    let left = count;
-    let distance = this.#prng.below(RECOVERY_WEIGHT);
-    return ({ kind, faults }) => {
-      if (left === 0 || faults.length === 0) return undefined;
-      const times = (passed.get(kind) ?? 0) + 1;
-      passed.set(kind, times);
-      distance -= this.#weightOf(kind) / times;
-      if (distance > 0) return undefined;
-      const choice = faults.filter(isAllowed);
-      if (choice.length === 0) return undefined;
-      left--;
-      passed.clear();
-      distance = this.#prng.below(RECOVERY_WEIGHT);
-      return this.#pick(choice);
-    };
   }
 
   #weightOf(kind: string): number {

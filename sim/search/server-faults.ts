@@ -32,7 +32,7 @@ interface PlacedFault {
 
 const SURVIVALS: readonly Survival[] = ["nothing", "nothing", "nothing", "everything", "prefix", "sectors", "mixed"];
 
-export const DISK_ERROR = "disk error";
+const DISK_ERROR = "disk error";
 
 const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
   crash: { kind: "crash", weight: 2, draw: (site) => [crash(maybePermanent(site), site.server)] },

@@ -35,8 +35,6 @@ export interface ServerPoint extends FaultPoint {
   readonly disk: { readonly verb: DiskVerb; readonly name: string } | undefined;
   /** The trigger for this point, or for the server's point before it. */
   readonly trigger: (before?: "before") => ProtocolPoint;
-  /** Whether `fault` was injected before this point. */
-  readonly follows: (fault: Fault) => boolean;
 }
 
 /** The faults that can be placed at disk operations, and elsewhere. */
@@ -75,8 +73,7 @@ export class ServerPoints implements FactListener {
   readonly #faults: FaultNames;
   readonly #packetLog: PacketLog;
   readonly #onPoint: (point: ServerPoint) => void;
-  /** For each injected fault, the number of events before it. */
-  readonly #injected = new Map<Fault, number>();
+  readonly #injected = new Set<Fault>();
   #leader: string | undefined;
   #isOn = true;
 
@@ -119,7 +116,7 @@ export class ServerPoints implements FactListener {
   }
 
   struck(fault: Fault, scheduled: Fault = fault): void {
-    if (!this.#injected.has(scheduled)) this.#injected.set(scheduled, this.#events.length);
+    this.#injected.add(scheduled);
   }
 
   ended(host: string): void {
@@ -150,7 +147,6 @@ export class ServerPoints implements FactListener {
       leader: this.#leader,
       disk,
       trigger: (before) => this.#triggerOf(before ? this.#previous(index, server) : index),
-      follows: (fault) => (this.#injected.get(fault) ?? Infinity) <= index,
     });
   }
 

@@ -27,15 +27,6 @@ test("the fault planner takes from a run with an added fault only the new kinds 
   expect(new Set(chosen)).toEqual(new Set(["first: ping", "derived: election"]));
 });
 
-test("the fault planner injects no more follow-up faults than requested", () => {
-  const planner = newPlanner();
-  const counts = Array.from({ length: 20 }, () => {
-    const choose = planner.follow(3);
-    return Array.from({ length: 500 }, (_, i) => choose(point(`step ${i}`))).filter(Boolean).length;
-  });
-  expect(Math.max(...counts)).toBe(3);
-});
-
 test("the fault planner injects nothing at a point where no fault is allowed", () => {
   const planner = newPlanner();
   planner.record("first", [{ kind: "ping", faults: [] }]);
