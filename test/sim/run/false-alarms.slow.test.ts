@@ -19,6 +19,7 @@ test.each([
   "persistent-watch-is-set-again-first",
   "multi-causes-one-event-twice",
   "best-copy-is-not-heard-yet",
+  "expiry-is-committed-by-a-restart",
 ])("the shrunk run %s violates nothing", (name) => {
   const text = readFileSync(new URL(`${name}.json`, import.meta.url), "utf8");
   expect(runScenario(readScenario(text)).violation).toBeUndefined();
