@@ -1,4 +1,4 @@
-/** `npm run bench:recipes`: what each recipe costs as its size grows, beside Curator's. See docs/benchmarks.md. */
+/** `npm run bench:recipes`: what each recipe costs as its size grows, beside Curator's. See bench/README.md. */
 import { join } from "node:path";
 import { Option } from "commander";
 import { connect } from "vivarium/connect";

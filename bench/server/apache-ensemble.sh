@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs Apache ZooKeeper on loopback as 1, 3 or 5 servers.
-# Follows the "side" contract of docs/benchmarks.md.
+# Follows the "side" contract of bench/README.md.
 #
 #   apache-ensemble.sh VERB [-n SERVERS] [-p BASE_PORT] [-d DIR] [-H HEAP_MB] [-k]
 #

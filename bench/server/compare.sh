@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs workloads alternately (A B A B ...) against one or two servers and
 # prints medians per side and the ratio B/A. A side is a command that follows
-# the contract in docs/benchmarks.md, for example ./apache-ensemble.sh.
+# the contract in bench/README.md, for example ./apache-ensemble.sh.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/workloads.sh"

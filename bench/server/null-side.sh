@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The toy server as a side: the smallest example of the contract in docs/benchmarks.md,
+# The toy server as a side: the smallest example of the contract in bench/README.md,
 # and the way to see how fast zkload itself can go.
 #   compare.sh -A ./null-side.sh -a "nothing" -w W2
 set -u

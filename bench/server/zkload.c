@@ -7,7 +7,7 @@
  * reports its own CPU use so that a run limited by the generator can be seen.
  *
  * Modes: load (default), --watchers, --connect-storm, --preload, --rm-root.
- * See docs/benchmarks.md. Exit codes:
+ * See bench/README.md. Exit codes:
  *   0 good   1 usage   2 connection failed or closed by the server
  *   3 replies that were wrong (errors or protocol violations)
  *   4 time-out, or nothing was measured
