@@ -2,10 +2,17 @@
 import type { Prng } from "../../../core/base/prng.ts";
 import type { DiskFile, Survival } from "./file-image.ts";
 
-type NameChange =
+/** A rename between two directories. Each has one half of it, and both halves survive a power loss or neither does. */
+export interface Move {
+  /** Undefined until a sync of either directory, or a power loss, decides it. */
+  survives?: boolean;
+}
+
+type NameChange = { readonly move?: Move | undefined } & (
   | { readonly kind: "link"; readonly name: string; readonly file: DiskFile }
   | { readonly kind: "unlink"; readonly name: string }
-  | { readonly kind: "rename"; readonly from: string; readonly to: string; readonly file: DiskFile };
+  | { readonly kind: "rename"; readonly from: string; readonly to: string; readonly file: DiskFile }
+);
 
 /** Its names have no directory part. */
 export class Directory {
@@ -18,7 +25,10 @@ export class Directory {
     this.#changes.push(change);
   }
   sync(): void {
-    for (const change of this.#changes) apply(this.#durable, change);
+    for (const change of this.#changes) {
+      apply(this.#durable, change);
+      if (change.move !== undefined) change.move.survives = true;
+    }
     this.#changes = [];
   }
 
@@ -30,12 +40,15 @@ export class Directory {
     return copy;
   }
 
-  /** A copy with the same unsynced changes. `copyOf` gives each file's copy. */
-  fork(copyOf: (file: DiskFile) => DiskFile): Directory {
+  /** A copy with the same unsynced changes. The functions give the copy of each file and move. */
+  fork(copyOf: (file: DiskFile) => DiskFile, copyOfMove: (move: Move) => Move): Directory {
     const copy = new Directory();
     for (const [name, file] of this.#durable) copy.#durable.set(name, copyOf(file));
     copy.names = new Map(copy.#durable);
-    for (const one of this.#changes) copy.change(one.kind === "unlink" ? one : { ...one, file: copyOf(one.file) });
+    for (const one of this.#changes) {
+      const move = one.move && copyOfMove(one.move);
+      copy.change(one.kind === "unlink" ? { ...one, move } : { ...one, move, file: copyOf(one.file) });
+    }
     return copy;
   }
 
@@ -43,9 +56,10 @@ export class Directory {
   losePower(survival: Exclude<Survival, "mixed">, prng: Prng): void {
     const changes = this.#changes;
     const kept = survival === "prefix" ? prng.below(changes.length + 1) : changes.length;
-    for (let i = 0; i < kept; i++) {
-      const keep = survival === "everything" || survival === "prefix" || (survival !== "nothing" && prng.chance(1, 2));
-      if (keep) apply(this.#durable, changes[i]!);
+    for (const [i, change] of changes.entries()) {
+      const keep =
+        survival === "everything" || (survival === "prefix" ? i < kept : survival !== "nothing" && prng.chance(1, 2));
+      if (change.move === undefined ? keep : (change.move.survives ??= keep)) apply(this.#durable, change);
     }
     this.names = new Map(this.#durable);
     this.#changes = [];

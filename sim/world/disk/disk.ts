@@ -8,6 +8,7 @@ import type { DiskError, DiskOp, DiskOutcome, FileEntry } from "../../../core/ac
 import type { Prng } from "../../../core/base/prng.ts";
 import type { Survival } from "./file-image.ts";
 import { DiskFile, drawSurvival } from "./file-image.ts";
+import type { Move } from "./directory.ts";
 import { Directory } from "./directory.ts";
 import type { DiskFault } from "./faults.ts";
 import { DiskFaults } from "./faults.ts";
@@ -189,10 +190,14 @@ export class Disk implements Subject {
   /** Gives the empty disk `other` the same content and the same unsynced changes. The caller must crash it next. */
   forkInto(other: Disk): void {
     const copies = new DefaultMap((file: DiskFile) => file.fork());
+    const moves = new DefaultMap((move: Move) => ({ ...move }));
     for (const [path, directory] of this.#directories)
       other.#directories.set(
         path,
-        directory.fork((file) => copies.of(file)),
+        directory.fork(
+          (file) => copies.of(file),
+          (move) => moves.of(move),
+        ),
       );
   }
   /** Replaces everything but `conf`. The caller must crash the host at once, with a power loss. */
@@ -376,10 +381,9 @@ export class Disk implements Subject {
     if (source === target) {
       source.change({ kind: "rename", from: from.name, to: to.name, file });
     } else {
-      source.change({ kind: "unlink", name: from.name });
-      target.change({ kind: "link", name: to.name, file });
-      // With a journal, no power loss leaves a moved file without a name. It may keep the old one too.
-      target.sync();
+      const move: Move = {};
+      source.change({ kind: "unlink", name: from.name, move });
+      target.change({ kind: "link", name: to.name, file, move });
     }
     return { kind: "renamed" };
   }

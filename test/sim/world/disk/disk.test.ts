@@ -99,7 +99,7 @@ test("power loss: before the directory is synced, a renamed file has its old or 
   expect([...seen].toSorted()).toEqual([JSON.stringify({ [A]: "new", [B]: "old" }), JSON.stringify({ [B]: "new" })]);
 });
 
-test("power loss: a file that is moved to another directory may have both names, but never none", () => {
+test("power loss: a file that is moved to another directory has its old or its new name", () => {
   const seen = new Set<string>();
   const moved = "log/aside/a";
   for (let seed = 0; seed < 40; seed++) {
@@ -107,8 +107,24 @@ test("power loss: a file that is moved to another directory may have both names,
     const files = bench.ask("rename", A, { otherName: moved }).settle().losePower("mixed", seed);
     seen.add(Object.keys(files).toSorted().join());
   }
-  expect([...seen].toSorted()).toEqual([moved, `${moved},${A}`]);
+  expect([...seen].toSorted()).toEqual([moved, A]);
 });
+
+test.each([DIRECTORY, "log/aside"])(
+  "power loss: a sync of %s makes a move durable, but not on an earlier fork",
+  (one) => {
+    const bench = new Bench()
+      .append(A, "a")
+      .persist(A)
+      .settle()
+      .ask("rename", A, { otherName: "log/aside/a" })
+      .settle();
+    const fork = new Bench();
+    bench.disk.forkInto(fork.disk);
+    expect(bench.ask("syncDirectory", one).settle().losePower("nothing")).toEqual({ "log/aside/a": "a" });
+    expect(fork.losePower("nothing")).toEqual({ [A]: "a" });
+  },
+);
 
 test("power loss: a removed file may reappear until its directory is synced", () => {
   const bench = new Bench().append(A, "x").persist(A);
