@@ -203,6 +203,8 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   if (kind === "restore") return yield* keepRestored(io, snapshot);
   if (keeps)
     return yield* finishReplacing(io, config, snapshot, { how: kind, time: Number(when), isRepair: Boolean(repair) });
+  // After a kill, the note may not be durable yet.
+  yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   if (zxid === undefined) return yield* carryOut(io, { ...(yield* allBut(io, snapshot)), cuts: [] }, undefined);
   const plan = yield* planTruncation(io, config, zxid, NO_BUGS);
   // A killed process may have cut a log without syncing it. The plan no longer shows that cut.

@@ -100,8 +100,8 @@ function* removeObsolete(
   if (intact === undefined) throw new StorageError("no snapshot is intact");
   const { snapshots, logs } = olderThan(files, Math.min(oldest, intact) as Zxid);
   invariant(snapshots.length < files.snapshots.length, "a purge leaves a snapshot");
-  // A killed process may have left a retained snapshot whose name is not durable.
-  yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
+  // A killed process may have left a retained snapshot whose name is not durable, or a removal of a log that is not.
+  yield* io.outcomes([io.cx.syncDirectory(SNAPSHOT_DIRECTORY), io.cx.syncDirectory(LOG_DIRECTORY)], anyError);
   const steps = [
     { directory: SNAPSHOT_DIRECTORY, batch: snapshots },
     ...logs.map((one) => ({ directory: LOG_DIRECTORY, batch: [one] })),

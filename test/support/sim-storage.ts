@@ -23,6 +23,8 @@ export class SimStorage implements EffectSink {
   #user: DiskUser | undefined;
   /** Operations that have taken effect in this run. */
   operations = 0;
+  /** The requests since the files were laid down. */
+  readonly requests: DiskRequest[] = [];
   #now = 0;
 
   constructor(files: Files, seed = 1) {
@@ -42,6 +44,7 @@ export class SimStorage implements EffectSink {
       for (const directory of ["data/version-2", "log/version-2"]) cx.syncDirectory(directory as DirectoryName);
     });
     this.settle({ onDiskDone() {} });
+    this.requests.length = 0;
   }
 
   event<T>(body: (cx: Context) => T): T {
@@ -108,7 +111,9 @@ export class SimStorage implements EffectSink {
   resume(): void {}
 
   #submit(verb: DiskVerb, op: DiskOp, name: string, more: Partial<DiskRequest> = {}): void {
-    this.#disk.submit({ verb, op, name, otherName: "", offset: 0, length: 0, bytes: undefined, ...more });
+    const request = { verb, op, name, otherName: "", offset: 0, length: 0, bytes: undefined, ...more };
+    this.requests.push(request);
+    this.#disk.submit(request);
   }
 }
 
