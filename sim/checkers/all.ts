@@ -3,9 +3,9 @@
  * them query each other's state. Facts are the protocol events that servers report; `a` and `b` are their arguments.
  * `struck` receives injected faults, `did` disk operations, and a `twin` runs with another server's myid.
  */
-import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
 import type { FactListener } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
+import { restoreNotedBy } from "../workload/admin.ts";
 import { Agreement } from "./agreement.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
@@ -62,17 +62,17 @@ export function ensembleCheckers(
   const fact = dispatcherOf(all);
   const listener: FactListener = {
     fact(host, name, a, b) {
+      if (name === "recovered" && servers.has(host)) {
+        truth.fact(host, name, a);
+        repairs.update(host, true);
+      }
       // A server that waits for a repair has recovered no history to check.
-      if (name === "recovered" && repairs.waiting.has(host)) agreement.fact(host, name, a, b);
+      if (name === "recovered" && a < 0 && repairs.waiting.has(host)) agreement.fact(host, name, a, b);
       else if (servers.has(host)) fact(host, name, a, b);
     },
     log(host, level, message, fields) {
       if (!servers.has(host)) return;
       following.log(host, level, message, fields);
-      repairs.log(host, level, message);
-      if (message !== RESTORE_STORED) return;
-      agreement.restored(host, Number(fields!["zxid"]), Number(fields!["last"]));
-      recovery.fact(host, "logged", Number(fields!["zxid"]), 0);
     },
     struck(fault) {
       truth.struck(fault);
@@ -80,7 +80,13 @@ export function ensembleCheckers(
       if (fault.kind === "loseDisk" && electorate().voters.includes(fault.host)) repairs.wiped(fault.host);
     },
     did(host, request, outcome) {
-      if (servers.has(host)) truth.did(host, request, outcome);
+      if (!servers.has(host)) return;
+      truth.did(host, request, outcome);
+      if (request.verb === "rename" || request.verb === "syncDirectory") repairs.update(host, false);
+      const restored = restoreNotedBy(request);
+      if (restored === undefined) return;
+      agreement.restored(host, restored, truth.lastOf(host));
+      recovery.fact(host, "logged", restored, 0);
     },
     ended(host, power, exit) {
       if (servers.has(host)) for (const checker of all) checker.ended?.(host, power, exit);

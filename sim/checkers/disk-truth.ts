@@ -6,6 +6,7 @@
  */
 import type { DiskOutcome } from "../../core/actor.ts";
 import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
+import { LINEAGE_FILE, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../../core/storage/files.ts";
 import { intAt } from "../../core/storage/snapshot-body.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
@@ -19,15 +20,18 @@ import { DefaultMap } from "../base/default-map.ts";
 import type { EpochFile, ParsedName } from "./disk/file-names.ts";
 import { normalize, parseName } from "./disk/file-names.ts";
 import type { Entry } from "./disk/log-entries.ts";
-import { find, readEntries } from "./disk/log-entries.ts";
-import type { FileState } from "./disk/server-files.ts";
-import { newestSnapshot, recordIfDurable, Server } from "./disk/server-files.ts";
+import { find, isTorn, readEntries } from "./disk/log-entries.ts";
+import { FileState, newestSnapshot, recordIfDurable, Server } from "./disk/server-files.ts";
+import { readFrame } from "./disk/snapshot-frame.ts";
 
-export type FilesOf = (host: string) => Iterable<readonly [name: string, bytes: Uint8Array]>;
+const SHOWS_HISTORY = /^data\/version-2\/((log|snapshot|newestLog|reached)\.|rewriting$)/;
+
+/** With `only`, it may leave out the files of other names. */
+export type FilesOf = (host: string, only?: string) => Iterable<readonly [name: string, bytes: Uint8Array]>;
 
 export class DiskTruth implements Checker {
   readonly name = "I4 I7";
-  readonly hears: readonly FactName[] = [];
+  readonly hears: readonly FactName[] = ["recovered"];
   readonly #report: ReportViolation;
   readonly #filesOf: FilesOf;
   readonly #oneVolume: boolean;
@@ -39,6 +43,7 @@ export class DiskTruth implements Checker {
   readonly conflicts: { readonly host: string; readonly zxid: number; readonly payload: Uint8Array }[] = [];
   /** Receives each txn that is appended to a log. */
   onAppended: ((host: string, zxid: number, payload: Uint8Array) => void) | undefined;
+  #newestLogged = 0;
   premises = 0; // The number of checks made.
 
   /** `filesOf`: what a server's disk holds after a crash. `oneVolume`: logs and snapshots share a directory. */
@@ -134,7 +139,36 @@ export class DiskTruth implements Checker {
     return Number(this.#servers.of(host).files.get(`data/version-2/${file}`)?.text);
   }
 
-  fact(): void {}
+  /** The text of an epoch file, the lineage or the `rewriting` note, durable or not. Empty if there is none. */
+  textOf(host: string, file: string): string {
+    return this.#servers.of(host).files.get(file)?.text ?? "";
+  }
+  /** A tree that `host` loads at `zxid` may hold effects of later txns, because a snapshot is ahead of the log. */
+  mayBeFuzzy(host: string, zxid: number): boolean {
+    return [...this.#servers.of(host).fuzzyUntil].some(([from, until]) => from <= zxid && zxid < until);
+  }
+  /** From a start that refuses its files, or a file that records a repair, until that record is durably gone. */
+  isInRepair(host: string): boolean {
+    return this.#servers.of(host).isInRepair;
+  }
+  hasGivenUpHistory(host: string): boolean {
+    return this.textOf(host, LINEAGE_FILE).includes("\nother\n");
+  }
+  hasUnsyncedTxns(host: string): boolean {
+    return [...this.#servers.of(host).files.values()].some(
+      ({ entries, synced }) => (entries.at(-1)?.end ?? 0) > synced,
+    );
+  }
+  hasTornLog(host: string): boolean {
+    return [...this.#filesOf(host)].some(([name, bytes]) => this.#names.of(name).isLog && isTorn(bytes));
+  }
+
+  fact(host: string, _name: FactName, zxid: number | bigint): void {
+    const server = this.#servers.of(host);
+    server.hasRefusedFiles =
+      zxid < 0 && (server.currentEpoch > 0 || [...server.files.keys()].some((name) => SHOWS_HISTORY.test(name)));
+    server.isInRepair = this.#showsRepair(host);
+  }
 
   did(host: string, request: DiskRequest, outcome: DiskOutcome): void {
     const { verb } = request;
@@ -143,6 +177,7 @@ export class DiskTruth implements Checker {
     const ok = outcome.kind !== "failed";
     if (verb === "syncDirectory") {
       if (ok) this.#syncDirectory(server, request.name);
+      if (ok && request.name === SNAPSHOT_DIRECTORY) server.isInRepair &&= this.#showsRepair(host);
       return;
     }
     const parsed = this.#names.of(request.name);
@@ -165,6 +200,7 @@ export class DiskTruth implements Checker {
       return;
     }
     server.files.delete(parsed.name);
+    if (parsed.name === REWRITE_NOTE) server.hasRefusedFiles = false;
     if (verb === "rename") {
       const other = this.#names.of(request.otherName);
       const replaced = server.files.get(other.name);
@@ -173,7 +209,13 @@ export class DiskTruth implements Checker {
       const isThere = replaced?.isLinked === true && replaced.synced >= replaced.size && state.synced >= state.size;
       state.isLinked = isThere && other.snapshot !== undefined;
       state.parsed = other;
+      if (!other.isLog) state.entries = [];
       server.files.set(other.name, state);
+      server.isInRepair ||= this.#showsRepair(host);
+      if (other.snapshot !== undefined) state.isComplete = this.#readSnapshot(host, other);
+      // A start would give the snapshot of such a note its name.
+      const noted = /^(?:aside|replaced) (\S+)/.exec(state.text);
+      if (noted !== null) this.#readSnapshot(host, this.#names.of(`${SNAPSHOT_DIRECTORY}/${noted[1]}`), ".tmp");
       if ((other.snapshot ?? parsed.snapshot) !== undefined) server.snapshot = newestSnapshot(server);
     } else if (parsed.snapshot !== undefined) server.snapshot = newestSnapshot(server);
   }
@@ -189,50 +231,45 @@ export class DiskTruth implements Checker {
     const files = new Map<string, FileState>();
     for (const [path, bytes] of this.#filesOf(host)) {
       const parsed = this.#names.of(path);
-      const before = server.files.get(parsed.name);
-      const entries = parsed.isLog ? readEntries(bytes) : [];
-      this.#recordPayloads(bytes, entries);
-      const size = parsed.isLog ? (entries.at(-1)?.end ?? FILE_HEADER_BYTES) : bytes.length;
-      const synced = power ? size : Math.min(size, before?.synced ?? 0);
-      const text = parsed.epoch === undefined ? "" : textOf(bytes);
-      const known = power || (before?.isLinked ?? false);
-      files.set(parsed.name, {
-        parsed,
-        entries,
-        size,
-        synced,
-        isLinked: known,
-        syncFailed: !power && (before?.syncFailed ?? false),
-        appendFailed: false,
-        text,
-      });
+      const state = server.files.get(parsed.name) ?? new FileState(parsed);
+      state.entries = parsed.isLog ? readEntries(bytes) : [];
+      this.#recordPayloads(bytes, state.entries);
+      state.size = parsed.isLog ? (state.entries.at(-1)?.end ?? FILE_HEADER_BYTES) : bytes.length;
+      state.synced = power ? state.size : Math.min(state.size, state.synced);
+      state.text = parsed.isText ? textOf(bytes) : "";
+      state.isLinked ||= power;
+      state.syncFailed &&= !power;
+      state.appendFailed = false;
+      if (parsed.snapshot !== undefined && (power || !state.isComplete))
+        state.isComplete = this.#readSnapshot(host, parsed);
+      files.set(parsed.name, state);
     }
     server.files = files;
     server.snapshot = newestSnapshot(server);
     for (const state of files.values()) recordIfDurable(server, state);
   }
 
+  #showsRepair(host: string): boolean {
+    const isNoted = this.textOf(host, REWRITE_NOTE).includes("repair");
+    return isNoted || this.#servers.of(host).hasRefusedFiles || this.hasGivenUpHistory(host);
+  }
+
+  /** Whether it is complete. One that names no last txn may hold every txn that has been logged. */
+  #readSnapshot(host: string, { name, snapshot: zxid = 0 }: ParsedName, suffix = ""): boolean {
+    const [, bytes] = [...this.#filesOf(host, name + suffix)].find(([path]) => path === name + suffix) ?? [];
+    const frame = bytes && readFrame(name, bytes);
+    const { fuzzyUntil } = this.#servers.of(host);
+    if (frame !== undefined)
+      fuzzyUntil.set(zxid, Math.max(fuzzyUntil.get(zxid) ?? 0, frame.until ?? this.#newestLogged));
+    return frame !== undefined && (frame.until ?? zxid) >= zxid;
+  }
+
   #append(server: Server, host: string, parsed: ParsedName, bytes: Uint8Array, ok: boolean): void {
     let state = server.files.get(parsed.name);
-    if (state === undefined) {
-      state = {
-        parsed,
-        entries: [],
-        size: 0,
-        synced: 0,
-        isLinked: false,
-        syncFailed: false,
-        appendFailed: false,
-        text: "",
-      };
-      server.files.set(parsed.name, state);
-    }
-    if (!ok) {
-      state.appendFailed = true;
-      return;
-    }
+    if (state === undefined) server.files.set(parsed.name, (state = new FileState(parsed)));
+    if (!ok) return void (state.appendFailed = true);
     if (parsed.isLog) this.#appendEntries(host, state, bytes);
-    else if (parsed.epoch !== undefined) state.text += textOf(bytes);
+    else if (parsed.isText) state.text += textOf(bytes);
     state.size += bytes.length;
   }
 
@@ -248,6 +285,7 @@ export class DiskTruth implements Checker {
       const last = state.entries.at(-1)?.zxid ?? -1;
       if (zxid <= last) this.#report("D5", `${host} logged ${formatZxid(zxid)} after ${formatZxid(last)} in ${name}`);
       state.entries.push({ zxid, end: state.size + at });
+      this.#newestLogged = Math.max(this.#newestLogged, zxid);
       this.onAppended?.(host, zxid, bytes.subarray(start, start + length));
       this.#compare(host, zxid, bytes, start, start + length);
     }

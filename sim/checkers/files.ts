@@ -12,12 +12,10 @@ import type { FactListener, Simulator } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { DiskTruth } from "./disk-truth.ts";
-import { decodeUtf8 } from "../../core/jute/utf8.ts";
 
 const HISTORY_FILE = /^\w+\/version-2\/(log|snapshot)\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
 const KEPT_FILE = /\/version-2\/((damaged|truncated|replaced)-(\d+)-)/;
 const MARKER = "data/version-2/rewriting";
-const MARKER_TEMPORARY = `${MARKER}.tmp`;
 const PURGE_TAKES: Millis = 1000;
 
 /** Register it before the `DiskTruth`, which tracks durable files and forgets a removed one. */
@@ -33,8 +31,6 @@ export class Files implements FactListener {
   /** Servers that failed to read a file, and so may not count a snapshot. */
   readonly #unreadable = new Set<string>();
   readonly #hadDiskError = new Set<string>();
-  /** The content of the last marker file that each running server wrote. */
-  readonly #markers = new Map<string, string>();
 
   constructor(config: Partial<ServerConfig>, world: () => Simulator, disks: DiskTruth, report: ReportViolation) {
     this.#retain = Math.max(3, config.snapRetainCount ?? 3);
@@ -48,8 +44,7 @@ export class Files implements FactListener {
     if (name === "role") this.#changedAt.set(host, this.#world().now);
   }
 
-  did(host: string, { verb, name, bytes }: DiskRequest, outcome: DiskOutcome): void {
-    if (verb === "append" && name === MARKER_TEMPORARY) this.#markers.set(host, decodeUtf8(bytes!, 0, bytes!.length));
+  did(host: string, { verb, name }: DiskRequest, outcome: DiskOutcome): void {
     if (outcome.kind === "removed" && name === MARKER) this.#checkReplaced(host);
     if (outcome.kind === "failed" && outcome.error !== "missing") this.#hadDiskError.add(host);
     if (verb === "rename") this.#changedAt.set(host, this.#world().now);
@@ -70,10 +65,6 @@ export class Files implements FactListener {
       this.#report("F1", `${host} removed ${name}, which belongs to the ${this.#retain} newest snapshots`);
   }
 
-  ended(host: string): void {
-    this.#markers.delete(host);
-  }
-
   /** A server also removes a copy that it has failed to write. */
   #checkKeptRemoved(host: string, name: string): void {
     const [, , kind, time] = KEPT_FILE.exec(name) ?? [];
@@ -88,7 +79,9 @@ export class Files implements FactListener {
   }
 
   #checkReplaced(host: string): void {
-    if (!/^(keep|restore|replaced|aside) /.test(this.#markers.get(host) ?? "")) return;
+    const [, subject = ""] = this.#disks.textOf(host, MARKER).split(" ");
+    // Only SNAP and a restore name a snapshot. A start drops a restore whose snapshot is missing.
+    if (this.#world().host(host).disk.file(`data/version-2/${subject}`) === undefined) return;
     const { snapshots, logs } = this.#list(host);
     if (snapshots.length !== 1 || logs.length > 0)
       this.#report("F4", `${host} has ${snapshots.length} snapshots and ${logs.length} logs after SNAP or a restore`);

@@ -82,6 +82,11 @@ const TABLE = {
     "a new history replaces the old",
     "After SNAP or a restore the new snapshot is the only snapshot, and no older log is left.",
   ],
+  F5: ["disk operations are ordered", "What a disk operation or a start relies on is durable before it."],
+  F6: [
+    "files are written correctly",
+    "Every file that a server writes has its format, and the values that the history gives it.",
+  ],
   E1: ["closed sessions are cleaned up", "A closed session makes no more changes and leaves no ephemeral nodes."],
   E2: ["sessions expire on time", "A session expires when its client has been silent for the timeout, and not before."],
   E3: [

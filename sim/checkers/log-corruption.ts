@@ -16,6 +16,7 @@ import type { DiskTruth, FilesOf } from "./disk-truth.ts";
 const SUBSCRIBED_EVENTS = ["recovered"] as const;
 /** A txn header: session, cxid, zxid, time, type. */
 const HEADER_BYTES = 32;
+const isZero = (byte: number): boolean => byte === 0;
 
 export class LogCorruption implements Checker {
   readonly name = "D9";
@@ -40,19 +41,13 @@ export class LogCorruption implements Checker {
     if (log === undefined) return;
     this.premises++;
     for (const [name, bytes] of this.#filesOf(host)) {
-      if (!name.endsWith(log.file) || log.end >= bytes.length || isClean(bytes, log.end)) continue;
+      if (!name.endsWith(log.file) || bytes.subarray(log.end, log.end + ENTRY_PREFIX_BYTES).every(isZero)) continue;
       const left = firstIntactZxid(bytes, log.end);
       if (left === undefined || left <= Number(recoveredZxid)) continue;
       const found = `${host} starts at ${formatZxid(Number(recoveredZxid))} although its log continues`;
       this.#report("D9", `${found}: ${formatZxid(left)} follows a corrupt entry`);
     }
   }
-}
-
-/** Whether zeros start at `at`, which is the regular end of a log. */
-function isClean(bytes: Uint8Array, at: number): boolean {
-  for (let i = at; i < at + ENTRY_PREFIX_BYTES; i++) if ((bytes[i] ?? 0) !== 0) return false;
-  return true;
 }
 
 /** The zxid of the first intact entry at or after the offset `from`. */

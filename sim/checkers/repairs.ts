@@ -4,8 +4,7 @@
  * a repair too (R4). Facts are the protocol events that servers report; `a` and `b` are their arguments. `promised` and
  * `adopted` mean that acceptedEpoch and currentEpoch are durable.
  */
-import { REPAIR_FINISHED, REPAIR_OF_EMPTY, REPAIR_STARTED } from "../../core/server/repair.ts";
-import { HISTORY_ENDS_EARLY } from "../../core/storage/history-marks.ts";
+import { REWRITE_NOTE } from "../../core/storage/files.ts";
 import type { FactName } from "../world/host/facts.ts";
 import { ROLE_CODES } from "../world/host/facts.ts";
 import type { Tappable } from "../wire/tap.ts";
@@ -26,6 +25,7 @@ export class Repairs implements Checker {
   hasTwin = false;
   readonly #report: ReportViolation;
   readonly #disks: DiskTruth;
+  readonly #running = new Set<string>();
   readonly #lostPower = new Set<string>();
   /** Voters that have adopted no epoch since they lost their disks. */
   readonly #wiped = new Set<string>();
@@ -36,20 +36,23 @@ export class Repairs implements Checker {
     this.#disks = disks;
   }
 
-  log(host: string, _level: string, message: string, fields?: Readonly<Record<string, unknown>>): void {
-    if (message === REPAIR_FINISHED) {
-      this.#disks.forgetLost(host);
-      this.#stopWaiting(host);
+  /** Call it whenever the record of the server's disk may have begun or ended a repair. `isStart`: it has recovered. */
+  update(host: string, isStart: boolean): void {
+    const disks = this.#disks;
+    if (isStart) this.#running.add(host);
+    if (!this.#running.has(host) || disks.isInRepair(host) === this.waiting.has(host)) return;
+    if (this.waiting.has(host)) {
+      disks.forgetLost(host);
+      return this.#stopWaiting(host);
     }
-    if (message !== REPAIR_STARTED && message !== REPAIR_OF_EMPTY) return;
     this.premises++;
     // With a duplicate myid, a server with an empty disk has the id of a member that has already joined.
-    if (message === REPAIR_OF_EMPTY && this.hasTwin) this.#disks.noteDamage(host);
-    // A power loss can tear a log's tail, but cannot lose synced data.
-    const mayBeTorn = this.#lostPower.has(host) && !String(fields?.["damage"]).startsWith(HISTORY_ENDS_EARLY);
-    if (!this.#disks.mayBeDamaged(host) && !mayBeTorn) {
+    if (!isStart && this.hasTwin) disks.noteDamage(host);
+    // A power loss can tear a log's tail, but cannot lose synced data. A repair that is noted was checked then.
+    const wasNoted = disks.hasGivenUpHistory(host) || (isStart && disks.textOf(host, REWRITE_NOTE).includes("repair"));
+    const isTorn = isStart && this.#lostPower.has(host) && disks.hasTornLog(host);
+    if (!disks.mayBeDamaged(host) && !wasNoted && !isTorn)
       this.#report("R2", `${host} reports damage, but no fault has touched its disk`);
-    }
     this.#disks.rememberHeld(host);
     this.waiting.add(host);
     if (this.network === undefined) return;
@@ -80,6 +83,7 @@ export class Repairs implements Checker {
   }
 
   ended(host: string, power: boolean): void {
+    this.#running.delete(host);
     if (power) this.#lostPower.add(host);
     this.#stopWaiting(host);
   }

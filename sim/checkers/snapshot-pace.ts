@@ -1,7 +1,9 @@
 /** Checks that a server takes a snapshot every `snapCount` txns (invariant F3). `fact` receives protocol events. */
+import type { DiskOutcome } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import type { FactListener } from "../faults/simulator.ts";
+import type { DiskRequest } from "../world/disk/disk.ts";
 import type { FactName } from "../world/host/facts.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 
@@ -25,8 +27,10 @@ export class SnapshotPace implements FactListener {
     if (name === "logged") this.#since.set(host, (this.#since.get(host) ?? 0) + 1);
   }
 
-  log(host: string, _level: string, message: string): void {
-    if (message === "took a snapshot" || message.startsWith("could not write a snapshot")) this.#since.set(host, 0);
+  /** An attempt that the disk fails counts too. */
+  did(host: string, { verb, name }: DiskRequest, outcome: DiskOutcome): void {
+    const hasEnded = outcome.kind === "failed" ? verb !== "remove" || outcome.error !== "missing" : verb === "rename";
+    if (hasEnded && /\/snapshot\..*\.tmp$/.test(name)) this.#since.set(host, 0);
   }
 
   get isOverdue(): boolean {

@@ -18,7 +18,6 @@ import { formatSession, formatZxid } from "../base/names.ts";
 import type { Call } from "../workload/history.ts";
 import { isWrite } from "../workload/history.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
-import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
 import { CONFIG_PATH } from "../../core/tree/paths.ts";
 
 const NOT_TRUNCATING = -1;
@@ -63,13 +62,12 @@ export class StandaloneLog implements FactListener {
   }
 
   onBackup(zxid: number): void {
-    this.#backups.set(zxid, this.#modelAt(zxid));
+    this.#backups.set(zxid, this.modelAt(zxid));
   }
 
-  log(_host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
-    if (message !== RESTORE_STORED) return;
+  onStored(zxid: number, backup: number): void {
     this.#stored = new TreeModel();
-    this.#stored.restore(this.#backups.get(Number(fields["backup"]))!, Number(fields["zxid"]));
+    this.#stored.restore(this.#backups.get(backup)!, zxid);
   }
 
   /** The txns since the last restore. */
@@ -87,11 +85,8 @@ export class StandaloneLog implements FactListener {
     if (request.verb === "truncate" || request.verb === "remove") this.#onTruncate(request);
     if (request.verb !== "append") return;
     const bytes = request.bytes!;
-    let at = 0;
-    if (!this.#opened.has(request.name)) {
-      this.#opened.add(request.name);
-      at = FILE_HEADER_BYTES;
-    }
+    let at = this.#opened.has(request.name) ? 0 : FILE_HEADER_BYTES;
+    this.#opened.add(request.name);
     while (at < bytes.length) {
       const length = new Reader(bytes, at + 8, at + ENTRY_PREFIX_BYTES).int();
       const start = at + ENTRY_PREFIX_BYTES;
@@ -186,7 +181,7 @@ export class StandaloneLog implements FactListener {
     const isRestored = recovered === this.#stored?.lastZxid;
     if (!isRestored && recovered < least) return report("D4", `${found}, but ${formatZxid(least)} was durable`);
     if (!isRestored && recovered > this.#last) return report("D4", `${found}, which was never written`);
-    const model = isRestored ? this.#stored! : this.#modelAt(recovered);
+    const model = this.modelAt(recovered);
     const ignored = isRestored || this.#base.lastZxid > 0 ? CONFIG_PATH : undefined;
     // Apache skips zxids, so a gap is a loss only if the digest shows it, and sessions are not in the digest.
     const known = new Set<bigint>(Array.from(sessions.committed(), ([id]) => id));
@@ -201,10 +196,11 @@ export class StandaloneLog implements FactListener {
   /** The first node in which the tree of a recovered copy differs from the model, as a clause. */
   wrongNode(tree: ServerState["tree"]): string | undefined {
     const zxid = tree.lastProcessedZxid;
-    return (zxid === this.#stored?.lastZxid ? this.#stored : this.#modelAt(zxid)).difference(tree, CONFIG_PATH);
+    return this.modelAt(zxid).difference(tree, CONFIG_PATH);
   }
 
-  #modelAt(zxid: number): TreeModel {
+  modelAt(zxid: number): TreeModel {
+    if (zxid === this.#stored?.lastZxid) return this.#stored;
     const model = this.#base.clone();
     for (const entry of this.#entries.slice(0, zxid - model.lastZxid)) model.apply(entry);
     return model;

@@ -8,7 +8,6 @@ import { counterOf } from "../../core/base/zxid.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
 import type { SessionTracker } from "../../core/session/tracker.ts";
-import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../core/tree/paths.ts";
 import type { FactListener } from "../faults/simulator.ts";
@@ -56,15 +55,16 @@ export class WholeState implements FactListener {
   fact(host: string, name: FactName, a: number | bigint, b: number): void {
     if (name === "recovered") {
       // A snapshot may be ahead of the log, until a leader has sent the rest.
-      if (!this.#checkers.agreement.mayBeFuzzy(host)) this.compare(host, "recovered");
+      const { agreement, truth } = this.#checkers;
+      if (!agreement.mayBeFuzzy(host) || !truth.mayBeFuzzy(host, Number(a))) this.compare(host, "recovered");
     } else if (name === "acknowledged") {
       if (counterOf(Number(a) as Zxid) === 0 && this.#synchronizing.delete(host)) this.compare(host, "synchronized");
     } else if (b === 0) this.#synchronizing.add(host);
     else if (a !== ROLE_CODES.readonly) this.compare(host, "began to serve");
   }
 
-  log(_host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
-    if (message === RESTORE_STORED) this.#backups.set(Number(fields["zxid"]), Number(fields["backup"]));
+  onStored(zxid: number, backup: number): void {
+    this.#backups.set(zxid, backup);
   }
 
   /** A clause to append to a digest mismatch, with the first node in which one of `hosts` differs from the model. */
@@ -80,7 +80,7 @@ export class WholeState implements FactListener {
 
   /** The first node in which `tree` differs from the model, as a clause. */
   wrongNode(tree: DataTree): string | undefined {
-    return this.isOff ? undefined : this.#modelAt(tree.lastProcessedZxid)?.difference(tree, CONFIG_PATH);
+    return this.isOff ? undefined : this.modelAt(tree.lastProcessedZxid)?.difference(tree, CONFIG_PATH);
   }
 
   /** `event`: what the server did, as a clause that follows its name. */
@@ -91,7 +91,7 @@ export class WholeState implements FactListener {
     report: ReportViolation = this.#report,
   ): void {
     const zxid = database?.tree.lastProcessedZxid ?? -1;
-    const model = zxid < 0 || this.isOff ? undefined : this.#modelAt(zxid);
+    const model = zxid < 0 || this.isOff ? undefined : this.modelAt(zxid);
     if (database === undefined || model === undefined) return;
     this.premises++;
     const difference =
@@ -100,7 +100,7 @@ export class WholeState implements FactListener {
   }
 
   /** Undefined if the history up to `zxid` is unknown or inconsistent, which other checkers report. */
-  #modelAt(zxid: number): TreeModel | undefined {
+  modelAt(zxid: number): TreeModel | undefined {
     const { agreement, truth } = this.#checkers;
     const chain = agreement.historyUpTo(zxid, truth.payloads);
     if (chain === undefined) return undefined;
@@ -109,7 +109,7 @@ export class WholeState implements FactListener {
     this.#latest = { model: new TreeModel(), length: 0 };
     for (const next of chain.slice(length)) {
       const backup = this.#backups.get(next);
-      const restored = backup === undefined ? undefined : this.#modelAt(backup);
+      const restored = backup === undefined ? undefined : this.modelAt(backup);
       if (restored !== undefined) model.restore(restored, next);
       else if (backup !== undefined || model.apply(readTxnEntry(new Reader(truth.payloads.get(next)!))!))
         return undefined;

@@ -87,6 +87,7 @@ export class EnsembleRun {
     });
     this.checkers = runCheckers(this, (host) => peers.get(host), this.#wrongStep, options);
     this.operator = new Operator(this.waivers, this.checkers.truth, this.marks, report);
+    this.admin.onStored = (zxid, backup) => this.checkers.states.onStored(zxid, backup);
     this.ensemble = new Ensemble({
       ...ensembleOptionsIn(scenario),
       ...featureSettings(scenario, this.probes.audit, this.crossings.onThreshold),

@@ -4,6 +4,8 @@ import type { EnsembleCheckers } from "../checkers/all.ts";
 import { ensembleCheckers } from "../checkers/all.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import { DeadSessions } from "../checkers/dead-sessions.ts";
+import { FileContents } from "../checkers/disk/file-contents.ts";
+import { writeOrder } from "../checkers/disk/write-order.ts";
 import { Fallbacks } from "../checkers/fallbacks.ts";
 import { Files } from "../checkers/files.ts";
 import { Health } from "../checkers/health.ts";
@@ -63,7 +65,7 @@ export function runCheckers(
   const voters: Voters = new Voters(names.slice(0, scenario.voters), (zxid) => truth.payloads.get(zxid), scenario);
   const guarantees = ensembleCheckers(
     report,
-    (host) => run.ensemble.host(host).disk.files(),
+    (host, only) => run.ensemble.host(host).disk.files(only),
     new Set(names),
     () => voters.current,
     firstCounter,
@@ -89,6 +91,8 @@ export function runCheckers(
   const last = {
     states,
     recoveries,
+    order: writeOrder(() => run.ensemble, truth, reportCopy),
+    contents: new FileContents({ ensemble: () => run.ensemble, disks: truth, states, recoveries, report: reportCopy }),
     health: new Health(clocks.now, aftereffectsOf(scenario)),
     deadSessions: new DeadSessions(scenario, world, report),
     fallbacks: new Fallbacks(truth, report, (host, isReplay) =>

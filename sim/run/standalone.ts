@@ -29,6 +29,8 @@ import { ClientHistory } from "../workload/history.ts";
 import { livenessSteps } from "../workload/liveness-steps.ts";
 import { Script } from "../workload/program.ts";
 import { startClients } from "./start-clients.ts";
+import { FileContents } from "../checkers/disk/file-contents.ts";
+import { writeOrder } from "../checkers/disk/write-order.ts";
 import { Fallbacks } from "../checkers/fallbacks.ts";
 import { Files } from "../checkers/files.ts";
 import { WaiverTracker } from "../checkers/waivers/tracker.ts";
@@ -61,12 +63,13 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   // Only its record of the disk is used: a standalone server rightly reuses the zxids that a crash lost.
   const disks: DiskTruth = new DiskTruth(
     () => {},
-    (host) => world.host(host).disk.files(),
+    (host, only) => world.host(host).disk.files(only),
     scenario.oneVolume,
   );
   const files: Files = new Files(scenario.config, () => world, disks, report);
   const admin = new Admin(() => world);
   admin.onBackup = (zxid) => log.onBackup(zxid);
+  admin.onStored = (zxid, backup) => log.onStored(zxid, backup);
   const marks = new Marks();
   const operator: Operator = new Operator(waivers, disks, marks, report);
   const deadSessions: DeadSessions = new DeadSessions(scenario, () => world, report);
@@ -101,6 +104,8 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       deadSessions,
       handshakes,
       recoveries,
+      writeOrder(() => ensemble, disks, wrongStep.reportCopy),
+      new FileContents({ ensemble: () => ensemble, disks, states: log, recoveries, report: wrongStep.reportCopy }),
       ...listeners,
     ],
     onExit: (host, exit) => operator.onExit(host, exit, probes.provoked !== undefined),

@@ -8,11 +8,12 @@ import type { Peer } from "../../core/server/peer.ts";
 import type { StandaloneServer } from "../../core/server/standalone.ts";
 import { emptyTree } from "../../core/storage/empty-tree.ts";
 import type { Image } from "../../core/storage/restore-files.ts";
-import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
+import { REWRITE_NOTE } from "../../core/storage/files.ts";
 import { SnapshotStreamReader, SnapshotStreamWriter } from "../../core/storage/snapshot-stream.ts";
 import type { RestoreOutcome } from "../../core/zab/restore.ts";
 import type { Micros } from "../base/time.ts";
 import type { FactListener, Simulator } from "../faults/simulator.ts";
+import type { DiskRequest } from "../world/disk/disk.ts";
 import type { FactName } from "../world/host/facts.ts";
 
 /** One restore, as its caller and its server's disk saw it. */
@@ -27,10 +28,18 @@ export interface RestoreCall {
   ended: Micros;
 }
 
+/** The zxid of a restored tree, if `request` writes the note that makes it the server's history. */
+export function restoreNotedBy({ name, bytes }: DiskRequest): number | undefined {
+  if (bytes === undefined || !name.startsWith(REWRITE_NOTE)) return undefined;
+  const noted = /^restore snapshot\.(\w+)/.exec(String.fromCharCode(...bytes));
+  return noted === null ? undefined : Number.parseInt(noted[1]!, 16);
+}
+
 export class Admin implements FactListener {
   readonly hears: readonly FactName[] = [];
   readonly restores: RestoreCall[] = [];
   onBackup: ((zxid: number) => void) | undefined;
+  onStored: ((zxid: number, backup: number) => void) | undefined;
   readonly #world: () => Simulator;
   readonly #servers = new WeakMap<Actor, Peer | StandaloneServer>();
   /** The restores that running servers have not answered, oldest first. */
@@ -69,9 +78,12 @@ export class Admin implements FactListener {
 
   fact(): void {}
 
-  log(host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
-    if (message === RESTORE_STORED)
-      this.#open.find(({ server }) => server === host)?.stored.push(Number(fields["zxid"]));
+  did(host: string, request: DiskRequest): void {
+    const call = this.#open.find(({ server }) => server === host);
+    const zxid = call && restoreNotedBy(request);
+    if (call === undefined || zxid === undefined) return;
+    call.stored.push(zxid);
+    this.onStored?.(zxid, call.backup);
   }
 
   ended(host: string): void {

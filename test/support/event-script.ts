@@ -71,6 +71,13 @@ export class EventScript {
     return this.keep(host, zxid).fact(host, "acknowledged", zxid);
   }
 
+  snapshot(host: Name, file: string, bytes: Uint8Array, isSynced = true): this {
+    this.#disks.of(host).set(file, bytes);
+    this.did(host, "append", `${file}.tmp`, { bytes });
+    if (isSynced) this.did(host, "sync", `${file}.tmp`);
+    return this.did(host, "rename", `${file}.tmp`, { otherName: file });
+  }
+
   epochFile(host: Name, file: "acceptedEpoch" | "currentEpoch", epoch: number): this {
     const name = `data/version-2/${file}`;
     const bytes = ascii(String(epoch));

@@ -41,7 +41,7 @@ export class Recorder implements RunObserver {
   readonly #eventLog: EventLog = new EventLog();
   readonly #diskContents: DiskTruth = new DiskTruth(
     () => {},
-    (host) => this.#simulator!.host(host).disk.files(),
+    (host, only) => this.#simulator!.host(host).disk.files(only),
   );
   readonly listeners: readonly FactListener[] = [this.#eventLog, this.#diskContents];
   #probe: Probe | undefined;

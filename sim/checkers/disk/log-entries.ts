@@ -16,9 +16,8 @@ export interface Entry {
 }
 
 /** The entries before the first incomplete or corrupt one. */
-export function readEntries(bytes: Uint8Array): Entry[] {
+export function readEntries(bytes: Uint8Array, at: number = FILE_HEADER_BYTES): Entry[] {
   const entries: Entry[] = [];
-  let at = FILE_HEADER_BYTES;
   while (at + ENTRY_OVERHEAD_BYTES <= bytes.length) {
     const sum = intAt(bytes, at + 4) >>> 0;
     const length = intAt(bytes, at + 8);
@@ -30,6 +29,12 @@ export function readEntries(bytes: Uint8Array): Entry[] {
     at = end;
   }
   return entries;
+}
+
+/** Something other than zeros follows the last intact entry, or the header is lost. */
+export function isTorn(bytes: Uint8Array): boolean {
+  const end = bytes[0] === 0 ? 0 : (readEntries(bytes).at(-1)?.end ?? FILE_HEADER_BYTES);
+  return bytes.subarray(end).some((byte) => byte !== 0);
 }
 
 /** Entries are in order of zxid. */

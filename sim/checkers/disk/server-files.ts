@@ -3,19 +3,25 @@ import type { ParsedName } from "./file-names.ts";
 import type { Entry } from "./log-entries.ts";
 
 /** How much of one file would survive a power loss. */
-export interface FileState {
+export class FileState {
   parsed: ParsedName;
-  entries: Entry[];
+  entries: Entry[] = [];
   /** Bytes appended, and how many of them are durable. */
-  size: number;
-  synced: number;
+  size = 0;
+  synced = 0;
   /** Its directory entry is durable. */
-  isLinked: boolean;
+  isLinked = false;
   /** An fsync has failed, so later ones prove nothing. */
-  syncFailed: boolean;
+  syncFailed = false;
   /** An append has failed, so the server writes and syncs nothing more until it restarts. */
-  appendFailed: boolean;
-  text: string;
+  appendFailed = false;
+  text = "";
+  /** For a snapshot: its bytes are complete, and reach the zxid in its name. */
+  isComplete = false;
+
+  constructor(parsed: ParsedName) {
+    this.parsed = parsed;
+  }
 }
 
 export class Server {
@@ -25,6 +31,11 @@ export class Server {
   acceptedEpoch = -1;
   currentEpoch = -1;
   mayBeDamaged = false;
+  /** It has found no usable history in its files, and has noted no repair yet. */
+  hasRefusedFiles = false;
+  isInRepair = false;
+  /** For the zxid of each snapshot that it has had, the last txn whose effects that may hold. */
+  readonly fuzzyUntil: Map<number, number> = new Map();
   /** The txns that were durable before damage. Kept until the server has a valid history again. */
   readonly lostTxns: Set<number> = new Set();
   lostSnapshot = -1;
@@ -34,14 +45,15 @@ export class Server {
 export function recordIfDurable(server: Server, state: FileState): void {
   if (!state.isLinked || state.synced < state.size) return;
   const { snapshot, epoch, isTemporary } = state.parsed;
-  if (snapshot !== undefined) server.snapshot = Math.max(server.snapshot, snapshot);
+  if (snapshot !== undefined && state.isComplete) server.snapshot = Math.max(server.snapshot, snapshot);
   else if (epoch !== undefined && !isTemporary) server[epoch] = Number(state.text);
 }
 
 export function newestSnapshot(server: Server): number {
   let newest = -1;
-  for (const { parsed, isLinked, synced, size } of server.files.values()) {
-    if (parsed.snapshot !== undefined && isLinked && synced >= size) newest = Math.max(newest, parsed.snapshot);
+  for (const { parsed, isLinked, synced, size, isComplete } of server.files.values()) {
+    if (parsed.snapshot !== undefined && isComplete && isLinked && synced >= size)
+      newest = Math.max(newest, parsed.snapshot);
   }
   return newest;
 }

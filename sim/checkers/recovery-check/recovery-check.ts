@@ -4,9 +4,7 @@
  * business, because it differs between a member and a standalone server.
  */
 import type { Actor, DiskOutcome } from "../../../core/actor.ts";
-import { REPAIR_OF_OTHER } from "../../../core/server/repair.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
-import { HISTORY_ENDS_EARLY } from "../../../core/storage/history-marks.ts";
 import { DefaultMap } from "../../base/default-map.ts";
 import { formatZxid } from "../../base/names.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
@@ -30,8 +28,8 @@ export interface Subject<Server> {
   readonly rarity?: number;
   isStandalone(host: string): boolean;
   boot(config: ServerConfig, host: string, disk: Disk): Server;
-  /** Whether the running server waits for a repair or receives one. Undefined while it does not know yet. */
-  isInRepair(host: string): boolean | undefined;
+  /** Replaces the record of the faults, where an operator damages the files. */
+  mayBeDamaged?(host: string): boolean;
   isReplacingHistory(host: string): boolean;
   /** The first node in which the tree of a recovered copy differs from the model, as a clause. */
   wrongNode(server: Server): string | undefined;
@@ -58,17 +56,12 @@ export class RecoveryCheck<Server extends Actor> implements FactListener {
   isOff = false;
   readonly #subject: Subject<Server>;
   readonly #ensemble: () => Ensemble;
-  readonly #disks: Pick<DiskTruth, "mayBeDamaged">;
+  readonly #disks: DiskTruth;
   readonly #report: ReportViolation;
   readonly #servers = new DefaultMap<string, Status>(() => new Status());
   #sampling: Sampling | undefined;
 
-  constructor(
-    subject: Subject<Server>,
-    ensemble: () => Ensemble,
-    disks: Pick<DiskTruth, "mayBeDamaged">,
-    report: ReportViolation,
-  ) {
+  constructor(subject: Subject<Server>, ensemble: () => Ensemble, disks: DiskTruth, report: ReportViolation) {
     this.#subject = subject;
     this.#ensemble = ensemble;
     this.#disks = disks;
@@ -100,10 +93,14 @@ export class RecoveryCheck<Server extends Actor> implements FactListener {
     const ensemble = this.#ensemble();
     if (this.isOff || !ensemble.names.includes(host)) return;
     const status = this.#servers.of(host);
-    status.isInRepair = this.#subject.isInRepair(host) ?? status.isInRepair;
+    status.isInRepair = !this.#subject.isStandalone(host) && this.#disks.isInRepair(host);
     status.hadDiskError ||= outcome.kind === "failed" && outcome.error !== "missing";
     // Other checkers know what a fault may have done to the files.
-    if (outcome.kind === "failed" || (this.#disks.mayBeDamaged(host) && !(status.isInRepair && status.hasRecovered)))
+    if (
+      outcome.kind === "failed" ||
+      ((this.#subject.mayBeDamaged?.(host) ?? this.#disks.mayBeDamaged(host)) &&
+        !(status.isInRepair && status.hasRecovered))
+    )
       return;
     const activity = this.#activityOf(host, status);
     const sample = (this.#sampling ??= new Sampling(
@@ -163,16 +160,16 @@ export class RecoveryCheck<Server extends Actor> implements FactListener {
     if (trial.isStuck) return this.#report("L2", `${would} never finish its recovery`);
     if (trial.hasExited || (zxid < 0 && complaint !== undefined)) {
       // A torn write can look like damage. Nothing durable is missing then.
-      const mayBeTorn = status.mayBeTorn || trial.looksDamaged;
-      const isRight =
-        status.isInRepair || lostFile !== undefined || (mayBeTorn && !complaint?.startsWith(HISTORY_ENDS_EARLY));
+      const mayBeTorn = (status.mayBeTorn && this.#disks.hasTornLog(host)) || trial.looksDamaged;
+      const isRight = status.isInRepair || lostFile !== undefined || mayBeTorn;
       return isRight
         ? undefined
         : this.#report(trial.hasExited ? "L2" : "R2", `${would} refuse its files: ${complaint}`);
     }
-    const isGivenUp = status.isInRepair && complaint === REPAIR_OF_OTHER;
+    // A server that has given its history up logs an error at every start.
+    const isGivenUp = status.isInRepair && this.#disks.hasGivenUpHistory(host);
     if (complaint !== undefined && lostFile === undefined && !isGivenUp) {
-      const node = complaint.includes("digest") ? this.#subject.wrongNode(trial.server) : undefined;
+      const node = this.#subject.wrongNode(trial.server);
       return this.#report("L4", `${would} report "${complaint}"${node === undefined ? "" : `: ${node}`}`);
     }
     if (zxid < before)

@@ -18,16 +18,13 @@ export function memberRecovery(
   return {
     isStandalone: () => false,
     boot: (config) => new Peer(config, 0, mutants && { mutants }),
-    isInRepair(host) {
-      const peer = zab.setup.peerOf(host)!;
-      return peer.database && peer.repair.isNeeded;
-    },
     isReplacingHistory: (host) => zab.installing.has(host),
     wrongNode: (peer) => states.wrongNode(peer.database!.tree),
     check(host, peer, did, least) {
       servers.checkRestart(host, peer, did, least, report);
       // A snapshot may be ahead of the log, until a leader has sent the rest.
-      if (!peer.database!.isFuzzy) states.compare(host, did, peer.database, report);
+      if (!zab.setup.disks.mayBeFuzzy(host, peer.database!.tree.lastProcessedZxid))
+        states.compare(host, did, peer.database, report);
     },
   };
 }
@@ -41,7 +38,6 @@ export function standaloneRecovery(
   return {
     isStandalone: () => true,
     boot: (config) => new StandaloneServer({ ...config, ensemble: undefined }, 0, mutants && { mutants }),
-    isInRepair: () => false,
     isReplacingHistory: () => false,
     wrongNode: (server) => log.wrongNode(server.state!.tree),
     check: (_host, server, did, least) => log.checkCopy(server.state!, did, least, report),

@@ -197,7 +197,8 @@ export class BranchSteps extends ZabSteps implements FactListener {
       return super.hasInstalled(server, peer);
     if (this.applied(name, peer, theirs) !== link.install.zxid) return false;
     if (server.isDamaged || this.applied(name, peer) !== server.history) return true;
-    const { tree, sessions, isFuzzy } = peer.database!;
+    const { tree, sessions } = peer.database!;
+    const isFuzzy = this.setup.disks.mayBeFuzzy(name, tree.lastProcessedZxid);
     const model = modelOf(theirs, link.install.zxid);
     return (
       isFuzzy || (model?.difference(tree, CONFIG_PATH) ?? model?.sessionDifference(sessions.committed())) === undefined

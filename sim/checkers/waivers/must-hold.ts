@@ -16,7 +16,7 @@ const SUSPENDED: Readonly<Record<Waiver["what"], readonly string[]>> = {
   // L2 already allows an exit after a disk error, and still forbids an exception.
   uptime: [],
   memory: ["D1", "D2", "D3", "D4", "Q1", "Q2"],
-  agreement: ["D6", "D9", "E1", "I6", "L4"],
+  agreement: ["D6", "D9", "E1", "F6", "I6", "L4"],
   durability: NEARLY_ALL,
   truth: NEARLY_ALL,
 };

@@ -5,6 +5,7 @@
  */
 import { StorageError } from "../../../core/storage/disk-runner.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
+import { readFrame } from "../../checkers/disk/snapshot-frame.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import type { FileReader } from "./files.ts";
@@ -109,8 +110,11 @@ export class Histories {
           this.#report("H2", `${place} of ${server} is not a complete history: ${recovered.message}`);
         continue;
       }
+      const { snapshot = "" } = recovered;
       // A fuzzy snapshot without the txns that complete it has only some of their effects.
-      const isFuzzy = (recovered.fuzzyUntil ?? -1) > recovered.lastZxid;
+      const isFuzzy =
+        (readFrame(snapshot, new Map(files).get(snapshot) ?? new Uint8Array(0))?.until ?? Infinity) >
+        recovered.lastZxid;
       const writes = isFuzzy ? writesIn(recovered.tree) : this.checkTree(recovered.tree, `${place} of ${server}`);
       for (const write of writes) kept.add(write);
     }

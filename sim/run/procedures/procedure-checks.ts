@@ -4,6 +4,7 @@ import { StandaloneServer } from "../../../core/server/standalone.ts";
 import { CONFIG_PATH } from "../../../core/tree/paths.ts";
 import { formatZxid } from "../../base/names.ts";
 import type { DiskTruth } from "../../checkers/disk-truth.ts";
+import { writeOrder } from "../../checkers/disk/write-order.ts";
 import type { Subject } from "../../checkers/recovery-check/recovery-check.ts";
 import { RECOVERY_PREMISE, RecoveryCheck } from "../../checkers/recovery-check/recovery-check.ts";
 import { BranchSteps } from "../../checkers/steps/branch-steps.ts";
@@ -71,8 +72,7 @@ export class ProcedureChecks {
       },
       wrongStep.reportStep,
     );
-    const damage = { mayBeDamaged: (host: string) => this.#damaged.has(host) };
-    this.#recoveries = new RecoveryCheck(this.#subject(), () => ensemble, damage, wrongStep.reportCopy);
+    this.#recoveries = new RecoveryCheck(this.#subject(), () => ensemble, disks, wrongStep.reportCopy);
     disks.onAppended = (host, zxid, txn) => {
       zab.branchOf(host).txns.set(zxid, txn);
       zab.onTxn(host, zxid, txn);
@@ -90,7 +90,8 @@ export class ProcedureChecks {
       },
       ended: (host) => servers.ended(host),
     };
-    for (const listener of [members, this.#sessions, this.#recoveries]) world.hear(listener);
+    const order = writeOrder(() => ensemble, disks, wrongStep.reportCopy);
+    for (const listener of [members, this.#sessions, this.#recoveries, order]) world.hear(listener);
     listen(world.network, this.#sessions, new PeerSteps(zab, this.#sessions));
   }
 
@@ -166,10 +167,7 @@ export class ProcedureChecks {
       rarity: 2,
       isStandalone: this.#isStandalone,
       boot: (config, host, disk) => this.#deployment.boot(config, 0, host, disk),
-      isInRepair: (host) => {
-        const process = this.#deployment.processes.get(host);
-        return process instanceof Peer ? process.database && process.repair.isNeeded : false;
-      },
+      mayBeDamaged: (host) => this.#damaged.has(host),
       isReplacingHistory: (host) => zab.installing.has(host),
       wrongNode: () => undefined,
       check: (host, copy, did, least) => {
@@ -179,7 +177,7 @@ export class ProcedureChecks {
         if (copy instanceof Peer) {
           this.#servers.checkRestart(host, copy, did, least, report);
           // A snapshot may be ahead of the log, until a leader has sent the rest.
-          if (zxid < 0 || copy.database!.isFuzzy) return;
+          if (zxid < 0 || zab.setup.disks.mayBeFuzzy(host, zxid)) return;
         } else {
           const durable = this.#durable.get(host) ?? 0;
           if (zxid < durable) return report("D4", `${found}, but ${formatZxid(durable)} was durable`);

@@ -63,7 +63,7 @@ export class ProcedureRun {
     this.#listeners = listeners.map((listener) => withHostNumbers(listener, clones));
     this.truth = new DiskTruth(
       () => {},
-      (host) => this.world.host(host).disk.files(),
+      (host, only) => this.world.host(host).disk.files(only),
       scenario.oneVolume,
     );
     const origins: FactListener = {

@@ -32,6 +32,14 @@ export class Directory {
     this.#changes = [];
   }
 
+  unsynced(path: string): string[] {
+    return this.#changes.flatMap((one) => {
+      if (one.kind === "rename") return `rename ${path}/${one.from} ${one.to}`;
+      if (one.kind === "unlink") return `remove ${path}/${one.name}`;
+      return this.names.has(one.name) ? `create ${path}/${one.name}` : [];
+    });
+  }
+
   /** A deep copy in which everything is durable. */
   copy(): Directory {
     const copy = new Directory();

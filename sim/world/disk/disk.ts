@@ -156,6 +156,9 @@ export class Disk implements Subject {
   get misdirects(): boolean {
     return this.#faults.has("astray");
   }
+  get skipsSyncs(): boolean {
+    return this.#skippedSyncs.size > 0;
+  }
   /** Adds `by`, which may be negative, to the latency of every operation. */
   slow(by: Micros): void {
     this.#faults.slowness += by;
@@ -228,10 +231,15 @@ export class Disk implements Subject {
   }
 
   /** For tests and checkers: names, and what was written. The zeros that `reserve` put behind it are left out. */
-  *files(): Iterable<readonly [name: string, bytes: Uint8Array]> {
+  *files(only?: string): Iterable<readonly [name: string, bytes: Uint8Array]> {
     for (const [path, directory] of this.#directories) {
-      for (const [name, file] of directory.names) yield [`${path}/${name}`, file.read(0, file.filled)];
+      for (const [name, file] of directory.names)
+        if (only?.endsWith(name) ?? true) yield [`${path}/${name}`, file.read(0, file.filled)];
     }
+  }
+  /** The changes of names that their directory has not synced: `create PATH`, `remove PATH` and `rename PATH NAME`. */
+  unsyncedNames(): string[] {
+    return [...this.#directories].flatMap(([path, directory]) => directory.unsynced(path));
   }
   names(): string[] {
     return [...this.#directories].flatMap(([path, { names }]) => Array.from(names.keys(), (name) => `${path}/${name}`));

@@ -96,6 +96,9 @@ export class DiskFile {
   get size(): number {
     return this.#current.size;
   }
+  get isSynced(): boolean {
+    return this.#changes.length === 0;
+  }
   /** Bytes that take room on the disk. */
   get filled(): number {
     return this.#current.filled;

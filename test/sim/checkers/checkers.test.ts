@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
 import { SYNC_CODES } from "../../../sim/world/host/facts.ts";
 import { EventScript } from "../../support/event-script.ts";
+import { HistoryWriter } from "../../support/storage-history.ts";
 
 const z = packZxid;
 
@@ -149,18 +150,19 @@ test("a txn is durable only after a successful fsync, whatever the server report
   expect(holds(logged().did("c", "sync", "log/version-2/log.1", {}, false).sync("c"))).toBe(false);
 });
 
-test("a snapshot stays durable when one of the same zxid replaces it, unless that is unsynced", () => {
+test("a snapshot is durable only if it is complete and synced, also when it replaces one of the same zxid", () => {
   const file = "data/version-2/snapshot.100000002";
-  const script = (): EventScript =>
-    history()
-      .did("a", "append", file, { bytes: new Uint8Array(9) })
-      .did("a", "sync", file)
-      .did("a", "syncDirectory", "data/version-2")
-      .did("a", "append", `${file}.tmp`, { bytes: new Uint8Array(9) });
-  const afterRename = (one: EventScript): number =>
-    one.did("a", "rename", `${file}.tmp`, { otherName: file }).checkers.truth.snapshotOf("a");
-  expect(afterRename(script().did("a", "sync", `${file}.tmp`))).toBe(z(1, 2));
-  expect(afterRename(script())).toBe(-1);
+  const writer = new HistoryWriter();
+  writer.nextEpoch();
+  writer.writeMany(2);
+  writer.snapshot();
+  const whole = writer.files().get(file)!;
+  const stored = (bytes = whole): EventScript =>
+    history().snapshot("a", file, bytes).did("a", "syncDirectory", "data/version-2");
+  const durable = (script: EventScript): number => script.checkers.truth.snapshotOf("a");
+  expect(durable(stored().snapshot("a", file, whole))).toBe(z(1, 2));
+  expect(durable(stored().snapshot("a", file, whole, false))).toBe(-1);
+  expect(durable(stored(whole.subarray(0, -1)))).toBe(-1);
 });
 
 test("reports a leader that skips a proposal, although its learners tolerate the gap (A3)", () => {

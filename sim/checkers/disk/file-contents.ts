@@ -1,0 +1,137 @@
+/**
+ * Checks the bytes of each file as a server writes it (F6), because few files are ever read again. Their values come
+ * from the model, the logged txns and the other servers' files. Register it after the `DiskTruth`.
+ */
+import type { DiskOutcome } from "../../../core/actor.ts";
+import { crc32 } from "../../../core/base/checksums.ts";
+import { decodeUtf8 } from "../../../core/jute/utf8.ts";
+import { Reader } from "../../../core/jute/reader.ts";
+import { readTxnEntry } from "../../../core/protocol/txns.ts";
+import { emptyTree } from "../../../core/storage/empty-tree.ts";
+import { LINEAGE_FILE } from "../../../core/storage/files.ts";
+import { intAt } from "../../../core/storage/snapshot-body.ts";
+import { SnapshotReader } from "../../../core/storage/snapshot-reader.ts";
+import { NO_NODE } from "../../../core/tree/data-tree.ts";
+import { CONFIG_PATH } from "../../../core/tree/paths.ts";
+import { formatZxid, nameOf } from "../../base/names.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+import type { Ensemble } from "../../ensemble/ensemble.ts";
+import type { FactListener } from "../../faults/simulator.ts";
+import type { TreeModel } from "../../model/tree-model.ts";
+import type { DiskRequest } from "../../world/disk/disk.ts";
+import type { FactName } from "../../world/host/facts.ts";
+import { ROLE_CODES } from "../../world/host/facts.ts";
+import type { DiskTruth } from "../disk-truth.ts";
+import { parseName } from "./file-names.ts";
+import { readEntries } from "./log-entries.ts";
+import { readFrame } from "./snapshot-frame.ts";
+
+/** "ZKLG", the version, and the database id. */
+const LOG_HEADER: readonly number[] = [0x5a4b4c47, 2, 0, 0];
+const LINEAGE =
+  /^(version 1\n(?:seeded \w+\n)?(?:other\n)?(?:ensemble \w+ (?:empty|data) \w+\n)?(?:span \w+ \w+ \w+\n)*)crc (\w+)\n$/;
+
+interface Run {
+  readonly ensemble: () => Ensemble;
+  readonly disks: DiskTruth;
+  readonly states: { modelAt(zxid: number): TreeModel | undefined };
+  /** They end after a wrong step, and before probes forge histories. */
+  readonly recoveries: { readonly isOff: boolean };
+  readonly report: ReportViolation;
+}
+
+export class FileContents implements FactListener {
+  readonly hears: readonly FactName[] = ["role"];
+  readonly #run: Run;
+  /** The first lineage that ended with each span. */
+  readonly #lineages = new Map<string, string>();
+  readonly #adopted = new Set<string>();
+  /** A server that could not write or read its list takes every voter for joined. */
+  #mayPresumeJoined = false;
+
+  constructor(run: Run) {
+    this.#run = run;
+  }
+
+  fact(host: string, _name: FactName, role: number | bigint, epoch: number): void {
+    const { disks, recoveries, report } = this.#run;
+    if (epoch === 0 || role === ROLE_CODES.readonly || recoveries.isOff || disks.mayBeDamaged(host)) return;
+    const last = disks.lastOf(host);
+    const isKnown = role === ROLE_CODES.leading && last < epoch * 2 ** 32 && disks.payloads.has(last);
+    const span = `span ${epoch.toString(16)}00000000 ${isKnown ? `${last.toString(16)} ` : ""}`;
+    if (!disks.textOf(host, LINEAGE_FILE).includes(span)) report("F6", `${host} serves, but its lineage lacks ${span}`);
+  }
+
+  did(host: string, { verb, name, otherName, bytes }: DiskRequest, outcome: DiskOutcome): void {
+    const { ensemble, disks, recoveries, report } = this.#run;
+    const readsList = verb === "readAt" && name.endsWith("/joinedMembers") && this.#adopted.has(host);
+    if (outcome.kind === "failed") return void (this.#mayPresumeJoined ||= readsList || outcome.error !== "missing");
+    const isLog = verb === "append" && name.includes("/log.");
+    if (!(isLog || (verb === "rename" && name.endsWith(".tmp"))) || recoveries.isOff) return;
+    this.#mayPresumeJoined ||= disks.mayBeDamaged(host);
+    const { disk } = ensemble().host(host);
+    const file = disk.file(otherName || name)!;
+    const wrong = isLog
+      ? wrongInLog(name, bytes!, file.filled - bytes!.length)
+      : this.#wrongIn(host, otherName, file.read(0, file.filled));
+    if (wrong && !disks.mayBeDamaged(host)) report("F6", `${host} wrote ${otherName || name}, but ${wrong}`);
+  }
+
+  #wrongIn(host: string, name: string, bytes: Uint8Array): string | false | undefined {
+    const { snapshot, epoch } = parseName(name);
+    if (snapshot !== undefined) return this.#wrongInSnapshot(host, name, snapshot, bytes);
+    const text = decodeUtf8(bytes, 0, bytes.length);
+    if (epoch !== undefined && !/^\d+$/.test(text)) return "it is not a decimal number";
+    if (epoch === "currentEpoch" && text !== "0") this.#adopted.add(host);
+    if (name === LINEAGE_FILE) return this.#wrongInLineage(text, bytes);
+    if (name.endsWith("/joinedMembers") && !this.#mayPresumeJoined) {
+      const stranger = text.match(/\d+/g)?.find((id) => !this.#adopted.has(nameOf(Number(id))));
+      return stranger && `server ${stranger} has never adopted an epoch`;
+    }
+    const version = /\.dynamic\.(\w+)$/.exec(name)?.[1];
+    if (version === undefined) return undefined;
+    const config = version === "next" ? text : `${text}version=${version}`;
+    const txn = this.#run.disks.payloads.get(Number.parseInt(config.slice(config.lastIndexOf("=") + 1), 16));
+    const data = (txn && (readTxnEntry(new Reader(txn))?.txn as { data?: Uint8Array } | undefined))?.data;
+    return data && decodeUtf8(data, 0, data.length) !== config && "the txn of that version has other members";
+  }
+
+  #wrongInLineage(text: string, bytes: Uint8Array): string | false | undefined {
+    const [, body = "", crc] = LINEAGE.exec(text) ?? [];
+    if ((crc32(bytes, 0, body.length) >>> 0).toString(16) !== crc) return "its format or its checksum is wrong";
+    const span = /span .*\n$/.exec(body)?.[0];
+    if (span === undefined) return undefined;
+    const shared = body.replace(/^(other|seeded .*)\n/gm, "");
+    if (!this.#lineages.has(span)) this.#lineages.set(span, shared);
+    return this.#lineages.get(span) !== shared && "another server has a different lineage with that span";
+  }
+
+  #wrongInSnapshot(host: string, name: string, zxid: number, stored: Uint8Array): string | false | undefined {
+    const { ensemble, disks, states } = this.#run;
+    const { bytes, until = Infinity, digest } = readFrame(name, stored) ?? {};
+    if (bytes === undefined || until < zxid) return "its header, a seal or its last zxid is wrong";
+    const txn = disks.payloads.get(until);
+    const logged = digest && txn && readTxnEntry(new Reader(txn))?.digest;
+    if (logged && [logged.version, logged.high, logged.low].some((word, i) => (word | 0) !== intAt(digest, 4 * i)))
+      return `its digest is not that of ${formatZxid(until)}`;
+    const model = zxid > 0 ? states.modelAt(zxid) : undefined;
+    if (model === undefined) return undefined;
+    const tree = emptyTree({ ...ensemble().configOf(host, ensemble().host(host).disk), digestEnabled: false });
+    const reader = new SnapshotReader(tree, "none", bytes.length);
+    if (reader.feed(bytes, true) !== "loaded") return reader.failure;
+    const sessions = model.sessionDifference(reader.sessions);
+    if (sessions !== undefined || until === zxid) return sessions ?? model.difference(tree, CONFIG_PATH);
+    const isLater = (n: ReturnType<typeof tree.find>): boolean =>
+      n !== NO_NODE && Math.max(tree.mzxid(n), tree.pzxid(n)) > until;
+    const later = [...model.nodes.keys()].find((path) => path !== CONFIG_PATH && isLater(tree.find(path)));
+    return later && `${later} has a change after ${formatZxid(until)}`;
+  }
+}
+
+function wrongInLog(name: string, bytes: Uint8Array, offset: number): string | false {
+  if (offset === 0) return LOG_HEADER.some((word, i) => intAt(bytes, 4 * i) !== word) && "its header is wrong";
+  const entries = readEntries(bytes, 0);
+  if (intAt(bytes, 0) !== 0 || entries.at(-1)?.end !== bytes.length) return "an entry's frame is wrong";
+  const [{ zxid }, isFirst] = [entries[0]!, offset === 4 * LOG_HEADER.length];
+  return isFirst && !name.endsWith(`.${zxid.toString(16)}`) && `it begins with ${formatZxid(zxid)}`;
+}
