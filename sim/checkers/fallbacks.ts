@@ -12,9 +12,9 @@ import type { ReportViolation } from "../base/report-violation.ts";
 import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 
-export const DISK_ERRORS =
+export const DISK_ERRORS: RegExp =
   /snapshot cannot be loaded|incomplete snapshot|could not write a snapshot|cannot be removed|could not be written|log repeats transactions|does not have the digest/;
-export const PEER_ERRORS =
+export const PEER_ERRORS: RegExp =
   /malformed|unreadable configuration|is cut short|which cannot come while|of an unknown type|UPTODATE again|an observer was sent|differs from what its leader predicted/;
 
 /** A clause with the node in which a server's tree is wrong, or nothing. `isReplay`: it is replaying its log. */

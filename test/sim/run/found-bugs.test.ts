@@ -1,7 +1,8 @@
 /** Shrunk runs in which a campaign found a bug of the server, and which depend on the exact order of their faults. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { readScenario, runScenario } from "../../../sim/index.ts";
+import { readScenario, runScenario, scenario } from "../../../sim/index.ts";
+import { crashAt } from "../../../sim/faults/records.ts";
 
 const read = (name: string) => readScenario(readFileSync(new URL(`${name}.json`, import.meta.url), "utf8"));
 const run = (name: string) => runScenario(read(name));
@@ -38,4 +39,21 @@ test("H5: a seeded member whose files list the members of its committed reconfig
 
 test("H5: an emptied member that learns of its loss while it writes its first epoch as a leader still rejoins", () => {
   expect(run("loss-found-while-leading").violation).toBeUndefined();
+});
+
+test.each([
+  ["the note of a SNAP", "rename", "rewriting"],
+  ["the removal of a log", "remove", "/log."],
+] as const)("F5: a start after a kill makes %s durable before it removes more files", (_what, disk, name) => {
+  const given = scenario({
+    oneVolume: false,
+    config: { snapCount: 4, purgeInterval: 400 },
+    ensemble: { forceSnapshotSync: true },
+    clients: [{ steps: Array.from({ length: 24 }, (_, i) => ({ at: 50 + 10 * i, op: "create", path: `/n${i}` })) }],
+    faults: [500, { host: "server1", disk, name, nth: 2 }].map((when) => crashAt(when, "server1", { down: 50 })),
+    phases: [],
+    calmAt: 1000,
+    failFast: true,
+  });
+  expect(runScenario(given).violation).toBeUndefined();
 });

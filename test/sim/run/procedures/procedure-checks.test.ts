@@ -1,5 +1,6 @@
 /** The specification and the recovery check go on after each step of an operator, and count what they leave out. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { Disk } from "../../../../sim/world/disk/disk.ts";
 import type { MutantName } from "../../../../core/mutants.ts";
 import { RECOVERY_PREMISE } from "../../../../sim/checkers/recovery-check/recovery-check.ts";
 import { STEP_PREMISE } from "../../../../sim/checkers/steps/step-checker.ts";
@@ -46,6 +47,9 @@ function after(steps: readonly ProcedureStep[], seed = 1): Scenario {
 
 /** Only the servers that start after the operator's first step have the bug. */
 function runWithLateBug(given: Scenario, mutant: MutantName): Report {
+  // Turns F5 off, which would report a missing fsync first.
+  const spy = vi.spyOn(Disk.prototype, "skipsSyncs", "get").mockReturnValue(true);
+  onTestFinished(() => spy.mockRestore());
   const mutants = new Set<MutantName>();
   return runScenario(given, { mutants, attach: (world) => world.at(STEP_AT - 1, () => void mutants.add(mutant)) });
 }
