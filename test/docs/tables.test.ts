@@ -7,6 +7,7 @@ import { PAGES, PART_NAMES, partsOf, withTables } from "./tables.ts";
 import { zookeeper } from "../support/node-zookeeper-client.ts";
 
 const read = (page: string): string => readFileSync(new URL(`../../${page}`, import.meta.url), "utf8");
+const OTHER_CLIENTS = "## Coming from another Node client";
 const readme = read("README.md");
 const manifest = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8")) as {
   readonly exports: Readonly<Record<string, string>>;
@@ -22,7 +23,7 @@ test("every generated table is used on some page", () => {
 });
 
 test("the manual names every method of the client, and none that it does not have", () => {
-  const section = read("docs/client.md");
+  const section = read("docs/client.md").split(OTHER_CLIENTS)[0]!;
   const named = new Set([...section.matchAll(/`(?:zk\.)?([a-zA-Z0-9]+)(?:\(|`)/g)].map((match) => match[1]!));
   const own = Object.getOwnPropertyNames(ZooKeeper.prototype).filter((name) => name !== "constructor");
   expect(own.filter((name) => !named.has(name))).toEqual([]);
@@ -30,8 +31,8 @@ test("the manual names every method of the client, and none that it does not hav
   expect(called.filter((name) => !own.includes(name))).toEqual([]);
 });
 
-test("the page for other clients maps every method of node-zookeeper-client, to methods that exist", () => {
-  const page = read("docs/migrating-clients.md");
+test("the section for other clients maps every method of node-zookeeper-client, to methods that exist", () => {
+  const page = read("docs/client.md").split(OTHER_CLIENTS)[1]!;
   const theirs = Object.keys(Object.getPrototypeOf(zookeeper.createClient("127.0.0.1:2181", {})));
   expect(theirs.filter((name) => !page.includes(`\`${name}(`))).toEqual(["onConnectionManagerState"]);
   const ours = [...page.matchAll(/\bzk\.(\w+)/g)].map((match) => match[1]!);

@@ -22,13 +22,21 @@ export const PAGES = [
   "docs/torture.md",
 ];
 
+const NOT_IN_APACHE = " (not in Apache)";
+
 const PARTS: Readonly<Record<string, () => string>> = {
   "zoo.cfg": () => CONFIG_KEY_GROUPS.map(keyTable).join("\n\n"),
-  metrics: () =>
-    table(
-      ["name", "type", "meaning"],
-      METRICS.map(({ name, type, help }) => [code(name), type, help]),
-    ),
+  metrics: () => {
+    const own = METRICS.filter(({ help }) => help.includes(NOT_IN_APACHE));
+    const shared = METRICS.filter((metric) => !own.includes(metric)).map(({ name }) => code(name));
+    const rows = own.map(({ name, type, help }) => [code(name), type, help.replace(NOT_IN_APACHE, "")]);
+    return [
+      table(["name", "type", "meaning"], rows),
+      "<details><summary>Metrics that Apache has too</summary>",
+      shared.join(", "),
+      "</details>",
+    ].join("\n\n");
+  },
   faults: () =>
     table(
       ["`kind`", "what goes wrong", "other fields", "in a timeline", "real"],
@@ -140,7 +148,8 @@ export function partsOf(page: string): string[] {
 export const PART_NAMES: readonly string[] = Object.keys(PARTS);
 
 function keyTable({ title, rows }: KeyGroup): string {
-  const effective = rows.filter((row) => row.note === undefined);
+  const effective = rows.filter((row) => row.note === undefined && !repeatsClientTls(row));
+  const repeated = rows.filter(repeatsClientTls).map(({ key }) => code(key));
   const idle = rows.filter((row) => row.note !== undefined);
   const parts = [`<details><summary>${title} (${rows.length})</summary>`];
   parts.push(
@@ -149,6 +158,7 @@ function keyTable({ title, rows }: KeyGroup): string {
       effective.map((row) => [code(row.key), valueOf(row), row.byDefault, row.meaning]),
     ),
   );
+  if (repeated.length > 0) parts.push(`These work like the same keys without \`quorum.\`: ${repeated.join(", ")}.`);
   if (idle.length > 0) parts.push(`Accepted and ignored: ${idleList(idle)}.`);
   parts.push("</details>");
   return parts.join("\n\n");
@@ -161,10 +171,23 @@ function idleList(rows: readonly KeyRow[]): string {
   return [...byReason].map(([reason, keys]) => `${keys.join(", ")} (${reason})`).join("; ");
 }
 
-/** A kind that needs an example shows one. */
+/** The kind of value in brief, as the page explains above the tables. A kind that needs an example shows one. */
 function valueOf({ kind, example }: KeyRow): string {
-  const own = /^(a non-empty string|a comma-separated list|a class name|a decimal|host)/.test(kind);
-  return own ? `${kind.replace("non-empty ", "")}, e.g. ${code(example)}` : kind;
+  if (/^(a non-empty string|a class name)/.test(kind)) return `e.g. ${code(example)}`;
+  const brief = kind
+    .replace("true or false", "boolean")
+    .replace("a port from 0 to 65535", "port")
+    .replace(" of at least ", " ≥ ")
+    .replace(/^(a whole number of|one of|a comma-separated|an?) /, "");
+  return /^(a comma-separated list|host)/.test(kind) ? `${brief}, e.g. ${code(example)}` : brief;
+}
+
+/** Whether an `ssl.quorum.*` key is described exactly as its `ssl.*` counterpart is. */
+function repeatsClientTls(row: KeyRow): boolean {
+  if (!row.key.startsWith("ssl.quorum.")) return false;
+  const key = row.key.replace("quorum.", "");
+  const other = CONFIG_KEY_GROUPS.flatMap(({ rows }) => rows).find((candidate) => candidate.key === key);
+  return other?.kind === row.kind && other.byDefault === row.byDefault && other.meaning === row.meaning;
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
