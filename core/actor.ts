@@ -3,7 +3,7 @@
  * request ({@link Context}).
  *
  * A server is one actor, and so is a client session. Two hosts run them: `sim` and `net`. Only bytes, times and
- * outcomes cross the interface. The host contract is in docs/internals/core.md; `test/net/host/contract.test.ts` checks
+ * outcomes cross the interface. The host contract is in docs/internals/architecture.md; `test/net/host/contract.test.ts` checks
  * both hosts against it.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Scenarios in which a restore overlaps a crash, a partition or another restore (docs/internals/restore.md). A run must
+ * Scenarios in which a restore overlaps a crash, a partition or another restore (docs/internals/recovery.md). A run must
  * reach the protocol branches in `shows` and give the client results in `told`. `mutant` is a planted bug that fails
  * it. Faults heal at `calmAt`.
  */

@@ -2,7 +2,7 @@
  * A member that has lost its epoch files no longer knows its acceptedEpoch, which is its promise to refuse earlier
  * leaders. If it followed such a leader, that leader could commit writes which the later epoch then truncates. So
  * before it follows any leader, it accepts the highest epoch that the other voters have accepted.
- * docs/internals/repair.md has the argument.
+ * docs/internals/recovery.md has the argument.
  */
 import type { Millis } from "../actor.ts";
 import type { Notification } from "../protocol/election-messages.ts";

@@ -2,7 +2,7 @@
  * Repair from peers (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018). A member
  * whose history is damaged may have lost txns that it acknowledged. It keeps its epochs and reports the zxid -1, which
  * our servers and Apache's count neither in an election nor in the quorum for a new epoch. It gets a snapshot from a
- * leader, and votes again once that leader's history up to NEWLEADER is durable. docs/internals/repair.md has the
+ * leader, and votes again once that leader's history up to NEWLEADER is durable. docs/internals/recovery.md has the
  * safety argument. `bugs` switches on deliberate bugs, for tests.
  */
 import type { Context, Millis } from "../actor.ts";

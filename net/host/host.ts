@@ -1,7 +1,7 @@
 /**
  * Runs one actor on real sockets, files and timers. An actor is the state machine of a server or client: it handles one
  * event at a time, and requests I/O ("effects"), which starts when the handler has returned. It reports log lines and
- * protocol events to `facts`. The contract is in docs/internals/core.md, and `test/net/host/contract.test.ts` tests
+ * protocol events to `facts`. The contract is in docs/internals/architecture.md, and `test/net/host/contract.test.ts` tests
  * this host and the simulated one against it.
  *
  * A turn of the event loop delivers whatever has become readable; one `setImmediate` ends it. Then the actor's deadline
