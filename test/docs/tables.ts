@@ -1,5 +1,4 @@
 /** Generates the tables of the docs from the code. */
-import { differencesOf } from "../../real/world.ts";
 import { METRICS } from "../../core/server/monitoring/metrics.ts";
 import { CONFIG_KEY_GROUPS } from "../../net/config/keys.ts";
 import type { KeyGroup, KeyRow } from "../../net/config/rows.ts";
@@ -8,7 +7,6 @@ import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { DEFAULT_SCENARIO } from "../../sim/scenario/scenario.ts";
 import { plain } from "../../sim/base/schema.ts";
 import { STEP_SCHEMAS } from "../../sim/workload/steps.ts";
-import { THEMES } from "../../scenarios/catalogue.ts";
 import { MODES } from "../../torture/modes.ts";
 import { EXPLAINED, NOT_SENT } from "../campaigns/differential/explained.ts";
 import { fieldsOf } from "./fields.ts";
@@ -51,7 +49,7 @@ const PARTS: Readonly<Record<string, () => string>> = {
       ["key", "default", "meaning"],
       Object.entries(SCENARIO_KEYS).map(([key, meaning]) => {
         const value = DEFAULT_SCENARIO[key as keyof Scenario];
-        return [code(key), value === undefined ? "nothing" : code(JSON.stringify(value, plain)), meaning];
+        return [code(key), value === undefined ? "" : code(JSON.stringify(value, plain)), meaning];
       }),
     ),
   steps: () => {
@@ -63,14 +61,6 @@ const PARTS: Readonly<Record<string, () => string>> = {
     const rows = Array.from(ops, ([fields, names]) => [names.join(", "), fields]);
     return table(["`op`", "fields besides `at` and `expect`"], rows);
   },
-  stories: () =>
-    THEMES.map(({ title, stories }) => {
-      const rows = stories.map(({ scenario, historic }) => {
-        const real = differencesOf(scenario).length === 0 ? "yes" : "";
-        return [code(scenario.name), scenario.about, historic ?? "", real];
-      });
-      return `### ${title}\n\n${table(["name", "what happens", "ZooKeeper issue", "real"], rows)}`;
-    }).join("\n\n") + "\n\nreal: all its faults also work with real processes (`vivarium replay NAME --real`).",
   modes: () =>
     table(
       ["", "what happens", "reported", "handled by"],
@@ -118,7 +108,7 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   connectionTokens: "turns the connection throttle on, with this many tokens",
   phases: "the optional [phases](simulator.md#phases) after `calmAt`; without this key, all but `quorum` and `answers`",
   probes: "[scripted clients](invariants.md#probes) that run after the faults heal",
-  strict: "true: [waive no invariant](#waivers), as with `replay --strict`",
+  strict: "true: [waive no invariant](faults.md#runs-with-waivers), as with `replay --strict`",
   failFast:
     "true: end at the first [wrong step](invariants.md#every-step), without waiting for harm; `explore` sets it",
   procedure: "[an operator's steps](#procedures), instead of `clients` and `phases`",
