@@ -150,7 +150,8 @@ export class LinkFields {
     if (!touches.every((touch) => contacts.explains(name, touch, before, this.#settings)))
       return "a learner reports only sessions that it has heard from since the last ping, with their timeouts";
     for (const one of contacts.of(name)) {
-      if (before < 0 || touches.some(({ id }) => id === one.session))
+      // A new session may be reported before its ConnectResponse has shown its id.
+      if (before < 0 || touches.some(({ id }) => id === one.session || one.session === 0n))
         [one.unreported, one.reportedAt] = [undefined, now];
       else if ((one.unreported?.answeredAt ?? now) < before)
         return "a learner reports each session that it has heard from";
