@@ -77,6 +77,7 @@ export function ensembleCheckers(
     struck(fault) {
       truth.struck(fault);
       repairs.hasTwin ||= fault.kind === "twin";
+      if (fault.kind === "oldDisk") repairs.rolledBack.add(fault.host);
       if (fault.kind === "loseDisk" && electorate().voters.includes(fault.host)) repairs.wiped(fault.host);
     },
     did(host, request, outcome) {

@@ -23,6 +23,8 @@ export class Repairs implements Checker {
   network: Tappable | undefined;
   /** A server has run with another's id. */
   hasTwin = false;
+  /** Servers that get an old copy of their disk, which may be from before they joined. */
+  readonly rolledBack: Set<string> = new Set();
   readonly #report: ReportViolation;
   readonly #disks: DiskTruth;
   readonly #running = new Set<string>();
@@ -47,7 +49,7 @@ export class Repairs implements Checker {
     }
     this.premises++;
     // With a duplicate myid, a server with an empty disk has the id of a member that has already joined.
-    if (!isStart && this.hasTwin) disks.noteDamage(host);
+    if (!isStart && (this.hasTwin || this.rolledBack.has(host))) disks.noteDamage(host);
     // A power loss can tear a log's tail, but cannot lose synced data. A repair that is noted was checked then.
     const wasNoted = disks.hasGivenUpHistory(host) || (isStart && disks.textOf(host, REWRITE_NOTE).includes("repair"));
     const isTorn = isStart && this.#lostPower.has(host) && disks.hasTornLog(host);
