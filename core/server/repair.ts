@@ -46,7 +46,7 @@ export const REPAIR_OF_EMPTY =
 export const REPAIR_OF_SEEDED =
   "this server was given data, but the others have a history of their own: it does not vote until it has theirs";
 
-export const REPAIR_OF_OTHER =
+const REPAIR_OF_OTHER =
   "the ensemble has another history than this server: it does not vote until it has set its own aside";
 
 export class Repair implements RoleRepair {

@@ -20,7 +20,7 @@ import { displayName, fileIn, LOG_DIRECTORY, logFileName, SNAPSHOT_DIRECTORY } f
 import { entriesOf } from "./listing.ts";
 
 /** How the message about an unmet mark begins. */
-export const HISTORY_ENDS_EARLY = "transactions are missing: the history ends with";
+const HISTORY_ENDS_EARLY = "transactions are missing: the history ends with";
 
 const MARK = /^(newestLog|reached)\.([0-9a-f]+)$/;
 const NOTHING = new Uint8Array(0);
