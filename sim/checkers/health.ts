@@ -30,11 +30,13 @@ export class Health implements FactListener {
   readonly hears: readonly FactName[] = ["role"];
   readonly #now: () => Micros;
   readonly #aftermath: Micros;
+  readonly #slowUntil: (host: string) => Micros;
   readonly #affected: Affected[] = [];
   readonly #serving: Serving[] = [];
 
   /** `aftermath`: how long the effects of a fault may last after its end. */
-  constructor(now: () => Micros, aftermath: Millis) {
+  constructor(now: () => Micros, aftermath: Millis, slowUntil: (host: string) => Micros = () => 0) {
+    this.#slowUntil = slowUntil;
     this.#now = now;
     this.#aftermath = aftermath * MICROS_PER_MILLI;
   }
@@ -66,6 +68,13 @@ export class Health implements FactListener {
     this.ended(host);
     if (epoch === 0 || role === ROLE_CODES.readonly) return;
     this.#serving.push({ host, epoch, votes: role !== ROLE_CODES.observing, from: this.#now(), to: Infinity });
+  }
+
+  /** A long queue of delayed disk operations can outlast the aftermath of its fault. */
+  did(host: string): void {
+    const [from, to] = [this.#now(), this.#slowUntil(host) - this.#aftermath];
+    if (to + this.#aftermath > from)
+      this.#affected.push({ from, to, affects: (one, other) => one === host && other === host });
   }
 
   ended(host: string): void {

@@ -93,7 +93,7 @@ export function runCheckers(
     recoveries,
     order: writeOrder(() => run.ensemble, truth, reportCopy),
     contents: new FileContents({ ensemble: () => run.ensemble, disks: truth, states, recoveries, report: reportCopy }),
-    health: new Health(clocks.now, aftereffectsOf(scenario)),
+    health: new Health(clocks.now, aftereffectsOf(scenario), (host) => run.ensemble.host(host).disk.slowUntil),
     deadSessions: new DeadSessions(scenario, world, report),
     fallbacks: new Fallbacks(truth, report, (host, isReplay) =>
       isReplay ? recoveries.explainDigest(host) : states.explainDigests(host),

@@ -109,6 +109,8 @@ export class Disk implements Subject {
   readonly #directories: Map<string, Directory> = new Map();
   readonly #entries: Map<string, PathEntry> = new Map();
   #notifyUntil: Micros = 0;
+  /** @internal When the last operation that a fault has delayed takes effect. */
+  slowUntil: Micros = 0;
   readonly #faults: DiskFaults = new DiskFaults();
   /** Syncs that a fault reported as done and skipped. They are made when the fault ends. */
   readonly #skippedSyncs: Set<DiskFile | Directory> = new Set();
@@ -139,6 +141,7 @@ export class Disk implements Subject {
     const ofDirectory = isDirectoryVerb(request.verb);
     const earliest = ofDirectory ? place.busyWithin : Math.max(place.busyUntil, other.busyUntil);
     const at = Math.max(this.#agenda.now, earliest) + latency;
+    if (slowness > 0) this.slowUntil = Math.max(this.slowUntil, at);
     place.busyUntil = at;
     other.busyUntil = at;
     // Any operation may create a name, which a later directory operation must see.
