@@ -94,7 +94,7 @@ test("a campaign counts the runs that were checked against the specification onl
   const shards = [1, 2].map((number) => {
     const tally = new Tally(newReport({}, number, 2));
     const outcome = OUTCOMES[number - 1]!;
-    const [first, ...rest] = outcome.runs;
+    const [first, ...rest] = outcome.runs.filter(({ uncheckedSteps }) => uncheckedSteps === undefined);
     tally.add({ ...outcome, runs: [{ ...first!, uncheckedSteps: ["the rest"] }, ...rest] });
     return named(readReport(JSON.stringify(tally.report(1, true))), `shard ${number}`);
   });
