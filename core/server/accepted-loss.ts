@@ -28,7 +28,7 @@ import { areApart, bestCopy, bestOf, copyOf, nameOfCopy } from "./voter-reports.
 import type { Copies, Waiting } from "./waiting.ts";
 import { absentMembers, describeEnsembles, describeWait } from "./waiting.ts";
 
-export const LOSS_ACCEPTED = "a loss of data is accepted: going on from the best copy";
+const LOSS_ACCEPTED = "a loss of data is accepted: going on from the best copy";
 const TWO_ENSEMBLES = "the members have the data of two ensembles: an operator has to choose";
 
 /** Long enough to hear from voters that start at the same time. */

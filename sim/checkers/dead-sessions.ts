@@ -8,11 +8,12 @@
  * client does not extend the limit.
  */
 import type { Millis } from "../../core/actor.ts";
-import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
 import type { Fault } from "../faults/table.ts";
 import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { FactListener, Simulator } from "../faults/simulator.ts";
+import { restoreNotedBy } from "../workload/admin.ts";
+import type { DiskRequest } from "../world/disk/disk.ts";
 import type { FactName } from "../world/host/facts.ts";
 import { ROLE_CODES } from "../world/host/facts.ts";
 import { addedLatencyOf, tickOf } from "../scenario/bounds.ts";
@@ -73,8 +74,8 @@ export class DeadSessions implements FactListener {
   }
 
   /** A restore brings back the sessions of its backup. */
-  log(_host: string, _level: string, message: string): void {
-    if (message === RESTORE_STORED) this.#ended.clear();
+  did(_host: string, request: DiskRequest): void {
+    if (restoreNotedBy(request) !== undefined) this.#ended.clear();
   }
 
   struck(fault: Fault): void {

@@ -12,7 +12,7 @@ import { formatZxid } from "../base/names.ts";
 const SUBSCRIBED_EVENTS = ["role"] as const;
 
 /** The log messages of a learner that received a packet out of order. */
-const OUT_OF_ORDER = / has to come$| had not proposed$/;
+export const OUT_OF_ORDER: RegExp = /has to come|had not proposed|the leader skipped zxids/;
 
 export class Following implements Checker {
   readonly name = "I9 A3";
@@ -30,17 +30,10 @@ export class Following implements Checker {
     if (role === ROLE_CODES.following || role === ROLE_CODES.observing) this.#onServing(host, epoch);
   }
 
-  log(host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
+  log(host: string, level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
     // The learner tolerates a gap, because Apache ZooKeeper's leaders skip zxids. Vivarium's must not.
-    if (message === "the leader skipped zxids") {
-      return this.#report(
-        "A3",
-        `${host} received ${String(fields?.["zxid"])}, expected ${String(fields?.["expected"])}`,
-      );
-    }
-    if (message !== "leaving the role") return;
-    const reason = String(fields?.["reason"]);
-    if (OUT_OF_ORDER.test(reason)) this.#report("A3", `${host} leaves its leader because ${reason}`);
+    const text = typeof fields?.["reason"] === "string" ? fields["reason"] : message;
+    if (level === "warn" && OUT_OF_ORDER.test(text)) this.#report("A3", `${host} reports "${text}"`);
   }
 
   /** A server reports its role with an epoch once it serves. After SNAP or TRUNC its last txn is unknown (-1). */

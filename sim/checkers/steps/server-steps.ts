@@ -1,8 +1,7 @@
-/** Takes the specification's action for each transition (`fact`, `log`) and each durable write (`did`) of a server. */
+/** Takes the specification's action for each transition (`fact`) and each durable write (`did`) of a server. */
 import type { DiskOutcome } from "../../../core/actor.ts";
 import { ACCEPT_LOSS_REQUEST } from "../../../core/server/loss-request.ts";
 import { LOSS_EPOCH_JUMP } from "../../../core/storage/epochs.ts";
-import { RESTORE_STORED } from "../../../core/storage/restore-files.ts";
 import { formatZxid } from "../../base/names.ts";
 import { readConfig } from "../../model/config-model.ts";
 import type { FactListener } from "../../faults/simulator.ts";
@@ -14,6 +13,7 @@ import type { Server, State, Term } from "../../spec/state.ts";
 import { loadConfig, persist, restart } from "../../spec/storage.ts";
 import { establish } from "../../spec/synchronization.ts";
 import type { DiskRequest } from "../../world/disk/disk.ts";
+import { restoreNotedBy } from "../../workload/admin.ts";
 import type { FactName } from "../../world/host/facts.ts";
 import { ROLE_CODES, SYNC_CODES } from "../../world/host/facts.ts";
 import type { ZabSteps } from "./zab-steps.ts";
@@ -87,18 +87,13 @@ export class ServerSteps implements FactListener {
     }
   }
 
-  log(host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
-    const steps = this.#steps;
-    const server = steps.state.servers.get(host);
-    if (server === undefined || steps.isOff || message !== RESTORE_STORED) return;
-    steps.enter(server);
-    steps.select(server.term!, epochOf(Number(fields["zxid"])), true);
-  }
-
   did(host: string, request: DiskRequest, outcome: DiskOutcome): void {
     if (!this.#running.has(host) || this.#steps.isOff) return;
     const [server, { verb, name }] = [this.#steps.server(host), request];
     this.#epochs.did(server, request, outcome);
+    const restored = restoreNotedBy(request);
+    if (restored !== undefined)
+      this.#steps.select(server.term ?? this.#steps.lastTerms.get(host)!, epochOf(restored), true);
     if (outcome.kind === "failed") return;
     this.#isLossAllowed ||= name === ACCEPT_LOSS_REQUEST;
     if (verb === "syncDirectory" || (verb === "sync" && name.includes("/log."))) this.#persist(server);

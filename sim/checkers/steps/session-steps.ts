@@ -6,7 +6,6 @@ import { EventType, Xids } from "../../../core/protocol/headers.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { SetWatchesRequest } from "../../../core/protocol/requests.ts";
 import { readSetWatchesRequest } from "../../../core/protocol/requests.ts";
-import { RESTORE_STORED } from "../../../core/storage/restore-files.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../../core/tree/node-table.ts";
 import { DefaultMap } from "../../base/default-map.ts";
@@ -18,6 +17,8 @@ import { epochOf } from "../../spec/histories.ts";
 import type { Answering, Hello, Rewatch, Session, Sessions, WatchEvent } from "../../spec/sessions.ts";
 import { grant, refuse, rewatch } from "../../spec/sessions.ts";
 import { ClientDecoder } from "../../wire/client-decoder.ts";
+import { restoreNotedBy } from "../../workload/admin.ts";
+import type { DiskRequest } from "../../world/disk/disk.ts";
 import type { FactName } from "../../world/host/facts.ts";
 import { ROLE_CODES } from "../../world/host/facts.ts";
 import type { Contact } from "./contacts.ts";
@@ -99,9 +100,10 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
     else [session.openedIn, session.timeout] = [Math.min(session.openedIn, epoch), b];
   }
 
-  log(_host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
-    if (message !== RESTORE_STORED) return;
-    this.#restoredIn = epochOf(Number(fields["zxid"]));
+  did(_host: string, request: DiskRequest): void {
+    const zxid = restoreNotedBy(request);
+    if (zxid === undefined) return;
+    this.#restoredIn = epochOf(zxid);
     this.state.clear();
     this.#refusals.clear();
   }

@@ -80,10 +80,6 @@ export class ProcedureChecks {
     const members: FactListener = {
       hears: [...servers.hears, "durable"],
       fact: (host, name, a, b) => this.#onFact(host, name, Number(a), b),
-      log: (host, level, message, fields) => {
-        if (this.#isStandalone(host)) return;
-        servers.log(host, level, message, fields);
-      },
       did: (host, request, outcome) => {
         zab.did(host);
         servers.did(host, request, outcome);

@@ -169,7 +169,7 @@ test("reports a leader that skips a proposal, although its learners tolerate the
   const script = history();
   const fields = { zxid: "0x200000003", expected: "0x200000002" };
   script.checkers.listener.log!("c", "warn", "the leader skipped zxids", fields);
-  expect(script.violations).toEqual(["A3: c received 0x200000003, expected 0x200000002"]);
+  expect(script.violations).toEqual(['A3: c reports "the leader skipped zxids"']);
 });
 
 test("reports a learner that serves before it has its leader's initial history (I9)", () => {

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { DISK_ERRORS, PEER_ERRORS } from "../../../sim/checkers/fallbacks.ts";
+import { OUT_OF_ORDER } from "../../../sim/checkers/following.ts";
 import type { FactListener } from "../../../sim/faults/simulator.ts";
 import { runScenario } from "../../../sim/index.ts";
 import { WRITES_ALL_FILES } from "../../support/all-files.ts";
@@ -99,7 +100,7 @@ test("each rule that the audit names exists", () => {
   );
 });
 
-test("each warning that L4 looks for is one of core's", () => {
-  const phrases = [DISK_ERRORS, PEER_ERRORS].flatMap(({ source }) => source.split("|"));
+test("each warning that L4 or A3 looks for is one of core's", () => {
+  const phrases = [DISK_ERRORS, PEER_ERRORS, OUT_OF_ORDER].flatMap(({ source }) => source.split("|"));
   expect(phrases.filter((phrase) => !CORE.includes(phrase))).toEqual([]);
 });
