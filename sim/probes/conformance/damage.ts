@@ -172,11 +172,13 @@ export function probeDamage(bed: Testbed): void {
     const reader = bed.session();
     expectEqual(`the nodes after ${name}`, childrenAt(reader), childrenAt(writer));
     reader.closeSession();
-    const aside = bed.disk.names().filter((file) => file.includes("/damaged-"));
+    // Files that only lack their epochs are intact.
+    const prefix = outcome === "seeded" ? /replaced-\d+-/ : /damaged-\d+-/;
+    const aside = bed.disk.names().filter((file) => prefix.test(file));
     for (const [file, content] of repairs > 0 ? damaged : [])
       expectBytes(
         `the kept ${file}`,
-        bed.read(aside.findLast((kept) => kept.replace(/damaged-\d+-/, "") === file) ?? `a copy of ${file}`),
+        bed.read(aside.findLast((kept) => kept.replace(prefix, "") === file) ?? `a copy of ${file}`),
         content,
       );
     if (warning === TORN_TAIL_CUT)
