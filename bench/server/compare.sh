@@ -1,25 +1,25 @@
 #!/usr/bin/env bash
-# Runs workloads alternately (A B A B ...) against one or two servers and
-# prints medians per side and the ratio B/A. A side is a command that follows
-# the contract in bench/README.md, for example ./apache-ensemble.sh.
+# Runs workloads in turns (A B A B ...) against one or more sides, and prints
+# their medians and the ratio of the last side to each other one. A side is a command
+# that follows the contract in bench/README.md, for example ./apache-ensemble.sh.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/workloads.sh"
 
 usage() {
   cat >&2 <<'U'
-usage: compare.sh -A CMD [-B CMD] [options]
+usage: compare.sh -A CMD [-B CMD]... [options]
   -A, -B CMD   the sides (words are split; "verb" is appended)
-  -a, -b NAME  their names in the tables
+  -a, -b NAME  their names in the tables, in the same order
   -w LIST      workloads, e.g. W2 or W1,W3 or all or standard (standard = W1..W8)
   -n N         servers per side: 1, 3 or 5 (1)
   -k K         repetitions per side (3)
   -s S         measured seconds per run (5)
   -u S         warm-up seconds at the head of every run (1)
-  -W S         one unmeasured run of S seconds per side and workload first (30)
+  -W S         first warm each side up until it is steady, for at most S seconds (120)
   -f           restart the servers, with empty data, before every single run
                (W8 always does); without it both sides stay up and take turns
-  -p PORT      base port of A (22810); B gets PORT + 100
+  -p PORT      base port of the first side (22810); each next side adds 100
   -d DIR       where the data directories go (a fresh directory under TMPDIR)
   -o FILE      append every figure: time workload servers side rep key value
   -m FILE      append one Markdown row per workload and side
@@ -29,19 +29,21 @@ U
 }
 die() { echo "compare: $*" >&2; exit 1; }
 
-cmd_A= cmd_B= name_A=A name_B= list=standard n=1 k=3 secs=5 warm=1 pre=30 fresh=no port=22810 work= tsv= md= extra=
+commands=("") names=(A)
+list=standard n=1 k=3 secs=5 warm=1 pre=120 fresh=no port=22810 work= tsv= md= extra=
 while getopts A:B:a:b:w:n:k:s:u:W:fp:d:o:m:x: o; do
   case $o in
-    A) cmd_A=$OPTARG ;; B) cmd_B=$OPTARG ;; a) name_A=$OPTARG ;; b) name_B=$OPTARG ;;
+    A) commands[0]=$OPTARG ;; B) commands+=("$OPTARG") ;; a) names[0]=$OPTARG ;; b) names+=("$OPTARG") ;;
     w) list=$OPTARG ;; n) n=$OPTARG ;; k) k=$OPTARG ;; s) secs=$OPTARG ;; u) warm=$OPTARG ;;
     W) pre=$OPTARG ;; f) fresh=yes ;; p) port=$OPTARG ;; d) work=$OPTARG ;; o) tsv=$OPTARG ;;
     m) md=$OPTARG ;; x) extra=$OPTARG ;; *) usage ;;
   esac
 done
-[ -n "$cmd_A" ] || usage
+[ -n "${commands[0]}" ] || usage
 [ "$OPTIND" -gt $# ] || die "unexpected argument ${!OPTIND}; workloads follow -w, as in -w W1,W3"
-[ -z "$name_B" ] || [ -n "$cmd_B" ] || die "-b needs -B"
-name_B=${name_B:-B}
+[ ${#names[@]} -le ${#commands[@]} ] || die "-b needs -B"
+letters=({A..Z})
+[ ${#commands[@]} -le ${#letters[@]} ] || die "at most ${#letters[@]} sides"
 [[ $n == [135] ]] || die "-n must be 1, 3 or 5, not \"$n\""
 [[ $k =~ ^[1-9][0-9]*$ ]] || die "-k must be a whole number, 1 or more, not \"$k\""
 require_seconds() { [[ $2 =~ ^(0|[1-9][0-9]*)(\.[0-9]+)?$ ]] || die "$1 must be a number of seconds, not \"$2\""; }
@@ -49,7 +51,6 @@ require_seconds -s "$secs"
 require_seconds -u "$warm"
 require_seconds -W "$pre"
 [[ $secs == *[1-9]* ]] || die "-s must be more than 0 seconds, not \"$secs\""
-[[ $pre == *[1-9]* ]] || pre=0
 case $extra in *--seconds* | *--warmup*) die "-x cannot set --seconds or --warmup; -s and -u do" ;; esac
 case $list in all) list="$STANDARD_WORKLOADS $EXTRA_WORKLOADS" ;; standard) list=$STANDARD_WORKLOADS ;; esac
 list=${list//,/ }
@@ -58,8 +59,13 @@ for w in $list; do workload "$w" || die "unknown workload $w"; done
 for file in "$tsv" "$md"; do [ -z "$file" ] || true 2> /dev/null >> "$file" || die "$file cannot be written"; done
 zkload=$here/zkload
 make -s -C "$here" zkload >&2 || die "cannot build zkload"
-sides=A
-[ -z "$cmd_B" ] || sides="A B"
+sides=${letters[*]:0:${#commands[@]}}
+last=${sides: -1} others=${sides%?}
+declare -A command_of=() name_of=() port_of=()
+for i in "${!commands[@]}"; do
+  s=${letters[i]}
+  command_of[$s]=${commands[i]} name_of[$s]=${names[i]:-$s} port_of[$s]=$((port + 100 * i))
+done
 
 made=no
 if [ -z "$work" ]; then work=$(mktemp -d "${TMPDIR:-/tmp}/zkcompare.XXXXXX") || exit 1; made=yes; fi
@@ -68,12 +74,10 @@ work=$(cd "$work" && pwd)
 scratch=$(mktemp -d "$work/run.XXXXXX") || exit 1
 
 heap=
-side() {   # side A|B verb
-  local c=cmd_$1 p=$port
-  [ "$1" = A ] || p=$((port + 100))
+side() {   # side LETTER verb
   # shellcheck disable=SC2086
-  env BENCH_SERVERS="$n" BENCH_BASE_PORT="$p" BENCH_DATA_DIR="$work/side-$1" ${heap:+BENCH_HEAP_MB="$heap"} \
-    timeout 150 ${!c} "$2"
+  env BENCH_SERVERS="$n" BENCH_BASE_PORT="${port_of[$1]}" BENCH_DATA_DIR="$work/side-$1" ${heap:+BENCH_HEAP_MB="$heap"} \
+    timeout 150 ${command_of[$1]} "$2"
 }
 declare -A up=() hosts=() pids=()
 start_side() {
@@ -85,7 +89,7 @@ start_side() {
 }
 stop_side() { [ -n "${up[$1]:-}" ] || return 0; up[$1]=; side "$1" stop > /dev/null 2>&1; }
 finish() {
-  for s in A B; do stop_side "$s"; done
+  for s in $sides; do stop_side "$s"; done
   rm -rf "$scratch"
   [ $made = no ] || rm -rf "$work"
 }
@@ -97,6 +101,13 @@ rss_of() {   # KiB, summed over the side's pids
   for p in ${pids[$1]//,/ }; do v=$(awk '$1 == "VmRSS:" { print $2 }' "/proc/$p/status" 2>/dev/null); t=$((t + ${v:-0})); done
   echo "$t"
 }
+ticks_of() {   # CPU ticks of the side's processes, then of HotSpot's compiler threads among them
+  local p
+  for p in ${pids[$1]//,/ }; do cat "/proc/$p/stat"; grep -hs '(C[12] Compiler' "/proc/$p"/task/*/stat; done |
+    awk '{ jit = /\(C[12] Compiler/; sub(/^.*\) /, ""); t[jit] += $12 + $13 } END { print t[0] + 0, t[1] + 0 }'
+}
+holds() { awk "BEGIN { exit !($1) }"; }
+figure() { sed -n "s/^$1=//p" "$scratch/kv"; }   # of the last run
 settle() { side "$1" settle > /dev/null 2>&1 || sleep 3; }
 
 declare -A R=()
@@ -106,12 +117,15 @@ put() {   # workload side rep key value
   [ -z "$tsv" ] || printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\n' "$(date +%s)" "$1" "$n" "$2" "$3" "$4" "$5" >> "$tsv"
 }
 load() {   # workload side rep seconds warm; rep 0 is not recorded
-  local w=$1 s=$2 rep=$3 rc key val times="--seconds $4 --warmup $5"
+  local w=$1 s=$2 rep=$3 rc key val ticks times="--seconds $4 --warmup $5"
   [ "$W_KIND" != memory ] || times=
+  ticks=$(ticks_of "$s")
   # shellcheck disable=SC2086
   timeout $((${4%.*} + ${5%.*} + 400)) "$zkload" --hosts "${hosts[$s]}" --pids "${pids[$s]}" --kv \
     $W_ARGS $extra $times > "$scratch/kv" 2> "$scratch/err"
   rc=$?
+  # A cold server may answer nothing in one window.
+  if [ "$rep" = 0 ] && [ $rc = 4 ] && [ "$(figure primary_count)" = 0 ]; then return 0; fi
   grep -v '^$' "$scratch/err" | sed "s/^/  [$w $s$rep] /" >&2
   if [ $rc -ne 0 ]; then
     echo "  [$w $s$rep] zkload failed with status $rc" >&2
@@ -119,8 +133,23 @@ load() {   # workload side rep seconds warm; rep 0 is not recorded
     R[$s,failed]=$((${R[$s,failed]:-0} + 1))
     return 1
   fi
+  awk '$4 && $3 > $1 { printf "jit_cpu_pct=%.1f\n", ($4 > $2 ? 100 * ($4 - $2) / ($3 - $1) : 0) }' <<< "$ticks $(ticks_of "$s")" >> "$scratch/kv"
   [ "$rep" != 0 ] || return 0
   while IFS='=' read -r key val; do put "$w" "$s" "$rep" "$key" "$val"; done < "$scratch/kv"
+}
+warm_up() {   # workload side
+  local w=$1 s=$2 spent=0 window why="there was none"
+  : > "$scratch/windows"
+  while [ -n "$why" ] && holds "$pre - $spent >= 0.01"; do
+    window=$(awk "BEGIN { print ($pre - $spent < 1 ? $pre - $spent : 1) }")
+    load "$w" "$s" 0 "$window" 0 || { why="it failed"; break; }
+    echo "$(figure primary_per_s) $(figure server_cpu_us_per_op) $(figure jit_cpu_pct)" >> "$scratch/windows"
+    spent=$(awk "BEGIN { print $spent + $(figure window_s) }")
+    why=$(awk -f "$here/steady.awk" "$scratch/windows")
+    holds "$pre - $spent >= 0.5" || break   # a shorter window would be mostly noise
+  done
+  put "$w" "$s" 0 warm_up_s "$spent"
+  [ -z "$why" ] || R[$s,cold]=$why
 }
 memory_run() {   # workload side rep
   local w=$1 s=$2 rep=$3 r0 r1 r2 l0 l1 c
@@ -133,7 +162,7 @@ memory_run() {   # workload side rep
     settle "$s"
     r2=$(rss_of "$s")
     l1=$(side "$s" live-kib 2> /dev/null) || l1=
-    c=$(awk -F= '$1 == "primary_count" { print $2 }' "$scratch/kv")
+    c=$(figure primary_count)
     put "$w" "$s" "$rep" rss_base_kib "$r0"
     put "$w" "$s" "$rep" rss_loaded_kib "$r1"
     put "$w" "$s" "$rep" rss_settled_kib "$r2"
@@ -150,37 +179,47 @@ stat3() {   # median min max of the arguments
   printf '%s\n' "$@" | sort -g | awk '{ v[NR] = $1 } END { m = NR % 2 ? v[(NR + 1) / 2] : (v[NR / 2] + v[NR / 2 + 1]) / 2; print m, v[1], v[NR] }'
 }
 row() {   # label key scale format
-  local s m lo hi out= a=
+  local s m lo hi out
   out=$(printf '  %-28s' "$1")
   for s in $sides; do
     # shellcheck disable=SC2086
     read -r m lo hi <<< "$(stat3 ${R[$s,$2]:-})"
-    if [ "$m" = - ]; then out="$out$(printf '%30s' -)"; m=
+    if [ "$m" = - ]; then out="$out$(printf '%30s' -)"
     else out="$out$(awk -v m="$m" -v lo="$lo" -v hi="$hi" -v k="$3" -v f="$4" 'BEGIN { printf "%30s", sprintf(f " (" f " - " f ")", m / k, lo / k, hi / k) }')"; fi
-    if [ "$s" = A ]; then a=$m; else
-      [ -n "$a" ] && [ -n "$m" ] && out="$out$(awk -v a="$a" -v b="$m" 'BEGIN { if (a + 0 > 0) printf "%9.2f", b / a; else printf "%9s", "-" }')"
-    fi
+  done
+  for s in $others; do
+    out="$out$(awk -v a="$(med "$s" "$2")" -v b="$m" 'BEGIN { if (a + 0 > 0 && b != "-") printf "%9.2f", b / a; else printf "%9s", "-" }')"
   done
   echo "$out"
 }
 med() { local m; read -r m _ <<< "$(stat3 ${R[$1,$2]:-})"; echo "$m"; }
+unsteady() {   # side: a line for each reason to distrust its figures
+  local m lo hi
+  [ "$W_KIND" != memory ] || return 0
+  [ -z "${R[$1,cold]:-}" ] || echo "warm-up: ${R[$1,cold]}"
+  # shellcheck disable=SC2086
+  read -r m lo hi <<< "$(stat3 ${R[$1,primary_per_s]:-})"
+  [ "$m" = - ] || holds "$hi - $lo <= 0.15 * $m" || echo "measurement: the rates span more than 15 % of their median"
+  m=$(med "$1" jit_cpu_pct)
+  [ "$m" = - ] || holds "$m <= 5" || echo "measurement: compiling took $m % of the CPU"
+}
 
 for w in $list; do
   workload "$w"
   R=()
   heap=${BENCH_HEAP_MB:-$W_HEAP}
   if [ $W_KIND = memory ] || [ $fresh = yes ]; then
-    for s in A B; do stop_side "$s"; done
+    for s in $sides; do stop_side "$s"; done
   else
     for s in $sides; do [ -n "${up[$s]:-}" ] || start_side "$s"; done
-    if [ "$pre" != 0 ]; then for s in $sides; do load "$w" "$s" 0 "$pre" 0; done; fi
+    for s in $sides; do warm_up "$w" "$s"; done
   fi
   for rep in $(seq "$k"); do
     for s in $sides; do
       if [ $W_KIND = memory ]; then memory_run "$w" "$s" "$rep"
       elif [ $fresh = yes ]; then
         start_side "$s"
-        if [ "$pre" != 0 ]; then load "$w" "$s" 0 "$pre" 0; fi
+        warm_up "$w" "$s"
         load "$w" "$s" "$rep" "$secs" "$warm"
         stop_side "$s"
       else load "$w" "$s" "$rep" "$secs" "$warm"
@@ -188,8 +227,9 @@ for w in $list; do
     done
   done
   echo "$w  $W_DESC; $n server(s), $k run(s) per side; median (least - most)"
-  printf '  %-28s%30s' "" "$name_A"
-  [ "$sides" = A ] || printf '%30s%9s' "$name_B" "B/A"
+  printf '%30s' ""
+  for s in $sides; do printf ' %29s' "$s: ${name_of[$s]}"; done
+  for s in $others; do printf '%9s' "$last/$s"; done
   echo
   row "$W_UNIT/s" primary_per_s 1 %.0f
   row "p50 us" p50_us 1 %.0f
@@ -206,12 +246,18 @@ for w in $list; do
   row "generator CPU %" loadgen_cpu_pct 1 %.0f
   row "other CPU %" other_cpu_pct 1 %.0f
   row "longest silence s" longest_silence_s 1 %.1f
+  [ $W_KIND = memory ] || row "warm-up s" warm_up_s 1 %.0f
+  for s in $sides; do
+    unsteady "$s" | sed "s/^/  side $s: NOT STEADY in the /"
+    put "$w" "$s" 0 unsteady "$(unsteady "$s" | wc -l)"
+  done
   for s in $sides; do [ -z "${R[$s,failed]:-}" ] || echo "  side $s: ${R[$s,failed]} run(s) FAILED"; done
   echo
   if [ -n "$md" ]; then
     for s in $sides; do
-      nm=name_$s
-      awk -v w="$w" -v d="$W_DESC" -v n="$n" -v nm="${!nm}" -v t="$(med "$s" primary_per_s)" -v u="$W_UNIT" -v p50="$(med "$s" p50_us)" \
+      nm=${name_of[$s]}
+      [ -z "$(unsteady "$s")" ] || nm="$nm (not steady)"
+      awk -v w="$w" -v d="$W_DESC" -v n="$n" -v nm="$nm" -v t="$(med "$s" primary_per_s)" -v u="$W_UNIT" -v p50="$(med "$s" p50_us)" \
         -v p99="$(med "$s" p99_us)" -v c="$(med "$s" server_cpu_us_per_op)" -v r="$(med "$s" rss_peak_kib)" -v b="$(med "$s" bytes_per_znode)" -v lb="$(med "$s" live_bytes_per_znode)" \
         -v g="$(med "$s" loadgen_cpu_pct)" -v o="$(med "$s" other_cpu_pct)" -v sc="$(med "$s" server_cpu_pct)" \
         -v rng="$(stat3 ${R[$s,primary_per_s]:-} | cut -d' ' -f2-)" 'BEGIN {

@@ -1,20 +1,21 @@
 #!/usr/bin/env bash
-# `npm run bench`: this checkout against Apache ZooKeeper, against another checkout, or alone.
+# `npm run bench`: this checkout against Apache ZooKeeper, the limit and other checkouts, or alone.
 set -u
 cd "$(dirname "$0")" || exit 1
 die() { echo "bench: $*" >&2; exit 2; }
 from_caller() { case $1 in /*) echo "$1" ;; *) echo "${INIT_CWD:-$OLDPWD}/$1" ;; esac; }
 
-against=apache options=()
+against=() options=() own_name=
 while [ $# -gt 0 ]; do
   case $1 in
     -h | --help)
-      echo "usage: npm run bench -- [--against apache|none|CHECKOUT] [options]"
+      echo "usage: npm run bench -- [--against apache|limit|none|CHECKOUT]... [options]"
       echo "Runs W2, W3 and W4 unless -w names other workloads. docs/performance.md describes them."
       ./compare.sh 2>&1 | tail -n +4
       exit 0 ;;
-    --against) [ $# -ge 2 ] || die "--against needs apache, none or the path of a built checkout"; against=$2; shift ;;
+    --against) [ $# -ge 2 ] || die "--against needs apache, limit, none or the path of a built checkout"; against+=("$2"); shift ;;
     -d | -o | -m) [ $# -ge 2 ] || die "$1 needs a path"; options+=("$1" "$(from_caller "$2")"); shift ;;
+    -b) [ $# -ge 2 ] || die "-b needs a name"; own_name=$2; shift ;;
     *) options+=("$1") ;;
   esac
   shift
@@ -22,16 +23,24 @@ done
 
 [ "$(uname)" = Linux ] || die "the load generator needs Linux (epoll and /proc)"
 for tool in gcc make; do command -v $tool > /dev/null || die "$tool is needed to build the load generator"; done
-case $against in
-  none) sides=(-A ./vivarium-ensemble.sh -a Vivarium) ;;
-  apache)
-    ./apache-ensemble.sh class-path > /dev/null ||
-      die "Apache ZooKeeper is not installed. To measure this server alone: npm run bench -- --against none"
-    sides=(-A ./apache-ensemble.sh -a Apache -B ./vivarium-ensemble.sh -b Vivarium) ;;
-  *)
-    BENCH_CHECKOUT=$(from_caller "$against")
-    export BENCH_CHECKOUT
-    [ -f "$BENCH_CHECKOUT/dist/cli/main.js" ] || die "$against is not a built checkout: it has no dist/cli/main.js"
-    sides=(-A ./vivarium-ensemble.sh -a "$against" -B "env -u BENCH_CHECKOUT ./vivarium-ensemble.sh" -b "this checkout") ;;
-esac
+sides=()
+add_side() { if [ ${#sides[@]} = 0 ]; then sides=(-A "$1" -a "$2"); else sides+=(-B "$1" -b "$2"); fi; }
+for other in "${against[@]:-apache}"; do
+  case $other in
+    none) [ ${#against[@]} = 1 ] || die "--against none excludes any other --against" ;;
+    limit) add_side "env BENCH_NULL_LOG=1 ./null-side.sh" limit ;;
+    apache)
+      ./apache-ensemble.sh class-path > /dev/null ||
+        die "Apache ZooKeeper is not installed. To measure this server alone: npm run bench -- --against none"
+      add_side ./apache-ensemble.sh Apache ;;
+    *)
+      # compare.sh splits a command at spaces, so the path goes in a variable, which env -S expands.
+      variable=BENCH_CHECKOUT_${#sides[@]}
+      export "$variable=$(from_caller "$other")"
+      [ -f "${!variable}/dist/cli/main.js" ] || die "$other is not a built checkout: it has no dist/cli/main.js"
+      add_side "env -SBENCH_CHECKOUT=\${$variable} ./vivarium-ensemble.sh" "$other"
+      own_name=${own_name:-this checkout} ;;
+  esac
+done
+add_side "env -u BENCH_CHECKOUT ./vivarium-ensemble.sh" "${own_name:-Vivarium}"
 exec ./compare.sh "${sides[@]}" -w W2,W3,W4 "${options[@]}"

@@ -774,12 +774,30 @@ static void conn_close_fd(conn_t *c)
     c->dirty = 0;
 }
 
+/*
+ * Each round of a storm on loopback comes from an address of its own, so that no connection meets an earlier one in
+ * TIME_WAIT. Closing with a reset would do that too, but would send the server down its error path.
+ */
+static u32 storm_source;
+
+static void next_storm_source(void) { storm_source = 0x7f400000 | (u32)(now_ns() / MS & 0x3fffff); }
+
+static void bind_storm_source(const conn_t *c)
+{
+    const struct sockaddr_in *to = (const struct sockaddr_in *)&hosts[c->host].sa;
+    if (to->sin_family != AF_INET || ntohl(to->sin_addr.s_addr) >> 24 != IN_LOOPBACKNET) return;
+    struct sockaddr_in from = { .sin_family = AF_INET, .sin_addr = { htonl(storm_source) } };
+    setsockopt(c->fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &(int){ 1 }, sizeof(int));
+    if (bind(c->fd, (struct sockaddr *)&from, sizeof from)) fatal(1, "bind: %s", strerror(errno));
+}
+
 static void conn_begin(conn_t *c)
 {
     c->fd = socket(hosts[c->host].sa.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (c->fd < 0) fatal(1, "socket: %s (raise ulimit -n?)", strerror(errno));
     int one = 1;
     setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
+    if (storm_source) bind_storm_source(c);
     c->state = ST_CONNECTING;
     c->t_attempt = now_ns();
     c->part_len = c->out_len = c->out_off = 0;
@@ -1548,6 +1566,7 @@ static void run_storm(void)
             storm_rounds = 0;
         }
         if (started && ((storm_rounds && now >= target_end()) || g_stop)) { window_end(); break; }
+        next_storm_source();
         i64 a = now_ns();
         open_many(cs, n, opt.storm_conc);
         i64 b = now_ns();
