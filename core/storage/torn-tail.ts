@@ -108,7 +108,14 @@ function lacksSector(tail: Uint8Array, offset: number): boolean {
   return zeroSectors.some((at) => at < (next?.offset ?? Infinity));
 }
 
-/** The same, for an entry with a valid end byte but a wrong checksum. False if a small corruption explains it too. */
+/**
+ * The same, for an entry with a valid end byte but a wrong checksum. False if a small corruption explains it too.
+ * What counts as small depends on where the entry's sectors of zeros meet other data:
+ *
+ * - on both sides: one flipped bit, or one changed byte of the checksum;
+ * - on one side: also one changed byte outside them, or a sum of bytes that is unchanged or up by at most GAINED_MAX;
+ * - nowhere: also a sum that is down by at most LOST_MAX, and so any two flipped bits in the txn.
+ */
 function checksumLacksSector(tail: Uint8Array, end: number, zeroSectors: readonly number[]): boolean {
   const sum = adler32(tail, ENTRY_PREFIX_BYTES, end);
   const stored = intAt(tail, 4) >>> 0;
