@@ -3,7 +3,7 @@
 # W_UNIT and W_HEAP (heap for servers that take one, in MB; empty: default).
 
 STANDARD_WORKLOADS="W1 W2 W3 W4 W5 W6 W7 W8"
-EXTRA_WORKLOADS="X1 X2 X3"
+EXTRA_WORKLOADS="X1 X2 X3 X4 X5"
 
 # Apache ZooKeeper 3.6 to 3.8.0 can leave a request in a server of an ensemble
 # until the next request to that server arrives (ZOOKEEPER-4537). A read every
@@ -36,6 +36,10 @@ workload() {
         W_ARGS="--sessions 16 --depth 64 --value 1024 --nodes 1000 --mix read=90,write=10 --rate 3000 $POKE" ;;
     X3) W_DESC="multi of 10 writes of 100 B, 16 sessions, depth 8"
         W_ARGS="--sessions 16 --depth 8 --value 100 --nodes 1000 --mix multi=100 --multi-ops 10 $POKE" ;;
+    X4) W_DESC="take and release one lock, 2 sessions"
+        W_ARGS="--lock 2 $POKE" W_UNIT=acquisitions ;;
+    X5) W_DESC="take and release one lock, 50 sessions"
+        W_ARGS="--lock 50 $POKE" W_UNIT=acquisitions ;;
     *) return 1 ;;
   esac
 }

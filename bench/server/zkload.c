@@ -6,7 +6,7 @@
  * meant to cost much less CPU per operation than any server it drives, and it
  * reports its own CPU use so that a run limited by the generator can be seen.
  *
- * Modes: load (default), --watchers, --connect-storm, --preload, --rm-root.
+ * Modes: load (default), --watchers, --connect-storm, --lock, --preload, --rm-root.
  * See bench/README.md. Exit codes:
  *   0 good   1 usage   2 connection failed or closed by the server
  *   3 replies that were wrong (errors or protocol violations)
@@ -59,7 +59,7 @@ enum {
 };
 enum { XID_NOTIFY = -1, XID_PING = -2 };
 enum { ZNONODE = -101, ZNODEEXISTS = -110, ZNOTEMPTY = -111 };
-enum { EV_DATA_CHANGED = 3, STATE_SYNC_CONNECTED = 3 };
+enum { EV_DELETED = 2, EV_DATA_CHANGED = 3, STATE_SYNC_CONNECTED = 3 };
 #define STAT_LEN 68
 
 static inline u8 *put32(u8 *p, u32 v) { v = __builtin_bswap32(v); memcpy(p, &v, 4); return p + 4; }
@@ -134,13 +134,13 @@ static double h_quantile(const hist_t *h, double q)
 
 enum {
     K_READ, K_EXISTS, K_CHILDREN, K_WRITE, K_CREATE, K_DELETE, K_SYNC, K_MULTI,
-    K_NOTIFY, K_REARM, K_CONNECT, K_CLOSE, K_PRELOAD, K_COUNT,
+    K_NOTIFY, K_REARM, K_CONNECT, K_CLOSE, K_PRELOAD, K_ACQUIRE, K_COUNT,
     /* not measured */
-    A_CALL = 64, A_BULK, A_RM, A_FINAL, A_FINALSYNC, A_POKE
+    A_CALL = 64, A_BULK, A_RM, A_FINAL, A_FINALSYNC, A_POKE, A_LOCK
 };
 static const char *const kind_name[K_COUNT] = {
     "read", "exists", "children", "write", "create", "delete", "sync", "multi",
-    "notify", "rearm", "connect", "close", "preload"
+    "notify", "rearm", "connect", "close", "preload", "acquire"
 };
 static hist_t kinds[K_COUNT];
 
@@ -162,8 +162,8 @@ static struct {
     .stall = 20, .mix = "read=100"
 };
 
-enum { M_LOAD, M_WATCH, M_STORM, M_PRELOAD, M_RMROOT };
-static const char *const mode_name[] = { "load", "watch", "connect-storm", "preload", "rm-root" };
+enum { M_LOAD, M_WATCH, M_STORM, M_PRELOAD, M_RMROOT, M_LOCK };
+static const char *const mode_name[] = { "load", "watch", "connect-storm", "preload", "rm-root", "lock" };
 static int mode = M_LOAD;
 
 /* --------------------------------------------------------- connections -- */
@@ -305,7 +305,7 @@ static inline void record(int k, i64 now, i64 t0, u32 n_ops)
     i64 s = (now - win_t0) / NS;
     if (s >= 0 && s < MAX_SECONDS_SERIES) {
         bool primary = mode == M_LOAD || (mode == M_WATCH && k == K_NOTIFY) ||
-                       (mode == M_STORM && k == K_CLOSE) || mode == M_PRELOAD;
+                       (mode == M_STORM && k == K_CLOSE) || mode == M_PRELOAD || mode == M_LOCK;
         if (primary) {
             per_second[s] += n_ops;
             if (s >= per_second_n) per_second_n = (int)s + 1;
@@ -762,6 +762,8 @@ static void on_watch_event(conn_t *c, const u8 *b, u32 len, i64 now)
 /* -------------------------------------------------------------- frames -- */
 
 static void on_frame(conn_t *c, const u8 *f, u32 len, i64 now);
+static void lock_on_reply(conn_t *c, i32 op, i32 err, const u8 *b, u32 len, i64 now);
+static void lock_on_event(conn_t *c, const u8 *b, u32 len, i64 now);
 
 static void conn_close_fd(conn_t *c)
 {
@@ -1007,6 +1009,9 @@ closed:
         bulk_done++;
         rm_result[p.node] = err;
         return;
+    case A_LOCK:
+        lock_on_reply(c, (i32)p.aux, err, b, len, now);
+        return;
     case A_POKE:
         if (err) count_error(err, "poke");
         return;
@@ -1043,7 +1048,7 @@ static void on_frame(conn_t *c, const u8 *f, u32 len, i64 now)
         return;
     }
     if (!c->poker) g_last_progress = now;
-    if (xid == XID_NOTIFY) { on_watch_event(c, f + 16, len - 16, now); return; }
+    if (xid == XID_NOTIFY) { (mode == M_LOCK ? lock_on_event : on_watch_event)(c, f + 16, len - 16, now); return; }
     if (!c->cnt || c->ring[c->head].xid != xid) {
         viol.xid++;
         fatal(3, "%s: session 0x%llx got a reply with xid %d, expected %d: replies out of order or invented",
@@ -1444,6 +1449,8 @@ static u64 poke_outstanding(void)
 
 static i64 target_end(void) { return win_t0 + (i64)(opt.seconds * 1e9); }
 
+#include "zkload-lock.c"
+
 static void run_load(void)
 {
     i64 t_start = now_ns(), next_due = t_start, gap = opt.rate ? (i64)(1e9 / opt.rate) : 0;
@@ -1664,6 +1671,7 @@ static int primary_kind(void)
 }
 static const char *primary_unit(void)
 {
+    if (mode == M_LOCK) return "acquisitions";
     return mode == M_WATCH ? "notifications" : mode == M_STORM ? "sessions" : mode == M_PRELOAD ? "znodes" : "ops";
 }
 
@@ -1860,6 +1868,7 @@ static void usage(FILE *o)
 "  --watch-persistent  addWatch (persistent) instead of one-shot data watches\n"
 "  --connect-storm N   open N sessions, close N sessions, repeat for --seconds\n"
 "  --storm-concurrency C  sessions being opened or closed at a time (32)\n"
+"  --lock N            N sessions take and release one lock; acquisitions/s and the wait for it\n"
 "  --preload N         create N znodes of --value bytes as fast as depth allows, once\n"
 "  --multi M           preload with multis of M creates (0: plain creates)\n"
 "  --fanout F          preload: znodes per directory (1000)\n"
@@ -1943,7 +1952,7 @@ int main(int argc, char **argv)
 {
     enum { OPT_HOSTS = 256, OPT_SESSIONS, OPT_DEPTH, OPT_SECONDS, OPT_WARMUP, OPT_VALUE, OPT_NODES, OPT_MIX, OPT_SYNC, OPT_MULTIOPS, OPT_EPH,
            OPT_RATE, OPT_WATCHERS, OPT_WNODES, OPT_WPERS, OPT_STORM, OPT_SCONC, OPT_PRELOAD, OPT_MULTI, OPT_FANOUT, OPT_KEEP, OPT_ROOT, OPT_RMROOT,
-           OPT_PIDS, OPT_TIMEOUT, OPT_CTIMEOUT, OPT_POKE, OPT_STALL, OPT_NOFINAL, OPT_JSON, OPT_KV, OPT_HELP };
+           OPT_LOCK, OPT_PIDS, OPT_TIMEOUT, OPT_CTIMEOUT, OPT_POKE, OPT_STALL, OPT_NOFINAL, OPT_JSON, OPT_KV, OPT_HELP };
     static const struct option lo[] = {
         { "hosts", 1, 0, OPT_HOSTS }, { "sessions", 1, 0, OPT_SESSIONS }, { "depth", 1, 0, OPT_DEPTH },
         { "seconds", 1, 0, OPT_SECONDS }, { "warmup", 1, 0, OPT_WARMUP }, { "value", 1, 0, OPT_VALUE },
@@ -1954,18 +1963,18 @@ int main(int argc, char **argv)
         { "multi", 1, 0, OPT_MULTI }, { "fanout", 1, 0, OPT_FANOUT }, { "keep", 0, 0, OPT_KEEP }, { "root", 1, 0, OPT_ROOT },
         { "rm-root", 1, 0, OPT_RMROOT }, { "pids", 1, 0, OPT_PIDS }, { "timeout", 1, 0, OPT_TIMEOUT },
         { "poke", 1, 0, OPT_POKE }, { "connect-timeout", 1, 0, OPT_CTIMEOUT }, { "stall", 1, 0, OPT_STALL }, { "no-final-check", 0, 0, OPT_NOFINAL },
-        { "json", 0, 0, OPT_JSON }, { "kv", 0, 0, OPT_KV }, { "help", 0, 0, OPT_HELP }, { 0, 0, 0, 0 }
+        { "lock", 1, 0, OPT_LOCK }, { "json", 0, 0, OPT_JSON }, { "kv", 0, 0, OPT_KV }, { "help", 0, 0, OPT_HELP }, { 0, 0, 0, 0 }
     };
     /* The modes that read an option. An option without an entry is for all of them. */
-    enum { LOAD = 1 << M_LOAD, WATCH = 1 << M_WATCH, STORM = 1 << M_STORM, PRELOAD = 1 << M_PRELOAD, RMROOT = 1 << M_RMROOT };
+    enum { LOAD = 1 << M_LOAD, WATCH = 1 << M_WATCH, STORM = 1 << M_STORM, PRELOAD = 1 << M_PRELOAD, RMROOT = 1 << M_RMROOT, LOCK = 1 << M_LOCK };
     static const unsigned char modes_of[OPT_HELP + 1] = {
         [OPT_SESSIONS] = LOAD | PRELOAD, [OPT_DEPTH] = LOAD | PRELOAD,
-        [OPT_SECONDS] = LOAD | WATCH | STORM, [OPT_WARMUP] = LOAD | WATCH | STORM,
-        [OPT_VALUE] = LOAD | WATCH | PRELOAD, [OPT_KEEP] = LOAD | WATCH | PRELOAD, [OPT_ROOT] = LOAD | WATCH | PRELOAD,
+        [OPT_SECONDS] = LOAD | WATCH | STORM | LOCK, [OPT_WARMUP] = LOAD | WATCH | STORM | LOCK,
+        [OPT_VALUE] = LOAD | WATCH | PRELOAD, [OPT_KEEP] = LOAD | WATCH | PRELOAD | LOCK, [OPT_ROOT] = LOAD | WATCH | PRELOAD | LOCK,
         [OPT_NODES] = LOAD, [OPT_MIX] = LOAD, [OPT_SYNC] = LOAD, [OPT_MULTIOPS] = LOAD, [OPT_EPH] = LOAD, [OPT_RATE] = LOAD,
         [OPT_NOFINAL] = LOAD, [OPT_WATCHERS] = WATCH, [OPT_WNODES] = WATCH, [OPT_WPERS] = WATCH,
         [OPT_STORM] = STORM, [OPT_SCONC] = STORM, [OPT_PRELOAD] = PRELOAD, [OPT_MULTI] = PRELOAD, [OPT_FANOUT] = PRELOAD,
-        [OPT_RMROOT] = RMROOT,
+        [OPT_RMROOT] = RMROOT, [OPT_LOCK] = LOCK,
     };
     bool given[OPT_HELP + 1] = { false };
     int o;
@@ -1989,6 +1998,7 @@ int main(int argc, char **argv)
         case OPT_WPERS: opt.persistent = true; break;
         case OPT_STORM: opt.storm = (int)num("connect-storm", optarg, 1, 1000000); mode = M_STORM; break;
         case OPT_SCONC: opt.storm_conc = (int)num("storm-concurrency", optarg, 1, 1000000); break;
+        case OPT_LOCK: opt.sessions = (int)num("lock", optarg, 1, 10000); opt.value = 0; mode = M_LOCK; break;
         case OPT_PRELOAD: opt.preload = (long)num("preload", optarg, 1, 200e6); mode = M_PRELOAD; break;
         case OPT_MULTI: opt.multi = (int)num("multi", optarg, 0, 100000); break;
         case OPT_FANOUT: opt.fanout = (int)num("fanout", optarg, 1, 100e6); break;
@@ -2097,6 +2107,7 @@ int main(int argc, char **argv)
     case M_LOAD: run_load(); break;
     case M_WATCH: run_watch(); break;
     case M_STORM: run_storm(); break;
+    case M_LOCK: run_lock(); break;
     case M_PRELOAD: run_preload(); break;
     }
     if (!g_stop) final_check();
