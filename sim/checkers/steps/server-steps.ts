@@ -152,7 +152,7 @@ export class ServerSteps implements FactListener {
     this.#restart(this.#steps, server, peer, "restarts");
     this.#running.add(server.name);
     this.#isLossAllowed ||= peer.ensemble.recoverFromBestCopy === true;
-    if (server.isDamaged || server.currentEpoch === 0) this.#noteLoss(server);
+    this.#noteLoss(server);
   }
 
   #historyOf({ database }: Peer): number | undefined {

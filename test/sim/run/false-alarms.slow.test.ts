@@ -12,6 +12,7 @@ import { Code } from "../../../core/protocol/codes.ts";
 
 test.each([
   "observer-without-log-reads-its-disk-again",
+  "loss-is-accepted-again-after-a-restart",
   "backlog-is-sent-but-not-proposed-yet",
   "queued-vote-of-an-earlier-round",
   "lost-log-held-only-a-session",
