@@ -265,6 +265,10 @@ export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
     voters: 5,
     ensemble: { syncLimit: 2 },
     faults: ({ servers, tick, at }) => {
+      // The others' ACKs are late, and arrive about when that follower synchronizes again.
+      const [host, by] = [servers[0]!, 20 + prng.below(20)];
+      const late = servers.slice(1, -1).map((one) => faultAt(at, { kind: "slowDisk", host: one, by, lasts: 10 }));
+      if (prng.chance(1, 2)) return [...late, crashAt(at + by - prng.below(20), host, { down: 1 })];
       const minority = [servers.at(-1 - prng.below(2)), pick(prng, servers)];
       const groups = [true, false].map((isIn) => servers.filter((name) => minority.includes(name) === isIn));
       return servers.length < 3 ? [] : [faultAt(at, { kind: "partition", groups, oneWay: false, lasts: 4 * tick })];
