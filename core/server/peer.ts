@@ -1,14 +1,13 @@
 /**
- * A member of an ensemble (Java: QuorumPeer). This class routes each event to its owner, and is the interface that the
- * roles (leader and learner, in zab/), the election and the client port call. Most methods only delegate, and are
- * documented in those interfaces. peer-lifecycle.ts decides what the member does next. `bugs` switches on deliberate
- * bugs, for tests. `cx.facts` takes events for logs and test checkers.
+ * A member of an ensemble (Java: QuorumPeer). This class is the interface that the host, the roles (leader and learner,
+ * in zab/), the election and the client port call. Most methods only delegate, and are documented in those interfaces.
+ * peer-events.ts routes events, and peer-lifecycle.ts decides what the member does next.
+ * `bugs` switches on deliberate bugs, for tests. `cx.facts` takes events for logs and test checkers.
  */
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, Port } from "../actor.ts";
 import { Prng } from "../base/prng.ts";
 import type { SessionId } from "../base/ids.ts";
 import type { Zxid } from "../base/zxid.ts";
-import { packZxid } from "../base/zxid.ts";
 import type { EnsembleConfig, ServerConfig } from "../config.ts";
 import type { ElectionHost, Screened } from "../election/host.ts";
 import type { Vote } from "../election/vote.ts";
@@ -28,12 +27,10 @@ import type { QuorumView } from "../quorum/view.ts";
 import type { DiskRunner } from "../storage/disk-runner.ts";
 import { Epochs } from "../storage/epochs.ts";
 import type { Origin } from "../storage/identity.ts";
-import { areDifferentEnsembles, identityOf, originOf } from "../storage/identity.ts";
-import { lastTxnAt, spanOf } from "../storage/lineage.ts";
+import { areDifferentEnsembles } from "../storage/identity.ts";
 import { Lineage } from "../storage/lineage-file.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
-import { hasData } from "../tree/data-age.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import type { CommittedLog } from "../zab/committed-log.ts";
 import { Leader } from "../zab/leader/leader.ts";
@@ -44,6 +41,9 @@ import type { ClientLink } from "./clients/connection.ts";
 import type { ClientPort, PortServer, ServerMode, WordAnswer } from "./clients/port.ts";
 import type { Database } from "./database.ts";
 import { Membership } from "./membership.ts";
+import type { OwnOrigin } from "./own-report.ts";
+import { ownOrigin, ownReport } from "./own-report.ts";
+import { PeerEvents } from "./peer-events.ts";
 import { PeerLifecycle } from "./peer-lifecycle.ts";
 import { Repair } from "./repair.ts";
 import { ServerParts } from "./server-parts.ts";
@@ -77,8 +77,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   readonly #port: ClientPort;
   readonly #membership: Membership;
   readonly #life: PeerLifecycle;
-  /** The owner of each open connection to another server. All others belong to the client port. */
-  readonly #owners = new Map<ConnId, "election" | "role">();
+  readonly #events: PeerEvents;
 
   constructor(config: ServerConfig, seed: number, options: PeerOptions = {}) {
     invariant(config.ensemble !== undefined, "a peer has an ensemble");
@@ -94,6 +93,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     this.epochs = new Epochs(this.disk, config.description, this.#bugs);
     this.#membership = new Membership(config, this.disk, this.#bugs);
     this.#life = new PeerLifecycle(this, this.#parts, this.#membership, prng);
+    this.#events = new PeerEvents(this, this.#life, this.#parts);
   }
 
   /** @deprecated Internal. For tests and checkers. */
@@ -125,137 +125,31 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
 
   onAccepted(cx: Context, conn: ConnId, port: Port, from: Address, subject?: string): void {
-    this.#port.begin(cx);
-    if (port === "election") {
-      this.#owners.set(conn, "election");
-      this.#life.election.links.onAccepted(cx, conn, from);
-    } else if (port === "quorum") {
-      this.#owners.set(conn, "role");
-      this.#onLearner(cx, conn, from);
-    } else this.#port.onAccepted(cx, conn, from, subject, port === "secureClient");
-    this.#endEvent(cx);
+    this.#events.onAccepted(cx, conn, port, from, subject);
   }
-
-  #onLearner(cx: Context, conn: ConnId, from: Address): void {
-    const { isElecting, phase, earlyLearners } = this.#life;
-    if (this.role?.kind === "leading") return this.role.onAccepted(cx, conn, from);
-    if (this.restore.expectsLead) earlyLearners.keep(cx, conn, from, this.ensemble.initLimit * this.config.tickTime);
-    else if (isElecting && phase.kind !== "abstaining") earlyLearners.keep(cx, conn, from);
-    else cx.close(conn);
-  }
-
   onConnected(cx: Context, conn: ConnId): void {
-    this.#port.begin(cx);
-    const owner = this.#life.election.links.onConnected(cx, conn) ? "election" : "role";
-    this.#owners.set(conn, owner);
-    if (owner === "role") this.role?.onConnected(cx, conn);
-    this.#endEvent(cx);
+    this.#events.onConnected(cx, conn);
   }
-
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void {
-    const isStopping = this.#life.active === undefined && this.#life.isStopping;
-    if (isStopping && this.#life.phase.kind === "stopped") return;
-    this.#port.begin(cx);
-    const owner = this.#ownerOf(conn);
-    if (owner !== this.#port || !isStopping) owner?.onReceived(cx, conn, bytes);
-    this.#endEvent(cx);
+    this.#events.onReceived(cx, conn, bytes);
   }
-
   onDrained(cx: Context, conn: ConnId): void {
-    this.#port.begin(cx);
-    this.#ownerOf(conn)?.onDrained(cx, conn);
-    this.#endEvent(cx);
+    this.#events.onDrained(cx, conn);
   }
-
-  #ownerOf(conn: ConnId): Pick<Actor, "onReceived" | "onDrained"> | undefined {
-    const owner = this.#owners.get(conn);
-    if (owner === undefined) return this.#port;
-    return owner === "role" ? this.role : this.#life.election.links;
-  }
-
-  /** A failed attempt to connect has no recorded owner, so each part is asked. */
   onClosed(cx: Context, conn: ConnId, cause: CloseCause): void {
-    this.#port.begin(cx);
-    this.#owners.delete(conn);
-    if (!this.#life.earlyLearners.onClosed(conn) && !(this.role?.onClosed(cx, conn, cause) ?? false)) {
-      if (!this.#life.election.links.onClosed(cx, conn, cause)) this.#port.onClosed(cx, conn, cause);
-    }
-    this.#endEvent(cx);
+    this.#events.onClosed(cx, conn, cause);
   }
-
   onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): void {
-    this.#port.begin(cx);
-    this.#life.onDiskDone(cx, op, outcome);
-    this.#endEvent(cx);
+    this.#events.onDiskDone(cx, op, outcome);
   }
-
   onStopRequested(cx: Context): void {
-    this.#port.begin(cx);
-    this.#life.stop(cx);
-    this.#endEvent(cx);
+    this.#events.onStopRequested(cx);
   }
-
   deadline(): Millis {
-    if (this.restore.isNew) return 0;
-    const { active, election, earlyLearners } = this.#life;
-    let at = Math.min(election.deadline(), earlyLearners.deadline());
-    if (active === undefined) return Math.min(at, this.#deadlineWithoutRole());
-    at = Math.min(at, active.role.deadline(), this.#port.deadline(), this.#life.loss.checkAt);
-    if (active.kind !== "serving") return at;
-    return Math.min(at, active.roleState.nextExpiry(), active.roleState.snapshots.deadline());
+    return this.#events.deadline();
   }
-
-  #deadlineWithoutRole(): Millis {
-    const { isStopping, lookAt, readOnlyAt } = this.#life;
-    if (isStopping) return this.restore.giveUpAt;
-    return Math.min(this.restore.giveUpAt, lookAt, readOnlyAt, this.#port.deadline(), this.#life.loss.checkAt);
-  }
-
-  /** Any step may change the phase, so each one reads it again. */
   onDeadline(cx: Context): void {
-    const life = this.#life;
-    this.#port.begin(cx);
-    if (cx.now >= life.lookAt) life.lookForLeader(cx);
-    life.earlyLearners.onDeadline(cx);
-    if (!life.isStopping) life.loss.onDeadline(cx);
-    if (this.restore.isNew) this.#requestLead(cx);
-    else if (life.active === undefined) this.restore.onDeadline(cx);
-    life.election.onDeadline(cx);
-    if (life.active !== undefined && life.active.role.deadline() <= cx.now) life.active.role.onDeadline(cx);
-    if (life.active?.kind === "serving") {
-      const { roleState } = life.active;
-      roleState.expire(cx);
-      roleState.snapshots.onDeadline(cx);
-    }
-    if (!life.isStopping) this.#port.onDeadline(cx);
-    if (cx.now >= life.readOnlyAt) life.serveReadOnly(cx);
-    this.#port.resumeHeld(cx);
-    this.#endEvent(cx);
-  }
-
-  #requestLead(cx: Context): void {
-    const { active } = this.#life;
-    if (active?.kind === "serving" && this.#bugs.restoreWithoutPromise) {
-      this.restore.asked();
-      return this.handOver(cx, this.myId);
-    }
-    const reason = active?.kind === "serving" ? active.role.requestLead(cx) : "this server has no quorum";
-    if (reason === undefined) this.restore.asked();
-    else this.restore.end(cx, { kind: "refused", reason });
-  }
-
-  #endEvent(cx: Context): void {
-    const life = this.#life;
-    life.active?.role.flush(cx);
-    if (life.active?.kind === "serving") {
-      const { joined } = life.rejoin;
-      joined.retry(cx);
-      if (joined.hasNews) {
-        joined.hasNews = false;
-        life.election.announceReport(cx);
-      }
-    }
-    this.replies.flush(cx);
+    this.#events.onDeadline(cx);
   }
 
   // RoleHost
@@ -355,14 +249,8 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   refusesLeaderOf(theirs: Origin): boolean {
     return theirs.beganEmpty && !this.lineage.isOther && !this.repair.countsAsEmpty && this.isOfOtherEnsemble(theirs);
   }
-  /** Damaged files count as data, unless nothing shows where they are from. */
-  get #origin(): Origin & { readonly hasData: boolean } {
-    const { tree } = this.#life.recovered;
-    const { identity, spans } = this.lineage;
-    const since = tree.lastProcessedZxid < 0 ? this.repair.firstTxnTime : undefined;
-    const isDamaged = tree.lastProcessedZxid < 0 && (identity !== undefined || spans.length > 0 || since !== undefined);
-    const origin = originOf(identity ?? { ...identityOf(tree), ...(since !== undefined && { since }) }, spans);
-    return { ...origin, hasData: (isDamaged || hasData(tree)) && !this.#bugs.otherHistoryMixed };
+  get #origin(): OwnOrigin {
+    return ownOrigin(this, this.#life, this.#bugs);
   }
   /** @deprecated Internal. */
   isOwnConfig(version: Zxid): boolean {
@@ -426,29 +314,9 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   proxyVote(): Omit<Vote, "round"> | undefined {
     return this.repair.proxyVote;
   }
-  /** @deprecated Internal. Describes this server's data to the others. It is appended to each election message. */
+  /** @deprecated Internal. */
   report(): MemberReport {
-    const { epochs, lineage, repair } = this;
-    const { rejoin, loss, recovered, active } = this.#life;
-    const last = recovered.tree.lastProcessedZxid;
-    const servesTxns = active?.kind === "serving" && lastTxnAt(lineage.spans, last) > 0;
-    const origin = this.#origin;
-    const standing = {
-      lacksHistory: repair.isNeeded || last < 0 || rejoin.awaitsVoters,
-      lastZxid: last < 0 ? repair.surviving : last,
-      isOther: lineage.isOther,
-      recoversUnattended: this.ensemble.recoverFromBestCopy === true,
-      acceptsLossAfter: loss.accepted?.zxid ?? ZXID_NONE,
-      servedSpanId: (servesTxns && spanOf(lineage.spans, packZxid(epochs.current, 0))?.id) || 0,
-      ensemble: {
-        ...origin,
-        hasData: origin.hasData && !repair.countsAsEmpty,
-        acceptedId: loss.accepted?.ensemble ?? 0,
-      },
-    };
-    // A server that has had data and reports epoch 0 has lost its disk, so the others do not count its vote.
-    const currentEpoch = Math.max(rejoin.hasAdopted ? epochs.current : 0, repair.countsAsEmpty ? 1 : 0);
-    return { acceptedEpoch: epochs.accepted, currentEpoch, joined: rejoin.joined.ids, standing };
+    return ownReport(this, this.#life, this.#origin);
   }
   /** @deprecated Internal. */
   screen(cx: Context, from: number, n: Notification): Screened {

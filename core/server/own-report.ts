@@ -1,0 +1,48 @@
+/** Describes a member's own data, for the report that it appends to each election message. */
+import { packZxid } from "../base/zxid.ts";
+import type { Bugs } from "../mutants.ts";
+import type { MemberReport } from "../protocol/election-messages.ts";
+import { ZXID_NONE } from "../protocol/quorum-packets.ts";
+import type { Origin } from "../storage/identity.ts";
+import { identityOf, originOf } from "../storage/identity.ts";
+import { lastTxnAt, spanOf } from "../storage/lineage.ts";
+import { hasData } from "../tree/data-age.ts";
+import type { RoleHost } from "../zab/role.ts";
+import type { PeerLifecycle } from "./peer-lifecycle.ts";
+import type { Repair } from "./repair.ts";
+
+type Host = Pick<RoleHost, "ensemble" | "epochs" | "lineage"> & { readonly repair: Repair };
+export type OwnOrigin = Origin & { readonly hasData: boolean };
+
+/** Damaged files count as data, unless nothing shows where they are from. */
+export function ownOrigin(host: Host, life: PeerLifecycle, bugs: Bugs): OwnOrigin {
+  const { tree } = life.recovered;
+  const { identity, spans } = host.lineage;
+  const since = tree.lastProcessedZxid < 0 ? host.repair.firstTxnTime : undefined;
+  const isDamaged = tree.lastProcessedZxid < 0 && (identity !== undefined || spans.length > 0 || since !== undefined);
+  const origin = originOf(identity ?? { ...identityOf(tree), ...(since !== undefined && { since }) }, spans);
+  return { ...origin, hasData: (isDamaged || hasData(tree)) && !bugs.otherHistoryMixed };
+}
+
+export function ownReport(host: Host, life: PeerLifecycle, origin: OwnOrigin): MemberReport {
+  const { epochs, lineage, repair } = host;
+  const { rejoin, loss, recovered, active } = life;
+  const last = recovered.tree.lastProcessedZxid;
+  const servesTxns = active?.kind === "serving" && lastTxnAt(lineage.spans, last) > 0;
+  const standing = {
+    lacksHistory: repair.isNeeded || last < 0 || rejoin.awaitsVoters,
+    lastZxid: last < 0 ? repair.surviving : last,
+    isOther: lineage.isOther,
+    recoversUnattended: host.ensemble.recoverFromBestCopy === true,
+    acceptsLossAfter: loss.accepted?.zxid ?? ZXID_NONE,
+    servedSpanId: (servesTxns && spanOf(lineage.spans, packZxid(epochs.current, 0))?.id) || 0,
+    ensemble: {
+      ...origin,
+      hasData: origin.hasData && !repair.countsAsEmpty,
+      acceptedId: loss.accepted?.ensemble ?? 0,
+    },
+  };
+  // A server that has had data and reports epoch 0 has lost its disk, so the others do not count its vote.
+  const currentEpoch = Math.max(rejoin.hasAdopted ? epochs.current : 0, repair.countsAsEmpty ? 1 : 0);
+  return { acceptedEpoch: epochs.accepted, currentEpoch, joined: rejoin.joined.ids, standing };
+}

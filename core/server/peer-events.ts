@@ -1,0 +1,168 @@
+/** Routes each event of an ensemble member to its owner: the election, the role or the client port. */
+import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, Port } from "../actor.ts";
+import type { Bugs } from "../mutants.ts";
+import type { Replies } from "../pipeline/replies.ts";
+import type { Restore } from "../zab/restore.ts";
+import type { Role, RoleHost } from "../zab/role.ts";
+import type { ClientPort } from "./clients/port.ts";
+import type { PeerLifecycle } from "./peer-lifecycle.ts";
+import type { ServerParts } from "./server-parts.ts";
+
+export class PeerEvents implements Omit<Actor, "onStarted"> {
+  readonly #host: RoleHost;
+  readonly #life: PeerLifecycle;
+  readonly #port: ClientPort;
+  readonly #replies: Replies;
+  readonly #restore: Restore;
+  readonly #bugs: Bugs;
+  /** The owner of each open connection to another server. All others belong to the client port. */
+  readonly #owners = new Map<ConnId, "election" | "role">();
+
+  constructor(host: RoleHost, life: PeerLifecycle, { port, replies, bugs }: ServerParts) {
+    this.#host = host;
+    this.#life = life;
+    this.#port = port;
+    this.#replies = replies;
+    this.#restore = host.restore;
+    this.#bugs = bugs;
+  }
+
+  get #role(): Role | undefined {
+    return this.#life.active?.role;
+  }
+
+  onAccepted(cx: Context, conn: ConnId, port: Port, from: Address, subject?: string): void {
+    this.#port.begin(cx);
+    if (port === "election") {
+      this.#owners.set(conn, "election");
+      this.#life.election.links.onAccepted(cx, conn, from);
+    } else if (port === "quorum") {
+      this.#owners.set(conn, "role");
+      this.#onLearner(cx, conn, from);
+    } else this.#port.onAccepted(cx, conn, from, subject, port === "secureClient");
+    this.#endEvent(cx);
+  }
+
+  #onLearner(cx: Context, conn: ConnId, from: Address): void {
+    const { isElecting, phase, earlyLearners } = this.#life;
+    if (this.#role?.kind === "leading") return this.#role.onAccepted(cx, conn, from);
+    if (this.#restore.expectsLead)
+      earlyLearners.keep(cx, conn, from, this.#host.ensemble.initLimit * this.#host.config.tickTime);
+    else if (isElecting && phase.kind !== "abstaining") earlyLearners.keep(cx, conn, from);
+    else cx.close(conn);
+  }
+
+  onConnected(cx: Context, conn: ConnId): void {
+    this.#port.begin(cx);
+    const owner = this.#life.election.links.onConnected(cx, conn) ? "election" : "role";
+    this.#owners.set(conn, owner);
+    if (owner === "role") this.#role?.onConnected(cx, conn);
+    this.#endEvent(cx);
+  }
+
+  onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void {
+    const isStopping = this.#life.active === undefined && this.#life.isStopping;
+    if (isStopping && this.#life.phase.kind === "stopped") return;
+    this.#port.begin(cx);
+    const owner = this.#ownerOf(conn);
+    if (owner !== this.#port || !isStopping) owner?.onReceived(cx, conn, bytes);
+    this.#endEvent(cx);
+  }
+
+  onDrained(cx: Context, conn: ConnId): void {
+    this.#port.begin(cx);
+    this.#ownerOf(conn)?.onDrained(cx, conn);
+    this.#endEvent(cx);
+  }
+
+  #ownerOf(conn: ConnId): Pick<Actor, "onReceived" | "onDrained"> | undefined {
+    const owner = this.#owners.get(conn);
+    if (owner === undefined) return this.#port;
+    return owner === "role" ? this.#role : this.#life.election.links;
+  }
+
+  /** A failed attempt to connect has no recorded owner, so each part is asked. */
+  onClosed(cx: Context, conn: ConnId, cause: CloseCause): void {
+    this.#port.begin(cx);
+    this.#owners.delete(conn);
+    if (!this.#life.earlyLearners.onClosed(conn) && !(this.#role?.onClosed(cx, conn, cause) ?? false)) {
+      if (!this.#life.election.links.onClosed(cx, conn, cause)) this.#port.onClosed(cx, conn, cause);
+    }
+    this.#endEvent(cx);
+  }
+
+  onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): void {
+    this.#port.begin(cx);
+    this.#life.onDiskDone(cx, op, outcome);
+    this.#endEvent(cx);
+  }
+
+  onStopRequested(cx: Context): void {
+    this.#port.begin(cx);
+    this.#life.stop(cx);
+    this.#endEvent(cx);
+  }
+
+  deadline(): Millis {
+    if (this.#restore.isNew) return 0;
+    const { active, election, earlyLearners } = this.#life;
+    let at = Math.min(election.deadline(), earlyLearners.deadline());
+    if (active === undefined) return Math.min(at, this.#deadlineWithoutRole());
+    at = Math.min(at, active.role.deadline(), this.#port.deadline(), this.#life.loss.checkAt);
+    if (active.kind !== "serving") return at;
+    return Math.min(at, active.roleState.nextExpiry(), active.roleState.snapshots.deadline());
+  }
+
+  #deadlineWithoutRole(): Millis {
+    const { isStopping, lookAt, readOnlyAt } = this.#life;
+    if (isStopping) return this.#restore.giveUpAt;
+    return Math.min(this.#restore.giveUpAt, lookAt, readOnlyAt, this.#port.deadline(), this.#life.loss.checkAt);
+  }
+
+  /** Any step may change the phase, so each one reads it again. */
+  onDeadline(cx: Context): void {
+    const life = this.#life;
+    this.#port.begin(cx);
+    if (cx.now >= life.lookAt) life.lookForLeader(cx);
+    life.earlyLearners.onDeadline(cx);
+    if (!life.isStopping) life.loss.onDeadline(cx);
+    if (this.#restore.isNew) this.#requestLead(cx);
+    else if (life.active === undefined) this.#restore.onDeadline(cx);
+    life.election.onDeadline(cx);
+    if (life.active !== undefined && life.active.role.deadline() <= cx.now) life.active.role.onDeadline(cx);
+    if (life.active?.kind === "serving") {
+      const { roleState } = life.active;
+      roleState.expire(cx);
+      roleState.snapshots.onDeadline(cx);
+    }
+    if (!life.isStopping) this.#port.onDeadline(cx);
+    if (cx.now >= life.readOnlyAt) life.serveReadOnly(cx);
+    this.#port.resumeHeld(cx);
+    this.#endEvent(cx);
+  }
+
+  #requestLead(cx: Context): void {
+    const { active } = this.#life;
+    if (active?.kind === "serving" && this.#bugs.restoreWithoutPromise) {
+      this.#restore.asked();
+      return this.#host.handOver(cx, this.#host.myId);
+    }
+    const reason = active?.kind === "serving" ? active.role.requestLead(cx) : "this server has no quorum";
+    if (reason === undefined) this.#restore.asked();
+    else this.#restore.end(cx, { kind: "refused", reason });
+  }
+
+  #endEvent(cx: Context): void {
+    const life = this.#life;
+    life.active?.role.flush(cx);
+    if (life.active?.kind === "serving") {
+      const { joined } = life.rejoin;
+      joined.retry(cx);
+      if (joined.hasNews) {
+        joined.hasNews = false;
+        life.election.announceReport(cx);
+      }
+    }
+    this.#replies.flush(cx);
+  }
+}
