@@ -121,3 +121,6 @@ function reject(call: Call, errno: number, detail: string | undefined, outcomeUn
 
 // For the recipes, which import nothing of core but the client.
 export { Deque };
+
+/** For a request that the client makes on its own. */
+export const IGNORED: Completion<unknown> = { resolve() {}, reject() {} };
