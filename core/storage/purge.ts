@@ -101,7 +101,12 @@ function* removeObsolete(
   const { snapshots, logs } = olderThan(files, Math.min(oldest, intact) as Zxid);
   invariant(snapshots.length < files.snapshots.length, "a purge leaves a snapshot");
   // A killed process may have left a retained snapshot whose name is not durable, or a removal of a log that is not.
-  yield* io.outcomes([io.cx.syncDirectory(SNAPSHOT_DIRECTORY), io.cx.syncDirectory(LOG_DIRECTORY)], anyError);
+  // Without logs, their directory may be missing.
+  const directories = files.logs.length > 0 ? [SNAPSHOT_DIRECTORY, LOG_DIRECTORY] : [SNAPSHOT_DIRECTORY];
+  yield* io.outcomes(
+    directories.map((directory) => io.cx.syncDirectory(directory)),
+    anyError,
+  );
   const steps = [
     { directory: SNAPSHOT_DIRECTORY, batch: snapshots },
     ...logs.map((one) => ({ directory: LOG_DIRECTORY, batch: [one] })),
