@@ -8,6 +8,7 @@ import type { Millis } from "../../core/actor.ts";
 import { DISK_RETRY_INTERVAL } from "../../core/limits.ts";
 import type { ServerState } from "../../core/pipeline/state.ts";
 import { Code } from "../../core/protocol/codes.ts";
+import { OpCode } from "../../core/protocol/op-codes.ts";
 import { StandaloneServer } from "../../core/server/standalone.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import { DeadSessions } from "../checkers/dead-sessions.ts";
@@ -84,8 +85,10 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     wrongStep.reportCopy,
   );
   const serverOf = (): ServerState | undefined => (server.actor as StandaloneServer | undefined)?.state;
+  const hasClosed = (_host: string, session: bigint): boolean =>
+    log.entries.some(({ header }) => header.type === OpCode.closeSession && header.clientId === session);
   const handshakes: SessionSteps = new SessionSteps(
-    { now: () => world.now, isStandalone: () => true, serverOf },
+    { now: () => world.now, isStandalone: () => true, serverOf, hasClosed },
     wrongStep.reportStep,
   );
   const ensemble: Ensemble = new Ensemble({

@@ -35,7 +35,7 @@ export interface Trial<Server> {
   /** It has neither recovered nor exited. */
   readonly isStuck: boolean;
   readonly lostFile: string | undefined;
-  /** The power loss left a hole in a log that is as small as a corruption could be (docs/repair.md). */
+  /** The power loss left a hole in a log that is as small as a corruption could be (core/storage/torn-tail.ts). */
   readonly looksDamaged: boolean;
 }
 

@@ -42,7 +42,7 @@ export interface SessionSetup {
   /** The sessions of the server's history, if the run has several histories. */
   readonly sessionsOf?: (host: string) => Sessions;
   /** Whether the server's history has the closeSession. No event reports one that is replayed from a log. */
-  readonly hasClosed?: (host: string, session: bigint) => boolean;
+  readonly hasClosed: (host: string, session: bigint) => boolean;
   readonly serverOf: (host: string) => { readonly tree: DataTree; readonly config: ServerConfig } | undefined;
 }
 
@@ -217,7 +217,7 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
     };
     if (timeOut <= 0) {
       const did = `told ${client} that session ${formatSession(hello.session)} has expired`;
-      if (this.#setup.hasClosed?.(host, hello.session) === true) this.#onClosing(host, hello.session);
+      if (this.#setup.hasClosed(host, hello.session)) this.#onClosing(host, hello.session);
       const take = (): void => this.take(host, refuse, { hello, server }, () => [did]);
       return void this.#refusals.of(host).push({ after: this.#logged.get(epoch) ?? 0, take });
     }

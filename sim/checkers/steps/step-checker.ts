@@ -12,10 +12,6 @@ import type { DiskTruth } from "../disk-truth.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
 import type { Peer } from "../../../core/server/peer.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
-import { Reader } from "../../../core/jute/reader.ts";
-import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { readTxnHeader } from "../../../core/protocol/txns.ts";
-import { contains } from "../../spec/histories.ts";
 
 /** The invariants that only the steps are checked for. */
 export const STEP_PREMISE = "Z1 D2 D3 Q1 Q2";
@@ -45,12 +41,7 @@ export class StepChecker {
       return peer?.database && { tree: peer.database.tree, config: peer.config };
     };
     const hasClosed = (host: string, session: bigint): boolean =>
-      [...setup.disks.payloads].some(([zxid, txn]) => {
-        const { type, clientId } = readTxnHeader(new Reader(txn));
-        return (
-          type === OpCode.closeSession && clientId === session && contains(this.zab.state, this.zab.applied(host), zxid)
-        );
-      });
+      this.zab.hasClosed(host, session, setup.disks.payloads);
     this.#sessions = new SessionSteps({ now, isStandalone: () => false, serverOf, hasClosed }, reportUnlessTwin);
     const twins: FactListener = {
       hears: [],

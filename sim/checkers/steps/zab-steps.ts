@@ -2,6 +2,8 @@
 import { counterOf } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { Reader } from "../../../core/jute/reader.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { readTxnHeader } from "../../../core/protocol/txns.ts";
 import type { QuorumConfig } from "../../../core/quorum/config.ts";
 import type { Peer } from "../../../core/server/peer.ts";
 import { DefaultMap } from "../../base/default-map.ts";
@@ -13,7 +15,7 @@ import type { ConfigText } from "../../model/config-model.ts";
 import { configInTxn, formatMembers, readConfig } from "../../model/config-model.ts";
 import { reconfigure } from "../../spec/broadcast.ts";
 import { chooseEpoch, select } from "../../spec/discovery.ts";
-import { epochOf, truncated } from "../../spec/histories.ts";
+import { contains, epochOf, truncated } from "../../spec/histories.ts";
 import type { Config, Link, Server, State, Term } from "../../spec/state.ts";
 import { hasSent, initialState } from "../../spec/state.ts";
 import { install } from "../../spec/synchronization.ts";
@@ -94,6 +96,16 @@ export class ZabSteps extends Steps<State> {
   applied(host: string, peer: Peer | undefined = this.setup.peerOf(host), state: State = this.state): number {
     const zxid = peer?.database?.tree.lastProcessedZxid ?? -1;
     return zxid < 0 ? -1 : this.historyOf(zxid, state);
+  }
+
+  /** Whether the history in the server's tree has a closeSession of `session`. */
+  hasClosed(host: string, session: bigint, txns: ReadonlyMap<number, Uint8Array>, state: State = this.state): boolean {
+    const applied = this.applied(host, undefined, state);
+    return [...txns].some(([zxid, txn]) => {
+      const { type, clientId } = readTxnHeader(new Reader(txn));
+      // A standalone server's txns all count.
+      return type === OpCode.closeSession && clientId === session && (applied < 0 || contains(state, applied, zxid));
+    });
   }
 
   /** The leader `host` has sent or logged a txn. */

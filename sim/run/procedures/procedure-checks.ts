@@ -68,6 +68,7 @@ export class ProcedureChecks {
         now: () => world.now,
         isStandalone: this.#isStandalone,
         serverOf,
+        hasClosed: (host, session) => zab.hasClosed(host, session, zab.branchOf(host).txns, zab.branchOf(host)),
         sessionsOf: (host) => zab.branchOf(host).sessions,
       },
       wrongStep.reportStep,
