@@ -7,8 +7,9 @@
  */
 #include "nullserver.h"
 #include <fcntl.h>
+#include <sys/mman.h>
 
-enum { MAX_SERVERS = 5, BLOCK = 4096, STAGE_BYTES = 16 << 20, LOG_BYTES = 64 << 20 };
+enum { MAX_SERVERS = 5, BLOCK = 4096, HUGE_PAGE = 2 << 20, STAGE_BYTES = 16 << 20, LOG_BYTES = 64 << 20 };
 enum { FORWARD, PROPOSAL, ACK, COMMIT };
 
 /*
@@ -42,7 +43,9 @@ static void log_open(const char *path)
     log_fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_DSYNC, 0644);
     if (log_fd < 0) die(path);
     if (fcntl(log_fd, F_SETFL, O_DIRECT)) perror("nullserver: using the page cache: O_DIRECT");
-    stage = memset(need(aligned_alloc(BLOCK, STAGE_BYTES)), 0, STAGE_BYTES);
+    stage = need(aligned_alloc(HUGE_PAGE, STAGE_BYTES));
+    madvise(stage, STAGE_BYTES, MADV_HUGEPAGE);    /* a direct write from contiguous memory takes fewer disk requests */
+    memset(stage, 0, STAGE_BYTES);
     for (off_t at = 0; at < LOG_BYTES; at += STAGE_BYTES) write_stage(STAGE_BYTES, at);
 }
 
