@@ -86,7 +86,7 @@ export function addOptions(command: Command): Command {
     .addOption(
       new Option(
         "--set <settings>",
-        "comma-separated server settings, e.g. reconfigEnabled=true,tickTime=500; --mutant help lists them",
+        "comma-separated server settings, e.g. reconfigEnabled=true,tickTime=500; an unknown name lists them",
       ).argParser(settings),
     )
     .addOption(plannerOption())
