@@ -126,13 +126,18 @@ function dialTimeout({ server }: ServeConfig): number {
   return Math.max(electionConnectTimeout, initLimit * server.tickTime);
 }
 
-export function describeBindError(config: ServeConfig, listener: Listener, error: NodeJS.ErrnoException): string {
+export function describeBindError(
+  config: ServeConfig,
+  listener: Listener,
+  error: NodeJS.ErrnoException,
+  adviceIfBusy = "stop what listens there or choose another port",
+): string {
   const { key, addressKey } = keysOf(config, listener);
   const place = config.where(key);
   const address = `${listener.host ?? "every interface"}, port ${listener.tcpPort}`;
   switch (error.code) {
     case "EADDRINUSE":
-      return `${place}: ${listener.tcpPort} is in use (${address}); stop what listens there or choose another port`;
+      return `${place}: ${listener.tcpPort} is in use (${address}); ${adviceIfBusy}`;
     case "EACCES":
       return `${place}: ${listener.tcpPort} may not be used by this user; choose one above 1023`;
     case "EADDRNOTAVAIL":

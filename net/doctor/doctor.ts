@@ -94,7 +94,8 @@ async function checkPorts(config: ServeConfig, findings: Findings): Promise<void
     if (error === undefined) continue;
     const retried = error.syscall === "getaddrinfo" && config.ensemble !== undefined;
     const expected = error.code === "EADDRINUSE" && replacing;
-    findings.add(expected || retried ? "warning" : "error", describeBindError(config, listener, error));
+    const advice = expected ? "that is expected if the server to be replaced still runs" : undefined;
+    findings.add(expected || retried ? "warning" : "error", describeBindError(config, listener, error, advice));
   }
 }
 

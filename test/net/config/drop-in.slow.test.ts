@@ -216,7 +216,8 @@ test("vivarium doctor replays the data without changing it, and finds damage", a
 test("doctor accepts a port held by the ZooKeeper to be replaced, but not by another program", async () => {
   const port = await freePort();
   const site = await new Site(`clientPort=${port}`).start();
-  expect((await diagnose(site.file, {})).ok).toBe(true);
+  const { ok, findings } = await diagnose(site.file, {});
+  expect([ok, JSON.stringify(findings)]).toEqual([true, expect.stringContaining("server to be replaced still runs")]);
   await site.server.stop();
   const other = net.createServer((socket) => socket.destroy());
   await once(other.listen(port, "127.0.0.1"), "listening");
