@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { runVivarium } from "../support/launch.ts";
 import { COMMAND } from "../support/project.ts";
 
 const place = mkdtempSync(path.join(tmpdir(), "vivarium-check-"));
@@ -18,10 +19,7 @@ const WRONG = RIGHT.replace(`"output": 7`, `"output": 8`);
 function check(text: string, ...options: readonly string[]): [code: number | null, out: string] {
   const file = path.join(place, "history");
   writeFileSync(file, text);
-  const { status, stdout, stderr } = spawnSync(process.execPath, [COMMAND, "check", ...options, "history"], {
-    cwd: place,
-    encoding: "utf8",
-  });
+  const { status, stdout, stderr } = runVivarium(["check", ...options, "history"], { cwd: place });
   return [status, `${stdout}${stderr && `! ${stderr}`}`.trimEnd()];
 }
 
@@ -58,7 +56,7 @@ test("check: exits with 2 for an invalid file or command line, and names the pos
   expect(check(`{"model": "constructor"}\n${RIGHT}`)[0]).toBe(2);
   expect(check(RIGHT, "--model", "stack")[1]).toMatch(/'stack' is invalid. Allowed choices are register/);
   expect(check(RIGHT, "--steps", "0")[1]).toMatch(/whole number of at least 1/);
-  const missing = spawnSync(process.execPath, [COMMAND, "check", "nowhere.edn"], { cwd: place, encoding: "utf8" });
+  const missing = runVivarium(["check", "nowhere.edn"], { cwd: place });
   expect([missing.status, missing.stderr]).toEqual([2, expect.stringMatching(/nowhere.edn: cannot be read: ENOENT/)]);
 });
 

@@ -1,5 +1,4 @@
 /** The checks that the tests of all releases share. A release wrote its folder in fixtures; never regenerate one. */
-import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { expect } from "vitest";
@@ -8,7 +7,7 @@ import { freePort } from "../../real/servers/free-port.ts";
 import { readFailure } from "../../sim/explore/failure-file.ts";
 import { writeScenario } from "../../sim/index.ts";
 import { ADMIN, leaderFirst, Site, threeSites } from "../net/site.ts";
-import { COMMAND } from "../support/project.ts";
+import { runNode, runVivarium } from "../support/launch.ts";
 
 /** What the servers that wrote the data directories had in their zoo.cfg. */
 export const SETTINGS: readonly string[] = ["dataLogDir=./log", "extendedTypesEnabled=true"];
@@ -60,9 +59,8 @@ export class Release {
   /** Replays a saved run, and returns the seed and the violation that `program` prints. */
   replayRun(file: string, program: string): unknown {
     // Another first seed, so that a search that ignored the file would not find the same run.
-    const env = { ...process.env, VIVARIUM_REPLAY: this.path(file), VIVARIUM_SEED: "500" };
-    const options = { cwd: new Site().root, env, encoding: "utf8" } as const;
-    return JSON.parse(spawnSync(process.execPath, [this.path(program)], options).stdout);
+    const env = { VIVARIUM_REPLAY: this.path(file), VIVARIUM_SEED: "500" };
+    return JSON.parse(runNode([this.path(program)], { cwd: new Site().root, env }).stdout);
   }
 
   /** Compares the data, stat and ACL of `/app` and its children with what the release served. */
@@ -82,7 +80,7 @@ export class Release {
 
   expectVerifies(name: string): void {
     const [data, log] = [this.path(`${name}/data`), this.path(`${name}/log`)];
-    const { status, stdout } = vivarium("data", "verify", data, "--log-dir", log);
+    const { status, stdout } = runVivarium(["data", "verify", data, "--log-dir", log]);
     expect(stdout).toContain("Recovery succeeds");
     expect(status).toBe(0);
   }
@@ -93,14 +91,14 @@ export class Release {
     const { scenario, failure } = readFailure(this.read(file));
     expect(failure).toEqual(stored);
     expect(JSON.parse(writeScenario(scenario))).toMatchObject(fields);
-    const { status, stdout } = vivarium("replay", this.path(file));
+    const { status, stdout } = runVivarium(["replay", this.path(file)]);
     expect(stdout).toMatch(new RegExp(`^${invariant} .* is violated`, "m"));
     expect(status).toBe(1);
   }
 
   expectReportMerges(): void {
     const out = new Site().path("merged");
-    expect(vivarium("explore", "merge", this.path("failed-campaign"), "--out", out).status).toBe(1);
+    expect(runVivarium(["explore", "merge", this.path("failed-campaign"), "--out", out]).status).toBe(1);
     const merged = JSON.parse(fs.readFileSync(path.join(out, "report.json"), "utf8"));
     expect(merged).toMatchObject(JSON.parse(this.read("failed-campaign/report.json")));
   }
@@ -118,8 +116,4 @@ export async function startAll(sites: readonly Site[]): Promise<void> {
 
 export async function metricOf(site: Site, name: string): Promise<number> {
   return Number(new RegExp(`^zk_${name}\\t(\\d+)$`, "m").exec(await site.word("mntr"))?.[1]);
-}
-
-function vivarium(...args: string[]): { status: number | null; stdout: string } {
-  return spawnSync(process.execPath, [COMMAND, ...args], { encoding: "utf8" });
 }

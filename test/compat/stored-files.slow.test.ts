@@ -1,5 +1,4 @@
 /** What users stored with a release opens whole. Commit 9c2241f wrote fixtures/0.1.0; never regenerate it. */
-import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -7,6 +6,7 @@ import { fileURLToPath } from "node:url";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { connect, startServer } from "../../net/index.ts";
 import { readScenario, writeScenario } from "../../sim/index.ts";
+import { runNode } from "../support/launch.ts";
 
 const FIXTURES = fileURLToPath(new URL("fixtures/0.1.0", import.meta.url));
 const VIVARIUM = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
@@ -15,8 +15,7 @@ cpSync(FIXTURES, copy, { recursive: true });
 afterAll(() => rmSync(copy, { recursive: true }));
 
 const read = (file: string) => readFileSync(path.join(copy, file), "utf8");
-const node = (args: string[], env = {}) =>
-  spawnSync(process.execPath, args, { cwd: copy, encoding: "utf8", env: { ...process.env, ...env } });
+const node = (args: string[], env = {}) => runNode(args, { cwd: copy, env });
 
 test("a data directory from an earlier release opens with every znode's data, stat and ACL", async () => {
   const dataDir = path.join(copy, "data");

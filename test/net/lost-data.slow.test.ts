@@ -1,17 +1,15 @@
 /** Real servers that restart after losing data. */
-import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import { expect, test } from "vitest";
 import { REPAIR_FINISHED, REPAIR_OF_EMPTY, REPAIR_STARTED } from "../../core/server/repair.ts";
-import { COMMAND } from "../support/project.ts";
+import { runVivarium } from "../support/launch.ts";
 import { ADMIN, eventually, leaderFirst, Site, startThree, threeSites } from "./site.ts";
 import { sample } from "../support/size.ts";
 
 const remove = (site: Site, ...names: string[]) =>
   names.forEach((name) => fs.rmSync(site.path(name), { recursive: true }));
 const wipe = (site: Site) => remove(site, "data/version-2", "log");
-const data = (site: Site, ...args: string[]) =>
-  spawnSync(process.execPath, [COMMAND, "data", ...args, site.file], { encoding: "utf8", input: "" });
+const data = (site: Site, ...args: string[]) => runVivarium(["data", ...args, site.file], { input: "" });
 
 async function create(site: Site, name: string) {
   const zk = await site.connect();

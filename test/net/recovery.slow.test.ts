@@ -1,9 +1,8 @@
 /** Real servers on damaged, cluttered and full disks. */
-import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import { expect, test } from "vitest";
 import { BOOT_FILE } from "../../net/power-loss.ts";
-import { COMMAND } from "../support/project.ts";
+import { runVivarium } from "../support/launch.ts";
 import { leaderFirst, Site, startThree } from "./site.ts";
 
 const MiB = 2 ** 20;
@@ -30,8 +29,7 @@ function editLog(site: Site, change: (bytes: Buffer) => unknown): void {
   change(bytes);
   fs.writeFileSync(file!, bytes);
 }
-const verify = (site: Site): number | null =>
-  spawnSync(process.execPath, [COMMAND, "data", "verify", site.file]).status;
+const verify = (site: Site): number | null => runVivarium(["data", "verify", site.file]).status;
 
 test("server and data verify both report a flipped bit next to zeros as damage, even after a power loss", async () => {
   const site = await new Site("preAllocSize=64").start();

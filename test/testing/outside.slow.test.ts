@@ -1,15 +1,11 @@
 /** The kit without vitest: as Node loads it, and as `vivarium spread` runs it on several cores. */
-import { spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
 import { readSettings } from "../../testing/settings.ts";
+import { runNode } from "../support/launch.ts";
 import { ROOT } from "../support/project.ts";
 
 function node(...words: readonly string[]): { readonly code: number | null; readonly output: string } {
-  const { status, stdout, stderr } = spawnSync(process.execPath, words, {
-    cwd: ROOT,
-    encoding: "utf8",
-    timeout: 20_000,
-  });
+  const { status, stdout, stderr } = runNode(words, { cwd: ROOT, timeout: 20_000 });
   return { code: status, output: stdout + stderr };
 }
 

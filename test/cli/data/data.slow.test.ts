@@ -1,10 +1,10 @@
-import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { connect, startServer } from "../../../net/index.ts";
 import { BOOT_FILE } from "../../../net/power-loss.ts";
+import { runVivarium } from "../../support/launch.ts";
 import { COMMAND, ROOT } from "../../support/project.ts";
 
 /** A copy of the released data directory: snapshot.0, log.1, snapshot.7, and log.8 with the txns 8 to 11. */
@@ -25,10 +25,7 @@ function directory() {
 }
 
 function data(args: string[], input = "") {
-  const { status, stdout, stderr } = spawnSync(process.execPath, [COMMAND, "data", ...args], {
-    input,
-    encoding: "utf8",
-  });
+  const { status, stdout, stderr } = runVivarium(["data", ...args], { input });
   return { status, text: stdout + stderr };
 }
 
