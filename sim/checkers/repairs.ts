@@ -27,6 +27,7 @@ export class Repairs implements Checker {
   readonly rolledBack: Set<string> = new Set();
   readonly #report: ReportViolation;
   readonly #disks: DiskTruth;
+  readonly #known = new Set<string>();
   readonly #running = new Set<string>();
   readonly #lostPower = new Set<string>();
   /** Voters that have adopted no epoch since they lost their disks. */
@@ -41,6 +42,7 @@ export class Repairs implements Checker {
   /** Call it whenever the record of the server's disk may have begun or ended a repair. `isStart`: it has recovered. */
   update(host: string, isStart: boolean): void {
     const disks = this.#disks;
+    this.#known.add(host);
     if (isStart) this.#running.add(host);
     if (!this.#running.has(host) || disks.isInRepair(host) === this.waiting.has(host)) return;
     if (this.waiting.has(host)) {
@@ -51,7 +53,10 @@ export class Repairs implements Checker {
     // With a duplicate myid, a server with an empty disk has the id of a member that has already joined.
     if (!isStart && (this.hasTwin || this.rolledBack.has(host))) disks.noteDamage(host);
     // A power loss can tear a log's tail, but cannot lose synced data. A repair that is noted was checked then.
-    const wasNoted = disks.hasGivenUpHistory(host) || (isStart && disks.textOf(host, REWRITE_NOTE).includes("repair"));
+    // Only a loss on some disk can make a second history, for which a server gives up its own.
+    const wasNoted =
+      (disks.hasGivenUpHistory(host) && (isStart || [...this.#known].some((one) => disks.mayBeDamaged(one)))) ||
+      (isStart && disks.textOf(host, REWRITE_NOTE).includes("repair"));
     const isTorn = isStart && this.#lostPower.has(host) && disks.hasTornLog(host);
     if (!disks.mayBeDamaged(host) && !wasNoted && !isTorn)
       this.#report("R2", `${host} reports damage, but no fault has touched its disk`);

@@ -16,8 +16,10 @@ export interface ConfigText {
 const TYPE_AT = 28;
 
 export function readConfig(text: string): ConfigText {
-  const lines = Array.from(text.matchAll(/(?:^|,)\s*(?:server\.)?(\d+)\s*=\s*([^,\s]+)/gm));
-  const members = new Map(lines.map(([, id, line]) => [Number(id), line!] as const).sort(([a], [b]) => a - b));
+  const lines = Array.from(text.matchAll(/(?:^|,)\s*(?:server\.)?(\d+)\s*=\s*([^,\n]+)/gm));
+  const members = new Map(
+    lines.map(([, id, line]) => [Number(id), line!.replaceAll(/\s/g, "")] as const).sort(([a], [b]) => a - b),
+  );
   const voters = [...members].flatMap(([id, line]) => (/:observer(;|$)/i.test(line) ? [] : id));
   return { version: Number.parseInt(/^version=(\w+)/m.exec(text)?.[1] ?? "0", 16), members, voters };
 }
@@ -28,10 +30,16 @@ export function configInTxn(payload: Uint8Array): ConfigText | undefined {
   return txn?.type === OpCode.reconfig && txn.data ? readConfig(decodeUtf8(txn.data, 0, txn.data.length)) : undefined;
 }
 
-/** Equal for equal members, also if a line leaves out the default role or client host. */
+/** Equal for equal members, also if a line leaves out the default role or client host. All IPv6 addresses count as one. */
 export function formatMembers(members: ConfigText["members"]): string {
   const lines = [...members].sort(([a], [b]) => a - b).map(([id, line]) => `${id}=${line}`);
-  return lines.join(", ").toLowerCase().replaceAll(":participant", "").replaceAll(";0.0.0.0:", ";");
+  return lines
+    .join(", ")
+    .toLowerCase()
+    .replaceAll(":participant", "")
+    .replaceAll(";0.0.0.0:", ";")
+    .replaceAll(/\[.*?\]/g, "[IPv6]")
+    .replaceAll(/(?<=[:;])\+?0*(?=\d)/g, "");
 }
 
 /** Describes how the configuration `after` differs from `before` with a request's changes; undefined if it does not. */
@@ -40,7 +48,7 @@ export function explainReconfig(
   before: string,
   after: string,
 ): string | undefined {
-  const left = new Set(leaving.match(/\d+/g)?.map(Number));
+  const left = new Set(leaving.match(/-?\d+/g)?.map(Number));
   const kept = [...readConfig(before).members].filter(([id]) => !left.has(id));
   const [found, expected] = [readConfig(after).members, new Map([...kept, ...readConfig(joining).members])].map(
     formatMembers,

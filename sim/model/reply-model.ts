@@ -30,7 +30,7 @@ export function explainRead(call: Call, model: TreeModel, rules: Pick<Rules, "sk
     const ids = readWhoAmIResponse(new Reader(call.body)).clientInfo ?? [];
     return compareNames(
       ids.flatMap(({ authScheme, user }) => (authScheme === "digest" ? [user] : [])),
-      users,
+      users.map((user) => user.split(":")[0]!),
     );
   }
   if (request.op === "sync") return compareNames([new Reader(call.body).string()], [request.path]);

@@ -135,7 +135,10 @@ export class TreeModel {
 
   /** Whether a node is ephemeral: owned by a session, and neither a container nor a TTL node. */
   isEphemeral({ owner }: ModelNode): boolean {
-    return owner !== 0n && owner !== CONTAINER_OWNER && BigInt.asUintN(64, owner) >> 40n !== 0xff_0000n;
+    return (
+      this.sessions.has(owner) ||
+      (owner !== 0n && owner !== CONTAINER_OWNER && BigInt.asUintN(64, owner) >> 40n !== 0xff_0000n)
+    );
   }
 
   descendants(path: string): number {

@@ -16,6 +16,7 @@ import { CONFIG_PATH } from "../../../core/tree/paths.ts";
 import { formatZxid, nameOf } from "../../base/names.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
+import type { Fault } from "../../faults/table.ts";
 import type { FactListener } from "../../faults/simulator.ts";
 import type { TreeModel } from "../../model/tree-model.ts";
 import type { DiskRequest } from "../../world/disk/disk.ts";
@@ -60,6 +61,11 @@ export class FileContents implements FactListener {
     const isKnown = role === ROLE_CODES.leading && last < epoch * 2 ** 32 && disks.payloads.has(last);
     const span = `span ${epoch.toString(16)}00000000 ${isKnown ? `${last.toString(16)} ` : ""}`;
     if (!disks.textOf(host, LINEAGE_FILE).includes(span)) report("F6", `${host} serves, but its lineage lacks ${span}`);
+  }
+
+  struck({ kind }: Fault): void {
+    // A twin adopts epochs under another server's id.
+    this.#mayPresumeJoined ||= kind === "twin";
   }
 
   did(host: string, { verb, name, otherName, bytes }: DiskRequest, outcome: DiskOutcome): void {

@@ -1,4 +1,5 @@
 /** Takes the specification's action for each handshake of a client, and for each watch that it registers again. */
+import type { DiskOutcome } from "../../../core/actor.ts";
 import type { ServerConfig } from "../../../core/config.ts";
 import type { Reader } from "../../../core/jute/reader.ts";
 import type { ConnectRequest, ConnectResponse } from "../../../core/protocol/headers.ts";
@@ -34,6 +35,7 @@ const EVENTS: Readonly<Record<Rewatch["kind"], Readonly<Record<number, WatchEven
 };
 
 const SYNC_CONNECTED = 3;
+const UNPROVEN_EXPIRY = "the refusal of a session whose end its server could not commit";
 
 export interface SessionSetup {
   readonly now: () => Micros;
@@ -65,8 +67,10 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
   #restoredIn = 0;
   /** The last txn that was logged in each epoch. */
   readonly #logged = new Map<number, number>();
-  /** A session expires before its closeSession is committed. So a refusal is a step once its server applies a later txn. */
+  /** A session expires before its closeSession is committed. So a refusal is a step once its server has applied all that was logged then. */
   readonly #refusals = new DefaultMap<string, { readonly after: number; readonly take: () => void }[]>(() => []);
+  /** Standalone servers whose disk has been full. Sessions then expire without a txn. */
+  readonly #cannotLog = new Set<string>();
 
   constructor(setup: SessionSetup, report: ReportStep) {
     super(new Map(), report);
@@ -92,7 +96,7 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
     if (name === "logged") return void this.#logged.set(epoch, Math.max(Number(a), this.#logged.get(epoch) ?? 0));
     this.#enter(host);
     if (name === "applied") {
-      for (const due = this.#refusals.of(host); a > (due[0]?.after ?? Infinity);) due.shift()!.take();
+      for (const due = this.#refusals.of(host); a >= (due[0]?.after ?? Infinity);) due.shift()!.take();
       return;
     }
     const session = this.#sessionOf(BigInt(a));
@@ -100,7 +104,11 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
     else [session.openedIn, session.timeout] = [Math.min(session.openedIn, epoch), b];
   }
 
-  did(_host: string, request: DiskRequest): void {
+  did(host: string, request: DiskRequest, outcome: DiskOutcome): void {
+    if (outcome.kind === "failed" && outcome.error === "full" && this.#setup.isStandalone(host)) {
+      this.ended(host);
+      this.#cannotLog.add(host);
+    }
     const zxid = restoreNotedBy(request);
     if (zxid === undefined) return;
     this.#restoredIn = epochOf(zxid);
@@ -109,7 +117,8 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
   }
 
   ended(host: string): void {
-    this.#refusals.delete(host);
+    if (this.#refusals.of(host).splice(0).length > 0) this.unchecked ??= UNPROVEN_EXPIRY;
+    this.#cannotLog.delete(host);
     const serving = this.#serving.get(host);
     if (serving?.until === Infinity) serving.until = this.#setup.now();
   }
@@ -217,9 +226,15 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
     };
     if (timeOut <= 0) {
       const did = `told ${client} that session ${formatSession(hello.session)} has expired`;
-      if (this.#setup.hasClosed(host, hello.session)) this.#onClosing(host, hello.session);
-      const take = (): void => this.take(host, refuse, { hello, server }, () => [did]);
-      return void this.#refusals.of(host).push({ after: this.#logged.get(epoch) ?? 0, take });
+      const take = (): void => {
+        if (this.#setup.hasClosed(host, hello.session)) this.#onClosing(host, hello.session);
+        this.take(host, refuse, { hello, server }, () => [did]);
+      };
+      if (this.firstViolationOf(take) === undefined) return;
+      if (this.#servingOf(host)?.until !== Infinity || this.#cannotLog.has(host))
+        return void (this.unchecked ??= UNPROVEN_EXPIRY);
+      const after = this.#logged.get(epoch) ?? 0;
+      return found.tree.lastProcessedZxid >= after ? take() : void this.#refusals.of(host).push({ after, take });
     }
     const wrong = (rule: string): void =>
       this.wrongField(host, `grants ${client} session ${formatSession(sessionId)}`, rule);

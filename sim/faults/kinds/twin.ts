@@ -3,7 +3,7 @@ import type { Millis } from "../../../core/actor.ts";
 import type { RealFaultKind } from "../fault-kind.ts";
 import { drawDuration, pickOther, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
-import { count, exactly, lasting, text } from "../../base/schema.ts";
+import { exactly, lasting, natural, text } from "../../base/schema.ts";
 
 /** A server runs with another server's myid, but its own disk and addresses. After `lasts` it restarts with its own. */
 export interface Twin {
@@ -17,7 +17,7 @@ export interface Twin {
 export const twin: RealFaultKind<Twin> = {
   kind: "twin",
   about: "two servers run with the same myid",
-  schema: exactly({ kind: v.literal("twin"), host: text, id: count, lasts: lasting }),
+  schema: exactly({ kind: v.literal("twin"), host: text, id: natural, lasts: lasting }),
   example: { kind: "twin", host: "server3", id: 1, lasts: 1500 },
   traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: true, isDeferred: false },
   waives: undefined,

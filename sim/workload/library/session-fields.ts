@@ -69,7 +69,7 @@ export class SessionFields {
 
   /** A call or a setWatches, whose xid is negative. `users`: those that the caller has authenticated as. */
   sends(xid: number, users: readonly string[]): void {
-    const missing = users.find((user) => !this.#users.includes(user));
+    const missing = users.find((user) => !this.#users.includes(user.split(":")[0]!));
     if (missing !== undefined) this.#wrong(`sends xid ${xid} before the credentials of ${missing}`);
     if (xid < 0) return;
     if (xid <= this.#xid && this.#xid < 2 ** 31 - 2) this.#wrong(`sends xid ${xid} after xid ${this.#xid}`);

@@ -18,7 +18,7 @@ import { LeaderReconfigGate } from "../../../core/zab/reconfig.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import { checkAnswers } from "../../../sim/checkers/history/progress.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
-import { scenario } from "../../../sim/index.ts";
+import { runScenario, scenario } from "../../../sim/index.ts";
 import { around, returning, violationWith } from "../../support/planted-bugs.ts";
 
 const given = scenario({
@@ -113,6 +113,33 @@ test.each([
   ],
 ])("a server is reported that breaks the rule: %s", (rule, plant) => {
   expect(violationWith(plant, given)?.what).toContain(rule);
+});
+
+test("the refusal of a live session is not excused by the expiry that follows it", () => {
+  const ensemble = { localSessionsEnabled: true, localSessionsUpgradingEnabled: true };
+  const steps = [
+    { at: 200, op: "create", path: "/e", mode: "ephemeral" },
+    { at: 400, op: "reconnect" },
+  ];
+  const local = scenario({ ensemble, clients: [{ steps }], failFast: true });
+  expect(violationWith(returning(SessionTracker, "reopen", false), local, { brief: true })?.invariant).toBe("E2");
+});
+
+test.each([
+  { op: "reconfig", joining: "server.4=server4:2888:3888:observer;[::]:2181" },
+  { op: "reconfig", joining: "4 = server4:02888:3888:OBSERVER ; 2181" },
+  { op: "reconfig", leaving: "-1" },
+  { op: "addAuth", user: "alice:secret" },
+])("the models read a step as the server does: %j", (step) => {
+  const clients = [
+    {
+      steps: [
+        { ...step, at: 100 },
+        { op: "whoAmI", at: 200 },
+      ],
+    },
+  ];
+  expect(runScenario(scenario({ ...given, clients, faults: [], calmAt: 300 })).violation).toBeUndefined();
 });
 
 function late(cx) {
