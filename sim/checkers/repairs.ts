@@ -78,7 +78,8 @@ export class Repairs implements Checker {
     if (!this.#wiped.has(host)) return name === "recovered" ? this.#disks.forgetLost(host) : undefined;
     if (name === "recovered" || a === 0) return;
     if (name === "adopted") this.#wiped.delete(host);
-    if (this.waiting.has(host)) return;
+    // During a start, a server only repeats the epochs that its files have.
+    if (this.waiting.has(host) || !this.#running.has(host)) return;
     this.#disks.forgetLost(host);
     this.#report("R4", `${host} has lost its disk, and ${name} epoch ${a} like a new member`);
   }

@@ -132,7 +132,9 @@ export class BranchSteps extends ZabSteps implements FactListener {
 
   /** A damaged server that has the best copy goes on with the readable part. */
   override acceptLoss(server: Server): void {
-    this.endInstall(server, this.setup.peerOf(server.name)!);
+    // A server that leaves its role may be stopping, and then finishes its SNAP at the next start.
+    if (server.isDamaged && this.changedAt.get(server.name) !== this.setup.now())
+      this.endInstall(server, this.setup.peerOf(server.name)!);
     this.reconfigure(server.name);
     this.#proxies.add(server.name);
     if (server.isDamaged) server.durable = 0;

@@ -21,6 +21,8 @@ test.each([
   "multi-causes-one-event-twice",
   "best-copy-is-not-heard-yet",
   "expiry-is-committed-by-a-restart",
+  "stop-during-a-snap-after-a-loss",
+  "wiped-member-restarts-during-its-repair",
 ])("the shrunk run %s violates nothing", (name) => {
   const text = readFileSync(new URL(`${name}.json`, import.meta.url), "utf8");
   expect(runScenario(readScenario(text)).violation).toBeUndefined();
