@@ -149,7 +149,7 @@ export function explainWriteReply(call: Call, path: string | undefined, model: T
 
 /** Compares each result of a multi with its part of the txn. `stats`: of the node after each create and setData. */
 export function explainMultiReply(
-  { err, body, zxid }: Call,
+  { request, err, body, zxid }: Call,
   parts: readonly SubTxn[],
   stats: Stat[] = [],
 ): string | undefined {
@@ -160,6 +160,8 @@ export function explainMultiReply(
   const wrong = parts.findIndex((part, i) => {
     const result = results[i]!;
     if (failed) return result.type !== OpCode.error || result.err !== (part.type === OpCode.error ? part.err : Code.OK);
+    const asked = request.op === "multi" ? request.ops[i] : undefined;
+    if (asked?.op === "create" && "stat" in result !== (asked.stat === true || hasStat(asked.mode))) return true;
     const stat = "data" in part ? stats.shift() : undefined;
     if (stat !== undefined && "stat" in result && wrongFields(result.stat, stat).length > 0) return true;
     if (

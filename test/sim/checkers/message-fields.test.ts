@@ -107,7 +107,8 @@ const SOURCES: Record<string, { file: string; text: string } | string> = {
   "GetDataResponse.data,stat GetAclResponse.acl,stat GetChildrenResponse.children GetChildren2Response.stat GetAllChildrenNumberResponse.totalNumber":
     reply("function explainNode"),
   "GetEphemeralsResponse.ephemerals": reply('case "getEphemerals"'),
-  "ErrorResponse.err": reply("function explainMultiReply"),
+  "MultiResult.data,children": reply('case "multiRead"'),
+  "ErrorResponse.err MultiResult.type,path,stat,err": reply("function explainMultiReply"),
   "WhoAmIResponse.clientInfo ClientInfo.authScheme,user": reply('"whoAmI"'),
   "SaslResponse.token": rule("probes/conformance/sasl")("rspauth"),
 
@@ -125,7 +126,7 @@ const SOURCES: Record<string, { file: string; text: string } | string> = {
     asCalled,
   "SetDataRequest.path,data,version SetAclRequest.path,acl,version CheckVersionRequest.path,version PathRequest.path":
     asCalled,
-  "PathWatchRequest.path,watch AddWatchRequest.path,mode MultiReadOp.type,request": asCalled,
+  "PathWatchRequest.path,watch AddWatchRequest.path,mode MultiReadOp.type,request MultiOp.type,request": asCalled,
   "ReconfigRequest.joiningServers,leavingServers,newMembers,curConfigId": asCalled,
   "SaslRequest.token DigestLogin.username,password":
     "No simulated library logs in with SASL. The interop tests log in at Apache's server.",
@@ -138,7 +139,13 @@ function fieldsOfProtocol(): string[] {
     read(`core/protocol/${file}`),
   );
   const records = [...source.join("\n").matchAll(/^(?:export )?interface (\w+).*\{\n([^]*?)^\}/gm)];
+  const unions = [...source.join("\n").matchAll(/^export type (Multi\w+) =\n((?: {2}.*\n)+)/gm)];
   return [
+    ...new Set(
+      unions.flatMap(([, name, body]) =>
+        Array.from(body.matchAll(/readonly (\w+)/g), ([, field]) => `${name}.${field}`),
+      ),
+    ),
     ...records.flatMap(([, name, body]) =>
       Array.from(body.matchAll(/^ {2}(?:readonly )?(\w+)\??:/gm), ([, field]) => `${name}.${field}`),
     ),
