@@ -16,7 +16,7 @@ import { CAUSES, drawDeadSession } from "./draw-dead-session.ts";
 
 /** The number of seeds in a default campaign (one run of `vivarium explore`). */
 export const PERIOD = 1000;
-export const SURVEY_SEEDS = 12;
+const SURVEY_SEEDS = 12;
 const REPEATED = [
   "voter",
   "damage",
