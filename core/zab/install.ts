@@ -56,6 +56,8 @@ export interface ReceivedSnapshot {
   readonly fuzzyEnd?: FuzzyEnd | undefined;
   /** The leader's lineage, if it keeps one. */
   readonly theirs?: SharedLineage | undefined;
+  /** That lineage also describes the history that the snapshot replaces. */
+  readonly describesOld?: boolean;
   /** Where the present snapshots and logs are kept. Undefined: they are deleted, unless they are damaged. */
   readonly keeping?: Keeping | undefined;
   /** The leader's epoch. */
@@ -82,6 +84,8 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
     if (!isDamaged) yield* resetHistory(io, writer.file);
   }
   function* replaceAndKeep(io: DiskIo, how: Keeping): DiskJob {
+    // As before a TRUNC. Otherwise a crash could leave the snapshot without its span, and the next SNAP would set it aside.
+    if (how === "replaced" && received.describesOld === true) yield* adoptLineage(io, host, theirs);
     yield* explain("the leader's snapshot", writer.writeTemporary(io, 0));
     yield* explain("the history cannot be kept", replaceKeeping(io, config, writer.file, how, repair.isNeeded));
     if (how === "aside") stats.count("histories_set_aside");

@@ -322,7 +322,14 @@ export class Learner implements Role {
         zxid,
         origin !== undefined && this.#host.isOfOtherEnsemble(origin),
       );
-      return this.#leaveOnError(cx, this.#receiver.beginSnapshot(cx, { epoch: this.#epoch, zxid, theirs, keeping }));
+      const snapshot = {
+        epoch: this.#epoch,
+        zxid,
+        theirs,
+        keeping,
+        describesOld: this.#ownHistory.isDescribedBy(spans),
+      };
+      return this.#leaveOnError(cx, this.#receiver.beginSnapshot(cx, snapshot));
     }
     const how = type === PacketType.diff ? "diff" : type === PacketType.trunc ? "trunc" : undefined;
     if (how === undefined || repair.needsSnapshot) return this.#leaveForType(cx, packet);

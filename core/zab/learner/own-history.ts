@@ -73,6 +73,12 @@ export class OwnHistory {
     return spanOf(lineage.spans, last) !== undefined && (relation === "shared" || relation === "dropped");
   }
 
+  /** Whether the leader's lineage names the same leader for this history's last txn, and so describes it too. */
+  isDescribedBy(theirs: Spans | undefined): boolean {
+    const { lineage, state } = this.#host;
+    return lastTxnAt(lineage.spans, state.tree.lastProcessedZxid) > 0 && this.isProven(theirs);
+  }
+
   /** For a SNAP at `zxid`: returns a function that says, given the received tree, where the old files are kept. */
   keeping(
     theirs: Spans | undefined,

@@ -39,6 +39,7 @@ interface SnapshotOffer {
   readonly zxid: Zxid;
   /** A leader that sends its lineage also ends the snapshot with SNAPEND. */
   readonly theirs: SharedLineage | undefined;
+  readonly describesOld: boolean;
   readonly keeping: (received: DataTree) => Keeping | undefined;
 }
 
@@ -110,13 +111,14 @@ export class SyncReceiver {
     const {
       epoch,
       theirs,
+      describesOld,
       reader: { tree },
     } = snapshot;
     const { bugs } = this.#host.state;
     this.#snapshot = undefined;
     tree.lastProcessedZxid = snapshot.zxid;
     const sessions = bugs.sessionsNotSynced ? new Map<SessionId, Millis>() : snapshot.reader.sessions;
-    const received = { tree, sessions, fuzzyEnd, epoch, theirs, keeping: snapshot.keeping(tree) };
+    const received = { tree, sessions, fuzzyEnd, epoch, theirs, describesOld, keeping: snapshot.keeping(tree) };
     if (bugs.treeKeptAfterHalfSnap) this.#host.replaceDatabase(cx, databaseOf(tree, sessions));
     this.#begin(cx, () => installSnapshot(cx, this.#host, received, this.#onInstalled));
   }

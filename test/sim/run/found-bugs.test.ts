@@ -57,3 +57,12 @@ test.each([
   });
   expect(runScenario(given).violation).toBeUndefined();
 });
+
+test.each([905, 921, 937])(
+  "H6: a power loss at %d ms, in a SNAP that keeps the old files, sets nothing aside",
+  (at) => {
+    const given = read("power-loss-before-the-lineage-of-a-snap");
+    const faults = given.faults.map((one) => (one.when.at === 921 ? { ...one, when: { at } } : one));
+    expect(runScenario({ ...given, faults, calmAt: at + 1 }).violation).toBeUndefined();
+  },
+);
