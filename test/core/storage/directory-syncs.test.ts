@@ -2,10 +2,13 @@
  * Every directory sync of core, in its place among the changes of names. Some matter only after two crashes, or on a
  * file system without a journal, so directory-syncs.txt records the order itself. Invariant F5 checks it in runs.
  */
-import { expect, test } from "vitest";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { FileName } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { NO_BUGS } from "../../../core/mutants.ts";
+import { Outbox } from "../../../core/outbox.ts";
 import { QuorumConfig } from "../../../core/quorum/config.ts";
 import { DynamicConfigFiles } from "../../../core/server/dynamic-config.ts";
 import { takeLossRequest } from "../../../core/server/loss-request.ts";
@@ -23,6 +26,7 @@ import { cutTornTail } from "../../../core/storage/torn-tail.ts";
 import { TxnLog } from "../../../core/storage/txn-log.ts";
 import { ascii } from "../../support/bytes.ts";
 import { runJob } from "../../support/disk-jobs.ts";
+import { projectFiles, ROOT } from "../../support/project.ts";
 import type { Files } from "../../support/sim-storage.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { configWith, HistoryWriter, recovered } from "../../support/storage-history.ts";
@@ -103,6 +107,26 @@ test("directory syncs: each disk job syncs between the changes of names that dep
     return [title, ...steps.filter((step) => !/^ +(readAt|list|reserve|append|remove .*\.tmp$)/.test(step))].join("\n");
   });
   await expect(`${orders.join("\n").replace(/\d{13}/g, "TIME")}\n`).toMatchFileSnapshot("directory-syncs.txt");
+});
+
+test("directory syncs: the jobs reach every line of core that syncs a directory", () => {
+  const callers: string[] = [];
+  const original = Object.getOwnPropertyDescriptor(Outbox.prototype, "syncDirectory")!.value as Outbox["syncDirectory"];
+  const spy = vi.spyOn(Outbox.prototype, "syncDirectory").mockImplementation(function (this: Outbox, directory) {
+    callers.push(new Error("a sync").stack!.replaceAll("\\", "/"));
+    return original.call(this, directory);
+  });
+  onTestFinished(() => spy.mockRestore());
+  for (const [files, run] of Object.values(JOBS)) run(new SimStorage(files));
+  const places = projectFiles()
+    .filter((file) => file.startsWith("core/") && file.endsWith(".ts"))
+    .flatMap((file) =>
+      readFileSync(join(ROOT, file), "utf8")
+        .split("\n")
+        .flatMap((line, i) => (/^(?! \*).*cx\.syncDirectory\(/.test(line) ? `${file}:${i + 1}:` : [])),
+    );
+  expect(places.length).toBeGreaterThan(30);
+  expect(places.filter((place) => !callers.some((stack) => stack.includes(place)))).toEqual([]);
 });
 
 /** The disks after a kill at each operation of `first`, and a power loss at each change that `second` makes. */
