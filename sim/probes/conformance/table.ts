@@ -41,6 +41,8 @@ const survivesOne = (scenario: Scenario): boolean =>
   isFixed(scenario) && scenario.voters >= 3 && !isHierarchical(scenario);
 const reconfigures = (scenario: Scenario): boolean => !isFixed(scenario) && scenario.voters >= 3;
 const admitsPeers = (scenario: Scenario): boolean => survivesOne(scenario) && scenario.quorumSasl !== true;
+/** The probe's leader has no lineage, so without digests a learner asks it for a SNAP. */
+const takesDiff = (scenario: Scenario): boolean => admitsPeers(scenario) && scenario.config.digestEnabled !== false;
 
 export const CONFORMANCE: Readonly<Record<ConformanceName, Conformance>> = {
   requests: { run: probeRequests },
@@ -57,7 +59,7 @@ export const CONFORMANCE: Readonly<Record<ConformanceName, Conformance>> = {
   isolation: { run: probeIsolation, fits: survivesOne },
   reconfig: { run: probeReconfig, fits: reconfigures },
   voter: { run: probeAsVoter, fits: admitsPeers, provokes: ["L4"] },
-  leader: { run: probeAsLeader, fits: admitsPeers, provokes: ["L4", "A3"] },
+  leader: { run: probeAsLeader, fits: takesDiff, provokes: ["L4", "A3"] },
   followers: { run: probeAsFollowers, fits: admitsPeers, provokes: ["D1"] },
   learner: { run: probeAsLearner, fits: admitsPeers, provokes: ["L4"] },
   opcodes: { run: probeOpcodes, fits: (scenario) => isFixed(scenario) && !isHierarchical(scenario) },

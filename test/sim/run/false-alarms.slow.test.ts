@@ -194,3 +194,8 @@ test("data model: a create behind an unapplied multi may overshoot a quota by al
   });
   expect(runScenario(given).violation).toBeUndefined();
 });
+
+test("P1: the probe that leads without a lineage does not expect a DIFF to be taken without digests", () => {
+  const probed = scenario({ config: { digestEnabled: false }, phases: ["service"], probes: ["leader"], calmAt: 200 });
+  for (const seed of [1, 2, 74003]) expect(runScenario({ ...probed, seed }).violation).toBeUndefined();
+});
