@@ -238,8 +238,8 @@ export class FaultProxy implements Network, Tappable {
 function sidesOf(route: Route): Sides {
   const { from, to, port } = route;
   const address = `${to}:${PORTS[port]}`;
-  const near = { host: { name: from }, to: address, peer: undefined as TappedEnd | undefined };
-  const far = { host: { name: to }, to: address, peer: near };
+  const near = { host: { name: from }, to: address, port, peer: undefined as TappedEnd | undefined };
+  const far = { host: { name: to }, to: address, port, peer: near };
   near.peer = far;
   return { route, near, far };
 }

@@ -81,7 +81,9 @@ export class PacketLog {
   }
 
   #decoderFor(side: TappedEnd): Decoder {
-    const port = [...this.#ports].find((one) => serverAt(side.to, one) !== undefined);
+    const port = [...this.#ports].find((one) =>
+      one === "client" ? serverAt(side.to, one) !== undefined : one === side.port,
+    );
     if (port === undefined) return IGNORED;
     const emit: Emit = (line) => {
       if (this.#pings || line !== PING) this.#onPacket(side.host.name, this.#receiver, line);

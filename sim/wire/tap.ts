@@ -3,13 +3,15 @@ import type { End } from "../world/network/impairments.ts";
 
 /** Every server listens on these ports, on a host of its own. */
 export const PORTS = { client: 2181, quorum: 2888, election: 3888 } as const;
-/** The ports to which a reconfiguration can move a server. */
+/** The ports to which generated reconfigurations move a server. */
 export const MOVED_PORTS = { client: 2182, quorum: 2889, election: 3889 } as const;
 
 export interface TappedEnd {
   readonly host: { readonly name: string };
   /** The listener's address, on both ends. */
   readonly to: string;
+  /** That listener's kind. A reconfiguration can give a quorum or election port any number. */
+  readonly port: string;
   readonly peer: TappedEnd | undefined;
 }
 
@@ -20,8 +22,8 @@ export interface Tappable {
   standing(): Iterable<TappedEnd>;
 }
 
-/** The server's host name if `address` is a server's port of this kind; otherwise undefined. */
-export function serverAt(address: string, port: keyof typeof PORTS): string | undefined {
+/** The server's host name if `address` is a server's client port; otherwise undefined. */
+export function serverAt(address: string, port: "client"): string | undefined {
   const suffix = `:${PORTS[port]}`;
   return address.endsWith(suffix) || address.endsWith(`:${MOVED_PORTS[port]}`)
     ? address.slice(0, -suffix.length)

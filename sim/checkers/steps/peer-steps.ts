@@ -18,7 +18,7 @@ import { ackLd, commitLd, diff, endSnap, newLeader, snap, trunc } from "../../sp
 import { QuorumDecoder } from "../../wire/peer-decoders.ts";
 import { formatPacket } from "../../wire/quorum-packet-format.ts";
 import type { TappedEnd } from "../../wire/tap.ts";
-import { isInitiator, serverAt } from "../../wire/tap.ts";
+import { isInitiator } from "../../wire/tap.ts";
 import { electionSteps } from "./election-steps.ts";
 import type { Packet } from "./link-fields.ts";
 import { LinkFields } from "./link-fields.ts";
@@ -47,7 +47,7 @@ export class PeerSteps {
     const { servers } = this.#steps.state;
     const [server, other] = [servers.get(end.host.name), servers.get(to)];
     if (server === undefined || other === undefined) return undefined;
-    if (serverAt(end.to, "election") !== undefined) return electionSteps(this.#steps, server, other, isInitiator(end));
+    if (end.port === "election") return electionSteps(this.#steps, server, other, isInitiator(end));
     const isLearner = isInitiator(end);
     let fields: LinkFields | undefined;
     const packet = (one: Packet): void => {

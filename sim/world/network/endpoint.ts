@@ -81,6 +81,10 @@ export class Side implements Subject {
     this.to = to;
   }
 
+  get port(): Port {
+    return this.#network.portOf(this);
+  }
+
   /** Not yet closed as its actor sees it. */
   get open(): boolean {
     return this.#state !== "closed";
@@ -248,12 +252,7 @@ export class Side implements Subject {
   #onAccepted(): void {
     if (!this.open) return;
     if (this.host.paused) return this.host.defer(this, Kind.accepted, 0);
-    this.conn = this.host.accepted(
-      this,
-      this.#network.portOf(this),
-      addressOf(this.#other!),
-      this.#other!.identity?.subject,
-    );
+    this.conn = this.host.accepted(this, this.port, addressOf(this.#other!), this.#other!.identity?.subject);
     this.#deliverSoon();
     this.pump();
   }

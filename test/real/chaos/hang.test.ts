@@ -11,8 +11,8 @@ import { sized } from "../../../sim/probes/jute.ts";
 
 /** A connection after its handshake. A frame is given as its fields. */
 function connection() {
-  const near = { host: { name: "client1" }, to: "server1:2181", peer: undefined };
-  const far = { host: { name: "server1" }, to: "server1:2181", peer: near };
+  const near = { host: { name: "client1" }, to: "server1:2181", port: "client", peer: undefined };
+  const far = { host: { name: "server1" }, to: "server1:2181", port: "client", peer: near };
   let tap: Parameters<Tappable["overhear"]>[0];
   const watches = new Watches({ overhear: (given) => ((tap = given), () => {}), standing: () => [near, far] });
   const send = (side: TappedEnd, ...fields: Field[]) => {

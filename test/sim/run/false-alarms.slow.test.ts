@@ -195,6 +195,20 @@ test("data model: a create behind an unapplied multi may overshoot a quota by al
   expect(runScenario(given).violation).toBeUndefined();
 });
 
+test("L1: a server is found at any ports that a reconfiguration gives it, and its messages there are checked", () => {
+  const joining = "server.1=server1:12888:13888;server1:12181";
+  const moved = scenario({
+    config: { reconfigEnabled: true, skipAcl: true },
+    clients: [{ steps: [{ at: 300, op: "reconfig", joining, expect: "OK" }] }],
+    faults: [
+      { when: { at: 600 }, fault: { kind: "crash", host: "server3", down: 600 } },
+      { when: { at: 600 }, fault: { kind: "crash", host: "server2", down: 100 } },
+    ],
+  });
+  const { violation, uncheckedSteps } = runScenario(moved);
+  expect([violation, uncheckedSteps]).toEqual([undefined, undefined]);
+});
+
 test("P1: the probe that leads without a lineage does not expect a DIFF to be taken without digests", () => {
   const probed = scenario({ config: { digestEnabled: false }, phases: ["service"], probes: ["leader"], calmAt: 200 });
   for (const seed of [1, 2, 74003]) expect(runScenario({ ...probed, seed }).violation).toBeUndefined();
