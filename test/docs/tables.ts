@@ -86,7 +86,8 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   seed: "decides latencies and TCP segmentation",
   voters: "number of voting servers: `server1`, …",
   observers: "number of observers, numbered after the voters",
-  firstId: "the id of the first server, from 0 to 255: with 127, they are `server127`, `server128`, …",
+  firstId:
+    "the id of the first server, from 0 to 255: with 127, they are `server127`, `server128`, …; not with `standalone`, `procedure` or `probes`",
   standalone: "true: a standalone server instead of an ensemble; needs one voter",
   config: "server settings; an unknown name lists them",
   ensemble: "ensemble settings, such as `syncLimit`",
