@@ -41,8 +41,11 @@ export function probeAsFollowers(bed: Testbed): void {
   ackEpoch(introduce(2, accepted), -1, epoch);
   for (const follower of few) ackEpoch(follower, zxid, epoch);
   nonVoter.expectSilence("ACKEPOCH from a minority and a damaged server");
-  ackEpoch(introduce(2), zxid + 1, epoch).expectClosed("ACKEPOCH with a longer history", DELIVERY);
-  ackEpoch(introduce(2), zxid, epoch + 1).expectClosed("ACKEPOCH with a later epoch", DELIVERY);
+  // Half of the voters meet every quorum, so with their promises a leader takes those of voters that are ahead too.
+  if (voters.length % 2 === 1) {
+    ackEpoch(introduce(2), zxid + 1, epoch).expectClosed("ACKEPOCH with a longer history", DELIVERY);
+    ackEpoch(introduce(2), zxid, epoch + 1).expectClosed("ACKEPOCH with a later epoch", DELIVERY);
+  }
   const last = ackEpoch(introduce(2), zxid, epoch);
   for (const follower of [...few, last]) {
     expectPacket(follower, packet(T.diff, zxid));

@@ -213,3 +213,8 @@ test("P1: the probe that leads without a lineage does not expect a DIFF to be ta
   const probed = scenario({ config: { digestEnabled: false }, phases: ["service"], probes: ["leader"], calmAt: 200 });
   for (const seed of [1, 2, 74003]) expect(runScenario({ ...probed, seed }).violation).toBeUndefined();
 });
+
+test.each([4, 6])("P1: the probe that follows passes with %i voters, half of which meet every quorum", (voters) => {
+  const probed = scenario({ voters, phases: ["service"], probes: ["followers"], calmAt: 200 });
+  expect(runScenario(probed).violation).toBeUndefined();
+});
