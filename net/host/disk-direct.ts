@@ -1,13 +1,18 @@
 /**
- * Large durable appends to a preallocated (zero-padded) log file, bypassing the page cache (O_DIRECT). A log is seldom
- * read, and allocating cache pages for it costs three times the CPU of the write itself. Such a write covers whole
- * blocks: it begins with the bytes that the last block already holds, and ends with the zeros of the padding.
+ * Durable appends to a preallocated (zero-padded) log file, bypassing the page cache (O_DIRECT). A log is seldom read,
+ * and allocating cache pages for it costs three times the CPU of a large write. Such a write covers whole blocks: it
+ * begins with the bytes that the last block already holds, and ends with the zeros of the padding.
+ *
+ * The padding is sparse, and a write into a new block also waits for the file system's journal. So during a series of
+ * small writes, one of them writes the zeros of the next blocks too.
  */
 import fs from "node:fs";
+import { diskError } from "./disk-calls.ts";
 
 const BLOCK = 4096;
-/** For smaller writes, the page cache is no slower. */
-const DIRECT_BYTES_MIN = 32 * 1024;
+/** For a larger write, writing its blocks twice costs more than the journal does. */
+const SMALL_BYTES_MAX = 16 * 1024;
+const ZEROS_AHEAD_MAX = 1024 * 1024;
 const STAGE_BYTES = 4 * 1024 * 1024;
 const WASM_PAGE = 64 * 1024;
 /** ext4 and XFS, by the magic numbers of statfs: they keep direct and cached access to one file coherent. */
@@ -15,17 +20,24 @@ const FILE_SYSTEMS = [0xef53, 0x58465342];
 
 declare const WebAssembly: { Memory: new (size: { initial: number }) => { buffer: ArrayBuffer } };
 
-/** The aligned staging buffer, used by one write at a time. Null if it cannot be allocated. */
-let stage: Uint8Array | null | undefined;
-let isStageBusy = false;
+/** Aligned staging buffers that no write is using. Each server of a process needs one at a time. */
+const idleStages: Uint8Array[] = [];
+let stagesLeft = 8;
 
 /** WebAssembly's is the only memory that Node aligns to a page. */
-function makeStage(): Uint8Array | null {
+function makeStage(): Uint8Array | undefined {
+  if (stagesLeft === 0) return undefined;
   try {
+    stagesLeft--;
     return new Uint8Array(new WebAssembly.Memory({ initial: STAGE_BYTES / WASM_PAGE }).buffer);
   } catch {
-    return null;
+    stagesLeft = 0;
+    return undefined;
   }
+}
+
+function wholeBlocks(bytes: number): number {
+  return Math.floor(bytes / BLOCK) * BLOCK;
 }
 
 export class DirectAppender {
@@ -37,6 +49,10 @@ export class DirectAppender {
   /** The file's bytes from the last block boundary up to `#end`, which is -1 while they are unknown. */
   readonly #lastBlock = new Uint8Array(BLOCK);
   #end = -1;
+  /** Where the blocks end that direct writes have allocated. */
+  #allocated = 0;
+  /** The bytes appended since the last large write. No more zeros than that are written ahead. */
+  #smallBytes = 0;
 
   constructor(path: string) {
     this.#path = path;
@@ -48,6 +64,7 @@ export class DirectAppender {
     const known = Math.min(length, end % BLOCK);
     this.#lastBlock.set(bytes.subarray(length - known, length), (end % BLOCK) - known);
     this.#end = known === end % BLOCK || this.#end === position ? end : -1;
+    this.#smallBytes = length > SMALL_BYTES_MAX ? 0 : this.#smallBytes + length;
   }
 
   /** Writes `bytes[0..length)` durably and calls `then`, or calls `otherwise`, which has to write them. */
@@ -60,19 +77,29 @@ export class DirectAppender {
   ): void {
     const before = position % BLOCK;
     const start = position - before;
-    const size = Math.ceil((before + length) / BLOCK) * BLOCK;
-    const fits = length >= DIRECT_BYTES_MIN && size <= STAGE_BYTES && start + size <= this.padded;
+    const needed = wholeBlocks(before + length + BLOCK - 1);
+    const fits = length > 0 && needed <= STAGE_BYTES && start + needed <= this.padded;
     if (!fits || !this.#isUsable || this.#end !== position) return otherwise();
-    if (this.#fd < 0) return this.#open(() => this.write(bytes, length, position, then, otherwise));
-    if (stage === undefined) stage = makeStage();
-    if (stage === null || isStageBusy) return otherwise();
-    isStageBusy = true;
+    const again = (): void => this.write(bytes, length, position, then, otherwise);
+    if (this.#fd < 0) return this.#open(again);
+    const stage = idleStages.pop() ?? makeStage();
+    if (stage === undefined) return otherwise();
+    const size = needed + (length > SMALL_BYTES_MAX ? 0 : this.#zerosAfter(start + needed));
     stage.set(this.#lastBlock.subarray(0, before));
     stage.set(bytes.subarray(0, length), before);
     stage.fill(0, before + length, size);
     fs.write(this.#fd, stage, 0, size, start, (error, written) => {
-      isStageBusy = false;
-      if (error ? error.code !== "EINVAL" : written === size) return then(error ?? undefined);
+      idleStages.push(stage);
+      if (!error && written === size) {
+        this.#allocated = Math.max(this.#allocated, start + size);
+        return then(undefined);
+      }
+      // The disk may have room for the txns, though not for the zeros.
+      if (size > needed && (!error || diskError(error) === "full")) {
+        this.#smallBytes = 0;
+        return again();
+      }
+      if (error && error.code !== "EINVAL") return then(error);
       // The device has larger blocks, or the disk is nearly full. An ordinary write will succeed or report the error.
       this.#isUsable = false;
       otherwise();
@@ -81,6 +108,10 @@ export class DirectAppender {
 
   close(): void {
     if (this.#fd >= 0) fs.close(this.#fd, () => {});
+  }
+
+  #zerosAfter(end: number): number {
+    return end <= this.#allocated ? 0 : wholeBlocks(Math.min(this.#smallBytes, ZEROS_AHEAD_MAX, this.padded - end));
   }
 
   #open(then: () => void): void {

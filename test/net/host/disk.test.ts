@@ -143,27 +143,95 @@ test("large and small appends to a padded file leave its bytes in order, and zer
   expect(wholeBlocks).toHaveLength(Number([0xef53, 0x58465342].includes(fs.statfsSync(bench.directory).type)));
 });
 
+/**
+ * Takes the path of direct writes on any file system, and returns their sizes. `refuse` may name an error for a size,
+ * or the number of bytes that a short write takes.
+ */
+function fakeDirectWrites(refuse: (size: number) => string | number | undefined = () => undefined): number[] {
+  const { open, write } = fs;
+  const sizes: number[] = [];
+  const direct = new Set<number>();
+  vi.spyOn(fs, "statfs").mockImplementation(((_: string, then: Function) => then(null, { type: 0xef53 })) as never);
+  vi.spyOn(fs, "open").mockImplementation(((file: string, flags: number, ...rest: Function[]) => {
+    const then = rest.pop()!;
+    open(file, flags & ~fs.constants.O_DIRECT, 0o644, (error, fd) => {
+      if (flags & fs.constants.O_WRONLY) direct.add(fd);
+      then(error, fd);
+    });
+  }) as never);
+  vi.spyOn(fs, "write").mockImplementation(((...call: [number, Buffer, number, number, number, () => void]) => {
+    if (!direct.has(call[0])) return write(...call);
+    sizes.push(call[3]);
+    const code = refuse(call[3]);
+    if (typeof code === "string") return process.nextTick(call[5], Object.assign(new Error(code), { code }));
+    call[3] = code ?? call[3];
+    write(...call);
+  }) as never);
+  return sizes;
+}
+
+/** Appends and syncs `count` times, and returns what was appended. */
+async function syncEach(bench: Bench, count: number, length: number): Promise<string> {
+  let text = "";
+  for (let i = 0; i < count; i++) {
+    text += appendSome(bench, length);
+    bench.disk.sync(bench.op(), A);
+    expect((await bench.settle()).at(-1)).toMatch(/synced$/);
+  }
+  return text;
+}
+
 test.each([
   ["EINVAL", "synced"],
   ["ENOSPC", "failed full"],
   ["EIO", "failed io"],
-])("a large append whose block-aligned writes fail with %s ends as: %s", async (code, outcome) => {
+])("an append whose block-aligned writes fail with %s ends as: %s", async (code, outcome) => {
   const bench = start();
+  let failure: string | undefined;
+  fakeDirectWrites(() => failure);
   bench.disk.reserve(A, 100_000);
-  const first = appendSome(bench, 10);
-  bench.disk.sync(bench.op(), A);
-  await bench.settle();
-  const { write } = fs;
-  vi.spyOn(fs, "statfs").mockImplementation(((_: string, then: Function) => then(null, { type: 0xef53 })) as never);
-  const { open } = fs;
-  vi.spyOn(fs, "open").mockImplementation(((file: string, flags: number, then: () => void) =>
-    open(file, flags & ~fs.constants.O_DIRECT, then)) as never);
-  vi.spyOn(fs, "write").mockImplementation(((...call: [number, Buffer, number, number, number, () => void]) =>
-    call[4] === 0 ? process.nextTick(call[5], Object.assign(new Error(code), { code })) : write(...call)) as never);
+  const first = await syncEach(bench, 1, 10);
+  failure = code;
   const second = appendSome(bench, 50_000);
   bench.disk.sync(bench.op(), A);
   expect(await bench.settle()).toEqual([`2 ${outcome}`]);
   expect(bench.text(A) === (outcome === "synced" ? first + second : first).padEnd(100_000, "\0")).toBe(true);
+});
+
+test("small appends write zeros ahead, at most as many as they wrote and not beyond the padding", async () => {
+  const bench = start();
+  const sizes = fakeDirectWrites();
+  bench.disk.reserve(A, 100_000);
+  const text = await syncEach(bench, 90, 1000);
+  expect(bench.text(A) === text.padEnd(100_000, "\0")).toBe(true);
+  expect(sizes.filter((size) => size > 8192).map((size) => size / 4096)).toEqual([3, 5, 9, 9]);
+});
+
+test("a small append between large ones writes no zeros ahead", async () => {
+  const bench = start();
+  const sizes = fakeDirectWrites();
+  bench.disk.reserve(A, 1_000_000);
+  for (const length of [4096, 40_960, 4096, 40_960, 4096]) await syncEach(bench, 1, length);
+  expect(sizes).toEqual([40_960, 4096, 40_960, 4096]);
+});
+
+test.each(["ENOSPC", "EDQUOT", 4096])("an append succeeds if only its zeros find no room: %s", async (refusal) => {
+  const bench = start();
+  const sizes = fakeDirectWrites((size) => (size > 8192 ? refusal : undefined));
+  bench.disk.reserve(A, 100_000);
+  const text = await syncEach(bench, 40, 1000);
+  expect(bench.text(A) === text.padEnd(100_000, "\0")).toBe(true);
+  expect(Math.max(...sizes)).toBeGreaterThan(8192);
+  expect(sizes.at(-1)).toBeLessThanOrEqual(8192);
+});
+
+test("servers of one process append directly at the same time, each its own bytes", async () => {
+  const three = [start(), start(), start()];
+  const sizes = fakeDirectWrites();
+  for (const bench of three) bench.disk.reserve(A, 100_000);
+  const texts = await Promise.all(three.map((bench) => syncEach(bench, 20, 1000)));
+  expect(three.map((bench, i) => bench.text(A) === texts[i]!.padEnd(100_000, "\0"))).toEqual([true, true, true]);
+  expect(sizes).toHaveLength(3 * 19);
 });
 
 test("appends continue at the end of a truncated file", async () => {
