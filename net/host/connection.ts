@@ -34,6 +34,9 @@ export interface LinkHost {
   gone(link: Link): void;
 }
 
+/** The host has dialled a server, or accepted a connection of another member or of a client. */
+export type LinkOrigin = "dialled" | "peer" | "client";
+
 const NOTHING = Buffer.alloc(0);
 /**
  * Closing a socket with unread bytes sends a reset, which may discard data that the peer has not read. So if the peer
@@ -49,6 +52,8 @@ const COPY_BY_LOOP = 48;
 
 export class Link implements BareReader {
   readonly conn: ConnId;
+  /** Its other end is a server. */
+  readonly isToServer: boolean;
   /** In the list of links to flush at the end of this turn. */
   dirty = false;
   readonly #host: LinkHost;
@@ -77,10 +82,11 @@ export class Link implements BareReader {
   #hasCloseTimeout = false;
 
   /** A `Socket` must pass its bytes to {@link received}. */
-  constructor(conn: ConnId, socket: Socket | BareSocket, connecting: boolean, host: LinkHost) {
+  constructor(conn: ConnId, socket: Socket | BareSocket, origin: LinkOrigin, host: LinkHost) {
     this.conn = conn;
+    this.isToServer = origin !== "client";
     this.#socket = socket;
-    this.#connecting = connecting;
+    this.#connecting = origin === "dialled";
     this.#host = host;
     if (socket instanceof BareSocket) {
       this.#descriptor = socket.descriptor;

@@ -263,7 +263,8 @@ export class NetHost {
     }
     // From here on, a new event schedules another turn.
     this.#turnEnding = false;
-    // Start the disk first, so that it works during the socket writes.
+    // A commit waits for the other servers longest, and then for the disk, which works while clients are answered.
+    this.#tcp.flushToServers();
     this.#disk?.flush();
     this.#tcp.endTurn();
     if (deadline <= monotonicNow() || this.#later.length > 0) this.#wantTurn();

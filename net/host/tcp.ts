@@ -13,7 +13,7 @@ import { Chunks } from "./buffer-pool.ts";
 import { DescriptorReserve } from "./file-descriptors.ts";
 import { Handshakes } from "./handshakes.ts";
 import { Link, detailOf, readInto } from "./connection.ts";
-import type { LinkEvents, LinkHost } from "./connection.ts";
+import type { LinkEvents, LinkHost, LinkOrigin } from "./connection.ts";
 
 export interface Listener {
   readonly port: Port;
@@ -173,7 +173,7 @@ export class Tcp {
       }
     };
     const socket = dial();
-    const link: Link = this.#add(conn, socket, true);
+    const link: Link = this.#add(conn, socket, "dialled");
     const timer = timeout === undefined ? undefined : setTimeout(() => socket.destroy(), timeout);
     const settled = (): void => clearTimeout(timer);
     socket.once("close", settled);
@@ -226,6 +226,11 @@ export class Tcp {
   endTurn(): void {
     this.#linkHost.turn++;
     this.flush();
+  }
+
+  /** Writes what was sent to servers so far. */
+  flushToServers(): void {
+    for (const link of this.#dirty) if (link.isToServer) link.flush();
   }
 
   /** Writes what was sent so far, without ending the turn. */
@@ -292,7 +297,7 @@ export class Tcp {
     const kind = isPeerPort(listener) ? "peer" : "client";
     if (from === undefined || !this.#accepting || !this.#descriptors.admits(socket, kind, socket.descriptor.fd))
       return socket.destroy();
-    const link = this.#add(this.#nextConn(), socket, false);
+    const link = this.#add(this.#nextConn(), socket, kind);
     // The cause of a member's read error is logged, and a bare socket loses it.
     if (kind === "peer") link.stream();
     this.#events.accepted(link.conn, listener.port, from, undefined);
@@ -304,7 +309,7 @@ export class Tcp {
     if (from === undefined || !this.#accepting) return void socket.destroy();
     this.handshaking.end(socket);
     const conn = this.#nextConn();
-    const link = this.#add(conn, socket, false);
+    const link = this.#add(conn, socket, isPeerPort({ port }) ? "peer" : "client");
     socket.on("data", ({ buffer, byteOffset, length }: Buffer) => {
       link.received(new Uint8Array(buffer, byteOffset, length));
     });
@@ -342,8 +347,8 @@ export class Tcp {
     });
   }
 
-  #add(conn: ConnId, socket: Socket | BareSocket, connecting: boolean): Link {
-    const link = new Link(conn, socket, connecting, this.#linkHost);
+  #add(conn: ConnId, socket: Socket | BareSocket, origin: LinkOrigin): Link {
+    const link = new Link(conn, socket, origin, this.#linkHost);
     this.#links.set(conn, link);
     return link;
   }

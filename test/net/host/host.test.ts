@@ -1,11 +1,12 @@
+import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
 import os from "node:os";
 import path from "node:path";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
-import type { Actor, Address, ConnId } from "../../../core/actor.ts";
+import type { Actor, Address, ConnId, FileName } from "../../../core/actor.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
 import { JournalActor } from "./journal-actor.ts";
 
@@ -328,6 +329,34 @@ test("a port in use rejects with the system's error and leaves nothing open", as
   const host = await start(idle);
   const listeners = [{ port: "client" as const, host: "127.0.0.1", tcpPort: host.portOf("client")! }];
   await expect(startNetHost(idle, { listeners })).rejects.toMatchObject({ code: "EADDRINUSE" });
+});
+
+test("a turn writes to other servers first, then to the disk, and then to clients", async () => {
+  const other = net.createServer((socket) => socket.on("error", () => {}).resume()).listen(0, "127.0.0.1");
+  cleanups.push(() => void other.close());
+  await once(other, "listening");
+  const log = "log/version-2/log.1" as FileName;
+  let server: ConnId | undefined;
+  const host = await start({
+    ...idle,
+    onStarted: (cx) => void cx.connect(`127.0.0.1:${(other.address() as net.AddressInfo).port}` as Address),
+    onConnected: (_cx, conn) => void (server = conn),
+    onReceived(cx, conn) {
+      cx.send(conn, Buffer.from("C"));
+      cx.append(log, Buffer.from("D"));
+      cx.send(server!, Buffer.from("S"));
+    },
+  });
+  // oxlint-disable-next-line no-unmodified-loop-condition
+  while (server === undefined) await turns(1);
+  const writes = vi.spyOn(fs, "writeSync");
+  cleanups.push(() => writes.mockRestore());
+  const peer = new Peer(host);
+  peer.socket.write("go");
+  await peer.until((text) => text === "C");
+  const order = writes.mock.calls.map(([, bytes]) => Buffer.from(bytes).toString("latin1", 0, 1)).join("");
+  // On Windows, sockets are written through Node's streams.
+  expect(order).toBe(process.platform === "win32" ? "D" : "SDC");
 });
 
 async function turns(count: number): Promise<void> {
