@@ -3,13 +3,14 @@
  * produced in slices, as fast as the caller reads it. Java: JsonOutputter.
  */
 import type { ServerResponse } from "node:http";
-import { pipeline } from "node:stream/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { reply } from "./listener.ts";
 
 const SLICE_LENGTH = 64 * 1024;
-/** Short entries cost far more than their length suggests. */
-const SLICE_PIECES = 1000;
+/** A reply of up to this many pieces is produced at once, and sent with its length. */
+const FIRST_PIECES = 1000;
+/** Short entries cost far more than their length suggests, most of all before their code is compiled. */
+const SLICE_PIECES = 250;
 const TYPE = "application/json";
 
 type Entry = readonly [key: unknown, value: unknown];
@@ -42,9 +43,9 @@ export async function sendJson(
 ): Promise<void> {
   const pieces = jsonPieces(value, "");
   let isDone = false;
-  const slice = (): string => {
+  const slice = (count: number): string => {
     let text = "";
-    for (let i = 0; i < SLICE_PIECES && text.length < SLICE_LENGTH; i++) {
+    for (let i = 0; i < count && text.length < SLICE_LENGTH; i++) {
       const next = pieces.next();
       isDone = next.done === true;
       if (isDone) break;
@@ -52,25 +53,38 @@ export async function sendJson(
     }
     return text;
   };
-  const first = slice();
+  const first = slice(FIRST_PIECES);
   if (isDone) return reply(response, status, first, TYPE);
-  async function* slices(): AsyncIterable<string> {
-    yield first;
+  // `nc -N` closes its end after the request. If Node read that now, it would cut the reply short.
+  response.socket?.pause();
+  try {
+    await takeTurn();
+    await write(response.writeHead(status, { "Content-Type": TYPE }), first);
     // oxlint-disable-next-line no-unmodified-loop-condition
     while (!isDone) {
       await takeTurn();
       if (!isCurrent()) throw new Error("the server stopped serving during the reply");
-      yield slice();
+      await write(response, slice(SLICE_PIECES));
     }
-  }
-  // `nc -N` closes its end after the request. If Node read that now, it would cut the reply short.
-  response.socket?.pause();
-  try {
-    await pipeline(slices(), response.writeHead(status, { "Content-Type": TYPE }));
+    response.end();
   } finally {
     // A list of watches that was not read to its end holds a cursor in the watch table.
     pieces.return(undefined);
   }
+}
+
+/** Resolves when the caller can take more. Node's `pipeline` would hold up other clients while it loads its modules. */
+async function write(response: ServerResponse, text: string): Promise<void> {
+  if (!response.destroyed && !response.write(text)) {
+    await new Promise<void>((resolve) => {
+      const ready = (): void => {
+        response.off("drain", ready).off("close", ready);
+        resolve();
+      };
+      response.on("drain", ready).on("close", ready);
+    });
+  }
+  if (response.destroyed) throw new Error("the connection closed during the reply");
 }
 
 function scalar(value: unknown): string | undefined {
