@@ -178,6 +178,7 @@ stat3() {   # median min max of the arguments
   [ $# -gt 0 ] || { echo "- - -"; return; }
   printf '%s\n' "$@" | sort -g | awk '{ v[NR] = $1 } END { m = NR % 2 ? v[(NR + 1) / 2] : (v[NR / 2] + v[NR / 2 + 1]) / 2; print m, v[1], v[NR] }'
 }
+middle_half() { printf '%s\n' "$@" | sort -g | head -n $(($# - $# / 4)) | tail -n +$(($# / 4 + 1)); }
 row() {   # label key scale format
   local s m lo hi out
   out=$(printf '  %-28s' "$1")
@@ -188,7 +189,7 @@ row() {   # label key scale format
     else out="$out$(awk -v m="$m" -v lo="$lo" -v hi="$hi" -v k="$3" -v f="$4" 'BEGIN { printf "%30s", sprintf(f " (" f " - " f ")", m / k, lo / k, hi / k) }')"; fi
   done
   for s in $others; do
-    out="$out$(awk -v a="$(med "$s" "$2")" -v b="$m" 'BEGIN { if (a + 0 > 0 && b != "-") printf "%9.2f", b / a; else printf "%9s", "-" }')"
+    out="$out$(awk -v a="${R[$s,$2]:-}" -v b="${R[$last,$2]:-}" -f "$here/ratio.awk")"
   done
   echo "$out"
 }
@@ -197,9 +198,9 @@ unsteady() {   # side: a line for each reason to distrust its figures
   local m lo hi
   [ "$W_KIND" != memory ] || return 0
   [ -z "${R[$1,cold]:-}" ] || echo "warm-up: ${R[$1,cold]}"
-  # shellcheck disable=SC2086
-  read -r m lo hi <<< "$(stat3 ${R[$1,primary_per_s]:-})"
-  [ "$m" = - ] || holds "$hi - $lo <= 0.15 * $m" || echo "measurement: the rates span more than 15 % of their median"
+  # shellcheck disable=SC2046,SC2086
+  read -r m lo hi <<< "$(stat3 $(middle_half ${R[$1,primary_per_s]:-}))"
+  [ "$m" = - ] || holds "$hi - $lo <= 0.15 * $m" || echo "measurement: the middle half of the rates spans more than 15 %"
   m=$(med "$1" jit_cpu_pct)
   [ "$m" = - ] || holds "$m <= 5" || echo "measurement: compiling took $m % of the CPU"
 }
