@@ -187,11 +187,9 @@ test.each([
   ["EIO", "failed io"],
 ])("an append whose block-aligned writes fail with %s ends as: %s", async (code, outcome) => {
   const bench = start();
-  let failure: string | undefined;
-  fakeDirectWrites(() => failure);
+  fakeDirectWrites((size) => (size > 50_000 ? code : undefined));
   bench.disk.reserve(A, 100_000);
   const first = await syncEach(bench, 1, 10);
-  failure = code;
   const second = appendSome(bench, 50_000);
   bench.disk.sync(bench.op(), A);
   expect(await bench.settle()).toEqual([`2 ${outcome}`]);
