@@ -22,13 +22,19 @@ export const REPLY_BATCH_BYTES: number = 64 * 1024;
 export const SEND_QUEUE_HIGH_BYTES: number = 1024 * 1024;
 /** A connection is closed when its backlog exceeds this, not counting the most that one turn has added. */
 export const BACKLOG_MAX_BYTES: number = 64 * 1024 * 1024;
-/** A closing connection loses its backlog when its client has not emptied the send queue for so long. */
+/** After closeSession or a four-letter word, the backlog is lost if the send queue has not emptied for so long. */
 export const BACKLOG_UNREAD_MAX: number = 60_000;
-/** When the server closes a session's connection, its client gets a tenth of the timeout to read, and at most this. */
+/**
+ * When the server closes a session's connection, its client gets a tenth of the timeout to read, at most this, and no
+ * time if the session may have expired. Then the connection is reset. A backlog above 64 KiB is never sent.
+ */
 export const CLOSE_GRACE_MAX: number = 1000;
 /** A connection is not read while its reads that wait behind a write are expected to return more than this. */
 const PARKED_REPLY_BYTES = 256 * 1024;
-/** With more than this unsent, a connection is closed if it has reads that cannot wait because a write follows them. */
+/**
+ * With more than this unsent, a connection is closed if it has reads that cannot wait because a write follows them.
+ * That happens if the nodes grew after the reads were admitted.
+ */
 export const REPLY_QUEUE_MAX_BYTES: number = 128 * 1024 * 1024;
 /** Work in one turn for each of small requests, large requests and watch events. A unit is a byte of a reply. */
 export const TURN_WORK: number = 1024 * 1024;
@@ -93,7 +99,7 @@ export const DISK_PROBE_BYTES: number = 1024 * 1024;
  * names, which may be joining: beyond it they are refused.
  */
 export const ELECTION_UNKNOWN_MAX: number = 64;
-/** Connections to the quorum port that are kept for a server that may be about to lead. */
+/** Connections to the quorum port that are kept for a server that may be about to lead. Further ones are closed. */
 export const EARLY_LEARNERS_MAX: number = 64;
 /** How long each is kept. */
 export const EARLY_LEARNER_HOLD: number = 1000;
@@ -110,7 +116,10 @@ export const LEARNER_BATCH_BYTES: number = 256 * 1024;
 export const CATCH_UP_BYTES_PER_EVENT: number = 256 * 1024;
 /** When this much is unsent, the leader pauses a learner's synchronization until all of it has gone out. */
 export const CATCH_UP_QUEUE_BYTES: number = 1024 * 1024;
-/** A learner frees a tree larger than this before it loads another, and reads it from disk again if the sync fails. */
+/**
+ * SNAP loads into a new tree. A learner first frees an old one that is larger than this, so that memory holds one tree.
+ * If the sync fails, the old files are still there, and are read again.
+ */
 const STALE_TREE_KEPT_BYTES = 8 * 1024 * 1024;
 /** The delay before an election doubles with each failed attempt to lead or follow, between these bounds. */
 export const ELECTION_BACKOFF_MIN: number = 5;

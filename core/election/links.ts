@@ -1,6 +1,9 @@
 /**
  * The connections of the election port (Java: QuorumCnxManager). Each pair of servers has one link, opened by the
  * larger id and used both ways, with at most one queued message. It begins with a greeting (Java: InitialMessage).
+ *
+ * Java dials and greets again only with its next notification, and keeps a silent link. Here a looking server does both
+ * on timers (link.ts), so it finds a restarted voter sooner. At an election's timeout it replaces a silent link.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";

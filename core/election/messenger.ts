@@ -8,7 +8,10 @@ import type { QuorumView } from "../quorum/view.ts";
 import type { Links } from "./links.ts";
 import type { Vote } from "./vote.ts";
 
-/** Only a corrupt notification leads to this round. The logical clock stops here, and later elections share the round. */
+/**
+ * Only a corrupt notification leads to this round, and one beyond it is ignored. The logical clock stops here, and
+ * later elections share the round.
+ */
 export const ROUND_MAX: number = 2 ** 48;
 
 export class Messenger {

@@ -1,4 +1,8 @@
-/** One side of a SASL authentication, independent of the mechanism and of the packets that carry its tokens. */
+/**
+ * One side of a SASL authentication, independent of the mechanism and of the packets that carry its tokens. A step that
+ * may block (Kerberos) runs outside the actor. Its exchange yields `STEP_PENDING`, and `SaslDriver` polls it through
+ * `deadline()`, so hosts need no event for it.
+ */
 import type { Millis } from "../actor.ts";
 
 /** Yields the tokens to send and is resumed with the peer's. `return(ABANDONED)` releases its resources. */

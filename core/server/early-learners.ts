@@ -1,7 +1,12 @@
 /**
- * Connections to the quorum port of a server that does not lead yet: a learner may finish the election before its leader
- * does (in Java it finds the port closed, and retries). They stay unread until the server leads, and expire soon, because
- * a learner that waits for the wrong server misses the next election.
+ * Connections to the quorum port of a server that does not lead yet: a learner may finish the election before its
+ * leader does (in Java it finds the port closed, and retries). They stay unread until the server leads, and expire
+ * soon, because a learner that waits for the wrong server misses the next election. A member that has asked to lead for
+ * a restore holds them for `initLimit`.
+ *
+ * The learner counts the time for which its connection was held as tries (`LEADER_CONNECT_TRIES`), so it waits about a
+ * second for a server that does not lead. It looks again at once if that server, before it has named an epoch, sends a
+ * vote of a later round.
  */
 import type { Address, ConnId, Context, Millis } from "../actor.ts";
 import { EARLY_LEARNERS_MAX, EARLY_LEARNER_HOLD } from "../limits.ts";

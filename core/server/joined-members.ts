@@ -2,6 +2,9 @@
  * The set of voters that have "joined", that is, have ever synchronized with a leader. A server with an empty directory
  * cannot tell a first start from a wiped disk, but the other members can: each keeps this set in
  * `version-2/joinedMembers`, and appends it to every election message as part of its `MemberReport`.
+ *
+ * A directory that has epoch files and no list counts all voters of its last configuration as joined. One whose data
+ * names none of the members' present addresses may be a clone, so its list counts only once it has a leader.
  */
 import type { Context, FileName, Millis } from "../actor.ts";
 import { DISK_RETRY_INTERVAL } from "../limits.ts";

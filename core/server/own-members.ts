@@ -5,6 +5,10 @@
  *
  * The file `version-2/ownMembers` distinguishes these cases. It holds the first zxid at which the directory belonged to
  * this ensemble, and the members that the configuration files last had. It exists only with reconfigEnabled.
+ *
+ * Once an operator has changed the files, no configuration in the data counts that is older than the first epoch in
+ * which the server then serves. But the record may lag behind a dynamic file or `.dynamic.next`, and 0.1.0 kept none.
+ * In those cases a configuration also counts if it has a member at the same address as the files do.
  */
 import type { Context, FileName } from "../actor.ts";
 import { crc32 } from "../base/checksums.ts";

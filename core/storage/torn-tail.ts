@@ -3,6 +3,11 @@
  * in any order, so that end can have holes of zeros with intact entries after them. Those txns were never acknowledged.
  * Corrupted txns may have been, so a tail is cut only if an unwritten sector explains its first unreadable entry better
  * than a few changed bits do. An entry is an Adler-32 checksum (8 bytes), a length (4), the txn and an end byte.
+ *
+ * A hole is zeros where a sector or a write begins. Where a torn tail and damage leave the same bytes, two cases count
+ * as damage although nothing acknowledged is lost. In one, the unwritten sectors change the checksum as a small
+ * corruption would, which is likely only if they held almost nothing but zeros. In the other, the beginning of an entry
+ * is unwritten, and its value is a log with higher zxids that spans more than UNSYNCED_TIME_MAX.
  */
 import type { FileName, Millis } from "../actor.ts";
 import { ADLER_BASE, adler32 } from "../base/checksums.ts";

@@ -1,4 +1,7 @@
-/** Generates a scenario of about a second around one rare operation, with requests of every kind in flight during it. */
+/**
+ * Generates a scenario of about a second around one rare operation, with requests of every kind in flight during it.
+ * Half of them go on with one or two more operations. A third have few requests, since later writes hide some bugs.
+ */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import type { DiskProfile } from "../world/disk/disk.ts";

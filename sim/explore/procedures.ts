@@ -187,6 +187,7 @@ function resizeRolling(draft: ProcedureDraft, before: readonly string[], servers
   return { servers };
 }
 
+/** Goes from 1, 3 or 5 members to another of these sizes by reconfig, or back to the first zoo.cfg. */
 function resizeByReconfig(draft: ProcedureDraft): Result {
   if (draft.rarely(3)) return firstMembers(draft);
   const [before, servers] = drawSizes(draft);

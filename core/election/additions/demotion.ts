@@ -1,6 +1,7 @@
 /**
  * An addition to FastLeaderElection: a candidate that this server has repeatedly failed to follow is ranked last
- * ("demoted"). In Java the best vote wins even if no server can follow that candidate.
+ * ("demoted"). In Java the best vote wins even if no server can follow that candidate. abstention.ts is not enough: a
+ * leader that hears little may not know that it was elected, and so does not abstain.
  */
 import type { ElectionParts } from "../parts.ts";
 import type { Vote } from "../vote.ts";

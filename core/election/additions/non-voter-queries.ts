@@ -1,7 +1,8 @@
 /**
  * Tracks the non-voters (such as observers) that ask for the leader during an election. Each gets this server's
  * proposed leader, and the result as soon as there is one. Java answers with the previous leader and lets the non-voter
- * ask again. That leader may be dead, and non-voters here repeat the votes that they hear (vote-relay.ts).
+ * ask again. That leader may be dead, and non-voters here repeat the votes that they hear (vote-relay.ts). Java's
+ * non-voter also backs off to 60 s between its questions.
  */
 import type { Millis } from "../../actor.ts";
 

@@ -1,6 +1,7 @@
 /**
  * A voter that sends a worse vote than this server's has missed this server's notification, perhaps because it was not
- * LOOKING yet. The election sends the notification again, and this class remembers to whom.
+ * LOOKING yet. The election sends the notification again, and this class remembers to whom. In Java that voter waits
+ * for the next timeout.
  */
 export class VoteReminders {
   readonly #reminded: Set<number> = new Set();

@@ -1,6 +1,8 @@
 /**
  * Decides when a client has been silent for too long. Time in which this server could not hear the client does not
- * count: while the server stalled (a long event, the garbage collector, a stopped process), or did not read its connection.
+ * count: while the server stalled (a long event, the garbage collector, a stopped process), or did not read its
+ * connection. Only a gap of more than a tick is a stall. An unread connection is no excuse if its client is not
+ * reading its replies.
  */
 import type { Context, Millis } from "../../actor.ts";
 import { Buckets } from "../../base/buckets.ts";

@@ -1,7 +1,8 @@
 /**
  * Limits the work for client requests in one turn of the event loop, and shares it among the connections. Small and
  * large requests have separate budgets and queues, so a ping never waits for the large reads of other clients. Work is
- * counted in bytes: see docs/internals/limits.md.
+ * counted in bytes: a request costs REQUEST_WORK, its own bytes and those of its reply. The bytes of lists and texts
+ * cost more (requests.ts, TEXT_WORK). docs/internals/limits.md says what bounds each kind of work.
  */
 import { RoundRobin } from "../../base/round-robin.ts";
 import type { Limits } from "../../limits.ts";

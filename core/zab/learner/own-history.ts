@@ -33,7 +33,7 @@ export class OwnHistory {
   /**
    * Why a leader of `epoch`, whose history ends at `zxid`, is not followed yet. Only a server without a vote gets here with
    * a later epoch of its own. A leader that lacks its txns has then either been replaced, and notices that within
-   * `patience`, or leads another history.
+   * `patience` (`initLimit` plus `syncLimit` ticks), or leads another history.
    */
   whyDoubted(now: Millis, epoch: number, zxid: Zxid, patience: Millis): string | undefined {
     const { lineage, epochs, state } = this.#host;
@@ -79,7 +79,11 @@ export class OwnHistory {
     return lastTxnAt(lineage.spans, state.tree.lastProcessedZxid) > 0 && this.isProven(theirs);
   }
 
-  /** For a SNAP at `zxid`: returns a function that says, given the received tree, where the old files are kept. */
+  /**
+   * For a SNAP at `zxid`: returns a function that says, given the received tree, where the old files are kept. If the
+   * lineages do not decide it, they are `replaced` if the leader's history is not shown to lack the last txn, and has
+   * the old tree's oldest node. Otherwise they are set aside. If the old tree has no node, the identity decides.
+   */
   keeping(
     theirs: Spans | undefined,
     zxid: Zxid,

@@ -1,7 +1,21 @@
 /**
  * The steps of a run in which an operator replaces histories. Each server is on one branch (branch.ts), whose state its
- * steps are checked in. An operator's step gives it a branch of its own, and it joins a leader's when it synchronizes.
- * docs/internals/specification.md has the rules.
+ * steps are checked in. It changes branch in these cases:
+ * - An operator empties or restores it, or configures it after it was standalone. Its epochs and last zxid are read
+ *   from its disk, and its branch is empty, or a copy of the backup's.
+ * - It starts, elects or leads with members that its branch lacks, or before it has served since an operator's step on
+ *   it. It gets a copy of its branch with its own configurations, so LoadConfig and Select cannot find one missing.
+ * - It ends discovery after any operator's step or accepted loss, or on another branch than the last leader. It gets a
+ *   copy of its branch without its new epoch and later ones, so it may use an epoch again.
+ * - It accepts a DIFF, or has carried out TRUNC or SNAP. It joins its leader's branch.
+ *
+ * These take effect unchecked. `uncheckedSteps` counts each kind, and the premise `unchecked steps` is their sum:
+ * - Vote, AckE and WriteCurrentEpoch of a server without a usable history, from an accepted loss until it has one;
+ * - a vote for a candidate on another branch, if its zxid is the start of an epoch;
+ * - the writes with which an observer lowers its epochs after it has set its history aside;
+ * - the activation of a configuration that no branch has any longer, and the use of one that the server's lacks;
+ * - the comparison of a recovered tree with the model, if the server has mixed two histories, or has files that were
+ *   backed up during TRUNC or SNAP.
  */
 import type { QuorumConfig } from "../../../core/quorum/config.ts";
 import type { Peer } from "../../../core/server/peer.ts";

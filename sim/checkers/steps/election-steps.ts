@@ -1,4 +1,9 @@
-/** Takes the specification's action for each message on an election port, and checks its other fields. */
+/**
+ * Takes the specification's action for each message on an election port, and checks its other fields. A vote counts
+ * only for the process that it was sent to, and until that process votes in a later round. A notification may be old if
+ * it is the first on its connection, or leaves in the event in which its sender's role changes. It is then not compared
+ * with the sender's present state.
+ */
 import type { Notification } from "../../../core/protocol/election-messages.ts";
 import { PeerState } from "../../../core/protocol/election-messages.ts";
 import { formatZxid } from "../../base/names.ts";

@@ -1,4 +1,8 @@
-/** Takes the specification's action for each handshake of a client, and for each watch that it registers again. */
+/**
+ * Takes the specification's action for each handshake of a client, and for each watch that it registers again. "Session
+ * expired" needs a closeSession that was logged before it. The answer counts as unchecked if the server's role ends
+ * first, or if a standalone server's disk has been full.
+ */
 import type { DiskOutcome } from "../../../core/actor.ts";
 import type { ServerConfig } from "../../../core/config.ts";
 import type { Reader } from "../../../core/jute/reader.ts";

@@ -156,7 +156,10 @@ export class ZabSteps extends Steps<State> {
     return this.state.configs[0]!;
   }
 
-  /** Zab ends where a loss of committed txns is accepted. That takes faults on the disks of too many voters. */
+  /**
+   * Zab ends where a loss of committed txns is accepted: an operator has allowed it, and a looking server has skipped
+   * 1,000 epochs on its disk. Outside procedures, faults must also have left no quorum of intact disks.
+   */
   acceptLoss({ name }: Server): void {
     const { names, disks } = this.setup;
     const intact = new Set(names.filter((one) => !disks.mayBeDamaged(one) && !this.server(one).isDamaged));

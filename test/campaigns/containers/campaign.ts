@@ -1,4 +1,10 @@
-/** Builds deploy/Dockerfile, and runs the pods of deploy/kubernetes/ensemble.yaml as containers through faults. */
+/**
+ * Builds deploy/Dockerfile, and runs the pods of deploy/kubernetes/ensemble.yaml as containers through faults. buildah
+ * needs no image registry: the base is made by debootstrap, with Node from conda-forge, and stays in
+ * ~/.cache/vivarium/image-base. podman runs the image alone, and then as three pods with the manifest's command,
+ * environment, security context, volumes and probes. dnsmasq serves their names. The campaign fails if the pod or its
+ * container has a field that it does not know.
+ */
 import { join } from "node:path";
 import { temporaryDirectory } from "../../interop/support/processes.ts";
 import { execute, requireNamespaces, runIsolated } from "../network/isolated.ts";

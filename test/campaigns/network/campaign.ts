@@ -1,4 +1,9 @@
-/** Drops packets between three servers on the kernel's network, ours and Apache's in turn, and compares the outages. */
+/**
+ * Drops packets between three servers on the kernel's network, ours and Apache's in turn, and compares the outages.
+ * nftables drops them, in a new ensemble for each fault. A fault must drop packets, and our ensemble must acknowledge
+ * writes while it lasts, unless the leader loses its large packets. The outages have no limit of their own. Of Apache's
+ * history only the writes are checked, because its reads can be stale after a `sync`.
+ */
 import { whole } from "../../../cli/options/integer.ts";
 import type { ServerKind } from "../../interop/support/servers.ts";
 import { type Campaign, onlyOption } from "../runner.ts";
