@@ -3,7 +3,8 @@
  *
  * A server is known if the application has named it, or it has served this client. A member that is only listed in the
  * ensemble's configuration may be unreachable from here, while the known servers may be gone for good. So attempts
- * begin with a known server, and alternate between the two kinds.
+ * begin with a known server, and alternate between the two kinds. If the only known server is the one just lost, it is
+ * tried again first, after the usual delay.
  */
 import type { Address } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
