@@ -1,6 +1,7 @@
 /**
  * Refuses the calls of simulated processes into a native addon that can open sockets. Its threads would use the real
- * network, and could reach a real server.
+ * network, and could reach a real server. An addon can open sockets if its 64-bit ELF file imports one of the functions
+ * below.
  */
 import { closeSync, openSync, readSync } from "node:fs";
 import path from "node:path";

@@ -1,6 +1,10 @@
 /**
  * Learns how long the fault period of a test must be: until its jobs have finished, its long timers have fired twice,
  * and its services have done everything once. A probe is a run without generated faults. Says what lies beyond.
+ *
+ * The period ends one second after the last of these: the end of the jobs and the start of the last process; the first
+ * time that a service passes each kind of point, within the look-ahead or the period learned so far; and twice the
+ * delay of a service's longest timer, or once if twice exceeds the bound.
  */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
