@@ -97,10 +97,10 @@ export interface Drawn<F extends FaultRecord> {
 
 export interface FaultKind<F extends FaultRecord> {
   readonly kind: F["kind"];
-  /** One clause for the manual. */
+  /** One clause for the manual, which names the fields that need an explanation. */
   readonly about: string;
   readonly schema: Schema<F>;
-  /** The manual shows it, and the tests inject it. */
+  /** A valid record, which the tests inject. */
   readonly example: F;
   readonly traits: FaultTraits<F>;
   /** The guarantees that the fault suspends, given the rest of `schedule`. Undefined if Zab tolerates this kind. */

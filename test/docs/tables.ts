@@ -37,12 +37,11 @@ const PARTS: Readonly<Record<string, () => string>> = {
   },
   faults: () =>
     table(
-      ["`kind`", "what goes wrong", "other fields", "in a timeline", "real"],
-      FAULT_KINDS.map((row) => {
-        return [code(row.kind), row.about, fieldsOf(row.schema, "kind"), row.format(row.example), row.real ?? ""];
-      }),
+      ["`kind`", "what goes wrong", "other fields", "real"],
+      FAULT_KINDS.map((row) => [code(row.kind), row.about, fieldsOf(row.schema, "kind"), row.real ?? ""]),
     ) +
-    '\n\nA field with `?` may be left out. Times are in milliseconds; `down`, `lasts` and `stale` may be `"forever"`. ' +
+    "\n\nA field with `?` may be left out. Times are in milliseconds, and `down` is the time until a restart. " +
+    '`down`, `lasts` and `stale` may be `"forever"`. ' +
     "`name` is a part of a file's name.\n\nreal: how `vivarium replay --real` does it to real processes.",
   scenario: () =>
     table(

@@ -15,7 +15,7 @@ export interface Block {
 
 export const block: RealFaultKind<Block> = {
   kind: "block",
-  about: "traffic from one host to another is blocked, in one direction only",
+  about: "traffic is blocked in one direction",
   schema: exactly({ kind: v.literal("block"), from: text, to: text, lasts: lasting }),
   example: { kind: "block", from: "server1", to: "server2", lasts: 300 },
   traits: { targets: "links", slows: "connectivity", damagesDisk: false, restarts: false, isDeferred: false },

@@ -25,7 +25,7 @@ export interface Crash {
 
 export const crash: RealFaultKind<Crash> = {
   kind: "crash",
-  about: "a process is killed or its machine loses power; unsynced writes are lost, kept or torn",
+  about: "a process is killed or loses `power`; `again`: it crashes once more after so many events",
   schema: exactly({
     kind: v.literal("crash"),
     host: text,

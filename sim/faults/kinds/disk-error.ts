@@ -34,7 +34,7 @@ const RANDOM_OPERATIONS: readonly (readonly [DiskVerb, string])[] = [
 
 export const diskError: FaultKind<DiskError> = {
   kind: "diskError",
-  about: "a disk operation fails (EIO)",
+  about: "a disk operation fails, so many `times`",
   schema: exactly({
     kind: v.literal("diskError"),
     host: text,

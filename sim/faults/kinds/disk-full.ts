@@ -15,7 +15,7 @@ export interface DiskFull {
 
 export const diskFull: FaultKind<DiskFull> = {
   kind: "diskFull",
-  about: "a disk fills up (ENOSPC) after a given number of bytes",
+  about: "a disk fills up (ENOSPC) after `room` more bytes",
   schema: exactly({ kind: v.literal("diskFull"), host: text, room: whole, lasts: lasting }),
   example: { kind: "diskFull", host: "server1", room: 2000, lasts: 500 },
   traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },

@@ -18,7 +18,7 @@ const MILLIONTHS = 1000;
 
 export const drift: FaultKind<Drift> = {
   kind: "drift",
-  about: "the clocks of a server or a client run fast or slow",
+  about: "a host's clocks gain or lose `permille` ms in a second",
   schema: exactly({
     kind: v.literal("drift"),
     host: text,

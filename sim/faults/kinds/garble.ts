@@ -16,7 +16,7 @@ export interface Garble {
 
 export const garble: RealFaultKind<Garble> = {
   kind: "garble",
-  about: "one byte is corrupted in transit",
+  about: "byte `at` of the next segment is corrupted",
   schema: exactly({
     kind: v.literal("garble"),
     from: text,

@@ -15,7 +15,7 @@ export interface Misdirect {
 
 export const misdirect: FaultKind<Misdirect> = {
   kind: "misdirect",
-  about: "a write lands at the wrong offset of its file",
+  about: "the next append to a file lands at offset `to`",
   schema: exactly({
     kind: v.literal("misdirect"),
     host: text,

@@ -19,7 +19,7 @@ export interface MoveAddress {
 
 export const moveAddress: RealFaultKind<MoveAddress> = {
   kind: "moveAddress",
-  about: "a server restarts at a new address while DNS still has the old one",
+  about: "a server restarts at a new address, while DNS has the old one for `stale` ms",
   schema: exactly({ kind: v.literal("moveAddress"), host: text, down: millis, stale: lasting }),
   example: { kind: "moveAddress", host: "server1", down: 200, stale: 1500 },
   traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: true, isDeferred: false },

@@ -18,7 +18,7 @@ export interface OldDisk {
 
 export const oldDisk: RealFaultKind<OldDisk> = {
   kind: "oldDisk",
-  about: "a server restarts from an old copy of its disk",
+  about: "a disk is copied, and `age` ms later its server restarts from the copy",
   schema: exactly({ kind: v.literal("oldDisk"), host: text, age: millis, down: millis }),
   example: { kind: "oldDisk", host: "server1", age: 800, down: 100 },
   traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: true, isDeferred: false },

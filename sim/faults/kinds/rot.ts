@@ -18,7 +18,7 @@ const FILES = ["/log.", "/log.", "/snapshot.", "/acceptedEpoch", "/currentEpoch"
 
 export const rot: FaultKind<Rot> = {
   kind: "rot",
-  about: "bits flip on disk in a log, snapshot or epoch file",
+  about: "the bits of `mask` flip at `offset` of the newest matching log, snapshot or epoch file",
   schema: exactly({
     kind: v.literal("rot"),
     host: text,

@@ -16,7 +16,7 @@ export interface SlowDisk {
 
 export const slowDisk: FaultKind<SlowDisk> = {
   kind: "slowDisk",
-  about: "every disk operation is delayed",
+  about: "every disk operation takes `by` ms longer",
   schema: exactly({ kind: v.literal("slowDisk"), host: text, by: millis, lasts: lasting }),
   example: { kind: "slowDisk", host: "server1", by: 80, lasts: 2000 },
   traits: { targets: "servers", slows: "latency", damagesDisk: false, restarts: false, isDeferred: false },

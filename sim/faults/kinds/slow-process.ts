@@ -16,7 +16,7 @@ export interface SlowProcess {
 
 export const slowProcess: FaultKind<SlowProcess> = {
   kind: "slowProcess",
-  about: "a process handles each event slowly, and its input queues up",
+  about: "a process takes `by` ms for each event, and its input queues up",
   schema: exactly({ kind: v.literal("slowProcess"), host: text, by: millis, lasts: lasting }),
   example: { kind: "slowProcess", host: "server1", by: 5, lasts: 1000 },
   traits: { targets: "processes", slows: "process", damagesDisk: false, restarts: false, isDeferred: false },

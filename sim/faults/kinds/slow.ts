@@ -19,7 +19,7 @@ export interface Slow {
 
 export const slow: RealFaultKind<Slow> = {
   kind: "slow",
-  about: "latency from one host to another rises, constantly or with jitter",
+  about: "latency rises `by` so many ms, with up to `tail` more of jitter",
   schema: exactly({
     kind: v.literal("slow"),
     from: text,

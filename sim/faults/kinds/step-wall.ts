@@ -14,7 +14,7 @@ export interface StepWall {
 
 export const stepWall: FaultKind<StepWall> = {
   kind: "stepWall",
-  about: "a wall clock is set forward or back",
+  about: "a wall clock is set forward `by` so many ms, or back if negative",
   schema: exactly({ kind: v.literal("stepWall"), host: text, by: whole }),
   example: { kind: "stepWall", host: "server1", by: -3_600_000 },
   traits: { targets: "processes", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },

@@ -16,7 +16,7 @@ export interface Twin {
 
 export const twin: RealFaultKind<Twin> = {
   kind: "twin",
-  about: "two servers run with the same myid",
+  about: "a server runs with another's myid, `id`",
   schema: exactly({ kind: v.literal("twin"), host: text, id: natural, lasts: lasting }),
   example: { kind: "twin", host: "server3", id: 1, lasts: 1500 },
   traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: true, isDeferred: false },
