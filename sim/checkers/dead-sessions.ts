@@ -4,8 +4,9 @@
  * `struck` each injected fault.
  *
  * A partitioned server cannot learn of the end. It is allowed two thirds of the session timeout, plus a tick for the
- * packets that its leader had queued. Time does not count while a fault delays a process, a disk or a link. A slow
- * client does not extend the limit.
+ * packets that its leader had queued. Time does not count while a fault delays a process, a disk or a link, or while a
+ * learner is still connected to a deposed leader, or to its leader over a link with limited bandwidth. A slow client
+ * does not extend the limit, which holds for read-only servers too.
  */
 import type { Millis } from "../../core/actor.ts";
 import type { Fault } from "../faults/table.ts";

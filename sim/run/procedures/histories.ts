@@ -1,7 +1,8 @@
 /**
  * Checks a run in which restores may start several histories: no acknowledged write is deleted (invariant H1),
  * histories never mix (H2), and required writes are served (H4). Every write creates a node of its own under the root,
- * so a tree shows which writes it has, and their zxids show the order.
+ * so a tree shows which writes it has, and their zxids show the order. For H1, the server's recovery runs on a copy of
+ * each disk whenever the operator starts a server.
  */
 import { StorageError } from "../../../core/storage/disk-runner.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
