@@ -60,11 +60,14 @@ const PARTS: Readonly<Record<string, () => string>> = {
     const rows = Array.from(ops, ([fields, names]) => [names.join(", "), fields]);
     return table(["`op`", "fields besides `at` and `expect`"], rows);
   },
-  modes: () =>
-    table(
-      ["", "what happens", "reported", "handled by"],
-      MODES.map(({ number, title, reported, whose }) => [String(number), title, reported, WHOSE[whose]]),
-    ),
+  modes: () => {
+    const ofLibrary = MODES.filter(({ whose }) => whose === "client").map(({ number }) => number);
+    const rows = MODES.map(({ number, title, reported }) => [String(number), title, reported]);
+    return [
+      `The library must handle modes ${ofLibrary.join(", ")}. The application, or a recipe, must handle the others.`,
+      table(["", "what happens", "reported"], rows),
+    ].join("\n\n");
+  },
   differences: () =>
     [
       table(
@@ -116,8 +119,6 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   trouble: "a lasting fault of the leader for the final liveness check; an unknown name lists them",
 };
 
-const WHOSE = { client: "the library", user: "the application" } as const;
-
 /** `page` with every part between `<!-- begin NAME … -->` and `<!-- end NAME -->` printed anew. */
 export function withTables(page: string): string {
   let result = page;
@@ -139,7 +140,8 @@ export function partsOf(page: string): string[] {
 export const PART_NAMES: readonly string[] = Object.keys(PARTS);
 
 function keyTable({ title, rows }: KeyGroup): string {
-  const effective = rows.filter((row) => row.note === undefined && !repeatsClientTls(row));
+  const effective = rows.filter((row) => row.note === undefined && !repeatsClientTls(row) && !repeatsKeyStore(row));
+  const ofStores = rows.filter(repeatsKeyStore).map(({ key }) => code(key));
   const repeated = rows.filter(repeatsClientTls).map(({ key }) => code(key));
   const idle = rows.filter((row) => row.note !== undefined);
   const parts = [`<details><summary>${title} (${rows.length})</summary>`];
@@ -149,6 +151,7 @@ function keyTable({ title, rows }: KeyGroup): string {
       effective.map((row) => [code(row.key), valueOf(row), row.byDefault, row.meaning]),
     ),
   );
+  if (ofStores.length > 0) parts.push(`These work like the same keys of \`ssl.keyStore\`: ${ofStores.join(", ")}.`);
   if (repeated.length > 0) parts.push(`These work like the same keys without \`quorum.\`: ${repeated.join(", ")}.`);
   if (idle.length > 0) parts.push(`Accepted and ignored: ${idleList(idle)}.`);
   parts.push("</details>");
@@ -171,6 +174,11 @@ function valueOf({ kind, example }: KeyRow): string {
     .replace(" of at least ", " ≥ ")
     .replace(/^(a whole number of|one of|a comma-separated|an?) /, "");
   return /^(a comma-separated list|host)/.test(kind) ? `${brief}, e.g. ${code(example)}` : brief;
+}
+
+/** Whether the key is the password or the type of a further store for clients' TLS. */
+function repeatsKeyStore({ key }: KeyRow): boolean {
+  return /^ssl\.(trustStore|client\.keyStore|server\.trustStore)\.(password|passwordPath|type)$/.test(key);
 }
 
 /** Whether an `ssl.quorum.*` key is described exactly as its `ssl.*` counterpart is. */
