@@ -84,7 +84,7 @@ export interface MemberReport {
   readonly currentEpoch: number;
   /** The voters that the sender knows to have had data. If one of them is now empty, it has lost its disk. */
   readonly joined: readonly number[];
-  /** Absent from the reports of an earlier Vivarium release (ecc76f8). */
+  /** Absent from the reports of Vivarium 0.1.0 of 2026-12-26. */
   readonly standing?: Standing;
 }
 

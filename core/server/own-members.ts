@@ -31,7 +31,7 @@ export interface FoundData {
   readonly isEmpty: boolean;
   /** The configuration in its tree. */
   readonly logged: QuorumConfig | undefined;
-  /** A Vivarium ensemble member has run on this directory (releases before ecc76f8 left no trace). */
+  /** A Vivarium ensemble member has run on this directory (releases before 0.1.0 of 2026-12-26 left no trace). */
   readonly wasMember: boolean;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Cleans up after a restore from a backup that an old Vivarium release (ed0b5ce) began and did not finish. That release
+ * Cleans up after a restore from a backup that Vivarium 0.1.0 of 2026-12-25 began and did not finish. That release
  * wrote the backup to `restore.ZXID` in dataDir, moved the history to `before-restore.ZXID`, raised the epochs, and
  * made the backup the only snapshot. No quorum had accepted that epoch, and the other members may have taken writes
  * since. So an ensemble member must never vote with that tree or with those epochs.

@@ -279,7 +279,7 @@ export class LogReplay {
     if (digest?.version !== DIGEST_VERSION) return;
     const { tree } = this.#input;
     const same = tree.treeDigest.equals(digest);
-    // Old Vivarium releases (up to ecc76f8) stored a leader's fuzzy snapshot as if it were exact.
+    // Vivarium 0.1.0 stored a leader's fuzzy snapshot as if it were exact.
     const mayBeUnrecorded = !same && !this.#hasCompared && !this.#input.bugs.snapFuzzinessUnrecorded;
     if (mayBeUnrecorded && this.fuzzyUntil <= zxid && hasChangeAfter(tree, zxid)) this.fuzzyUntil = FUZZY_END_UNKNOWN;
     this.#hasCompared = true;
