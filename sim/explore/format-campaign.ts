@@ -93,6 +93,8 @@ function formatPass({ waivers = {}, search }: CampaignReport): string[] {
 
 /** A checker of several invariants is named by all their ids. */
 function meaningOf(name: string): string {
+  if (name === "lost") return "a standalone server's crash loses a txn that it had not acknowledged";
+  if (name === "kept") return "a standalone server recovers a txn that it had not acknowledged";
   const ids = invariantOf(name) === undefined ? name.split(" ") : [name];
   return ids.flatMap((id) => invariantOf(id)?.holds ?? []).join(" ");
 }
