@@ -3,8 +3,8 @@
  * and allocating cache pages for it costs three times the CPU of a large write. Such a write covers whole blocks: it
  * begins with the bytes that the last block already holds, and ends with the zeros of the padding.
  *
- * The padding is sparse, and a write into a new block also waits for the file system's journal. So during a series of
- * small writes, one of them writes the zeros of the next blocks too.
+ * The padding is sparse, and a write into a new block also waits for the file system's journal. So during a long series
+ * of small writes, one of them writes the zeros of the next blocks too.
  */
 import fs from "node:fs";
 import { diskError } from "./disk-calls.ts";
@@ -12,6 +12,8 @@ import { diskError } from "./disk-calls.ts";
 const BLOCK = 4096;
 /** For a larger write, writing its blocks twice costs more than the journal does. */
 const SMALL_BYTES_MAX = 16 * 1024;
+/** A shorter series of small writes stays cached, since a cached write after a direct one must read its block. */
+const SERIES_BYTES_MIN = 64 * 1024;
 const ZEROS_AHEAD_MAX = 1024 * 1024;
 const STAGE_BYTES = 4 * 1024 * 1024;
 const WASM_PAGE = 64 * 1024;
@@ -51,8 +53,8 @@ export class DirectAppender {
   #end = -1;
   /** Where the blocks end that direct writes have allocated. */
   #allocated = 0;
-  /** The bytes appended since the last large write. No more zeros than that are written ahead. */
-  #smallBytes = 0;
+  /** The bytes of the current series of small writes. No more zeros than that are written ahead. */
+  #seriesBytes = 0;
 
   constructor(path: string) {
     this.#path = path;
@@ -64,7 +66,12 @@ export class DirectAppender {
     const known = Math.min(length, end % BLOCK);
     this.#lastBlock.set(bytes.subarray(length - known, length), (end % BLOCK) - known);
     this.#end = known === end % BLOCK || this.#end === position ? end : -1;
-    this.#smallBytes = length > SMALL_BYTES_MAX ? 0 : this.#smallBytes + length;
+    this.#seriesBytes = length > SMALL_BYTES_MAX ? 0 : this.#seriesBytes + length;
+  }
+
+  /** Records a cached write that is synced separately. */
+  endSeries(): void {
+    this.#seriesBytes = 0;
   }
 
   /** Writes `bytes[0..length)` durably and calls `then`, or calls `otherwise`, which has to write them. */
@@ -79,12 +86,13 @@ export class DirectAppender {
     const start = position - before;
     const needed = wholeBlocks(before + length + BLOCK - 1);
     const fits = length > 0 && needed <= STAGE_BYTES && start + needed <= this.padded;
+    const isSmall = length <= SMALL_BYTES_MAX;
+    if (isSmall && this.#seriesBytes < SERIES_BYTES_MIN) return otherwise();
     if (!fits || !this.#isUsable || this.#end !== position) return otherwise();
-    const again = (): void => this.write(bytes, length, position, then, otherwise);
-    if (this.#fd < 0) return this.#open(again);
+    if (this.#fd < 0) return this.#open(() => this.write(bytes, length, position, then, otherwise));
     const stage = idleStages.pop() ?? makeStage();
     if (stage === undefined) return otherwise();
-    const size = needed + (length > SMALL_BYTES_MAX ? 0 : this.#zerosAfter(start + needed));
+    const size = needed + (isSmall ? this.#zerosAfter(start + needed) : 0);
     stage.set(this.#lastBlock.subarray(0, before));
     stage.set(bytes.subarray(0, length), before);
     stage.fill(0, before + length, size);
@@ -96,8 +104,8 @@ export class DirectAppender {
       }
       // The disk may have room for the txns, though not for the zeros.
       if (size > needed && (!error || diskError(error) === "full")) {
-        this.#smallBytes = 0;
-        return again();
+        this.endSeries();
+        return otherwise();
       }
       if (error && error.code !== "EINVAL") return then(error);
       // The device has larger blocks, or the disk is nearly full. An ordinary write will succeed or report the error.
@@ -106,12 +114,14 @@ export class DirectAppender {
     });
   }
 
+  /** The next write opens the file again. */
   close(): void {
     if (this.#fd >= 0) fs.close(this.#fd, () => {});
+    this.#fd = -1;
   }
 
   #zerosAfter(end: number): number {
-    return end <= this.#allocated ? 0 : wholeBlocks(Math.min(this.#smallBytes, ZEROS_AHEAD_MAX, this.padded - end));
+    return end <= this.#allocated ? 0 : wholeBlocks(Math.min(this.#seriesBytes, ZEROS_AHEAD_MAX, this.padded - end));
   }
 
   #open(then: () => void): void {

@@ -212,7 +212,8 @@ export class Disk {
         if (openError !== undefined) return this.#failed(op, openError, finish);
         fs.ftruncate(file.fd, length, (error) => {
           if (error) return this.#failed(op, error, finish);
-          closeDirect(file);
+          file.direct?.close();
+          file.direct = undefined;
           file.position = length;
           file.unsynced = true;
           finish();
@@ -337,6 +338,7 @@ export class Disk {
         this.#written(file, bytes, length, error);
         if (error !== undefined) return then();
         file.unsynced = true;
+        file.direct?.endSeries();
         then();
       });
     });
@@ -464,6 +466,7 @@ export class Disk {
   #forget(file: OpenFile): void {
     closeDescriptors(file);
     this.#opened.delete(file);
+    file.direct = undefined;
     file.position = -1;
     file.unsynced = false;
     file.failure = undefined;
@@ -526,10 +529,5 @@ function closeDescriptors(file: OpenFile): void {
   file.fd = -1;
   file.syncFd = -1;
   file.readOnly = false;
-  closeDirect(file);
-}
-
-function closeDirect(file: OpenFile): void {
   file.direct?.close();
-  file.direct = undefined;
 }

@@ -156,11 +156,12 @@ function fakeDirectWrites(refuse: (size: number) => string | number | undefined 
     const then = rest.pop()!;
     open(file, flags & ~fs.constants.O_DIRECT, 0o644, (error, fd) => {
       if (flags & fs.constants.O_WRONLY) direct.add(fd);
+      else direct.delete(fd);
       then(error, fd);
     });
   }) as never);
   vi.spyOn(fs, "write").mockImplementation(((...call: [number, Buffer, number, number, number, () => void]) => {
-    if (!direct.has(call[0])) return write(...call);
+    if (!direct.has(call[0]) || call[3] % 4096 !== 0) return write(...call);
     sizes.push(call[3]);
     const code = refuse(call[3]);
     if (typeof code === "string") return process.nextTick(call[5], Object.assign(new Error(code), { code }));
@@ -196,40 +197,62 @@ test.each([
   expect(bench.text(A) === (outcome === "synced" ? first + second : first).padEnd(100_000, "\0")).toBe(true);
 });
 
-test("small appends write zeros ahead, at most as many as they wrote and not beyond the padding", async () => {
+test("a series of small appends writes zeros ahead, at most as many as it wrote and not beyond the padding", async () => {
   const bench = start();
   const sizes = fakeDirectWrites();
-  bench.disk.reserve(A, 100_000);
-  const text = await syncEach(bench, 90, 1000);
-  expect(bench.text(A) === text.padEnd(100_000, "\0")).toBe(true);
-  expect(sizes.filter((size) => size > 8192).map((size) => size / 4096)).toEqual([3, 5, 9, 9]);
+  bench.disk.reserve(A, 300_000);
+  const text = await syncEach(bench, 58, 5000);
+  expect(bench.text(A) === text.padEnd(300_000, "\0")).toBe(true);
+  // After 70,000 bytes, 17 blocks of zeros; after 145,000, 35; and no whole block of the padding is left then.
+  expect(sizes.filter((size) => size > 12_288).map((size) => size / 4096)).toEqual([2 + 17, 2 + 35]);
 });
 
-test("a small append between large ones writes no zeros ahead", async () => {
+test("small appends stay cached between large ones, and between ones that are synced separately", async () => {
   const bench = start();
   const sizes = fakeDirectWrites();
   bench.disk.reserve(A, 1_000_000);
-  for (const length of [4096, 40_960, 4096, 40_960, 4096]) await syncEach(bench, 1, length);
-  expect(sizes).toEqual([40_960, 4096, 40_960, 4096]);
+  for (let i = 0; i < 3; i++) {
+    await syncEach(bench, 10, 4096);
+    await syncEach(bench, 1, 40_960);
+    await syncEach(bench, 10, 4096);
+    appendSome(bench, 4096);
+    bench.disk.flush();
+    await syncEach(bench, 1, 0);
+  }
+  expect(sizes).toEqual([40_960, 40_960, 40_960]);
 });
 
 test.each(["ENOSPC", "EDQUOT", 4096])("an append succeeds if only its zeros find no room: %s", async (refusal) => {
   const bench = start();
-  const sizes = fakeDirectWrites((size) => (size > 8192 ? refusal : undefined));
-  bench.disk.reserve(A, 100_000);
-  const text = await syncEach(bench, 40, 1000);
-  expect(bench.text(A) === text.padEnd(100_000, "\0")).toBe(true);
-  expect(Math.max(...sizes)).toBeGreaterThan(8192);
-  expect(sizes.at(-1)).toBeLessThanOrEqual(8192);
+  const sizes = fakeDirectWrites(() => refusal);
+  bench.disk.reserve(A, 300_000);
+  const text = await syncEach(bench, 30, 5000);
+  expect(bench.text(A) === text.padEnd(300_000, "\0")).toBe(true);
+  expect(sizes).toHaveLength(2);
 });
 
 test("servers of one process append directly at the same time, each its own bytes", async () => {
   const three = [start(), start(), start()];
   const sizes = fakeDirectWrites();
-  for (const bench of three) bench.disk.reserve(A, 100_000);
-  const texts = await Promise.all(three.map((bench) => syncEach(bench, 20, 1000)));
-  expect(three.map((bench, i) => bench.text(A) === texts[i]!.padEnd(100_000, "\0"))).toEqual([true, true, true]);
-  expect(sizes).toHaveLength(3 * 19);
+  for (const bench of three) bench.disk.reserve(A, 300_000);
+  const texts = await Promise.all(three.map((bench) => syncEach(bench, 10, 20_000)));
+  expect(three.map((bench, i) => bench.text(A) === texts[i]!.padEnd(300_000, "\0"))).toEqual([true, true, true]);
+  expect(sizes).toHaveLength(3 * 9);
+});
+
+test("a log whose descriptors were closed for other files goes on appending directly", async () => {
+  const bench = start();
+  const sizes = fakeDirectWrites();
+  bench.disk.reserve(A, 300_000);
+  let text = await syncEach(bench, 2, 20_000);
+  for (let i = 0; i < 10; i++) {
+    bench.append(`${B}${i}` as FileName, "b");
+    bench.disk.sync(bench.op(), `${B}${i}` as FileName);
+    await bench.settle();
+  }
+  text += await syncEach(bench, 2, 20_000);
+  expect(bench.text(A) === text.padEnd(300_000, "\0")).toBe(true);
+  expect(sizes).toHaveLength(3);
 });
 
 test("appends continue at the end of a truncated file", async () => {
