@@ -189,7 +189,9 @@ row() {   # label key scale format
     else out="$out$(awk -v m="$m" -v lo="$lo" -v hi="$hi" -v k="$3" -v f="$4" 'BEGIN { printf "%30s", sprintf(f " (" f " - " f ")", m / k, lo / k, hi / k) }')"; fi
   done
   for s in $others; do
-    out="$out$(awk -v a="${R[$s,$2]:-}" -v b="${R[$last,$2]:-}" -f "$here/ratio.awk")"
+    # After a failed run the rounds no longer pair up.
+    if [ -n "${R[$s,failed]:-}${R[$last,failed]:-}" ]; then out="$out$(printf '%9s' -)"
+    else out="$out$(awk -v a="${R[$s,$2]:-}" -v b="${R[$last,$2]:-}" -f "$here/ratio.awk")"; fi
   done
   echo "$out"
 }
@@ -227,7 +229,7 @@ for w in $list; do
       fi
     done
   done
-  echo "$w  $W_DESC; $n server(s), $k run(s) per side; median (least - most)"
+  echo "$w  $W_DESC; $n server(s), $k run(s) per side; median (least - most), and the median of the rounds' ratios"
   printf '%30s' ""
   for s in $sides; do printf ' %29s' "$s: ${name_of[$s]}"; done
   for s in $others; do printf '%9s' "$last/$s"; done

@@ -1,5 +1,5 @@
 # The median of b ÷ a over the rounds; `a` and `b` list one figure for each round. The speed of a shared machine drifts
-# within seconds, and the two runs of a round see nearly the same speed. A failed run leaves no pairs.
+# within seconds, and the two runs of a round see nearly the same speed.
 BEGIN {
   n = split(a, first, " ")
   if (split(b, second, " ") != n) n = 0
