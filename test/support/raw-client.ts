@@ -259,7 +259,7 @@ export class RawClient {
   }
 }
 
-export function readPacket(bytes: Uint8Array): Packet {
+function readPacket(bytes: Uint8Array): Packet {
   const r = new Reader(bytes);
   const { xid, zxid, err } = readReplyHeader(r);
   if (xid !== Xids.notification) return { xid, zxid, err, body: bytes.slice(r.offset) };

@@ -1,23 +1,22 @@
 /** Sessions, their ephemerals and their ends in an ensemble as a whole: real servers in a simulated world. */
 import { expect, test } from "vitest";
 import type { EnsembleConfig } from "../../../core/config.ts";
-import { Reader } from "../../../core/jute/reader.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
+import type { ConnectRequest } from "../../../core/protocol/headers.ts";
 import { readMultiResponse, writeMultiRequest } from "../../../core/protocol/multi.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { CreateMode, writeCreateTtlRequest, writePathRequest } from "../../../core/protocol/requests.ts";
 import { Peer } from "../../../core/server/peer.ts";
 import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
 import { FAST_NETWORK } from "../../../sim/index.ts";
-import { createBody } from "../../support/raw-client.ts";
-import { WireClient } from "../../support/wire-client.ts";
+import type { ProbeConnection } from "../../../sim/probes/connection.ts";
+import { ProbeHost } from "../../../sim/probes/host.ts";
 
-const EPHEMERAL = CreateMode.ephemeral;
+const sessionOf = ({ session: { sessionId, passwd } }: ProbeConnection) => ({ sessionId, passwd });
 
 class World {
   readonly ensemble: Ensemble;
-  readonly clients: WireClient[] = [];
+  readonly probe: ProbeHost;
   /** Of servers that start from now on. */
   extendedTypesEnabled = false;
 
@@ -31,14 +30,29 @@ class World {
       config: { fourLetterWords: ["*"], readOnlyModeEnabled: true },
       boot: (config, seed) => new Peer({ ...config, extendedTypesEnabled: this.extendedTypesEnabled }, seed),
     });
+    this.probe = new ProbeHost(this.ensemble.world);
     this.ensemble.start();
     expect(this.ensemble.settle(10_000)).toBe(true);
   }
 
-  client(): WireClient {
-    const client = new WireClient(this.ensemble, `client${this.clients.length + 1}`);
-    this.clients.push(client);
+  /** Sends a connect request. The granted timeout is 0 if the server refuses the session. */
+  handshake(server: string, fields: Partial<ConnectRequest> = {}): ProbeConnection {
+    return this.probe.connect(server).handshake({ timeOut: 1000, ...fields });
+  }
+  /** Opens a session, which the server must grant. */
+  connect(server: string, fields: Partial<ConnectRequest> = {}): ProbeConnection {
+    const client = this.handshake(server, fields);
+    expect(client.session.timeOut).toBeGreaterThan(0);
     return client;
+  }
+  /** Resumes the session of `earlier`, which the server must grant. */
+  resume(server: string, earlier: ProbeConnection, fields: Partial<ConnectRequest> = {}): ProbeConnection {
+    const client = this.connect(server, { ...sessionOf(earlier), ...fields });
+    expect(client.session.sessionId).toBe(earlier.session.sessionId);
+    return client;
+  }
+  ask(server: string, word: string): string {
+    return this.probe.connect(server).word(word);
   }
   get leader(): string {
     return this.ensemble.leader()!;
@@ -67,17 +81,16 @@ class World {
 test("ensemble: followers and observers keep a session alive, and it expires everywhere when its client is gone", () => {
   const world = new World({}, 1);
   const clients = world.ensemble.names.map((name) => {
-    const client = world.client();
-    expect(client.connect(name)).toBe(true);
-    expect(client.create(`/e-${name}`, EPHEMERAL)).toBe(0);
+    const client = world.connect(name);
+    client.call({ op: "create", path: `/e-${name}`, mode: "ephemeral" });
     return client;
   });
   for (let i = 0; i < 20; i++) {
-    for (const client of clients) client.call(OpCode.ping);
+    for (const client of clients) client.ping();
     world.pass(200);
   }
   expect(world.ephemeralsEverywhere()).toEqual([4, 4, 4, 4]);
-  for (const client of clients) client.cut();
+  for (const client of clients) client.close();
   world.pass(3000);
   expect(world.ephemeralsEverywhere()).toEqual([0, 0, 0, 0]);
   expect(world.sessionsEverywhere().flat()).toEqual([]);
@@ -86,105 +99,89 @@ test("ensemble: followers and observers keep a session alive, and it expires eve
 test("ensemble: a session moves between servers with its ephemerals, and using the old connection closes it", () => {
   const world = new World();
   const [first, second] = world.learners as [string, string];
-  const [client, elsewhere] = [world.client(), world.client()];
-  client.connect(first);
-  expect(client.create("/mine", EPHEMERAL)).toBe(0);
+  const client = world.connect(first);
+  client.call({ op: "create", path: "/mine", mode: "ephemeral" });
   world.pass(100);
   for (const server of [second, world.leader, first]) {
-    expect(elsewhere.resume(server, client)).toBe(true);
-    expect(elsewhere.session).toBe(client.session);
-    expect(elsewhere.create(`/at-${server}`)).toBe(0);
+    const moved = world.resume(server, client);
+    moved.call({ op: "create", path: `/at-${server}` });
+    moved.close();
   }
-  elsewhere.resume(second, client);
-  expect(client.closed).toBe(true);
-  client.resume(first, elsewhere);
-  expect(elsewhere.call(OpCode.create, createBody("/too-late", "", 0, OPEN_ACL_UNSAFE))).toBeUndefined();
-  expect([elsewhere.closed, client.create("/still")]).toEqual([true, 0]);
+  const elsewhere = world.resume(second, client);
+  expect(client.state).toBe("closed");
+  const back = world.resume(first, elsewhere);
+  elsewhere.send({ op: "create", path: "/too-late" }).expectClosed("a request for a moved session");
+  back.call({ op: "create", path: "/still" });
   world.pass(500);
   expect(world.ephemeralsEverywhere()).toEqual([1, 1, 1]);
 });
 
 test("ensemble: a session survives a leader change, and gets a full timeout from the new leader", () => {
   const world = new World();
-  const client = world.client();
-  client.connect(world.learners[0]!, { timeout: 2000 });
-  expect(client.create("/mine", EPHEMERAL)).toBe(0);
+  const client = world.connect(world.learners[0]!, { timeOut: 2000 });
+  client.call({ op: "create", path: "/mine", mode: "ephemeral" });
   world.pass(100);
   const old = world.leader;
   world.ensemble.crash(old);
   const rest = world.ensemble.names.filter((name) => name !== old);
   expect(world.ensemble.settle(10_000, rest)).toBe(true);
-  expect(client.resume(rest[1]!, client, { timeout: 2000 })).toBe(true);
-  expect(client.create("/more", EPHEMERAL)).toBe(0);
-  client.cut();
+  client.close();
+  const resumed = world.resume(rest[1]!, client, { timeOut: 2000 });
+  resumed.call({ op: "create", path: "/more", mode: "ephemeral" });
+  resumed.close();
   world.pass(5000);
   expect(world.ephemeralsEverywhere()).toEqual([0, 0]);
 });
 
 test("ensemble: every server reports an unknown or closed session as expired", () => {
   const world = new World();
-  const client = world.client();
-  client.connect(world.learners[0]!);
-  const { welcome } = client;
-  expect(client.call(OpCode.closeSession)).toMatchObject({ err: 0 });
-  expect([client.take(), client.closed]).toEqual([undefined, true]);
-  for (const server of world.ensemble.names) {
-    expect(client.connect(server, { sessionId: welcome!.sessionId, passwd: welcome!.passwd })).toBe(false);
-    expect(client.welcome).toMatchObject({ timeOut: 0 });
-  }
+  const client = world.connect(world.learners[0]!);
+  client.closeSession();
+  for (const server of world.ensemble.names) expect(world.handshake(server, sessionOf(client)).session.timeOut).toBe(0);
 });
 
 test("ensemble: a learner answers multis, errors and sync exactly as the leader does", () => {
   const world = new World();
-  const client = world.client();
-  client.connect(world.learners[0]!);
+  const client = world.connect(world.learners[0]!);
   const request = { path: "/a", data: null, acl: OPEN_ACL_UNSAFE, flags: 0 };
-  const reply = client.call(OpCode.multi, (w) =>
+  client.sendRaw(OpCode.multi, (w) =>
     writeMultiRequest(w, [
       { type: OpCode.create, request },
       { type: OpCode.create2, request: { ...request, path: "/b" } },
     ]),
   );
-  expect(readMultiResponse(new Reader(reply!.body))).toMatchObject([
+  expect(readMultiResponse(client.expectReply("the multi"))).toMatchObject([
     { type: OpCode.create, path: "/a" },
     { type: OpCode.create2, path: "/b", stat: { version: 0 } },
   ]);
-  expect([client.create("/a"), client.create("/missing/a"), client.create("/c")]).toEqual([
-    Code.NODEEXISTS,
-    Code.NONODE,
-    0,
-  ]);
-  const xid = client.send(OpCode.sync, (w) => writePathRequest(w, { path: "/" }));
-  const next = client.send(OpCode.exists, (w) => {
-    writePathRequest(w, { path: "/c" });
-    w.boolean(false);
-  });
-  expect([client.take(), client.take()]).toMatchObject([
-    { xid, err: 0 },
-    { xid: next, err: 0 },
-  ]);
+  client.call({ op: "create", path: "/a" }, Code.NODEEXISTS);
+  client.call({ op: "create", path: "/missing/a" }, Code.NONODE);
+  client.call({ op: "create", path: "/c" });
+  client.send({ op: "sync", path: "/" }).send({ op: "exists", path: "/c" });
+  client.expectReply("the sync");
+  client.expectReply("the read after the sync");
 });
 
 test("ensemble: local sessions log no txn until they create an ephemeral", () => {
   const world = new World({ localSessionsEnabled: true, localSessionsUpgradingEnabled: true });
-  const client = world.client();
   for (const server of world.ensemble.names) {
-    client.connect(server);
-    expect(client.create(`/of-${server}`)).toBe(0);
+    const local = world.connect(server);
+    local.call({ op: "create", path: `/of-${server}` });
     expect(world.sessionsEverywhere().flat()).toEqual([]);
-    const other = client.session;
-    expect(client.resume(server)).toBe(true);
-    expect(client.session).toBe(other);
+    local.close();
+    world.resume(server, local).close();
   }
   const home = world.learners[0]!;
-  client.connect(home);
-  expect(client.resume(world.leader)).toBe(false);
-  client.connect(home);
-  expect(client.create("/e", EPHEMERAL)).toBe(0);
+  const local = world.connect(home);
+  local.close();
+  expect(world.handshake(world.leader, sessionOf(local)).session.timeOut).toBe(0);
+  const client = world.connect(home);
+  client.call({ op: "create", path: "/e", mode: "ephemeral" });
   world.pass(200);
-  expect(world.sessionsEverywhere()).toEqual([[client.session], [client.session], [client.session]]);
-  expect(client.resume(world.leader)).toBe(true);
-  client.cut();
+  const { sessionId } = client.session;
+  expect(world.sessionsEverywhere()).toEqual([[sessionId], [sessionId], [sessionId]]);
+  client.close();
+  world.resume(world.leader, client).close();
   world.pass(4000);
   expect(world.ephemeralsEverywhere()).toEqual([0, 0, 0]);
   expect(world.sessionsEverywhere().flat()).toEqual([]);
@@ -193,36 +190,34 @@ test("ensemble: local sessions log no txn until they create an ephemeral", () =>
 test("ensemble: without a quorum a server serves read-only clients, and drops their sessions when a quorum returns", () => {
   const world = new World();
   const [left, ...others] = [world.leader, ...world.learners];
-  const client = world.client();
-  client.connect(left);
-  client.create("/kept");
+  world.connect(left).call({ op: "create", path: "/kept" });
   for (const name of others) world.ensemble.crash(name);
   world.pass(6000);
-  expect(client.connect(left)).toBe(false);
-  expect(client.connect(left, { readOnly: true })).toBe(true);
-  expect(client.welcome).toMatchObject({ readOnly: true });
-  expect(client.create("/lost")).toBe(Code.NOTREADONLY);
-  expect(world.client().ask(left, "isro")).toBe("ro");
+  world.probe.connect(left).sendConnect({ timeOut: 1000 }).expectClosed("a connect request that is not read-only");
+  const client = world.connect(left, { readOnly: true });
+  expect(client.session).toMatchObject({ readOnly: true });
+  client.call({ op: "create", path: "/lost" }, Code.NOTREADONLY);
+  expect(world.ask(left, "isro")).toBe("ro");
   world.ensemble.start();
   expect(world.ensemble.settle(10_000)).toBe(true);
-  expect(client.closed).toBe(true);
-  expect(client.resume(left, client, { readOnly: true })).toBe(false);
-  expect(client.connect(left)).toBe(true);
-  expect([client.create("/kept"), client.create("/lost")]).toEqual([Code.NODEEXISTS, 0]);
+  expect(client.state).toBe("closed");
+  expect(world.handshake(left, { ...sessionOf(client), readOnly: true }).session.timeOut).toBe(0);
+  const writer = world.connect(left);
+  writer.call({ op: "create", path: "/kept" }, Code.NODEEXISTS);
+  writer.call({ op: "create", path: "/lost" });
 });
 
 test("ensemble: a role change resets the server's statistics, but not those of the process", () => {
   const world = new World();
-  const client = world.client();
   const [server] = world.learners as [string];
-  client.connect(server);
-  for (let i = 0; i < 20; i++) client.call(OpCode.ping);
+  const client = world.connect(server);
+  for (let i = 0; i < 20; i++) client.ping();
   world.pass(5000);
   const old = world.leader;
   world.ensemble.crash(old);
   const rest = world.ensemble.names.filter((name) => name !== old);
   expect(world.ensemble.settle(10_000, rest)).toBe(true);
-  const lines = world.client().ask(server, "mntr").split("\n");
+  const lines = world.ask(server, "mntr").split("\n");
   const metrics = new Map(lines.map((line) => line.split("\t") as [string, string]));
   const numberOf = (key: string): number => Number(metrics.get(`zk_${key}`));
   expect(numberOf("packets_received")).toBe(1);
@@ -235,14 +230,13 @@ test("ensemble: a role change resets the server's statistics, but not those of t
 
 test("ensemble: four-letter words report each server's role", () => {
   const world = new World({}, 1);
-  const asking = world.client();
-  const modes = world.ensemble.names.map((name) => /Mode: (.*)/.exec(asking.ask(name, "srvr"))![1]);
+  const modes = world.ensemble.names.map((name) => /Mode: (.*)/.exec(world.ask(name, "srvr"))![1]);
   expect(modes.filter((mode) => mode === "leader").length).toBe(1);
   expect(modes.filter((mode) => mode === "follower").length).toBe(2);
   expect(modes[3]).toBe("observer");
-  const metrics = asking.ask(world.leader, "mntr");
+  const metrics = world.ask(world.leader, "mntr");
   expect(metrics).toMatch(/zk_synced_followers\t2\n[^]*zk_synced_observers\t1\n/);
-  expect(asking.ask(world.leader, "conf")).toContain("membership: \nserver.1=");
+  expect(world.ask(world.leader, "conf")).toContain("membership: \nserver.1=");
 });
 
 test("ensemble: a leader without TTL support sees TTL nodes as ephemerals, but does not delete them", () => {
@@ -254,11 +248,9 @@ test("ensemble: a leader without TTL support sees TTL nodes as ephemerals, but d
     expect(world.ensemble.settle(10_000)).toBe(true);
   };
   restart(true);
-  const client = world.client();
-  client.connect(world.leader);
-  const request = { path: "/ttl", data: null, acl: OPEN_ACL_UNSAFE, flags: CreateMode.persistentWithTtl, ttl: 1e9 };
-  expect(client.call(OpCode.createTTL, (w) => writeCreateTtlRequest(w, request))?.err).toBe(0);
-  expect(client.create("/mine", EPHEMERAL)).toBe(0);
+  const client = world.connect(world.leader);
+  client.call({ op: "create", path: "/ttl", mode: "persistentWithTtl", ttl: 1e9 });
+  client.call({ op: "create", path: "/mine", mode: "ephemeral" });
   world.pass(100);
   expect(world.ephemeralsEverywhere()).toEqual([1, 1, 1]);
   restart(false);
@@ -267,7 +259,5 @@ test("ensemble: a leader without TTL support sees TTL nodes as ephemerals, but d
   expect(world.ephemeralsEverywhere()).toEqual([1, 1, 1]);
   restart(true);
   expect(world.ephemeralsEverywhere()).toEqual([0, 0, 0]);
-  const later = world.client();
-  later.connect(world.leader);
-  expect(later.create("/ttl")).toBe(Code.NODEEXISTS);
+  world.connect(world.leader).call({ op: "create", path: "/ttl" }, Code.NODEEXISTS);
 });
