@@ -1,6 +1,6 @@
 /**
- * A fake host with only a disk. It runs handlers, keeps files in memory, and completes operations when the test asks.
- * {@link MemoryDisk.crash} loses or tears unsynced data.
+ * A fake host with only a disk. It runs handlers, and completes operations when the test asks. Its files are the
+ * simulator's, so {@link MemoryDisk.crash} loses what a simulated power loss does.
  */
 import { NO_FACTS } from "../../core/actor.ts";
 import type {
@@ -13,33 +13,25 @@ import type {
   Facts,
   FileName,
 } from "../../core/actor.ts";
+import { Prng } from "../../core/base/prng.ts";
 import { Outbox } from "../../core/outbox.ts";
 import type { EffectSink } from "../../core/outbox.ts";
+import { DiskFile } from "../../sim/world/disk/file-image.ts";
 
-interface MemoryFile {
-  bytes: Uint8Array;
-  /** Where appends go. */
-  position: number;
-  /** At least `position`; the difference is padding. */
-  size: number;
-  /** What survives a power loss: this many bytes, and zeros up to `durableSize`. */
-  durablePosition: number;
-  durableSize: number;
-  /** The old durable bytes, while a truncation of them is not durable yet. */
-  durableBytes: Uint8Array | undefined;
-  failure: DiskError | undefined;
-}
 interface Pending {
   readonly op: DiskOp;
   readonly run: () => DiskOutcome;
+  /** For a sync: its file, and the later writes to it. Those wait, so that the sync does not cover them. */
+  readonly file: DiskFile | undefined;
+  readonly writes: (() => void)[];
 }
 export interface DiskUser {
   onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): unknown;
 }
 
 export class MemoryDisk implements EffectSink {
-  files: Map<string, MemoryFile> = new Map();
-  #durableNames: Map<string, MemoryFile> = new Map();
+  files: Map<string, DiskFile> = new Map();
+  #durableNames: Map<string, DiskFile> = new Map();
   #pending: Pending[] = [];
   #now = 0;
   /** The wall clock at the start of the current process. */
@@ -54,8 +46,9 @@ export class MemoryDisk implements EffectSink {
   /** The requested operations, such as `sync log/version-2/log.1`. */
   readonly trace: string[] = [];
   halted: string | undefined;
-  /** The bytes appended and not yet synced, and their maximum so far. */
-  unsyncedBytes = 0;
+  #appendedBytes = 0;
+  #syncedBytes = 0;
+  /** The most bytes that were appended and not yet synced. */
   unsyncedBytesMax = 0;
   readonly #facts: Facts;
 
@@ -107,6 +100,8 @@ export class MemoryDisk implements EffectSink {
     const next = this.#pending.shift();
     if (next === undefined) throw new Error("nothing is pending");
     const outcome = next.run();
+    // As on the simulator's disk, writes are dropped until the process is notified of a failure.
+    if (outcome.kind !== "failed") for (const write of next.writes) write();
     return this.event((cx) => user.onDiskDone(cx, next.op, outcome));
   }
 
@@ -117,7 +112,7 @@ export class MemoryDisk implements EffectSink {
 
   /** Kills the process. Its writes stay, synced or not. */
   kill(): void {
-    this.#pending = [];
+    for (const { writes } of this.#pending.splice(0)) for (const write of writes) write();
     this.#outbox = this.#newOutbox();
     this.#wallOrigin += this.#now + 1;
     this.#now = 0;
@@ -128,27 +123,28 @@ export class MemoryDisk implements EffectSink {
     this.kill();
     this.files = new Map();
     for (const [name, file] of this.#durableNames) {
-      const { durableSize, durablePosition } = file;
-      const length = Math.min(file.size, durableSize + keep(name, Math.max(0, file.size - durableSize)));
-      const survived = new Uint8Array(Math.max(length, durableSize));
-      survived.set(file.bytes.subarray(0, length));
-      survived.fill(0, 0, durableSize);
-      survived.set((file.durableBytes ?? file.bytes).subarray(0, durablePosition));
-      this.files.set(name, fileOf(survived));
+      const survivor = file.fork();
+      survivor.losePower("nothing", new Prng(0));
+      survivor.append(file.read(survivor.size, keep(name, Math.max(0, file.size - survivor.size))));
+      survivor.sync();
+      this.files.set(name, survivor);
     }
     this.#durableNames = new Map(this.files);
-    this.unsyncedBytes = 0;
+    this.#syncedBytes = this.#appendedBytes;
   }
 
   read(name: string): Uint8Array {
     const file = this.files.get(name);
     if (file === undefined) throw new Error(`no file ${name}`);
-    return file.bytes.slice(0, file.size);
+    // A copy with a buffer of its own: small reads share one.
+    return file.read(0, file.size).slice();
   }
 
   /** Puts a durable file there. */
   write(name: string, bytes: Uint8Array): void {
-    const file = fileOf(bytes);
+    const file = new DiskFile();
+    file.append(new Uint8Array(bytes));
+    file.sync();
     this.files.set(name, file);
     this.#durableNames.set(name, file);
   }
@@ -173,44 +169,33 @@ export class MemoryDisk implements EffectSink {
   }
 
   append(name: FileName, bytes: Uint8Array, start: number, end: number): void {
-    const file = this.#fileFor(name);
-    const used = this.#used();
-    const fits = Math.max(0, Math.min(end - start, this.capacity - used));
-    if (fits < end - start) file.failure = "full";
-    const needed = file.position + fits;
-    if (needed > file.bytes.length) grow(file, Math.max(needed, file.bytes.length * 2));
-    file.bytes.set(bytes.subarray(start, start + fits), file.position);
-    file.position = needed;
-    file.size = Math.max(file.size, needed);
-    this.unsyncedBytes += fits;
-    this.unsyncedBytesMax = Math.max(this.unsyncedBytesMax, this.unsyncedBytes);
+    const copy = new Uint8Array(bytes.subarray(start, end));
+    this.#change(name, (file) => {
+      const room = this.#room();
+      if (copy.length > room) file.failure = "full";
+      file.append(copy.subarray(0, room));
+    });
+    this.#appendedBytes += copy.length;
+    this.unsyncedBytesMax = Math.max(this.unsyncedBytesMax, this.#appendedBytes - this.#syncedBytes);
   }
 
   reserve(name: FileName, length: number): void {
-    const file = this.#fileFor(name);
-    file.size = Math.max(file.size, length);
-    if (length > file.bytes.length) grow(file, length);
+    this.#change(name, (file) => file.reserve(length));
   }
 
   sync(op: DiskOp, name: FileName): void {
-    // Bytes appended after the call are not covered by it.
-    const at = this.files.get(name);
-    const position = at?.position ?? 0;
-    const size = at?.size ?? 0;
-    this.#queue(op, `sync ${name}`, () => {
-      const file = this.files.get(name);
-      if (file === undefined || at === undefined) return failed("missing");
-      if (file.failure !== undefined) {
-        const error = file.failure;
-        file.failure = undefined;
-        return failed(error);
-      }
-      file.durablePosition = position;
-      file.durableSize = size;
-      file.durableBytes = undefined;
-      this.unsyncedBytes = Math.max(0, file.position - position);
+    const file = this.files.get(name);
+    const covered = this.#appendedBytes;
+    const run = (): DiskOutcome => {
+      if (file === undefined || !this.files.has(name)) return failed("missing");
+      const { failure } = file;
+      file.failure = undefined;
+      if (failure !== undefined) return failed(failure);
+      file.sync();
+      this.#syncedBytes = covered;
       return { kind: "synced" };
-    });
+    };
+    this.#queue(op, `sync ${name}`, run, file);
   }
 
   syncDirectory(op: DiskOp, directory: DirectoryName): void {
@@ -228,8 +213,7 @@ export class MemoryDisk implements EffectSink {
       if (name === this.unreadable) return failed("io");
       const file = this.files.get(name);
       if (file === undefined) return failed("missing");
-      const end = Math.min(file.size, offset + length);
-      return { kind: "read", bytes: file.bytes.slice(Math.min(offset, end), end), endOfFile: end === file.size };
+      return { kind: "read", bytes: file.read(offset, length), endOfFile: offset + length >= file.size };
     });
   }
 
@@ -263,10 +247,7 @@ export class MemoryDisk implements EffectSink {
     this.#queue(op, `truncate ${name} ${length}`, () => {
       const file = this.files.get(name);
       if (file === undefined) return failed("missing");
-      if (length < file.durablePosition) file.durableBytes ??= file.bytes.slice(0, file.durablePosition);
-      file.size = length;
-      file.position = length;
-      file.bytes.fill(0, length);
+      file.truncate(length);
       return { kind: "truncated" };
     });
   }
@@ -281,44 +262,25 @@ export class MemoryDisk implements EffectSink {
   pause(_conn: ConnId): void {}
   resume(_conn: ConnId): void {}
 
-  #queue(op: DiskOp, what: string, run: () => DiskOutcome): void {
+  #queue(op: DiskOp, what: string, run: () => DiskOutcome, file?: DiskFile): void {
     this.trace.push(what);
-    this.#pending.push({ op, run });
+    this.#pending.push({ op, run, file, writes: [] });
   }
 
-  #used(): number {
-    if (this.capacity === Infinity) return 0;
-    let used = 0;
-    for (const file of this.files.values()) used += file.position;
-    return used;
+  /** Creates the file now, and changes it after its pending syncs. */
+  #change(name: string, change: (file: DiskFile) => void): void {
+    const file = this.files.get(name) ?? new DiskFile();
+    this.files.set(name, file);
+    const sync = this.#pending.findLast((pending) => pending.file === file);
+    if (sync === undefined) change(file);
+    else sync.writes.push(() => change(file));
   }
 
-  #fileFor(name: string): MemoryFile {
-    let file = this.files.get(name);
-    if (file === undefined) {
-      file = fileOf(new Uint8Array(0));
-      this.files.set(name, file);
-    }
-    return file;
+  #room(): number {
+    let room = this.capacity;
+    for (const file of this.files.values()) room -= file.filled;
+    return Math.max(0, room);
   }
-}
-
-function fileOf(bytes: Uint8Array): MemoryFile {
-  return {
-    bytes: bytes.slice(),
-    position: bytes.length,
-    size: bytes.length,
-    durablePosition: bytes.length,
-    durableSize: bytes.length,
-    durableBytes: undefined,
-    failure: undefined,
-  };
-}
-
-function grow(file: MemoryFile, length: number): void {
-  const larger = new Uint8Array(length);
-  larger.set(file.bytes);
-  file.bytes = larger;
 }
 
 function failed(error: DiskError): DiskOutcome {

@@ -33,7 +33,7 @@ function full(): Clients {
 }
 
 function used(bench: ServerBench): number {
-  return bench.names().reduce((sum, name) => sum + bench.files.get(name)!.position, 0);
+  return bench.names().reduce((sum, name) => sum + bench.files.get(name)!.filled, 0);
 }
 
 test("full disk: a client whose write could not be logged is disconnected, since the outcome is unknown", () => {

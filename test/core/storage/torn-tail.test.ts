@@ -17,7 +17,9 @@ function history(paddings: number[], gap = 0) {
   const changed = (change: (log: Uint8Array) => unknown) => {
     const disk = new MemoryDisk();
     for (const [name, bytes] of files) disk.write(name, bytes);
-    change(disk.files.get(LOG)!.bytes);
+    const log = disk.read(LOG);
+    change(log);
+    disk.write(LOG, log);
     return disk.withoutMarks();
   };
   return { changed, ends: entries.map(({ offset, payload }) => offset + payload.length + 13) };
