@@ -1,6 +1,4 @@
 /** `vivarium ensemble` as it is built: real processes on loopback. */
-import type { ChildProcess } from "node:child_process";
-import { spawn } from "node:child_process";
 import fs from "node:fs";
 import net from "node:net";
 import os from "node:os";
@@ -10,6 +8,7 @@ import { freePort } from "../../real/servers/free-port.ts";
 import { connectString, layOut } from "../../real/servers/layout.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import { connect } from "../../net/client.ts";
+import { Process } from "../interop/support/processes.ts";
 import { until } from "../support/until.ts";
 import { COMMAND } from "../support/project.ts";
 
@@ -18,18 +17,9 @@ let count = 0;
 const fresh = (): string => path.join(root, String(count++));
 
 /** A started command and its output. All its processes are ended after the test. */
-class Run {
-  readonly child: ChildProcess;
-  readonly ended: Promise<number | null>;
-  out = "";
-  err = "";
-
+class Run extends Process {
   constructor(...options: readonly string[]) {
-    const args = [COMMAND, "ensemble", "--set", "tickTime=200", "--set", "forceSync=no", ...options];
-    this.child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "pipe"] });
-    this.child.stdout!.on("data", (text: Buffer) => (this.out += text.toString()));
-    this.child.stderr!.on("data", (text: Buffer) => (this.err += text.toString()));
-    this.ended = new Promise((resolve) => this.child.on("close", resolve));
+    super(process.execPath, [COMMAND, "ensemble", "--set", "tickTime=200", "--set", "forceSync=no", ...options]);
   }
   /** Process ids by server, the last of each. */
   get pids(): Map<number, number> {
@@ -74,8 +64,7 @@ function isAlive(pid: number): boolean {
 afterEach(async () => {
   for (const zk of clients.splice(0)) await zk.close().catch(() => {});
   for (const run of runs.splice(0)) {
-    run.child.kill("SIGKILL");
-    await run.ended;
+    await run.stop("SIGKILL");
     await until("its servers are gone", () => ![...run.pids.values()].some(isAlive));
   }
   fs.rmSync(root, { recursive: true, force: true });

@@ -1,19 +1,16 @@
 /** The commands that start processes, under the imitated limits of Windows. */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { Process } from "../interop/support/processes.ts";
 import { Site } from "../net/site.ts";
 import { COMMAND, ROOT } from "../support/project.ts";
 import { until } from "../support/until.ts";
 
 function start(words: readonly string[], env: Readonly<Record<string, string>> = {}) {
   const args = ["-r", path.join(ROOT, "test/support/like-windows.cjs"), COMMAND, ...words];
-  const child = spawn(process.execPath, args, { env: { ...process.env, ...env } });
-  onTestFinished(() => void child.kill("SIGKILL"));
-  const run = { child, output: "", code: once(child, "close").then(([code]) => code as number | null) };
-  for (const stream of [child.stdout, child.stderr]) stream.on("data", (text: Buffer) => (run.output += String(text)));
+  const run = new Process(process.execPath, args, { env });
+  onTestFinished(() => void run.child.kill("SIGKILL"));
   return run;
 }
 
@@ -22,14 +19,14 @@ test("ensemble on Windows: suggests taskkill, and Ctrl-C stops its server cleanl
   const run = start(["ensemble", "--servers", "1", "--base-port", "0", "--data-dir", site.root]);
   await until("the banner", () => /taskkill \/F \/PID \d+/.test(run.output));
   run.child.kill("SIGINT");
-  expect(await run.code).toBe(0);
+  expect(await run.ended).toBe(0);
   expect(fs.readFileSync(site.path("server-1/server.log"), "utf8")).toContain("stopped: stopped");
   expect(fs.readdirSync(site.path("server-1/data")).filter((name) => name.endsWith(".lock"))).toEqual([]);
 });
 
 test("replay --real on Windows: is refused in one line", async () => {
   const run = start(["replay", "two-leaders", "--real"]);
-  expect(await run.code).toBe(2);
+  expect(await run.ended).toBe(2);
   expect(run.output).toMatch(/^vivarium: faults on real servers need POSIX signals; on Windows, use WSL\n$/);
 });
 
@@ -48,6 +45,6 @@ test("spread on Windows: runs npx through the shell, and ends the other workers 
   );
   fs.chmodSync(shell, 0o755);
   const run = start(["spread", "--workers", "2", "npx", "vitest", "a & b"], { comspec: shell });
-  expect(await run.code).toBe(3);
+  expect(await run.ended).toBe(3);
   expect(run.output).toMatch(/^"+npx"? \^"vitest\^" \^"a\^ \^&\^ b\^""\n$/);
 });

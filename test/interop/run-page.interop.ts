@@ -1,5 +1,4 @@
 /** Run pages in Chromium, written by the built command. Every test also fails on a console error or a network request. */
-import { spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -11,14 +10,12 @@ import { runScenario } from "../../sim/index.ts";
 import { renderPage } from "../../viewer/html.ts";
 import { ITEMS_MAX } from "../../viewer/recording.ts";
 import { launchBrowser } from "../support/browser.ts";
+import { runNode, runVivarium } from "../support/launch.ts";
 import { ROOT } from "../support/project.ts";
 import { sized } from "../support/size.ts";
 
 const cwd = mkdtempSync(path.join(tmpdir(), "vivarium-page-"));
-const node = (args: string[], env = {}) =>
-  spawnSync(process.execPath, args, { cwd, encoding: "utf8", env: { ...process.env, ...env } });
-const MAIN = path.join(ROOT, "dist/cli/main.js");
-const vivarium = (line: string, env = {}) => node([MAIN, ...line.split(" ")], env);
+const vivarium = (line: string, env = {}) => runVivarium(line.split(" "), { cwd, env });
 const write = (file: string, text: string) => writeFileSync(path.join(cwd, file), text, { mode: 0o755 });
 vivarium("replay power-loss-at-current-epoch-write --mutant epoch-before-log --html 4643.html");
 
@@ -161,7 +158,7 @@ test("a simulation gives the same trace hash in the browser as in Node", async (
 });
 
 test("run viewer: shows why a lock was held twice, from the recording of a user's test", async () => {
-  node([path.join(ROOT, "test/compat/fixtures/0.1.0/lock.mjs")]);
+  runNode([path.join(ROOT, "test/compat/fixtures/0.1.0/lock.mjs")], { cwd });
   const [file] = readdirSync(path.join(cwd, ".vivarium")).filter((name) => /^my-lock.*html$/.test(name));
   await open(`.vivarium/${file}`);
   await text("li").toMatch(

@@ -1,13 +1,12 @@
 /** The status page in Chromium, at the address that `vivarium ensemble` prints. */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { connect } from "../../net/connect.ts";
 import { launchBrowser } from "../support/browser.ts";
-import { ROOT } from "../support/project.ts";
+import { COMMAND } from "../support/project.ts";
+import { Process } from "./support/processes.ts";
 
 const eventually = <T>(read: () => T) => expect.poll(read, { timeout: 30_000 });
 
@@ -15,20 +14,23 @@ const eventually = <T>(read: () => T) => expect.poll(read, { timeout: 30_000 });
 async function openStatusPage(...options: string[]) {
   const browser = await launchBrowser();
   const data = mkdtempSync(path.join(tmpdir(), "vivarium-status-"));
-  const args = ["ensemble", "--base-port", "0", "--data-dir", data, ...options];
-  const ensemble = spawn(process.execPath, [path.join(ROOT, "dist/cli/main.js"), ...args]);
-  const exited = once(ensemble, "exit");
+  const ensemble = new Process(process.execPath, [
+    COMMAND,
+    "ensemble",
+    "--base-port",
+    "0",
+    "--data-dir",
+    data,
+    ...options,
+  ]);
   onTestFinished(async () => {
-    ensemble.kill();
-    await Promise.all([browser.close(), exited]);
+    await Promise.all([ensemble.stop(), browser.close()]);
     rmSync(data, { recursive: true });
   });
-  let output = "";
-  ensemble.stdout.on("data", (text) => (output += text));
-  await eventually(() => output).toMatch(/Status page: +http/);
-  const [, leader, url] = /server (\d) leads.*Status page: +(\S+)/s.exec(output)!;
+  await eventually(() => ensemble.out).toMatch(/Status page: +http/);
+  const [, leader, url] = /server (\d) leads.*Status page: +(\S+)/s.exec(ensemble.out)!;
   const servers = Array.from(
-    output.matchAll(/server (\d) is starting: process (\d+), clients on (\S+)/g),
+    ensemble.out.matchAll(/server (\d) is starting: process (\d+), clients on (\S+)/g),
     ([, id, pid, address]) => ({ id, pid: Number(pid), address }),
   );
   const others = servers.filter(({ id }) => id !== leader);

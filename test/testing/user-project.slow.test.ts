@@ -1,10 +1,10 @@
 /** The built package in a user's project: the examples, jest, TypeScript files and text seeds. */
-import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { toSeed } from "../../testing/seeds.ts";
+import { runNode } from "../support/launch.ts";
 import { ROOT } from "../support/project.ts";
 import { fullOnly, sized } from "../support/size.ts";
 
@@ -24,11 +24,7 @@ afterAll(() => rmSync(project, { recursive: true }));
 
 /** Runs Node, expects the exit code, and returns the output. */
 function node(words: string, code = 0) {
-  const { status, stdout, stderr } = spawnSync(process.execPath, words.split(" "), {
-    cwd: project,
-    encoding: "utf8",
-    timeout: 110_000,
-  });
+  const { status, stdout, stderr } = runNode(words.split(" "), { cwd: project, timeout: 110_000 });
   expect(status, stdout + stderr).toBe(code);
   return stdout + stderr;
 }

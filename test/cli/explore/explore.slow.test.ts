@@ -1,12 +1,11 @@
 /** `vivarium explore` as it is built: real threads, real signals. */
-import { spawn } from "node:child_process";
-import type { ChildProcess } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
 import { drawStandalone, hasStandaloneFault } from "../../../sim/explore/draw-standalone.ts";
 import type { CampaignReport } from "../../../sim/explore/report.ts";
+import { Process } from "../../interop/support/processes.ts";
 import { until } from "../../support/until.ts";
 import { COMMAND } from "../../support/project.ts";
 import { fullTest, sized } from "../../support/size.ts";
@@ -17,25 +16,15 @@ afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 // Each test starts several CPU-bound processes, which are slow on a busy machine.
 vi.setConfig({ testTimeout: 300_000 });
 
-interface Ended {
-  readonly code: number | null;
-  readonly out: string;
-  readonly err: string;
+function start(...args: readonly string[]) {
+  const run = new Process(process.execPath, [COMMAND, ...args], { cwd: root });
+  return { child: run.child, ended: run.ended.then((code) => ({ code, out: run.out, err: run.err })) };
 }
-
-function start(...args: readonly string[]): { readonly child: ChildProcess; readonly ended: Promise<Ended> } {
-  const child = spawn(process.execPath, [COMMAND, ...args], { cwd: root, stdio: ["ignore", "pipe", "pipe"] });
-  let out = "";
-  let err = "";
-  child.stdout.on("data", (text: Buffer) => (out += text.toString()));
-  child.stderr.on("data", (text: Buffer) => (err += text.toString()));
-  return { child, ended: new Promise((resolve) => child.on("close", (code) => resolve({ code, out, err }))) };
-}
-const explore = (...args: readonly string[]): Promise<Ended> => start("explore", ...args).ended;
+const explore = (...args: readonly string[]) => start("explore", ...args).ended;
 /** For tests of what the command does with any seeds. A standalone server's seed takes far less time. */
 const ANY_SEEDS = sized(["--standalone"], []);
-const exploreAny = (...args: readonly string[]): Promise<Ended> => explore(...ANY_SEEDS, ...args);
-const hashOf = ({ out }: Ended): string | undefined => /^hash ([0-9a-f]{16})$/m.exec(out)?.[1];
+const exploreAny = (...args: readonly string[]) => explore(...ANY_SEEDS, ...args);
+const hashOf = ({ out }: { out: string }): string | undefined => /^hash ([0-9a-f]{16})$/m.exec(out)?.[1];
 const reportIn = (name: string): CampaignReport =>
   JSON.parse(fs.readFileSync(path.join(root, name, "report.json"), "utf8")) as CampaignReport;
 

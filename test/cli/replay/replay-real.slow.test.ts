@@ -1,6 +1,4 @@
 /** The built `vivarium replay --real`: runs a scenario with server processes on loopback. */
-import type { ChildProcess } from "node:child_process";
-import { spawn } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
@@ -8,6 +6,7 @@ import { afterAll, expect, test } from "vitest";
 import { differencesOf } from "../../../real/world.ts";
 import { scenario } from "../../../sim/scenario/scenario.ts";
 import { writeScenario } from "../../../sim/scenario/file.ts";
+import { Process } from "../../interop/support/processes.ts";
 import { until } from "../../support/until.ts";
 import { COMMAND } from "../../support/project.ts";
 import { crashAt, partitionAt } from "../../../sim/faults/records.ts";
@@ -31,23 +30,10 @@ const KILLED_PAUSED_PARTED = scenario({
   calmAt: 2500,
 });
 
-interface Run {
-  readonly child: ChildProcess;
-  readonly ended: Promise<number | null>;
-  out: string;
-  err: string;
-}
-
 /** Its temporary files are in a directory of its own, which shows what it leaves behind. */
-function replay(temporary: string, ...args: readonly string[]): Run {
+function replay(temporary: string, ...args: readonly string[]): Process {
   fs.mkdirSync(temporary);
-  const env = { ...process.env, TMPDIR: temporary };
-  const child = spawn(process.execPath, [COMMAND, "replay", ...args], { env, stdio: ["ignore", "pipe", "pipe"] });
-  const ended = new Promise<number | null>((resolve) => child.on("close", resolve));
-  const run: Run = { child, ended, out: "", err: "" };
-  child.stdout!.on("data", (text: Buffer) => (run.out += text.toString()));
-  child.stderr!.on("data", (text: Buffer) => (run.err += text.toString()));
-  return run;
+  return new Process(process.execPath, [COMMAND, "replay", ...args], { env: { TMPDIR: temporary } });
 }
 
 /** Processes that hold a data directory below `temporary`. */

@@ -1,6 +1,4 @@
 /** `vivarium shrink`: the files that it writes, and its errors. */
-import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
 import {
   closeSync,
   existsSync,
@@ -19,6 +17,8 @@ import { replay } from "../../../cli/replay/command.ts";
 import { shrinkFailure } from "../../../cli/shrink/command.ts";
 import type { ShrinkCommandOptions } from "../../../cli/shrink/command.ts";
 import { drawScenario, writeScenario } from "../../../sim/index.ts";
+import { Process } from "../../interop/support/processes.ts";
+import { runVivarium } from "../../support/launch.ts";
 import { until } from "../../support/until.ts";
 import { COMMAND } from "../../support/project.ts";
 
@@ -73,35 +73,27 @@ test("shrink: any scenario name gives a valid file name; a result that cannot be
 
 test("an unwritable output is a one-line error, not a violation", () => {
   const unwritable = openSync(COMMAND, "r");
-  const { status, stderr } = spawnSync(process.execPath, [COMMAND, "replay", "two-leaders"], {
-    stdio: ["ignore", unwritable, "pipe"],
-  });
+  const { status, stderr } = runVivarium(["replay", "two-leaders"], { stdio: ["ignore", unwritable, "pipe"] });
   closeSync(unwritable);
-  expect([status, stderr.toString()]).toEqual([
-    2,
-    expect.stringMatching(/^vivarium: the output cannot be written: E.*\n$/),
-  ]);
+  expect([status, stderr]).toEqual([2, expect.stringMatching(/^vivarium: the output cannot be written: E.*\n$/)]);
 });
 
 test("shrink: Ctrl-C ends the search, and prints and saves the best result so far", async () => {
   const found = path.join(directory, "stopped");
   const args = ["shrink", "1", "--mutant", "commit-without-quorum", "--seconds", "1000", "--out", found];
-  const child = spawn(process.execPath, [COMMAND, ...args], { stdio: ["ignore", "pipe", "ignore"] });
-  let told = "";
-  child.stdout.on("data", (text: Buffer) => (told += text.toString()));
-  const ended = once(child, "close");
+  const shrink = new Process(process.execPath, [COMMAND, ...args]);
   await until("the search has begun", () => existsSync(found));
   // The directory is created just before the signal handler is installed.
   await new Promise((resolve) => setTimeout(resolve, 300));
-  child.kill("SIGINT");
-  expect(await ended).toEqual([0, null]);
-  expect(told).toMatch(/\nQ1 \(commits need a quorum\) is violated: .*; the search was cut short\./s);
+  shrink.child.kill("SIGINT");
+  expect(await shrink.ended).toBe(0);
+  expect(shrink.out).toMatch(/\nQ1 \(commits need a quorum\) is violated: .*; the search was cut short\./s);
   expect(readdirSync(found)).toHaveLength(2);
 });
 
 test("shrink: --only refuses unknown fault kinds", () => {
-  const { status, stderr } = spawnSync(process.execPath, [COMMAND, "shrink", "1", "--only", "crash,parttion"]);
-  expect([status, stderr.toString()]).toEqual([2, expect.stringContaining('kind "parttion"; there are crash, ')]);
+  const { status, stderr } = runVivarium(["shrink", "1", "--only", "crash,parttion"]);
+  expect([status, stderr]).toEqual([2, expect.stringContaining('kind "parttion"; there are crash, ')]);
 });
 
 test.each([

@@ -1,5 +1,4 @@
 /** `vivarium shell` as it is built: a process with pipes, or on a terminal. */
-import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync, readFileSync } from "node:fs";
 import net from "node:net";
 import { tmpdir } from "node:os";
@@ -9,6 +8,7 @@ import { shellQuote } from "../../../core/base/printable.ts";
 import { connect } from "../../../net/client.ts";
 import { startServer } from "../../../net/server.ts";
 import type { RunningServer } from "../../../net/server.ts";
+import { Process } from "../../interop/support/processes.ts";
 import { COMMAND } from "../../support/project.ts";
 
 const dataDir = mkdtempSync(path.join(tmpdir(), "vivarium-shell-process-"));
@@ -25,17 +25,26 @@ afterAll(async () => {
   rmSync(dataDir, { recursive: true });
 });
 
+class Shell extends Process {
+  constructor(program: string, args: readonly string[]) {
+    super(program, args, { env: { TERM: "xterm", SHELL: "/bin/sh", VIVARIUM_HISTORY: path.join(dataDir, "history") } });
+    onTestFinished(() => void this.child.kill());
+  }
+  /** Types `keys`, and waits for new output with `expected`. */
+  async type(keys: string, expected: string): Promise<void> {
+    const from = this.output.length;
+    this.child.stdin!.write(keys);
+    await expect.poll(() => this.output.slice(from), { timeout: 20_000, interval: 10 }).toContain(expected);
+  }
+}
+
 test("the shell runs a script to its end after its output is closed", { timeout: 30_000 }, async () => {
   const hosts = `127.0.0.1:${server.clientPort!}`;
-  const shell = spawn(process.execPath, [COMMAND, "shell", "-server", hosts], { stdio: "pipe" });
-  const ended = new Promise((resolve) => shell.on("close", resolve));
-  let complaint = "";
-  shell.stderr.on("data", (text: Buffer) => (complaint += text.toString()));
-  shell.stdin.write("ls /\n");
-  await new Promise((resolve) => shell.stdout.once("data", resolve));
-  shell.stdout.destroy();
-  shell.stdin.end("ls /\n".repeat(20) + "create /last\n");
-  expect([await ended, complaint]).toEqual([0, "Created /last\n"]);
+  const shell = new Shell(process.execPath, [COMMAND, "shell", "-server", hosts]);
+  await shell.type("ls /\n", "zookeeper");
+  shell.child.stdout!.destroy();
+  shell.child.stdin!.end("ls /\n".repeat(20) + "create /last\n");
+  expect([await shell.ended, shell.err]).toEqual([0, "Created /last\n"]);
   const zk = await connect(hosts);
   expect(await zk.exists("/last")).not.toBeNull();
   await zk.close();
@@ -46,11 +55,9 @@ test("the shell connects over TLS when given zkCli's client configuration", { ti
   const run = async (...lines: string[]): Promise<string> => {
     writeFileSync(file, lines.join("\n"));
     const options = ["-server", `localhost:${server.secureClientPort!}`, "-client-configuration", file];
-    const shell = spawn(process.execPath, [COMMAND, "shell", ...options, "ls", "/zookeeper"], { stdio: "pipe" });
-    let said = "";
-    for (const stream of [shell.stdout, shell.stderr]) stream.on("data", (text: Buffer) => (said += text.toString()));
-    await new Promise((resolve) => shell.on("close", resolve));
-    return said.replaceAll(file, "FILE");
+    const shell = new Shell(process.execPath, [COMMAND, "shell", ...options, "ls", "/zookeeper"]);
+    await shell.ended;
+    return shell.output.replaceAll(file, "FILE");
   };
   const lines = [
     "zookeeper.client.secure=true",
@@ -65,36 +72,16 @@ test("the shell connects over TLS when given zkCli's client configuration", { ti
   );
 });
 
-function start(program: string, args: readonly string[]) {
-  const env = { ...process.env, TERM: "xterm", SHELL: "/bin/sh", VIVARIUM_HISTORY: path.join(dataDir, "history") };
-  const child = spawn(program, args, { env });
-  onTestFinished(() => void child.kill());
-  const run = {
-    child,
-    output: "",
-    ended: new Promise((resolve) => child.on("close", resolve)),
-    /** Types `keys`, and waits for new output with `expected`. */
-    async type(keys: string, expected: string): Promise<void> {
-      const from = run.output.length;
-      child.stdin.write(keys);
-      await expect.poll(() => run.output.slice(from), { timeout: 20_000, interval: 10 }).toContain(expected);
-    },
-  };
-  for (const stream of [child.stdout, child.stderr])
-    stream.setEncoding("utf8").on("data", (text) => (run.output += text));
-  return run;
-}
-
 /** Needs util-linux's `script`. */
 function onTerminal(...args: readonly string[]) {
   const command = [process.execPath, COMMAND, "shell", ...args].map(shellQuote).join(" ");
-  return start("script", ["-qefc", `stty cols 200; exec ${command}`, "/dev/null"]);
+  return new Shell("script", ["-qefc", `stty cols 200; exec ${command}`, "/dev/null"]);
 }
 
 test("shell: a pipe gets control characters unchanged, and a refused line is named", { timeout: 30_000 }, async () => {
-  const shell = start(process.execPath, [COMMAND, "shell", "-server", `127.0.0.1:${server.clientPort!}`]);
+  const shell = new Shell(process.execPath, [COMMAND, "shell", "-server", `127.0.0.1:${server.clientPort!}`]);
   const script = "# ü\ncreate /piped 'a\x1b[2K\nb'\nset /piped ü\nget /piped\nset /piped 'c\ndelete /piped\n";
-  shell.child.stdin.end(Buffer.from(script, "latin1"));
+  shell.child.stdin!.end(Buffer.from(script, "latin1"));
   expect(await shell.ended).toBe(1);
   expect(shell.output).toContain("a\x1b[2K\nb\n");
   expect(shell.output.match(/Line \d was not run: .{12}/g)).toEqual([
@@ -105,7 +92,7 @@ test("shell: a pipe gets control characters unchanged, and a refused line is nam
 
 test("shell: an argument that is not UTF-8 is refused", { timeout: 30_000 }, async () => {
   const words = [process.execPath, COMMAND, "shell", "-server", `127.0.0.1:${server.clientPort!}`, "create", "/city"];
-  const shell = start("sh", ["-c", `"$@" "$(printf 'Z\\374rich')"`, "sh", ...words]);
+  const shell = new Shell("sh", ["-c", `"$@" "$(printf 'Z\\374rich')"`, "sh", ...words]);
   expect([await shell.ended, shell.output]).toEqual([1, expect.stringMatching(/^Not run: .* not UTF-8/)]);
 });
 
@@ -145,7 +132,7 @@ test("shell on a terminal: shows controls as text, joins lines, and obeys Ctrl-C
   await shell.type("rest\x01\x03", "^C");
   await shell.type("create /held '{\r", "'> ");
   await shell.type("\t", "\t");
-  shell.child.stdin.write("}'\rcreate /typed-ahead\r");
+  shell.child.stdin!.write("}'\rcreate /typed-ahead\r");
   await expect.poll(() => held, { timeout: 20_000 }).toBeDefined();
   await shell.type("\x03", "Interrupted");
   held!.resume();
@@ -160,7 +147,7 @@ test("shell on a terminal: shows controls as text, joins lines, and obeys Ctrl-C
 
   held!.pause();
   await shell.type("quit\r", "\n");
-  shell.child.stdin.write("\x03");
+  shell.child.stdin!.write("\x03");
   expect(await shell.ended).toBe(130);
   held!.destroy();
 });
@@ -171,6 +158,6 @@ test("shell on a terminal: Ctrl-C ends -waitforconnection", { timeout: 30_000 },
   await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
   const shell = onTerminal("-server", `127.0.0.1:${(silent.address() as net.AddressInfo).port}`, "-waitforconnection");
   await new Promise((resolve) => silent.once("connection", resolve));
-  shell.child.stdin.write("\x03");
+  shell.child.stdin!.write("\x03");
   expect(await shell.ended).toBe(130);
 });

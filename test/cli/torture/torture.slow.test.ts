@@ -1,5 +1,4 @@
 /** `vivarium torture`: its output for our client and for another library, and its errors for bad input. */
-import { spawnSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -9,7 +8,7 @@ import { beforeEach, expect, test } from "vitest";
 import { tryClient } from "../../../cli/torture/trial.ts";
 import { register, runTorture } from "../../../cli/torture/command.ts";
 import { MODES } from "../../../torture/index.ts";
-import { COMMAND } from "../../support/project.ts";
+import { runVivarium } from "../../support/launch.ts";
 
 const OTHERS = fileURLToPath(new URL("../../torture/node-zookeeper-client.mjs", import.meta.url));
 
@@ -90,8 +89,7 @@ test("torture: long output reaches a pipe in full, even if the client adapter ke
     export const adapter = { name: "bad", recipes: {}, connect };`,
   );
   try {
-    const words = ["torture", "--only", "16", "--client", file];
-    const { status, stdout } = spawnSync(process.execPath, [COMMAND, ...words], { encoding: "utf8", timeout: 20_000 });
+    const { status, stdout } = runVivarium(["torture", "--only", "16", "--client", file], { timeout: 20_000 });
     expect([status, stdout.includes(`${long}\n`)]).toEqual([1, true]);
   } finally {
     rmSync(file);

@@ -1,11 +1,12 @@
 /**
- * Child processes of the interop tests: each one is ended by its own pid, at the latest when this process exits.
+ * Child processes of tests: each one is ended by its own pid, at the latest when this process exits.
  * Nothing here looks processes up by name.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Readable } from "node:stream";
 
 export { fourLetterWord } from "../../../real/servers/four-letter-word.ts";
 export { freePort } from "../../../real/servers/free-port.ts";
@@ -33,6 +34,9 @@ export interface SpawnOptions {
 /** A child whose output is collected. */
 export class Process {
   readonly child: ChildProcess;
+  /** Standard output and standard error, each alone. Both stay empty with an `outputFile`. */
+  out = "";
+  err = "";
   readonly #ended: Promise<number>;
   readonly #outputFile: string | undefined;
   #output = "";
@@ -48,11 +52,8 @@ export class Process {
     });
     if (file !== undefined) closeSync(file);
     running.add(this.child);
-    for (const stream of [this.child.stdout, this.child.stderr]) {
-      stream?.setEncoding("utf8").on("data", (text: string) => {
-        this.#output = (this.#output + text).slice(-OUTPUT_CHARACTERS_MAX);
-      });
-    }
+    this.#collect(this.child.stdout, "out");
+    this.#collect(this.child.stderr, "err");
     // The child may exit before its input is written; its exit code reports that.
     this.child.stdin?.on("error", () => {});
     this.#ended = new Promise((resolve) => {
@@ -61,6 +62,13 @@ export class Process {
         this.#finish(127, resolve);
       });
       this.child.once("close", (code, signal) => this.#finish(code ?? (signal === null ? 1 : 128), resolve));
+    });
+  }
+
+  #collect(stream: Readable | null, name: "out" | "err"): void {
+    stream?.setEncoding("utf8").on("data", (text: string) => {
+      this[name] = (this[name] + text).slice(-OUTPUT_CHARACTERS_MAX);
+      this.#output = (this.#output + text).slice(-OUTPUT_CHARACTERS_MAX);
     });
   }
 

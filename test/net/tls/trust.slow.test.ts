@@ -1,15 +1,14 @@
 /** Which certificates a server trusts. test/interop/trust.interop.ts compares that with Java. */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import fs from "node:fs";
 import https from "node:https";
-import path from "node:path";
 import tls from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import type { TlsSettings } from "../../../net/config/rows.ts";
 import { diagnose } from "../../../net/doctor/doctor.ts";
 import { tlsContext } from "../../../net/tls/context.ts";
 import { freePort } from "../../../real/servers/free-port.ts";
+import { Process } from "../../interop/support/processes.ts";
+import { COMMAND } from "../../support/project.ts";
 import { ADMIN, certificate, eventually, Site, threeSites } from "../site.ts";
 
 const read = (name: string) => fs.readFileSync(certificate(name));
@@ -79,11 +78,9 @@ test.each([
 ])("the system's CA list is trusted only on request: %j", async (lines, expected) => {
   const port = await freePort();
   const site = new Site(...SECURE, `secureClientPort=${port}`, ...lines);
-  const main = path.join(import.meta.dirname, "../../../dist/cli/main.js");
-  const env = { ...process.env, NODE_EXTRA_CA_CERTS: certificate("ca.pem") };
-  const child = spawn(process.execPath, [main, "serve", site.file], { env, stdio: "ignore" });
-  const exited = once(child, "exit");
-  onTestFinished(async () => void (child.kill("SIGKILL"), await exited));
+  const env = { NODE_EXTRA_CA_CERTS: certificate("ca.pem") };
+  const server = new Process(process.execPath, [COMMAND, "serve", site.file], { env });
+  onTestFinished(async () => void (await server.stop("SIGKILL")));
   const clients = ["client.pem", "stranger.pem", undefined];
   await eventually(async () => expect(await answered(port, clients)).toContain(true));
   expect(await answered(port, clients)).toEqual(expected);

@@ -1,9 +1,9 @@
 /** In a process of its own: descriptors belong to all threads, and vitest's other threads keep some for long. */
-import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { runNode } from "../../support/launch.ts";
 import { ROOT } from "../../support/project.ts";
 
 const SCRIPT = `
@@ -36,7 +36,7 @@ test.each([
     const folder = fs.mkdtempSync(path.join(tmpdir(), "vivarium-descriptors-"));
     onTestFinished(() => fs.rmSync(folder, { recursive: true }));
     const words = ["--input-type=module", "-e", SCRIPT, JSON.stringify([folder, tests, hasReader])];
-    const { status, stderr } = spawnSync(process.execPath, words, { cwd: ROOT, encoding: "utf8", timeout: 100_000 });
+    const { status, stderr } = runNode(words, { cwd: ROOT, timeout: 100_000 });
     // The kit's warnings go there too.
     expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
     for (let i = 0; i < tests; i++) {
