@@ -187,8 +187,13 @@ function ownMember(
   const file = path.join(dataDir, "myid");
   const ids = [...config.members.keys()].join(", ");
   if (serverId === undefined) {
+    // A command with an id could be pasted on any server, and give two servers the same id.
+    const advice =
+      config.members.size === 1
+        ? `write mkdir -p ${shellQuote(dataDir)} && echo ${ids} > ${shellQuote(file)}`
+        : "create that file with the N of the server.N line that has this server's own address and ports";
     throw new StartError(
-      `${source.where(key)}: which of the servers ${ids} this is must be in ${file}; on server ${config.voters[0]}, write mkdir -p ${shellQuote(dataDir)} && echo ${config.voters[0]} > ${shellQuote(file)}`,
+      `${source.where(key)}: which of the servers ${ids} this is must be in ${file}; ${advice}`,
       ExitCode.invocation,
     );
   }

@@ -129,7 +129,10 @@ test("a missing ensemble setting is named in the error", () => {
   expect(complaint(["syncLimit=5", ...THREE])).toBe("zoo.cfg: initLimit: is missing; write e.g. initLimit=10");
   expect(complaint(["initLimit=10", ...THREE])).toBe("zoo.cfg: syncLimit: is missing; write e.g. syncLimit=5");
   expect(complaint([...LIMITS, ...THREE], { myid: "" })).toBe(
-    "zoo.cfg:4: server.1: which of the servers 1, 2, 3 this is must be in PLACE/data/myid; on server 1, write mkdir -p PLACE/data && echo 1 > PLACE/data/myid",
+    "zoo.cfg:4: server.1: which of the servers 1, 2, 3 this is must be in PLACE/data/myid; create that file with the N of the server.N line that has this server's own address and ports",
+  );
+  expect(complaint([...LIMITS, "standaloneEnabled=false", THREE[1]!], { myid: "" })).toContain(
+    "; write mkdir -p PLACE/data && echo 2 > PLACE/data/myid",
   );
   expect(complaint([...LIMITS, ...THREE], { myid: "-1" })).toContain("which of the servers 1, 2, 3 this is must be in");
   expect(complaint([...LIMITS, ...THREE], { myid: "two" })).toBe(
