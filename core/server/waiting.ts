@@ -98,7 +98,9 @@ export function describeEnsembles(
 
 function describeAbsent(absent: readonly number[]): string[] {
   if (absent.length === 0) return [];
-  return [`There is no answer from ${servers(absent)}, which may have later writes: start it first if you can`];
+  return [
+    `There is no answer from ${servers(absent)}, which may have later writes: start it first if you can, and if it still has its data`,
+  ];
 }
 
 function isWorthServing({ ensemble, zxid }: Copy): boolean {
@@ -128,7 +130,7 @@ function describeElection(facts: WaitFacts): Waiting | undefined {
     return { kind: "repair", reason, command: START };
   }
   if (!view.current.containsQuorum(present)) {
-    const reason = `${unreachable}, and the other voters are no quorum. Start each with the command, first all that have their data. Then start those whose data is gone, one at a time, with empty directories`;
+    const reason = `${unreachable}. The other voters are no quorum. Start each with the command, first all that have their data. Then start those whose data is gone, one at a time and only until there is a quorum, each with empty directories and its own myid`;
     return { kind: "quorum", reason, command: START };
   }
   if (!view.containsQuorum(present)) {
@@ -151,7 +153,7 @@ function describeLoss(facts: WaitFacts): Waiting {
     ...(lacking.length === 0 ? [] : [`data is damaged, missing or replaced on ${servers(lacking)}`]),
     ...(others.length === 0 ? [] : [`the data of ${servers(others)} is intact, but differs from the last leader's`]),
   ];
-  const lines = [`${causes.join("; ")}, and the other voters are no quorum`];
+  const lines = [causes.join("; "), "The other voters are no quorum"];
   const absent = absentMembers(view, facts);
   lines.push(...describeAbsent(absent));
   const best = bestCopy(view, voters);

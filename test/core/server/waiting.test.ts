@@ -52,6 +52,18 @@ test.each([
   expect(adviceFor({ voters, observers })).toMatchObject({ kind: "data", command });
 });
 
+test("without a quorum, the advice for a lost member names its myid, and limits how many start", () => {
+  expect(adviceFor({ voters: [intact(1, z(1, 7))] })!.reason).toMatch(
+    /^no answer from servers 2, 3\. The other voters are no quorum\. .*only until there is a quorum.*its own myid$/,
+  );
+});
+
+test("after a loss, an absent member is to start first only if it has its data", () => {
+  expect(adviceFor({ voters: [intact(1, z(1, 7)), emptied(2)], observers: [emptied(4)] })!.reason).toMatch(
+    /on server 2\. The other voters are no quorum\. There is no answer from server 3, .*if it still has its data\./,
+  );
+});
+
 test("of two ensembles, the command chooses one only if the other has no data", () => {
   const [old, others] = [[intact(1, z(1, 7))], [intact(2, z(1, 90), NEW), intact(3, z(1, 90), NEW)]];
   const empty = others.map((copy) => ({ ...copy, ensemble: { ...NEW, hasData: false } }));
