@@ -62,8 +62,9 @@ async function printStatusOf(given: string | undefined): Promise<boolean> {
 async function printStatus(target: Target): Promise<boolean> {
   const { host, port, isSecure } = target;
   process.stdout.write(`Client port found: ${port}. Client address: ${host}. Client SSL: ${isSecure}.\n`);
+  let answer = "";
   try {
-    const answer = await ask(target, "srvr");
+    answer = await ask(target, "srvr");
     const mode = /^Mode: .*$/m.exec(answer)?.[0];
     // One of our members may also serve while another waits beside it.
     if (mode === undefined || (mode !== "Mode: standalone" && /vivarium/i.test(answer))) await printWaitReason(target);
@@ -72,7 +73,8 @@ async function printStatus(target: Target): Promise<boolean> {
     return true;
   } catch (error) {
     printError(detailOf(error as Error));
-    if (isSecure) printError("the TLS settings are the -Dzookeeper.ssl.* properties in CLIENT_JVMFLAGS");
+    if (answer.includes("not currently serving")) printError("the server is running, but it is not serving clients");
+    else if (isSecure) printError("the TLS settings are the -Dzookeeper.ssl.* properties in CLIENT_JVMFLAGS");
     process.stdout.write("Error contacting service. It is probably not running.\n");
     return false;
   }

@@ -74,7 +74,7 @@ test("status: finds the port in the dynamic file, and fails for a member without
   expect(await status(directory)).toEqual({
     code: 1,
     out: `Client port found: ${ports[4]}. Client address: 127.0.0.1. Client SSL: false.\n${NOT_RUNNING}`,
-    err: expect.stringContaining("not currently serving"),
+    err: expect.stringMatching(/not currently serving.*\nvivarium: the server is running, but it is not serving/),
   });
 });
 
