@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import { InvalidArgumentError, Option } from "commander";
 import type { MutantName } from "../../core/mutants.ts";
 import { sentence } from "../../sim/base/text.ts";
-import { isMutant, suggestMutants } from "../options/mutants.ts";
+import { isMutant, orMutantHelp, suggestMutants } from "../options/mutants.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import type { Seeds } from "../../sim/explore/report.ts";
 import type { Settings } from "../../sim/explore/settings.ts";
@@ -90,7 +90,7 @@ export function addOptions(command: Command): Command {
       ).argParser(settings),
     )
     .addOption(plannerOption())
-    .addOption(new Option("--mutant <name>", "plant a known bug; an unknown name lists them").argParser(mutant))
+    .addOption(new Option("--mutant <name>", 'plant a known bug; "help" lists them').argParser(orMutantHelp(mutant)))
     .option("-k, --keep-going", "do not stop at a failure: collect the first of each kind")
     .addOption(
       new Option("--workers <n>", "threads; 0 runs everything in the main one")

@@ -26,6 +26,7 @@ import type { ClientHistory } from "../../sim/workload/history.ts";
 import { plannerOption, servers, settings, standaloneOption } from "../explore/options.ts";
 import { StartError } from "../../net/start-error.ts";
 import { argumentOrSeed, seedOption } from "../options/seed.ts";
+import { orMutantHelp } from "../options/mutants.ts";
 import { mutantsFrom, scenarioFrom } from "../options/scenario-source.ts";
 import { UsageError } from "../options/usage.ts";
 import { VERSION } from "../../real/version.ts";
@@ -87,8 +88,8 @@ export function register(command: Command): void {
     )
     .addOption(new Option("--set <settings>", "server settings for a seed, as in explore").argParser(settings))
     .addOption(
-      new Option("-m, --mutant <name>", "plant a known bug; can be repeated")
-        .argParser(oneMore)
+      new Option("-m, --mutant <name>", 'plant a known bug; can be repeated; "help" lists them')
+        .argParser(orMutantHelp(oneMore))
         .default([], "as recorded"),
     )
     .option("--no-mutant", "leave out the bug that a failure file recorded")

@@ -23,6 +23,7 @@ import type { Terminal } from "../replay/command.ts";
 import { oneMore, TERMINAL } from "../replay/command.ts";
 import { argumentOrSeed, seedOption } from "../options/seed.ts";
 import { withCauses } from "../../viewer/record/scenario.ts";
+import { orMutantHelp } from "../options/mutants.ts";
 import { mutantsFrom, scenarioFrom } from "../options/scenario-source.ts";
 import { quoted, UsageError } from "../options/usage.ts";
 import { VERSION } from "../../real/version.ts";
@@ -49,8 +50,8 @@ export function register(command: Command): void {
     .argument("[failure]", "a scenario file (JSON, JS or TS), a run page, a seed, or a name from the catalogue")
     .addOption(seedOption())
     .addOption(
-      new Option("-m, --mutant <name>", "plant a known bug; can be repeated")
-        .argParser(oneMore)
+      new Option("-m, --mutant <name>", 'plant a known bug; can be repeated; "help" lists them')
+        .argParser(orMutantHelp(oneMore))
         .default([], "as recorded"),
     )
     .addOption(new Option("--seconds <s>", "limit of CPU time").argParser(seconds).default(SECONDS))
