@@ -32,7 +32,7 @@ const TABLE = {
   ],
   D2: [
     "acknowledged writes are durable",
-    "A server acknowledges a transaction, or adopts an epoch, only when the history up to it would survive a power loss.",
+    "A server acknowledges a transaction, or adopts an epoch, only when the history up to it would survive a power loss. A truncation or snapshot that synchronizes it is on disk before it continues.",
   ],
   D3: ["epochs are monotonic and durable", "Epochs never decrease, and are durable before a server announces them."],
   D4: ["crash recovery is exact", "After a crash a server has everything that was durable, and nothing it never had."],
