@@ -6,6 +6,7 @@ import { formatFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf, serversOf } from "../scenario/scenario.ts";
 import type { Report, RunOptions, Violation } from "../run/report.ts";
+import { invariantOf, labelOf } from "../checkers/invariants.ts";
 import { abridge } from "./abridge.ts";
 import type { EventLog, RunEvent } from "./event-log.ts";
 import type { Operation } from "./operations.ts";
@@ -111,7 +112,7 @@ export function buildTimeline(
   const standingsAt = (at: number): ServerStates => statesOf(scenario, events, at);
   return {
     opening: formatOpening(scenario, struck, mutants),
-    lines: full ? all : abridge(all, standingsAt),
+    lines: withViolation(full ? all : abridge(all, standingsAt), violation),
     verdict:
       subjects === undefined
         ? [
@@ -124,6 +125,15 @@ export function buildTimeline(
         : [...formatVerdict(violation!, subjects, events, log, servers), ...formatWrongStep(ending.wrongStep)],
     standingsAt,
   };
+}
+
+/** Adds a line for a violated invariant, after the others of its millisecond. A user's own property gets none. */
+function withViolation(lines: readonly Line[], violation: Violation | undefined): readonly Line[] {
+  if (violation === undefined || invariantOf(violation.invariant) === undefined) return lines;
+  const since = violation.at * MICROS_PER_MILLI;
+  const last = lines.findLastIndex(({ at }) => at < since + MICROS_PER_MILLI);
+  const at = Math.max(since, lines[last]?.at ?? 0);
+  return lines.toSpliced(last + 1, 0, { at, text: `violation of ${labelOf(violation.invariant)}`, weight: "key" });
 }
 
 function formatWrongStep(step: Violation | undefined): string[] {

@@ -70,6 +70,13 @@ test("a violation's timeline gives the message, the invariant and the history of
   expect(lines.some(({ text, weight }) => weight === "key" && text.includes("proposes it as 1:2"))).toBe(true);
 });
 
+test("a timeline has a line for the violation, at its time", () => {
+  const { lines, report } = timelineOf(ALONE, { mutants: new Set(["diff-when-absent"]) });
+  const i = lines.findIndex(({ text }) => text === "violation of I6 (total order)");
+  expect(Math.floor(lines[i]!.at / 1000)).toBe(report.violation!.at);
+  expect(lines[i - 1]!.at).toBeLessThanOrEqual(lines[i]!.at);
+});
+
 test("a timeline lists the faults that never triggered", () => {
   const fault = { kind: "crash", host: "server1", seed: 1, down: 100 } as const;
   const { verdict } = timelineOf(scenario({ faults: [{ when: { host: "server1", fact: "adopted", nth: 9 }, fault }] }));
