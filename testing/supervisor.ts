@@ -5,6 +5,7 @@
 import { constants } from "node:os";
 import { types } from "node:util";
 import type { Millis } from "../core/actor.ts";
+import { ERROR_EXITS } from "../sim/timeline/event-log.ts";
 import type { Boot } from "./backend/backend.ts";
 import { DEFAULT_SESSION } from "./faults.ts";
 import type { Environment } from "./environment.ts";
@@ -237,7 +238,7 @@ export class Supervisor {
     }
     if (this.#isRedeploying && !isBug(error)) {
       runner.log(actor.name, `throws ${describeError(error)}`);
-      return this.#exit(actor, this.downAfterStop);
+      return this.#exit(actor, this.downAfterStop, true);
     }
     const { restartAfter } = process.options;
     // With no restart, and no fault that could explain it, the process has failed at its only start.
@@ -254,19 +255,20 @@ export class Supervisor {
         );
       }
       runner.log(actor.name, `throws ${process.failure}`);
-      return this.#exit(actor, restartAfter);
+      return this.#exit(actor, restartAfter, true);
     }
     if (isError(error) && error.stack !== undefined) Reflect.set(error, "stack", mapStack(error.stack));
     process.finish({ error });
     runner.fail(`${actor.name} fails`, error);
   }
 
-  #exit(actor: ProcessActor, down: Millis): void {
+  #exit(actor: ProcessActor, down: Millis, hasThrown: boolean = false): void {
     const runner = this.#runner;
     this.downAfterStop = Infinity;
     if (down === Infinity) this.abandon();
     const fault = runner.coverage.uncounted({ kind: "crash", host: actor.name, seed: 0, down });
     if (this.#phase !== "stopping" || this.#isRedeploying) runner.exits.add(fault);
+    if (hasThrown) ERROR_EXITS.add(fault);
     const crash = (): void => runner.backend.strike(fault);
     if (!actor.hasPeers) return crash();
     // The kernel still sends what the process wrote before it exited.

@@ -7,10 +7,9 @@ import { formatZxid, OPERATOR } from "../base/names.ts";
 import type { Micros } from "../base/time.ts";
 import type { FactName } from "../world/host/facts.ts";
 import { ROLE_CODES, SYNC_CODES } from "../world/host/facts.ts";
-import type { Fault } from "../faults/table.ts";
-import { kindOf } from "../faults/table.ts";
 import type { Exit } from "../world/host/types.ts";
-import type { RunEvent } from "./event-log.ts";
+import type { FaultEvent, RunEvent } from "./event-log.ts";
+import { ERROR_EXITS, formatFaultEvent } from "./event-log.ts";
 import type { Operations } from "./operations.ts";
 import type { Line, Listing, Weight } from "./interval.ts";
 import { Interval, TOGETHER } from "./interval.ts";
@@ -85,7 +84,7 @@ export class TimelineBuilder {
     const interval = this.#interval;
     switch (event.kind) {
       case "fault":
-        return this.#onFault(at, event.fault, this.#listing.weightOf(event));
+        return this.#onFault(event, this.#listing.weightOf(event));
       case "ended":
         return this.#onEnded(at, event.host, event.exit);
       case "left":
@@ -113,14 +112,16 @@ export class TimelineBuilder {
     }
   }
 
-  #onFault(at: Micros, fault: Fault, weight: Weight): void {
+  #onFault(event: FaultEvent, weight: Weight): void {
+    const { at, fault } = event;
     if (fault.kind === "crash") this.#killed.add(fault.host);
-    if (at < this.#healAt) return this.#milestone(at, kindOf(fault).format(fault), weight);
+    if (at < this.#healAt || ERROR_EXITS.has(event.scheduled))
+      return this.#milestone(at, formatFaultEvent(event), weight);
     if (fault.kind === "heal") return this.#milestone(at, "all faults healed; checking recovery");
     if (fault.kind === "crash" && fault.down === Infinity) {
       return this.#milestone(at, `${fault.host} is killed; its session must expire`, weight);
     }
-    this.#milestone(at, kindOf(fault).format(fault), weight);
+    this.#milestone(at, formatFaultEvent(event), weight);
   }
 
   #onEnded(at: Micros, host: string, exit: Exit): void {

@@ -10,6 +10,7 @@ import type { Micros } from "../base/time.ts";
 import type { FactListener, Simulator } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
 import type { Fault } from "../faults/table.ts";
+import { kindOf } from "../faults/table.ts";
 import type { Exit } from "../world/host/types.ts";
 import type { Call, ClientHistory, Connection, ReceivedEvent } from "../workload/history.ts";
 import { listenForReportedZxids } from "./reported-zxids.ts";
@@ -37,6 +38,16 @@ export type RunEvent = { readonly at: Micros } & (
   | { readonly kind: "answered"; readonly call: Call }
   | { readonly kind: "told"; readonly connection: Connection; readonly event: ReceivedEvent }
 );
+
+export type FaultEvent = RunEvent & { readonly kind: "fault" };
+
+/** The crashes that are no injected faults: each ends a process that has just logged an uncaught error. */
+export const ERROR_EXITS: WeakSet<Fault> = new WeakSet();
+
+export function formatFaultEvent({ fault, scheduled }: FaultEvent): string {
+  if (fault.kind !== "crash" || !ERROR_EXITS.has(scheduled)) return kindOf(fault).format(fault);
+  return `${fault.host} exits with that error${fault.down === Infinity ? "" : ` and restarts after ${fault.down} ms`}`;
+}
 
 export type ClientEvents = Pick<ClientHistory, "calls" | "connections" | "visits">;
 /** The txns that are, or were, on the servers' disks. */

@@ -24,6 +24,12 @@ export interface Line {
   readonly until?: Micros;
 }
 
+/** The order of lines at one instant: what a client receives causes what it then logs and sends. */
+const RANK = { received: 0, other: 1, sent: 2 } as const;
+interface RankedLine extends Line {
+  readonly rank: number;
+}
+
 /** Events that are at most this far apart may share a line and its time. */
 export const TOGETHER: Micros = 50_000;
 
@@ -52,8 +58,8 @@ interface Part {
 const PLACES_MAX = 2;
 export class Interval {
   readonly #parts: Map<Operation, Part> = new Map();
-  readonly #lines: Line[] = [];
-  readonly #events: Line[] = [];
+  readonly #lines: RankedLine[] = [];
+  readonly #events: RankedLine[] = [];
   readonly #arrivals: Arrivals[] = [];
   readonly #listedMax: number;
 
@@ -63,7 +69,7 @@ export class Interval {
   }
 
   add(at: Micros, text: string, weight: Weight = "turn"): void {
-    this.#lines.push({ at, text, weight });
+    this.#lines.push({ at, text, weight, rank: RANK.other });
   }
 
   /** The operation's part in this interval, created on first use. */
@@ -83,7 +89,7 @@ export class Interval {
   }
   watchFired({ client }: Connection, { at, type, path }: ReceivedEvent): void {
     const text = `${client} receives ${eventName(type)} ${path}`;
-    this.#events.push({ at, text, weight: "minor" });
+    this.#events.push({ at, text, weight: "minor", rank: RANK.received });
   }
 
   lines({ isKey, isStep }: Listing): Line[] {
@@ -101,7 +107,10 @@ export class Interval {
       ...keys.map((part) => lineOf(part, "key")),
       ...(isShort ? [...shown, ...this.#events] : [...collapsedLines(listed), ...count(counted, this.#events)]),
     ];
-    return lines.filter(({ text }) => text !== "").sort((one, other) => one.at - other.at);
+    return lines
+      .filter(({ text }) => text !== "")
+      .sort((one, other) => one.at - other.at || one.rank - other.rank)
+      .map(({ at, text, weight, until }) => ({ at, text, weight, ...(until !== undefined && { until }) }));
   }
 }
 
@@ -119,11 +128,11 @@ class Arrivals {
     const clients = to.get(server) ?? new Set<string>();
     to.set(server, clients.add(client));
   }
-  lines(): Line[] {
+  lines(): RankedLine[] {
     const began = formatArrivals(this.#began, CONNECT);
     const reconnected = formatArrivals(this.#reconnected, RECONNECT);
     const text = [began, reconnected].filter((part) => part !== "").join("; ");
-    return text === "" ? [] : [{ at: this.at, text, weight: "minor" }];
+    return text === "" ? [] : [{ at: this.at, text, weight: "minor", rank: RANK.received }];
   }
 }
 
@@ -144,7 +153,7 @@ function formatArrivals(to: ReadonlyMap<string, ReadonlySet<string>>, [one, more
 }
 
 /** Summarizes the requests and events that are not listed. */
-function count(parts: readonly Part[], events: readonly Line[]): Line[] {
+function count(parts: readonly Part[], events: readonly Line[]): RankedLine[] {
   const calls = parts.filter(({ asked }) => asked);
   // These requests were counted before the last milestone.
   const replies = parts.filter(({ asked, answered }) => answered && !asked);
@@ -167,11 +176,13 @@ function count(parts: readonly Part[], events: readonly Line[]): Line[] {
   ];
   const times = [...calls, ...replies, ...events].map((each) => each.at);
   const last = times.reduce((a, b) => Math.max(a, b), 0);
-  return clauses.length === 0 ? [] : [spanning(least(times), last, `clients ${clauses.join(", and ")}`, "minor")];
+  const first = least(times);
+  const rank = [...replies, ...events].some(({ at }) => at === first) ? RANK.received : RANK.sent;
+  return clauses.length === 0 ? [] : [spanning(first, last, `clients ${clauses.join(", and ")}`, "minor", rank)];
 }
 
-function spanning(at: Micros, until: Micros, text: string, weight: Weight): Line {
-  return { at, text, weight, ...(until - at > TOGETHER && { until }) };
+function spanning(at: Micros, until: Micros, text: string, weight: Weight, rank: number): RankedLine {
+  return { at, text, weight, rank, ...(until - at > TOGETHER && { until }) };
 }
 
 /** `Math.min(...values)` would overflow the stack on a long run. */
@@ -186,7 +197,7 @@ function isRoutine({ asked, proposedBy, answered, committedBy, operation }: Part
 }
 
 /** One line each; identical failures are collapsed. */
-function collapsedLines(parts: readonly Part[]): Line[] {
+function collapsedLines(parts: readonly Part[]): RankedLine[] {
   const failures = new Map<string, Part[]>();
   for (const part of parts) {
     const failure = failureOf(part);
@@ -199,7 +210,7 @@ function collapsedLines(parts: readonly Part[]): Line[] {
     return [
       more.length === 0
         ? lineOf(part)
-        : spanning(part.at, more.at(-1)!.at, `${failure}, ${more.length + 1} times`, "minor"),
+        : spanning(part.at, more.at(-1)!.at, `${failure}, ${more.length + 1} times`, "minor", RANK.sent),
     ];
   });
 }
@@ -209,8 +220,10 @@ function failureOf({ operation: { call, what }, asked, answered }: Part): string
   return asked && answered && call !== undefined && errorOf(call) !== undefined ? `${what}: ${answerOf(call)}` : "";
 }
 
-function lineOf(part: Part, weight: Weight = "minor"): Line {
-  return spanning(part.at, part.answered ? part.operation.call!.answered : part.at, format(part), weight);
+function lineOf(part: Part, weight: Weight = "minor"): RankedLine {
+  const until = part.answered ? part.operation.call!.answered : part.at;
+  const isReply = part.answered && !part.asked && until === part.at;
+  return spanning(part.at, until, format(part), weight, isReply ? RANK.received : RANK.sent);
 }
 
 function format(part: Part): string {

@@ -135,7 +135,29 @@ test("the report of a crash loop shows the error behind the restarts", async () 
     }),
   );
   expect(failure.violation.what).toContain("ann (restarted after Error: unavailable;");
-  expect(failure.message).toMatch(/ann: throws Error.*ann: throws Error.*ann is killed and restarts/s);
+  expect(failure.message).toMatch(
+    /ann: throws Error.*ann: throws Error.*ann exits with that error and restarts after 500 ms/s,
+  );
+  expect(failure.message).not.toContain("is killed");
+});
+
+test("the timeline has a watch event before what the process logs and sends because of it", async () => {
+  const failure = await failureOf(
+    simulate({ runs: 1, faults: [], shrinkFor: 0 }, (world) => {
+      world.process("ann", async ({ connect, log }) => {
+        const zk = await connect();
+        await new Promise((resolve) => void zk.exists("/go", { watch: resolve }));
+        log("wakes");
+        await zk.create("/done");
+        throw new TypeError("enough");
+      });
+      world.process("bob", async ({ connect, sleep }) => {
+        await sleep(500);
+        await (await connect()).create("/go");
+      });
+    }),
+  );
+  expect(failure.message).toMatch(/ann receives NodeCreated \/go\.\n.*ann: wakes\.\n.*ann creates \/done/);
 });
 
 const wrong: readonly (readonly [options: object, complaint: string])[] = [

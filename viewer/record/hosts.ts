@@ -8,6 +8,7 @@ import { ROLE_CODES, SYNC_CODES } from "../../sim/world/host/facts.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import { kindOf } from "../../sim/faults/table.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
+import { formatFaultEvent } from "../../sim/timeline/event-log.ts";
 import type { Operations } from "../../sim/timeline/operations.ts";
 import type { Item, Tone } from "../recording.ts";
 
@@ -43,7 +44,7 @@ export class HostItems {
       case "fact":
         return this.#onFact(event);
       case "fault":
-        return this.#onFault(at, event.fault);
+        return this.#onFault(at, event.fault, formatFaultEvent(event));
       case "left":
         return this.#point(event.host, at, `stops ${event.role}: ${event.reason}`);
       case "repair":
@@ -114,9 +115,8 @@ export class HostItems {
     }
   }
 
-  #onFault(at: number, fault: Fault): void {
+  #onFault(at: number, fault: Fault, label: string): void {
     const kind = kindOf(fault);
-    const label = kind.format(fault);
     if (fault.kind === "heal") return this.#lasting.splice(0).forEach((band) => close(band, at));
     if ("down" in fault && fault.kind !== "oldDisk") return this.#goDown(fault.host, at, label);
     for (const lane of new Set(kind.hostsOf(fault))) {
