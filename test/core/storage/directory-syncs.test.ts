@@ -118,12 +118,15 @@ test("directory syncs: the jobs reach every line of core that syncs a directory"
   });
   onTestFinished(() => spy.mockRestore());
   for (const [files, run] of Object.values(JOBS)) run(new SimStorage(files));
+  // The npm scripts run the tests against the built modules.
+  const isBuilt = callers[0]!.includes("/dist/core/");
   const places = projectFiles()
     .filter((file) => file.startsWith("core/") && file.endsWith(".ts"))
+    .map((file) => (isBuilt ? `dist/${file.replace(/ts$/, "js")}` : file))
     .flatMap((file) =>
       readFileSync(join(ROOT, file), "utf8")
         .split("\n")
-        .flatMap((line, i) => (/^(?! \*).*cx\.syncDirectory\(/.test(line) ? `${file}:${i + 1}:` : [])),
+        .flatMap((line, i) => (/^(?! +\*).*cx\.syncDirectory\(/.test(line) ? `${file}:${i + 1}:` : [])),
     );
   expect(places.length).toBeGreaterThan(30);
   expect(places.filter((place) => !callers.some((stack) => stack.includes(place)))).toEqual([]);
