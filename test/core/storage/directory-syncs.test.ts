@@ -119,7 +119,7 @@ test("directory syncs: the jobs reach every line of core that syncs a directory"
   onTestFinished(() => spy.mockRestore());
   for (const [files, run] of Object.values(JOBS)) run(new SimStorage(files));
   // The npm scripts run the tests against the built modules.
-  const isBuilt = callers[0]!.includes("/dist/core/");
+  const isBuilt = callers.some((stack) => stack.includes("/dist/core/"));
   const places = projectFiles()
     .filter((file) => file.startsWith("core/") && file.endsWith(".ts"))
     .map((file) => (isBuilt ? `dist/${file.replace(/ts$/, "js")}` : file))
