@@ -5,6 +5,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -222,11 +223,15 @@ public class CuratorRecipes {
 
     static void doubleBarrier() throws Exception {
         AtomicInteger inside = new AtomicInteger();
+        CountDownLatch entered = new CountDownLatch(CLIENTS);
         together(i -> () -> {
             DistributedDoubleBarrier barrier = new DistributedDoubleBarrier(clients.get(i), "/curator/barrier", CLIENTS);
             inside.incrementAndGet();
             check(barrier.enter(30, TimeUnit.SECONDS), "entered");
-            check(inside.get() == CLIENTS, "nobody goes on before all are there");
+            check(inside.get() == CLIENTS, "no client goes on before all are there");
+            // Curator's enter() waits forever if it is notified before it lists the members, and some have left by then.
+            entered.countDown();
+            check(entered.await(30, TimeUnit.SECONDS), "all entered");
             check(barrier.leave(30, TimeUnit.SECONDS), "left");
         });
     }
