@@ -41,15 +41,22 @@ export function makeMark(cx: Context, file: FileName): DiskOp[] {
   return [cx.sync(file), cx.syncDirectory(SNAPSHOT_DIRECTORY)];
 }
 
-/** `data` lists the snapshot directory. Throws if the history that ends with `last` is less than this server had. */
+/**
+ * `data` lists the snapshot directory, and `emptyLogs` are the `logs` without a txn. Throws if the history that ends
+ * with `last` is less than this server had.
+ */
 export function checkMarks(
   description: ServerDescription,
   data: readonly FileEntry[],
   logs: readonly LogFile[],
+  emptyLogs: readonly LogFile[],
   last: Zxid,
 ): void {
+  // A purge may have removed the marked log. Replay notices a gap before a later log, unless that one is empty.
+  const accountsFor = (marked: Zxid, log: LogFile): boolean =>
+    emptyLogs.includes(log) ? log.zxid > marked && log.zxid <= last + 1 : log.zxid >= marked;
   const unmet = marksIn(data).filter(
-    ({ zxid, isOfLog }) => last < zxid || (isOfLog && !logs.some((log) => log.zxid >= zxid)),
+    ({ zxid, isOfLog }) => last < zxid || (isOfLog && !logs.some((log) => accountsFor(zxid, log))),
   );
   const [mark] = unmet.toSorted((a, b) => b.zxid - a.zxid);
   if (mark === undefined) return;

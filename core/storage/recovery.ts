@@ -95,7 +95,7 @@ export function* reload(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS):
 function* checkComplete(io: DiskIo, config: ServerConfig, { data, logs }: Layout, history: History): DiskJob {
   // A restore by an earlier release left the marker files of the replaced history behind.
   if (yield* isEarlierRestore(io, config, history)) return;
-  checkMarks(config.description, data, logs, history.tree.lastProcessedZxid);
+  checkMarks(config.description, data, logs, history.replay.emptyLogs, history.tree.lastProcessedZxid);
   yield* checkJumps(io, config, data, history.replay.jumps);
   if (config.ensemble === undefined) return;
   // ZooKeeper 3.4 wrote no first snapshot.

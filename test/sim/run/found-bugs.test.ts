@@ -66,3 +66,9 @@ test.each([905, 921, 937])(
     expect(runScenario({ ...given, faults, calmAt: at + 1 }).violation).toBeUndefined();
   },
 );
+
+test("D4: a member notices the loss of a log although an empty one follows it", () => {
+  const { violation, premises } = run("lost-log-before-an-empty-one");
+  expect(violation).toBeUndefined();
+  expect(premises.get("recovery of copies")).toBeGreaterThan(0);
+});
