@@ -191,7 +191,10 @@ function drawHierarchy(prng: Prng, voters: number): Pick<Scenario, "weights" | "
 }
 
 /** Adds the faults and the steps of a focus, at a few moments when clients are busy. */
-function withFocus(base: Scenario, { faults, together, watchBatch }: Focus, prng: Prng): Scenario {
+function withFocus(base: Scenario, focus: Focus, prng: Prng): Scenario {
+  const { faults, together } = focus;
+  // A server rightly refuses a setWatches above largeRequestMaxBytes every time, so its client could never reconnect.
+  const watchBatch = focus.watchBatch ?? (base.config.largeRequestMaxBytes === undefined ? undefined : 12);
   const servers = serversOf(base);
   const times = base.clients.flatMap(({ steps }) => steps.flatMap(({ at }) => (at > 0 ? [at] : [])));
   const moments = Array.from({ length: 2 + prng.below(3) }, (): Targets => ({

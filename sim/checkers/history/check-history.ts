@@ -134,7 +134,7 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
     report,
     count,
   );
-  checkSyncs(history.calls, report, count);
+  checkSyncs(history.calls, options.firstCounter, report, count);
   return { model, premises };
 }
 

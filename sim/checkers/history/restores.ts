@@ -7,6 +7,7 @@ import type { Call } from "../../workload/history.ts";
 import { isWrite } from "../../workload/history.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import { formatZxid } from "../../base/names.ts";
+import { REFUSALS_WITHOUT_TXN } from "./writes.ts";
 
 export interface Restored {
   readonly zxid: number;
@@ -32,8 +33,14 @@ export function checkRestores(
     restored.push({ zxid, backup });
     if (outcome?.kind === "refused" || outcome?.kind === "failed")
       report("B1", `${subject} was answered "${outcome.reason}", but took effect as ${formatZxid(zxid)}`, ended);
+    // A lagging server gives its own zxid with a refusal, which no restore can undo.
     const undone = calls.find(
-      (call) => call.asked > ended && call.zxid > 0 && call.zxid < zxid && isWrite(call.request),
+      (call) =>
+        call.asked > ended &&
+        call.zxid > 0 &&
+        call.zxid < zxid &&
+        isWrite(call.request) &&
+        !REFUSALS_WITHOUT_TXN.has(call.err),
     );
     if (undone === undefined) continue;
     const write = `${undone.client}'s write ${formatZxid(undone.zxid)}`;

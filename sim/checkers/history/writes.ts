@@ -20,7 +20,7 @@ import { isEnded, isRefused, isSessionRefusal } from "./txns.ts";
 import { DefaultMap } from "../../base/default-map.ts";
 
 /** A server returns these errors without asking its leader. Any other error is a transaction. */
-const REFUSALS_WITHOUT_TXN: ReadonlySet<number> = new Set([
+export const REFUSALS_WITHOUT_TXN: ReadonlySet<number> = new Set([
   Code.SESSIONEXPIRED,
   Code.THROTTLEDOP,
   Code.EPHEMERALONLOCALSESSION,

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { readScenario, runScenario, scenario } from "../../../sim/index.ts";
+import { drawDense } from "../../../sim/explore/draw-dense.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
 
 const read = (name: string) => readScenario(readFileSync(new URL(`${name}.json`, import.meta.url), "utf8"));
@@ -71,4 +72,18 @@ test("D4: a member notices the loss of a log although an empty one follows it", 
   const { violation, premises } = run("lost-log-before-an-empty-one");
   expect(violation).toBeUndefined();
   expect(premises.get("recovery of copies")).toBeGreaterThan(0);
+});
+
+test.each(["local-close-at-the-initial-counter", "refusal-by-a-server-behind-a-restore"])(
+  "C6 and B1: the zxid of a reply without a txn is no write: %s",
+  (name) => expect(run(name).violation).toBeUndefined(),
+);
+
+test("L1: where large requests are limited, the clients of a dense run set their watches again in small requests", () => {
+  const limited = Array.from({ length: 60 }, (_, seed) => drawDense(seed, 0).scenario).filter(
+    ({ config }) => config.largeRequestMaxBytes !== undefined,
+  );
+  expect(limited.length).toBeGreaterThan(0);
+  for (const { watchBatch, dialect } of limited.flatMap(({ clients }) => clients))
+    expect(watchBatch ?? dialect?.watchesPerPacket).toBeDefined();
 });
