@@ -243,6 +243,8 @@ export class PeerLifecycle {
   }
 
   replaceDatabase(cx: Context, recovered: Recovered): void {
+    // A restored history lacks the epoch that earlier reports say is served, and would be given up for it.
+    this.rejoin.reports.clear();
     this.#replace(cx, recovered);
     this.inRole.roleState = this.#newRoleState(cx);
   }

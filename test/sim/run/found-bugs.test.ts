@@ -87,3 +87,8 @@ test("L1: where large requests are limited, the clients of a dense run set their
   for (const { watchBatch, dialect } of limited.flatMap(({ clients }) => clients))
     expect(watchBatch ?? dialect?.watchesPerPacket).toBeDefined();
 });
+
+test("R2: members keep a restored history although older reports say that a quorum serves the replaced one", () => {
+  const { violation, marks } = run("old-reports-after-a-restore");
+  expect([violation, marks.has("history set aside")]).toEqual([undefined, true]);
+});
