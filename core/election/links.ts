@@ -6,6 +6,7 @@
  * on timers (link.ts), so it finds a restarted voter sooner. At an election's timeout it replaces a silent link.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../actor.ts";
+import type { Invalid } from "../base/invalid.ts";
 import type { Prng } from "../base/prng.ts";
 import { ELECTION_UNKNOWN_MAX } from "../limits.ts";
 import { QUEUED_HIGH_WATER } from "../outbox.ts";
@@ -296,7 +297,7 @@ export class Links {
     head.set(link.head);
     head.set(bytes, link.head.length);
     const greeting = readGreeting(head);
-    if (greeting === "malformed") return this.#refuse(cx, link, "malformed handshake");
+    if (greeting === "malformed") return this.#refuse(cx, link, "malformed handshake", "message");
     if (greeting === "partial") return void (link.head = head);
     link.head = NO_BYTES;
     const peer = this.#onGreeting(cx, link, greeting);
@@ -372,7 +373,7 @@ export class Links {
     for (;;) {
       const status = frames.next();
       if (status === "malformed" || (status === "frame" && frames.start === frames.end)) {
-        this.#refuse(cx, link, "malformed frame");
+        this.#refuse(cx, link, "malformed frame", "message");
         peer.link = undefined;
         peer.retryAt = cx.now + CALLBACK_WAIT;
         this.#forgetNonMember(peer);
@@ -400,8 +401,9 @@ export class Links {
     }
   }
 
-  #refuse(cx: Context, link: Link, reason: string): undefined {
-    cx.facts.log("warn", "closing an election connection", { server: link.peer?.id ?? "unknown", reason });
+  #refuse(cx: Context, link: Link, reason: string, invalid?: Invalid): undefined {
+    const server = link.peer?.id ?? "unknown";
+    cx.facts.log("warn", "closing an election connection", { server, reason, ...(invalid && { invalid }) });
     this.#drop(cx, link);
   }
 

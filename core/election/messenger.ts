@@ -52,7 +52,11 @@ export class Messenger {
   read(cx: Context, from: number, bytes: Uint8Array, start: number, end: number): Notification | undefined {
     const n = readNotification(bytes, start, end);
     if (n !== undefined && n.round <= ROUND_MAX) return n;
-    cx.facts.log("warn", "ignoring a malformed election message", { server: from, bytes: end - start });
+    cx.facts.log("warn", "ignoring a malformed election message", {
+      server: from,
+      bytes: end - start,
+      invalid: "message",
+    });
     return undefined;
   }
 
@@ -64,7 +68,11 @@ export class Messenger {
       this.#text = text;
       this.#config = "error" in config ? undefined : config;
       if ("error" in config)
-        cx.facts.log("warn", "unreadable configuration in an election message", { server: from, error: config.error });
+        cx.facts.log("warn", "unreadable configuration in an election message", {
+          server: from,
+          error: config.error,
+          invalid: "message",
+        });
     }
     return this.#config !== undefined && this.#config.version > this.#view.current.version ? this.#config : undefined;
   }

@@ -152,7 +152,7 @@ export class ApplyStage implements TreeListener {
 
   #digestMismatch(cx: Context, zxid: Zxid): void {
     this.#state.stats.count("digest_mismatches_count");
-    cx.facts.log("error", "the tree differs from what its leader predicted", { zxid });
+    cx.facts.log("error", "the tree differs from what its leader predicted", { zxid, invalid: "digest" });
   }
 
   nodeCreated(path: string, zxid: Zxid, node: NodeRef): void {

@@ -104,12 +104,12 @@ function* loadNewest(
       return search;
     }
     if (outcome.kind === "incomplete") {
-      facts.log("warn", "ignoring an incomplete snapshot", { file, reason: outcome.reason });
+      facts.log("warn", "ignoring an incomplete snapshot", { file, reason: outcome.reason, invalid: "file" });
       search.incomplete.push(snapshot);
       continue;
     }
     const { message, code } = outcome.error;
-    facts.log("warn", "a snapshot cannot be loaded, trying the one before", { file, reason: message });
+    facts.log("warn", "a snapshot cannot be loaded, trying the one before", { file, reason: message, invalid: "file" });
     if (!bugs.brokenSnapshotIgnored)
       search.broken.push({ ...snapshot, error: new StorageError(`${file}: ${message}`, code) });
   }

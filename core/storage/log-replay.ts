@@ -246,6 +246,7 @@ export class LogReplay {
       file: this.#name(),
       zxid: formatZxid(zxid),
       after: formatZxid(this.#lastZxid),
+      invalid: "file",
     });
   }
 

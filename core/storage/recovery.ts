@@ -120,6 +120,7 @@ function recoveredFrom(io: DiskIo, history: History): Recovered {
     io.cx.facts.log("error", "the tree does not have the digest it had when its transactions were logged", {
       mismatches: digestMismatches,
       firstAt: formatZxid(replay.firstMismatchAt),
+      invalid: "digest",
     });
   }
   return {

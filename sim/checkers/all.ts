@@ -71,8 +71,7 @@ export function ensembleCheckers(
       else if (servers.has(host)) fact(host, name, a, b);
     },
     log(host, level, message, fields) {
-      if (!servers.has(host)) return;
-      following.log(host, level, message, fields);
+      if (servers.has(host)) following.log(host, level, message, fields);
     },
     struck(fault) {
       truth.struck(fault);

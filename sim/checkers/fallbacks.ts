@@ -1,7 +1,7 @@
 /**
  * A server that cannot read a snapshot takes an older one, and one that cannot understand a peer reconnects. The result
- * is correct, which would hide a bug in the writer or the reader. So each such log message needs an injected fault
- * (`struck`) or a failed disk operation (`did`) that explains it (invariant L4).
+ * is correct, which would hide a bug in the writer or the reader. So each log line with the field `invalid`, or with the
+ * `failure` of a write, needs an injected fault (`struck`) or a failed disk operation (`did`) that explains it (L4).
  */
 import type { DiskOutcome } from "../../core/actor.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
@@ -11,11 +11,6 @@ import type { Fault } from "../faults/table.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
-
-export const DISK_ERRORS: RegExp =
-  /snapshot cannot be loaded|incomplete snapshot|could not write a snapshot|cannot be removed|could not be written|log repeats transactions|does not have the digest/;
-export const PEER_ERRORS: RegExp =
-  /malformed|unreadable configuration|is cut short|which cannot come while|of an unknown type|UPTODATE again|an observer was sent|differs from what its leader predicted/;
 
 /** A clause with the node in which a server's tree is wrong, or nothing. `isReplay`: it is replaying its log. */
 type ExplainDigest = (host: string, isReplay: boolean) => string;
@@ -44,13 +39,12 @@ export class Fallbacks implements FactListener {
     if (outcome.kind === "failed" && outcome.error !== "missing") this.#diskFailed.add(host);
   }
 
-  log(host: string, level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
-    if (level !== "warn" && level !== "error") return;
-    const reason = fields["reason"] ?? fields["why"] ?? fields["failure"];
-    const text = typeof reason === "string" ? `${message}: ${reason}` : message;
+  log(host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
+    const { invalid, failure, reason = failure } = fields;
+    if ((invalid ?? failure) === undefined || invalid === "order") return;
     if (this.#garbled || this.#diskFailed.has(host) || this.#disks.mayBeDamaged(host)) return;
-    if (!DISK_ERRORS.test(text) && !PEER_ERRORS.test(text)) return;
-    const isDigest = /digest|predicted/.test(text);
+    const text = typeof reason === "string" ? `${message}: ${reason}` : message;
+    const isDigest = invalid === "digest";
     const where = isDigest && typeof fields["zxid"] === "number" ? ` at ${formatZxid(fields["zxid"])}` : "";
     const node = isDigest ? this.#explainDigest(host, "firstAt" in fields) : "";
     this.#report("L4", `${host} reports "${text}"${where}, which no fault explains${node}`);

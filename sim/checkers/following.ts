@@ -1,7 +1,8 @@
 /**
  * A learner serves no client before it has applied its leader's initial history (I9; TLA+: PrimaryIntegrity;
  * ZOOKEEPER-3023), and receives proposals and commits in order (A3; TLA+: proposalInconsistent, commitInconsistent). A
- * learner reconnects after an out-of-order packet, which would hide the leader's bug, so this checker reads its log.
+ * learner reconnects after an out-of-order packet, which would hide the leader's bug, so this checker reads the field
+ * `invalid` of its log lines.
  */
 import { ROLE_CODES } from "../world/host/facts.ts";
 import type { Agreement } from "./agreement.ts";
@@ -10,9 +11,6 @@ import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 
 const SUBSCRIBED_EVENTS = ["role"] as const;
-
-/** The log messages of a learner that received a packet out of order. */
-export const OUT_OF_ORDER: RegExp = /has to come|had not proposed|the leader skipped zxids/;
 
 export class Following implements Checker {
   readonly name = "I9 A3";
@@ -30,10 +28,9 @@ export class Following implements Checker {
     if (role === ROLE_CODES.following || role === ROLE_CODES.observing) this.#onServing(host, epoch);
   }
 
-  log(host: string, level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
+  log(host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
     // The learner tolerates a gap, because Apache ZooKeeper's leaders skip zxids. Vivarium's must not.
-    const text = typeof fields?.["reason"] === "string" ? fields["reason"] : message;
-    if (level === "warn" && OUT_OF_ORDER.test(text)) this.#report("A3", `${host} reports "${text}"`);
+    if (fields?.["invalid"] === "order") this.#report("A3", `${host} reports "${message}"`);
   }
 
   /** A server reports its role with an epoch once it serves. After SNAP or TRUNC its last txn is unknown (-1). */

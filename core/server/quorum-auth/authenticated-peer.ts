@@ -3,6 +3,7 @@
  * connection only after the other server has authenticated, and its bytes on an outgoing one are held until then.
  */
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, Port } from "../../actor.ts";
+import { invalid } from "../../base/invalid.ts";
 import { readGreeting } from "../../protocol/election-messages.ts";
 import type { SaslAcceptor, SaslExchange, SaslInitiator, SaslResult } from "../../protocol/sasl.ts";
 import type { Peer } from "../peer.ts";
@@ -89,7 +90,7 @@ export class AuthenticatedPeer implements Actor {
     if (port === "election" && held.length === 0) {
       const greeting = readGreeting(handshake.input.unread());
       if (greeting === "partial") return;
-      if (greeting === "malformed") return this.#fail(cx, conn, pending, "malformed greeting");
+      if (greeting === "malformed") return this.#fail(cx, conn, pending, invalid(cx, "message", "malformed greeting"));
       held.push(handshake.input.unread().slice(0, greeting.length));
       handshake.input.at += greeting.length;
     }

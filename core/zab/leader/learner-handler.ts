@@ -7,6 +7,7 @@
  * switches on deliberate bugs, for tests.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../actor.ts";
+import { invalid } from "../../base/invalid.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO, counterOf, epochOf, packZxid } from "../../base/zxid.ts";
 import { encodeUtf8 } from "../../jute/utf8.ts";
@@ -190,7 +191,8 @@ export class Learners {
     while (!this.#leader.isEnding) {
       const status = stream.next();
       if (status === "partial") break;
-      const problem = status === "malformed" ? "it sent a malformed packet" : this.#onPacket(cx, link);
+      const problem =
+        status === "malformed" ? invalid(cx, "message", "it sent a malformed packet") : this.#onPacket(cx, link);
       if (problem !== undefined) this.drop(cx, link, problem);
       if (isClosed(link.state)) return true;
     }
@@ -367,7 +369,7 @@ export class Learners {
     const { stream } = link;
     if (stream.type !== PacketType.followerInfo && stream.type !== PacketType.observerInfo) return unexpected(link);
     const info = readLearnerInfo(stream.data);
-    if (info === undefined) return "it sent no server id";
+    if (info === undefined) return invalid(cx, "message", "it sent no server id");
     const accepted = epochOf(stream.zxid);
     const refusal = whyRefused(info, accepted, this.#host.view, this.#host.epochs.accepted);
     if (refusal !== undefined) return refusal;
@@ -387,7 +389,7 @@ export class Learners {
   /** ACKEPOCH */
   #onPromise(cx: Context, link: LearnerLink): string | undefined {
     const currentEpoch = readIntData(link.stream.data);
-    if (currentEpoch === undefined) return "its ACKEPOCH has no epoch";
+    if (currentEpoch === undefined) return invalid(cx, "message", "its ACKEPOCH has no epoch");
     link.lastZxid = link.stream.zxid;
     link.isAgain = currentEpoch < 0;
     link.state = "promised";

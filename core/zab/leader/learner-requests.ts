@@ -5,6 +5,7 @@
  * bugs, for tests.
  */
 import type { Context } from "../../actor.ts";
+import { invalid } from "../../base/invalid.ts";
 import { Reader } from "../../jute/reader.ts";
 import type { ServerState } from "../../pipeline/state.ts";
 import { Request } from "../../pipeline/request.ts";
@@ -38,7 +39,7 @@ export class LearnerRequests {
 
   onRequest(cx: Context, link: LearnerLink): string | undefined {
     const { data, authinfo } = link.stream;
-    if (data === null || data.length < REQUEST_HEAD_BYTES) return "its request is cut short";
+    if (data === null || data.length < REQUEST_HEAD_BYTES) return invalid(cx, "message", "its request is cut short");
     const body = this.#reader.reset(data, 0, data.length);
     const { session, cxid, type } = readRequestHead(body);
     const request = new Request(undefined, session, cxid, type, cx.now);
@@ -50,7 +51,7 @@ export class LearnerRequests {
         return undefined;
       case OpCode.createSession: {
         const timeout = body.int();
-        if (body.failed || timeout < 0) return "it asks for a session without a timeout";
+        if (body.failed || timeout < 0) return invalid(cx, "message", "it asks for a session without a timeout");
         // Tracked at once, so that the client's next request finds the session before this txn is applied.
         this.#state.sessions.ensure(session, timeout, cx.now);
         this.#state.sessions.setOwner(session, link.owner);
@@ -67,7 +68,7 @@ export class LearnerRequests {
 
   onRevalidate(cx: Context, link: LearnerLink): string | undefined {
     const asked = readRevalidate(link.stream.data);
-    if (asked === undefined) return "its REVALIDATE packet cannot be decoded";
+    if (asked === undefined) return invalid(cx, "message", "its REVALIDATE packet cannot be decoded");
     const { id, timeout } = asked;
     const valid = this.#state.sessions.reopen(id, Math.max(0, timeout), link.owner, cx.now);
     const w = this.#table.packet();
@@ -79,7 +80,7 @@ export class LearnerRequests {
 
   onPing(cx: Context, link: LearnerLink): string | undefined {
     const touches = readTouches(link.stream.data);
-    if (touches === undefined) return "its list of sessions is malformed";
+    if (touches === undefined) return invalid(cx, "message", "its list of sessions is malformed");
     const { sessions, bugs } = this.#state;
     if (bugs.touchesIgnored) return undefined;
     const share = bugs.sessionExpiresEarly ? 0.5 : 1;

@@ -93,6 +93,7 @@ export class Continuity {
 }
 
 function reportGap(cx: Context, last: Zxid, zxid: Zxid): string {
-  cx.facts.log("warn", "the leader skipped zxids", { zxid: formatZxid(zxid), expected: formatZxid(nextZxid(last)) });
+  const expected = formatZxid(nextZxid(last));
+  cx.facts.log("warn", "the leader skipped zxids", { zxid: formatZxid(zxid), expected, invalid: "order" });
   return `the leader's txns do not continue ${formatZxid(last)}`;
 }

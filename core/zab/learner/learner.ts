@@ -9,6 +9,7 @@
  */
 import type { Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
+import { invalid } from "../../base/invalid.ts";
 import { counterOf, epochOf, formatZxid, packZxid } from "../../base/zxid.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { Reader } from "../../jute/reader.ts";
@@ -255,7 +256,7 @@ export class Learner implements Role {
     const { stream } = this.#link;
     while (this.#phase !== "ended" && this.#phase !== "receiving" && this.#phase !== "connecting") {
       const status = stream.next();
-      if (status === "malformed") return this.#leave(cx, "the leader sent a malformed packet");
+      if (status === "malformed") return this.#reject(cx, "the leader sent a malformed packet");
       if (status === "partial") break;
       this.#onPacket(cx, stream);
     }
@@ -393,7 +394,8 @@ export class Learner implements Role {
       case PacketType.proposal:
       case PacketType.commit:
         if (this.#isObserver && isLive) {
-          return cx.facts.log("warn", `an observer was sent ${packetName(type)}`, { zxid: formatZxid(zxid) });
+          const fields = { zxid: formatZxid(zxid), invalid: "message" };
+          return cx.facts.log("warn", `an observer was sent ${packetName(type)}`, fields);
         }
         if (type === PacketType.commit) {
           if (this.#bugs.commitsDroppedInSyncWindow && !isLive && this.#phase !== "syncing") return;
@@ -408,7 +410,7 @@ export class Learner implements Role {
         if (this.#phase === "syncing") return this.#onNewLeader(cx, zxid, data);
         return this.#leaveForType(cx, packet);
       case PacketType.upToDate:
-        if (isLive) return cx.facts.log("error", "the leader said UPTODATE again", {});
+        if (isLive) return cx.facts.log("error", "the leader said UPTODATE again", { invalid: "message" });
         return this.#phase === "adopted" ? this.#onUpToDate(cx) : this.#leaveForType(cx, packet);
       case PacketType.sync:
         return isLive ? this.#onSync(cx) : this.#leaveForType(cx, packet);
@@ -436,7 +438,7 @@ export class Learner implements Role {
         return this.#onExtension(cx, packet);
       default:
         void (type satisfies never);
-        return cx.facts.log("warn", "the leader sent a packet of an unknown type", { type });
+        return cx.facts.log("warn", "the leader sent a packet of an unknown type", { type, invalid: "message" });
     }
   }
 
@@ -452,7 +454,7 @@ export class Learner implements Role {
     const informs = packet.type === PacketType.informAndActivate;
     if (informs && !this.#isObserver) return this.#leaveForType(cx, packet);
     const activation = readActivate(packet.data);
-    if (activation === undefined) return this.#leave(cx, "the leader's reconfiguration is cut short");
+    if (activation === undefined) return this.#reject(cx, "the leader's reconfiguration is cut short");
     if (informs) this.#inform(cx, packet.zxid, activation.proposal, activation.designated);
     else this.#leaveOnError(cx, this.#log.commit(cx, packet.zxid, activation.designated));
   }
@@ -471,7 +473,7 @@ export class Learner implements Role {
 
   #onRevalidated(cx: Context, data: Uint8Array | null): void {
     const reply = readRevalidateReply(data);
-    if (reply === undefined) return this.#leave(cx, "the leader's answer about a session is cut short");
+    if (reply === undefined) return this.#reject(cx, "the leader's answer about a session is cut short");
     this.#forwarding.onRevalidated(cx, reply.session, reply.valid);
   }
 
@@ -479,7 +481,7 @@ export class Learner implements Role {
 
   #onNewLeader(cx: Context, zxid: Zxid, data: Uint8Array | null): void {
     if (zxid !== packZxid(this.#epoch, 0)) {
-      return this.#leave(cx, `the leader said NEWLEADER of ${formatZxid(zxid)} in epoch ${this.#epoch}`);
+      return this.#reject(cx, `the leader said NEWLEADER of ${formatZxid(zxid)} in epoch ${this.#epoch}`);
     }
     const reason = this.#continuity.onNewLeader(cx, this.#log.last) ?? this.#config.onNewLeader(cx, this.#epoch, data);
     if (reason !== undefined) return this.#leave(cx, reason);
@@ -525,7 +527,11 @@ export class Learner implements Role {
   // Leaving the role
 
   #leaveForType(cx: Context, packet: PacketStream): void {
-    this.#leave(cx, `the leader sent ${packetName(packet.type)}, which cannot come while ${this.#phase}`);
+    this.#reject(cx, `the leader sent ${packetName(packet.type)}, which cannot come while ${this.#phase}`);
+  }
+
+  #reject(cx: Context, reason: string): void {
+    this.#leave(cx, invalid(cx, "message", reason));
   }
 
   #leaveOnError(cx: Context, error: string | undefined): void {

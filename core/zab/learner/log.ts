@@ -9,6 +9,7 @@
 import type { Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";
 import { Deque } from "../../base/deque.ts";
+import { invalid } from "../../base/invalid.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { formatZxid } from "../../base/zxid.ts";
 import { EXIT_UNEXPECTED_ERROR } from "../../exit-codes.ts";
@@ -111,9 +112,11 @@ export class LearnerLog implements LogSink {
     if (zxid <= this.#last) return undefined;
     const payload = this.#arena.keep(data ?? NO_BYTES);
     const entry = readTxnEntry(this.#reader.reset(payload, 0, payload.length));
-    if (entry === undefined) return `the leader proposed ${formatZxid(zxid)}, which cannot be decoded`;
+    if (entry === undefined)
+      return invalid(cx, "message", `the leader proposed ${formatZxid(zxid)}, which cannot be decoded`);
     if (entry.header.zxid !== zxid) {
-      return `the leader proposed ${formatZxid(zxid)} with the txn of ${formatZxid(entry.header.zxid)}`;
+      const other = formatZxid(entry.header.zxid);
+      return invalid(cx, "message", `the leader proposed ${formatZxid(zxid)} with the txn of ${other}`);
     }
     const local = this.#forwarding.match(entry.header);
     const request = this.#requestOf(cx, entry, local);
@@ -157,9 +160,9 @@ export class LearnerLog implements LogSink {
   commit(cx: Context, zxid: Zxid, designated?: number): string | undefined {
     if (zxid <= this.#committed) return undefined;
     const head = this.#pending.peek();
-    if (head === undefined) return `the leader committed ${formatZxid(zxid)}, which it had not proposed`;
-    if (head.request.zxid !== zxid) {
-      return `the leader committed ${formatZxid(zxid)} where ${formatZxid(head.request.zxid)} has to come`;
+    if (head?.request.zxid !== zxid) {
+      const why = head ? ` where ${formatZxid(head.request.zxid)} has to come` : ", which it had not proposed";
+      return invalid(cx, "order", `the leader committed ${formatZxid(zxid)}${why}`);
     }
     invariant(zxid <= this.#last, "a txn is received before it is committed");
     this.#pending.shift();

@@ -8,6 +8,7 @@
  */
 import type { Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
+import { invalid } from "../../base/invalid.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { invariant } from "../../invariant.ts";
 import type { PacketStream } from "../../protocol/quorum-packets.ts";
@@ -97,12 +98,12 @@ export class SyncReceiver {
     const { stream } = this.#link;
     const step = snapshot.hasAllNodes ? undefined : reader.accept(bytes);
     if (step === "more") return undefined;
-    if (step === "malformed") return `the leader's snapshot is damaged: ${reader.failure}`;
+    if (step === "malformed") return invalid(cx, "message", `the leader's snapshot is damaged: ${reader.failure}`);
     snapshot.hasAllNodes = true;
     stream.accept(step === "done" ? reader.rest : bytes);
     const end = snapshot.theirs === undefined ? "unknown" : readFuzzyEnd(stream, snapshot.zxid);
     stream.keep();
-    if (end === "malformed") return "the leader sent a malformed packet after its snapshot";
+    if (end === "malformed") return invalid(cx, "message", "the leader sent a malformed packet after its snapshot");
     if (end !== "partial") this.#installSnapshot(cx, snapshot, end);
     return undefined;
   }

@@ -10,6 +10,7 @@ import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { PacketType } from "../../../core/protocol/quorum-packets.ts";
 import { nameOf } from "../../base/names.ts";
 import { pick } from "../../base/random.ts";
+import { expectEqual } from "../expect.ts";
 import { DELIVERY } from "../connection.ts";
 import type { Field } from "../jute.ts";
 import { OPEN_ACL, jute } from "../jute.ts";
@@ -50,7 +51,7 @@ function lead(bed: Testbed, phase: number, chosen?: (epoch: number) => Uint8Arra
     host.accepted.pop()!.close();
     if (i < 10) bed.expectWithin("its next attempt", 50 - DELIVERY, 50, () => host.accepted.length > 0);
   }
-  bed.expectWarning("leaving the role", refusals === 10);
+  expectEqual("whether it warns that it leaves its role", bed.warned("role").length > 0, refusals === 10);
   const learner = host.accepted.pop();
   if (learner === undefined) return;
   expectPacket(learner, packet(T.followerInfo, begin, [1n, 0x10000, 0n, VIVARIUM_MARK, EXTENSIONS]));
@@ -106,5 +107,5 @@ function lead(bed: Testbed, phase: number, chosen?: (epoch: number) => Uint8Arra
   ];
   const mistake = chosen?.(epoch) ?? pick(prng, wrong);
   learner.sendBytes(mistake).expectClosed(`the packet ${formatSent(mistake)} in phase ${phase}`, DELIVERY);
-  bed.expectWarning("leaving the role");
+  expectEqual("whether it warns that it leaves its role", bed.warned("role").length > 0, true);
 }

@@ -101,7 +101,7 @@ function rolling(bed: Testbed): void {
       preAllocSize === 0 ? bytes.length : 16 + Math.max(preAllocSize, 10_000),
     );
   }
-  bed.expectWarning("slow", false);
+  expectEqual("warnings of delays", bed.warned("milliseconds").length, 0);
 }
 
 function snapshots(bed: Testbed): void {

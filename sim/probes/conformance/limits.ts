@@ -37,7 +37,7 @@ function connections(bed: Testbed): void {
   bed.expectClosedWithin("the end of a connection without a session", 500, 1000, idle);
   second.closeSession();
   bed.expectMetrics({ connection_rejected: 3, sessionless_connections_expired: 1, connection_drop_count: 1 });
-  expectEqual("warnings about refused clients", bed.warnings.filter((text) => text.includes("too many")).length, 1);
+  expectEqual("warnings about refused clients", [...bed.warned("maxClientCnxns"), ...bed.warned("maxCnxns")].length, 1);
   bed.host.process.identity = undefined;
 }
 

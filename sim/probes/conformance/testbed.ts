@@ -46,7 +46,7 @@ export class Testbed {
   /** The server under test. */
   server = "";
   /** Its warnings and errors since it was started. */
-  warnings: string[] = [];
+  warnings: { readonly message: string; readonly fields: Readonly<Record<string, unknown>> }[] = [];
   readonly #recovered = new Map<string, number>();
   readonly #isStandalone: boolean;
 
@@ -75,8 +75,8 @@ export class Testbed {
       hears: ["recovered"],
       fact: (name, _fact, zxid) => void this.#recovered.set(name, Number(zxid)),
       ended: (name) => void this.#recovered.delete(name),
-      log: (name, level, message) => {
-        if (name === this.server && (level === "warn" || level === "error")) this.warnings.push(message);
+      log: (name, level, message, fields = {}) => {
+        if (name === this.server && (level === "warn" || level === "error")) this.warnings.push({ message, fields });
       },
     });
     for (const { name } of ensemble.world.hosts()) if (name.startsWith("client")) ensemble.crash(name);
@@ -212,12 +212,9 @@ export class Testbed {
       expectEqual(`zk_${key} of ${server}`, found.get(key), String(value));
   }
 
-  expectWarning(part: string, isExpected: boolean = true): void {
-    expectEqual(
-      `whether it warns "${part}"`,
-      this.warnings.some((message) => message.includes(part)),
-      isExpected,
-    );
+  /** The value of this field in each warning that has it. */
+  warned(field: string): unknown[] {
+    return this.warnings.flatMap(({ fields }) => fields[field] ?? []);
   }
 
   /** Its snapshots or logs, oldest first. */

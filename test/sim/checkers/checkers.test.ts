@@ -167,9 +167,9 @@ test("a snapshot is durable only if it is complete and synced, also when it repl
 
 test("reports a leader that skips a proposal, although its learners tolerate the gap (A3)", () => {
   const script = history();
-  const fields = { zxid: "0x200000003", expected: "0x200000002" };
-  script.checkers.listener.log!("c", "warn", "the leader skipped zxids", fields);
-  expect(script.violations).toEqual(['A3: c reports "the leader skipped zxids"']);
+  const fields = { zxid: "0x200000003", expected: "0x200000002", invalid: "order" };
+  script.checkers.listener.log!("c", "warn", "any text", fields);
+  expect(script.violations).toEqual(['A3: c reports "any text"']);
 });
 
 test("reports a learner that serves before it has its leader's initial history (I9)", () => {

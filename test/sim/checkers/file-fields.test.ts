@@ -2,8 +2,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { DISK_ERRORS, PEER_ERRORS } from "../../../sim/checkers/fallbacks.ts";
-import { OUT_OF_ORDER } from "../../../sim/checkers/following.ts";
 import type { FactListener } from "../../../sim/faults/simulator.ts";
 import { runScenario } from "../../../sim/index.ts";
 import { WRITES_ALL_FILES } from "../../support/all-files.ts";
@@ -98,9 +96,4 @@ test("each rule that the audit names exists", () => {
   expect(FIELDS.filter(([, source]) => "rule" in source && !read(source.where).includes(`"${source.rule}"`))).toEqual(
     [],
   );
-});
-
-test("each warning that L4 or A3 looks for is one of core's", () => {
-  const phrases = [DISK_ERRORS, PEER_ERRORS, OUT_OF_ORDER].flatMap(({ source }) => source.split("|"));
-  expect(phrases.filter((phrase) => !CORE.includes(phrase))).toEqual([]);
 });

@@ -1,0 +1,43 @@
+/** A server marks each fallback with the log field `invalid`, and the checkers read no message. */
+import { expect, test } from "vitest";
+import { Fallbacks } from "../../../sim/checkers/fallbacks.ts";
+import { drawConformance } from "../../../sim/explore/draw-conformance.ts";
+import { runScenario } from "../../../sim/index.ts";
+import { EventScript } from "../../support/event-script.ts";
+
+test.each([
+  [{ invalid: "file", reason: "why" }, ['L4: a reports "any text: why", which no fault explains']],
+  [{ invalid: "message" }, ['L4: a reports "any text", which no fault explains']],
+  [{ failure: "why" }, ['L4: a reports "any text: why", which no fault explains']],
+  [{ reason: "malformed" }, []],
+])("L4 judges a log line by its fields %j", (fields, expected) => {
+  const violations: string[] = [];
+  const { truth } = new EventScript().checkers;
+  const fallbacks = new Fallbacks(truth, (id, what) => void violations.push(`${id}: ${what}`));
+  fallbacks.log("a", "debug", "any text", fields);
+  truth.noteDamage("a");
+  fallbacks.log("a", "debug", "a fault explains this", fields);
+  expect(violations).toEqual(expected);
+});
+
+test.each([
+  ["voter", "message"],
+  ["leader", "message"],
+  ["leader", "order"],
+  ["learner", "message"],
+  ["damage", "file"],
+] as const)("the bad input of the probe %s is logged as an invalid %s", (probe, expected) => {
+  const found = new Set<unknown>();
+  for (let seed = 1; seed <= 20 && !found.has(expected); seed++) {
+    const { violation } = runScenario(drawConformance(seed, probe, {}, false)!, {
+      attach: (world) =>
+        world.hear({
+          hears: [],
+          fact() {},
+          log: (_host, _level, _text, fields) => void found.add(fields?.["invalid"]),
+        }),
+    });
+    expect(violation).toBeUndefined();
+  }
+  expect(found).toContain(expected);
+});
