@@ -3,6 +3,7 @@
  * `united` says that all servers share a leader, `strike` injects a fault, and `arm` injects one at a packet (`says`).
  */
 import type { Millis } from "../../../core/actor.ts";
+import { packZxid, ZXID_COUNTER_MAX } from "../../../core/base/zxid.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { aftereffectsOf } from "../../scenario/bounds.ts";
 import { livenessSteps } from "../../workload/liveness-steps.ts";
@@ -34,7 +35,7 @@ export function notifyWatchers(run: EnsembleRun): void {
   const all = run.clients.map((_, i) => i);
   const path = "/calm0";
   sendRequests(run, all, recoveryLimit, [{ at: 0, op: "exists", path, watch: true }]);
-  const term = termOf(run);
+  const epoch = run.checkers.epochs.newest;
   const before = run.clients.map(({ eventsReceived }) => eventsReceived);
   sendRequests(run, [0], recoveryLimit, [{ at: 0, op: "create", path }]);
   // An ACL or a quota may have refused it.
@@ -42,7 +43,7 @@ export function notifyWatchers(run: EnsembleRun): void {
   const isNotified = (i: number): boolean => run.clients[i]!.eventsReceived > before[i]!;
   run.runUntil(EVENT_WITHIN, () => all.every(isNotified));
   const late = all.find((i) => !isNotified(i));
-  if (late === undefined || termOf(run) !== term) return;
+  if (late === undefined || hasEnded(run, epoch)) return;
   run.report(
     "W11",
     `client${late + 1} watches ${path} (exists watch) and gets no NodeCreated within ${EVENT_WITHIN} ms`,
@@ -77,7 +78,7 @@ function sendRequests(
   given?: readonly Step[],
 ): string | undefined {
   if (run.isOver) return undefined;
-  const term = termOf(run);
+  const epoch = run.checkers.epochs.newest;
   const refusals = run.crossings.timesOf("largeRequestMaxBytes");
   const expected = asking.map((i) => {
     const client = run.clients[i]!;
@@ -88,13 +89,13 @@ function sendRequests(
   });
   run.runUntil(within, () => asking.every((i) => run.clients[i]!.settled));
   const missed = asking.find((i, k) => run.clients[i]!.answered < expected[k]!);
-  if (missed === undefined || termOf(run) !== term) return undefined;
+  if (missed === undefined || hasEnded(run, epoch)) return undefined;
   if (asking.length === 1 || run.crossings.timesOf("largeRequestMaxBytes") === refusals) return `client${missed + 1}`;
   // A server refuses large requests that arrive together, as configured. It must serve each client alone.
   return asking.map((i) => sendRequests(run, [i], within, given)).find((client) => client !== undefined);
 }
 
-/** Changes when an epoch begins or runs out of zxids, which may leave a request without a reply. */
-function termOf(run: EnsembleRun): number {
-  return run.checkers.epochs.newest + (run.marks.seen.get("epoch ran out of zxids") ?? 0);
+/** A later epoch has begun, or this one has run out of zxids. Either may leave a request without a reply. */
+function hasEnded({ checkers: { epochs, terms } }: EnsembleRun, epoch: number): boolean {
+  return epochs.newest !== epoch || terms.proposed.has(packZxid(epoch, ZXID_COUNTER_MAX - 1));
 }
