@@ -5,7 +5,7 @@
  */
 import type { Millis } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
-import { epochOf } from "../../../core/base/zxid.ts";
+import { counterOf, epochOf } from "../../../core/base/zxid.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import { CONTAINER_OWNER } from "../../../core/tree/owner.ts";
@@ -134,7 +134,9 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
     report,
     count,
   );
-  checkSyncs(history.calls, options.firstCounter, report, count);
+  const isNoWrite = (known: number): boolean =>
+    counterOf(known as Zxid) === options.firstCounter && txns.every(({ header }) => header.zxid !== known);
+  checkSyncs(history.calls, isNoWrite, report, count);
   return { model, premises };
 }
 

@@ -3,21 +3,25 @@
  * leader that does not know it was deposed may miss only its successors' commits (ZOOKEEPER-1675).
  */
 import type { Zxid } from "../../../core/base/zxid.ts";
-import { counterOf, epochOf } from "../../../core/base/zxid.ts";
+import { epochOf } from "../../../core/base/zxid.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import { formatZxid } from "../../base/names.ts";
 import type { Call } from "../../workload/history.ts";
 import type { Count } from "./txns.ts";
 
-export function checkSyncs(calls: readonly Call[], firstCounter: number, report: ReportViolation, count: Count): void {
+/** `isNoWrite` holds for the zxid at which an epoch began, with which the close of a local session may be answered. */
+export function checkSyncs(
+  calls: readonly Call[],
+  isNoWrite: (zxid: number) => boolean,
+  report: ReportViolation,
+  count: Count,
+): void {
   for (const call of calls) {
     if (call.request.op !== "sync" || call.answered === Infinity || call.err !== Code.OK) continue;
     if (call.known.length > 0) count("C6");
     for (const known of call.known) {
-      // The close of a local session may be answered with the zxid at which the first epoch began.
-      if (counterOf(known as Zxid) === firstCounter) continue;
-      if (epochOf(known as Zxid) > call.epoch || known <= call.zxid) continue;
+      if (epochOf(known as Zxid) > call.epoch || known <= call.zxid || isNoWrite(known)) continue;
       const what = `${call.client} was synced by ${call.server} to ${formatZxid(call.zxid)} in epoch ${call.epoch}`;
       report("C6", `${what}; ${formatZxid(known)} had been acknowledged before`, call.answered);
     }

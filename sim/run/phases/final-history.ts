@@ -44,7 +44,10 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   const { report } = run;
   const rules = rulesOf(run.scenario);
   const { calls } = run.history;
-  const restored = checkRestores(run.admin.restores, calls, (zxid) => chain.includes(zxid), report);
+  // The close of a local session has no txn.
+  const isLocal = run.scenario.ensemble.localSessionsEnabled === true;
+  const logged = calls.filter(({ request }) => !isLocal || request.op !== "closeSession");
+  const restored = checkRestores(run.admin.restores, logged, (zxid) => chain.includes(zxid), report);
   run.premises.set("B1", run.admin.restores.length);
   // A restore or a loss of data (any waiver except `uptime`, which only lets a server exit) may begin another history.
   if (run.admin.restores.length === 0 && run.waivers.givesUp.every(({ what }) => what === "uptime"))
