@@ -75,7 +75,7 @@ export class DiskTruth implements Checker {
    */
   vouchesFor(host: string, zxid: number): boolean {
     const { lostTxns, lostSnapshot } = this.#servers.of(host);
-    return this.holds(host, zxid) || lostSnapshot >= zxid || lostTxns.has(zxid);
+    return this.holds(host, zxid) || lostSnapshot >= zxid || lostTxns.has(zxid) || this.#notedSnapshot(host) >= zxid;
   }
   rememberHeld(host: string): void {
     const server = this.#servers.of(host);
@@ -213,9 +213,8 @@ export class DiskTruth implements Checker {
       server.files.set(other.name, state);
       server.isInRepair ||= this.#showsRepair(host);
       if (other.snapshot !== undefined) state.isComplete = this.#readSnapshot(host, other);
-      // A start would give the snapshot of such a note its name.
-      const noted = /^(?:aside|replaced) (\S+)/.exec(state.text);
-      if (noted !== null) this.#readSnapshot(host, this.#names.of(`${SNAPSHOT_DIRECTORY}/${noted[1]}`), ".tmp");
+      const noted = snapshotNotedIn(state.text);
+      if (noted !== undefined) this.#readSnapshot(host, this.#names.of(noted), ".tmp");
       if ((other.snapshot ?? parsed.snapshot) !== undefined) server.snapshot = newestSnapshot(server);
     } else if (parsed.snapshot !== undefined) server.snapshot = newestSnapshot(server);
   }
@@ -247,6 +246,15 @@ export class DiskTruth implements Checker {
     server.files = files;
     server.snapshot = newestSnapshot(server);
     for (const state of files.values()) recordIfDurable(server, state);
+  }
+
+  /** The zxid of the synced snapshot that a durable note makes the history, even if no snapshot has its name now. */
+  #notedSnapshot(host: string): number {
+    const { files } = this.#servers.of(host);
+    const note = files.get(REWRITE_NOTE);
+    const name = note?.isLinked === true ? snapshotNotedIn(note.text) : undefined;
+    const state = name && (files.get(`${name}.tmp`) ?? files.get(name));
+    return state && state.synced >= state.size ? (this.#names.of(name).snapshot ?? -1) : -1;
   }
 
   #showsRepair(host: string): boolean {
@@ -325,6 +333,12 @@ export class DiskTruth implements Checker {
       recordIfDurable(server, state);
     }
   }
+}
+
+/** A start would give the snapshot of such a note its name. */
+function snapshotNotedIn(note: string): string | undefined {
+  const name = /^(?:aside|replaced) (\S+)/.exec(note)?.[1];
+  return name && `${SNAPSHOT_DIRECTORY}/${name}`;
 }
 
 function textOf(bytes: Uint8Array): string {

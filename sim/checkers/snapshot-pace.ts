@@ -1,9 +1,12 @@
-/** Checks that a server takes a snapshot every `snapCount` txns (invariant F3). `fact` receives protocol events. */
+/**
+ * Checks that a server takes a snapshot every `snapCount` txns (invariant F3). Like Apache, a server skips a snapshot
+ * that comes due during another, so txns count from the moment at which it learns that the last one has ended.
+ */
 import type { DiskOutcome } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import type { FactListener } from "../faults/simulator.ts";
-import type { DiskRequest } from "../world/disk/disk.ts";
+import type { Disk, DiskRequest } from "../world/disk/disk.ts";
 import type { FactName } from "../world/host/facts.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 
@@ -16,21 +19,33 @@ export class SnapshotPace implements FactListener {
   readonly #report: ReportViolation;
   /** Txns that each serving server has logged since its last snapshot. */
   readonly #since = new Map<string, number>();
+  /** The servers that may still wait for the last disk operations of a snapshot. */
+  readonly #finishing = new Set<string>();
+  readonly #diskOf: (host: string) => Disk;
 
-  constructor({ snapCount = DEFAULT_SERVER_CONFIG.snapCount }: Partial<ServerConfig>, report: ReportViolation) {
+  constructor(
+    { snapCount = DEFAULT_SERVER_CONFIG.snapCount }: Partial<ServerConfig>,
+    diskOf: (host: string) => Disk,
+    report: ReportViolation,
+  ) {
+    this.#diskOf = diskOf;
     this.#snapCount = snapCount;
     this.#report = report;
   }
 
   fact(host: string, name: FactName): void {
     if (name === "role") this.#since.set(host, 0);
-    if (name === "logged") this.#since.set(host, (this.#since.get(host) ?? 0) + 1);
+    if (name !== "logged" || (this.#finishing.has(host) && this.#diskOf(host).namesAwaited > 0)) return;
+    this.#finishing.delete(host);
+    this.#since.set(host, (this.#since.get(host) ?? 0) + 1);
   }
 
   /** An attempt that the disk fails counts too. */
   did(host: string, { verb, name }: DiskRequest, outcome: DiskOutcome): void {
     const hasEnded = outcome.kind === "failed" ? verb !== "remove" || outcome.error !== "missing" : verb === "rename";
-    if (hasEnded && /\/snapshot\..*\.tmp$/.test(name)) this.#since.set(host, 0);
+    if (!hasEnded || !/\/snapshot\..*\.tmp$/.test(name)) return;
+    this.#since.set(host, 0);
+    this.#finishing.add(host);
   }
 
   get isOverdue(): boolean {

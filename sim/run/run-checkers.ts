@@ -86,7 +86,7 @@ export function runCheckers(
   );
   const first = {
     files: new Files(scenario.config, world, truth, report),
-    snapshots: new SnapshotPace(scenario.config, report),
+    snapshots: new SnapshotPace(scenario.config, (host) => run.ensemble.host(host).disk, report),
   };
   const last = {
     states,

@@ -14,6 +14,7 @@ export interface Contact {
   answeredAt: Micros;
   /** The first request since the server last reported the session. */
   unreported: { readonly xid: number; answeredAt: Micros } | undefined;
+  /** When the server last reported the session, or applied its createSession. */
   reportedAt: Micros;
   /** The leader has called the session valid since the handshake. */
   isValidated: boolean;

@@ -103,6 +103,9 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
       for (const due = this.#refusals.of(host); a >= (due[0]?.after ?? Infinity);) due.shift()!.take();
       return;
     }
+    // A local session that becomes global in this millisecond has been renewed in it already.
+    if (name === "sessionOpened")
+      for (const one of this.contacts.of(host)) if (one.session === a) one.reportedAt = this.#setup.now();
     const session = this.#sessionOf(BigInt(a));
     if (name === "sessionClosed") session.status = "closed";
     else [session.openedIn, session.timeout] = [Math.min(session.openedIn, epoch), b];

@@ -111,6 +111,8 @@ export class Disk implements Subject {
   #notifyUntil: Micros = 0;
   /** @internal When the last operation that a fault has delayed takes effect. */
   slowUntil: Micros = 0;
+  /** @internal How many renames, removals and directory syncs the actor still waits for. */
+  namesAwaited = 0;
   readonly #faults: DiskFaults = new DiskFaults();
   /** Syncs that a fault reported as done and skipped. They are made when the fault ends. */
   readonly #skippedSyncs: Set<DiskFile | Directory> = new Set();
@@ -147,6 +149,7 @@ export class Disk implements Subject {
     // Any operation may create a name, which a later directory operation must see.
     const directory = ofDirectory ? place : place.parent!;
     directory.busyWithin = Math.max(directory.busyWithin, at);
+    if (changesNames(request.verb)) this.namesAwaited++;
     const pending: Pending = { request, number: ++this.#requests, outcome: NOTHING, failed: undefined };
     this.#agenda.schedule(at, this, EXECUTE, this.#run, pending);
   }
@@ -219,7 +222,7 @@ export class Disk implements Subject {
     this.#run++;
     this.lostSyncedData ||= survival !== undefined && this.#skippedSyncs.size > 0;
     for (const place of this.#entries.values()) place.busyUntil = place.busyWithin = 0;
-    this.#notifyUntil = 0;
+    this.#notifyUntil = this.namesAwaited = 0;
     const files = new Set<DiskFile>();
     for (const directory of this.#directories.values()) {
       if (survival !== undefined) directory.losePower(drawSurvival(survival, prng), prng);
@@ -281,6 +284,7 @@ export class Disk implements Subject {
     if (kind === NOTIFY) {
       if (this.#user.paused) return this.#user.defer(this, NOTIFY, run, pending);
       if (pending.failed !== undefined) pending.failed.failureToldAt = this.#requests;
+      if (changesNames(request.verb)) this.namesAwaited--;
       return this.#user.diskDone(request.op, pending.outcome);
     }
     const outcome = this.#execute(request, pending.number);
@@ -465,6 +469,10 @@ function isConfig(path: string): boolean {
 }
 function isDirectoryVerb(verb: DiskVerb): boolean {
   return verb === "list" || verb === "syncDirectory";
+}
+
+function changesNames(verb: DiskVerb): boolean {
+  return verb === "rename" || verb === "remove" || verb === "syncDirectory";
 }
 
 function failed(error: DiskError, request: DiskRequest): DiskOutcome {

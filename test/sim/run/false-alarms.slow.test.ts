@@ -23,9 +23,24 @@ test.each([
   "expiry-is-committed-by-a-restart",
   "stop-during-a-snap-after-a-loss",
   "wiped-member-restarts-during-its-repair",
+  "multi-of-a-moved-session-renews-nothing",
+  "local-session-is-upgraded-and-closed-at-once",
+  "snap-replaces-a-snapshot-of-the-same-zxid",
 ])("the shrunk run %s violates nothing", (name) => {
   const text = readFileSync(new URL(`${name}.json`, import.meta.url), "utf8");
   expect(runScenario(readScenario(text)).violation).toBeUndefined();
+});
+
+test("F3: a server skips the snapshots that come due while it syncs the name of another", () => {
+  const steps = Array.from({ length: 250 }, (_, i): Step => ({ at: 200 + 2 * i, op: "create", path: `/n${i}` }));
+  const given = scenario({
+    config: { snapCount: 20 },
+    clients: [{ steps, pipeline: 10 }],
+    faults: [faultAt(190, { kind: "slowDisk", host: "server1", by: 100, lasts: 1000 })],
+    calmAt: 1500,
+    phases: ["service"],
+  });
+  expect(runScenario(given).violation).toBeUndefined();
 });
 
 test("D6: the final comparison waits for a learner that is in the middle of a TRUNC", () => {
