@@ -1,6 +1,17 @@
 /**
  * Mutation testing of the server by the simulator. A first campaign records which seeds reach each mutation, and only
- * those are rerun with it.
+ * those are rerun with it. A mutation gets one of these verdicts:
+ *
+ * - `found`: a seed violates an invariant, or hangs.
+ * - `missed`: runs differ from the original's, and all invariants hold.
+ * - `same trace`: the code ran and no run differs. The mutation is equivalent, or no seed provides the input that it needs.
+ * - `not reached`: no seed runs the code.
+ *
+ * The score is the share of `found` among the mutations that change a server's behaviour for some input. These do not:
+ *
+ * - other random numbers, the wording of a message, or the switch of a planted bug;
+ * - speed, the time of an allocation, or how much memory is reused;
+ * - a value that is dropped before any use, a condition that a caller or the next one repeats, and code that no server calls.
  */
 import { InvalidArgumentError } from "commander";
 import { whole } from "../../../cli/options/integer.ts";

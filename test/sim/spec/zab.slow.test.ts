@@ -1,4 +1,9 @@
-/** The specification of Zab implies its guarantees within small bounds, and none of its necessary guards can go. */
+/**
+ * The specification of Zab implies its guarantees within small bounds, and none of its necessary guards can go.
+ *
+ * The deeper searches begin in a given reachable state. The searches leave out orders of steps that cannot matter, and
+ * the election, so that any server may lead at any time. Observers without a log are not explored.
+ */
 import { fileURLToPath } from "node:url";
 import { buildSync } from "esbuild";
 import { expect, test } from "vitest";
