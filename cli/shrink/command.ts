@@ -96,8 +96,7 @@ export async function shrinkFailure(what: string, options: ShrinkCommandOptions,
       options.mutant,
     );
     const mutants = mutantsFrom(options.mutant, failure);
-    prepareDirectory(out, "--out");
-    const shrunk = await shrinkInThread({ scenario, mutants, seconds: within });
+    const shrunk = await shrinkInThread({ scenario, mutants, seconds: within }, () => prepareDirectory(out, "--out"));
     if (shrunk === undefined) {
       const hint = mutants.size === 0 ? "; was it found with --mutant?" : "";
       throw new UsageError(`all invariants hold in ${scenario.name}: there is no failure to shrink${hint}`);

@@ -9,8 +9,11 @@ import type { ShrinkTask } from "./worker.ts";
 
 const EXIT_INTERRUPTED = 130;
 
-/** Undefined when the scenario does not fail. */
-export async function shrinkInThread(task: Omit<ShrinkTask, "stop">): Promise<Shrunk | undefined> {
+/** Undefined when the scenario does not fail. `prepare` runs first, when Ctrl-C is already handled. */
+export async function shrinkInThread(
+  task: Omit<ShrinkTask, "stop">,
+  prepare?: () => void,
+): Promise<Shrunk | undefined> {
   const stop = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   const onInterrupt = (): void => {
     const again = !isEcho();
@@ -23,6 +26,7 @@ export async function shrinkInThread(task: Omit<ShrinkTask, "stop">): Promise<Sh
   });
   process.on("SIGINT", onInterrupt);
   try {
+    prepare?.();
     return await pool.run({ ...task, stop }, draw);
   } finally {
     process.off("SIGINT", onInterrupt);

@@ -83,8 +83,6 @@ test("shrink: Ctrl-C ends the search, and prints and saves the best result so fa
   const args = ["shrink", "1", "--mutant", "commit-without-quorum", "--seconds", "1000", "--out", found];
   const shrink = new Process(process.execPath, [COMMAND, ...args]);
   await until("the search has begun", () => existsSync(found));
-  // The directory is created just before the signal handler is installed.
-  await new Promise((resolve) => setTimeout(resolve, 300));
   shrink.child.kill("SIGINT");
   expect(await shrink.ended).toBe(0);
   expect(shrink.out).toMatch(/\nQ1 \(commits need a quorum\) is violated: .*; the search was cut short\./s);
