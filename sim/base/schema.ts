@@ -12,17 +12,15 @@ export const millis: Schema<Millis> = v.pipe(
   v.minValue(0, "expected a time that is not before 0"),
   v.finite("expected a finite number of milliseconds"),
 );
-/** A duration, or "forever", since JSON has no Infinity. */
-export const lasting: Schema<Millis> = v.union(
-  [
-    millis,
-    v.pipe(
-      v.literal(FOREVER),
-      v.transform(() => Infinity),
-    ),
-  ],
-  `expected milliseconds, 0 or more, or "${FOREVER}"`,
-);
+/** A number of `unit`, or "forever", since JSON has no Infinity. */
+export function orForever(finite: Schema<number>, unit: string): Schema<number> {
+  const forever = v.pipe(
+    v.literal(FOREVER),
+    v.transform(() => Infinity),
+  );
+  return v.union([finite, forever], `expected ${unit}, 0 or more, or "${FOREVER}"`);
+}
+export const lasting: Schema<Millis> = orForever(millis, "milliseconds");
 export const whole: Schema<number> = v.pipe(
   v.number("expected a whole number"),
   v.safeInteger("expected a whole number"),

@@ -17,10 +17,10 @@ import {
   count,
   exactly,
   flag,
-  lasting,
   millis,
   natural,
   oneOf,
+  orForever,
   plain,
   read,
   text,
@@ -59,7 +59,7 @@ const DISK = exactly({
   read: range,
   names: range,
   notify: range,
-  capacity: lasting,
+  capacity: orForever(v.pipe(v.number(), v.minValue(0, "expected 0 or more bytes")), "bytes"),
 });
 const CLOCK = exactly({
   drift: atMost(whole, 1_000_000),
