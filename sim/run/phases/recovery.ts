@@ -3,6 +3,7 @@
  * that the ensemble recovers once faults heal, and L3 that a healthy quorum has a leader. `united` says that servers
  * share a leader. `mustHold` is false if a fault such as a lost disk has suspended the invariant.
  */
+import { counterOf } from "../../../core/base/zxid.ts";
 import { mustHold } from "../../checkers/waivers/must-hold.ts";
 import { ROLE_CODES } from "../../world/host/facts.ts";
 import { clientsOf, DONE_WITHIN, serversOf } from "../../scenario/scenario.ts";
@@ -43,7 +44,7 @@ export function converge(run: EnsembleRun): void {
   if (observing !== undefined)
     run.report("L1", `${observing} is a voter of the committed configuration, but only observes`);
   run.expect("L1", "servers do not converge", run.recoveryLimit, () => {
-    const zxids = run.ensemble.names.map((name) => run.databaseOf(name)?.tree.shownZxid);
+    const zxids = run.ensemble.names.map((name) => positionOf(run, name));
     // A learner in the middle of a TRUNC may still show the leader's zxid, with a tree that is not its own.
     return (
       run.ensemble.united() &&
@@ -51,4 +52,11 @@ export function converge(run: EnsembleRun): void {
       run.clients.every((client, i) => (i === 0 && run.has("expiry")) || client.settled)
     );
   });
+}
+
+/** The zxid that a server shows. Before the first txn, only the leader's has the scenario's `initialCounter`. */
+function positionOf(run: EnsembleRun, server: string): number | undefined {
+  const zxid = run.databaseOf(server)?.tree.shownZxid;
+  if (zxid === undefined || run.checkers.truth.payloads.has(zxid)) return zxid;
+  return counterOf(zxid) === run.scenario.ensemble.initialCounter ? zxid - counterOf(zxid) : zxid;
 }

@@ -43,6 +43,11 @@ test("F3: a server skips the snapshots that come due while it syncs the name of 
   expect(runScenario(given).violation).toBeUndefined();
 });
 
+test("L1: servers converge in an epoch that begins with a high counter and has no txn", () => {
+  const given = scenario({ ensemble: { initialCounter: 5000, localSessionsEnabled: true }, clients: [{}], phases: [] });
+  expect(runScenario(given).violation).toBeUndefined();
+});
+
 test("D6: the final comparison waits for a learner that is in the middle of a TRUNC", () => {
   // server1 truncates a txn that the leader commits meanwhile, so both show the same zxid while server1 has no tree.
   const report = runScenario(
