@@ -212,7 +212,8 @@ export class DiskTruth implements Checker {
       if (!other.isLog) state.entries = [];
       server.files.set(other.name, state);
       server.isInRepair ||= this.#showsRepair(host);
-      if (other.snapshot !== undefined) state.isComplete = this.#readSnapshot(host, other);
+      // The server cannot know that a fault has corrupted what it wrote.
+      if (other.snapshot !== undefined) state.isComplete = this.#readSnapshot(host, other) || server.mayBeDamaged;
       const noted = snapshotNotedIn(state.text);
       if (noted !== undefined) this.#readSnapshot(host, this.#names.of(noted), ".tmp");
       if ((other.snapshot ?? parsed.snapshot) !== undefined) server.snapshot = newestSnapshot(server);
