@@ -4,6 +4,7 @@
  * place in a process where a fault can be injected, such as a ZooKeeper request or a file write.
  */
 import type { Millis } from "../core/actor.ts";
+import { DefaultMap } from "../sim/base/default-map.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { formatFault } from "../sim/faults/table.ts";
 import type { Tappable } from "../sim/wire/tap.ts";
@@ -84,6 +85,8 @@ export class RunCoverage {
   placed = 0;
   /** The fault objects whose kinds are listed in `faults`. */
   readonly hits: Set<Fault> = new Set();
+  /** The kinds of point that each process passed while a fault waited for a point. */
+  readonly passed: DefaultMap<string, Set<string>> = new DefaultMap(() => new Set());
   readonly #armed = new Map<Fault, Goal[]>();
   readonly #cuts = new Map<string, Goal[]>();
   readonly #uncounted = new Set<Fault>();

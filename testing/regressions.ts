@@ -1,4 +1,5 @@
 /** Runs saved runs again: the one in `VIVARIUM_REPLAY`, and those that a test names in its option `regressions`. */
+import { nearest } from "../core/base/nearest.ts";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { formatFault } from "../sim/faults/table.ts";
@@ -80,7 +81,14 @@ export function listUnstruck(faults: readonly PlannedFault[], coverage: RunCover
 export function describeUnstruck({ file, saved }: Regression, coverage: RunCoverage): string | undefined {
   const names = listUnstruck(saved.faults, coverage);
   if (names === undefined) return undefined;
-  return `${file} no longer tests what it found: ${names} did not strike. In the file, name the call and the server that the code uses now, or add "optional": true to the fault`;
+  const hints = saved.faults.flatMap(({ when, fault, optional }) => {
+    if (!("passes" in when) || optional === true || coverage.hasStruck(fault)) return [];
+    const kinds = coverage.passed.of(when.process);
+    if (kinds.has(when.passes)) return [];
+    const near = nearest(when.passes, [...kinds]).map((kind) => JSON.stringify(kind));
+    return near.length === 0 ? [] : [` ${when.process} now passes ${near.join(", ")}.`];
+  });
+  return `${file} no longer tests what it found: ${names} did not strike.${[...new Set(hints)].join("")} In the file, name the call and the server that the code uses now, or add "optional": true to the fault`;
 }
 
 /** Prints nothing if the run passes. Throws if it fails, or if one of its faults no longer strikes. */

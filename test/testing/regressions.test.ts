@@ -55,6 +55,7 @@ test("regressions: a saved run passes after the fix, and the search follows it",
 test("regressions: a fault that no longer strikes fails the test, unless the file marks it optional", async () => {
   const run = (saved: string) => simulate({ ...ONCE, servers: 1, regressions: [saved] }, queue("persistent", "/task"));
   await expect(run(file)).rejects.toThrow(/no longer tests what it found: .*create \/job.* did not strike/);
+  await expect(run(file)).rejects.toThrow('ann now passes "reply to create /task"');
   const marked = path.join(folder, "marked.json");
   writeFileSync(marked, readFileSync(file, "utf8").replace('{"when"', '{"optional":true,"when"'));
   expect(await run(marked)).toMatchObject({ runs: 2, faults: 0 });

@@ -131,7 +131,7 @@ export function readRun(file: string): SavedRun {
   try {
     input = parseJson(readFileSync(file, "utf8"));
   } catch (error) {
-    throw new Error(`cannot read the saved run: ${(error as Error).message} (${file})`, { cause: error });
+    throw new Error(`cannot read the saved run: ${(error as Error).message} (${path.resolve(file)})`, { cause: error });
   }
   const saved = read(SCHEMA, input, (problems) => new Error(`${file}: ${problems}`));
   try {

@@ -17,6 +17,8 @@ export type Placer = (when: CallPoint, passed: Passed) => readonly Fault[];
 const NONE: readonly Fault[] = [];
 /** The time allowed for recovery after a fault has ended. */
 const RECOVERY: Millis = 300;
+/** Bounds the suggestions for a trigger that never fires. */
+const KINDS_MAX = 500;
 
 export class CallTriggers {
   readonly #runner: Runner;
@@ -76,6 +78,8 @@ export class CallTriggers {
   #due(process: string, passed: Passed): readonly Fault[] {
     if (this.#placer === undefined && this.#waiting.length === 0) return NONE;
     const passes = kindOfText(passed.text);
+    const kinds = this.#runner.coverage.passed.of(process);
+    if (this.#waiting.length > 0 && kinds.size < KINDS_MAX) kinds.add(passes);
     const due = this.#waiting
       .filter((one) => one.when.process === process && one.when.passes === passes && --one.left === 0)
       .map(({ fault }) => fault);
