@@ -152,6 +152,10 @@ export function answerOf(call: Call): string {
       const data = r.buffer();
       return `${formatData(data)}, version ${readStat(r).version}, ${asOf}`;
     }
+    case "create": {
+      const name = request.mode?.includes("Sequential") === true ? r.string()?.split("/").at(-1) : undefined;
+      return name ? `OK, named ${name}` : "OK";
+    }
     case "exists":
       return `version ${readStat(r).version}, ${asOf}`;
     case "getChildren":

@@ -186,3 +186,10 @@ test("wording: the time left has hours and minutes, and a mistyped planted bug g
   expect(suggestMutants("epoch-before-logs")).toMatch(/^is it epoch-before-log\b.{0,80}$/);
   expect(suggestMutants("help")).toMatch(/^there are /);
 });
+
+test("the reply to a sequential create shows the node's name", () => {
+  const given = scenario({
+    clients: [{ steps: [{ at: 300, op: "create", path: "/job-", mode: "ephemeralSequential" }] }],
+  });
+  expect(formatTimeline(timelineOf(given))).toMatch(/client1 creates \/job- .*: OK, named job-0000000000, as 1:2/);
+});
