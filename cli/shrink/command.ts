@@ -66,7 +66,8 @@ export function register(command: Command): void {
       `
 Removes faults, requests, clients and servers, and rounds settings and times, as long as the same invariant is
 violated. Prints the timeline, and writes a scenario for "vivarium replay" and a vitest test that fails until the bug
-is fixed. Ctrl-C ends the search and keeps what it has found.
+is fixed. With a planted bug, the test passes and checks that the bug is caught.
+Ctrl-C ends the search and keeps what it has found.
 
 Examples:
   vivarium shrink data/failures/seed-4711.json         what "vivarium explore" has found
@@ -148,7 +149,8 @@ function renamed(shrunk: Shrunk, from: string): Shrunk {
   const { scenario, violation } = shrunk;
   const id = violation.invariant.toLowerCase().replace(/\W+/g, "-");
   const name = from.startsWith(`${id}-`) ? from : `${id}-${from}`;
-  return { ...shrunk, scenario: { ...scenario, name, about: invariantOf(violation.invariant)?.holds ?? "" } };
+  const rule = invariantOf(violation.invariant)?.holds;
+  return { ...shrunk, scenario: { ...scenario, name, about: rule === undefined ? "" : `Invariant: ${rule}` } };
 }
 
 function seconds(text: string): number {

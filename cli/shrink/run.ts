@@ -37,7 +37,7 @@ export async function shrinkInThread(
 
 export function describeShrinking(before: Scenario, { size, runs, seeds, done }: Shrunk): string {
   const was = sizeOf(before);
-  const limit = done ? "" : "; the search was cut short";
+  const limit = done ? "" : "; the search was cut short, by its time limit or Ctrl-C";
   const fragile = seeds < SEEDS / 4 ? ": it depends on latencies, and may pass after any change" : "";
   return `${plural(was.steps, "request")} and ${plural(was.faults, "fault")} became ${size.steps} and ${size.faults}, in ${runs} runs${limit}.
 It fails with ${seeds} of ${SEEDS} other seeds${fragile}.`;

@@ -126,11 +126,11 @@ function describeElection(facts: WaitFacts): Waiting | undefined {
   if (refusal !== undefined) return { kind: "repair", reason: refusal, command: START };
   if (hasLeader) {
     if (!lacksPromises || absent.length === 0) return undefined;
-    const reason = `this server has lost its epochs, and has ${unreachable}. Start each with the command, or wait for twice initLimit`;
+    const reason = `this server has lost its epochs, and has ${unreachable}. Run the command for each absent voter, or wait for twice initLimit`;
     return { kind: "repair", reason, command: START };
   }
   if (!view.current.containsQuorum(present)) {
-    const reason = `${unreachable}. The other voters are no quorum. Start each with the command, first all that have their data. Then start those whose data is gone, one at a time and only until there is a quorum, each with empty directories and its own myid`;
+    const reason = `${unreachable}. The remaining voters are not a quorum. Run the command for each absent voter, first for all that have their data. Then start those whose data is gone, one at a time and only until there is a quorum, each with empty directories and its own myid`;
     return { kind: "quorum", reason, command: START };
   }
   if (!view.containsQuorum(present)) {
@@ -153,7 +153,7 @@ function describeLoss(facts: WaitFacts): Waiting {
     ...(lacking.length === 0 ? [] : [`data is damaged, missing or replaced on ${servers(lacking)}`]),
     ...(others.length === 0 ? [] : [`the data of ${servers(others)} is intact, but differs from the last leader's`]),
   ];
-  const lines = [causes.join("; "), "The other voters are no quorum"];
+  const lines = [causes.join("; "), "The remaining voters are not a quorum"];
   const absent = absentMembers(view, facts);
   lines.push(...describeAbsent(absent));
   const best = bestCopy(view, voters);

@@ -44,7 +44,7 @@ interface Cut {
 
 /** Only reads. Throws if the history up to `zxid` would not remain whole. */
 export function planTruncation(io: DiskIo, config: ServerConfig, zxid: Zxid, bugs: Bugs): DiskJob<RewritePlan> {
-  return explain(`nothing was cut off after ${formatZxid(zxid)}`, plan(io, config, zxid, bugs));
+  return explain(`the history cannot be truncated to ${formatZxid(zxid)}`, plan(io, config, zxid, bugs));
 }
 
 function* plan(io: DiskIo, config: ServerConfig, zxid: Zxid, bugs: Bugs): DiskJob<RewritePlan> {

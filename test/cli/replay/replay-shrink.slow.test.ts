@@ -85,7 +85,7 @@ test("shrink: Ctrl-C ends the search, and prints and saves the best result so fa
   await until("the search has begun", () => existsSync(found));
   shrink.child.kill("SIGINT");
   expect(await shrink.ended).toBe(0);
-  expect(shrink.out).toMatch(/\nQ1 \(commits need a quorum\) is violated: .*; the search was cut short\./s);
+  expect(shrink.out).toMatch(/\nQ1 \(commits need a quorum\) is violated: .*; the search was cut short, by/s);
   expect(readdirSync(found)).toHaveLength(2);
 });
 

@@ -54,13 +54,13 @@ test.each([
 
 test("without a quorum, the advice for a lost member names its myid, and limits how many start", () => {
   expect(adviceFor({ voters: [intact(1, z(1, 7))] })!.reason).toMatch(
-    /^no answer from servers 2, 3\. The other voters are no quorum\. .*only until there is a quorum.*its own myid$/,
+    /^no answer from servers 2, 3\. The remaining voters are not a quorum\. .*only until there is a quorum.*its own myid$/,
   );
 });
 
 test("after a loss, an absent member is to start first only if it has its data", () => {
   expect(adviceFor({ voters: [intact(1, z(1, 7)), emptied(2)], observers: [emptied(4)] })!.reason).toMatch(
-    /on server 2\. The other voters are no quorum\. There is no answer from server 3, .*if it still has its data\./,
+    /on server 2\. The remaining voters are not a quorum\. There is no answer from server 3, .*if it still has its data\./,
   );
 });
 

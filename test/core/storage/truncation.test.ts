@@ -165,7 +165,11 @@ test("truncation: a zxid that the files cannot be cut back to changes nothing, a
   const without = (...names: string[]): Files => new Map([...complete].filter(([name]) => !names.includes(name)));
   const ancient = ["data/version-2/snapshot.0", "data/version-2/snapshot.100000005"];
   const cases: readonly (readonly [files: Files, zxid: number, why: RegExp])[] = [
-    [complete, packZxid(2, 9), /untouched: nothing was cut off after 0x200000009: there is no 0x200000009 here/],
+    [
+      complete,
+      packZxid(2, 9),
+      /untouched: the history cannot be truncated to 0x200000009: there is no 0x200000009 here/,
+    ],
     [without(...ancient), packZxid(1, 7), /there is no snapshot from before 0x100000007/],
     [without("log/version-2/log.200000005"), packZxid(2, 7), /there is no 0x200000007 here to go back to, 0x200000004/],
     [without("log/version-2/log.100000006"), packZxid(1, 7), /there is no 0x100000007 here/],
@@ -300,7 +304,7 @@ test("truncation: the server does not start if an interrupted truncation's marke
   const cases: readonly (readonly [note: string, why: RegExp])[] = [
     ["shuffle 5", /rewriting cannot be finished: it cannot be understood.*data repair/],
     ["keep snapshot.77", /cannot be finished: data\/version-2\/snapshot\.77 is not there/],
-    ["truncate 200000009", /cannot be finished: nothing was cut off after 0x200000009/],
+    ["truncate 200000009", /cannot be finished: the history cannot be truncated to 0x200000009/],
   ];
   for (const [note, why] of cases) {
     const storage = new SimStorage(new Map(files).set(REWRITE_NOTE, new TextEncoder().encode(note)));
