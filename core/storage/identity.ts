@@ -34,10 +34,10 @@ export function identityOf(tree: DataTree): Identity {
   return { id: 0, beganEmpty: false, since: Math.max(0, Math.min(oldest ?? NEVER, rootTime)) };
 }
 
-/** For a leader without one. */
+/** For a leader without one. A crash in the SNAP after a restore loses it, and even an empty backup counts as data. */
 export function drawIdentity(prng: Prng, wall: Millis, tree: DataTree): Identity {
   const since = Math.min(identityOf(tree).since, Math.max(0, wall));
-  return { id: 1 + prng.below(0xffff_ffff), beganEmpty: !hasData(tree), since };
+  return { id: 1 + prng.below(0xffff_ffff), beganEmpty: !hasData(tree) && tree.restoredAt === 0, since };
 }
 
 /** After an online restore the ensemble is the same, but its data may be older than its start. */

@@ -97,3 +97,9 @@ test("an ensemble whose leader has only had sessions begins empty", () => {
   tree.lastProcessedZxid = z(0, 2);
   expect(drawIdentity(new Prng(1), 1500, tree)).toMatchObject({ beganEmpty: true, since: 1500 });
 });
+
+test("an ensemble that has restored an empty backup does not begin empty", () => {
+  const tree = emptyTree(DEFAULT_SERVER_CONFIG);
+  tree.markRestored(z(2, 1));
+  expect(drawIdentity(new Prng(1), 1500, tree).beganEmpty).toBe(false);
+});

@@ -1,6 +1,7 @@
 /** Shrunk runs in which a campaign found a bug of the server, and which depend on the exact order of their faults. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import type { Step } from "../../../sim/index.ts";
 import { readScenario, runScenario, scenario } from "../../../sim/index.ts";
 import { drawDense } from "../../../sim/explore/draw-dense.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
@@ -91,4 +92,24 @@ test("L1: where large requests are limited, the clients of a dense run set their
 test("R2: members keep a restored history although older reports say that a quorum serves the replaced one", () => {
   const { violation, marks } = run("old-reports-after-a-restore");
   expect([violation, marks.has("history set aside")]).toEqual([undefined, true]);
+});
+
+test("L1: a lagging member follows a leader that lost its identity in a crash while it received an empty backup", () => {
+  const when = { host: "server2", disk: "rename", name: "rewriting", nth: 1 } as const;
+  const steps: Step[] = [
+    { at: 0, op: "reconnect", to: "server1" },
+    { at: 200, op: "backup" },
+    { at: 300, op: "create", path: "/a" },
+    { at: 900, op: "restore" },
+  ];
+  const faults = [
+    crashAt(400, "server3", { seed: 0, down: 1000 }),
+    ...["server1", "server2"].map((host) => crashAt(when, host, { seed: 0, power: "everything", down: 50 })),
+  ];
+  for (const seed of [1, 2, 3, 4]) {
+    const { violation, marks } = runScenario(
+      scenario({ seed, calmAt: 1500, phases: [], clients: [{ steps }], faults }),
+    );
+    expect([violation, marks.has("interrupted change of history finished")]).toEqual([undefined, true]);
+  }
 });
