@@ -97,7 +97,9 @@ export class DiskTruth implements Checker {
   }
 
   noteDamage(host: string): void {
-    this.#servers.of(host).mayBeDamaged = true;
+    const server = this.#servers.of(host);
+    server.mayBeDamaged = true;
+    for (const state of server.files.values()) state.mayBeCorrupt = true;
   }
   /** Whether the log of `host` has `zxid`, durable or not. */
   logged(host: string, zxid: number): boolean {
@@ -212,10 +214,10 @@ export class DiskTruth implements Checker {
       if (!other.isLog) state.entries = [];
       server.files.set(other.name, state);
       server.isInRepair ||= this.#showsRepair(host);
-      // The server cannot know that a fault has corrupted what it wrote.
-      if (other.snapshot !== undefined) state.isComplete = this.#readSnapshot(host, other) || server.mayBeDamaged;
+      if (other.snapshot !== undefined) state.isComplete = this.#readSnapshot(host, other) || state.mayBeCorrupt;
       const noted = snapshotNotedIn(state.text);
-      if (noted !== undefined) this.#readSnapshot(host, this.#names.of(noted), ".tmp");
+      const coming = noted && server.files.get(`${noted}.tmp`);
+      if (coming) coming.isComplete = this.#readSnapshot(host, this.#names.of(noted), ".tmp") || coming.mayBeCorrupt;
       if ((other.snapshot ?? parsed.snapshot) !== undefined) server.snapshot = newestSnapshot(server);
     } else if (parsed.snapshot !== undefined) server.snapshot = newestSnapshot(server);
   }
@@ -255,7 +257,7 @@ export class DiskTruth implements Checker {
     const note = files.get(REWRITE_NOTE);
     const name = note?.isLinked === true ? snapshotNotedIn(note.text) : undefined;
     const state = name && (files.get(`${name}.tmp`) ?? files.get(name));
-    return state && state.synced >= state.size ? (this.#names.of(name).snapshot ?? -1) : -1;
+    return state && state.isComplete && state.synced >= state.size ? (this.#names.of(name).snapshot ?? -1) : -1;
   }
 
   #showsRepair(host: string): boolean {

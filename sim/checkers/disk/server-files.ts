@@ -15,6 +15,8 @@ export class FileState {
   syncFailed = false;
   /** An append has failed, so the server writes and syncs nothing more until it restarts. */
   appendFailed = false;
+  /** It existed when a fault damaged the disk. A server that had written it correctly cannot know. */
+  mayBeCorrupt = false;
   text = "";
   /** For a snapshot: its bytes are complete, and reach the zxid in its name. */
   isComplete = false;

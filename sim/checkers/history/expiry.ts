@@ -20,7 +20,7 @@ import type { Scenario } from "../../scenario/scenario.ts";
 import { clientsOf } from "../../scenario/scenario.ts";
 import type { Health } from "../health.ts";
 import type { ClientHistory } from "../../workload/history.ts";
-import { isRefused } from "./txns.ts";
+import { isSessionRefusal } from "./txns.ts";
 
 /** Records, from the servers' protocol events, each epoch's leader and when each txn was proposed and committed. */
 export class Terms implements FactListener {
@@ -76,7 +76,7 @@ export function checkExpiry(
     const leader = leaders.get(epoch);
     if (session === undefined || leader === undefined) continue;
     // Server-generated requests have cxid 0. A failed request may have come over a connection that the client had left.
-    if (cxid !== 0 && !isRefused(entry)) session.since = at;
+    if (cxid !== 0 && txn.type !== OpCode.error && !isSessionRefusal(entry)) session.since = at;
     if (txn.type !== OpCode.closeSession) continue;
     // The session may also expire while its own closeSession is in flight, so only the first close is checked.
     sessions.delete(clientId);

@@ -45,8 +45,11 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   const rules = rulesOf(run.scenario);
   const { calls } = run.history;
   // The close of a local session has no txn.
-  const isLocal = run.scenario.ensemble.localSessionsEnabled === true;
-  const logged = calls.filter(({ request }) => !isLocal || request.op !== "closeSession");
+  const sessionAt = (zxid: number): bigint | undefined =>
+    payloads.has(zxid) ? new Reader(payloads.get(zxid)!).sessionId() : undefined;
+  const logged = calls.filter(
+    ({ request, session, zxid }) => request.op !== "closeSession" || sessionAt(zxid) === session,
+  );
   const restored = checkRestores(run.admin.restores, logged, (zxid) => chain.includes(zxid), report);
   run.premises.set("B1", run.admin.restores.length);
   // A restore or a loss of data (any waiver except `uptime`, which only lets a server exit) may begin another history.

@@ -95,7 +95,10 @@ function sendRequests(
   return asking.map((i) => sendRequests(run, [i], within, given)).find((client) => client !== undefined);
 }
 
-/** A later epoch has begun, or this one has run out of zxids. Either may leave a request without a reply. */
-function hasEnded({ checkers: { epochs, terms } }: EnsembleRun, epoch: number): boolean {
-  return epochs.newest !== epoch || terms.proposed.has(packZxid(epoch, ZXID_COUNTER_MAX - 1));
+/** A request may get no reply when an epoch ends. One that has run out of zxids must end soon. */
+function hasEnded(run: EnsembleRun, epoch: number): boolean {
+  const { epochs, terms } = run.checkers;
+  const isOver = (): boolean => epochs.newest !== epoch;
+  if (terms.proposed.has(packZxid(epoch, ZXID_COUNTER_MAX - 1))) run.runUntil(run.recoveryLimit, isOver);
+  return isOver();
 }

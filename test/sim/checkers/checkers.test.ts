@@ -163,6 +163,12 @@ test("a snapshot is durable only if it is complete and synced, also when it repl
   expect(durable(stored().snapshot("a", file, whole))).toBe(z(1, 2));
   expect(durable(stored().snapshot("a", file, whole, false))).toBe(-1);
   expect(durable(stored(whole.subarray(0, -1)))).toBe(-1);
+  // Damage excuses only the files that exist at that moment.
+  const damaged = history();
+  damaged.checkers.truth.noteDamage("a");
+  expect(durable(damaged.snapshot("a", file, whole.subarray(0, -1)).did("a", "syncDirectory", "data/version-2"))).toBe(
+    -1,
+  );
 });
 
 test("reports a leader that skips a proposal, although its learners tolerate the gap (A3)", () => {
