@@ -97,6 +97,7 @@ export class DynamicConfigFiles {
           what: kind === "propose" ? "proposed" : "in force",
           version: zxidHex(config.version),
           reason: error.message,
+          failure: error.message,
         });
       }
       this.#startNext(then);

@@ -177,7 +177,11 @@ test("dynamic config: a disk error is logged, and the next configuration is writ
   disk.capacity = STATIC.length;
   run(disk, (cx) => files.activate(cx, servers(3, V1)));
   expect(disk.said).toMatchObject([
-    ["warn", "the configuration of the ensemble could not be written", { what: "in force", version: "100000000" }],
+    [
+      "warn",
+      "the configuration of the ensemble could not be written",
+      { what: "in force", version: "100000000", failure: expect.any(String) },
+    ],
   ]);
   expect(disk.text("zoo.cfg")).toBe(STATIC);
   disk.capacity = Infinity;
