@@ -48,6 +48,9 @@ export interface WaitFacts extends Copies {
 
 /** Stands in a command that has to be run on another server. */
 export const ANOTHER_DATA_DIR = "DATA_DIR_OF_A_VOTER";
+/** The simulated operator reads the advice by these. */
+export const GO_ON_FROM = "To go on from";
+export const MAY_BE_AHEAD = "which may have later writes";
 const START = "vivarium serve zoo.cfg";
 const VERIFY = "vivarium data verify zoo.cfg";
 const ACCEPT = "vivarium data accept-loss";
@@ -87,7 +90,7 @@ export function describeEnsembles(
       : describeAbsent(absentMembers(view, facts))),
     "Either side may have the only copy of data that the other has lost: compare them first",
     ...sides.map(
-      (copy) => `To go on from the data of server ${copy.id}, ${canLead(view, copy) ? `run "${accept(copy)}"` : SEED}`,
+      (copy) => `${GO_ON_FROM} the data of server ${copy.id}, ${canLead(view, copy) ? `run "${accept(copy)}"` : SEED}`,
     ),
     "The other side then sets its files aside",
   ].join(". ");
@@ -99,7 +102,7 @@ export function describeEnsembles(
 function describeAbsent(absent: readonly number[]): string[] {
   if (absent.length === 0) return [];
   return [
-    `There is no answer from ${servers(absent)}, which may have later writes: start it first if you can, and if it still has its data`,
+    `There is no answer from ${servers(absent)}, ${MAY_BE_AHEAD}: start it first if you can, and if it still has its data`,
   ];
 }
 
@@ -126,11 +129,11 @@ function describeElection(facts: WaitFacts): Waiting | undefined {
   if (refusal !== undefined) return { kind: "repair", reason: refusal, command: START };
   if (hasLeader) {
     if (!lacksPromises || absent.length === 0) return undefined;
-    const reason = `this server has lost its epochs, and has ${unreachable}. Run the command for each absent voter, or wait for twice initLimit`;
+    const reason = `this server has lost its epochs, and has ${unreachable}. Run the command on each absent voter, or wait for twice initLimit`;
     return { kind: "repair", reason, command: START };
   }
   if (!view.current.containsQuorum(present)) {
-    const reason = `${unreachable}. The remaining voters are not a quorum. Run the command for each absent voter, first for all that have their data. Then start those whose data is gone, one at a time and only until there is a quorum, each with empty directories and its own myid`;
+    const reason = `${unreachable}. The remaining voters are not a quorum. Run the command on each absent voter that has its data. Then start those whose data is gone, one at a time and only until there is a quorum, each with empty directories and its own myid`;
     return { kind: "quorum", reason, command: START };
   }
   if (!view.containsQuorum(present)) {

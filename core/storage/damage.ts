@@ -31,3 +31,6 @@ const DAMAGE_ADVICE =
 export function startFailure(error: StorageError): string {
   return error instanceof DamageError ? `${error.message}. ${DAMAGE_ADVICE}` : error.message;
 }
+
+/** Between a log's name and an offset, in the message by which an operator cuts it. */
+export const DAMAGED_AT = "is damaged at offset";

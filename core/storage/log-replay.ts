@@ -20,7 +20,7 @@ import { NO_LISTENER } from "../tree/data-tree.ts";
 import { DIGEST_VERSION } from "../tree/digest.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { hasChangeAfter } from "../tree/data-age.ts";
-import { DamageError } from "./damage.ts";
+import { DAMAGED_AT, DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
 import { SNAPSHOT_DIRECTORY, displayName, largerThanAllowed } from "./files.ts";
@@ -339,7 +339,7 @@ export class LogReplay {
   }
 
   #damageAt(damage: string, offset: number): DamageError {
-    const message = `${this.#name()} is damaged at offset ${offset}: ${damage}`;
+    const message = `${this.#name()} ${DAMAGED_AT} ${offset}: ${damage}`;
     return new DamageError(message, { kind: "cut", file: this.#log.file, offset }, this.#lastZxid);
   }
 

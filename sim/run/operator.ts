@@ -7,6 +7,7 @@ import type { DiskOutcome } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { EXIT_DATA_DIRECTORY } from "../../core/exit-codes.ts";
 import { QuorumConfig } from "../../core/quorum/config.ts";
+import { DAMAGED_AT } from "../../core/storage/damage.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
@@ -20,7 +21,7 @@ import type { Exit } from "../world/host/types.ts";
 import type { Marks } from "./marks.ts";
 
 /** The exit reason of a server with a corrupt log: the file and the offset. */
-const DAMAGE = /^(\S+) is damaged at offset (\d+):/;
+const DAMAGE = new RegExp(`^(\\S+) ${DAMAGED_AT} (\\d+):`);
 const RESTARTED_AFTER = 150_000;
 const REPLACED_AFTER = 2_000_000;
 

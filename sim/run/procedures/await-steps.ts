@@ -13,7 +13,7 @@ import {
 } from "../../../core/server/loss-request.ts";
 import type { ServerStatus } from "../../../core/server/monitoring/monitor.ts";
 import type { Waiting } from "../../../core/server/waiting.ts";
-import { ANOTHER_DATA_DIR } from "../../../core/server/waiting.ts";
+import { ANOTHER_DATA_DIR, GO_ON_FROM, MAY_BE_AHEAD } from "../../../core/server/waiting.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { nameOf } from "../../base/names.ts";
 import type { ProcedureRun } from "./procedure-run.ts";
@@ -22,6 +22,7 @@ import type { ProcedureStep } from "../../scenario/procedure.ts";
 type AwaitLeader = ProcedureStep & { readonly op: "awaitLeader" };
 
 const COMMAND = /vivarium data accept-loss \S+ (?:--empty|--copy ([\w:]+))/;
+const UNHEARD = new RegExp(`(\\d[\\d, ]*), ${MAY_BE_AHEAD}`);
 /** How long the operator gives a command before reading the status again. */
 const PATIENCE = 1500;
 
@@ -31,14 +32,14 @@ function commandIn({ kind, reason, command }: Waiting, run: ProcedureRun, step: 
   if (kind === "ensemble") {
     // The reason offers the older data first.
     const offer = reason
-      .split("To go on from")
+      .split(GO_ON_FROM)
       .slice(1)
       .at(keeps === "oldest" ? 0 : -1)!;
     return run.hasTwoEnsembles ? COMMAND.exec(offer)?.[0] : undefined;
   }
   if (acceptLoss !== true || !servers.every((server) => waitingOf(run, server) !== undefined)) return undefined;
   // The operator follows the advice to let a server be heard first, if it is one of those that run.
-  const unheard = /no answer from servers? ([\d, ]+), which may have later writes/.exec(reason)?.[1]!.split(", ") ?? [];
+  const unheard = UNHEARD.exec(reason)?.[1]!.split(", ") ?? [];
   if (unheard.some((id) => servers.includes(nameOf(Number(id)))) || command.includes(ANOTHER_DATA_DIR))
     return undefined;
   return (COMMAND.exec(command) ?? COMMAND.exec(reason))?.[0];
