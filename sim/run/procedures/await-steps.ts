@@ -80,7 +80,7 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
   const mayRun = (kind: Waiting["kind"]): boolean =>
     run.now >= commands.last + PATIENCE &&
     (!commands.duringFaults || run.isHealed) &&
-    (kind === "ensemble" ? commands.ensemble < servers.length >> 1 : commands.loss <= refusals());
+    (kind === "ensemble" ? commands.ensemble < (servers.length >> 1) + refusals() : commands.loss <= refusals());
   const asking = (): (readonly [string, Waiting, string])[] =>
     servers.flatMap((server) => {
       const waiting = waitingOf(run, server);

@@ -27,6 +27,7 @@ test.each([
   "local-session-is-upgraded-and-closed-at-once",
   "snap-replaces-a-snapshot-of-the-same-zxid",
   "snapshot-is-corrupted-before-its-rename",
+  "choice-is-refused-during-an-election",
 ])("the shrunk run %s violates nothing", (name) => {
   const text = readFileSync(new URL(`${name}.json`, import.meta.url), "utf8");
   expect(runScenario(readScenario(text)).violation).toBeUndefined();
