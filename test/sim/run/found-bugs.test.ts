@@ -113,3 +113,8 @@ test("L1: a lagging member follows a leader that lost its identity in a crash wh
     expect([violation, marks.has("interrupted change of history finished")]).toEqual([undefined, true]);
   }
 });
+
+test("L1: a member whose first snapshot is damaged before it adopts any epoch has no data to wait with", () => {
+  const { violation, marks } = run("first-snapshot-is-damaged-before-any-epoch");
+  expect([violation, marks.has("repaired from a leader")]).toEqual([undefined, true]);
+});
