@@ -47,7 +47,7 @@ const takesDiff = (scenario: Scenario): boolean => admitsPeers(scenario) && scen
 export const CONFORMANCE: Readonly<Record<ConformanceName, Conformance>> = {
   requests: { run: probeRequests },
   identities: { run: probeIdentities },
-  sasl: { run: probeSasl },
+  sasl: { run: probeSasl, provokes: ["L4"] },
   limits: { run: probeLimits },
   handover: { run: probeHandover, fits: survivesOne },
   quotas: { run: probeQuotas },
