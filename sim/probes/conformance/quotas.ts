@@ -30,16 +30,16 @@ export function probeQuotas(bed: Testbed): void {
   create("/q/a/b", 7);
   client.call({ op: "setData", path: "/q/a", data: 9 });
   expectUsage(3, 20);
-  expectWarning(bed, "Quota exceeded", false);
+  bed.expectWarning("Quota exceeded", false);
   const rejects = isHard && enforceQuota;
   const code = rejects ? Code.QUOTAEXCEEDED : Code.OK;
   create("/q/c", 0, code);
   create("/q/d", 0, code);
   client.call({ op: "setData", path: "/q/a", data: 10 }, code);
   const kind = isHard ? "hard" : "soft";
-  expectWarning(bed, `Quota exceeded: /q [current count=4, ${kind}CountLimit=3]`);
-  expectWarning(bed, `Quota exceeded: /q [current bytes=21, ${kind}ByteLimit=20]`, enforceQuota);
-  expectWarning(bed, "current count=5", false);
+  bed.expectWarning(`Quota exceeded: /q [current count=4, ${kind}CountLimit=3]`);
+  bed.expectWarning(`Quota exceeded: /q [current bytes=21, ${kind}ByteLimit=20]`, enforceQuota);
+  bed.expectWarning("current count=5", false);
   client.call({ op: "delete", path: "/q/a/b" });
   const [count, bytes] = rejects ? [2, 13] : [4, 14];
   bed.expectMetrics({
@@ -52,10 +52,4 @@ export function probeQuotas(bed: Testbed): void {
   client.call({ op: "delete", path: `${QUOTA}/zookeeper_limits` });
   create("/q/unlimited", 50);
   expectUsage(count, bytes);
-}
-
-/** These warnings have Apache's text, which operators' alerts match. */
-function expectWarning(bed: Testbed, part: string, isExpected: boolean = true): void {
-  const isFound = bed.warnings.some(({ message }) => message.includes(part));
-  expectEqual(`whether it warns "${part}"`, isFound, isExpected);
 }

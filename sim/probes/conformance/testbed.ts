@@ -212,6 +212,12 @@ export class Testbed {
       expectEqual(`zk_${key} of ${server}`, found.get(key), String(value));
   }
 
+  /** Only for a warning that must have Apache's text. */
+  expectWarning(part: string, isExpected: boolean = true): void {
+    const isFound = this.warnings.some(({ message }) => message.includes(part));
+    expectEqual(`whether it warns "${part}"`, isFound, isExpected);
+  }
+
   /** The value of this field in each warning that has it. */
   warned(field: string): unknown[] {
     return this.warnings.flatMap(({ fields }) => fields[field] ?? []);
