@@ -1,10 +1,11 @@
 /** `vivarium ensemble` as it is built: real processes on loopback. */
+import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
 import os from "node:os";
 import path from "node:path";
-import { afterEach, expect, test } from "vitest";
-import { freePort } from "../../real/servers/free-port.ts";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
+import { freePort, isFree } from "../../real/servers/free-port.ts";
 import { connectString, layOut } from "../../real/servers/layout.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import { connect } from "../../net/client.ts";
@@ -135,14 +136,20 @@ test("stopping a server that still waits for its port does not stop the others",
   const id = run.leader()!;
   const place = path.join(dataDir, `server-${id}`);
   const config = fs.readFileSync(path.join(place, "zoo.cfg"), "utf8");
-  const port = new RegExp(`^server\\.${id}=127\\.0\\.0\\.1:\\d+:(\\d+)`, "m").exec(config)![1];
-  process.kill(run.pids.get(id)!, "SIGKILL");
-  await run.said(`server ${id} has ended (SIGKILL)`);
-  const holder = net.createServer().listen(Number(port), "127.0.0.1");
-  await until("a wait", () => fs.readFileSync(path.join(place, "server.log"), "utf8").includes("trying again"));
-  process.kill(run.pids.get(id)!, "SIGTERM");
+  const port = Number(new RegExp(`^server\\.${id}=127\\.0\\.0\\.1:\\d+:(\\d+)`, "m").exec(config)![1]);
+  const log = (): string => fs.readFileSync(path.join(place, "server.log"), "utf8");
+  const killed = run.pids.get(id)!;
+  // While the command is paused, it cannot restart the server before the test has the port.
+  run.child.kill("SIGSTOP");
+  process.kill(killed, "SIGKILL");
+  await until("the port is free", () => isFree(port));
+  const holder = net.createServer((socket) => socket.destroy()).listen(port, "127.0.0.1");
+  onTestFinished(() => void holder.close());
+  await once(holder, "listening");
+  run.child.kill("SIGCONT");
+  await vi.waitFor(() => expect(log(), run.output).toContain("trying again"), 60_000);
+  process.kill(await until("another process", () => run.pids.get(id) !== killed && run.pids.get(id)), "SIGTERM");
   await run.said(`server ${id} has ended (exit code 0) and is started again`);
-  holder.close();
   run.child.kill("SIGTERM");
   expect([await run.ended, run.err]).toEqual([0, ""]);
 });
