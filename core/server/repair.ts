@@ -21,6 +21,7 @@ import { DamageError } from "../storage/damage.ts";
 import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";
 import { attempt, StorageError } from "../storage/disk-runner.ts";
 import { emptyTree } from "../storage/empty-tree.ts";
+import type { LogFile } from "../storage/files.ts";
 import { SNAPSHOT_DIRECTORY } from "../storage/files.ts";
 import { readHistory } from "../storage/history-reading.ts";
 import { listHistory } from "../storage/listing.ts";
@@ -59,6 +60,8 @@ export class Repair implements RoleRepair {
   surviving: Zxid = ZXID_ZERO;
   /** When the oldest txn in the logs of a damaged history was made. */
   firstTxnTime: Millis | undefined;
+  /** A damaged history has a log, or a snapshot other than the empty one of a first start. */
+  mayHaveTxns = false;
   /** The vote for the server with the best data, once a loss of data is accepted. Cleared with the database. */
   proxyVote: Omit<Vote, "round"> | undefined;
   readonly #parts: Pick<ServerParts, "config" | "bugs" | "stats" | "disk">;
@@ -93,7 +96,9 @@ export class Repair implements RoleRepair {
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
     this.surviving =
       result instanceof UnfinishedRepair ? yield* survivingZxid(io, config) : (result as DamageError).surviving;
-    this.firstTxnTime = yield* firstTxnTime(io, config);
+    const { logs, snapshots } = yield* listHistory(io);
+    this.mayHaveTxns = [...logs, ...snapshots].some(({ zxid }) => zxid > 0);
+    this.firstTxnTime = logs[0] && (yield* firstTxnTime(io, config, logs[0]));
     this.#begin(io.cx, result.message);
     io.cx.facts.log("error", REPAIR_STARTED, { damage: result.message });
     const tree = emptyTree(config);
@@ -170,10 +175,8 @@ function* survivingZxid(io: DiskIo, config: ServerConfig): DiskJob<Zxid> {
 }
 
 /** It tells another ensemble's logs from this one's, if the snapshots and the lineage are lost. */
-function* firstTxnTime(io: DiskIo, { juteMaxBuffer, juteMaxBufferExtra }: ServerConfig): DiskJob<Millis | undefined> {
-  const [log] = (yield* listHistory(io)).logs;
-  if (log === undefined) return undefined;
-  const reader = new TxnLogReader(log.zxid, juteMaxBuffer + juteMaxBufferExtra);
+function* firstTxnTime(io: DiskIo, config: ServerConfig, log: LogFile): DiskJob<Millis | undefined> {
+  const reader = new TxnLogReader(log.zxid, config.juteMaxBuffer + config.juteMaxBufferExtra);
   let step = reader.next();
   for (; step === "more"; step = reader.next())
     if ((yield* attempt(reader.readMore(io, log.file))) instanceof StorageError) return undefined;

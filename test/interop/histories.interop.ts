@@ -318,3 +318,27 @@ fullTest(
     expect(ensemble.alarms()).toEqual([]);
   },
 );
+
+test.runIf(IS_OURS)(
+  "a member with only damaged snapshots and no currentEpoch waits beside a new ensemble",
+  async () => {
+    const site = await Deployment.prepare([KIND, KIND, KIND], { snapCount: 20 });
+    const [old, two, three] = site.members;
+    await site.serve(old, two);
+    await write(old, "old", 40);
+    const { FROM_DATA, FROM_LOGS } = filesOf(old);
+    const snapshots = () => fs.readdirSync(FROM_DATA).filter((name) => /^snapshot\.[0-9a-f]+$/.test(name));
+    await until("a snapshot has nodes", () => snapshots().some((name) => !/(\.|0000000)0$/.test(name)));
+    await old.stop();
+    for (const lost of [FROM_LOGS, path.join(FROM_DATA, "currentEpoch")]) fs.rmSync(lost, { recursive: true });
+    for (const name of snapshots()) fs.writeFileSync(path.join(FROM_DATA, name), "?", { flag: "r+" });
+    const left = stored(old)["version-2"];
+    await site.replaceVolumes(two, three);
+    await site.serve(two, three);
+    old.launch();
+    await awaitReason(old, /^Waiting: another ensemble's data is on servers 2, 3/m);
+    await site.acceptLoss(old, "Waiting");
+    await site.serve(old);
+    expect(stored(old)).toEqual({ "version-2": {}, "set-aside": left });
+  },
+);
