@@ -1,12 +1,11 @@
 /** `npm run bench:restart`: how long a server takes from its start until it serves a large tree. */
-import { execFileSync, spawn } from "node:child_process";
-import { once } from "node:events";
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { createInterface } from "node:readline";
 import { InvalidArgumentError } from "commander";
 import { whole } from "../cli/options/integer.ts";
-import { temporaryDirectory } from "../test/interop/support/processes.ts";
+import { Process, temporaryDirectory } from "../test/interop/support/processes.ts";
 import { ROOT } from "../test/support/project.ts";
 import { script } from "../test/support/script.ts";
 
@@ -36,22 +35,18 @@ async function withServer<Result>(
   message: string,
   use: (port: number, pid: number) => Result,
 ): Promise<Result> {
-  const server = spawn(process.execPath, [path.resolve(checkout, "dist/cli/main.js"), "serve", config], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  const exited = once(server, "exit");
+  const server = new Process(process.execPath, [path.resolve(checkout, "dist/cli/main.js"), "serve", config]);
   try {
     let [port, isReady] = [0, false];
-    for await (const line of createInterface({ input: server.stdout })) {
+    for await (const line of createInterface({ input: server.child.stdout! })) {
       const { msg, clientPort } = JSON.parse(line) as { msg: string; clientPort?: number };
       port = clientPort ?? port;
       isReady ||= msg === message;
-      if (isReady && port !== 0) return use(port, server.pid!);
+      if (isReady && port !== 0) return use(port, server.child.pid!);
     }
-    throw new Error(`the server of ${checkout} exited`);
+    throw new Error(`the server of ${checkout} exited with ${await server.ended}: ${server.err}`);
   } finally {
-    server.kill("SIGKILL");
-    await exited;
+    await server.stop("SIGKILL");
   }
 }
 

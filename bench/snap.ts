@@ -1,15 +1,8 @@
 /** `npm run bench:snap`: a large tree reaches an empty member, and then a stale one, while a client writes. Linux only. */
-import { spawn } from "node:child_process";
-import type { ChildProcess } from "node:child_process";
-import { once } from "node:events";
 import fs from "node:fs";
-import path from "node:path";
-import { createInterface } from "node:readline";
 import { whole } from "../cli/options/integer.ts";
 import { connect } from "../net/client.ts";
-import { freePort } from "../real/servers/free-port.ts";
-import { temporaryDirectory } from "../test/interop/support/processes.ts";
-import { ROOT } from "../test/support/project.ts";
+import { Ensemble, type Member } from "../test/interop/support/ensemble.ts";
 import { script } from "../test/support/script.ts";
 
 const { megabytes, value } = script("bench:snap", "time and memory of a SNAP under write load")
@@ -19,39 +12,16 @@ const { megabytes, value } = script("bench:snap", "time and memory of a SNAP und
   .opts<{ megabytes: number; value: number }>();
 
 const WRITERS = 8;
-const directory = temporaryDirectory("snap");
-const ports: number[] = [];
-while (ports.length < 9) ports.push(await freePort());
-const members = [1, 2, 3].map(
-  (id) => `server.${id}=127.0.0.1:${ports[id + 2]}:${ports[id + 5]};127.0.0.1:${ports[id - 1]}`,
-);
-const running = new Set<ChildProcess>();
-let rolesLeft = 0;
+const JOIN_TIMEOUT = 600_000;
+const ensemble = await Ensemble.start({
+  kinds: ["vivarium", "vivarium", "vivarium"],
+  absent: [3],
+  proxied: false,
+  // The leader would otherwise send its log instead of the tree. preAllocSize is the server's default.
+  config: { forceSnapshotSync: true, preAllocSize: 65_536 },
+});
 
-/** Resolves when the member serves. */
-function start(id: number): Promise<ChildProcess> {
-  const dataDir = path.join(directory, String(id));
-  fs.mkdirSync(dataDir, { recursive: true });
-  fs.writeFileSync(`${dataDir}/myid`, String(id));
-  // The last line keeps the leader from sending its log instead of the tree.
-  const lines = [`dataDir=${dataDir}`, "tickTime=2000", "initLimit=10", "syncLimit=5", "forceSnapshotSync=true"];
-  fs.writeFileSync(`${dataDir}/zoo.cfg`, [...members, ...lines].join("\n"));
-  const server = spawn(process.execPath, [path.join(ROOT, "dist/cli/main.js"), "serve", `${dataDir}/zoo.cfg`], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  running.add(server);
-  return new Promise((resolve, reject) => {
-    server.on("exit", () => (running.delete(server), reject(new Error(`server ${id} exited`))));
-    createInterface({ input: server.stdout }).on("line", (line) => {
-      const { msg, level } = JSON.parse(line) as { msg: string; level: number };
-      if (level >= 40 || msg === "synchronizing a learner") console.error(`server ${id}: ${line}`);
-      if (msg === "leaving the role") rolesLeft++;
-      if (msg === "leading" || msg === "following") resolve(server);
-    });
-  });
-}
-
-function mebibytes({ pid }: ChildProcess, key: "VmRSS" | "VmHWM"): number {
+function mebibytes({ pid }: Member, key: "VmRSS" | "VmHWM"): number {
   return Number(new RegExp(`${key}:\\s*(\\d+)`).exec(fs.readFileSync(`/proc/${pid}/status`, "utf8"))![1]) >> 10;
 }
 
@@ -60,9 +30,8 @@ function inParallel(work: () => Promise<void>): Promise<void[]> {
 }
 
 try {
-  // Of two empty members, the higher id leads.
-  const [, leader] = await Promise.all([start(1), start(2)]);
-  const zk = await connect(`127.0.0.1:${ports[1]}`);
+  const [leader, member] = [await ensemble.awaitLeader(JOIN_TIMEOUT), ensemble.member(3)];
+  const zk = await connect(`127.0.0.1:${leader.clientPort}`);
   const data = new Uint8Array(value).fill(7);
   const nodes = Math.ceil((megabytes * 2 ** 20) / value);
   const batch = Math.ceil(500_000 / (value + 100));
@@ -86,19 +55,20 @@ try {
         load.longest = Math.max(load.longest, performance.now() - sent);
       }
     });
-    const member = await start(3);
+    await ensemble.restart(member, "vivarium", JOIN_TIMEOUT);
     const seconds = (performance.now() - began) / 1000;
     load.isOn = false;
     await writing;
     const peak = mebibytes(member, "VmHWM");
+    const rolesLeft = ensemble.members.flatMap((each) => each.log().match(/"leaving the role"/g) ?? []).length;
+    if (rolesLeft > 0) console.error(ensemble.tails());
     console.log(
       `${kind} member: serves after ${seconds.toFixed(1)} s, peak ${peak} MiB (${(peak / steady).toFixed(2)} of the leader); ` +
         `${Math.round(load.writes / seconds)} writes/s, longest ${Math.round(load.longest)} ms; ${rolesLeft} roles left`,
     );
-    member.kill("SIGKILL");
-    await once(member, "exit");
+    await member.kill();
   }
   await zk.close();
 } finally {
-  await Promise.all([...running].map((server) => (server.kill("SIGKILL"), once(server, "exit"))));
+  await ensemble.close();
 }
