@@ -15,15 +15,15 @@ type Host = Pick<RoleHost, "ensemble" | "epochs" | "lineage"> & { readonly repai
 export type OwnOrigin = Origin & { readonly hasData: boolean };
 
 /**
- * Damaged files count as data if a txn in them can be read, or if the server has joined an ensemble of a known lineage.
+ * Damaged files count as data if a node or txn in them can be read, or if the server has joined an ensemble of a known lineage.
  * The files' names show that too, when currentEpoch is lost with them.
  */
 export function ownOrigin(host: Host, life: PeerLifecycle, bugs: Bugs): OwnOrigin {
   const { tree } = life.recovered;
   const { identity, spans } = host.lineage;
-  const since = tree.lastProcessedZxid < 0 ? host.repair.firstTxnTime : undefined;
+  const since = tree.lastProcessedZxid < 0 ? host.repair.remains?.since : undefined;
   const hasJoined =
-    (host.epochs.current > 0 || host.repair.mayHaveTxns) && (identity !== undefined || spans.length > 0);
+    (host.epochs.current > 0 || host.repair.remains !== undefined) && (identity !== undefined || spans.length > 0);
   const isDamaged = tree.lastProcessedZxid < 0 && (hasJoined || since !== undefined);
   const origin = originOf(identity ?? { ...identityOf(tree), ...(since !== undefined && { since }) }, spans);
   return { ...origin, hasData: (isDamaged || hasData(tree)) && !bugs.otherHistoryMixed };

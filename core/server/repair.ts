@@ -13,24 +13,24 @@ import type { ServerConfig } from "../config.ts";
 import type { Vote } from "../election/vote.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import { invariant } from "../invariant.ts";
-import { Reader } from "../jute/reader.ts";
 import { NO_BUGS } from "../mutants.ts";
-import { readTxnEntry } from "../protocol/txns.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import { DamageError } from "../storage/damage.ts";
 import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";
 import { attempt, StorageError } from "../storage/disk-runner.ts";
 import { emptyTree } from "../storage/empty-tree.ts";
-import type { LogFile } from "../storage/files.ts";
 import { SNAPSHOT_DIRECTORY } from "../storage/files.ts";
+import type { OnTree } from "../storage/history-reading.ts";
 import { readHistory } from "../storage/history-reading.ts";
 import { listHistory } from "../storage/listing.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import { recover } from "../storage/recovery.ts";
+import type { Remains } from "../storage/remains.ts";
+import { readRemains } from "../storage/remains.ts";
 import { markRepaired, UnfinishedRepair } from "../storage/repair-files.ts";
 import { timeForKept } from "../storage/kept-files.ts";
 import { salvage } from "../storage/salvage.ts";
-import { TxnLogReader } from "../storage/txn-log-reader.ts";
+import type { DataTree } from "../tree/data-tree.ts";
 import { databaseOf } from "../zab/install.ts";
 import type { RoleHost, RoleRepair } from "../zab/role.ts";
 import type { ServerParts } from "./server-parts.ts";
@@ -56,12 +56,8 @@ export class Repair implements RoleRepair {
   needsSnapshot = false;
   /** Why a repair is needed. */
   damage: string | undefined;
-  /** The last txn that would be left of a damaged history. */
   surviving: Zxid = ZXID_ZERO;
-  /** When the oldest txn in the logs of a damaged history was made. */
-  firstTxnTime: Millis | undefined;
-  /** A damaged history has a log, or a snapshot other than the empty one of a first start. */
-  mayHaveTxns = false;
+  remains: Remains | undefined;
   /** The vote for the server with the best data, once a loss of data is accepted. Cleared with the database. */
   proxyVote: Omit<Vote, "round"> | undefined;
   readonly #parts: Pick<ServerParts, "config" | "bugs" | "stats" | "disk">;
@@ -87,7 +83,9 @@ export class Repair implements RoleRepair {
   /** Recovers the history. If it is damaged and another server could lead, returns an empty one and changes no file. */
   *recover(io: DiskIo, view: QuorumView): DiskJob<Recovered> {
     const { config, bugs } = this.#parts;
-    const result = yield* attempt(recover(io, config, bugs));
+    let readable: DataTree | undefined;
+    const onTree: OnTree = (tree) => void (readable = tree);
+    const result = yield* attempt(recover(io, config, bugs, onTree));
     if (!(result instanceof StorageError)) return result;
     const isWanted =
       result instanceof UnfinishedRepair || (result instanceof DamageError && config.ensemble!.autoRepair);
@@ -95,10 +93,8 @@ export class Repair implements RoleRepair {
     // A killed process may have left a new epoch file whose name is not durable. A recovery that succeeds syncs it.
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
     this.surviving =
-      result instanceof UnfinishedRepair ? yield* survivingZxid(io, config) : (result as DamageError).surviving;
-    const { logs, snapshots } = yield* listHistory(io);
-    this.mayHaveTxns = [...logs, ...snapshots].some(({ zxid }) => zxid > 0);
-    this.firstTxnTime = logs[0] && (yield* firstTxnTime(io, config, logs[0]));
+      result instanceof UnfinishedRepair ? yield* survivingZxid(io, config, onTree) : (result as DamageError).surviving;
+    this.remains = yield* readRemains(io, config, readable);
     this.#begin(io.cx, result.message);
     io.cx.facts.log("error", REPAIR_STARTED, { damage: result.message });
     const tree = emptyTree(config);
@@ -168,19 +164,8 @@ export class Repair implements RoleRepair {
 }
 
 /** The last zxid that can be recovered from the files of an unfinished repair. */
-function* survivingZxid(io: DiskIo, config: ServerConfig): DiskJob<Zxid> {
-  const history = yield* attempt(readHistory(io, config, yield* listHistory(io), NO_BUGS));
+function* survivingZxid(io: DiskIo, config: ServerConfig, onTree: OnTree): DiskJob<Zxid> {
+  const history = yield* attempt(readHistory(io, config, yield* listHistory(io), NO_BUGS, onTree));
   if (!(history instanceof StorageError)) return history.tree.lastProcessedZxid;
   return history instanceof DamageError ? history.surviving : ZXID_ZERO;
-}
-
-/** It tells another ensemble's logs from this one's, if the snapshots and the lineage are lost. */
-function* firstTxnTime(io: DiskIo, config: ServerConfig, log: LogFile): DiskJob<Millis | undefined> {
-  const reader = new TxnLogReader(log.zxid, config.juteMaxBuffer + config.juteMaxBufferExtra);
-  let step = reader.next();
-  for (; step === "more"; step = reader.next())
-    if ((yield* attempt(reader.readMore(io, log.file))) instanceof StorageError) return undefined;
-  const time =
-    step === "entry" ? readTxnEntry(new Reader(reader.bytes, reader.start, reader.end))?.header.time : undefined;
-  return time === undefined ? undefined : Math.max(0, time);
 }

@@ -32,6 +32,9 @@ export interface History extends SnapshotSearch {
   readonly isEmpty: boolean;
 }
 
+/** Gets the tree before the logs are replayed into it. After an error it holds the part that could be read. */
+export type OnTree = (tree: DataTree) => void;
+
 /** Snapshots that are tried at most (Java: FileSnap.deserialize). */
 const SNAPSHOTS_MAX = 100;
 
@@ -41,12 +44,14 @@ export function* readHistory(
   config: ServerConfig,
   { snapshots, logs }: HistoryFiles,
   bugs: Bugs,
+  onTree?: OnTree,
 ): DiskJob<History> {
   const startedAt = io.cx.now;
   const search = yield* loadNewest(io, config, snapshots, bugs);
   const snapshotLoadTime = io.cx.now - startedAt;
   const { loaded, broken, incomplete } = search;
   const tree = loaded?.tree ?? emptyTree(config);
+  onTree?.(tree);
   const sessions = loaded?.reader.sessions ?? new KeyedMap<SessionId, Millis>();
   const from = loaded === undefined ? ZXID_ZERO : nextZxid(loaded.zxid);
   const replay = new LogReplay(config, {

@@ -25,7 +25,7 @@ import {
   temporariesIn,
 } from "./files.ts";
 import type { LogFile, SnapshotFile } from "./files.ts";
-import type { History } from "./history-reading.ts";
+import type { History, OnTree } from "./history-reading.ts";
 import { readHistory } from "./history-reading.ts";
 import { storedCurrentEpoch } from "./epochs.ts";
 import { checkMarks, markReached } from "./history-marks.ts";
@@ -62,11 +62,11 @@ export interface Recovered {
 
 const UNUSABLE = "the data directory cannot be used";
 
-export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS): DiskJob<Recovered> {
+export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS, onTree?: OnTree): DiskJob<Recovered> {
   const files = yield* cleanUp(io, config);
   const markers = yield* explain(UNUSABLE, findMarkers(io, files));
   const isMarked = markers.length > 0;
-  const history = yield* attempt(readHistory(io, config, files, bugs));
+  const history = yield* attempt(readHistory(io, config, files, bugs, onTree));
   yield* checkStrayFiles(io, config, files, history, isMarked);
   if (history instanceof StorageError) throw history;
   const { tree, loaded, incomplete, isEmpty } = history;

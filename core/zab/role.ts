@@ -17,6 +17,7 @@ import type { DiskRunner } from "../storage/disk-runner.ts";
 import type { Epochs } from "../storage/epochs.ts";
 import type { Origin } from "../storage/identity.ts";
 import type { Lineage } from "../storage/lineage-file.ts";
+import type { Remains } from "../storage/remains.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
 import type { DataTree } from "../tree/data-tree.ts";
@@ -42,6 +43,10 @@ export interface RoleRepair {
   readonly reportedZxid: Zxid | undefined;
   /** This server has lost its data, but the operator has accepted the loss, so it votes as an empty server. */
   readonly countsAsEmpty: boolean;
+  /** The last txn that would be left of a damaged history. */
+  readonly surviving: Zxid;
+  /** Of the damaged history that the start found, if that may hold txns. */
+  readonly remains: Remains | undefined;
   /** The last DIFF or TRUNC was of no use. The next synchronization has to be a SNAP. */
   needsSnapshot: boolean;
   /** Ends the repair. Call it once the leader's history up to NEWLEADER, and its epoch, are durable. */

@@ -319,25 +319,39 @@ fullTest(
   },
 );
 
-test.runIf(IS_OURS)(
-  "a member with only damaged snapshots and no currentEpoch waits beside a new ensemble",
-  async () => {
+test.runIf(IS_OURS).each([
+  ["damaged", "currentEpoch", "vivarium"],
+  ["intact", "lineage", "vivarium"],
+  ["intact", "lineage", "apache"],
+] as const)(
+  "%s snapshots without logs and %s are set aside beside a new ensemble of %s",
+  async (state, file, leader) => {
     const site = await Deployment.prepare([KIND, KIND, KIND], { snapCount: 20 });
     const [old, two, three] = site.members;
     await site.serve(old, two);
     await write(old, "old", 40);
     const { FROM_DATA, FROM_LOGS } = filesOf(old);
-    const snapshots = () => fs.readdirSync(FROM_DATA).filter((name) => /^snapshot\.[0-9a-f]+$/.test(name));
-    await until("a snapshot has nodes", () => snapshots().some((name) => !/(\.|0000000)0$/.test(name)));
+    const snapshots = () =>
+      fs
+        .readdirSync(FROM_DATA)
+        .flatMap((name) => (/^snapshot\.[0-9a-f]+$/.test(name) ? [path.join(FROM_DATA, name)] : []));
+    const hasNodes = (each: string) => fs.readFileSync(each).includes("/old-node");
+    const first = await until("a snapshot has nodes", () => snapshots().find(hasNodes));
+    await write(old, "later", 40);
     await old.stop();
-    for (const lost of [FROM_LOGS, path.join(FROM_DATA, "currentEpoch")]) fs.rmSync(lost, { recursive: true });
-    for (const name of snapshots()) fs.writeFileSync(path.join(FROM_DATA, name), "?", { flag: "r+" });
+    // The newest could cover all txns, and the history would be intact.
+    for (const each of snapshots()) if (each !== first) fs.rmSync(each);
+    for (const lost of [FROM_LOGS, path.join(FROM_DATA, file)]) fs.rmSync(lost, { recursive: true });
+    if (state === "damaged") for (const each of snapshots()) fs.writeFileSync(each, "?", { flag: "r+" });
     const left = stored(old)["version-2"];
     await site.replaceVolumes(two, three);
+    for (const member of [two, three]) member.launch(leader);
     await site.serve(two, three);
     old.launch();
-    await awaitReason(old, /^Waiting: another ensemble's data is on servers 2, 3/m);
-    await site.acceptLoss(old, "Waiting");
+    if (leader === "vivarium") {
+      await awaitReason(old, /^Waiting: another ensemble's data is on servers 2, 3/m);
+      await site.acceptLoss(old, "Waiting");
+    }
     await site.serve(old);
     expect(stored(old)).toEqual({ "version-2": {}, "set-aside": left });
   },

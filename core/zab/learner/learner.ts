@@ -318,11 +318,7 @@ export class Learner implements Role {
       this.#phase = "receiving";
       this.#reported = { progress: 0, at: cx.now };
       this.#continuity.begin({ ...leader, how: "snap", zxid, isProven: true });
-      const keeping = this.#ownHistory.keeping(
-        spans,
-        zxid,
-        origin !== undefined && this.#host.isOfOtherEnsemble(origin),
-      );
+      const keeping = this.#ownHistory.keeping(spans, zxid, origin);
       const snapshot = {
         epoch: this.#epoch,
         zxid,

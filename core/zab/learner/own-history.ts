@@ -9,13 +9,14 @@ import type { Zxid } from "../../base/zxid.ts";
 import { counterOf, epochOf, formatZxid } from "../../base/zxid.ts";
 import type { Bugs } from "../../mutants.ts";
 import type { Keeping } from "../../storage/history-rewrite.ts";
+import type { Origin } from "../../storage/identity.ts";
 import type { Relation, Spans } from "../../storage/lineage.ts";
 import { agreeOn, lastTxnAt, relate, spanOf } from "../../storage/lineage.ts";
 import { hasData, hasNode, oldestNode } from "../../tree/data-age.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import type { RoleHost } from "../role.ts";
 
-type Host = Pick<RoleHost, "epochs" | "lineage" | "state">;
+type Host = Pick<RoleHost, "epochs" | "lineage" | "state" | "repair" | "isOfOtherEnsemble">;
 
 /** Whether a bug is planted (to test the simulator) that these checks would hide. They are then skipped. */
 export function trustsZxids(bugs: Bugs): boolean {
@@ -87,13 +88,16 @@ export class OwnHistory {
   keeping(
     theirs: Spans | undefined,
     zxid: Zxid,
-    isOtherEnsemble: boolean,
+    origin: Origin | undefined,
   ): (received: DataTree) => Keeping | undefined {
     const { lineage, state } = this.#host;
     const { tree, bugs } = state;
     if (bugs.otherHistoryDeleted) return () => undefined;
     if (lineage.isOther) return () => "aside";
     const last = lastTxnAt(lineage.spans, tree.lastProcessedZxid);
+    const isOtherEnsemble = origin !== undefined && this.#host.isOfOtherEnsemble(origin);
+    if (tree.lastProcessedZxid < 0 && !isOtherEnsemble)
+      return (received) => (this.#isRepairedBy(received, theirs, origin) ? undefined : "aside");
     if (last <= 0 && !hasData(tree)) return () => (isOtherEnsemble ? "aside" : undefined);
     const relation = this.#relate(theirs, last);
     if (relation !== "other" && last > 0 && this.isProven(theirs))
@@ -103,6 +107,19 @@ export class OwnHistory {
     // The oldest node outweighs the identity: a leader that has lost its lineage draws another identity for the same data.
     const oldest = oldestNode(tree);
     return (received) => ((oldest === undefined ? !isOtherEnsemble : hasNode(received, oldest)) ? "replaced" : "aside");
+  }
+
+  /**
+   * Whether damaged files are shown to be of the leader's ensemble, so that a purge may remove them. The lineages show it,
+   * or without them the part that can be read, as for an intact history.
+   */
+  #isRepairedBy(received: DataTree, theirs: Spans = [], origin?: Origin): boolean {
+    const { spans, identity } = this.#host.lineage;
+    const { remains, surviving } = this.#host.repair;
+    if (remains === undefined || (identity !== undefined && identity.id === origin?.id)) return true;
+    if (spans.length > 0 && theirs.length > 0) return spans.some((own) => theirs.some(({ id }) => id === own.id));
+    const oldest = remains.oldestNode;
+    return oldest !== undefined && hasNode(received, oldest) && received.lastProcessedZxid >= surviving;
   }
 
   #relate(theirs: Spans | undefined, zxid: Zxid): Relation {

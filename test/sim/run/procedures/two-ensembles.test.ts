@@ -196,3 +196,39 @@ test("recoverFromBestCopy does not start empty beside a member whose data cannot
   const given = scenario({ ensemble: { recoverFromBestCopy: true }, procedure: { kind: "test", steps } });
   expect(hostsThat(logOf(given), "set aside")).toEqual(OLD);
 });
+
+const SEEDING: ProcedureStep = { op: "restore", servers: OTHERS, part: "history", from: "server1" };
+const WITHOUT_LINEAGE: ProcedureStep[] = [
+  { op: "backup", servers: OLD },
+  { op: "restore", servers: OLD, part: "snapshot" },
+];
+
+test.each<[string, ProcedureStep[], string[]]>([
+  ["of its own ensemble are kept files", [], []],
+  ["are set aside beside an ensemble that was seeded", [SEEDING], OLD],
+  [
+    "without a lineage are set aside beside an empty start",
+    [...WITHOUT_LINEAGE, { op: "empty", servers: OTHERS }],
+    OLD,
+  ],
+])("a member's unreadable snapshots %s", (_, changes, settingAside) => {
+  const steps: ProcedureStep[] = [
+    ...PLAIN,
+    { op: "backup", servers: OLD },
+    { op: "stop", servers: ALL },
+    // An ensemble that began empty would differ from the others by its identity alone.
+    { ...SEEDING, servers: ALL },
+    ...serve(ALL, 2),
+    { op: "stop", servers: ALL },
+    ...serve(ALL, 2),
+    { op: "stop", servers: ALL, after: 100 },
+    ...changes,
+    { op: "damage", servers: OLD },
+    ...serve(OTHERS, 2),
+    { op: "start", servers: OLD },
+    { op: "awaitLeader", servers: ALL },
+  ];
+  const lines = logOf(scenario({ procedure: { kind: "test", steps } }));
+  expect(hostsThat(lines, "repaired from the leader")).toEqual(OLD);
+  expect(hostsThat(lines, "set aside transactions")).toEqual(settingAside);
+});
