@@ -75,7 +75,7 @@ export interface Visit {
 }
 
 /** A client has left a connection on which nothing arrived from `from` to `to`, although it waited for a reply. */
-export interface Timeout extends Pick<Connection, "client" | "server"> {
+export interface Timeout extends Pick<Connection, "client" | "server" | "session"> {
   readonly from: Micros;
   readonly to: Micros;
 }
@@ -157,8 +157,8 @@ export class ClientHistory {
     this.visits.push({ client, server, at: this.#now() });
   }
 
-  timedOut({ client, server }: Connection, after: Millis): void {
-    this.timeouts.push({ client, server, from: this.#now() - after * MICROS_PER_MILLI, to: this.#now() });
+  timedOut({ client, server, session }: Connection, after: Millis): void {
+    this.timeouts.push({ client, server, session, from: this.#now() - after * MICROS_PER_MILLI, to: this.#now() });
   }
 
   /** The client sets `answered` when the server accepts the packet. */

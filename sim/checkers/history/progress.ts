@@ -49,18 +49,25 @@ function sendTimesOf(txns: readonly TxnEntry[], calls: readonly Call[]): Map<num
   );
 }
 
+/** `jitter`: by how much the latencies of two packets may differ. */
 export function checkAnswers(
-  { timeouts, calls }: Pick<ClientHistory, "timeouts" | "calls">,
+  { timeouts, calls, keepAlives }: Pick<ClientHistory, "timeouts" | "calls" | "keepAlives">,
   txns: readonly TxnEntry[],
   terms: Terms,
   health: Health,
   servers: readonly string[],
+  jitter: Micros,
   report: ReportViolation,
 ): void {
   for (const timeout of timeouts) {
     const { client, server, from, to } = timeout;
     if (!health.isUndisturbed(servers, timeout)) continue;
-    if (isBehindBacklog(terms, timeout, sendTimesOf(txns, calls)) && !isOvertaken(timeout, calls)) continue;
+    const ping = keepAlives.find(
+      ({ session, asked, answered }) => session === timeout.session && from <= asked && asked < to && answered > to,
+    );
+    const pinged = Math.max((from + to) / 2, ping?.asked ?? 0);
+    if (isBehindBacklog(terms, timeout, sendTimesOf(txns, calls)) && !isOvertaken(timeout, pinged + jitter, calls))
+      continue;
     report(
       "L8",
       `${server} left ${client} without a reply for ${(to - from) / MICROS_PER_MILLI} ms, although nothing failed`,
@@ -81,7 +88,7 @@ function isBehindBacklog(terms: Terms, { from, to }: Timeout, sent: ReadonlyMap<
 }
 
 /** Whether its server took a write that was sent after the client's ping, and committed it while the client waited. */
-function isOvertaken({ server, from, to }: Timeout, calls: readonly Call[]): boolean {
-  const isLater = ({ asked, answered }: Call): boolean => asked > (from + to) / 2 && answered < to;
+function isOvertaken({ server, to }: Timeout, pinged: Micros, calls: readonly Call[]): boolean {
+  const isLater = ({ asked, answered }: Call): boolean => asked > pinged && answered < to;
   return calls.some((call) => call.server === server && isLater(call) && isWrite(call.request) && call.err === 0);
 }

@@ -73,7 +73,8 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   const configs = [...payloads.values()].flatMap((txn) => votersIn(txn) ?? []);
   const electorates = [majorityOf(run.ensemble.voters, run.scenario), ...configs];
   run.premises.set("L7", checkProgress(terms, health, electorates, report));
-  if (run.has("answers")) checkAnswers(run.history, txns, terms, health, run.ensemble.names, report);
+  const [fastest, slowest] = run.ensemble.world.network.profile.latency;
+  if (run.has("answers")) checkAnswers(run.history, txns, terms, health, run.ensemble.names, slowest - fastest, report);
   if (!compare) return;
   const since = terms.leaders.get(epochs.newest)?.since ?? Infinity;
   const { now } = run.ensemble.world;

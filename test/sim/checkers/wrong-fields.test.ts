@@ -148,12 +148,19 @@ function late(cx) {
 
 test.each([
   [400, []],
+  [510, []],
+  [530, []],
+  [531, ["L8"]],
   [600, ["L8"]],
 ])("a backlog excuses a timeout unless a write overtakes the client's ping: one sent at %d", (asked, reported) => {
-  const timeouts = [{ client: "client1", server: "server1", from: 0, to: 1000 }];
+  const timeouts = [{ client: "client1", server: "server1", session: 1n, from: 0, to: 1000 }];
+  const keepAlives = [
+    { session: 2n, asked: 700, answered: Infinity },
+    { session: 1n, asked: 520, answered: Infinity },
+  ];
   const calls = [{ server: "server1", request: { op: "create" }, asked, answered: 950, err: 0 }];
   const terms = { proposed: new Map([[1, 0]]), committed: new Map([[1, 900]]) };
   const report = vi.fn();
-  checkAnswers({ timeouts, calls }, [], terms, { isUndisturbed: () => true }, [], report);
+  checkAnswers({ timeouts, calls, keepAlives }, [], terms, { isUndisturbed: () => true }, [], 10, report);
   expect(report.mock.calls.map(([id]) => id)).toEqual(reported);
 });
