@@ -56,6 +56,7 @@ export class Repair implements RoleRepair {
   needsSnapshot = false;
   /** Why a repair is needed. */
   damage: string | undefined;
+  /** The last txn that would be left of a damaged history. */
   surviving: Zxid = ZXID_ZERO;
   remains: Remains | undefined;
   /** The vote for the server with the best data, once a loss of data is accepted. Cleared with the database. */
@@ -94,7 +95,7 @@ export class Repair implements RoleRepair {
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
     this.surviving =
       result instanceof UnfinishedRepair ? yield* survivingZxid(io, config, onTree) : (result as DamageError).surviving;
-    this.remains = yield* readRemains(io, config, readable);
+    this.remains = yield* readRemains(io, config, readable, result instanceof UnfinishedRepair && result.isReceiving);
     this.#begin(io.cx, result.message);
     io.cx.facts.log("error", REPAIR_STARTED, { damage: result.message });
     const tree = emptyTree(config);

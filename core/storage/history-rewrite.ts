@@ -191,7 +191,7 @@ export function beforeRestore(volume: "data" | "log", zxid: Zxid): DirectoryName
 export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, REWRITE_NOTE)));
   if (typeof text === "object") throw new StorageError(text.error, "io");
-  if (text === REPAIR_REQUESTED || text === REPAIR_RECEIVING) throw new UnfinishedRepair();
+  if (text === REPAIR_REQUESTED || text === REPAIR_RECEIVING) throw new UnfinishedRepair(text === REPAIR_RECEIVING);
   const [, kind, subject = "", when, repair] =
     /^(keep|restore|truncate|aside|replaced) ([^ ]*)(?: (-?\d+)( repair)?)?$/.exec(text ?? "") ?? [];
   const zxid = kind === "truncate" ? parseZxidHex(subject) : undefined;

@@ -1,5 +1,6 @@
 /** What can still be read of a damaged history. Without a lineage, only this shows which ensemble it is of. */
 import type { Millis } from "../actor.ts";
+import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { Reader } from "../jute/reader.ts";
 import { readTxnEntry } from "../protocol/txns.ts";
@@ -13,6 +14,10 @@ import { listHistory } from "./listing.ts";
 import { TxnLogReader } from "./txn-log-reader.ts";
 
 export interface Remains {
+  /** The files came from a leader in an interrupted repair, so this server has acknowledged none of their txns. */
+  readonly isReceived: boolean;
+  /** The history went at least this far. */
+  readonly reached: Zxid;
   readonly oldestNode: NodeOrigin | undefined;
   /** When that node was made, or else the first txn that begins a log. */
   readonly since: Millis | undefined;
@@ -23,13 +28,15 @@ export function* readRemains(
   io: DiskIo,
   config: ServerConfig,
   tree: DataTree | undefined,
+  isReceived: boolean,
 ): DiskJob<Remains | undefined> {
   const { logs, snapshots } = yield* listHistory(io);
-  if (![...logs, ...snapshots].some(({ zxid }) => zxid > 0)) return undefined;
+  const reached = Math.max(logs.at(-1)?.zxid ?? 0, snapshots[0]?.zxid ?? 0, tree?.lastProcessedZxid ?? 0) as Zxid;
+  if (reached === 0) return undefined;
   const oldest = tree && oldestNode(tree);
   let since = oldest?.ctime;
   for (const log of logs) since ??= yield* firstTxnTime(io, config, log);
-  return { oldestNode: oldest, since: since && Math.max(0, since) };
+  return { isReceived, reached, oldestNode: oldest, since: since && Math.max(0, since) };
 }
 
 function* firstTxnTime(io: DiskIo, config: ServerConfig, log: LogFile): DiskJob<Millis | undefined> {

@@ -19,8 +19,12 @@ export const REPAIR_REQUESTED = "repair requested";
 export const REPAIR_RECEIVING = "repair receiving";
 
 export class UnfinishedRepair extends DamageError {
-  constructor() {
+  /** The note is {@link REPAIR_RECEIVING}. */
+  readonly isReceiving: boolean;
+
+  constructor(isReceiving: boolean) {
     super("a repair from the leader is not finished");
+    this.isReceiving = isReceiving;
   }
 }
 

@@ -11,7 +11,7 @@ import { entriesOf } from "./listing.ts";
 type Volume = "data" | "log";
 
 export const HISTORY_SET_ASIDE =
-  'set aside transactions that the leader lacks; "Serve data that was set aside" in docs/procedures.md has the steps';
+  'set aside transactions that the leader may lack; "Serve data that was set aside" in docs/procedures.md has the steps';
 
 export function asideDirectory(volume: Volume, when: string): DirectoryName {
   return `${volume}/set-aside.${when}/version-2` as DirectoryName;

@@ -43,8 +43,6 @@ export interface RoleRepair {
   readonly reportedZxid: Zxid | undefined;
   /** This server has lost its data, but the operator has accepted the loss, so it votes as an empty server. */
   readonly countsAsEmpty: boolean;
-  /** The last txn that would be left of a damaged history. */
-  readonly surviving: Zxid;
   /** Of the damaged history that the start found, if that may hold txns. */
   readonly remains: Remains | undefined;
   /** The last DIFF or TRUNC was of no use. The next synchronization has to be a SNAP. */

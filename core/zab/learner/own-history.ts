@@ -6,7 +6,7 @@
  */
 import type { Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
-import { counterOf, epochOf, formatZxid } from "../../base/zxid.ts";
+import { counterOf, epochOf, formatZxid, packZxid, ZXID_COUNTER_MAX } from "../../base/zxid.ts";
 import type { Bugs } from "../../mutants.ts";
 import type { Keeping } from "../../storage/history-rewrite.ts";
 import type { Origin } from "../../storage/identity.ts";
@@ -97,7 +97,7 @@ export class OwnHistory {
     const last = lastTxnAt(lineage.spans, tree.lastProcessedZxid);
     const isOtherEnsemble = origin !== undefined && this.#host.isOfOtherEnsemble(origin);
     if (tree.lastProcessedZxid < 0 && !isOtherEnsemble)
-      return (received) => (this.#isRepairedBy(received, theirs, origin) ? undefined : "aside");
+      return (received) => (this.#isRepairedBy(received, theirs) ? undefined : "aside");
     if (last <= 0 && !hasData(tree)) return () => (isOtherEnsemble ? "aside" : undefined);
     const relation = this.#relate(theirs, last);
     if (relation !== "other" && last > 0 && this.isProven(theirs))
@@ -110,16 +110,20 @@ export class OwnHistory {
   }
 
   /**
-   * Whether damaged files are shown to be of the leader's ensemble, so that a purge may remove them. The lineages show it,
-   * or without them the part that can be read, as for an intact history.
+   * Whether the leader is shown to continue the history in the damaged files, so that a purge may remove them. The
+   * lineages show it, or without them the part that can be read, as for an intact history.
    */
-  #isRepairedBy(received: DataTree, theirs: Spans = [], origin?: Origin): boolean {
-    const { spans, identity } = this.#host.lineage;
-    const { remains, surviving } = this.#host.repair;
-    if (remains === undefined || (identity !== undefined && identity.id === origin?.id)) return true;
+  #isRepairedBy(received: DataTree, theirs: Spans = []): boolean {
+    const { epochs, lineage, repair } = this.#host;
+    if (repair.remains === undefined || repair.remains.isReceived) return true;
+    const { reached, oldestNode: oldest } = repair.remains;
+    // The unreadable part may hold any txn of the last epoch, also those that an accepted loss has left behind.
+    const latest = packZxid(Math.max(epochs.current, epochOf(reached)), ZXID_COUNTER_MAX);
+    if (relate([], theirs, latest) === "other") return false;
+    const { spans } = lineage;
     if (spans.length > 0 && theirs.length > 0) return spans.some((own) => theirs.some(({ id }) => id === own.id));
-    const oldest = remains.oldestNode;
-    return oldest !== undefined && hasNode(received, oldest) && received.lastProcessedZxid >= surviving;
+    const isBehind = received.lastProcessedZxid < reached || relate([], theirs, reached) !== "unknown";
+    return !isBehind && oldest !== undefined && hasNode(received, oldest);
   }
 
   #relate(theirs: Spans | undefined, zxid: Zxid): Relation {

@@ -232,3 +232,20 @@ test.each<[string, ProcedureStep[], string[]]>([
   expect(hostsThat(lines, "repaired from the leader")).toEqual(OLD);
   expect(hostsThat(lines, "set aside transactions")).toEqual(settingAside);
 });
+
+test("a damaged member that returns after an accepted loss sets its later writes aside", () => {
+  const steps: ProcedureStep[] = [
+    ...PLAIN,
+    { op: "stop", servers: ["server3"] },
+    { op: "awaitLeader", servers: ["server1", "server2"] },
+    { op: "write", servers: OLD, count: 3 },
+    { op: "stop", servers: ["server1", "server2"] },
+    { op: "damage", servers: OLD },
+    { op: "empty", servers: ["server2"] },
+    { op: "start", servers: OTHERS },
+    { op: "awaitLeader", servers: OTHERS, acceptLoss: true },
+    { op: "start", servers: OLD },
+    { op: "awaitLeader", servers: ALL },
+  ];
+  expect(hostsThat(logOf(scenario({ procedure: { kind: "test", steps } })), "set aside transactions")).toEqual(OLD);
+});
