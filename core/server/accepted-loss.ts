@@ -222,14 +222,12 @@ export class AcceptedLoss {
   #voteForBestCopy(cx: Context, best: Copy | undefined): void {
     const { myId, repair } = this.#host;
     if (this.#copies.voters.find(({ id }) => id === myId)?.isIntact !== false) return;
-    if (best === undefined || (!best.isIntact && best.id !== myId)) {
-      if (repair.proxyVote === undefined) return;
-      repair.proxyVote = undefined;
-      return this.#life.lookForLeader(cx);
-    }
+    if (best === undefined || (!best.isIntact && best.id !== myId)) return this.#withdrawVote(cx);
     const { id: leader, epoch: peerEpoch, zxid } = best;
     const cast = repair.proxyVote;
     if (cast?.leader === leader && cast.peerEpoch === peerEpoch && cast.zxid === zxid) return;
+    // The earlier vote could end the election, and a role would begin while the epoch is being written.
+    this.#withdrawVote(cx);
     cx.facts.log("error", LOSS_ACCEPTED, { server: leader, zxid: formatZxid(zxid) });
     this.#life.rejoin.acceptEpochAfterLoss(cx, this.#epochToAccept, (then, done) => {
       if (leader === myId)
@@ -241,6 +239,13 @@ export class AcceptedLoss {
       repair.proxyVote = { leader, peerEpoch, zxid };
       done(then);
     });
+  }
+
+  #withdrawVote(cx: Context): void {
+    const { repair } = this.#host;
+    if (repair.proxyVote === undefined) return;
+    repair.proxyVote = undefined;
+    this.#life.lookForLeader(cx);
   }
 
   /**

@@ -118,3 +118,8 @@ test("L1: a member whose first snapshot is damaged before it adopts any epoch ha
   const { violation, marks } = run("first-snapshot-is-damaged-before-any-epoch");
   expect([violation, marks.has("repaired from a leader")]).toEqual([undefined, true]);
 });
+
+test("L2: a member that changes its vote for the best copy takes no role while it stores the next epoch", () => {
+  const { violation, marks } = run("best-copy-restarts-after-an-accepted-loss");
+  expect([violation, marks.has("loss accepted")]).toEqual([undefined, true]);
+});
