@@ -156,7 +156,10 @@ function writing(job: RunningJob, writer: SnapshotWriter, mayAbandon: boolean): 
 /** Snapshots the tree of an observer that kept no log and needs one now, since its disk is behind its memory. */
 export function installFromMemory(cx: Context, host: RoleHost, done: Installed): Install {
   const { tree, sessions } = host.state;
-  return installSnapshot(cx, host, { tree, sessions: new KeyedMap(sessions.committed()), theirs: host.lineage }, done);
+  // Its last role may have ended before the txns that complete a SNAP.
+  const fuzzyEnd = host.isTreeFuzzy === true ? "unknown" : undefined;
+  const own = { tree, sessions: new KeyedMap(sessions.committed()), theirs: host.lineage };
+  return installSnapshot(cx, host, { ...own, fuzzyEnd }, done);
 }
 
 /** `beforeReload` is called once the log is cut, when the tree in memory is of no more use. */

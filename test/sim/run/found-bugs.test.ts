@@ -123,3 +123,8 @@ test("L2: a member that changes its vote for the best copy takes no role while i
   const { violation, marks } = run("best-copy-restarts-after-an-accepted-loss");
   expect([violation, marks.has("loss accepted")]).toEqual([undefined, true]);
 });
+
+test("F6: an observer without a log that becomes a voter in the middle of a SNAP stores its tree as fuzzy", () => {
+  const { violation, marks } = run("fuzzy-observer-without-log-becomes-a-voter");
+  expect([violation, marks.has("SNAP")]).toEqual([undefined, true]);
+});
