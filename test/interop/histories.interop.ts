@@ -319,14 +319,15 @@ fullTest(
   },
 );
 
-test.runIf(IS_OURS).each([
+// Apache's server sets nothing aside, so the member is always ours.
+test.each([
   ["damaged", "currentEpoch", "vivarium"],
   ["intact", "lineage", "vivarium"],
   ["intact", "lineage", "apache"],
 ] as const)(
   "%s snapshots without logs and %s are set aside beside a new ensemble of %s",
   async (state, file, leader) => {
-    const site = await Deployment.prepare([KIND, KIND, KIND], { snapCount: 20 });
+    const site = await Deployment.prepare(["vivarium", "vivarium", "vivarium"], { snapCount: 20 });
     const [old, two, three] = site.members;
     await site.serve(old, two);
     await write(old, "old", 40);
