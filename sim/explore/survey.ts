@@ -1,6 +1,6 @@
 /**
  * Breadth first: the first seeds of each thousand share out every probe, operation and procedure, one run each. Their
- * dense runs have every focus. The next seeds repeat the probes that draw only some of their cases.
+ * dense runs have every focus.
  */
 import { Prng } from "../../core/base/prng.ts";
 import { CONFORMANCE_NAMES } from "../scenario/probe-names.ts";
@@ -17,19 +17,8 @@ import { CAUSES, drawDeadSession } from "./draw-dead-session.ts";
 /** The number of seeds in a default campaign (one run of `vivarium explore`). */
 export const PERIOD = 1000;
 const SURVEY_SEEDS = 12;
-const REPEATED = [
-  "voter",
-  "damage",
-  "limits",
-  "leader",
-  "learner",
-  "isolation",
-  "reconfig",
-  "followers",
-  "files",
-  "handover",
-] as const;
-const PROBES_UNTIL = SURVEY_SEEDS + 4 * REPEATED.length;
+/** These probes count quorums, so they also run with five voters. */
+const QUORUM_PROBES = ["voter", "followers", "isolation"] as const;
 /** These probes have cases that only a standalone server has. */
 const STANDALONE_PROBES = ["opcodes", "files", "metrics", "reports"] as const;
 
@@ -39,18 +28,17 @@ export function isSurveySeed(seed: number): boolean {
 
 /** `servers`: the campaign allows only ensembles, only standalone servers, or has no options that rule anything out. */
 export function surveyOf(seed: number, options: DrawOptions, servers: "ensemble" | "standalone" | "any"): Scenario[] {
+  if (!isSurveySeed(seed)) return [];
   const nth = (seed % PERIOD) - 1;
-  if (nth < 0 || nth >= PROBES_UNTIL) return [];
   const prng = new Prng(seed).fork("survey");
   let dealt = 0;
   const share = <T>(all: readonly T[]): T[] => all.filter(() => dealt++ % SURVEY_SEEDS === nth);
-  const probes = isSurveySeed(seed) ? share(CONFORMANCE_NAMES) : [REPEATED[(nth - SURVEY_SEEDS) % REPEATED.length]!];
-  const voters = !isSurveySeed(seed) && nth % 3 === 0 && { servers: 5 };
-  const runs = probes.map((name) => drawConformance(seed, name, { ...voters, ...options }, servers === "standalone"));
+  const runs = share(CONFORMANCE_NAMES).map((name) => drawConformance(seed, name, options, servers === "standalone"));
   if (servers !== "standalone")
     runs.push(...share(Object.keys(OPERATIONS)).map((name) => drawSmall(prng.next(), options, name)));
   if (servers === "any")
     runs.push(
+      ...share(QUORUM_PROBES).map((name) => drawConformance(seed, name, { ...options, servers: 5 }, false)),
       ...share(STANDALONE_PROBES).map((name) => drawConformance(seed, name, options, true)),
       ...share(Object.keys(PROCEDURES)).map((kind) => drawProcedure(prng.next(), kind)),
       ...share([...CAUSES.keys()]).map((cause) => drawDeadSession(prng.next(), cause, options)),

@@ -79,12 +79,15 @@ export class Probes implements ProbeRunner {
     if (names.length === 0 || ensemble.names.some((name) => truth.mayBeDamaged(name))) return;
     const bed = new Testbed(scenario, ensemble, this.#host!, truth, this.audit);
     for (const name of names) {
-      const { run, provokes = [] } = CONFORMANCE[name];
+      const { parts, provokes = [] } = CONFORMANCE[name];
       this.provoked = provokes;
       this.conformance.push({ name, at: ensemble.world.now });
+      bed.prng = ensemble.world.fork(`probe ${name}`);
       const passes = this.#passes(name, bed, () => {
-        bed.reset(name);
-        run(bed);
+        for (const part of parts) {
+          bed.reset();
+          part(bed);
+        }
       });
       if (!passes) return;
     }

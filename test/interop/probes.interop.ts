@@ -93,8 +93,8 @@ test.each<[ProbeName, number[]]>([
   ["acls", [1, 2, 3, 4]],
   ["logins", [1, 2, 3, 4, 5, 6, 7, 8]],
   ["words", [1]],
-  // This seed draws an enforced hard quota. Apache has no metric for the other kinds.
-  ["quotas", [2]],
+  ["permissions", [1]],
+  ["quotas", [1]],
 ])("Apache's server passes the conformance check %s", async (name, seeds) => {
   for (const seed of seeds) {
     thread.postMessage({ name, seed });

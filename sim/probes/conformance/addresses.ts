@@ -13,7 +13,7 @@ export function probeAddresses(bed: Testbed): void {
     bed.session(name).call({ op: "getData", path: "/zookeeper/config" }).string()!;
   // A server that joins with a provisional configuration must be able to tell that this one is newer.
   expectEqual("whether the configuration has version 0", config(bed.leader).endsWith("version=0"), false);
-  for (const name of bed.sample(names, names.length)) {
+  for (const name of bed.shuffled(names)) {
     const joining = memberLine(idOf(name), voters.includes(name), PORT_NAMES);
     bed.admin(bed.leader).send({ op: "reconfig", joining });
     bed.host.wait(SETTLING);

@@ -73,7 +73,10 @@ export function probeAsFollowers(bed: Testbed): void {
   bed.expectMetrics({ pending_syncs: 1, commit_count: 0 });
   last.sendBytes(packet(T.ack, begin + 1));
   client.frame("a session that a quorum acknowledged");
-  // Starts the real servers in this epoch, so that none of them leads it again.
+  // That voter could never follow this leader.
+  introduce(2, accepted + 2);
+  client.expectClosed("FOLLOWERINFO with a later epoch", SETTLING);
+  // Starts the real servers after this epoch, so that none of them leads it again.
   bed.ensemble.start(...voters.slice(0, needed + 1));
   bed.awaitServing(voters.slice(0, needed + 1));
 }

@@ -1,5 +1,5 @@
 /**
- * A test that acts as the leader of server1: it follows Zab up to a random phase, then sends a wrong packet or nothing.
+ * A test that acts as the leader of server1: it follows Zab up to each phase, then sends a wrong packet or nothing.
  * `DELIVERY` is the time for a round trip. `VIVARIUM_MARK` and `EXTENSIONS` are this server's additions to
  * FOLLOWERINFO.
  */
@@ -33,12 +33,12 @@ const T = PacketType;
 
 export function probeAsLeader(bed: Testbed): void {
   bed.server = nameOf(1);
-  // Every run includes the one wrong packet whose acceptance would break Zab: an older epoch.
-  lead(bed, 0, (epoch) => packet(T.leaderInfo, packZxid(epoch - 1, 0), 0x10000));
-  for (let i = 0; i < 11; i++) lead(bed, bed.prng.below(5));
+  for (const refusals of [1, 9, 10]) lead(bed, 0, 0, refusals);
+  for (let phase = 0; phase < 5; phase++) for (let nth = 0; lead(bed, phase, nth, 0);) nth++;
 }
 
-function lead(bed: Testbed, phase: number, chosen?: (epoch: number) => Uint8Array): void {
+/** Sends the `nth` wrong packet of a phase. If there is none, it stays silent and returns false. */
+function lead(bed: Testbed, phase: number, nth: number, refusals: number): boolean {
   const { prng, host } = bed;
   const { zxid, epoch } = bed.startAlone({ leaderConnectRetryDelay: 50 });
   const begin = packZxid(epoch, 0);
@@ -46,14 +46,13 @@ function lead(bed: Testbed, phase: number, chosen?: (epoch: number) => Uint8Arra
   sendVote(bed, greet(bed, 2), { leader: 2, zxid, epoch: epoch + prng.below(2), round: 5, state: PeerState.leading });
   bed.expectWithin("its connection to the leader", 0, 0, () => host.accepted.length > 0);
   // A leader may not listen yet, so a learner tries ten times.
-  const refusals = chosen ? 0 : pick(prng, [0, 0, 0, 1, 9, 10]);
   for (let i = 1; i <= refusals; i++) {
     host.accepted.pop()!.close();
     if (i < 10) bed.expectWithin("its next attempt", 50 - DELIVERY, 50, () => host.accepted.length > 0);
   }
   expectEqual("whether it warns that it leaves its role", bed.warned("role").length > 0, refusals === 10);
   const learner = host.accepted.pop();
-  if (learner === undefined) return;
+  if (learner === undefined) return false;
   expectPacket(learner, packet(T.followerInfo, begin, [1n, 0x10000, 0n, VIVARIUM_MARK, EXTENSIONS]));
   const steps: readonly (readonly [Uint8Array, Uint8Array?])[] = [
     [packet(T.leaderInfo, begin, 0x10000), packet(T.ackEpoch, zxid, -1)],
@@ -72,10 +71,6 @@ function lead(bed: Testbed, phase: number, chosen?: (epoch: number) => Uint8Arra
     if (phase === 4) expectPacket(learner, packet(T.ping, zxid, []));
   }
   learner.expectSilence(`the valid packets of phase ${phase}`);
-  if (chosen === undefined && prng.chance(1, 6)) {
-    const limit = phase < 3 ? INIT_TIME : SYNC_TIME;
-    return bed.expectClosedWithin(`it leaves a silent leader in phase ${phase}`, limit - DELIVERY, limit, learner);
-  }
   const txn = (of: number, type: number, body: Field): Field => [1n, 1, BigInt(of), 0n, type, body];
   const undecodable = [
     0,
@@ -91,7 +86,12 @@ function lead(bed: Testbed, phase: number, chosen?: (epoch: number) => Uint8Arra
     ...steps.filter((_, i) => i !== Math.min(phase, 3)).map(([sent]) => sent),
     ...(phase < 4 ? [sync, revalidate] : [packet(T.revalidate, -1, 1n)]),
     ...(phase === 0
-      ? [packet(T.leaderInfo, begin, 1), packet(T.leaderInfo, begin), packet(T.ack, begin, 0x10000)]
+      ? [
+          packet(T.leaderInfo, packZxid(epoch - 1, 0), 0x10000),
+          packet(T.leaderInfo, begin, 1),
+          packet(T.leaderInfo, begin),
+          packet(T.ack, begin, 0x10000),
+        ]
       : []),
     ...(phase >= 2
       ? [
@@ -101,11 +101,17 @@ function lead(bed: Testbed, phase: number, chosen?: (epoch: number) => Uint8Arra
           packet(T.inform, zxid, 0),
           packet(T.informAndActivate, zxid, 2n),
           packet(T.commitAndActivate, zxid, pick<Field>(prng, [2, -2n])),
-          ...undecodable.map((data) => packet(T.proposal, zxid + 1, data)),
+          ...undecodable.filter((_, i) => i % 3 === phase - 2).map((data) => packet(T.proposal, zxid + 1, data)),
         ]
       : []),
   ];
-  const mistake = chosen?.(epoch) ?? pick(prng, wrong);
+  const mistake = wrong[nth];
+  if (mistake === undefined) {
+    const limit = phase < 3 ? INIT_TIME : SYNC_TIME;
+    bed.expectClosedWithin(`it leaves a silent leader in phase ${phase}`, limit - DELIVERY, limit, learner);
+    return false;
+  }
   learner.sendBytes(mistake).expectClosed(`the packet ${formatSent(mistake)} in phase ${phase}`, DELIVERY);
   expectEqual("whether it warns that it leaves its role", bed.warned("role").length > 0, true);
+  return true;
 }

@@ -24,9 +24,13 @@ const ID = 77n;
 const KEPT = 4;
 
 export function probeAsLearner(bed: Testbed): void {
-  const { prng } = bed;
   // A factor of 0 allows any length of log, a tiny one none.
-  const settings = { snapshotSizeFactor: pick(prng, [0, 1e6, 1e-6, -1]), forceSnapshotSync: prng.chance(1, 8) };
+  for (const snapshotSizeFactor of [0, 1e6, 1e-6, -1])
+    learn(bed, { snapshotSizeFactor, forceSnapshotSync: snapshotSizeFactor === 1e6 && bed.prng.chance(1, 2) });
+}
+
+function learn(bed: Testbed, settings: { snapshotSizeFactor: number; forceSnapshotSync: boolean }): void {
+  const { prng } = bed;
   bed.restart({ sizes: { batchBytes: 300, queueBytes: 2 ** 20, snapshotNodes: 9, committedTxns: KEPT } }, settings);
   bed.server = bed.leader;
   bed.host.connect(bed.followers[0]!, "quorum").expectClosed("a connection to a follower's quorum port", DELIVERY);
@@ -64,7 +68,7 @@ export function probeAsLearner(bed: Testbed): void {
     introduce(info(valid)).sendBytes(wrong).expectClosed("a wrong ACKEPOCH", DELIVERY);
   replaced.expectClosed("another connection with its id", 0);
 
-  for (const behind of bed.sample([0, 1, KEPT, KEPT + 1, KEPT + 3, -1, -1, Infinity], 5)) {
+  for (const behind of bed.shuffled([0, 1, KEPT, KEPT + 1, KEPT + 3, -1, -1, Infinity])) {
     const [observes, mayTruncate, last] = [prng.chance(1, 2), prng.chance(1, 2), write()];
     bed.word("srst");
     const learner = introduce(

@@ -41,11 +41,8 @@ function notification(vote: Ballot, end: { version: number; config?: string; con
 
 export function probeAsVoter(bed: Testbed): void {
   bed.server = nameOf(1);
-  for (const rule of bed.sample(
-    [ordering, deciding, joining, secondHandLeader, repeating, greetings, failedLeader, abstaining],
-    4,
-  ))
-    rule(bed);
+  for (const rule of [ordering, secondHandLeader, repeating, greetings, failedLeader, abstaining]) rule(bed);
+  for (const rule of [deciding, joining]) for (const variant of [true, false]) rule(bed, variant);
 }
 
 /** `voters` are the connections of the ids from 2 on. `best` votes for the last of them. */
@@ -117,7 +114,7 @@ function ordering(bed: Testbed): void {
 }
 
 /** A quorum of votes decides after finalizeWait, or at once if all voters have voted. */
-function deciding(bed: Testbed): void {
+function deciding(bed: Testbed, allAgree: boolean): void {
   const { best, voters, quorum } = begin(bed, { finalizeWait: FINALIZE_WAIT });
   const asker = greet(bed, 99);
   sendVote(bed, asker, best);
@@ -125,11 +122,10 @@ function deciding(bed: Testbed): void {
   sendVote(bed, asker, best);
   for (const voter of voters.slice(0, quorum - 2)) sendVote(bed, voter, best);
   expectUndecided(bed, "the votes of a minority");
-  const rest = pick(bed.prng, ["silent", "agreeing"]);
   sendVote(bed, voters[quorum - 2]!, best);
-  for (const voter of voters.slice(quorum - 1)) if (rest === "agreeing") sendVote(bed, voter, best);
-  const wait = rest === "agreeing" ? 0 : FINALIZE_WAIT;
-  bed.expectWithin(`its decision, with the other voters ${rest}`, wait, wait, follows(bed));
+  for (const voter of voters.slice(quorum - 1)) if (allAgree) sendVote(bed, voter, best);
+  const wait = allAgree ? 0 : FINALIZE_WAIT;
+  bed.expectWithin(`its decision, with the other voters ${allAgree ? "agreeing" : "silent"}`, wait, wait, follows(bed));
   const settled = { ...best, state: PeerState.following };
   expectVote(bed, asker, "its decision, for a server that had asked", settled);
   const late = greet(bed, 2);
@@ -144,7 +140,7 @@ function deciding(bed: Testbed): void {
 }
 
 /** A server follows a leader that lacks one of its txns only if that leader and a quorum confirm the leadership. */
-function joining(bed: Testbed): void {
+function joining(bed: Testbed, leaderIsFirst: boolean): void {
   const { best, voters, quorum } = begin(bed);
   const behind = { ...best, epoch: best.epoch - 1, round: pick(bed.prng, [1, 7]) };
   const claim = (): void => sendVote(bed, voters.at(-1)!, { ...behind, state: PeerState.leading });
@@ -152,11 +148,11 @@ function joining(bed: Testbed): void {
     voters
       .slice(0, quorum - 1)
       .forEach((voter, i) => sendVote(bed, voter, { ...behind, zxid: i, state: PeerState.following }));
-  const [first, second] = bed.sample([claim, support], 2);
+  const [first, second] = leaderIsFirst ? [claim, support] : [support, claim];
   sendVote(bed, voters.at(-1)!, { ...behind, state: PeerState.following });
-  first!();
-  expectUndecided(bed, first === claim ? "only the leader's notification" : "only its followers' notifications");
-  second!();
+  first();
+  expectUndecided(bed, leaderIsFirst ? "only the leader's notification" : "only its followers' notifications");
+  second();
   bed.expectWithin("its decision to join", 0, 0, follows(bed));
 }
 

@@ -56,6 +56,10 @@ const inSnapshots =
   (change: (bytes: Uint8Array, bed: Testbed) => Uint8Array | undefined) =>
   ({ bed }: Target): Changes =>
     Object.fromEntries(bed.files("snapshot").map(({ name }) => [name, change(bed.read(name), bed)]));
+const cutNewestSnapshot = ({ bed }: Target): Changes => {
+  const { name } = bed.files("snapshot").at(-1)!;
+  return { [name]: bed.read(name).slice(0, -60) };
+};
 const logAfter = (log: string, txns: number): string =>
   log.replace(/\w+$/, (zxid) => (Number.parseInt(zxid, 16) + txns).toString(16));
 
@@ -108,6 +112,7 @@ const CASES: readonly Case[] = [
       bytes[0] === 0x5a ? flipped(bed, bytes, 0, bytes.length - 60) : flipped(bed, bytes, 0, 2),
     ),
   ],
+  ["a cut newest snapshot", "tolerated", cutNewestSnapshot, OF_ITS_FILE],
   ["cut snapshots", "repaired", inSnapshots((bytes, { prng }) => bytes.slice(0, prng.below(bytes.length >> 1)))],
   [
     "a flipped bit in the last seal of every snapshot",
@@ -138,8 +143,9 @@ export function probeDamage(bed: Testbed): void {
   bed.truth.noteDamage(bed.server);
   const writer = bed.session(bed.leader);
   const childrenAt = (client: ProbeConnection): number => client.call({ op: "getAllChildrenNumber", path: "/" }).int();
-  for (const [name, outcome, change, warning] of bed.sample(CASES, 10)) {
-    // A start takes a snapshot and begins a log.
+  for (const [name, outcome, change, warning] of bed.shuffled(CASES)) {
+    // A start takes a snapshot and begins a log. The write keeps that snapshot from replacing the last one.
+    writer.call({ op: "setData", path: "/" });
     bed.host.wait(SETTLING);
     bed.stop(bed.server);
     bed.ensemble.start(bed.server);

@@ -15,7 +15,7 @@ import { readStat } from "../../../core/protocol/data.ts";
 import { bytesOf } from "../../workload/encode.ts";
 
 export function probeFiles(bed: Testbed): void {
-  for (const part of bed.sample([rolling, snapshots, groupCommit], 2)) part(bed);
+  for (const part of bed.shuffled([rolling, snapshots, groupCommit])) part(bed);
   if (bed.baseline.digestEnabled === true) digests(bed);
   fullDisk(bed);
 }

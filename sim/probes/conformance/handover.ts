@@ -13,7 +13,12 @@ import { TICK } from "./testbed.ts";
 
 const WRITE = { op: "setData", path: "/" } as const;
 
-export function probeHandover(bed: Testbed): void {
+export const HANDOVER_PARTS: readonly ((bed: Testbed) => void)[] = [
+  (bed) => moveSessions(bed, true),
+  (bed) => moveSessions(bed, false),
+];
+
+function moveSessions(bed: Testbed, upgrades: boolean): void {
   const other = pickOther(bed.prng, bed.ensemble.names, bed.server);
   const expectResumes = (client: ProbeConnection, at: string, isValid: boolean): void =>
     expectEqual(`whether ${at} resumes the session`, bed.connect(at).resume(client).session.timeOut > 0, isValid);
@@ -22,12 +27,11 @@ export function probeHandover(bed: Testbed): void {
   let client = bed.session();
   const { version } = readStat(client.call(WRITE));
   const moved = bed.connect(other).resume(client);
-  client.send(bed.prng.chance(1, 2) ? WRITE : { op: "multi", ops: [WRITE] }).expectClosed("a write of a moved session");
+  client.send(upgrades ? WRITE : { op: "multi", ops: [WRITE] }).expectClosed("a write of a moved session");
   moved.call({ ...WRITE, version });
   moved.closeSession();
   bed.expectMetrics({ revalidate_count: Number(other !== bed.leader) }, bed.leader);
 
-  const upgrades = bed.prng.chance(1, 2);
   bed.restart({}, { localSessionsEnabled: true, localSessionsUpgradingEnabled: upgrades });
   client = bed.session();
   client.call(WRITE);

@@ -7,10 +7,11 @@ import { expectEqual } from "../expect.ts";
 import type { Testbed } from "./testbed.ts";
 import { SETTLING, SYNC_TIME, TICK } from "./testbed.ts";
 
-export function probeIsolation(bed: Testbed): void {
-  if (bed.prng.chance(1, 3)) truncation(bed);
-  else withoutQuorum(bed);
-}
+export const ISOLATION_PARTS: readonly ((bed: Testbed) => void)[] = [
+  truncation,
+  (bed) => withoutQuorum(bed, true),
+  (bed) => withoutQuorum(bed, false),
+];
 
 /** A txn that only the old leader logged is removed by TRUNC when it rejoins, without a SNAP. */
 function truncation(bed: Testbed): void {
@@ -30,9 +31,8 @@ function truncation(bed: Testbed): void {
   expectEqual("the nodes after TRUNC", bed.session().call({ op: "getAllChildrenNumber", path: "/" }).int(), 4);
 }
 
-function withoutQuorum(bed: Testbed): void {
+function withoutQuorum(bed: Testbed, readOnlyModeEnabled: boolean): void {
   const { ensemble, server } = bed;
-  const readOnlyModeEnabled = bed.prng.chance(2, 3);
   bed.restart({ readOnlyModeEnabled });
   const client = bed.session();
   const { sessionId, passwd } = client.session;

@@ -13,7 +13,7 @@ import type { Testbed } from "./testbed.ts";
 import { TICK } from "./testbed.ts";
 
 export function probeLimits(bed: Testbed): void {
-  for (const limit of bed.sample([connections, requestSizes, throttle, outstanding, tokens, earlyDrops, reaping], 3))
+  for (const limit of bed.shuffled([connections, requestSizes, throttle, outstanding, tokens, earlyDrops, reaping]))
     limit(bed);
 }
 

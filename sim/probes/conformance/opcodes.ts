@@ -1,6 +1,7 @@
 /** Sends every opcode to a server in each role and mode, and checks each reply. */
 import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { pick } from "../../base/random.ts";
 import type { ProbeConnection } from "../connection.ts";
 import { ProbeFailure, expectBytes, expectEqual } from "../expect.ts";
 import type { Field } from "../jute.ts";
@@ -95,7 +96,7 @@ export function probeOpcodes(bed: Testbed): void {
     inEachRole(`local sessions${upgrades ? " and a throttle" : ""}`, () => createEphemerals(bed, upgrades));
   }
   if (ensemble.voters.length < 2) return;
-  bed.server = bed.sample(ensemble.names, 1)[0]!;
+  bed.server = pick(bed.prng, ensemble.names);
   bed.host.wait(SETTLING);
   bed.stop(...ensemble.names);
   ensemble.start(bed.server);

@@ -5,8 +5,11 @@ import type { Testbed } from "./testbed.ts";
 
 const QUOTA = "/zookeeper/quota/q";
 
-export function probeQuotas(bed: Testbed): void {
-  const [isHard, enforceQuota] = [bed.prng.chance(2, 3), bed.prng.chance(2, 3)];
+export const QUOTA_PARTS: readonly ((bed: Testbed) => void)[] = [true, false].flatMap((isHard) =>
+  [true, false].map((enforceQuota) => (bed: Testbed) => probeQuota(bed, isHard, enforceQuota)),
+);
+
+export function probeQuota(bed: Testbed, isHard: boolean, enforceQuota: boolean): void {
   let client = bed.session();
   const limits = isHard ? "count=-1,bytes=-1=;byteHardLimit=20;countHardLimit=3" : "count=3,bytes=20";
   const create = (path: string, data: string | number, code?: number): unknown =>

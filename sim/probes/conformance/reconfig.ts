@@ -116,8 +116,8 @@ export function probeReconfig(bed: Testbed): void {
   };
   bed.session().callRaw(OpCode.reconfig, [null, null, commas, -1n], Code.NOAUTH);
   client.callRaw(OpCode.reconfig, [null, null, commas, 1n], Code.BADVERSION);
-  for (const joining of bed.sample(INVALID_JOINS, 10)) refuse(Code.BADARGUMENTS, joining, null, null);
-  for (const text of bed.sample(INVALID_LINES, 12)) refuse(Code.BADARGUMENTS, null, null, `${commas},${text}`);
+  for (const joining of INVALID_JOINS) refuse(Code.BADARGUMENTS, joining, null, null);
+  for (const text of INVALID_LINES) refuse(Code.BADARGUMENTS, null, null, `${commas},${text}`);
   for (const leaving of ["x1", "1x", "2,3,4,5,6,7,8,9"]) refuse(Code.BADARGUMENTS, null, leaving, null);
   refuse(Code.NEWCONFIGNOQUORUM, null, null, `${memberLine(1, true)},${memberLine(99, true)}`);
 

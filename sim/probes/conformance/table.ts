@@ -11,12 +11,13 @@ import { probeAsVoter } from "./as-voter.ts";
 import { probeBulk } from "./bulk.ts";
 import { probeDamage } from "./damage.ts";
 import { probeFiles } from "./files.ts";
-import { probeHandover } from "./handover.ts";
+import { HANDOVER_PARTS } from "./handover.ts";
 import { probeIdentities } from "./identities.ts";
-import { probeIsolation } from "./isolation.ts";
+import { ISOLATION_PARTS } from "./isolation.ts";
+import { probePermissions } from "./permissions.ts";
 import { probeLimits } from "./limits.ts";
 import { probeMetrics } from "./metrics.ts";
-import { probeQuotas } from "./quotas.ts";
+import { QUOTA_PARTS } from "./quotas.ts";
 import { probeReconfig } from "./reconfig.ts";
 import { probeReports } from "./reports.ts";
 import { probeRequests } from "./requests.ts";
@@ -29,7 +30,8 @@ import { probeBounds } from "./bounds.ts";
 import { probeOpcodes } from "./opcodes.ts";
 
 interface Conformance {
-  readonly run: (bed: Testbed) => void;
+  /** Each begins with an empty tree. */
+  readonly parts: readonly ((bed: Testbed) => void)[];
   /** The scenarios in which it can run. Default: any with a fixed membership. */
   readonly fits?: (scenario: Scenario) => boolean;
   /** The ids of the invariants that it breaks on purpose, by damaging files or acting as a faulty peer. */
@@ -45,26 +47,26 @@ const admitsPeers = (scenario: Scenario): boolean => survivesOne(scenario) && sc
 const takesDiff = (scenario: Scenario): boolean => admitsPeers(scenario) && scenario.config.digestEnabled !== false;
 
 export const CONFORMANCE: Readonly<Record<ConformanceName, Conformance>> = {
-  requests: { run: probeRequests },
-  identities: { run: probeIdentities },
-  sasl: { run: probeSasl, provokes: ["L4"] },
-  limits: { run: probeLimits },
-  handover: { run: probeHandover, fits: survivesOne },
-  quotas: { run: probeQuotas },
-  bulk: { run: probeBulk },
-  metrics: { run: probeMetrics },
-  reports: { run: probeReports },
-  files: { run: probeFiles },
-  damage: { run: probeDamage, fits: survivesOne, provokes: ["D4"] },
-  isolation: { run: probeIsolation, fits: survivesOne },
-  reconfig: { run: probeReconfig, fits: reconfigures },
-  voter: { run: probeAsVoter, fits: admitsPeers, provokes: ["L4"] },
-  leader: { run: probeAsLeader, fits: takesDiff, provokes: ["L4", "A3"] },
-  followers: { run: probeAsFollowers, fits: admitsPeers, provokes: ["D1"] },
-  learner: { run: probeAsLearner, fits: admitsPeers, provokes: ["L4"] },
-  opcodes: { run: probeOpcodes, fits: (scenario) => isFixed(scenario) && !isHierarchical(scenario) },
-  bounds: { run: probeBounds, fits: survivesOne },
-  addresses: { run: probeAddresses, fits: (scenario) => reconfigures(scenario) && scenario.quorumSasl !== true },
+  requests: { parts: [probeRequests] },
+  identities: { parts: [probeIdentities, probePermissions] },
+  sasl: { parts: [probeSasl], provokes: ["L4"] },
+  limits: { parts: [probeLimits] },
+  handover: { parts: HANDOVER_PARTS, fits: survivesOne },
+  quotas: { parts: QUOTA_PARTS },
+  bulk: { parts: [probeBulk] },
+  metrics: { parts: [probeMetrics] },
+  reports: { parts: [probeReports] },
+  files: { parts: [probeFiles] },
+  damage: { parts: [probeDamage], fits: survivesOne, provokes: ["D4"] },
+  isolation: { parts: ISOLATION_PARTS, fits: survivesOne },
+  reconfig: { parts: [probeReconfig], fits: reconfigures },
+  voter: { parts: [probeAsVoter], fits: admitsPeers, provokes: ["L4"] },
+  leader: { parts: [probeAsLeader], fits: takesDiff, provokes: ["L4", "A3"] },
+  followers: { parts: [probeAsFollowers], fits: admitsPeers, provokes: ["D1"] },
+  learner: { parts: [probeAsLearner], fits: admitsPeers, provokes: ["L4"] },
+  opcodes: { parts: [probeOpcodes], fits: (scenario) => isFixed(scenario) && !isHierarchical(scenario) },
+  bounds: { parts: [probeBounds], fits: survivesOne },
+  addresses: { parts: [probeAddresses], fits: (scenario) => reconfigures(scenario) && scenario.quorumSasl !== true },
 };
 
 export function conformanceFits(name: ConformanceName, scenario: Scenario): boolean {

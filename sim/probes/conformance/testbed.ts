@@ -98,9 +98,8 @@ export class Testbed {
     return this.ensemble.host(this.server).disk;
   }
 
-  /** Removes all nodes and sessions of earlier clients. */
-  reset(probe: string): void {
-    this.prng = this.ensemble.world.fork(`probe ${probe}`);
+  /** Picks a server to test, and removes all nodes and sessions of earlier clients. */
+  reset(): void {
     this.server = pick(this.prng, this.ensemble.names);
     this.host.process.identity = undefined;
     this.restart();
@@ -239,9 +238,8 @@ export class Testbed {
     return file.read(0, file.filled);
   }
 
-  /** `count` of `items`, in random order. */
-  sample<T>(items: readonly T[], count: number): T[] {
+  shuffled<T>(items: readonly T[]): T[] {
     const left = [...items];
-    return Array.from({ length: Math.min(count, left.length) }, () => left.splice(this.prng.below(left.length), 1)[0]!);
+    return items.map(() => left.splice(this.prng.below(left.length), 1)[0]!);
   }
 }

@@ -10,7 +10,8 @@ import type { ServerConfig } from "../../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { acls, logins } from "../../../sim/probes/access.ts";
 import { probeAclIds } from "../../../sim/probes/conformance/identities.ts";
-import { probeQuotas } from "../../../sim/probes/conformance/quotas.ts";
+import { probePermissions } from "../../../sim/probes/conformance/permissions.ts";
+import { probeQuota } from "../../../sim/probes/conformance/quotas.ts";
 import { probeApacheRequests } from "../../../sim/probes/conformance/requests.ts";
 import { probeSaslLogins } from "../../../sim/probes/conformance/sasl.ts";
 import { Testbed } from "../../../sim/probes/conformance/testbed.ts";
@@ -110,7 +111,9 @@ const PROBES = {
   requests: probeApacheRequests,
   identities: probeAclIds,
   sasl: probeSaslLogins,
-  quotas: probeQuotas,
+  permissions: probePermissions,
+  // Apache has no metric for a quota that is soft or not enforced.
+  quotas: () => probeQuota(bed, true, true),
   resume: client(resume),
   silence: client(silence),
   malformed: client(malformed),
