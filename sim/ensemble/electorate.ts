@@ -1,6 +1,8 @@
 /** The voters and the rule for a quorum. A reconfig replaces both. */
 export interface Electorate {
   readonly voters: readonly string[];
+  /** The voters with a weight of 0. */
+  readonly weightless?: readonly string[];
   isQuorum(hosts: ReadonlySet<string>): boolean;
 }
 
@@ -18,6 +20,7 @@ export function isHierarchical({ weights, groups }: Hierarchy): boolean {
 export function majorityOf(voters: readonly string[], { weights = [], groups = [] }: Hierarchy = {}): Electorate {
   return {
     voters,
+    weightless: voters.filter((_, i) => weights[i] === 0),
     isQuorum(hosts) {
       const leads = new Map<number, number>();
       for (const [i, voter] of voters.entries()) {

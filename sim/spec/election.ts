@@ -1,7 +1,7 @@
 /** Phase 0, the election. It only names a prospective leader, so no guarantee depends on these guards. */
 import { expects } from "./action.ts";
 import { isMoreRecent } from "./histories.ts";
-import type { LinkAction, Server, ServerAction, Zxid } from "./state.ts";
+import type { Config, LinkAction, Server, ServerAction, Zxid } from "./state.ts";
 import { newProcess } from "./state.ts";
 
 /** A server leaves its role. Only an established leader may lead again without an election, for a restore. */
@@ -32,6 +32,10 @@ export const vote: ServerAction<{ to: Server; candidate: string; round: number; 
       ({ server, candidate, currentEpoch, history }) =>
         (candidate === server.name && currentEpoch === server.currentEpoch && history === server.history) ||
         server.candidacies.has(`${candidate} ${currentEpoch} ${history}`)),
+    expects("Z1", "a server votes for itself, or for a voter with a weight",
+      ({ server, candidate }, { configs }) =>
+        candidate === server.name ||
+        configs.some(({ voters, weightless }) => voters.includes(candidate) && !weightless?.includes(candidate))),
     expects("Z1", "a server that has always been a voter votes for no history older than its own",
       ({ server, currentEpoch, history }, state) =>
         !isMoreRecent(state, [server.currentEpoch, server.history], [currentEpoch, history]) ||
@@ -56,12 +60,12 @@ export const announce: ServerAction<{ to: Server; candidate: string }> = {
   effect: ({ to, candidate }) => void to.announced.add(candidate),
 };
 
-/** A server ends its election. */
-export const elect: ServerAction<{ candidate: string }> = {
+/** A server ends its election. `newest` is the newest configuration that it knows, committed or not. */
+export const elect: ServerAction<{ candidate: string; newest: Config }> = {
   name: "Elect",
   guards: [
-    expects("Z1", "a quorum of the server's configuration has sent it votes of one round, or a server has announced the leader",
-      ({ server, candidate }) => hasWon(server, candidate)),
+    expects("Z1", "a quorum of the server's configurations has sent it votes of one round, or a server has announced the leader",
+      ({ server, candidate, newest }) => hasWon(server, candidate, newest)),
   ],
   effect: ({ server, candidate }) => void ([server.elected, server.designated, server.round] = [candidate, "", 0]),
 };
@@ -83,7 +87,8 @@ export function mayJoin({ elected, designated }: Server, leader: string): boolea
   return leader === elected || leader === designated;
 }
 
-function hasWon({ name, announced, ballots, round, config }: Server, candidate: string): boolean {
-  if (announced.has(candidate) || (candidate === name && config.isQuorum(new Set([name])))) return true;
-  return ballots.some((one) => one.candidate === candidate && one.round >= round && config.isQuorum(one.voters));
+function hasWon({ name, announced, ballots, round, config }: Server, candidate: string, newest = config): boolean {
+  const isQuorum = (voters: ReadonlySet<string>): boolean => config.isQuorum(voters) && newest.isQuorum(voters);
+  if (announced.has(candidate) || (candidate === name && isQuorum(new Set([name])))) return true;
+  return ballots.some((one) => one.candidate === candidate && one.round >= round && isQuorum(one.voters));
 }

@@ -113,6 +113,7 @@ export interface Config {
   /** The configuration that it replaces. */
   readonly base: Config | undefined;
   readonly voters: readonly string[];
+  readonly weightless?: readonly string[];
   /** Of a proposed configuration: its other members, and each member's id, addresses and role. */
   readonly observers?: readonly string[];
   readonly lines?: string | undefined;

@@ -57,9 +57,10 @@ export const restart: ServerAction<{ history: Zxid | undefined }> = {
 };
 
 /** After a restart, a server needs quorums of its `active` configuration and of the `newest` one that it knows. */
-export const loadConfig: ServerAction<{ active: Config; newest: Config }> = {
+export const loadConfig: ServerAction<{ active: Config; newest: Config; isStored: boolean }> = {
   name: "LoadConfig",
   guards: [
+    expects("Z1", "the active configuration is not older than that of the server's files", (args) => args.isStored),
     expects("Q2", "the active configuration is committed", ({ active }, state) => isCommitted(state, active)),
     expects("Q2", "a server forgets no configuration that it may have acknowledged",
       ({ server, newest }, state) => server.isDamaged || newest.version >= configKnownTo(state, server).version),

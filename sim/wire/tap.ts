@@ -13,6 +13,9 @@ export interface TappedEnd {
   /** That listener's kind. A reconfiguration can give a quorum or election port any number. */
   readonly port: string;
   readonly peer: TappedEnd | undefined;
+  /** Only in a simulation: whether its process still takes it for open, and how many bytes that has read from it. */
+  readonly open?: boolean;
+  readonly received?: number;
 }
 
 export interface Tappable {

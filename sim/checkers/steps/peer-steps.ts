@@ -22,6 +22,8 @@ import { isInitiator } from "../../wire/tap.ts";
 import { electionSteps } from "./election-steps.ts";
 import type { Packet } from "./link-fields.ts";
 import { LinkFields } from "./link-fields.ts";
+import type { Connection } from "./obligations.ts";
+import { Obligations } from "./obligations.ts";
 import type { SessionSteps } from "./session-steps.ts";
 import type { ZabSteps } from "./zab-steps.ts";
 import { formatLink, formatServer } from "./zab-steps.ts";
@@ -31,11 +33,13 @@ export class PeerSteps {
   /** By the leader's end, from the learner's first packet on. */
   readonly #links = new WeakMap<TappedEnd, LinkFields>();
   readonly #sessions: SessionSteps;
+  readonly #obligations: Obligations;
 
   constructor(steps: ZabSteps, sessions: SessionSteps) {
     this.#sessions = sessions;
     sessions.seesLinks = () => !steps.isOff;
     this.#steps = steps;
+    this.#obligations = new Obligations(steps);
   }
 
   get isOff(): boolean {
@@ -50,6 +54,8 @@ export class PeerSteps {
     if (end.port === "election") return electionSteps(this.#steps, server, other, isInitiator(end));
     const isLearner = isInitiator(end);
     let fields: LinkFields | undefined;
+    let connection: Connection | undefined;
+    let sent = 0;
     const packet = (one: Packet): void => {
       if (this.isOff) return;
       if (!isLearner) this.#fromLeader(server, (fields ??= this.#links.get(end))?.link, one);
@@ -57,12 +63,22 @@ export class PeerSteps {
       else {
         const link = this.#onConnected(server, other, one);
         fields = link && new LinkFields(link, this.#steps, this.#sessions);
-        if (end.peer !== undefined && fields !== undefined) this.#links.set(end.peer, fields);
+        if (end.peer !== undefined && fields !== undefined) {
+          this.#links.set(end.peer, fields);
+          connection = this.#obligations.connect(to, fields.link, end.peer);
+        }
       }
+      if (one.type === PacketType.ack) connection?.acks.push([one.zxid, sent]);
       const rule = isLearner ? fields?.fromLearner(one) : fields?.fromLeader(one);
       if (rule !== undefined) this.#steps.wrongField(server.name, formatSend(to, one), rule);
     };
-    return new QuorumDecoder({ packet });
+    const decoder = new QuorumDecoder({ packet });
+    return {
+      accept(bytes) {
+        sent += bytes.length;
+        decoder.accept(bytes);
+      },
+    };
   }
 
   #onConnected(server: Server, leader: Server, { type, zxid }: Packet): Link | undefined {
@@ -151,6 +167,9 @@ export class PeerSteps {
           : undefined;
       case PacketType.handOver:
         return take(designate, { link, successor: steps.nameOf(zxid, leader.name) });
+      case PacketType.ping:
+        // One without a zxid only shows progress during a synchronization.
+        return zxid < 0 ? undefined : this.#obligations.onPing(link.term);
       case PacketType.sync:
         return take(answerSync, { link });
       default:

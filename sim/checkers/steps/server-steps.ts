@@ -31,6 +31,7 @@ const SUBSCRIBED_EVENTS = [
   "elected",
   "synced",
   "logged",
+  "durable",
   "established",
   "proposed",
   "committed",
@@ -74,6 +75,8 @@ export class ServerSteps implements FactListener {
         return void (value !== SYNC_CODES.diff && this.#steps.installing.set(host, b));
       case "logged":
         return this.#accept(server, value);
+      case "durable":
+        return void this.#steps.notifiedDurable.set(host, value);
       case "established":
         return this.#onEstablished(server, term!, value);
       case "proposed":
@@ -139,8 +142,12 @@ export class ServerSteps implements FactListener {
 
   #onElected(server: Server, candidate: string): void {
     const steps = this.#steps;
-    steps.readConfigs(server, steps.setup.peerOf(server.name)!);
-    steps.take(server.name, elect, { server, candidate }, () => [`elects ${candidate} in round ${server.round}`]);
+    const peer = steps.setup.peerOf(server.name)!;
+    steps.readConfigs(server, peer);
+    const newest = steps.configOf(server.name, peer.view.lastSeen);
+    steps.take(server.name, elect, { server, candidate, newest }, () => [
+      `elects ${candidate} in round ${server.round}`,
+    ]);
   }
 
   #onRecovered(server: Server): void {
@@ -171,7 +178,8 @@ export class ServerSteps implements FactListener {
     const active = this.#steps.configOf(server.name, current, steps);
     const newest = this.#steps.configOf(server.name, lastSeen, steps);
     const configs = `the active configuration ${formatZxid(current.version)} and the newest ${formatZxid(lastSeen.version)}`;
-    steps.take(server.name, loadConfig, { server, active, newest }, () => [
+    const stored = readConfig(peer.ensemble.members).version;
+    steps.take(server.name, loadConfig, { server, active, newest, isStored: current.version >= stored }, () => [
       `${did} with ${configs}`,
       formatServer(server),
     ]);
@@ -216,6 +224,7 @@ export class ServerSteps implements FactListener {
       ]);
     } else if (role === ROLE_CODES.leading) {
       steps.installing.delete(name);
+      steps.notifiedDurable.delete(name);
       const peer = steps.setup.peerOf(name)!;
       steps.readConfigs(server, peer);
       const config = steps.configOf(name, peer.view.lastSeen);
@@ -265,7 +274,8 @@ export class ServerSteps implements FactListener {
     const { current } = steps.setup.peerOf(server.name)!.view;
     steps.changedAt.set(server.name, steps.setup.now());
     const applied = steps.serving.has(server.name) ? steps.applied(server.name) : undefined;
-    const args = { server, config: steps.configOf(server.name, current), applied };
+    const isRecovering = !this.#running.has(server.name);
+    const args = { server, config: steps.configOf(server.name, current), applied, isRecovering };
     steps.take(server.name, activate, args, () => [
       `activates configuration ${formatZxid(current.version)}`,
       formatServer(server),

@@ -43,6 +43,8 @@ export class ZabSteps extends Steps<State> {
   /** Learners that have begun a TRUNC or SNAP, with its zxid as the packet has it. */
   readonly installing: Map<string, number> = new Map();
   readonly serving: Set<string> = new Set();
+  /** The last txn whose fsync each process knows of. Only an obligation follows from it. */
+  readonly notifiedDurable: Map<string, number> = new Map();
   /** When each server last changed its role or its configuration. */
   readonly changedAt: Map<string, Micros> = new Map();
   /** For each process: the leaders that it has had, and the round of its last vote. */

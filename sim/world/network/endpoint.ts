@@ -62,6 +62,8 @@ export class Side implements Subject {
   conn: ConnId;
   /** The other side; undefined until the connection is established, and once the other kernel has dropped it. */
   peer: Side | undefined;
+  /** Bytes delivered to its actor. */
+  received = 0;
   #in: Pipe | undefined;
   #state: "connecting" | "open" | "closed" = "connecting";
   #paused = false;
@@ -290,6 +292,7 @@ export class Side implements Subject {
     if (arrived > head) {
       const bytes = input.view(head, arrived);
       this.#network.onDelivery?.(input, bytes);
+      this.received += bytes.length;
       this.host.received(this, bytes);
       bytes.fill(POISON);
       input.head = arrived;
