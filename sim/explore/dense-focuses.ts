@@ -162,9 +162,11 @@ export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
   }),
   observers: (prng) => ({
     observers: 2,
-    ensemble: { maxConcurrentSnapSyncs: 1, maxConcurrentDiffSyncs: 1 },
+    ensemble: { maxConcurrentSnapSyncs: 1, maxConcurrentDiffSyncs: 1, syncLimit: 3 },
     isNarrow: true,
-    faults: ({ observers, at }) => {
+    faults: ({ observers, tick, at }) => {
+      // The leader is left with its observers.
+      if (prng.chance(1, 3)) return [faultAt(at, { kind: "block", from: "followers", to: "leader", lasts: 7 * tick })];
       const down = 10 + prng.below(60);
       return observers.map((host) => crashAt(at, host, { down }));
     },
@@ -231,6 +233,8 @@ export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
     };
   },
   "full disks": (prng) => ({
+    // A log with preallocated space would not notice.
+    config: prng.chance(3, 4) ? { preAllocSize: 0 } : {},
     mix: { dataMax: 3000 },
     faults: ({ servers, at }) => [
       faultAt(at, { kind: "diskFull", host: pick(prng, servers), room: prng.below(2000), lasts: 10 + prng.below(100) }),

@@ -25,6 +25,7 @@ import { drawDenseConfig, drawDenseEnsemble, drawLimits } from "./draw-dense-set
 import { withRestores } from "./draw-features.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawClock } from "./draw-scenario.ts";
+import { isSurveySeed } from "./survey.ts";
 import { serverIdMax, withFirstId } from "../scenario/server-ids.ts";
 import { STEADY_CLOCK } from "../world/host/clock.ts";
 
@@ -95,7 +96,8 @@ export function drawDense(seed: number, nth: number, options: DrawOptions = {}):
     focus,
     prng,
   );
-  if (load === "saturating, no faults" && !isLong)
+  // The survey has each focus once, and so keeps its faults.
+  if (load === "saturating, no faults" && !isLong && !(isSurveySeed(seed) && busy.faults.length > 0))
     return {
       scenario: withIds({ ...busy, faults: [] }, prng),
       pace: { faults: 0, from: base.calmAt, until: base.calmAt },

@@ -54,7 +54,7 @@ export function drawSmall(seed: number, options: DrawOptions = {}, chosen?: stri
     at: OPERATION_AT,
     timeout,
   });
-  const { faults = [] } = operation;
+  const { faults = [], weights } = operation;
   if (options.only !== undefined && faults.some(({ fault }) => !options.only!.includes(fault.kind))) return undefined;
 
   const config = drawConfig(prng.fork("config"), tickTime, {
@@ -70,7 +70,9 @@ export function drawSmall(seed: number, options: DrawOptions = {}, chosen?: stri
     ...operation.ensemble,
     ...options.ensemble,
   };
-  const mix = drawRequestMix(prng, config.extendedTypesEnabled === true, config.reconfigEnabled === true);
+  // Random reconfigurations would change the members that the operation's own is about.
+  const reconfigures = config.reconfigEnabled === true && !operation.steps?.some(({ op }) => op === "reconfig");
+  const mix = drawRequestMix(prng, config.extendedTypesEnabled === true, reconfigures);
   const isQuiet = rarely(3);
   const isSlow = rarely(2);
   const homes = [leader, learner, pick(prng, servers)].slice(0, rarely(3) ? 3 : 2);
@@ -88,6 +90,7 @@ export function drawSmall(seed: number, options: DrawOptions = {}, chosen?: stri
     observers,
     config,
     ensemble,
+    ...(weights && config.reconfigEnabled !== true && { weights }),
     oneVolume: rarely(2),
     // Slow links and disks make an operation last longer, so that more requests and faults overlap with it.
     network: isSlow ? { ...FAST_NETWORK, latency: [50, 2000], segmentation: "whole" } : FAST_NETWORK,

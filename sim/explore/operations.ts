@@ -1,6 +1,7 @@
 /** The rare operations (SNAP, failover, reconfig and so on) that small generated scenarios are built around. */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
+import { idOf } from "../base/names.ts";
 import { pick } from "../base/random.ts";
 import { pickOther } from "../faults/fault-kind.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
@@ -22,7 +23,7 @@ export interface Setup {
   readonly timeout: Millis;
 }
 
-export interface Operation extends Partial<Pick<Scenario, "config" | "ensemble" | "faults">> {
+export interface Operation extends Partial<Pick<Scenario, "config" | "ensemble" | "faults" | "weights">> {
   readonly sizes?: Partial<NonNullable<Scenario["sizes"]>>;
   /** Requests are in flight at each of these times. */
   readonly moments: readonly Millis[];
@@ -64,6 +65,23 @@ export const OPERATIONS: Readonly<Record<string, (setup: Setup) => Operation>> =
       deposes: true,
     };
   },
+  // The voter that would win a tie has no weight, so the next one leads.
+  weights: (setup) => ({
+    ...OPERATIONS["failover"]!({ ...setup, leader: setup.voters.at(-2)! }),
+    config: { reconfigEnabled: false },
+    weights: setup.voters.map((name) => (name === setup.leader ? 0 : 1 + setup.prng.below(2))),
+  }),
+  "log-error": ({ prng, leader, learner, at }) => {
+    const [first, second] = prng.chance(1, 2) ? [leader, learner] : [learner, leader];
+    const fails = { kind: "diskError", name: "/log.", times: 1 } as const;
+    return {
+      faults: [
+        faultAt(at - 10, { ...fails, host: first, verb: "append", error: pick(prng, ["io", "full"] as const) }),
+        faultAt(at + 190, { ...fails, host: second, verb: "sync", error: "io" }),
+      ],
+      moments: [at, at + 200],
+    };
+  },
   restart: ({ prng, servers, at }) => ({
     faults: servers.map((host) => crash(host, at, 1 + prng.below(100), prng)),
     moments: [at, at + 100],
@@ -80,6 +98,9 @@ export const OPERATIONS: Readonly<Record<string, (setup: Setup) => Operation>> =
     config: { reconfigEnabled: true, skipAcl: true },
     acts: ["reconfig", "reconfig"],
   }),
+  "reconfig-failover": (setup) => interruptReconfig(setup, "failover"),
+  "reconfig-truncated": (setup) => interruptReconfig(setup, "truncated"),
+  "reconfig-stalled": (setup) => interruptReconfig(setup, "stalled"),
   "session-move": ({ prng, leader, learner, at }) => {
     const [from, to] = prng.chance(1, 2) ? [leader, learner] : [learner, leader];
     const slow: Fault = { kind: "slow", from, to, by: 5 + prng.below(60), lasts: 150 };
@@ -206,6 +227,34 @@ function isolateLeader({ prng, servers, leader, at, timeout }: Setup): Operation
       ...(prng.chance(1, 2) ? [crash(leader, at + 30, 1 + prng.below(100))] : []),
     ],
     moments: prng.chance(1, 2) ? [at, back] : [at, back - 50, back],
+  };
+}
+
+/**
+ * A reconfiguration removes a follower, and is not committed at once. The followers have it when their leader crashes,
+ * or only the leader has it, or the voters that only the new configuration needs are away.
+ */
+function interruptReconfig(setup: Setup, how: "failover" | "truncated" | "stalled"): Operation {
+  const { prng, servers, voters, leader, at, timeout } = setup;
+  const removed = pickOther(prng, voters, leader);
+  const staying = voters.filter((name) => name !== leader && name !== removed).slice((voters.length - 2) >> 1);
+  const faults = {
+    failover: [
+      faultAt(at, { kind: "block", from: "servers", to: leader, lasts: 30 }),
+      // One voter of the new configuration returns late.
+      ...[leader, ...staying].map((host) => crash(host, at + 20, 1 + prng.below(timeout), prng)),
+    ],
+    truncated: [faultAt(at, isolate(leader, servers, 30)), crash(leader, at + 20, timeout + prng.below(100), prng)],
+    stalled: staying.map((host) => faultAt(at, isolate(host, servers, 3 * timeout))),
+  }[how];
+  return {
+    config: { reconfigEnabled: true, skipAcl: true },
+    steps: [
+      { at: at - 50, op: "reconnect", to: leader },
+      { at: at + 1, op: "reconfig", leaving: `${idOf(removed)}` },
+    ],
+    faults,
+    moments: [at + 10, at + (how === "stalled" ? 3 : 2) * timeout],
   };
 }
 

@@ -53,13 +53,16 @@ const flipIn = (index: number, from: number, to: number) =>
 const zeroedEntry = inLog(({ bytes, entry }) => bytes.fill(0, entry(2), entry(3)));
 const zeroedSector = inLog(({ bytes }) => bytes.fill(0, 512, 1024));
 const inSnapshots =
-  (change: (bytes: Uint8Array, bed: Testbed) => Uint8Array | undefined) =>
+  (change: (bytes: Uint8Array, bed: Testbed) => Uint8Array | undefined, newest = Infinity) =>
   ({ bed }: Target): Changes =>
-    Object.fromEntries(bed.files("snapshot").map(({ name }) => [name, change(bed.read(name), bed)]));
-const cutNewestSnapshot = ({ bed }: Target): Changes => {
-  const { name } = bed.files("snapshot").at(-1)!;
-  return { [name]: bed.read(name).slice(0, -60) };
-};
+    Object.fromEntries(
+      bed
+        .files("snapshot")
+        .slice(-newest)
+        .map(({ name }) => [name, change(bed.read(name), bed)]),
+    );
+const flipInSnapshot = (bytes: Uint8Array, bed: Testbed): Uint8Array =>
+  flipped(bed, bytes, 0, bytes[0] === 0x5a ? bytes.length - 60 : 2);
 const logAfter = (log: string, txns: number): string =>
   log.replace(/\w+$/, (zxid) => (Number.parseInt(zxid, 16) + txns).toString(16));
 
@@ -105,14 +108,9 @@ const CASES: readonly Case[] = [
     OF_ITS_FILE,
   ],
   ["an unfinished snapshot", "tolerated", () => ({ "data/version-2/snapshot.1.tmp": "ZKSN" })],
-  [
-    "a flipped bit in every snapshot",
-    "repaired",
-    inSnapshots((bytes, bed) =>
-      bytes[0] === 0x5a ? flipped(bed, bytes, 0, bytes.length - 60) : flipped(bed, bytes, 0, 2),
-    ),
-  ],
-  ["a cut newest snapshot", "tolerated", cutNewestSnapshot, OF_ITS_FILE],
+  ["a flipped bit in the newest snapshot", "tolerated", inSnapshots(flipInSnapshot, 1), OF_ITS_FILE],
+  ["a flipped bit in every snapshot", "repaired", inSnapshots(flipInSnapshot)],
+  ["a cut newest snapshot", "tolerated", inSnapshots((bytes) => bytes.slice(0, -60), 1), OF_ITS_FILE],
   ["cut snapshots", "repaired", inSnapshots((bytes, { prng }) => bytes.slice(0, prng.below(bytes.length >> 1)))],
   [
     "a flipped bit in the last seal of every snapshot",

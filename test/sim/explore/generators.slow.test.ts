@@ -33,9 +33,14 @@ const SHOWS: Record<string, Mark> = {
   trunc: "TRUNC",
   succession: "epoch changed",
   failover: "epoch changed",
+  weights: "epoch changed",
+  "log-error": "epoch changed",
   restart: "epoch changed",
   snapshot: "epoch changed",
   reconfig: "configuration activated",
+  "reconfig-failover": "epoch changed",
+  "reconfig-truncated": "TRUNC",
+  "reconfig-stalled": "epoch changed",
   "session-move": "session moved",
   "session-end": "session expired",
   reaping: "container reaped",
@@ -55,7 +60,7 @@ function upgrades(one: Scenario): boolean {
 test.each(sample(Object.keys(OPERATIONS), 2))("the operation %s occurs in most scenarios generated for it", (name) => {
   const takesPlace =
     name === "session-upgrade" ? upgrades : (one: Scenario) => runScenario(one).marks.has(SHOWS[name]!);
-  const own = SMALL.filter(({ about }) => about.includes(`"${name}"`)).slice(0, 7);
+  const own = seeds(7).map((seed) => drawSmall(seed, {}, name)!);
   expect(own.filter(takesPlace).length).toBeGreaterThanOrEqual(4);
 });
 
