@@ -1,8 +1,9 @@
 // node bench/search/patched.mjs CHECKOUT [BUG] [--seconds N] [--bugs FILE]: searches for each bug of bugs.json from
 // seed 1, for a minute of CPU time. An earlier release needs a file with edits to its own build.
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { register } from "node:module";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { builtCheckout, positive, refuse } from "../arguments.mjs";
@@ -38,7 +39,12 @@ if (name === undefined) {
   register("./plant.mjs", import.meta.url, { data: { edits, applied } });
   const exploreSeed = await loadSearch(checkout);
   const missed = edits.find((_, i) => applied[i] === 0);
-  if (missed !== undefined) refuse(`${name} is not planted: the search does not load dist/${missed.file}`);
+  if (missed !== undefined) {
+    const why = `the search does not load dist/${missed.file}`;
+    if (!existsSync(join(checkout, "dist", missed.file))) refuse(`${name} is not planted: ${why}`);
+    console.log(`${name}: not found, because ${why}`);
+    process.exit();
+  }
   let [seed, violation] = [0, undefined];
   while (violation === undefined && cpuSeconds() < seconds) ({ violation } = exploreSeed(++seed, {}));
   if (seed === 0) refuse(`no seed ran: loading the search took more than --seconds ${seconds}`);
