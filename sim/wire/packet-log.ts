@@ -113,7 +113,7 @@ function electionDecoder(awaitsGreeting: boolean, emit: Emit): Decoder {
 }
 
 export function formatNotification({ state, leader, zxid, round, peerEpoch }: Notification): string {
-  const vote = leader < 0 ? "nobody" : `${leader} with epoch ${peerEpoch}, zxid ${formatZxid(zxid)}`;
+  const vote = leader < 0 ? "no server" : `${leader} with epoch ${peerEpoch}, zxid ${formatZxid(zxid)}`;
   return `${STATES.get(state)} votes in round ${round} for ${vote}`;
 }
 
