@@ -8,6 +8,7 @@ import type { Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { counterOf, epochOf, formatZxid, packZxid, ZXID_COUNTER_MAX } from "../../base/zxid.ts";
 import type { Bugs } from "../../mutants.ts";
+import { LOSS_EPOCH_JUMP } from "../../storage/epochs.ts";
 import type { Keeping } from "../../storage/history-rewrite.ts";
 import type { Origin } from "../../storage/identity.ts";
 import type { Relation, Spans } from "../../storage/lineage.ts";
@@ -119,8 +120,12 @@ export class OwnHistory {
     const { reached, oldestNode: oldest } = repair.remains;
     // The unreadable part may hold any txn of the last epoch, also those that an accepted loss has left behind.
     const latest = packZxid(Math.max(epochs.current, epochOf(reached)), ZXID_COUNTER_MAX);
-    if (relate([], theirs, latest) === "other") return false;
     const { spans } = lineage;
+    // Any leader may lack an epoch that was never established. No file reaches into that, and no loss precedes it.
+    const own = spans.filter(
+      ({ from }) => from < reached || spanOf(theirs, from) || epochOf(from) - epochOf(reached) >= LOSS_EPOCH_JUMP / 2,
+    );
+    if ([reached, latest].some((zxid) => relate(own, theirs, zxid) === "other")) return false;
     if (spans.length > 0 && theirs.length > 0) return spans.some((own) => theirs.some(({ id }) => id === own.id));
     const isBehind = received.lastProcessedZxid < reached || relate([], theirs, reached) !== "unknown";
     return !isBehind && oldest !== undefined && hasNode(received, oldest);
