@@ -226,7 +226,7 @@ export class Rejoin {
       this.#phase = "writing";
       disk.run(
         cx,
-        (io) => (lineage.isOther ? lineage.write(io) : noteRepair(io, this.#isEmpty)),
+        (io) => (lineage.isOther ? lineage.write(io) : noteRepair(io)),
         (then, error) => {
           if (error instanceof StorageError) return then.halt(EXIT_DATA_DIRECTORY, error.message);
           if (lineage.isOther) return this.#onReady(then);

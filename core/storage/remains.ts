@@ -11,6 +11,7 @@ import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, StorageError } from "./disk-runner.ts";
 import type { LogFile } from "./files.ts";
 import { listHistory } from "./listing.ts";
+import { mayBeReceived } from "./repair-files.ts";
 import { TxnLogReader } from "./txn-log-reader.ts";
 
 export interface Remains {
@@ -28,7 +29,7 @@ export function* readRemains(
   io: DiskIo,
   config: ServerConfig,
   tree: DataTree | undefined,
-  isReceived: boolean,
+  isReceiving: boolean,
 ): DiskJob<Remains | undefined> {
   const { logs, snapshots } = yield* listHistory(io);
   const reached = Math.max(logs.at(-1)?.zxid ?? 0, snapshots[0]?.zxid ?? 0, tree?.lastProcessedZxid ?? 0) as Zxid;
@@ -36,6 +37,7 @@ export function* readRemains(
   const oldest = tree && oldestNode(tree);
   let since = oldest?.ctime;
   for (const log of logs) since ??= yield* firstTxnTime(io, config, log);
+  const isReceived = isReceiving && mayBeReceived({ logs, snapshots });
   return { isReceived, reached, oldestNode: oldest, since: since && Math.max(0, since) };
 }
 

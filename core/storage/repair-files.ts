@@ -10,6 +10,7 @@ import { explain, StorageError } from "./disk-runner.ts";
 import { LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "./files.ts";
 import { removeMarks } from "./history-marks.ts";
 import { keptName, timeForKept } from "./kept-files.ts";
+import type { HistoryFiles } from "./listing.ts";
 import { listHistory } from "./listing.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 
@@ -28,19 +29,24 @@ export class UnfinishedRepair extends DamageError {
   }
 }
 
-/** Writes the note, so that every start asks for a repair. An empty history has no files to set aside. */
-export function noteRepair(io: DiskIo, isEmpty: boolean): DiskJob {
-  return explain(REWRITE_NOTE, writeSmallFile(io, REWRITE_NOTE, isEmpty ? REPAIR_RECEIVING : REPAIR_REQUESTED));
+/** Writes the note, so that every start asks for a repair. */
+export function noteRepair(io: DiskIo): DiskJob {
+  return explain(REWRITE_NOTE, writeSmallFile(io, REWRITE_NOTE, REPAIR_REQUESTED));
+}
+
+/** A leader's txns follow its snapshot. Other logs have appeared since the note, as on a volume that is mounted again. */
+export function mayBeReceived({ snapshots, logs }: HistoryFiles): boolean {
+  return logs.every(({ zxid }) => zxid > (snapshots.at(-1)?.zxid || Infinity));
 }
 
 /** Renames all snapshots and logs to `damaged-*`, or removes those of an earlier attempt. The epoch files stay. */
 export function* setHistoryAside(io: DiskIo): DiskJob {
   const note = smallFileText(yield* io.outcome(readSmallFile(io.cx, REWRITE_NOTE)));
   if (typeof note === "object") throw new StorageError(note.error);
-  const isRetry = note === REPAIR_RECEIVING;
+  const { snapshots, logs } = yield* listHistory(io);
+  const isRetry = note === REPAIR_RECEIVING && mayBeReceived({ snapshots, logs });
   // Also on a retry: the note of a killed process may not be durable yet.
   yield* writeSmallFile(io, REWRITE_NOTE, isRetry ? note : REPAIR_REQUESTED);
-  const { snapshots, logs } = yield* listHistory(io);
   const files = [...snapshots, ...logs].map(({ file }) => file);
   yield* removeMarks(io);
   const time = yield* timeForKept(io);
