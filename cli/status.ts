@@ -73,10 +73,12 @@ async function printStatus(target: Target): Promise<boolean> {
     return true;
   } catch (error) {
     printError(detailOf(error as Error));
-    process.stdout.write("Error contacting service. It is probably not running.\n");
     if (answer.includes("not currently serving"))
-      printError("the server is running, but it is not serving clients; zkServer.sh calls that not running");
+      printError(
+        "the server is running, but it is not serving clients; for scripts, zkServer.sh's line for that follows",
+      );
     else if (isSecure) printError("the TLS settings are the -Dzookeeper.ssl.* properties in CLIENT_JVMFLAGS");
+    process.stdout.write("Error contacting service. It is probably not running.\n");
     return false;
   }
 }

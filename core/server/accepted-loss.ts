@@ -49,6 +49,11 @@ interface Lifecycle {
   dropProposedConfig(cx: Context): void;
 }
 
+/** Also data that cannot be loaded. */
+function holdsData({ zxid, ensemble }: Copy): boolean {
+  return zxid !== 0 || ensemble?.hasData === true;
+}
+
 export class AcceptedLoss {
   /** When {@link onDeadline} is due. Infinity while this server serves, and no member waits beside it. */
   checkAt: Millis = Infinity;
@@ -190,9 +195,7 @@ export class AcceptedLoss {
     const { voters, observers, apart } = this.#copies;
     const best = voters.length === view.voters().length ? bestCopy(view, voters) : undefined;
     const mayBeEmpty =
-      config.dbAutocreate &&
-      this.#life.rejoin.hasHeardAll(now) &&
-      [...voters, ...observers, ...apart].every(({ zxid, ensemble }) => zxid === 0 && ensemble?.hasData !== true);
+      config.dbAutocreate && this.#life.rejoin.hasHeardAll(now) && ![...voters, ...observers, ...apart].some(holdsData);
     return best?.zxid !== 0 || mayBeEmpty ? best : undefined;
   }
 
@@ -215,8 +218,10 @@ export class AcceptedLoss {
     if (gone !== undefined && gone.zxid > (best?.zxid ?? 0))
       return `server ${gone.id} had data up to ${formatZxid(gone.zxid)}, and no longer answers`;
     if (best !== undefined && best.zxid > 0) return nameOfCopy(best);
-    const mayHaveData = absentMembers(view, copies).length > 0 || copies.observers.some(({ zxid }) => zxid > 0);
-    return mayHaveData ? "no voter that is present has any data, and starting empty takes --empty" : EMPTY_COPY;
+    const mayHaveData = absentMembers(view, copies).length > 0 || [...all, ...copies.observers].some(holdsData);
+    return mayHaveData
+      ? "no voter that is present has data that it can load, and starting empty takes --empty"
+      : EMPTY_COPY;
   }
 
   #voteForBestCopy(cx: Context, best: Copy | undefined): void {

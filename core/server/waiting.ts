@@ -53,6 +53,7 @@ export const GO_ON_FROM = "To go on from";
 export const MAY_BE_AHEAD = "which may have later writes";
 const START = "vivarium serve zoo.cfg";
 const VERIFY = "vivarium data verify zoo.cfg";
+const KEPT = "vivarium data kept zoo.cfg";
 const ACCEPT = "vivarium data accept-loss";
 const SEED = 'follow "Seed an ensemble" in docs/procedures.md with its files';
 const COMPARE =
@@ -175,11 +176,20 @@ function describeLoss(facts: WaitFacts): Waiting {
     lines.push(`The best copy is that of server ${best.id}, up to ${formatZxid(best.zxid)}`);
     return accepting(facts, "data", [...lines, "The command goes on from it, and gives up any later write"].join(". "));
   }
-  lines.push("No voter that is present has any data");
-  if (absent.length === 0 && !isObserverAhead)
+  const unreadable = [...voters, ...observers].flatMap(({ id, zxid, ensemble }) =>
+    zxid === 0 && ensemble?.hasData === true ? [id] : [],
+  );
+  const hasFiles = unreadable.length > 0;
+  lines.push(
+    hasFiles
+      ? `The data of ${servers(unreadable)} cannot be loaded, but its logs and kept files may hold writes: "vivarium data print" and "${KEPT}" show them there. If you have a backup, ${SEED}`
+      : "No voter that is present has any data",
+  );
+  if (absent.length === 0 && !isObserverAhead && !hasFiles)
     return accepting(facts, "data", [...lines, "The command starts an empty ensemble"].join(". "));
-  lines.push(`Only if no member's data is wanted, run "${ACCEPT} zoo.cfg --empty" on a voter`);
-  return { kind: "data", reason: lines.join(". "), command: START };
+  const target = view.current.isVoter(view.myId) ? "zoo.cfg" : ANOTHER_DATA_DIR;
+  lines.push(`Only if no member's data is wanted, run "${ACCEPT} ${target} --empty" on a voter`);
+  return { kind: "data", reason: lines.join(". "), command: hasFiles && absent.length === 0 ? KEPT : START };
 }
 
 /** A wait that the command ends, from the best copy. */

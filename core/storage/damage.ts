@@ -25,7 +25,7 @@ export class DamageError extends StorageError {
 }
 
 const DAMAGE_ADVICE =
-  'Run "vivarium data repair" with the zoo.cfg or data directory of this server: it shows what would be lost, and asks before it changes anything';
+  'Run "vivarium data repair" with the zoo.cfg or data directory of this server: it says what it would do, and asks before it changes anything';
 
 /** Why a server does not start, for its operator. */
 export function startFailure(error: StorageError): string {

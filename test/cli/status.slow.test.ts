@@ -76,6 +76,10 @@ test("status: finds the port in the dynamic file, and fails for a member without
     out: `Client port found: ${ports[4]}. Client address: 127.0.0.1. Client SSL: false.\n${NOT_RUNNING}`,
     err: expect.stringMatching(/not currently serving.*\nvivarium: the server is running, but it is not serving/),
   });
+  const both = await run("/bin/sh", ["-c", '"$0" status 2>&1', `${directory}/zkServer.sh`], {
+    ZOO_CONF_DIR: directory,
+  });
+  expect(both.out).toContain(`zkServer.sh's line for that follows\n${NOT_RUNNING}`);
 });
 
 test("status: uses the secure port if there is no other, with the key stores in CLIENT_JVMFLAGS", async () => {

@@ -40,9 +40,9 @@ function commandIn({ kind, reason, command }: Waiting, run: ProcedureRun, step: 
   if (acceptLoss !== true || !servers.every((server) => waitingOf(run, server) !== undefined)) return undefined;
   // The operator follows the advice to let a server be heard first, if it is one of those that run.
   const unheard = UNHEARD.exec(reason)?.[1]!.split(", ") ?? [];
-  if (unheard.some((id) => servers.includes(nameOf(Number(id)))) || command.includes(ANOTHER_DATA_DIR))
-    return undefined;
-  return (COMMAND.exec(command) ?? COMMAND.exec(reason))?.[0];
+  if (unheard.some((id) => servers.includes(nameOf(Number(id))))) return undefined;
+  const offer = (COMMAND.exec(command) ?? COMMAND.exec(reason))?.[0];
+  return offer?.includes(ANOTHER_DATA_DIR) === true ? undefined : offer;
 }
 
 function runCommand(run: ProcedureRun, server: string, command: string, reason: string): void {

@@ -52,6 +52,13 @@ test.each([
   expect(adviceFor({ voters, observers })).toMatchObject({ kind: "data", command });
 });
 
+test("beside data that cannot be loaded, the advice names the kept files and a backup before an empty start", () => {
+  const voters = [emptied(1), emptied(2), { ...emptied(3), ensemble: OLD }];
+  const { reason, command } = adviceFor({ voters, observers: [emptied(4)] })!;
+  expect(reason).toMatch(/server 3 cannot be loaded.*data kept.*backup.*Only if no member's data is wanted.*--empty/);
+  expect([reason.includes("has any data"), command]).toEqual([false, "vivarium data kept zoo.cfg"]);
+});
+
 test("without a quorum, the advice for a lost member names its myid, and limits how many start", () => {
   expect(adviceFor({ voters: [intact(1, z(1, 7))] })!.reason).toMatch(
     /^no answer from servers 2, 3\. The remaining voters are not a quorum\. .*only until there is a quorum.*its own myid$/,
