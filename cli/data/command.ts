@@ -45,7 +45,7 @@ truncated: the end of a log that the leader lacked
 replaced:  the files before the leader's snapshot replaced them
 A purge keeps the newest and the largest set of each of these, and others up to autopurge.keptSizeLimitInKb.
 
-set-aside, before-restore, abandoned-restore: another history. Only you delete these.`;
+set-aside, before-restore, abandoned-restore: another history, or what an accepted loss gave up. Only you delete these.`;
 
 interface LogDirOption {
   readonly logDir?: string | undefined;
@@ -86,7 +86,7 @@ export function register(command: Command): void {
     .action((server: string, options: LogDirOption & { json?: true }) =>
       run(() => listKept(configOf(server, options), options.json ?? false)),
     );
-  serverCommand("repair", "repair a stopped server: shows what would be lost, asks, and keeps a copy")
+  serverCommand("repair", "repair a stopped server: says what it would do, asks, and keeps a copy")
     .option("--local", "give up the damaged part even on a member of an ensemble")
     .option("-y, --yes", "do not ask")
     .addHelpText("after", REPAIR_HELP)

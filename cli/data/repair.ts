@@ -3,9 +3,9 @@ import { createInterface } from "node:readline";
 import { DamageError } from "../../core/storage/damage.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
-import { timeForKept } from "../../core/storage/kept-files.ts";
 import { REPAIR_REQUESTED, UnfinishedRepair } from "../../core/storage/repair-files.ts";
 import { letVote, salvage } from "../../core/storage/salvage.ts";
+import { timeForAside } from "../../core/storage/set-aside.ts";
 import { writeSmallFile } from "../../core/storage/small-file.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
@@ -79,10 +79,12 @@ async function repairLocally(config: ServeConfig, hasPeers: boolean, options: Re
         "now only on a member that is down would be lost, also when that member returns.",
     );
   if (!(await confirm("Give these writes up?", options))) return false;
-  const now = runJobWriting(config, timeForKept);
+  const now = runJobWriting(config, timeForAside);
   runJobWriting(config, (io) => salvage(io, () => recoveryOf(io, config), now));
   if (hasPeers) runJobWriting(config, (io) => letVote(io, startConfig(config)));
-  await say(`Repaired. The original files are kept in version-2 as damaged-${now}-*. Start the server.`);
+  await say(
+    `Repaired. Any snapshot or log that was given up is in set-aside.${now}, beside version-2. Start the server.`,
+  );
   return true;
 }
 

@@ -28,8 +28,8 @@ import { recover } from "../storage/recovery.ts";
 import type { Remains } from "../storage/remains.ts";
 import { readRemains } from "../storage/remains.ts";
 import { markRepaired, UnfinishedRepair } from "../storage/repair-files.ts";
-import { timeForKept } from "../storage/kept-files.ts";
 import { salvage } from "../storage/salvage.ts";
+import { logSetAside, timeForAside } from "../storage/set-aside.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { databaseOf } from "../zab/install.ts";
 import type { RoleHost, RoleRepair } from "../zab/role.ts";
@@ -147,9 +147,11 @@ export class Repair implements RoleRepair {
     then: (cx: Context, recovered: Recovered) => void,
   ): void {
     const config = { ...this.#parts.config, dbAutocreate: true, purgeInterval: 0 };
+    const { stats } = this.#parts;
     function* job(io: DiskIo): DiskJob<Recovered> {
-      const time = yield* timeForKept(io);
+      const time = yield* timeForAside(io);
       const recovered = (yield* salvage(io, () => recover(io, config), time)).recovered ?? (yield* recover(io, config));
+      if (yield* logSetAside(io, config.description, time)) stats.count("histories_set_aside");
       yield* epochs.resume(io, recovered.lastZxid);
       yield* lineage.resume(io, recovered.lastZxid);
       return recovered;
@@ -157,7 +159,7 @@ export class Repair implements RoleRepair {
     this.#parts.disk.run(cx, job, (later, result) => {
       if (result instanceof StorageError)
         return later.halt(EXIT_DATA_DIRECTORY, `the damaged history cannot be salvaged: ${result.message}`);
-      if (this.isNeeded) this.#parts.stats.count("repairs_finished");
+      if (this.isNeeded) stats.count("repairs_finished");
       this.damage = undefined;
       then(later, result);
     });

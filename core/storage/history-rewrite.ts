@@ -7,14 +7,14 @@
  * logs cannot go first. Logs may have gaps that only a snapshot covers, so snapshots cannot go first either. Java has
  * no such note and ignores ours.
  */
-import type { DirectoryName, DiskOp, DiskOutcome, FileEntry, FileName, Millis } from "../actor.ts";
+import type { DirectoryName, FileEntry, FileName, Millis } from "../actor.ts";
 import { parseZxidHex, zxidHex } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import type { Bugs } from "../mutants.ts";
 import { NO_BUGS } from "../mutants.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
-import { anyError, attempt, explain, StorageError } from "./disk-runner.ts";
+import { attempt, explain, StorageError } from "./disk-runner.ts";
 import {
   LINEAGE_FILE,
   LOG_DIRECTORY,
@@ -30,11 +30,11 @@ import {
 import { logHeader } from "./formats.ts";
 import { markReached, removeMarks } from "./history-marks.ts";
 import type { KeptKind } from "./kept-files.ts";
-import { copyLog, FILES_KEPT, keptName, listKept, timeForKept } from "./kept-files.ts";
+import { copyLog, FILES_KEPT, keptName, timeForKept } from "./kept-files.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { entriesOf, listHistory } from "./listing.ts";
 import { REPAIR_RECEIVING, REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
-import { asideDirectory, HISTORY_SET_ASIDE, moveFiles } from "./set-aside.ts";
+import { logSetAside, moveFiles, setAside, timeForAside } from "./set-aside.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 import type { RewritePlan } from "./truncation.ts";
 import { planTruncation } from "./truncation.ts";
@@ -109,11 +109,7 @@ export function* replaceKeeping(
   how: Keeping,
   isRepair: boolean,
 ): DiskJob {
-  let time = yield* timeForKept(io);
-  // Two histories must not get one directory, whatever the clock has done.
-  const isTaken = (outcome: DiskOutcome): boolean => entriesOf(outcome).length > 0;
-  const listings = (): DiskOp[] => (["data", "log"] as const).map((one) => io.cx.list(asideDirectory(one, `${time}`)));
-  while (how === "aside" && (yield* io.outcomes(listings(), anyError)).some(isTaken)) time++;
+  const time = yield* how === "aside" ? timeForAside(io) : timeForKept(io);
   // The temporary file must be durable first: recovery takes a note without it to mean that the rename is done.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   yield* writeNote(io, `${how} ${baseNameOf(snapshot)} ${time}${isRepair ? " repair" : ""}`);
@@ -128,9 +124,7 @@ function* finishReplacing(
   { how, time, isRepair }: { readonly how: Keeping; readonly time: Millis; readonly isRepair: boolean },
 ): DiskJob {
   const keep = (files: readonly FileName[]): DiskJob =>
-    how === "aside"
-      ? moveFiles(io, files, (volume) => asideDirectory(volume, `${time}`))
-      : renameKept(io, files, "replaced", time);
+    how === "aside" ? setAside(io, time, files) : renameKept(io, files, "replaced", time);
   // After a kill, the note and the last rename may not be durable yet.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   const data = entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY)));
@@ -142,19 +136,10 @@ function* finishReplacing(
   }
   yield* removeMarks(io);
   const others = namesOf(yield* allBut(io, snapshot));
-  if (how === "aside") {
-    yield* io.remove([LINEAGE_FILE]);
-    // The tails are of that history too. A leader without a lineage may have cut it before a digest showed it to differ.
-    const tails = (yield* listKept(io)).flatMap(({ kind, files }) => (kind === "truncated" ? files : []));
-    yield* keep([...others, ...tails]);
-    const [dataDir, dataLogDir] = [description.dataDir, description.dataLogDir].map(
-      (root) => `${root}/set-aside.${time}`,
-    );
-    io.cx.facts.log("warn", HISTORY_SET_ASIDE, { dataDir, dataLogDir });
-  } else {
-    yield* keep(others);
-    io.cx.facts.log("warn", FILES_KEPT, { names: `replaced-${time}-*` });
-  }
+  if (how === "aside") yield* io.remove([LINEAGE_FILE]);
+  yield* keep(others);
+  if (how === "aside") yield* logSetAside(io, description, time);
+  else io.cx.facts.log("warn", FILES_KEPT, { names: `replaced-${time}-*` });
   yield* isRepair ? writeNote(io, REPAIR_RECEIVING) : removeNote(io);
 }
 

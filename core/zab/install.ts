@@ -8,7 +8,7 @@
 import type { Context, Millis, SyncMode } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
 import { KeyedMap } from "../base/keyed-map.ts";
-import { formatZxid } from "../base/zxid.ts";
+import { formatZxid, packZxid, ZXID_COUNTER_MAX } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
@@ -18,12 +18,14 @@ import type { Keeping } from "../storage/history-rewrite.ts";
 import { replaceKeeping, resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
 import { restoredIdentity } from "../storage/identity.ts";
 import type { SharedLineage } from "../storage/lineage-file.ts";
+import { relate } from "../storage/lineage.ts";
 import { FUZZY_END_UNKNOWN } from "../storage/log-replay.ts";
 import { reload } from "../storage/recovery.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import { setHistoryAside } from "../storage/repair-files.ts";
 import type { Image } from "../storage/restore-files.ts";
 import { RestoreWriter } from "../storage/restore-files.ts";
+import { logSetAside, setAside, timeForAside } from "../storage/set-aside.ts";
 import type { FuzzyEnd } from "../storage/snapshot-writer.ts";
 import { SnapshotWriter } from "../storage/snapshot-writer.ts";
 import type { DataTree } from "../tree/data-tree.ts";
@@ -95,11 +97,20 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
     lineage.reset();
     yield* adoptLineage(io, host, theirs);
   }
+  // An interrupted repair has turned the history into kept files, and the ensemble has accepted a loss since.
+  const { current } = host.epochs;
+  const followsLoss = current > 0 && relate([], theirs?.spans ?? [], packZxid(current, ZXID_COUNTER_MAX)) === "other";
+  function* setKeptAside(io: DiskIo): DiskJob {
+    const time = yield* timeForAside(io);
+    yield* setAside(io, time);
+    if (yield* logSetAside(io, config.description, time)) stats.count("histories_set_aside");
+  }
   // Without its configuration the old history must not be used again, except by a start, which finds it in the log.
   const isConfigDropped = keeping === "aside" && host.dropDivergedConfig(cx, tree);
   const job = run(cx, host, done, function* (io) {
     // The tree may have a pending configuration. Only the files then tell a restart which one that replaces.
     while (host.isWritingConfig) yield* io.sleep(CONFIG_POLL);
+    if (followsLoss && repair.isNeeded && keeping !== "aside") yield* setKeptAside(io);
     yield* keeping === undefined ? replace(io) : replaceAndKeep(io, keeping);
     host.replaceDatabase(io.cx, { ...databaseOf(tree, sessions), snapshot: writer.file, fuzzyUntil });
     return { how: "snap", zxid };

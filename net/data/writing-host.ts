@@ -3,11 +3,12 @@
  * change them from outside the server. It is the runner of read-only-host.ts with real writes.
  */
 import fs from "node:fs";
+import path from "node:path";
 import type { DiskOp, DiskOutcome } from "../../core/actor.ts";
 import type { DiskIo, DiskJob } from "../../core/storage/disk-runner.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import type { ServeConfig } from "../config/file.ts";
-import { syncDirectory } from "../directories.ts";
+import { makeDirectories, syncDirectory } from "../directories.ts";
 import { isWindows } from "../platform.ts";
 import type { ReadOnlyOptions } from "./read-only-host.ts";
 import { outcomeOf, pathOf, runJobReadOnly } from "./read-only-host.ts";
@@ -36,7 +37,8 @@ export function runJobWriting<Result>(config: ServeConfig, job: (io: DiskIo) => 
         else done(op, failure);
       },
       syncDirectory: (op, name) => act(op, "synced", () => syncDirectory(at(name))),
-      rename: (op, from, to) => act(op, "renamed", () => fs.renameSync(at(from), at(to))),
+      rename: (op, from, to) =>
+        act(op, "renamed", () => (makeDirectories(path.dirname(at(to))), fs.renameSync(at(from), at(to)))),
       remove: (op, name) => act(op, "removed", () => fs.unlinkSync(at(name))),
       truncate: (op, name, length) => act(op, "truncated", () => fs.truncateSync(at(name), length)),
     };

@@ -48,7 +48,9 @@ test("the data repair that a failed start suggests drops no txn without confirma
   expect(contents()).toEqual(damaged);
 
   expect(data(["repair", dataDir], "yes\r\n").status).toBe(0);
-  expect(Object.values(contents())).toEqual(expect.arrayContaining(Object.values(damaged)));
+  const aside = fs.readdirSync(dataDir).find((name) => name.startsWith("set-aside."))!;
+  const copy = fs.readFileSync(path.join(dataDir, aside, "version-2/log.8"), "hex");
+  expect({ ...contents(), "log.8": copy }).toMatchObject(damaged);
   const server = await serve();
   const zk = await connect(`127.0.0.1:${server.clientPort}`);
   expect((await zk.getChildren("/app")).toSorted()).toEqual(["box", "job-0000000000", "naïve", "read-only", "ttl"]);
@@ -81,6 +83,7 @@ test("data repair marks a member to resync from its leader, and truncates its lo
   for (const name of ["acceptedEpoch", "currentEpoch"]) fs.writeFileSync(file(name), "3");
   overwrite("log.8", 220);
   const damaged = contents();
+  expect(data(["verify", dataDir]).text).toMatch(/data repair.*it says what it would do/);
   expect(data(["repair", dataDir, "-y"]).status).toBe(0);
   expect(contents()).toEqual({ ...damaged, rewriting: expect.any(String) });
   expect(data(["repair", dataDir, "-y", "--local"]).text).toContain("at zxid 0x9");

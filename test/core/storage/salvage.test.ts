@@ -44,6 +44,22 @@ test.each([
   }
 });
 
+test.each([{ "log.4": 160 }, { "snapshot.0": 100, "snapshot.3": 100 }])(
+  "a purge cannot remove the files that are given up for %j, nor earlier kept files, also after a power loss",
+  (offsets) => {
+    const files = damaged(offsets).set("log/version-2/damaged-0-log.a", Uint8Array.of(1, 2, 3));
+    const history = new Map([...files].filter(([name]) => /(snapshot|log)\./.test(name)));
+    for (let operations = 0, isDone = false; !isDone; operations++) {
+      const disk = new SimStorage(files, operations);
+      isDone = run(disk, 1, operations) !== "unfinished";
+      disk.crash("mixed", operations);
+      run(disk, 2);
+      const permanent = new Map([...disk.files()].filter(([name]) => !/^\w+\/version-2\/damaged-/.test(name)));
+      expect(hex(permanent), `operation ${operations}`).toEqual(expect.arrayContaining(hex(history)));
+    }
+  },
+);
+
 test("offline repair moves every file out of the way, and deletes none, if there is no usable snapshot", () => {
   const files = damaged({ "snapshot.0": 100, "snapshot.3": 100 });
   const disk = new SimStorage(files);

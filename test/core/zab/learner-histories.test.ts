@@ -151,7 +151,10 @@ test.each([false, true])(
       const isReplaced = bench.tree.treeDigest.equals(theirs.tree.treeDigest);
       found.add(isReplaced);
       expect(isReplaced || bench.tree.treeDigest.equals(mine.tree.treeDigest), `step ${steps}`).toBe(true);
-      expect(setAside(bench), `step ${steps}`).toEqual(isReplaced ? ["snapshot.100000003"] : []);
+      // The first SNAP has kept the files before it.
+      const files = ["replaced-log.100000001", "replaced-snapshot.0", "snapshot.100000003"];
+      const aside = setAside(bench).map((name) => name.replace(/-\d+-/, "-"));
+      expect(aside.toSorted(), `step ${steps}`).toEqual(isReplaced ? files : []);
     }
     expect([...found]).toEqual([false, true]);
   },
@@ -191,11 +194,20 @@ test("an observer that takes a SNAP of another history archives its files and ad
   expect([bench.epochs.accepted, bench.epochs.current, setAside(bench)]).toEqual([2, 2, ["snapshot.600000002"]]);
 });
 
+test("diverged history: kept files of every kind are set aside with their history", () => {
+  const bench = withHistory(new History(1).fill(2, "/mine"));
+  const names = ["damaged-1-log.1", "replaced-2-log.1", "truncated-3-log.1"];
+  for (const name of names) bench.write(`log/version-2/${name}`, new Uint8Array(1));
+  bench.say(new History(1).fill(3, "/theirs").snap());
+  bench.run();
+  expect(setAside(bench)).toEqual(expect.arrayContaining(names));
+});
+
 test("two histories that are set aside at the same time get two directories", () => {
   const bench = withHistory(new History(1).fill(2, "/first"));
-  // Kept files from the future, as after a clock that was ahead.
-  bench.write("data/version-2/damaged-9999999999999-snapshot.1", new Uint8Array(1));
   for (const [i, prefix] of ["/second", "/third"].entries()) {
+    // Kept files from the future, as after a clock that was ahead.
+    bench.write("data/version-2/damaged-9999999999999-snapshot.1", new Uint8Array(1));
     bench.say(new History(1).fill(3 + i, prefix).snap());
     bench.run();
     bench.cut();
