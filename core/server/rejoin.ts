@@ -224,9 +224,10 @@ export class Rejoin {
     const { disk, epochs, lineage } = this.#host;
     if (this.#phase === "unnoted") {
       this.#phase = "writing";
+      const isEmpty = this.#isEmpty && !this.#host.report().standing!.ensemble!.hasData;
       disk.run(
         cx,
-        (io) => (lineage.isOther ? lineage.write(io) : noteRepair(io)),
+        (io) => (lineage.isOther ? lineage.write(io) : noteRepair(io, isEmpty)),
         (then, error) => {
           if (error instanceof StorageError) return then.halt(EXIT_DATA_DIRECTORY, error.message);
           if (lineage.isOther) return this.#onReady(then);

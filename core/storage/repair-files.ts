@@ -29,9 +29,11 @@ export class UnfinishedRepair extends DamageError {
   }
 }
 
-/** Writes the note, so that every start asks for a repair. */
-export function noteRepair(io: DiskIo): DiskJob {
-  return explain(REWRITE_NOTE, writeSmallFile(io, REWRITE_NOTE, REPAIR_REQUESTED));
+/** Writes the note, so that every start asks for a repair. The snapshot of an empty history is not worth keeping. */
+export function* noteRepair(io: DiskIo, isEmpty: boolean): DiskJob {
+  yield* explain(REWRITE_NOTE, writeSmallFile(io, REWRITE_NOTE, REPAIR_REQUESTED));
+  const { snapshots, logs } = yield* listHistory(io);
+  if (isEmpty && logs.length === 0) yield* io.remove(snapshots.flatMap(({ zxid, file }) => (zxid === 0 ? file : [])));
 }
 
 /** A leader's txns follow its snapshot. Other logs have appeared since the note, as on a volume that is mounted again. */
@@ -54,7 +56,8 @@ export function* setHistoryAside(io: DiskIo): DiskJob {
     yield* io.must(isRetry ? io.cx.remove(file) : io.cx.rename(file, keptName("damaged", time, file)));
   for (const directory of [SNAPSHOT_DIRECTORY, LOG_DIRECTORY]) yield* io.must(io.cx.syncDirectory(directory));
   if (isRetry) return;
-  io.cx.facts.log("warn", "set the damaged history aside", { files: files.length, names: `damaged-${time}-*` });
+  if (files.length > 0)
+    io.cx.facts.log("warn", "set the damaged history aside", { files: files.length, names: `damaged-${time}-*` });
   yield* writeSmallFile(io, REWRITE_NOTE, REPAIR_RECEIVING);
 }
 

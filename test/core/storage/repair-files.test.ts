@@ -13,8 +13,8 @@ const keptIn = (disk: SimStorage): string[] =>
   [...disk.files().keys()].flatMap((name) => /damaged-\d+-(.*)/.exec(name)?.[1] ?? []).toSorted();
 
 test("repair: files that appear after an empty member has noted its loss are kept", () => {
-  const empty = new SimStorage(new Map());
-  runJob(empty, noteRepair);
+  const empty = new SimStorage(new Map(filesOf(["snapshot.0"])));
+  runJob(empty, (io) => noteRepair(io, true));
   const names = ["log.6", "snapshot.5"];
   const disk = new SimStorage(new Map([...empty.files(), ...filesOf(names)]));
   runJob(disk, setHistoryAside);
