@@ -28,7 +28,7 @@ const ORDER: readonly { readonly step: RegExp; readonly needs: RegExp; readonly 
   { step: WRITES_NOTE, needs: /^rename \S+ (damaged|replaced)-/, note: /^repair receiving/ },
   { step: /^remove \S+\/rewriting$/, needs: LEAVES_HISTORY },
   { step: /^remove \S+\/rewriting$/, needs: /^create \w+\/(set-aside|before-restore)/ },
-  { step: /^truncate /, needs: /^(create|rename) \S+\/damaged-/ },
+  { step: /^truncate /, needs: /^(create|rename) \S+\/(damaged-|set-aside)/ },
   { step: /^remove \S+\/(newestLog|reached)\./, needs: WRITES_NOTE },
   { step: /^rename conf\/zoo\.cfg\.tmp/, needs: /\.dynamic\.[0-9a-f]+$/ },
   { step: /^remove \S+\.dynamic\.next$/, needs: / zoo\.cfg$/ },
