@@ -135,12 +135,12 @@ export const serve: ServerAction<{ history: Zxid }> = {
 };
 
 /** A server begins to use a configuration. `applied`: its last txn, if it is serving clients (ZOOKEEPER-2212). */
-export const activate: ServerAction<{ config: Config; applied: Zxid | undefined; isRecovering?: boolean }> = {
+export const activate: ServerAction<{ config: Config; applied: Zxid | undefined; mayBeOlder?: boolean }> = {
   name: "Activate",
   guards: [
     expects("Q1", "the configuration is committed", ({ config }, state) => isCommitted(state, config)),
     expects("Z1", "a running server returns to no older configuration",
-      ({ server, config, isRecovering }) => isRecovering === true || config.version >= server.config.version),
+      ({ server, config, mayBeOlder }) => mayBeOlder === true || config.version >= server.config.version),
     expects("Q1", "a serving server has applied the configuration's txn",
       ({ config, applied = Infinity }) => applied >= config.version),
   ],

@@ -274,8 +274,9 @@ export class ServerSteps implements FactListener {
     const { current } = steps.setup.peerOf(server.name)!.view;
     steps.changedAt.set(server.name, steps.setup.now());
     const applied = steps.serving.has(server.name) ? steps.applied(server.name) : undefined;
-    const isRecovering = !this.#running.has(server.name);
-    const args = { server, config: steps.configOf(server.name, current), applied, isRecovering };
+    // Versions do not order the configurations of two histories.
+    const mayBeOlder = !this.#running.has(server.name) || !steps.hasOneHistory;
+    const args = { server, config: steps.configOf(server.name, current), applied, mayBeOlder };
     steps.take(server.name, activate, args, () => [
       `activates configuration ${formatZxid(current.version)}`,
       formatServer(server),
