@@ -78,6 +78,7 @@ async function repairLocally(config: ServeConfig, hasPeers: boolean, options: Re
       "It would vote without those writes. The ensemble keeps only those that its next leader has: a write that is " +
         "now only on a member that is down would be lost, also when that member returns.",
     );
+  else await say("New writes will reuse their zxids, which matters if clients use zxids as fencing tokens.");
   if (!(await confirm("Give these writes up?", options))) return false;
   const now = runJobWriting(config, timeForAside);
   runJobWriting(config, (io) => salvage(io, () => recoveryOf(io, config), now));

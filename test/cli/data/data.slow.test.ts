@@ -42,7 +42,7 @@ test("the data repair that a failed start suggests drops no txn without confirma
   for (const answer of ["", "y\n"]) {
     expect(data(["repair", dataDir], answer)).toEqual({
       status: 1,
-      text: expect.stringMatching(/1 readable.\n {2}multi zxid=0xb/),
+      text: expect.stringMatching(/1 readable.\n {2}multi zxid=0xb[^]*will reuse their zxids/),
     });
   }
   expect(contents()).toEqual(damaged);
