@@ -8,7 +8,7 @@ import type { FactListener } from "../../faults/simulator.ts";
 import { accept, activate, commit, deliver, propose, serve } from "../../spec/broadcast.ts";
 import { lead } from "../../spec/discovery.ts";
 import { elect, look, stop } from "../../spec/election.ts";
-import { epochOf, previous, truncated } from "../../spec/histories.ts";
+import { configIn, deciding, epochOf, previous, truncated } from "../../spec/histories.ts";
 import type { Server, State, Term } from "../../spec/state.ts";
 import { loadConfig, persist, restart } from "../../spec/storage.ts";
 import { establish } from "../../spec/synchronization.ts";
@@ -265,7 +265,7 @@ export class ServerSteps implements FactListener {
   #commit(server: Server, term: Term, zxid: number): void {
     this.#steps.take(server.name, commit, { server, term, zxid }, () => [
       `commits ${formatZxid(zxid)}`,
-      formatAcks(server, term, zxid),
+      formatAcks(server, term, zxid) + formatPending(this.#steps.state, term, zxid),
     ]);
   }
 
@@ -282,6 +282,11 @@ export class ServerSteps implements FactListener {
       formatServer(server),
     ]);
   }
+}
+
+function formatPending(state: State, { config }: Term, zxid: number): string {
+  const voters = deciding(state, configIn(state, zxid, config)).map((one) => `{${one.voters.join(", ")}}`);
+  return voters.length > 1 ? `; a reconfiguration needs quorums of both ${voters.join(" and ")}` : "";
 }
 
 function formatAcks({ name, durable }: Server, { acks }: Term, zxid: number): string {
