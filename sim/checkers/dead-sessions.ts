@@ -17,7 +17,7 @@ import { restoreNotedBy } from "../workload/admin.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
 import type { FactName } from "../world/host/facts.ts";
 import { ROLE_CODES } from "../world/host/facts.ts";
-import { addedLatencyOf, tickOf } from "../scenario/bounds.ts";
+import { addedLatencyOf, slownessOf, tickOf } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { ClientHistory, InSession } from "../workload/history.ts";
@@ -101,7 +101,8 @@ export class DeadSessions implements FactListener {
     if (this.#mayLag(server, ended)) ended.aloneAt = this.#hasLeader(server) ? undefined : (ended.aloneAt ?? now);
     const since = Math.max(ended.at, this.#delayedUntil, this.#mayLag(server, ended) ? (ended.aloneAt ?? now) : 0);
     const tick = tickOf(this.#scenario.config);
-    if (now - since <= (Math.max((2 * timeout) / 3, tick) + tick + IN_FLIGHT) * MICROS_PER_MILLI) return;
+    const limit = Math.max((2 * timeout) / 3, tick) + tick + IN_FLIGHT + slownessOf(this.#scenario);
+    if (now - since <= limit * MICROS_PER_MILLI) return;
     const late = Math.floor((now - ended.at) / MICROS_PER_MILLI);
     const what = `${client} still hears from ${server} in session ${formatSession(session)}`;
     this.#report("S1", `${what}, ${late} ms after its end; its timeout is ${timeout} ms`);

@@ -7,6 +7,7 @@ import type { ReportViolation } from "../base/report-violation.ts";
 import type { Ensemble } from "../ensemble/ensemble.ts";
 import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import { pick } from "../base/random.ts";
+import { isTooSlowForProbes } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { acls, auditLog, logins } from "./access.ts";
 import type { ProbeContext } from "./probe.ts";
@@ -53,7 +54,7 @@ export class Probes implements ProbeRunner {
     const host = (this.#host = new ProbeHost(world));
     const config = { ...DEFAULT_SERVER_CONFIG, ...FAST_ENSEMBLE, ...scenario.config };
     for (const [i, name] of scenario.probes.entries()) {
-      if (isConformance(name)) continue;
+      if (isConformance(name) || isTooSlowForProbes(scenario)) continue;
       const prng = world.fork(`probe ${name}`);
       const server = pick(prng, names);
       const resumesAt = scenario.ensemble.localSessionsEnabled === true ? [server] : names;

@@ -3,6 +3,7 @@ import type { Peer } from "../../core/server/peer.ts";
 import type { EnsembleCheckers } from "../checkers/all.ts";
 import { ensembleCheckers } from "../checkers/all.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
 import { DeadSessions } from "../checkers/dead-sessions.ts";
 import { FileContents } from "../checkers/disk/file-contents.ts";
 import { writeOrder } from "../checkers/disk/write-order.ts";
@@ -17,7 +18,7 @@ import type { ServerDatabase } from "../checkers/whole-state.ts";
 import { WholeState } from "../checkers/whole-state.ts";
 import type { FactListener } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
-import { aftereffectsOf } from "../scenario/bounds.ts";
+import { aftereffectsOf, slownessOf } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { Ensemble } from "../ensemble/ensemble.ts";
@@ -74,8 +75,9 @@ export function runCheckers(
   const { truth } = guarantees;
   const states = new WholeState(guarantees, (host) => run.databaseOf(host), report);
   guarantees.agreement.explainDigests = states.explainDigests;
+  const drainsWithin = slownessOf(scenario) * MICROS_PER_MILLI;
   const steps = new StepChecker(
-    { names, voters: voters.current, firstCounter, disks: truth, peerOf, ...clocks },
+    { names, voters: voters.current, firstCounter, drainsWithin, disks: truth, peerOf, ...clocks },
     reportStep,
   );
   const recoveries = new RecoveryCheck(

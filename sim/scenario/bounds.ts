@@ -4,6 +4,7 @@
  * `calmAt`.
  */
 import type { Millis } from "../../core/actor.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
 import { isHierarchical } from "../ensemble/electorate.ts";
 import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import type { Waivers } from "../faults/waivers.ts";
@@ -13,13 +14,26 @@ import { hostsOf, traitsOf } from "../faults/table.ts";
 import type { Scenario } from "./scenario.ts";
 import { serversOf } from "./scenario.ts";
 
-/** A margin for the slowest disk and network profiles. */
-const SLOWNESS: Millis = 400;
+/** A margin for the slowest disks and networks that are generated, on which a write takes up to `USUAL_WRITE`. */
+const MARGIN: Millis = 400;
+const USUAL_WRITE: Millis = 50;
+
+/** By how much longer a write can take on the scenario's network and disks. Every time limit grows with it. */
+export function slownessOf({ network, disk }: Scenario): Millis {
+  // A write crosses four links, and may wait for an fsync that is under way.
+  const write = 4 * network.latency[1] + 2 * (disk.append[1] + disk.sync[1] + disk.names[1] + disk.notify[1]);
+  return Math.max(0, Math.ceil(write / MICROS_PER_MILLI) - USUAL_WRITE);
+}
+
+/** A client probe expects each reply within a second, and its sessions are short. */
+export function isTooSlowForProbes(scenario: Scenario): boolean {
+  return slownessOf(scenario) > Math.min(MARGIN, tickOf(scenario.config));
+}
 
 /** The time limit for electing a leader and synchronizing all servers. */
-export function recoveryLimitOf({ config, ensemble }: Pick<Scenario, "config" | "ensemble">): Millis {
-  const { initLimit = 10, syncLimit = 5 } = ensemble;
-  return 6000 + 4 * tickOf(config) * (initLimit + syncLimit);
+export function recoveryLimitOf(scenario: Scenario): Millis {
+  const { initLimit = 10, syncLimit = 5 } = scenario.ensemble;
+  return 6000 + 4 * tickOf(scenario.config) * (initLimit + syncLimit) + 20 * slownessOf(scenario);
 }
 
 /** The time that the other voters may need to notice that one is down, and to agree on a history. */
@@ -59,14 +73,15 @@ function isCancelled({ when, fault }: ScheduledFault, { faults, calmAt }: Scenar
 }
 
 /** The time limit for the session of a dead client to expire. */
-export function expiryLimitOf({ config, clients }: Pick<Scenario, "config" | "clients">, client: number): Millis {
+export function expiryLimitOf(scenario: Scenario, client: number): Millis {
+  const { config, clients } = scenario;
   const tick = tickOf(config);
   const { minSessionTimeout = 2 * tick, maxSessionTimeout = 20 * tick } = config;
   const { sessionTimeout, dialect } = clients[client]!;
   const asked = Math.max(sessionTimeout, dialect?.resumeTimeout ?? 0);
   const negotiated = Math.min(Math.max(asked, minSessionTimeout), maxSessionTimeout);
   // Expiry is at most two buckets late, and a learner's ping may just have touched the session.
-  return negotiated + 4 * tick + SLOWNESS;
+  return negotiated + 4 * tick + MARGIN + 2 * slownessOf(scenario);
 }
 
 /** The least and the greatest session timeout that the servers of an ensemble grant. */
@@ -76,8 +91,8 @@ export function sessionTimeoutsOf({ config }: Pick<Scenario, "config">): readonl
 }
 
 /** The time that a healthy learner needs to report a session touch, in its reply to the next ping. */
-export function touchDelayOf({ config }: Pick<Scenario, "config">): Millis {
-  return tickOf(config) / 2 + 100;
+export function touchDelayOf(scenario: Scenario): Millis {
+  return tickOf(scenario.config) / 2 + 100 + slownessOf(scenario);
 }
 
 /** The largest factor by which a server's clock may run fast. */
@@ -91,17 +106,17 @@ export function clockRateOf({ clocks, faults }: Pick<Scenario, "clocks" | "fault
  * How long a client may be silent and keep its session. Its last ping was at most a third of the timeout ago, and the
  * leader learns of it a tick later.
  */
-export function safeSilenceOf({ config }: Pick<Scenario, "config">, timeout: Millis): Millis {
-  return Math.max(0, Math.floor(timeout * 0.6) - tickOf(config));
+export function safeSilenceOf(scenario: Scenario, timeout: Millis): Millis {
+  return Math.max(0, Math.floor(timeout * 0.6) - tickOf(scenario.config) - slownessOf(scenario));
 }
 
 /**
  * How long the effects of a healed fault may last: delayed messages and disk operations complete, and a learner notices
  * that its leader has dropped it.
  */
-export function aftereffectsOf({ config, ensemble, faults }: Pick<Scenario, "config" | "ensemble" | "faults">): Millis {
-  const { syncLimit = 5 } = ensemble;
-  return Math.max(tickOf(config) * (syncLimit + 1), addedLatencyOf(faults));
+export function aftereffectsOf(scenario: Scenario): Millis {
+  const { syncLimit = 5 } = scenario.ensemble;
+  return Math.max(tickOf(scenario.config) * (syncLimit + 1), addedLatencyOf(scenario.faults)) + slownessOf(scenario);
 }
 
 /** The longest delay that the faults add to a message or a disk operation. */
@@ -120,15 +135,12 @@ export function addedLatencyOf(faults: Scenario["faults"]): Millis {
 }
 
 /** How long a partitioned server may still serve stale reads. */
-export function staleReadLimitOf({
-  config,
-  ensemble,
-  faults,
-}: Pick<Scenario, "config" | "ensemble" | "faults">): Millis {
+export function staleReadLimitOf(scenario: Scenario): Millis {
+  const { config, ensemble, faults } = scenario;
   const { syncLimit = 5 } = ensemble;
   // A paused or slow server answers late, with stale data.
   const stalled = faults.reduce((sum, { fault }) => sum + stallOf(fault), 0);
-  return 1.5 * tickOf(config) * (syncLimit + 1) + addedLatencyOf(faults) + stalled + SLOWNESS;
+  return 1.5 * tickOf(config) * (syncLimit + 1) + addedLatencyOf(faults) + stalled + MARGIN + slownessOf(scenario);
 }
 function stallOf(fault: Fault): Millis {
   const { slows } = traitsOf(fault);

@@ -1,6 +1,8 @@
 /** Describes the values in a scenario that the run changes or ignores. They were always accepted, so are no errors. */
-import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
-import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
+import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
+import { FAST_ELECTION, FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
+import { sessionTimeoutsOf, slownessOf, tickOf } from "../scenario/bounds.ts";
 import { namesRole } from "../faults/roles.ts";
 import { featureSettings } from "../scenario/features.ts";
 import { FAST_NETWORK } from "../world/network/network.ts";
@@ -18,6 +20,7 @@ export function formatIneffective(scenario: Scenario): string[] {
     ...ignoredTtls(scenario),
     ...idleFaults(scenario),
     ...unwaivedLoss(scenario),
+    ...shortTimeouts(scenario),
   ];
 }
 
@@ -32,6 +35,35 @@ function changedTimeouts(scenario: Scenario): string[] {
     clients.length === 0 ? [] : [`config.${how} the session timeout of ${list(clients)} to ${to} ms.`];
   const [long, short] = [asking((timeout) => timeout > most), asking((timeout) => timeout < least)];
   return [...format("maxSessionTimeout lowers", long, most), ...format("minSessionTimeout raises", short, least)];
+}
+
+/** Real servers would fail to elect a leader or to keep a session too, so the run's L1 or E2 needs its cause. */
+function shortTimeouts(scenario: Scenario): string[] {
+  const { network, disk, config, ensemble, clients, standalone } = scenario;
+  const write = slownessOf(scenario);
+  if (write === 0) return [];
+  const [trip, sync] = [2 * network.latency[1], disk.sync[1]].map((micros) => micros / MICROS_PER_MILLI) as [
+    number,
+    number,
+  ];
+  const { initLimit, syncLimit, electionConnectTimeout } = {
+    ...DEFAULT_ENSEMBLE_CONFIG,
+    ...FAST_ELECTION,
+    ...ensemble,
+  };
+  const [least, most] = sessionTimeoutsOf(scenario);
+  const session = Math.max(least, Math.min(most, ...clients.map(({ sessionTimeout }) => sessionTimeout)));
+  const timeouts: (readonly [name: string, is: number, needs: number])[] = [["a session timeout", session, 6 * write]];
+  if (standalone !== true)
+    timeouts.push(
+      ["ensemble.electionConnectTimeout", electionConnectTimeout, 2 * trip],
+      ["ensemble.syncLimit × config.tickTime", syncLimit * tickOf(config), 2 * write],
+      ["ensemble.initLimit × config.tickTime", initLimit * tickOf(config), 4 * trip + 12 * sync],
+    );
+  const short = timeouts.flatMap(([name, is, needs]) =>
+    is < needs ? `${name} is ${is} ms and may need ${Math.ceil(needs)}` : [],
+  );
+  return short.length === 0 ? [] : [`Liveness may fail on so slow a network or disk: ${short.join("; ")}.`];
 }
 
 export function* ignoredSettings(scenario: Scenario): Iterable<string> {

@@ -3,6 +3,7 @@ import { waiversFor } from "../scenario/bounds.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import { formatFault } from "../faults/table.ts";
+import { isTooSlowForProbes } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf, serversOf } from "../scenario/scenario.ts";
 import type { Report, RunOptions, Violation } from "../run/report.ts";
@@ -224,7 +225,9 @@ export function missedOf(faults: readonly ScheduledFault[], log: EventLog): Sche
   return faults.filter(({ fault }) => !struck.has(fault));
 }
 
-function formatProbes({ probes = [] }: Scenario, ran: readonly ProbeStart[]): string[] {
+function formatProbes(scenario: Scenario, ran: readonly ProbeStart[]): string[] {
+  const { probes = [] } = scenario;
+  if (probes.length > 0 && isTooSlowForProbes(scenario)) return ["No probe applies to so slow a network or disk."];
   const passed = ran.map(({ name }) => name);
   const skipped = probes.filter((name) => isConformance(name) && !passed.includes(name));
   return [

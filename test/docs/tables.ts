@@ -105,7 +105,7 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   sizes:
     "small internal sizes: `bytes` of turns, batches, file reads and the TCP window, `nodes` per slice, committed `txns` in memory",
   limits: "single internal limits of the servers, which prevail over `sizes`; an unknown name lists them",
-  weights: "the weight of each voter, from 0 on",
+  weights: "the weight of each voter, from 0 on; like `groups`, not with `reconfigEnabled`",
   groups: "the group of each voter; a quorum has most of the weight in most of the groups",
   turn: "`[least, most]`: the microseconds that a server's overdue timer waits, and so each slice of a snapshot",
   quorumSasl: "true: servers authenticate each other with DIGEST-MD5",

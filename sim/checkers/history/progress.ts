@@ -21,19 +21,21 @@ export function checkProgress(
   { leaders, proposed, committed }: Terms,
   health: Health,
   electorates: readonly Electorate[],
+  slowness: Millis,
   report: ReportViolation,
 ): number {
+  const within = COMMITS_WITHIN + 2 * slowness;
   const servers = [...new Set(electorates.flatMap(({ voters }) => voters))];
   for (const [zxid, proposedAt] of proposed) {
     const from = Math.max(proposedAt, proposed.has(zxid - 1) ? (committed.get(zxid - 1) ?? Infinity) : 0);
-    const period = { from, to: from + COMMITS_WITHIN * MICROS_PER_MILLI };
+    const period = { from, to: from + within * MICROS_PER_MILLI };
     const epoch = epochOf(zxid as Zxid);
     const leader = leaders.get(epoch)?.host;
     if (leader === undefined || (committed.get(zxid) ?? Infinity) <= period.to) continue;
     const healthy = servers.filter((host) => health.isHealthy(host, leader, epoch, period, true));
     if (!healthy.includes(leader) || !electorates.every((voters) => voters.isQuorum(new Set(healthy)))) continue;
     const quorum = `although no fault affected ${healthy.join(", ")}`;
-    report("L7", `${leader} did not commit ${formatZxid(zxid)} within ${COMMITS_WITHIN} ms, ${quorum}`, period.to);
+    report("L7", `${leader} did not commit ${formatZxid(zxid)} within ${within} ms, ${quorum}`, period.to);
   }
   return proposed.size;
 }

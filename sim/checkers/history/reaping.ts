@@ -18,6 +18,7 @@ export interface EndOfRun {
   readonly now: Micros;
   /** The earliest of the servers' wall clocks; -Infinity if one was stepped, which makes ages meaningless. */
   readonly wall: Millis;
+  readonly slowness?: Millis;
 }
 
 export function checkReaping(
@@ -26,7 +27,7 @@ export function checkReaping(
   config: Partial<ServerConfig>,
   report: ReportViolation,
 ): void {
-  const { removed, committed, since, now, wall } = end;
+  const { removed, committed, since, now, wall, slowness = 0 } = end;
   const { containerCheckInterval, containerMaxPerMinute, containerMaxNeverUsedInterval } = {
     ...DEFAULT_SERVER_CONFIG,
     ...config,
@@ -44,7 +45,10 @@ export function checkReaping(
   );
   // Removals are rate-limited, and all earlier ones may have been queued ahead of these.
   const takes =
-    2 * containerCheckInterval + ((removed + due.length) * 60_000) / containerMaxPerMinute + COMMITTED_WITHIN;
+    2 * containerCheckInterval +
+    ((removed + due.length) * 60_000) / containerMaxPerMinute +
+    COMMITTED_WITHIN +
+    2 * slowness;
   for (const [path, node] of due) {
     const emptyFor = Math.floor((now - Math.max(since, committed.get(node.pzxid) ?? now)) / MICROS_PER_MILLI);
     if (Math.min(emptyFor, expiredFor(node)) <= takes) continue;

@@ -147,7 +147,8 @@ export class LinkFields {
     const [{ name }, { contacts }, now] = [this.link.learner, this.#sessions, this.#steps.setup.now()];
     if (now > this.#reports[0]) this.#reports = [now, this.#reports[0]];
     const [touches, before] = [packets.readTouches(data) ?? [], this.#reports[1]];
-    if (!touches.every((touch) => contacts.explains(name, touch, before, this.#settings)))
+    const since = before - (this.#steps.setup.drainsWithin ?? 0);
+    if (!touches.every((touch) => contacts.explains(name, touch, since, this.#settings)))
       return "a learner reports only sessions that it has heard from since the last ping, with their timeouts";
     for (const one of contacts.of(name)) {
       // A new session may be reported before its ConnectResponse has shown its id.

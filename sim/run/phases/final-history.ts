@@ -16,7 +16,7 @@ import { checkRestores } from "../../checkers/history/restores.ts";
 import { checkTimeliness } from "../../checkers/history/timeliness.ts";
 import { checkListeners } from "../../checkers/library/listeners.ts";
 import { votersIn } from "../../checkers/voters.ts";
-import { staleReadLimitOf } from "../../scenario/bounds.ts";
+import { slownessOf, staleReadLimitOf } from "../../scenario/bounds.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 import { CONFIG_PATH } from "../../../core/tree/paths.ts";
 
@@ -70,9 +70,10 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   run.premises.set("C8", late);
   run.premises.set("end of a silent session", checkExpiry(txns, run.history, terms, health, run.scenario, report));
   checkSessionMoves(txns, run.history, terms, report);
+  const slowness = slownessOf(run.scenario);
   const configs = [...payloads.values()].flatMap((txn) => votersIn(txn) ?? []);
   const electorates = [majorityOf(run.ensemble.voters, run.scenario), ...configs];
-  run.premises.set("L7", checkProgress(terms, health, electorates, report));
+  run.premises.set("L7", checkProgress(terms, health, electorates, slowness, report));
   const [fastest, slowest] = run.ensemble.world.network.profile.latency;
   if (run.has("answers")) checkAnswers(run.history, txns, terms, health, run.ensemble.names, slowest - fastest, report);
   if (!compare) return;
@@ -81,7 +82,7 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   const removed = premises.get("removal by servers")!;
   const walls = run.ensemble.names.map((name) => run.ensemble.host(name).clock.wall(now));
   const wall = rules.clocksJump ? -Infinity : Math.min(...walls);
-  checkReaping(model, { removed, committed: terms.committed, since, now, wall }, run.scenario.config, report);
+  checkReaping(model, { removed, committed: terms.committed, since, now, wall, slowness }, run.scenario.config, report);
   for (const name of run.ensemble.names) {
     const { tree, sessions } = run.databaseOf(name)!;
     const difference = model.difference(tree, CONFIG_PATH) ?? model.sessionDifference(sessions.committed());

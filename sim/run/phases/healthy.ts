@@ -5,8 +5,9 @@
 import type { Millis } from "../../../core/actor.ts";
 import { DISK_RETRY_INTERVAL } from "../../../core/limits.ts";
 import { joinedOn } from "../../checkers/waivers/wipes.ts";
-import { expiryLimitOf, safeSilenceOf } from "../../scenario/bounds.ts";
+import { expiryLimitOf, safeSilenceOf, slownessOf } from "../../scenario/bounds.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
+import { MICROS_PER_MILLI } from "../../base/time.ts";
 import { formatSession } from "../../base/names.ts";
 
 const IDLE_UNTIL: Millis = 30_000;
@@ -18,13 +19,14 @@ export function stayHealthy(run: EnsembleRun): void {
   if (!run.has("service")) return;
   const { names, roles } = run.ensemble;
   const before = names.map((name) => roles.of(name));
+  const slowness = slownessOf(run.scenario);
   const healthySince = run.ensemble.world.now;
   if (!run.isOver) run.probes.runClients(run.ensemble);
   if (run.has("expiry")) expireSession(run);
   else if (run.has("idle")) run.runTo(IDLE_UNTIL);
-  run.checkers.files.checkPurged(healthySince);
+  run.checkers.files.checkPurged(healthySince + 10 * slowness * MICROS_PER_MILLI);
   // A run without an idle phase may get here during a snapshot.
-  run.runUntil(SNAPSHOT_WITHIN, () => !run.checkers.snapshots.isOverdue);
+  run.runUntil(SNAPSHOT_WITHIN + 10 * slowness, () => !run.checkers.snapshots.isOverdue);
   run.checkers.snapshots.check();
   checkJoined(run);
   const moved = names.find((name, i) => roles.of(name) !== before[i]);
@@ -41,7 +43,7 @@ function checkJoined(run: EnsembleRun): void {
       return voters.find((voter) => !joined.includes(voter));
     };
     // A write that failed before the faults healed is retried.
-    run.runUntil(2 * DISK_RETRY_INTERVAL, () => findMissing() === undefined);
+    run.runUntil(2 * DISK_RETRY_INTERVAL + 4 * slownessOf(run.scenario), () => findMissing() === undefined);
     const missing = findMissing();
     if (missing !== undefined) run.report("R4", `${name} has not recorded that ${missing} has joined`);
   }

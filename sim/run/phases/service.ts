@@ -5,14 +5,13 @@
 import type { Millis } from "../../../core/actor.ts";
 import { packZxid, ZXID_COUNTER_MAX } from "../../../core/base/zxid.ts";
 import { Code } from "../../../core/protocol/codes.ts";
-import { aftereffectsOf } from "../../scenario/bounds.ts";
+import { aftereffectsOf, slownessOf } from "../../scenario/bounds.ts";
 import { livenessSteps } from "../../workload/liveness-steps.ts";
 import { Script } from "../../workload/program.ts";
 import type { Step } from "../../workload/steps.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 
-/** How long a learner is paused, and how long other servers may take for a request meanwhile. */
-const PAUSED_FOR: Millis = 600;
+/** How long other servers may take for a client's requests. A learner is paused for twice as long. */
 const REPLY_WITHIN: Millis = 300;
 /** From the reply to a change to its watch event: less than a client waits before it sends a ping. */
 const EVENT_WITHIN: Millis = 100;
@@ -41,13 +40,11 @@ export function notifyWatchers(run: EnsembleRun): void {
   // An ACL or a quota may have refused it.
   if (run.history.calls.at(-1)?.err !== Code.OK) return;
   const isNotified = (i: number): boolean => run.clients[i]!.eventsReceived > before[i]!;
-  run.runUntil(EVENT_WITHIN, () => all.every(isNotified));
+  const within = EVENT_WITHIN + slownessOf(run.scenario);
+  run.runUntil(within, () => all.every(isNotified));
   const late = all.find((i) => !isNotified(i));
   if (late === undefined || hasEnded(run, epoch)) return;
-  run.report(
-    "W11",
-    `client${late + 1} watches ${path} (exists watch) and gets no NodeCreated within ${EVENT_WITHIN} ms`,
-  );
+  run.report("W11", `client${late + 1} watches ${path} (exists watch) and gets no NodeCreated within ${within} ms`);
 }
 
 /** A learner pauses during its synchronization. The clients of other servers are still served (ZOOKEEPER-2201). */
@@ -62,10 +59,11 @@ export function pauseLearner(run: EnsembleRun): void {
   const others = new Set(electorate.voters.filter((name) => name !== late));
   if (late === undefined || !electorate.isQuorum(others)) return;
   const asking = run.clients.flatMap((client, i) => (client.server === late ? [] : [i]));
-  world.arm({ when: { says: "NEWLEADER", to: late, nth: 1 }, fault: { kind: "pause", host: late, lasts: PAUSED_FOR } });
+  const within = REPLY_WITHIN + 3 * slownessOf(run.scenario);
+  world.arm({ when: { says: "NEWLEADER", to: late, nth: 1 }, fault: { kind: "pause", host: late, lasts: 2 * within } });
   run.ensemble.strike({ kind: "cut", from: late, to: leader, how: "reset" });
   run.runUntil(recoveryLimit, () => run.ensemble.host(late).paused);
-  const missed = sendRequests(run, asking, REPLY_WITHIN);
+  const missed = sendRequests(run, asking, within);
   if (missed !== undefined) run.report("L1", `${missed} is blocked by ${late}, which the quorum does not need`);
   run.expect("L1", `${late} does not rejoin`, recoveryLimit, () => run.ensemble.united() && run.isServed());
 }
