@@ -24,7 +24,7 @@ export function checkProgress(
   slowness: Millis,
   report: ReportViolation,
 ): number {
-  const within = COMMITS_WITHIN + 2 * slowness;
+  const within = COMMITS_WITHIN + 4 * slowness;
   const servers = [...new Set(electorates.flatMap(({ voters }) => voters))];
   for (const [zxid, proposedAt] of proposed) {
     const from = Math.max(proposedAt, proposed.has(zxid - 1) ? (committed.get(zxid - 1) ?? Infinity) : 0);
