@@ -248,7 +248,8 @@ function lostQuorumEarly(draft: ProcedureDraft): Result {
   const absent = draft.shuffled(servers).slice(0, servers.length >> 1);
   const [lagging, ...lost] = draft.shuffled(without(servers, absent)) as [string, ...string[]];
   draft.create(servers);
-  draft.stop([lagging]);
+  // No other member will tell it who has joined, so it needs the time to store that.
+  draft.add({ op: draft.rarely(3) ? "kill" : "stop", servers: [lagging], after: 100 });
   draft.write(without(servers, [lagging]));
   draft.begin();
   draft.stop([...absent, ...lost]);
