@@ -20,7 +20,7 @@ export function computeFingerprint(): string {
 
 /** A small scenario, one that is derived from it, a random one and a dense one. */
 export function fingerprintRuns(): readonly Report[] {
-  const search = new SeedSearch(drawSmall(11)!, { from: 0, events: 2500 });
+  const search = new SeedSearch(drawSmall(11, {}, "restart")!, { from: 0, events: 2500 });
   search.run();
   search.runAlone(drawScenario(20));
   search.runDense(drawDense(5, 0));

@@ -88,7 +88,7 @@ test.each(sample(EFFECTIVE, 4))("the generated setting %s.%s affects at least on
     return runScenario(without).hash !== runScenario(one).hash;
   };
   const drawn = SMALL.flatMap((one, i) => [one, ...RANDOM.slice(i, i + 1)]).filter((one) => key in (one[group] ?? {}));
-  expect(drawn.slice(0, 30).some(changesRun)).toBe(true);
+  expect(drawn.slice(0, 100).some(changesRun)).toBe(true);
 });
 
 test("the first twelve seeds have every probe, operation, procedure and focus", () => {
