@@ -4,6 +4,7 @@
  */
 import { DefaultMap } from "../../base/default-map.ts";
 import { formatZxid } from "../../base/names.ts";
+import type { Micros } from "../../base/time.ts";
 import { configIn, isQuorum } from "../../spec/histories.ts";
 import type { Link, Term } from "../../spec/state.ts";
 import type { TappedEnd } from "../../wire/tap.ts";
@@ -20,11 +21,18 @@ export interface Connection {
   acks: (readonly [zxid: number, sent: number])[];
 }
 
+/** A term's last ping, and for how many in a row each obligation was unmet. */
+interface Ping {
+  at: Micros;
+  committed: number;
+  withoutQuorum: number;
+  withoutCommit: number;
+}
+
 export class Obligations {
   readonly #steps: ZabSteps;
   readonly #connections = new DefaultMap<string, Set<Connection>>(() => new Set());
-  /** The last ping of each term, and for how many in a row each obligation was unmet. */
-  readonly #pings = new DefaultMap((_: Term) => ({ at: -1, committed: 0, withoutQuorum: 0, withoutCommit: 0 }));
+  readonly #pings = new DefaultMap<Term, Ping>(() => ({ at: -1, committed: 0, withoutQuorum: 0, withoutCommit: 0 }));
 
   constructor(steps: ZabSteps) {
     this.#steps = steps;
