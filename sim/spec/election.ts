@@ -32,10 +32,8 @@ export const vote: ServerAction<{ to: Server; candidate: string; round: number; 
       ({ server, candidate, currentEpoch, history }) =>
         (candidate === server.name && currentEpoch === server.currentEpoch && history === server.history) ||
         server.candidacies.has(`${candidate} ${currentEpoch} ${history}`)),
-    expects("Z1", "a server votes for itself, or for a voter with a weight",
-      ({ server, candidate }, { configs }) =>
-        candidate === server.name ||
-        configs.some(({ voters, weightless }) => voters.includes(candidate) && !weightless?.includes(candidate))),
+    expects("Z1", "a server votes for no other server of weight 0",
+      ({ server, candidate }) => candidate === server.name || server.config.weightless?.includes(candidate) !== true),
     expects("Z1", "a server that has always been a voter votes for no history older than its own",
       ({ server, currentEpoch, history }, state) =>
         !isMoreRecent(state, [server.currentEpoch, server.history], [currentEpoch, history]) ||

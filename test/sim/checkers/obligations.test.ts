@@ -55,7 +55,9 @@ test("an election without a quorum of the pending configuration is reported", ()
 
 test("a vote for a server without a weight is reported", () => {
   const plant = around(FastLeaderElection, "isBetter", (_, __, vote, than) => vote.leader > than.leader);
-  expect(violationWith(plant, scenario({ ...BRIEF, weights: [1, 1, 0] }))?.what).toContain("a voter with a weight");
+  expect(violationWith(plant, scenario({ ...BRIEF, weights: [1, 1, 0] }))?.what).toContain(
+    "no other server of weight 0",
+  );
 });
 
 test("a server that starts with an older configuration than its files have is reported", () => {

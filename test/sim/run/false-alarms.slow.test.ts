@@ -28,6 +28,7 @@ test.each([
   "snap-replaces-a-snapshot-of-the-same-zxid",
   "snapshot-is-corrupted-before-its-rename",
   "choice-is-refused-during-an-election",
+  "vote-for-a-member-of-a-new-zoo-cfg",
 ])("the shrunk run %s violates nothing", (name) => {
   const text = readFileSync(new URL(`${name}.json`, import.meta.url), "utf8");
   expect(runScenario(readScenario(text)).violation).toBeUndefined();
