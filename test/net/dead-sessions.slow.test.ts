@@ -107,7 +107,9 @@ test("a server that leaves the quorum disconnects a client that has undelivered 
   // The events are 12 MB, and a minute of reading.
   proxy.impair("own", "holder", { bytesPerMilli: 200 });
   const writer = await client(own.clientPort);
-  await Promise.all(Array.from({ length: EVENTS }, () => writer.setData(busy, "")));
+  // All servers share this thread. On a busy machine, one burst would delay their ACKs and pings beyond syncLimit.
+  for (let sent = 0; sent < EVENTS; sent += 20)
+    await Promise.all(Array.from({ length: 20 }, () => writer.setData(busy, "")));
   await writer.close();
   expect(holder.state).toBe("connected");
 
