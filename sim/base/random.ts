@@ -8,6 +8,11 @@ export function drawFrom(prng: Prng, range: Range): number {
   return width === 0 ? range[0] : range[0] + prng.below(width + 1);
 }
 
+export function shuffled<T>(prng: Prng, items: readonly T[]): T[] {
+  const left = [...items];
+  return items.map(() => left.splice(prng.below(left.length), 1)[0]!);
+}
+
 export function pick<T>(prng: Prng, from: readonly T[]): T {
   return from[prng.below(from.length)]!;
 }

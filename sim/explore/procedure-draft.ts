@@ -2,7 +2,7 @@
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { EnsembleConfig } from "../../core/config.ts";
-import { pick } from "../base/random.ts";
+import { pick, shuffled } from "../base/random.ts";
 import type { ProcedureStep } from "../scenario/procedure.ts";
 
 type Servers = readonly string[];
@@ -31,8 +31,7 @@ export class ProcedureDraft {
     return this.prng.chance(1, of);
   }
   shuffled(servers: Servers): string[] {
-    const left = [...servers];
-    return servers.map(() => left.splice(this.prng.below(left.length), 1)[0]!);
+    return shuffled(this.prng, servers);
   }
 
   add(step: ProcedureStep): void {

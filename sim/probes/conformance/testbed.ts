@@ -9,7 +9,7 @@ import { sessionPassword } from "../../../core/session/password.ts";
 import type { DiskTruth } from "../../checkers/disk-truth.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
-import { pick } from "../../base/random.ts";
+import { pick, shuffled } from "../../base/random.ts";
 import { featureSettings } from "../../scenario/features.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import type { ProbeConnection } from "../connection.ts";
@@ -239,7 +239,6 @@ export class Testbed {
   }
 
   shuffled<T>(items: readonly T[]): T[] {
-    const left = [...items];
-    return items.map(() => left.splice(this.prng.below(left.length), 1)[0]!);
+    return shuffled(this.prng, items);
   }
 }
