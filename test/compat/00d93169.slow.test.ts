@@ -13,18 +13,9 @@ import { Lineage } from "../../core/storage/lineage-file.ts";
 import { findKept } from "../../net/data/kept.ts";
 import { eventually, leaderFirst, Site } from "../net/site.ts";
 import { runJob } from "../support/disk-jobs.ts";
-import { MemoryDisk } from "../support/memory-disk.ts";
 import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
 
 const release = new Release("00d93169");
-
-/** The snapshot directory of a fixture. */
-function diskOf(name: string): MemoryDisk {
-  const disk = new MemoryDisk();
-  for (const file of fs.readdirSync(release.path(`${name}/data/version-2`)))
-    disk.write(`data/version-2/${file}`, fs.readFileSync(release.path(`${name}/data/version-2/${file}`)));
-  return disk;
-}
 
 describe("a standalone server's data directory written by 0.2.0", () => {
   test("still opens, with all its znodes", async () => {
@@ -116,7 +107,7 @@ test.each([
   ["clone-seeded", { identity: undefined, isOther: false, seededEpoch: 2, spans: [] }],
 ])("the file lineage that 0.2.0 wrote in %s is read with every field", (name, fields) => {
   const lineage = new Lineage();
-  runJob(diskOf(name), (io) => lineage.load(io, { lastZxid: z(3, 5) }));
+  runJob(release.diskOf(name), (io) => lineage.load(io, { lastZxid: z(3, 5) }));
   expect(lineage).toMatchObject(fields);
 });
 
@@ -131,7 +122,7 @@ describe("the file ownMembers written by 0.2.0", () => {
   function counts(name: string, own: string, version: Zxid): boolean {
     const parse = (text: string) => QuorumConfig.parse(text) as QuorumConfig;
     const record = new OwnMembers(new DiskRunner());
-    runJob(diskOf(name), (io) =>
+    runJob(release.diskOf(name), (io) =>
       record.load(io, parse(own), { isEmpty: false, logged: parse(AFTER), wasMember: true }),
     );
     return record.counts(version);

@@ -8,6 +8,7 @@ import { readFailure } from "../../sim/explore/failure-file.ts";
 import { writeScenario } from "../../sim/index.ts";
 import { ADMIN, leaderFirst, Site, threeSites } from "../net/site.ts";
 import { runNode, runVivarium } from "../support/launch.ts";
+import { MemoryDisk } from "../support/memory-disk.ts";
 
 /** What the servers that wrote the data directories had in their zoo.cfg. */
 export const SETTINGS: readonly string[] = ["dataLogDir=./log", "extendedTypesEnabled=true"];
@@ -25,6 +26,14 @@ export class Release {
   }
   read(name: string): string {
     return fs.readFileSync(this.path(name), "utf8");
+  }
+
+  /** The snapshot directory of a fixture. */
+  diskOf(name: string): MemoryDisk {
+    const disk = new MemoryDisk();
+    for (const file of fs.readdirSync(this.path(`${name}/data/version-2`)))
+      disk.write(`data/version-2/${file}`, fs.readFileSync(this.path(`${name}/data/version-2/${file}`)));
+    return disk;
   }
 
   /** Copies a directory into a site, by default that of a standalone server. */
