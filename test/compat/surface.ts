@@ -21,6 +21,7 @@ import { findScenario, SCENARIOS } from "../../scenarios/catalogue.ts";
 import { FORMER_NAMES } from "../../scenarios/former-names.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { INVARIANTS } from "../../sim/checkers/invariants.ts";
+import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../../sim/scenario/settings.ts";
 import { STEP_SCHEMAS } from "../../sim/workload/steps.ts";
 import { MODES } from "../../torture/modes.ts";
 
@@ -92,5 +93,7 @@ export function vocabulary(): Surface {
     "four-letter words": [...FOUR_LETTER_WORDS],
     metrics: METRICS.map(({ name }) => name),
     "exit codes of a server": Object.values(ExitCode).map(String),
+    "option config": [...SERVER_SETTINGS.names],
+    "option ensemble": [...ENSEMBLE_SETTINGS.names],
   };
 }

@@ -12,7 +12,7 @@ import { until } from "../support/until.ts";
 import { buildRelease } from "./support/release.ts";
 import { fullOnly, fullTest } from "../support/size.ts";
 
-const RELEASES = [...fullOnly("9c2241f", "ed0b5ce", "ecc76f8"), "00d93169"];
+const RELEASES = [...fullOnly("9c2241f", "ed0b5ce", "ecc76f8", "00d93169"), "aac487d5"];
 const built = new Map<string, string>();
 beforeAll(() => RELEASES.forEach((commit) => built.set(commit, buildRelease(commit))), 400_000);
 
@@ -40,7 +40,7 @@ test.each(RELEASES)(
     }
 
     // 0.2.0 drops the identity that the ensemble has drawn in between.
-    for (const program of [COMMAND, RELEASED, ...(release === "00d93169" ? fullOnly(COMMAND) : [])]) {
+    for (const program of [COMMAND, RELEASED, ...(release === "00d93169" ? [COMMAND] : [])]) {
       for (const member of ensemble.members) {
         await member.stop();
         member.launch("vivarium", program);
