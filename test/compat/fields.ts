@@ -39,7 +39,7 @@ export function changedFields(file: string, current: FieldsByPlace): string[] {
     places.flatMap((place) =>
       Object.entries(fields).flatMap(([path, types]) => {
         const now = current[place]?.[path] ?? "missing";
-        return now === types ? [] : [`${place}: ${path} was ${types}, and is ${now}`];
+        return now === types ? [] : [`${place}: ${path || "the value"} was ${types}, and is ${now}`];
       }),
     ),
   );
