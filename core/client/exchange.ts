@@ -186,8 +186,8 @@ export class Exchange {
     const wanted = completion.withdrawn?.() !== true;
     const disturbed = this.watching.wasSet(operation, nodeMissing, wanted, covered);
     if (disturbed !== undefined) this.#setAgain(cx, disturbed, this.watching.batches(disturbed));
-    else if (!wanted && operation.type === OpCode.addWatch) {
-      this.watching.removeAborted(operation.path!, this.watchServer(cx));
+    else if (!wanted && operation.watch !== undefined) {
+      this.watching.removeAborted(operation, this.watchServer(cx));
     } else if (operation.watch?.kind === "child") {
       // On 3.8 a recursive watch that is being set again replaces this child watch, so that is set again too. This
       // waits for the reply: had the call failed, the server would report the missing node as deleted.

@@ -83,9 +83,9 @@ export class Watching {
     return this.#registry.covers(operation.watch.kind, serverPath, this.#leaving(serverPath));
   }
 
-  /** Removes the persistent watch of an aborted call, unless on 3.8 the path's other watches would go with it. */
-  removeAborted(path: string, server: WatchServer): void {
-    const serverPath = this.#root.toServer(path);
+  /** Removes the watch of an aborted call, unless on 3.8 the path's other watches would go with it. */
+  removeAborted(operation: Operation<unknown>, server: WatchServer): void {
+    const [path, serverPath] = [operation.path!, this.#serverPath(operation)];
     if (this.#registry.isWatched(serverPath) || server.mayWatch(path)) return;
     server.forget(path, serverPath, WatcherTypes.any, { resolve() {}, reject() {} });
   }
