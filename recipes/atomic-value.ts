@@ -1,13 +1,15 @@
 /** A node whose data changes atomically and exactly once: the part that `Counter` and `SharedValue` share. */
 import { isZooKeeperError } from "../core/client/index.ts";
-import type { Acl, Data, NodeData, ZooKeeper } from "../core/client/index.ts";
+import type { Acl, Data, NodeData, Stat, ZooKeeper } from "../core/client/index.ts";
 import { Calls } from "./calls.ts";
 import type { Call } from "./calls.ts";
 import { createIfMissing, readCurrent } from "./plain-node.ts";
 import { Receipts } from "./receipts.ts";
 import type { Commit } from "./receipts.ts";
+import { retry } from "./retry.ts";
 import { inTurns } from "./turns.ts";
 import type { MayWrite } from "./turns.ts";
+import { unlessAborted } from "./waiting.ts";
 
 /** Computes the next data, and must not modify its argument. It is called again after a conflict. */
 type Change = (data: Uint8Array | null) => Uint8Array | Promise<Uint8Array>;
@@ -32,7 +34,27 @@ export class AtomicValue {
   }
 
   /** Reads after a `sync`, and creates the node if it is missing. */
-  async read(): Promise<NodeData> {
+  read(signal: AbortSignal | undefined): Promise<NodeData> {
+    return this.#receipts.during(signal, () => unlessAborted(this.#read(), signal));
+  }
+
+  /**
+   * Concurrent changes of one client apply in the order of their calls, and share a write. Resolves with the node as of
+   * that write or later.
+   */
+  change(change: Change, signal: AbortSignal | undefined): Promise<NodeData> {
+    const serve = (calls: Calls<Change, NodeData>): Promise<void> =>
+      inTurns(this.#zk, this.#path, this.#acl, calls.signal, (mayWrite) => this.#attempt(calls, mayWrite));
+    const key = `change ${this.#receipts.purpose}`;
+    return this.#receipts.during(signal, () => Calls.submit(this.#zk, key, change, signal, serve));
+  }
+
+  /** As {@link Receipts.release}. */
+  release(): void {
+    this.#receipts.release();
+  }
+
+  async #read(): Promise<NodeData> {
     for (;;) {
       try {
         return await readCurrent(this.#zk, this.#path);
@@ -43,18 +65,11 @@ export class AtomicValue {
     }
   }
 
-  /** Concurrent changes of one client apply in the order of their calls, and share a write. */
-  change(change: Change, signal: AbortSignal | undefined): Promise<void> {
-    return Calls.submit<Change, void>(this.#zk, `change ${this.#receipts.purpose}`, change, signal, (calls) =>
-      inTurns(this.#zk, this.#path, this.#acl, calls.signal, (mayWrite) => this.#attempt(calls, mayWrite)),
-    );
-  }
-
-  async #attempt(calls: Calls<Change, void>, mayWrite: MayWrite): Promise<boolean> {
+  async #attempt(calls: Calls<Change, NodeData>, mayWrite: MayWrite): Promise<boolean> {
     // Chosen before the read, so that no call sees data older than itself.
     const due = calls.batch(CHANGES_MAX);
     if (due.length === 0) return true;
-    const node = await this.read();
+    const node = await this.#read();
     const { version, mzxid } = node.stat;
     if (!(await mayWrite({ numbers: [version], path: this.#path, zxid: mzxid }))) return false;
     return this.#receipts.whenReady(calls.signal, (commit) => this.#write(calls, due, node, commit));
@@ -62,13 +77,13 @@ export class AtomicValue {
 
   /** False after a conflict. */
   async #write(
-    calls: Calls<Change, void>,
-    due: Call<Change, void>[],
+    calls: Calls<Change, NodeData>,
+    due: Call<Change, NodeData>[],
     node: NodeData,
     commit: Commit,
   ): Promise<boolean> {
-    const batch: Call<Change, void>[] = [];
-    const thrown = new Map<Call<Change, void>, unknown>();
+    const batch: Call<Change, NodeData>[] = [];
+    const thrown = new Map<Call<Change, NodeData>, unknown>();
     let { data } = node;
     let bytes = 0;
     for (const call of due) {
@@ -83,12 +98,22 @@ export class AtomicValue {
     }
     if (batch.length > 0) {
       const write = { type: "setData", path: this.#path, data, version: node.stat.version } as const;
-      const outcome = await calls.send(batch, (signal) => commit([write], signal));
+      let written = node;
+      const outcome = await calls.send(batch, async (signal) => {
+        const result = (await commit([write], signal))?.[0];
+        written = result?.type === "setData" ? { data, stat: result.stat } : await this.#afterLostReply(node, data);
+      });
       if (outcome !== "applied") return outcome === "failed";
+      for (const call of batch) call.resolve(written);
     }
-    for (const call of batch) call.resolve();
     // Only now: until the write, these had seen data that might never exist.
     for (const [call, error] of thrown) call.reject(error);
     return true;
+  }
+
+  /** The write has been applied, so this must not reject. If the read fails, `mzxid` is a lower bound. */
+  #afterLostReply({ stat }: NodeData, data: Uint8Array | null): Promise<NodeData> {
+    const mzxid = (stat.mzxid + 1) as Stat["mzxid"];
+    return retry(() => this.#zk.getData(this.#path)).catch(() => ({ data, stat: { ...stat, mzxid } }));
   }
 }

@@ -20,6 +20,7 @@ export interface Call<Input, Output> {
 type Serve<Input, Output> = (calls: Calls<Input, Output>) => Promise<void>;
 
 const callsOf = perClient<unknown>();
+const NO_CALLS = new Error("no call is left");
 
 export class Calls<Input, Output> {
   readonly #pending: Set<Call<Input, Output>> = new Set();
@@ -48,7 +49,7 @@ export class Calls<Input, Output> {
     this.#onEmpty = onEmpty;
   }
 
-  /** Aborts when the last call does. */
+  /** Aborts when no call is left. */
   get signal(): AbortSignal {
     return this.#abandoned.signal;
   }
@@ -66,7 +67,7 @@ export class Calls<Input, Output> {
    */
   async send(
     batch: readonly Call<Input, Output>[],
-    commit: (signal: AbortSignal) => Promise<void>,
+    commit: (signal: AbortSignal) => Promise<unknown>,
   ): Promise<"applied" | "conflict" | "failed"> {
     if (!batch.every((call) => this.#pending.has(call))) return "failed";
     const sending = new AbortController();
@@ -95,7 +96,10 @@ export class Calls<Input, Output> {
         <T>(settle: (outcome: T) => void) =>
         (outcome: T): void => {
           stop?.();
-          if (this.#pending.delete(call) && this.#pending.size === 0) this.#onEmpty();
+          if (this.#pending.delete(call) && this.#pending.size === 0) {
+            this.#onEmpty();
+            this.#abandoned.abort(NO_CALLS);
+          }
           settle(outcome);
         };
       const call: Call<Input, Output> = { input, signal, resolve: settling(resolve), reject: settling(reject) };
@@ -106,7 +110,6 @@ export class Calls<Input, Output> {
   #abort(call: Call<Input, Output>): void {
     if (call.sending !== undefined) return call.sending.abort();
     call.reject(call.signal!.reason);
-    if (this.#pending.size === 0) this.#abandoned.abort();
   }
 
   async #run(serve: Serve<Input, Output>): Promise<void> {

@@ -2,7 +2,6 @@ import type { Acl, ZooKeeper } from "../core/client/index.ts";
 import { AtomicValue } from "./atomic-value.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { lenientSignalOf, requireClient } from "./require.ts";
-import { unlessAborted } from "./waiting.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
 
 /**
@@ -29,7 +28,7 @@ export class Counter {
 
   /** Reads the value after a `sync`. Rejects with a RangeError if the node does not hold a safe integer. */
   async get(options?: AcquireOptions): Promise<number> {
-    const { data } = await unlessAborted(this.#value.read(), lenientSignalOf("Counter.get", options));
+    const { data } = await this.#value.read(lenientSignalOf("Counter.get", options));
     return this.#numberIn(data);
   }
 

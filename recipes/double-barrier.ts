@@ -1,6 +1,6 @@
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, Stat, ZooKeeper } from "../core/client/index.ts";
-import { retry } from "./retry.ts";
+import { isRetryable, retry } from "./retry.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { createOwnNode, removeOwnNode } from "./own-node.ts";
 import type { OwnNode } from "./own-node.ts";
@@ -126,13 +126,11 @@ export class DoubleBarrier {
       const { watch, remove } = watchFor(zk, this.#ready, wakeup);
       try {
         // In this order, `ready` counts as a member only if it has just been created, which opens the barrier anyway.
-        const [ready, barrier] = await retry(() =>
-          Promise.all([
-            zk.exists(this.#ready, { watch }),
-            zk.exists(this.#path),
-            zk.getData(own.path, { watch: onOwn }),
-          ]),
-        );
+        const [ready, barrier] = await Promise.all([
+          zk.exists(this.#ready, { watch }),
+          zk.exists(this.#path),
+          zk.getData(own.path, { watch: onOwn }),
+        ]);
         if (opens(ready)) return true;
         if ((barrier?.numChildren ?? 0) - (ready === null ? 0 : 1) >= this.#count)
           await shared(zk, `open ${this.#path}`, () => this.#open());
@@ -143,6 +141,8 @@ export class DoubleBarrier {
         if (opens(await shared(zk, `ready ${this.#path}`, () => retry(() => zk.exists(this.#ready)))) && !hasChanged)
           return true;
       } catch (error) {
+        // Not `retry`, because each attempt needs a watch of its own to remove.
+        if (signal?.aborted !== true && (await isRetryable(error))) continue;
         ignoreMissing(error);
         return false;
       } finally {

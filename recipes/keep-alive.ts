@@ -2,8 +2,7 @@
 import type { ZooKeeper } from "../core/client/index.ts";
 import { acrossSessions, requireSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
-import { unlessAborted } from "./waiting.ts";
-import type { Signal } from "./waiting.ts";
+import { Signal, unlessAborted } from "./waiting.ts";
 import { onOutage } from "./outages.ts";
 
 /** Options of the recipes that work in the background. */
@@ -32,6 +31,8 @@ export class KeepAlive<Bytes extends Uint8Array = Uint8Array> {
   readonly #what: string;
   readonly #closing: AbortController = new AbortController();
   readonly #ended: Promise<void>;
+  readonly #unsubscribe: () => void;
+  #changed: Signal | undefined;
 
   /** `what` names the recipe in errors. `task` runs until its session ends or its signal aborts. */
   constructor(
@@ -42,23 +43,41 @@ export class KeepAlive<Bytes extends Uint8Array = Uint8Array> {
   ) {
     requireSessions(sessions);
     this.#what = what;
-    this.#closing.signal.addEventListener("abort", onOutage(sessions, options.onError));
+    this.#unsubscribe = onOutage(sessions, options.onError);
     this.#ended = this.#run(sessions, options.onError, task).catch((error: unknown) => {
       // Reject the waiters, which would otherwise hang.
-      this.#closing.abort(error);
+      this.#stop(error);
       throw error;
     });
   }
 
-  /** Waits for `wakeup`. Rejects with the signal's reason, and when this object or its `Sessions` is closed. */
-  async until(wakeup: Signal, signal: AbortSignal | undefined): Promise<void> {
-    await unlessAborted(wakeup.wait(signal), this.#closing.signal);
+  /** Whether the task has been told to stop, or has failed. */
+  get closed(): boolean {
+    return this.#closing.signal.aborted;
+  }
+
+  /** Waits for `notify`. Rejects with the signal's reason, and when this object or its `Sessions` is closed. */
+  async changed(signal: AbortSignal | undefined): Promise<void> {
+    if (!this.closed) await (this.#changed ??= new Signal()).wait(signal);
+    this.#closing.signal.throwIfAborted();
+  }
+
+  notify(): void {
+    this.#changed?.notify();
+    this.#changed = undefined;
   }
 
   /** Resolves when the task has stopped. */
   async close(): Promise<void> {
-    this.#closing.abort(new Error(`${this.#what} is closed`));
+    this.#stop(new Error(`${this.#what} is closed`));
     await this.#ended;
+  }
+
+  #stop(reason: unknown): void {
+    if (this.closed) return;
+    this.#unsubscribe();
+    this.#closing.abort(reason);
+    this.notify();
   }
 
   async #run(
@@ -71,12 +90,14 @@ export class KeepAlive<Bytes extends Uint8Array = Uint8Array> {
       try {
         await acrossSessions(sessions, signal, (zk) => task(zk, signal));
       } catch (error) {
-        if (sessions.closed) this.#closing.abort(error);
+        if (sessions.closed) this.#stop(error);
         if (signal.aborted) return;
         if (onError === undefined) throw error;
         onError(error);
       }
-      await unlessAborted(new Promise((resolve) => setTimeout(resolve, PAUSE)), signal).catch(() => {});
+      let timer: ReturnType<typeof setTimeout> | undefined;
+      await unlessAborted(new Promise((resolve) => (timer = setTimeout(resolve, PAUSE))), signal).catch(() => {});
+      clearTimeout(timer);
     }
   }
 }

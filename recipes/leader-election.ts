@@ -33,6 +33,8 @@ export class LeaderElection {
   readonly #prefix: string;
   readonly #node: NodeOptions;
   readonly #onError: CandidateOptions["onError"];
+  /** Resolves when the nodes of all aborted runs are deleted. */
+  #withdrawn: Promise<void> = Promise.resolve();
 
   /** `path` is the parent of the candidates' nodes. With `prefix` "latch-" it joins a {@link LeaderLatch} election. */
   constructor(sessions: Sessions, path: string, options: CandidateOptions = {}, prefix: "lock-" | "latch-" = "lock-") {
@@ -73,13 +75,15 @@ export class LeaderElection {
   /** The candidates' ids in election order. The first leads or is about to. */
   candidates(options?: AcquireOptions): Promise<string[]> {
     const signal = lenientSignalOf("candidates", options);
-    return acrossSessions(this.#sessions, signal, (zk) =>
-      unlessAborted(candidatesAt(zk, this.#path, this.#prefix), signal),
-    );
+    return acrossSessions(this.#sessions, signal, (zk) => {
+      const listing = this.#withdrawn.then(() => candidatesAt(zk, this.#path, this.#prefix));
+      return unlessAborted(listing, signal);
+    });
   }
 
   #acquireTerm(signal: AbortSignal | undefined): Promise<Lock> {
-    const waitQueue = { parent: this.#path, prefix: this.#prefix, prefixes: [this.#prefix] };
+    const onWithdraw = (gone: Promise<void>): void => void (this.#withdrawn = this.#withdrawn.then(() => gone));
+    const waitQueue = { parent: this.#path, prefix: this.#prefix, prefixes: [this.#prefix], onWithdraw };
     return acrossSessions(this.#sessions, signal, (zk) => acquire(zk, waitQueue, this.#node, { signal }));
   }
 }

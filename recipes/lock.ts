@@ -98,6 +98,8 @@ export interface LockQueue extends WaitQueue {
   readonly prefix: string;
   /** The mode of missing parents. Default: `container`. */
   readonly parentMode?: CreateMode | undefined;
+  /** Called when an attempt rejects. `gone` resolves once its node is deleted. */
+  readonly onWithdraw?: ((gone: Promise<void>) => void) | undefined;
 }
 
 export async function acquire(
@@ -126,11 +128,12 @@ export function tryAcquire(
 /** Creates a node, and holds it if it `getsTurn`. Otherwise, and after an abort, the node is deleted. */
 export function contend(
   zk: ZooKeeper,
-  { parent, prefix, parentMode }: LockQueue,
+  { parent, prefix, parentMode, onWithdraw }: LockQueue,
   node: NodeOptions,
   signal: AbortSignal | undefined,
   getsTurn: (own: OwnNode) => Promise<boolean>,
 ): Promise<Lock | undefined> {
+  let removed: Promise<void> | undefined;
   const attempt = async (): Promise<Lock | undefined> => {
     const own = await createOwnNode(zk, parent, prefix, node, signal, parentMode);
     try {
@@ -138,11 +141,16 @@ export function contend(
       const lock = (await getsTurn(own)) ? await Lock.holding(zk, own) : undefined;
       if (lock !== undefined) return lock;
     } catch (error) {
-      void removeOwnNode(zk, own.path).catch(() => {});
+      removed = removeOwnNode(zk, own.path).catch(() => {});
       throw error;
     }
     await removeOwnNode(zk, own.path);
     return undefined;
   };
-  return unlessAborted(attempt(), signal, (lock) => void lock?.release());
+  const attempting = attempt();
+  return unlessAborted(attempting, signal).catch((error: unknown) => {
+    const gone = attempting.then((lock) => lock?.release()).catch(() => removed);
+    onWithdraw?.(gone);
+    throw error;
+  });
 }

@@ -9,6 +9,7 @@ import { acrossSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
 import { KeepAlive } from "./keep-alive.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
+import { untilCached } from "./tree-cache.ts";
 import { Signal, unlessAborted } from "./waiting.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
 
@@ -25,6 +26,8 @@ export interface PersistentNodeOptions extends KeepAliveOptions {
  * previous session is replaced atomically; another session's node is waited for. One race remains, because a
  * transaction cannot check ownership: if the previous session ends and another client takes the name between the read
  * and the replacement, that client's node is replaced.
+ *
+ * `ready`, `setData` and `close` resolve only when the caches on the same `Sessions` have the change.
  */
 export class PersistentNode implements AsyncDisposable {
   /** The node's path. */
@@ -40,7 +43,6 @@ export class PersistentNode implements AsyncDisposable {
   #written = 0;
   /** Notified when there may be work to do. */
   #wakeup: Signal = new Signal();
-  #done: Signal = new Signal();
   #closed: Promise<void> | undefined;
 
   /** Starts to create the node, and any missing parents. Await `ready` to know that it exists. */
@@ -61,7 +63,7 @@ export class PersistentNode implements AsyncDisposable {
   /** Resolves when the node exists with the newest data. Rejects with the signal's reason, and after `close`. */
   async ready(options?: AcquireOptions): Promise<void> {
     const signal = signalOf("PersistentNode.ready", options);
-    while (this.#written !== this.#wanted) await this.#keepAlive.until(this.#done, signal);
+    while (this.#written !== this.#wanted) await this.#keepAlive.changed(signal);
   }
 
   /** Replaces the data. Resolves and rejects as `ready`; after an abort the data is still written. */
@@ -112,7 +114,7 @@ export class PersistentNode implements AsyncDisposable {
     const changed = (): void => wakeup.notify();
     try {
       // The name is usually free. A server that has just confirmed the create needs no `sync`.
-      let isCreated = this.#owners.size === 0 && !signal.aborted && (await this.#create(zk, false));
+      let isCreated = this.#owners.size === 0 && !signal.aborted && (await this.#create(zk, false, signal));
       for (;;) {
         this.#wakeup = wakeup = new Signal();
         const stat = await (isCreated
@@ -121,14 +123,14 @@ export class PersistentNode implements AsyncDisposable {
         isCreated = false;
         if (stat === null || (stat.ephemeralOwner !== zk.session.id && this.#owners.has(stat.ephemeralOwner))) {
           this.#written = 0;
-          if (!signal.aborted) isCreated = await this.#create(zk, stat !== null);
+          if (!signal.aborted) isCreated = await this.#create(zk, stat !== null, signal);
           signal.throwIfAborted();
           continue;
         }
         const isOwn = stat.ephemeralOwner === zk.session.id;
         // Another session owns the name: ignore `setData` until the watch fires.
         if (!isOwn) this.#wakeup = new Signal();
-        else if (this.#written !== this.#wanted && !(await this.#write(zk))) continue;
+        else if (this.#written !== this.#wanted && !(await this.#write(zk, signal))) continue;
         await wakeup.wait(signal);
       }
     } finally {
@@ -137,26 +139,26 @@ export class PersistentNode implements AsyncDisposable {
   }
 
   /** After false, the caller reads the node again to learn the outcome. */
-  async #create(zk: ZooKeeper, replace: boolean): Promise<boolean> {
+  async #create(zk: ZooKeeper, replace: boolean, signal: AbortSignal): Promise<boolean> {
     const { path } = this;
     const wanted = this.#wanted;
     const create: WriteOperation = { type: "create", path, data: this.#data, acl: this.#acl, mode: "ephemeral" };
     try {
       if (replace) await zk.multi([{ type: "delete", path }, create]);
       else await withParents(zk, path, this.#acl, (parents) => zk.multi([...parents, create]));
-      this.#wrote(wanted);
-      return true;
     } catch (error) {
       const raced = isZooKeeperError(error, "NODEEXISTS") || (replace && isZooKeeperError(error, "NONODE"));
       if (!raced && !(await isRetryable(error))) throw error;
       return false;
     }
+    await this.#wrote(zk, wanted, signal);
+    return true;
   }
 
   /** A session can outlive its client on the server. The next session then deletes the node. */
   async #removeInAnySession(): Promise<void> {
     try {
-      await acrossSessions(this.#sessions, undefined, (zk) => this.#remove(zk));
+      await acrossSessions(this.#sessions, undefined, (zk) => this.#remove(zk).then(() => untilCached(zk, this.path)));
     } catch (error) {
       if (!this.#sessions.closed) throw error;
     }
@@ -176,7 +178,7 @@ export class PersistentNode implements AsyncDisposable {
   }
 
   /** Resolves with false when the node is gone. */
-  async #write(zk: ZooKeeper): Promise<boolean> {
+  async #write(zk: ZooKeeper, signal: AbortSignal): Promise<boolean> {
     const wanted = this.#wanted;
     const data = this.#data;
     try {
@@ -185,13 +187,18 @@ export class PersistentNode implements AsyncDisposable {
       if (isZooKeeperError(error, "NONODE")) return false;
       throw error;
     }
-    this.#wrote(wanted);
+    await this.#wrote(zk, wanted, signal);
     return true;
   }
 
-  #wrote(wanted: number): void {
+  async #wrote(zk: ZooKeeper, wanted: number, signal: AbortSignal): Promise<void> {
+    const cached = untilCached(zk, this.path);
+    if (cached !== undefined) {
+      await unlessAborted(cached, signal);
+      // The caches may have stopped without the write. The next session repeats it.
+      if (zk.over) return;
+    }
     this.#written = wanted;
-    this.#done.notify();
-    this.#done = new Signal();
+    this.#keepAlive.notify();
   }
 }

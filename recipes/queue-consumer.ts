@@ -47,7 +47,8 @@ export class QueueConsumer<Bytes extends Uint8Array> {
       if (method === "peek") return this.#peek(calls);
       return inTurns(this.#zk, this.#path, this.#acl, calls.signal, (mayWrite) => this.#take(calls, mayWrite));
     };
-    return Calls.submit(this.#zk, `${method} ${this.#receipts.purpose}`, undefined, signal, serve);
+    const key = `${method} ${this.#receipts.purpose}`;
+    return this.#receipts.during(signal, () => Calls.submit(this.#zk, key, undefined, signal, serve));
   }
 
   async #peek(calls: Takes<Bytes>): Promise<void> {
@@ -134,7 +135,8 @@ export class QueueConsumer<Bytes extends Uint8Array> {
     const { watch, remove } = watchFor(this.#zk, this.#path, wakeup);
     try {
       const exists = await this.#list({ watch, signal });
-      if (this.#listing.length > 0) return;
+      // Taking an element fires the watch, which saves the request to remove it.
+      if (this.#listing.length > 0) return void wakeup.wait(signal).catch(remove);
       if (!exists && (await retry(() => this.#zk.exists(this.#path, { watch, signal }))) !== null) return remove();
       await wakeup.wait(signal);
     } catch (error) {

@@ -54,16 +54,7 @@ export class Queue<Bytes extends Uint8Array = Uint8Array> {
     const kept = copyOf(data ?? "");
     const path = childPath(this.#path, ELEMENT_PREFIX);
     const element: WriteOperation = { type: "create", path, data: kept, acl: this.#acl, mode: "persistent_sequential" };
-    const create = (): Promise<void> => createIfMissing(this.#zk, this.#path, null, this.#acl);
-    for (;;) {
-      signal?.throwIfAborted();
-      try {
-        return await this.#receipts.commit([element], signal);
-      } catch (error) {
-        if (!isZooKeeperError(error, "NONODE") || error.outcomeUnknown) throw error;
-      }
-      await unlessAborted(shared(this.#zk, `create ${this.#receipts.purpose}`, create), signal);
-    }
+    await this.#receipts.during(signal, () => this.#append(element, signal));
   }
 
   /**
@@ -92,6 +83,19 @@ export class Queue<Bytes extends Uint8Array = Uint8Array> {
   peek(options?: AcquireOptions): Promise<Bytes | undefined>;
   peek(options?: AcquireOptions & EncodingOption): Promise<Bytes | string | undefined> {
     return this.#next("peek", options);
+  }
+
+  async #append(element: WriteOperation, signal: AbortSignal | undefined): Promise<void> {
+    const create = (): Promise<void> => createIfMissing(this.#zk, this.#path, null, this.#acl);
+    for (;;) {
+      signal?.throwIfAborted();
+      try {
+        return void (await this.#receipts.commit([element], signal));
+      } catch (error) {
+        if (!isZooKeeperError(error, "NONODE") || error.outcomeUnknown) throw error;
+      }
+      await unlessAborted(shared(this.#zk, `create ${this.#receipts.purpose}`, create), signal);
+    }
   }
 
   async #next(

@@ -3,15 +3,19 @@
  *
  * Each transaction also bumps the version of a receipt, an ephemeral node of this session. A retry that finds the
  * version changed proves that an earlier attempt was applied. The outcome is unknown only if the session ends first.
+ *
+ * An idle receipt is kept for the next transaction, until a call of its recipe is aborted or the recipe is closed.
  */
-import { Deque } from "../core/client/calls.ts";
 import { isZooKeeperError, TransactionError, ZooKeeperError } from "../core/client/index.ts";
-import type { Acl, WriteOperation, ZooKeeper } from "../core/client/index.ts";
+import type { Acl, WriteOperation, WriteResult, ZooKeeper } from "../core/client/index.ts";
 import { isRetryable, retry } from "./retry.ts";
 import { createOwnNode, removeOwnNode } from "./own-node.ts";
+import { Slots } from "./slots.ts";
 import { unlessAborted } from "./waiting.ts";
 
 export type Commit = Receipts["commit"];
+/** The results of a transaction's writes. Undefined if its reply was lost. */
+type Results = readonly WriteResult[] | undefined;
 
 interface Receipt {
   readonly path: string;
@@ -38,10 +42,11 @@ const POOLS: WeakMap<ZooKeeper, Pool> = new WeakMap();
 class Pool {
   readonly #zk: ZooKeeper;
   /** Transactions that have a receipt or are about to. */
-  #users = 0;
-  readonly #waiting: Deque<() => void> = new Deque();
+  readonly users: Slots = new Slots(USERS_MAX);
   /** Least recently used first. */
-  readonly #unused: Receipt[] = [];
+  #unused: Receipt[] = [];
+  /** By purpose: the calls under way, and whether the last of them deletes the idle receipts. */
+  readonly #calls: Map<string, { count: number; releases: boolean }> = new Map();
 
   static of(zk: ZooKeeper): Pool {
     let pool = POOLS.get(zk);
@@ -53,33 +58,38 @@ class Pool {
     this.#zk = zk;
   }
 
-  /** Waits for a free slot, in FIFO order. Rejects with the signal's reason. */
-  async enter(signal: AbortSignal | undefined): Promise<void> {
-    if (this.#users < USERS_MAX) return void this.#users++;
-    const turn = new Promise<void>((resolve) => this.#waiting.push(resolve));
-    await unlessAborted(turn, signal, () => this.leave());
-  }
-
-  leave(): void {
-    const next = this.#waiting.shift();
-    if (next === undefined) this.#users--;
-    else next();
-  }
-
   /** An idle receipt, or undefined after making room for a new one. */
   take(purpose: string): Receipt | undefined {
     const index = this.#unused.findLastIndex((receipt) => receipt.purpose === purpose);
     if (index >= 0) return this.#unused.splice(index, 1)[0];
-    if (this.#users + this.#unused.length > RECEIPTS_MAX) {
-      const oldest = this.#unused.shift()!;
-      // A receipt that cannot be deleted stays until the session ends, so reuse it.
-      void removeOwnNode(this.#zk, oldest.path).catch(() => this.put(oldest));
-    }
+    if (this.users.used + this.#unused.length > RECEIPTS_MAX) this.#delete(this.#unused.shift()!);
     return undefined;
   }
 
   put(receipt: Receipt): void {
     this.#unused.push(receipt);
+  }
+
+  beginCall(purpose: string): void {
+    const calls = this.#calls.get(purpose);
+    if (calls === undefined) this.#calls.set(purpose, { count: 1, releases: false });
+    else calls.count++;
+  }
+
+  /** Only the last call deletes, or a stream of aborted calls would keep the others from ever having a receipt. */
+  endCall(purpose: string, releases: boolean): void {
+    const calls = this.#calls.get(purpose)!;
+    calls.releases ||= releases;
+    if (--calls.count > 0) return;
+    this.#calls.delete(purpose);
+    if (!calls.releases) return;
+    for (const receipt of this.#unused) if (receipt.purpose === purpose) this.#delete(receipt);
+    this.#unused = this.#unused.filter((receipt) => receipt.purpose !== purpose);
+  }
+
+  #delete(receipt: Receipt): void {
+    // A receipt that cannot be deleted stays until the session ends, so reuse it.
+    void removeOwnNode(this.#zk, receipt.path).catch(() => this.put(receipt));
   }
 }
 
@@ -100,8 +110,24 @@ export class Receipts {
     this.purpose = JSON.stringify([path, acl]);
   }
 
+  /** Runs one call of the recipe, and then a `release` if `signal` has aborted. */
+  async during<T>(signal: AbortSignal | undefined, call: () => Promise<T>): Promise<T> {
+    this.#pool.beginCall(this.purpose);
+    try {
+      return await call();
+    } finally {
+      this.#pool.endCall(this.purpose, signal?.aborted === true);
+    }
+  }
+
+  /** Starts to delete the idle receipts, as soon as no call is under way. */
+  release(): void {
+    this.#pool.beginCall(this.purpose);
+    this.#pool.endCall(this.purpose, true);
+  }
+
   /** Applies `writes` exactly once. If it rejects, nothing was applied, unless the error has `outcomeUnknown` set. */
-  commit(writes: readonly WriteOperation[], signal?: AbortSignal): Promise<void> {
+  commit(writes: readonly WriteOperation[], signal?: AbortSignal): Promise<Results> {
     return this.whenReady(signal, (commit) => commit(writes, signal));
   }
 
@@ -111,20 +137,23 @@ export class Receipts {
     if (this.#zk.state === "connecting") {
       await retry(() => this.#zk.exists(this.#parent, { signal })).catch(() => signal?.throwIfAborted());
     }
-    await this.#pool.enter(signal);
+    await this.#pool.users.enter(signal);
     try {
       return await use((writes, each) => this.#commit(writes, each));
     } finally {
-      this.#pool.leave();
+      this.#pool.users.leave();
     }
   }
 
-  async #commit(writes: readonly WriteOperation[], signal: AbortSignal | undefined): Promise<void> {
-    for (let done = false; !done;) {
-      const receipt =
-        this.#pool.take(this.purpose) ??
-        (await unlessAborted(this.#newReceipt(signal), signal, (late) => this.#pool.put(late)));
-      done = await this.#attempt(receipt, writes, signal);
+  async #commit(writes: readonly WriteOperation[], signal: AbortSignal | undefined): Promise<Results> {
+    const onLate = (receipt: Receipt): void => {
+      this.#pool.put(receipt);
+      this.release();
+    };
+    for (;;) {
+      const receipt = this.#pool.take(this.purpose) ?? (await unlessAborted(this.#newReceipt(signal), signal, onLate));
+      const results = await this.#attempt(receipt, writes, signal);
+      if (results !== false) return results;
     }
   }
 
@@ -133,12 +162,13 @@ export class Receipts {
     receipt: Receipt,
     writes: readonly WriteOperation[],
     signal: AbortSignal | undefined,
-  ): Promise<boolean> {
+  ): Promise<Results | false> {
     const { path, version } = receipt;
     const transaction: WriteOperation[] = [{ type: "setData", path, data: null, version }, ...writes];
+    let results: Results;
     for (let maybeApplied = false; ;) {
       try {
-        await this.#zk.multi(transaction);
+        results = (await this.#zk.multi(transaction)).slice(1);
         break;
       } catch (error) {
         if (!isZooKeeperError(error)) throw error;
@@ -159,7 +189,7 @@ export class Receipts {
     }
     receipt.version++;
     if (receipt.version <= VERSION_MAX) this.#pool.put(receipt);
-    return true;
+    return results;
   }
 
   async #newReceipt(signal: AbortSignal | undefined): Promise<Receipt> {

@@ -59,6 +59,8 @@ export class SessionLease {
   #silentUntil: Instant | undefined;
   #inFlight = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
+  /** The listeners on the client, while anything is held. */
+  #subscriptions: (() => void)[] = [];
 
   /** One lease per session. */
   static of(zk: ZooKeeper): SessionLease {
@@ -69,10 +71,6 @@ export class SessionLease {
 
   private constructor(zk: ZooKeeper) {
     this.#zk = zk;
-    zk.onClosing(() => this.#loseAll("its client is being closed"));
-    zk.onState((state) => {
-      if (isFinal(state)) this.#loseAll(`the session ended (${state})`);
-    });
   }
 
   /**
@@ -88,13 +86,15 @@ export class SessionLease {
     // The node is gone with the session, or is about to go.
     if (this.#zk.over) return false;
     this.#held.set(path, lost);
-    if (this.#held.size === 1) this.#arm(HEARTBEAT);
+    if (this.#held.size === 1) this.#start();
     return true;
   }
 
   drop(path: string): void {
     this.#held.delete(path);
-    if (this.#held.size === 0) clearTimeout(this.#timer);
+    if (this.#held.size > 0) return;
+    clearTimeout(this.#timer);
+    for (const unsubscribe of this.#subscriptions.splice(0)) unsubscribe();
   }
 
   /** Checks the clock, because the timer may not have run during a pause. */
@@ -105,6 +105,16 @@ export class SessionLease {
     if (owner?.isRunning === false) return owner.alive && this.#held.has(path) && this.#age(owner.instant) < LEASE;
     this.#expire();
     return this.#held.has(path);
+  }
+
+  #start(): void {
+    this.#subscriptions = [
+      this.#zk.onClosing(() => this.#loseAll("its client is being closed")),
+      this.#zk.onState((state) => {
+        if (isFinal(state)) this.#loseAll(`the session ended (${state})`);
+      }),
+    ];
+    this.#arm(HEARTBEAT);
   }
 
   #onTimer(): void {

@@ -51,13 +51,20 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
   /** From `addAuth` on earlier sessions. Not part of `Carried`, where it would replace the `auth` option of `open`. */
   #credentials: readonly Credentials[] = [];
   readonly #closing: AbortController = new AbortController();
+  /** Stops listening to the newest client. */
+  #unsubscribe: (() => void) | undefined;
   /** @internal */
   readonly outages: Outages = new Outages();
 
   /** Calls `open` on first use, and again on the first use after a session ends. */
   constructor(open: OpenSession<Bytes>, options: SessionsOptions = {}) {
     warnOfUnknownOptions("Sessions", options, { onError: true });
-    this.#closing.signal.addEventListener("abort", this.outages.subscribe(options?.onError));
+    const unsubscribe = this.outages.subscribe(options?.onError);
+    const onClosing = (): void => {
+      unsubscribe();
+      this.#unsubscribe?.();
+    };
+    this.#closing.signal.addEventListener("abort", onClosing, { once: true });
     this.#open = open;
   }
 
@@ -135,8 +142,9 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
   #adopt(zk: ZooKeeper): void {
     if (zk === this.#newest) return;
     this.#newest = zk as ZooKeeper<Bytes>;
-    zk.onUnreachable((error) => this.outages.report(error));
+    this.#unsubscribe?.();
     if (this.closed) this.#discard(zk);
+    else this.#unsubscribe = zk.onUnreachable((error) => this.outages.report(error));
   }
 
   /** Closes a client that no recipe has used. Without a connection it has no session to wait for. */

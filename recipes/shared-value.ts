@@ -38,7 +38,10 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
   readonly #options: SharedValueOptions;
   readonly #keepAlive: KeepAlive<Bytes>;
   #seen: NodeData<Bytes> | undefined;
-  #changed: Signal = new Signal();
+  /** The client that `#seen` came from. */
+  #seenBy: ZooKeeper<Bytes> | undefined;
+  /** That of the latest update, whose receipts `close` deletes. */
+  #writer: AtomicValue | undefined;
 
   /** Starts to watch the node, and creates it with `initial` whenever it is missing. */
   constructor(sessions: Sessions<Bytes>, path: string, initial: Data, options: SharedValueOptions<Bytes> = {}) {
@@ -50,7 +53,7 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
     this.#keepAlive = new KeepAlive(path, sessions, options, (zk, signal) => this.#follow(zk, signal));
   }
 
-  /** The newest value that this process has seen; undefined before the first. */
+  /** The newest value that this object has seen or written; undefined before the first. */
   get value(): Bytes | undefined {
     return this.#seen && this.#bytesOf(this.#seen);
   }
@@ -58,13 +61,13 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
   /** Resolves with the newest value once there is one. Rejects with the signal's reason, and if `close` comes before that. */
   async ready(options?: AcquireOptions): Promise<Bytes> {
     const signal = signalOf("SharedValue.ready", options);
-    while (this.value === undefined) await this.#keepAlive.until(this.#changed, signal);
+    while (this.value === undefined) await this.#keepAlive.changed(signal);
     return this.value;
   }
 
   /**
-   * Replaces the value. Rejects with `outcomeUnknown` set if the session ends before the reply arrives, and with the
-   * signal's reason only if nothing was written.
+   * Replaces the value. When it resolves, `value` is the new one or a later one. Rejects with `outcomeUnknown` set if
+   * the session ends before the reply arrives, and with the signal's reason only if nothing was written.
    */
   async set(value: Data, options?: AcquireOptions): Promise<void> {
     const kept = copyOf(value);
@@ -73,7 +76,7 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
 
   /**
    * Atomically replaces the value with `change(value)`, calling it again after a conflict. Concurrent updates of one
-   * client share a write, so readers see only the last. Rejects as `set`.
+   * client share a write, so readers see only the last. Resolves and rejects as `set`.
    */
   async update(change: (value: Bytes) => Data, options?: AcquireOptions): Promise<void> {
     const signal = lenientSignalOf("SharedValue.update", options);
@@ -82,19 +85,26 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
       const next = inThisContext(
         (data: Uint8Array | null) => new Uint8Array(bytesOf(change(asRead(zk, new Uint8Array(data ?? [])))) ?? []),
       );
+      const writer = (this.#writer = new AtomicValue(zk, this.path, this.#initial, this.#options.acl));
       try {
-        return await new AtomicValue(zk, this.path, this.#initial, this.#options.acl).change(next, signal);
+        const node = await writer.change(next, signal);
+        // Copied, because other objects may have shared the write.
+        if (this.#isNew(zk, node)) this.#see(zk, { ...node, data: asRead(zk, new Uint8Array(node.data ?? [])) });
+        return undefined;
       } catch (error) {
         // The next session must not repeat it.
         if (isZooKeeperError(error) && error.outcomeUnknown) return error;
         throw error;
+      } finally {
+        if (this.#keepAlive.closed) writer.release();
       }
     });
     if (unknown !== undefined) throw unknown;
   }
 
-  /** Stops watching. The node stays, and `value` keeps the last value seen. */
+  /** Stops watching, and deletes the receipts. The node stays, and `value` keeps the last value seen. */
   close(options?: AcquireOptions): Promise<void> {
+    this.#writer?.release();
     return unlessAborted(this.#keepAlive.close(), lenientSignalOf("SharedValue.close", options));
   }
 
@@ -107,7 +117,8 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
     for (;;) {
       const wakeup = new Signal();
       try {
-        this.#see(await retry(() => zk.getData(this.path, { watch: wakeup.notify, signal })));
+        const node = await retry(() => zk.getData(this.path, { watch: wakeup.notify, signal }));
+        if (this.#isNew(zk, node)) this.#see(zk, node);
         await wakeup.wait(signal);
       } catch (error) {
         zk.removeWatches(this.path, wakeup.notify, "data").catch(() => {});
@@ -121,13 +132,17 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
     return orEmpty(this.#sessions.newest, data);
   }
 
-  #see(node: NodeData<Bytes>): void {
-    const isNew = this.#seen?.stat.mzxid !== node.stat.mzxid;
+  /** Reads and writes can get here out of order. Only a new session, after a restore from a backup, may go back. */
+  #isNew(zk: ZooKeeper<Bytes>, { stat }: NodeData): boolean {
+    const seen = this.#seen?.stat.mzxid ?? -Infinity;
+    return stat.mzxid > seen || (stat.mzxid < seen && zk !== this.#seenBy && !zk.over);
+  }
+
+  #see(zk: ZooKeeper<Bytes>, node: NodeData<Bytes>): void {
     this.#seen = node;
-    if (!isNew) return;
-    this.#changed.notify();
-    this.#changed = new Signal();
-    callSafely(this.#options, () => this.#options.onChange?.(this.#bytesOf(node)));
+    this.#seenBy = zk;
+    this.#keepAlive.notify();
+    if (!this.#keepAlive.closed) callSafely(this.#options, () => this.#options.onChange?.(this.#bytesOf(node)));
   }
 }
 

@@ -1,8 +1,10 @@
+import { Deque } from "../core/client/calls.ts";
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { NodeData, WatchEvent, ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { childPath, nodeName, parentPath } from "./paths.ts";
+import { perClient } from "./per-client.ts";
 import { lenientSignalOf, signalOf } from "./require.ts";
 import type { Sessions } from "./sessions.ts";
 import { callSafely, KeepAlive } from "./keep-alive.ts";
@@ -23,6 +25,24 @@ const READS_MAX = 128;
 interface PendingReads {
   readonly trees: Set<string>;
   readonly nodes: Set<string>;
+  /** How many have left `nodes`, which they do in order. */
+  taken: number;
+}
+
+/** By root. Each function resolves when its cache has read the changes reported so far, or has stopped following. */
+const cachesOf = perClient<Set<() => Promise<void>>>();
+
+/**
+ * Resolves when this client's caches of `path` have a write whose outcome it has learned: the event, or the gap after
+ * a lost reply, comes before that outcome. Undefined if there is no such cache.
+ */
+export function untilCached(zk: ZooKeeper, path: string): Promise<unknown> | undefined {
+  const [caches, waits] = [cachesOf(zk), [] as Promise<void>[]];
+  for (let root = path; caches.size > 0; root = parentPath(root)) {
+    for (const catchUp of caches.get(root) ?? []) waits.push(catchUp());
+    if (root === "/") break;
+  }
+  return waits.length === 0 ? undefined : Promise.all(waits);
 }
 
 /**
@@ -30,7 +50,8 @@ interface PendingReads {
  *
  * The cache converges on the servers' state, except for unreadable nodes and their descendants; ACL changes fire no
  * watch. It may lag and skip states, but a node never goes back to an older one. It reads everything again after a
- * reconnect, and keeps its contents while there is no session.
+ * reconnect, and keeps its contents while there is no session. It has each resolved change of a `PersistentNode` on the
+ * same `Sessions`.
  */
 export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDisposable {
   /** The root of the cached subtree. */
@@ -40,7 +61,6 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
   readonly #nodes: Map<string, NodeData<Bytes>> = new Map();
   readonly #children: Map<string, Set<string>> = new Map();
   #complete = false;
-  #completed: Signal = new Signal();
 
   /** Starts to load `path`, which need not exist. Await `ready` before the first read. */
   constructor(sessions: Sessions<Bytes>, path: string, options: TreeCacheOptions<Bytes> = {}) {
@@ -73,7 +93,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
    */
   async ready(options?: AcquireOptions): Promise<void> {
     const signal = signalOf("TreeCache.ready", options);
-    while (!this.#complete) await this.#keepAlive.until(this.#completed, signal);
+    while (!this.#complete) await this.#keepAlive.changed(signal);
   }
 
   /** Stops following changes. The cached nodes stay readable. */
@@ -87,7 +107,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
   }
 
   async #follow(zk: ZooKeeper<Bytes>, signal: AbortSignal): Promise<void> {
-    const due: PendingReads = { trees: new Set(), nodes: new Set() };
+    const due: PendingReads = { trees: new Set(), nodes: new Set(), taken: 0 };
     let wakeup = new Signal();
     let watched = false;
     const onEvent = ({ type, path = this.path }: WatchEvent): void => {
@@ -102,6 +122,13 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
       (isGap ? due.trees : due.nodes).add(path);
       wakeup.notify();
     };
+    const waiting = new Deque<{ readonly taken: number; readonly resolve: () => void }>();
+    const catchUp = (): Promise<void> => {
+      wakeup.notify();
+      return new Promise((resolve) => waiting.push({ taken: due.taken + due.nodes.size, resolve }));
+    };
+    const caches = cachesOf(zk).get(this.path) ?? new Set();
+    cachesOf(zk).set(this.path, caches.add(catchUp));
     this.#complete = false;
     due.trees.add(this.path);
     try {
@@ -116,19 +143,23 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
         }
         if (!this.#complete) {
           this.#complete = true;
-          this.#completed.notify();
-          this.#completed = new Signal();
+          this.#keepAlive.notify();
         }
+        while ((waiting.peek()?.taken ?? Infinity) <= due.taken) waiting.shift()!.resolve();
         wakeup = new Signal();
         if (due.nodes.size > 0) await this.#readSome(zk, due, signal);
         else await wakeup.wait(signal);
       }
     } finally {
+      caches.delete(catchUp);
+      if (caches.size === 0) cachesOf(zk).delete(this.path);
+      while (waiting.length > 0) waiting.shift()!.resolve();
       zk.removeWatches(this.path, onEvent, "persistentRecursive").catch(() => {});
     }
   }
 
-  async #readSome(zk: ZooKeeper<Bytes>, { trees, nodes }: PendingReads, signal: AbortSignal): Promise<void> {
+  async #readSome(zk: ZooKeeper<Bytes>, pending: PendingReads, signal: AbortSignal): Promise<void> {
+    const { trees, nodes } = pending;
     const deep = trees.size > 0;
     const due = deep ? trees : nodes;
     const batch: string[] = [];
@@ -136,6 +167,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
       due.delete(path);
       if (batch.push(path) === READS_MAX) break;
     }
+    if (!deep) pending.taken += batch.length;
     const reads = await Promise.all(batch.map((path) => read(zk, path, deep, signal)));
     for (const [index, path] of batch.entries()) {
       const { node, names } = reads[index] ?? {};

@@ -17,9 +17,9 @@ export function unlessAborted<T>(
   if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(signal.reason as Error);
-    const stop = ABORTS.on(signal, abort);
+    const stop = signal.aborted ? undefined : ABORTS.on(signal, abort);
     const settle = (value: T): Promise<never> => {
-      stop();
+      stop?.();
       if (signal.aborted) {
         abort();
         undo(value);
@@ -27,7 +27,7 @@ export function unlessAborted<T>(
       return unsettled();
     };
     const fail = (error: unknown): Promise<never> => {
-      stop();
+      stop?.();
       reject(error as Error);
       return unsettled();
     };

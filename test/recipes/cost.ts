@@ -1,12 +1,13 @@
 /** Counts what a client's calls cost: their requests, and the names and results that come back. */
 import type { ZooKeeper } from "../../core/client/index.ts";
 
-const METHODS = "create create2 delete exists getData setData getChildren getChildren2 sync multi multiRead".split(" ");
+export const REQUESTS =
+  "create create2 delete exists getData setData getChildren getChildren2 sync multi multiRead".split(" ");
 
 export function costOf(...clients: ZooKeeper[]): { requests: number; items: number } {
   const cost = { requests: 0, items: 0 };
   for (const zk of clients) {
-    for (const method of METHODS) {
+    for (const method of REQUESTS) {
       const call = zk[method].bind(zk);
       zk[method] = (...args) => {
         const result = call(...args);
