@@ -1,8 +1,10 @@
 /** Runs a recipe's background task in each session, until it is closed. */
+import { Withdrawal } from "../core/client/aborting.ts";
+import type { AbortSignalLike } from "../core/client/aborting.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
 import { acrossSessions, requireSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
-import { Signal, unlessAborted } from "./waiting.ts";
+import { Signal, throwIfAborted, unlessAborted } from "./waiting.ts";
 import { onOutage } from "./outages.ts";
 
 /** Options of the recipes that work in the background. */
@@ -29,7 +31,8 @@ export function callSafely({ onError }: KeepAliveOptions, call: () => void): voi
 
 export class KeepAlive<Bytes extends Uint8Array = Uint8Array> {
   readonly #what: string;
-  readonly #closing: AbortController = new AbortController();
+  /** An AbortController with a listener takes a kilobyte, and a process may have thousands of recipes. */
+  readonly #closing: Withdrawal = new Withdrawal();
   readonly #ended: Promise<void>;
   readonly #unsubscribe: () => void;
   #changed: Signal | undefined;
@@ -39,7 +42,7 @@ export class KeepAlive<Bytes extends Uint8Array = Uint8Array> {
     what: string,
     sessions: Sessions<Bytes>,
     options: KeepAliveOptions,
-    task: (zk: ZooKeeper<Bytes>, signal: AbortSignal) => Promise<void>,
+    task: (zk: ZooKeeper<Bytes>, signal: AbortSignalLike) => Promise<void>,
   ) {
     requireSessions(sessions);
     this.#what = what;
@@ -53,13 +56,13 @@ export class KeepAlive<Bytes extends Uint8Array = Uint8Array> {
 
   /** Whether the task has been told to stop, or has failed. */
   get closed(): boolean {
-    return this.#closing.signal.aborted;
+    return this.#closing.aborted;
   }
 
   /** Waits for `notify`. Rejects with the signal's reason, and when this object or its `Sessions` is closed. */
-  async changed(signal: AbortSignal | undefined): Promise<void> {
+  async changed(signal: AbortSignalLike | undefined): Promise<void> {
     if (!this.closed) await (this.#changed ??= new Signal()).wait(signal);
-    this.#closing.signal.throwIfAborted();
+    throwIfAborted(this.#closing);
   }
 
   notify(): void {
@@ -83,9 +86,9 @@ export class KeepAlive<Bytes extends Uint8Array = Uint8Array> {
   async #run(
     sessions: Sessions<Bytes>,
     onError: KeepAliveOptions["onError"],
-    task: (zk: ZooKeeper<Bytes>, signal: AbortSignal) => Promise<void>,
+    task: (zk: ZooKeeper<Bytes>, signal: AbortSignalLike) => Promise<void>,
   ): Promise<void> {
-    const { signal } = this.#closing;
+    const signal = this.#closing;
     while (!signal.aborted) {
       try {
         await acrossSessions(sessions, signal, (zk) => task(zk, signal));

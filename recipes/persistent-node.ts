@@ -1,3 +1,4 @@
+import type { AbortSignalLike } from "../core/client/aborting.ts";
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, Data, WriteOperation, ZooKeeper } from "../core/client/index.ts";
 import { retry, isRetryable } from "./retry.ts";
@@ -9,9 +10,17 @@ import { acrossSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
 import { KeepAlive } from "./keep-alive.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
+import { Slots } from "./slots.ts";
 import { untilCached } from "./tree-cache.ts";
-import { Signal, unlessAborted } from "./waiting.ts";
+import { throwIfAborted, unlessAborted } from "./waiting.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
+
+/**
+ * Creates of one client that are under way at once. Without a limit, a burst keeps every request, reply and error in
+ * memory together, and each create fails once while the parent is missing.
+ */
+const CREATES_MAX = 128;
+const CREATES: WeakMap<ZooKeeper, Slots> = new WeakMap();
 
 /** Options of a {@link PersistentNode}. */
 export interface PersistentNodeOptions extends KeepAliveOptions {
@@ -41,8 +50,10 @@ export class PersistentNode implements AsyncDisposable {
   /** Versions of the data: the latest set, and the latest written. */
   #wanted = 1;
   #written = 0;
-  /** Notified when there may be work to do. */
-  #wakeup: Signal = new Signal();
+  /** Ends the task's wait. This is smaller than a wait with a signal, and a process may have thousands of nodes. */
+  #wake: (() => void) | undefined;
+  /** Whether the watch has fired since the last read began. */
+  #hasChanged = false;
   #closed: Promise<void> | undefined;
 
   /** Starts to create the node, and any missing parents. Await `ready` to know that it exists. */
@@ -52,7 +63,7 @@ export class PersistentNode implements AsyncDisposable {
     this.#sessions = sessions;
     this.#data = copyOf(data);
     this.#acl = options.acl;
-    this.#keepAlive = new KeepAlive(path, sessions, options, (zk, signal) => this.#task(zk, signal));
+    this.#keepAlive = new KeepAlive(path, sessions, options, (zk, signal) => this.#keep(zk, signal));
   }
 
   /** The latest data, which may not be written yet. */
@@ -70,7 +81,7 @@ export class PersistentNode implements AsyncDisposable {
   setData(data: Data, options?: AcquireOptions): Promise<void> {
     this.#data = copyOf(data);
     this.#wanted++;
-    this.#wakeup.notify();
+    this.#wake?.();
     return this.ready({ signal: lenientSignalOf("setData", options) });
   }
 
@@ -91,16 +102,43 @@ export class PersistentNode implements AsyncDisposable {
 
   async #close(): Promise<void> {
     try {
-      await this.#keepAlive.close();
+      const stopped = this.#keepAlive.close();
+      this.#wake?.();
+      await stopped;
     } finally {
       if (this.#owners.size > 0) await this.#removeInAnySession();
     }
   }
 
-  async #task(zk: ZooKeeper, signal: AbortSignal): Promise<void> {
+  async #keep(zk: ZooKeeper, signal: AbortSignalLike): Promise<void> {
+    const changed = (): void => {
+      this.#hasChanged = true;
+      this.#wake?.();
+    };
     try {
-      await this.#keep(zk, signal);
+      // The name is usually free. A server that has just confirmed the create needs no `sync`.
+      let isCreated = this.#owners.size === 0 && !signal.aborted && (await this.#create(zk, false, signal));
+      for (;;) {
+        this.#hasChanged = false;
+        const stat = await (isCreated
+          ? retry(() => zk.exists(this.path, { watch: changed }))
+          : existsCurrent(zk, this.path, changed));
+        isCreated = false;
+        if (stat === null || (stat.ephemeralOwner !== zk.session.id && this.#owners.has(stat.ephemeralOwner))) {
+          this.#written = 0;
+          if (!signal.aborted) isCreated = await this.#create(zk, stat !== null, signal);
+          throwIfAborted(signal);
+          continue;
+        }
+        const isOwn = stat.ephemeralOwner === zk.session.id;
+        // While another session owns the name, `setData` is ignored until the watch fires.
+        const isDue = (): boolean => isOwn && this.#written !== this.#wanted;
+        if (isDue() && !(await this.#write(zk, signal))) continue;
+        while (!this.#hasChanged && !isDue() && !signal.aborted) await new Promise<void>((wake) => (this.#wake = wake));
+        throwIfAborted(signal);
+      }
     } finally {
+      zk.removeWatches(this.path, changed, "data").catch(() => {});
       // Read the id last: a client that began read-only had another session then. One that never connected has id 0,
       // which is the owner of every persistent node.
       if (zk.session.id !== 0n) this.#owners.add(zk.session.id);
@@ -109,47 +147,25 @@ export class PersistentNode implements AsyncDisposable {
     }
   }
 
-  async #keep(zk: ZooKeeper, signal: AbortSignal): Promise<void> {
-    let wakeup = new Signal();
-    const changed = (): void => wakeup.notify();
-    try {
-      // The name is usually free. A server that has just confirmed the create needs no `sync`.
-      let isCreated = this.#owners.size === 0 && !signal.aborted && (await this.#create(zk, false, signal));
-      for (;;) {
-        this.#wakeup = wakeup = new Signal();
-        const stat = await (isCreated
-          ? retry(() => zk.exists(this.path, { watch: changed }))
-          : existsCurrent(zk, this.path, changed));
-        isCreated = false;
-        if (stat === null || (stat.ephemeralOwner !== zk.session.id && this.#owners.has(stat.ephemeralOwner))) {
-          this.#written = 0;
-          if (!signal.aborted) isCreated = await this.#create(zk, stat !== null, signal);
-          signal.throwIfAborted();
-          continue;
-        }
-        const isOwn = stat.ephemeralOwner === zk.session.id;
-        // Another session owns the name: ignore `setData` until the watch fires.
-        if (!isOwn) this.#wakeup = new Signal();
-        else if (this.#written !== this.#wanted && !(await this.#write(zk, signal))) continue;
-        await wakeup.wait(signal);
-      }
-    } finally {
-      zk.removeWatches(this.path, changed, "data").catch(() => {});
-    }
-  }
-
   /** After false, the caller reads the node again to learn the outcome. */
-  async #create(zk: ZooKeeper, replace: boolean, signal: AbortSignal): Promise<boolean> {
+  async #create(zk: ZooKeeper, replace: boolean, signal: AbortSignalLike): Promise<boolean> {
+    if (!CREATES.has(zk)) CREATES.set(zk, new Slots(CREATES_MAX));
+    // A replacement does not wait, because the owner that was just read may change.
+    const slots = replace ? undefined : CREATES.get(zk)!;
+    if (slots !== undefined) await slots.enter(undefined);
     const { path } = this;
     const wanted = this.#wanted;
     const create: WriteOperation = { type: "create", path, data: this.#data, acl: this.#acl, mode: "ephemeral" };
     try {
+      throwIfAborted(signal);
       if (replace) await zk.multi([{ type: "delete", path }, create]);
       else await withParents(zk, path, this.#acl, (parents) => zk.multi([...parents, create]));
     } catch (error) {
       const raced = isZooKeeperError(error, "NODEEXISTS") || (replace && isZooKeeperError(error, "NONODE"));
       if (!raced && !(await isRetryable(error))) throw error;
       return false;
+    } finally {
+      slots?.leave();
     }
     await this.#wrote(zk, wanted, signal);
     return true;
@@ -178,7 +194,7 @@ export class PersistentNode implements AsyncDisposable {
   }
 
   /** Resolves with false when the node is gone. */
-  async #write(zk: ZooKeeper, signal: AbortSignal): Promise<boolean> {
+  async #write(zk: ZooKeeper, signal: AbortSignalLike): Promise<boolean> {
     const wanted = this.#wanted;
     const data = this.#data;
     try {
@@ -191,7 +207,7 @@ export class PersistentNode implements AsyncDisposable {
     return true;
   }
 
-  async #wrote(zk: ZooKeeper, wanted: number, signal: AbortSignal): Promise<void> {
+  async #wrote(zk: ZooKeeper, wanted: number, signal: AbortSignalLike): Promise<void> {
     const cached = untilCached(zk, this.path);
     if (cached !== undefined) {
       await unlessAborted(cached, signal);

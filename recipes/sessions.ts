@@ -1,3 +1,4 @@
+import type { AbortSignalLike } from "../core/client/aborting.ts";
 import { isFinal, isZooKeeperError } from "../core/client/index.ts";
 import type { Credentials, ZooKeeper } from "../core/client/index.ts";
 import { isConnectionLost } from "../core/client/errors.ts";
@@ -6,7 +7,7 @@ import { warnOfUnknownOptions, warnOnce } from "../core/client/options.ts";
 import { Outages } from "./outages.ts";
 import { lenientSignalOf } from "./require.ts";
 import type { AcquireOptions } from "./lock.ts";
-import { unlessAborted } from "./waiting.ts";
+import { throwIfAborted, unlessAborted } from "./waiting.ts";
 
 /** Client options that {@link Sessions} carries from one session to the next. Pass on all of them, as `...carried`. */
 export interface Carried {
@@ -71,6 +72,11 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
   /** @internal The latest client, in any state. */
   get newest(): ZooKeeper<Bytes> | undefined {
     return this.#newest;
+  }
+
+  /** @internal Whether `current` would resolve at once. */
+  get isOpen(): boolean {
+    return this.#client !== undefined && !isFinal(this.#client.state);
   }
 
   /** Whether `close` was called, or the only client was closed. */
@@ -200,12 +206,14 @@ export function requireSessions(sessions: Sessions): void {
 /** Calls `use` with the current client, and again with the next one if the session expires during the call. */
 export async function acrossSessions<T, Bytes extends Uint8Array>(
   sessions: Sessions<Bytes>,
-  signal: AbortSignal | undefined,
+  signal: AbortSignalLike | undefined,
   use: (zk: ZooKeeper<Bytes>) => Promise<T>,
 ): Promise<T> {
   for (;;) {
-    signal?.throwIfAborted();
-    const zk = await unlessAborted(sessions.current(), signal);
+    throwIfAborted(signal);
+    // A burst of calls would otherwise hold a subscription each, for nothing.
+    const zk = await (sessions.isOpen ? sessions.current() : unlessAborted(sessions.current(), signal));
+    throwIfAborted(signal);
     try {
       return await use(zk);
     } catch (error) {

@@ -1,3 +1,4 @@
+import type { AbortSignalLike } from "../core/client/aborting.ts";
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, Data, NodeData, ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
@@ -113,7 +114,7 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
     return this.close();
   }
 
-  async #follow(zk: ZooKeeper<Bytes>, signal: AbortSignal): Promise<void> {
+  async #follow(zk: ZooKeeper<Bytes>, signal: AbortSignalLike): Promise<void> {
     for (;;) {
       const wakeup = new Signal();
       try {

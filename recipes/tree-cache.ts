@@ -1,3 +1,4 @@
+import type { AbortSignalLike } from "../core/client/aborting.ts";
 import { Deque } from "../core/client/calls.ts";
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { NodeData, WatchEvent, ZooKeeper } from "../core/client/index.ts";
@@ -106,7 +107,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
     return this.close();
   }
 
-  async #follow(zk: ZooKeeper<Bytes>, signal: AbortSignal): Promise<void> {
+  async #follow(zk: ZooKeeper<Bytes>, signal: AbortSignalLike): Promise<void> {
     const due: PendingReads = { trees: new Set(), nodes: new Set(), taken: 0 };
     let wakeup = new Signal();
     let watched = false;
@@ -158,7 +159,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
     }
   }
 
-  async #readSome(zk: ZooKeeper<Bytes>, pending: PendingReads, signal: AbortSignal): Promise<void> {
+  async #readSome(zk: ZooKeeper<Bytes>, pending: PendingReads, signal: AbortSignalLike): Promise<void> {
     const { trees, nodes } = pending;
     const deep = trees.size > 0;
     const due = deep ? trees : nodes;
@@ -214,7 +215,7 @@ async function read<Bytes extends Uint8Array>(
   zk: ZooKeeper<Bytes>,
   path: string,
   deep: boolean,
-  signal: AbortSignal,
+  signal: AbortSignalLike,
 ): Promise<{ readonly node: NodeData<Bytes>; readonly names?: string[] } | undefined> {
   try {
     const node = await retry(() => zk.getData(path, { signal }));

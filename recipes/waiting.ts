@@ -1,5 +1,6 @@
 /** Abortable waits. */
 import { Aborts } from "../core/client/aborting.ts";
+import type { AbortSignalLike } from "../core/client/aborting.ts";
 import { unsettled } from "../core/client/delivery.ts";
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
@@ -8,10 +9,14 @@ import { retry } from "./retry.ts";
 /** Shares one listener per signal, because Node warns above ten. */
 export const ABORTS: Aborts = new Aborts();
 
+export function throwIfAborted(signal: AbortSignalLike | undefined): void {
+  if (signal?.aborted === true) throw signal.reason;
+}
+
 /** Rejects with the signal's reason as soon as it aborts. `undo` receives a result that arrives afterwards. */
 export function unlessAborted<T>(
   promise: Promise<T>,
-  signal: AbortSignal | undefined,
+  signal: AbortSignalLike | undefined,
   undo: (late: T) => void = () => {},
 ): Promise<T> {
   if (signal === undefined) return promise;
@@ -39,28 +44,32 @@ export function unlessAborted<T>(
 /** A one-shot event. Pass `notify` as a watch, which also fires when the session ends, then `wait`. */
 export class Signal {
   #notified = false;
-  readonly #waiting: Set<() => void> = new Set();
+  #waiting: Set<() => void> | undefined;
   readonly notify = (): void => {
     this.#notified = true;
-    for (const wake of this.#waiting) wake();
+    for (const wake of this.#waiting ?? []) wake();
+    this.#waiting = undefined;
   };
 
   /** Whether a `wait` is pending. */
   get awaited(): boolean {
-    return this.#waiting.size > 0;
+    return (this.#waiting?.size ?? 0) > 0;
   }
 
   /** Resolves once notified. An abort rejects with the signal's reason and removes the waiter. */
-  async wait(signal: AbortSignal | undefined): Promise<void> {
-    let wake = (): void => {};
-    const woken = new Promise<void>((resolve) => (wake = resolve));
-    if (this.#notified) wake();
-    this.#waiting.add(wake);
-    try {
-      await unlessAborted(woken, signal);
-    } finally {
-      this.#waiting.delete(wake);
-    }
+  wait(signal: AbortSignalLike | undefined): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (signal?.aborted === true) return reject(signal.reason as Error);
+      if (this.#notified) return resolve();
+      const waiting = (this.#waiting ??= new Set());
+      if (signal === undefined) return void waiting.add(resolve);
+      const stop = ABORTS.on(signal, () => {
+        waiting.delete(wake);
+        reject(signal.reason as Error);
+      });
+      const wake = (): void => resolve(stop());
+      waiting.add(wake);
+    });
   }
 }
 
@@ -79,7 +88,7 @@ export function watchFor(
 }
 
 interface ChangeOptions {
-  readonly signal?: AbortSignal | undefined;
+  readonly signal?: AbortSignalLike | undefined;
   /** Lets the caller end the wait early. */
   readonly wakeup?: Signal;
   readonly zxid?: number;

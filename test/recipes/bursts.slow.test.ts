@@ -8,6 +8,7 @@ import {
   DoubleBarrier,
   GroupMember,
   Mutex,
+  PersistentNode,
   Queue,
   ReadWriteLock,
   Semaphore,
@@ -52,6 +53,15 @@ test.each([
     expect(cost.items / SIZE).toBeLessThan(SIZE / 4);
   }),
 );
+
+test("burst: persistent nodes under a missing parent cost two requests each, and few of their creates fail", () =>
+  inSimulation(async (world) => {
+    const zk = await world.connect();
+    const [cost, sessions] = [costOf(zk), only(zk)];
+    await times(1000, (index) => new PersistentNode(sessions, `/a/${index}`, "").ready());
+    expect(world.tree("/a").size).toBe(1001);
+    expect(cost.requests).toBeLessThan(2200);
+  }));
 
 test.each([true, false])("burst: a long queue of contenders keeps its order and exclusion (multiRead: %s)", (has) =>
   inSimulation(async (world) => {
