@@ -2,17 +2,27 @@
 import type { Arbitrary } from "fast-check";
 import type { ScheduledFault } from "../sim/faults/table.ts" with { "resolution-mode": "import" };
 import type { Scenario, Step } from "../sim/index.ts" with { "resolution-mode": "import" };
-import type { FaultsOptions, ScenariosOptions, StepsOptions } from "./fast-check.ts" with {
+import type { FaultsOptions, ForAllOptions, ScenariosOptions, StepsOptions } from "./fast-check.ts" with {
   "resolution-mode": "import",
 };
-import type { SimulateOptions, Summary, World } from "./index.ts" with { "resolution-mode": "import" };
+import type { Summary, World } from "./index.ts" with { "resolution-mode": "import" };
 
-export type { FaultsOptions, ScenariosOptions, StepsOptions };
+export type { FaultsOptions, ForAllOptions, ScenariosOptions, StepsOptions };
 export declare function faults(options: FaultsOptions): Arbitrary<ScheduledFault[]>;
 export declare function steps(options?: StepsOptions): Arbitrary<Step[]>;
 export declare function scenarios(options?: ScenariosOptions): Arbitrary<Scenario>;
+
+type Arbitraries<Values extends unknown[]> = { [Key in keyof Values]: Arbitrary<Values[Key]> };
+type Body<Values extends unknown[]> = (world: World, ...values: Values) => unknown;
+export declare function forAll<Values extends [unknown, ...unknown[]]>(
+  ...args: [...arbitraries: Arbitraries<Values>, body: Body<Values>]
+): Promise<Summary>;
+export declare function forAll<Values extends [unknown, ...unknown[]]>(
+  options: ForAllOptions<NoInfer<Values>>,
+  ...args: [...arbitraries: Arbitraries<Values>, body: Body<Values>]
+): Promise<Summary>;
 export declare function forAll<Value>(
-  options: Omit<SimulateOptions, "values">,
+  options: ForAllOptions<[NoInfer<Value>]>,
   arbitrary: Arbitrary<Value>,
   body: (world: World, value: Value) => unknown,
 ): Promise<Summary>;

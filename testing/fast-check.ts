@@ -2,7 +2,7 @@
  * `vivarium/testing/fast-check`: generated values, fault schedules and scenarios. Needs the package fast-check.
  *
  * ```js
- * await forAll({ runs: 100 }, fc.integer({ min: 1, max: 9 }), (world, workers) => startWorkers(world, workers));
+ * await forAll(fc.integer({ min: 1, max: 9 }), (world, workers) => startWorkers(world, workers));
  * await fc.assert(fc.asyncProperty(faults({ clients: ["ann"] }), (faults) => simulate({ runs: 1, faults }, body)));
  * fc.assert(fc.property(scenarios(), (scenario) => runScenario(scenario).violation === undefined));
  * ```
@@ -17,16 +17,12 @@ import { scenario } from "../sim/scenario/scenario.ts";
 import type { StepsOptions } from "./fast-check-steps.ts";
 import { steps, STEPS_OPTIONS } from "./fast-check-steps.ts";
 import { drawClientFaults, GENERATED } from "./faults.ts";
-import type { Summary } from "./coverage.ts";
-import type { Outcome } from "./run.ts";
-import type { ValueSource } from "./search/values.ts";
-import type { SimulateOptions } from "./simulate.ts";
-import { runTest } from "./simulate.ts";
-import type { World } from "./world.ts";
-import { isSameFailure, simplerThan } from "./report/shrink.ts";
+import { simplerThan } from "./report/shrink.ts";
 import { KINDS_BY_NAME } from "./search/point-faults.ts";
 import { knownOptions, warnOfUnknownOptions } from "../core/base/warnings.ts";
 
+export { forAll } from "./for-all/for-all.ts";
+export type { ForAllOptions } from "./for-all/parameters.ts";
 export type { StepsOptions };
 export { steps };
 
@@ -85,40 +81,6 @@ export function scenarios(options: ScenariosOptions = {}): fc.Arbitrary<Scenario
     .map((drawn) => scenario({ ...drawn, voters: servers, calmAt: within }));
 }
 
-/** A count and not a time, so that a replay shrinks to the same value. */
-const SHRINK_RUNS = 300;
-
-/**
- * `simulate` with a value from `arbitrary` for each seed. A failure shrinks the value and then the faults, and
- * `VIVARIUM_REPLAY` replays both. `fc.pre` in the body draws another value.
- */
-export function forAll<Value>(
-  options: Omit<SimulateOptions, "values">,
-  arbitrary: fc.Arbitrary<Value>,
-  body: (world: World, value: Value) => unknown,
-): Promise<Summary> {
-  const search: ValueSource<Value>["search"] = async (seed, run) => {
-    let best: { values: Value; outcome: Outcome } | undefined;
-    const property = fc.asyncProperty(fc.limitShrink(arbitrary, SHRINK_RUNS), async (values) => {
-      const outcome = await run(values);
-      if (best !== undefined && !isSameFailure(outcome, best.outcome)) return true;
-      best = { values, outcome };
-      return outcome.violation === undefined;
-    });
-    // A first example is biased toward small and extreme values; most seeds should get ordinary ones.
-    const result = await fc.check(property, {
-      seed: new Prng(seed).next() | 0,
-      numRuns: 1,
-      unbiased: seed % 4 !== 0,
-      maxSkipsPerRun: 1000,
-    });
-    if (best === undefined)
-      throw result.errorInstance ?? new Error(`fc.pre rejected all ${result.numSkips} values for seed ${seed}`);
-    return best;
-  };
-  return runTest<Value>(options, body, { source: { search, describe: fc.stringify } });
-}
-
 class FaultArbitrary extends fc.Arbitrary<ScheduledFault> {
   readonly #options: FaultsOptions;
 
@@ -140,6 +102,8 @@ class FaultArbitrary extends fc.Arbitrary<ScheduledFault> {
     return typeof value === "object" && value !== null && "fault" in value;
   }
   override shrink(value: ScheduledFault): fc.Stream<fc.Value<ScheduledFault>> {
-    return fc.stream([...simplerThan(value)].values()).map((simpler) => new fc.Value(simpler, undefined));
+    const simpler = Array.from(simplerThan(value), (one) => new fc.Value(one, undefined)).values();
+    // Version 5 of fast-check has no streams, and takes any iterator.
+    return ("stream" in fc ? fc.stream(simpler) : simpler) as fc.Stream<fc.Value<ScheduledFault>>;
   }
 }

@@ -32,7 +32,7 @@ export const plannedFaultSchema: Schema<PlannedFault> = v.lazy((input): Schema<P
   );
 });
 const schedule = v.array(plannedFaultSchema, "expected kinds of fault, or a list of { when, fault }");
-const OPTIONS = exactly({
+const OPTIONS = {
   name: v.exactOptional(text),
   runs: v.exactOptional(count),
   seed: v.exactOptional(v.lazy((input): Schema<number | string> => (typeof input === "string" ? text : natural))),
@@ -65,18 +65,26 @@ const OPTIONS = exactly({
   ),
   allowAddons: v.exactOptional(v.array(text, "expected a list of package names")),
   names: v.exactOptional(v.record(v.string(), text, "expected names and servers")),
-} satisfies Record<keyof SimulateOptions, unknown>);
+} satisfies Record<keyof SimulateOptions, unknown>;
+
+/** The function that the test called, and the options that it has already taken out. */
+export interface Caller {
+  readonly name: string;
+  readonly options: readonly string[];
+}
 
 /** Throws a TypeError. `faultPeriod` is the default fault period. */
-export function validateOptions(options: SimulateOptions, body: unknown, faultPeriod: Millis): void {
-  const refuse = (problems: string): Error => new TypeError(`simulate: ${problems}`);
+export function validateOptions(options: SimulateOptions, body: unknown, faultPeriod: Millis, caller: Caller): void {
+  const refuse = (problems: string): Error => new TypeError(`${caller.name}: ${problems}`);
   if (typeof body !== "function") throw refuse("expected options, which may be {}, and then a function");
   const fake = findFakeTimers();
   if (fake !== undefined) throw refuse(fake);
   const json = JSON.stringify({ ...options, values: undefined }, (key, value) =>
     types.isRegExp(value) ? String(value) : plain(key, value),
   );
-  const parsed = read(OPTIONS, JSON.parse(json), refuse);
+  // The caller's own options are listed when a name is misspelled.
+  const others = Object.fromEntries(caller.options.map((name) => [name, v.exactOptional(v.never())]));
+  const parsed = read(exactly({ ...OPTIONS, ...(others as object) }), JSON.parse(json), refuse);
   if (parsed.exhaustive === true && parsed.faults !== undefined && typeof parsed.faults[0] !== "string")
     throw refuse("exhaustive generates the faults: omit the option faults, or list kinds in it");
   if ((parsed.nearRegressions ?? 0) > 0 && parsed.regressions === undefined)

@@ -1,4 +1,5 @@
 /** The properties that a simulated test can assert about the code under test. The first violation ends the run. */
+import { inspect, types } from "node:util";
 import type { Millis } from "../core/actor.ts";
 import { findOrder } from "../check/find-order.ts";
 import type { Operation } from "../check/history.ts";
@@ -10,6 +11,24 @@ import { TEST } from "./supervisor.ts";
 import type { World } from "./world.ts";
 
 const WITHIN: Millis = 10_000;
+
+/** The body of a test, which now also fails the run when it returns a result that `fails`, as a fast-check property does. */
+export function failingOn<Values>(
+  fails: (result: unknown) => boolean,
+  body: (world: World, values: Values) => unknown,
+): (world: World, values: Values) => unknown {
+  return (world, values) => {
+    const judge = (result: unknown): void => {
+      if (fails(result)) world.reportViolation(`${TEST} fails`, `the body returned ${inspect(result)}`);
+    };
+    const result = body(world, values);
+    if (!isThenable(result)) return (judge(result), result);
+    // A library's thenable may do its work again at each call of `then`.
+    const promise = types.isPromise(result) ? result : Promise.resolve(result);
+    promise.then(judge, () => {});
+    return promise;
+  };
+}
 
 /** Fails the run when `holds` is false after a step of a process or a change of the tree. It must only read. */
 export function always(world: World, property: string, holds: () => boolean): void {

@@ -13,7 +13,8 @@ import { SimulationError } from "./report/simulation-error.ts";
 import type { Body, Outcome, RunPlan } from "./run.ts";
 import { runOnce } from "./run.ts";
 import type { Subject } from "./search/values.ts";
-import { bodyWith, runSeed } from "./search/values.ts";
+import { bodyWith, runSeed, SHRINK_RUNS } from "./search/values.ts";
+import { withoutSeed } from "./settings.ts";
 import { headlineOf } from "./violation.ts";
 
 export interface Regression {
@@ -52,8 +53,9 @@ function worldOf({ version = 1, learnedPeriod }: SavedRun): Omit<RunPlan, "seed"
 }
 
 /** The test with the values of `saved`, if they could be saved. */
-export function subjectOf<Values>(subject: Subject<Values>, { values }: SavedRun): Subject<Values> {
-  return values === undefined ? subject : { ...subject, source: undefined, given: decodeValues(values) as Values };
+export function subjectOf<Values>(subject: Subject<Values>, { values, example }: SavedRun): Subject<Values> {
+  if (values === undefined) return { ...subject, example };
+  return { ...subject, source: undefined, given: decodeValues(values) as Values };
 }
 
 /** The body with the values of `saved`. Those that could not be saved are generated and shrunk again from the seed. */
@@ -62,8 +64,10 @@ export async function bodyOf<Values>(plan: RunPlan, subject: Subject<Values>, sa
   if (subject.source === undefined) return bodyWith(subject, subject.given!);
   const found = saved?.foundWith && { faults: saved.foundWith, drawn: true };
   const original = { ...plan, ...(saved && worldOf(saved)), jobsOnly: false, ...found };
-  const movesFaults = saved === undefined || (saved.version ?? 1) >= 4;
-  return bodyWith(subject, (await runSeed(original, subject, () => [muted()], movesFaults)).values);
+  const mayShrink = (runs: number): boolean => runs < (saved?.shrinkRuns ?? SHRINK_RUNS);
+  const drawn = saved === undefined ? subject : subjectOf(subject, saved);
+  const { values } = await runSeed(original, drawn, () => [muted()], mayShrink, saved && (saved.version ?? 1));
+  return bodyWith(subject, values);
 }
 
 /** The faults of a failed run as they are saved: one that did not strike need not strike in a replay. */
@@ -117,7 +121,7 @@ export async function runRegression<Values>(
   // Code with state outside the seed may pass when repeated.
   if (violation !== undefined) throw new SimulationError(headlineOf(violation), violation, saved.seed, file);
   const advise = (text: string): void => void coverage.advisories.set(text, text);
-  if (saved.test !== name)
+  if (withoutSeed(saved.test) !== withoutSeed(name))
     advise(
       `${file} is a run of "${saved.test}", and may test nothing here. If the test was renamed, change "test" in the file.`,
     );

@@ -4,14 +4,16 @@ import type { Millis } from "../core/actor.ts";
 import { plural } from "../sim/base/text.ts";
 import type { Coverage } from "./coverage.ts";
 import { faultsToSave } from "./regressions.ts";
+import { muted } from "./report/console-output.ts";
 import { explain } from "./report/explain.ts";
 import { encodeValues } from "./report/saved-run.ts";
 import { runChecks, selfCheck } from "./report/self-check.ts";
 import { shrinkFaults } from "./report/shrink.ts";
 import type { Outcome, RunObserver, RunPlan } from "./run.ts";
+import { runOnce } from "./run.ts";
 import { FileHistory } from "./runtime/file-history.ts";
 import type { Subject } from "./search/values.ts";
-import { bodyWith, runSeed } from "./search/values.ts";
+import { bodyWith, runSeed, SHRINK_RUNS } from "./search/values.ts";
 import type { RunningTest } from "./settings.ts";
 
 export interface Test<Values> {
@@ -34,11 +36,11 @@ const WATCHED_EVERY = 10;
 /** The fast-check properties whose first example has had the slow checks. */
 const watched = new Set<string>();
 
-/** Resolves with the number of runs. `near`: the file of the regression that they vary. */
+/** Resolves with the number of runs. `nameOf` words the nth run for a report. */
 export async function runAll<Values>(
   test: Test<Values>,
   plans: Generator<RunPlan, void, Outcome>,
-  near?: string,
+  nameOf: (nth: number) => string = (nth) => `run ${nth}`,
 ): Promise<number> {
   const { name, plan, subject, isExample, coverage } = test;
   const fileHistory = new FileHistory();
@@ -49,11 +51,13 @@ export async function runAll<Values>(
     const hasSlowChecks = isExample ? !watched.has(name) : nth <= WATCHED_FIRST || nth % WATCHED_EVERY === 0;
     if (isExample) watched.add(name);
     const observers = (): RunObserver[] => [runChecks(fileHistory), ...(hasSlowChecks ? [selfCheck()] : [])];
-    const result = await runSeed({ ...plan, ...next.value }, subject, observers);
+    let until: number | undefined;
+    const mayShrink = (runs: number): boolean =>
+      performance.now() < (until ??= performance.now() + test.shrinkFor) || runs < SHRINK_RUNS;
+    const result = await runSeed({ ...plan, ...next.value }, subject, observers, mayShrink);
     coverage.add(result.outcome.coverage);
-    const where = near === undefined ? `run ${nth}` : `run ${nth} near ${near}`;
     if (result.outcome.violation !== undefined)
-      throw await report(test, { ...plan, seed, learnedPeriod }, result, where);
+      throw await report(test, { ...plan, seed, learnedPeriod }, result, nameOf(nth));
     next = plans.next(result.outcome);
   }
   return nth - 1;
@@ -62,7 +66,7 @@ export async function runAll<Values>(
 async function report<Values>(
   { name, origin, subject, isExample, shrinkFor, keep }: Test<Values>,
   plan: RunPlan,
-  { values, outcome, foundWith }: Awaited<ReturnType<typeof runSeed<Values>>>,
+  { values, outcome, foundWith, shrinking }: Awaited<ReturnType<typeof runSeed<Values>>>,
   where: string,
 ): Promise<Error> {
   const { source } = subject;
@@ -70,9 +74,16 @@ async function report<Values>(
   const hasValues = source !== undefined || values !== undefined;
   const encoded = hasValues ? encodeValues(values) : undefined;
   const shrunkFrom = `${plural(small.tries, "more run")} shrank ${plural(outcome.faults.length, "scheduled fault")} to ${small.faults.length}`;
+  const shrunk = { ...plan, faults: small.faults, drawn: small.drawn };
+  // Commands, `fc.gen()` and `fc.context()` print what a run did with them, which should be the reported run.
+  const shown = source === undefined ? values : source.copy(values);
+  if (!Object.is(shown, values)) await runOnce(shrunk, (world) => subject.body(world, shown), muted());
   const notes = [
     `Found in ${where}, with seed ${plan.seed}${small.tries === 0 ? "" : `; ${shrunkFrom}`}.`,
-    ...(hasValues ? [`Values: ${source?.describe(values) ?? inspect(values, { depth: 5 })}`] : []),
+    ...(hasValues ? [`Values: ${source?.describe(shown) ?? inspect(values, { depth: 5 })}`] : []),
+    ...(shrinking?.tried.length ? [["Values that were tried:", ...shrinking.tried].join("\n")] : []),
+    ...describeCutShort(shrinking?.isCutShort === true, small.isCutShort && shrinkFor > 0),
+    ...(source?.warnings ?? []),
     ...outcome.coverage.notes,
   ];
   if (encoded === undefined && source === undefined && (isExample || hasValues)) {
@@ -80,12 +91,23 @@ async function report<Values>(
       "The saved run has the faults but no other generated values. To replay those, use forAll from vivarium/testing/fast-check, or pass plain data in the option values.",
     );
   }
-  const shrunk = { ...plan, faults: small.faults, drawn: small.drawn };
-  const unshrunk = source !== undefined && encoded === undefined ? foundWith : undefined;
+  const { example } = subject;
+  // Generated values that cannot be saved are generated and shrunk again.
+  const again = shrinking && {
+    ...(foundWith !== undefined && { foundWith }),
+    shrinkRuns: shrinking.runs,
+    ...(example !== undefined && { example }),
+  };
   return explain(
     shrunk,
     bodyWith(subject, values),
     { ...small, faults: faultsToSave(small) },
-    { name, test: origin, notes, values: encoded, foundWith: unshrunk, keep },
+    { name, test: origin, notes, values: encoded === undefined ? (again ?? {}) : { values: encoded }, keep },
   );
+}
+
+function describeCutShort(values: boolean, faults: boolean): string[] {
+  const what = [...(values ? ["values"] : []), ...(faults ? ["faults"] : [])].join(" and ");
+  const advice = "To go on, raise the option shrinkFor (milliseconds), or set it to Infinity.";
+  return what === "" ? [] : [`Shrinking stopped at its time limit, so the ${what} may not be the smallest. ${advice}`];
 }

@@ -55,6 +55,8 @@ export interface RunPlan extends BackendOptions {
   /** Vivarium's client waits for a random delay before it fails over. For saved runs of formats 1 to 4. */
   readonly delaysFailover?: boolean;
   readonly search?: RunSearch | undefined;
+  /** Surrounds every run, also those that shrink or repeat a failure. */
+  readonly around?: (<Result>(run: () => Promise<Result>) => Promise<Result>) | undefined;
 }
 
 export interface Outcome {
@@ -89,7 +91,12 @@ const PROLONGATIONS = 2;
 /** How long the body may prepare without faults before it starts a process. */
 const SETUP_MAX: Millis = 1000;
 
-export async function runOnce(plan: RunPlan, body: Body, ...observers: readonly RunObserver[]): Promise<Outcome> {
+export function runOnce(plan: RunPlan, body: Body, ...observers: readonly RunObserver[]): Promise<Outcome> {
+  const run = (): Promise<Outcome> => runSimulated(plan, body, observers);
+  return plan.around?.(run) ?? run();
+}
+
+async function runSimulated(plan: RunPlan, body: Body, observers: readonly RunObserver[]): Promise<Outcome> {
   const listeners = observers.flatMap((observer) => observer.listeners ?? []);
   const removeTripwires = keepTripwires();
   const backend = new SimulatedBackend({

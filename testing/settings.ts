@@ -99,5 +99,11 @@ export function currentTest(): RunningTest | undefined {
   const jest = (Reflect.get(globalThis, Symbol.for("$$jest-matchers-object")) as { state?: typeof vitest } | undefined)
     ?.state;
   const { currentTestName: name, testPath: file } = vitest ?? jest ?? {};
-  return name === undefined ? undefined : { name, file, runner: vitest === undefined ? "jest" : "vitest" };
+  const runner = vitest === undefined ? "jest" : "vitest";
+  return name === undefined ? undefined : { name: withoutSeed(name), file, runner };
+}
+
+/** @fast-check/vitest and @fast-check/jest add a new seed to a test's name each time, but a saved run must find its test. */
+export function withoutSeed(name: string): string {
+  return name.replace(/ \(with seed=[^)]*\)$/, "");
 }

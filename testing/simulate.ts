@@ -11,7 +11,9 @@ import { readBackup } from "./backup.ts";
 import type { Summary } from "./coverage.ts";
 import { Coverage } from "./coverage.ts";
 import { GENERATED, scaled } from "./faults.ts";
+import type { Caller } from "./options.ts";
 import { validateOptions } from "./options.ts";
+import { failingOn } from "./properties.ts";
 import type { Regression } from "./regressions.ts";
 import { bodyOf, describeUnstruck, planOf, readRegressions, runRegression, subjectOf, toPath } from "./regressions.ts";
 import type { Test } from "./run-all.ts";
@@ -31,7 +33,7 @@ import { callers, realProcess } from "./runtime/platform.ts";
 import { running } from "./runtime/runtime.ts";
 import { toSeed } from "./seeds.ts";
 import type { RealKind, Settings } from "./settings.ts";
-import { currentTest, readSettings } from "./settings.ts";
+import { currentTest, readSettings, withoutSeed } from "./settings.ts";
 import { describeProgress, errorOf, failureOf } from "./verdict.ts";
 import type { World } from "./world.ts";
 
@@ -49,6 +51,7 @@ export interface SimulateOptions<Values = unknown> extends Omit<
   | "delaysFailover"
   | "learnedPeriod"
   | "search"
+  | "around"
   | "serverFiles"
 > {
   /** Default: the test's name in vitest or jest. */
@@ -63,7 +66,7 @@ export interface SimulateOptions<Values = unknown> extends Omit<
   readonly seed?: number | string;
   /** Use real server processes and real time. `VIVARIUM_REAL` overrides it. */
   readonly real?: RealKind;
-  /** Real milliseconds to spend on shrinking the faults of a failure. Default 1500. */
+  /** Real milliseconds to spend on shrinking the faults of a failure, and as long again on generated values. Default 1500. */
   readonly shrinkFor?: Millis;
   /** Saved runs to run first, by path from the working directory or URL. Each must pass, and its faults must strike. */
   readonly regressions?: readonly (string | URL)[];
@@ -85,7 +88,7 @@ const warned = new Set<string>();
 /**
  * Runs `body` against a simulated ensemble once per seed, with faults. Resolves with what the runs exercised. At the
  * first violation it shrinks the faults, saves the run in `.vivarium`, and rejects with a {@link SimulationError}.
- * Rejects with a TypeError for an invalid option.
+ * A body that returns false fails its run. Rejects with a TypeError for an invalid option.
  *
  * Inside a fast-check property it resolves with undefined, because fast-check takes an object for a failure.
  */
@@ -96,19 +99,26 @@ export async function simulate<Values = undefined>(
   const isExample =
     GENERATED.has(options?.faults as object) ||
     callers(30).some((site) => /node_modules.*fast-check[/\\]lib/.test(site));
-  const summary = await runTest(options, body, { isExample });
+  const judged = typeof body === "function" ? failingOn((result) => result === false, body) : body;
+  const summary = await runTest(options, judged, { isExample, caller: { name: "simulate", options: [] } });
   return (isExample ? undefined : summary) as Summary & void;
 }
 
-/** `isExample`: the call is one example of a fast-check property, so its coverage says little. */
+interface Call<Values> {
+  readonly caller: Caller;
+  /** The call is one example of a fast-check property, so its coverage says little. */
+  readonly isExample?: boolean;
+  readonly source?: ValueSource<Values>;
+}
+
 export async function runTest<Values>(
   options: SimulateOptions<Values>,
   body: (world: World, values: Values) => unknown,
-  { isExample = false, source }: { readonly isExample?: boolean; readonly source?: ValueSource<Values> },
+  { caller, isExample = false, source }: Call<Values>,
 ): Promise<Summary> {
   if (running() !== undefined) throw new Error("a simulation cannot run in a process of another one");
   keepDate();
-  validateOptions(options, body, FAULT_PERIOD);
+  validateOptions(options, body, FAULT_PERIOD, caller);
   simulateVitestTimers();
   const test = currentTest();
   const {
@@ -128,7 +138,11 @@ export async function runTest<Values>(
   } = options;
   const began = performance.now();
   const isOutOfTime = (): boolean => performance.now() - began >= runFor;
-  const plan = { ...rest, ...(backup !== undefined && { serverFiles: await readBackup(toPath(backup), rest.config) }) };
+  const plan = {
+    ...rest,
+    around: source?.around,
+    ...(backup !== undefined && { serverFiles: await readBackup(toPath(backup), rest.config) }),
+  };
   if (typeof plan.faults?.[0] === "string")
     plan.faults = (plan.faults as string[]).flatMap((fault) => KINDS_BY_NAME.get(fault) ?? fault);
   const settings = readSettings(process.env);
@@ -142,8 +156,10 @@ export async function runTest<Values>(
   const coverage = new Coverage(plan.known);
   const subject = { body, source, given };
   const regressions = readRegressions(files);
+  const examples = Array.from({ length: source?.examples ?? 0 }, (_, example) => ({ ...subject, example }));
 
   const finish = (hasAllRuns: boolean): Summary => {
+    for (const warning of source?.warnings ?? []) coverage.advise(warning);
     const { summary } = coverage;
     if (runFor < Infinity) console.log(`vivarium: ${name}: ${describeProgress(summary, performance.now() - began)}`);
     const failure = failureOf(coverage, {
@@ -168,6 +184,11 @@ export async function runTest<Values>(
   if (kind !== undefined) {
     const { simulateForReal } = await import("./backend/real-run.ts");
     const savedRuns = replayed === undefined ? [...regressions.map((one) => one.saved), undefined] : [replayed.saved];
+    const real = { kind, coverage, slower: settings.slower ?? 1 };
+    for (const one of replayed === undefined ? examples : []) {
+      const seed = from + one.example;
+      await simulateForReal(name, { ...plan, seed }, () => bodyOf({ ...plan, seed }, one), { ...real, seeds: [seed] });
+    }
     for (const saved of savedRuns) {
       const fixed = saved === undefined ? { ...plan, seed: from } : planOf(plan, saved);
       const seeds = seedsOfShard(
@@ -177,7 +198,7 @@ export async function runTest<Values>(
         isOutOfTime,
       );
       const bodyFor = (seed: number): Promise<Body> => bodyOf({ ...plan, seed }, subject, saved);
-      await simulateForReal(name, fixed, bodyFor, { kind, seeds, coverage, slower: settings.slower ?? 1 });
+      await simulateForReal(name, fixed, bodyFor, { ...real, seeds });
     }
     if (nearRegressions > 0) coverage.advise("nearRegressions needs simulated servers, whose runs repeat exactly.");
     return finish(false);
@@ -205,15 +226,17 @@ export async function runTest<Values>(
   const shareOf = (count: number): number => Math.max(0, Math.ceil((count - nth + 1) / of));
   for (const { file, saved } of regressions) {
     const plans = runsNear(saved, plan, shareOf(nearRegressions), new Prng(from + nth).fork("near"));
-    await runAll({ ...prepared, subject: subjectOf(subject, saved) }, plans, file);
+    await runAll({ ...prepared, subject: subjectOf(subject, saved) }, plans, (nth) => `run ${nth} near ${file}`);
   }
+  for (const one of examples)
+    await runAll({ ...prepared, subject: one }, only({ seed: from + one.example }), () => `examples.${one.example}`);
 
   const period = plan.faultPeriod ?? plan.troubleFor;
   const isGenerated = isDrawn(plan.faults);
   const search = new Search({
     first: from + nth - 1,
     step: of,
-    count: shareOf(limit ?? runs),
+    count: shareOf((limit ?? runs) - examples.length),
     isOutOfTime,
     isGenerated,
     mayPartition: (plan.faults as readonly unknown[] | undefined)?.includes("partition") ?? true,
@@ -224,14 +247,19 @@ export async function runTest<Values>(
   });
   const searched = await runAll(prepared, search.runs());
   coverage.addSearch(search);
-  return finish(searched >= runs || search.isComplete);
+  return finish(searched + examples.length >= runs || search.isComplete);
+}
+
+function* only(plan: RunPlan): Generator<RunPlan, void, unknown> {
+  yield plan;
 }
 
 /** `formerName`: format 1 had no test names under jest. */
 function savedRunToReplay(file: string | undefined, name: string, formerName: string): Regression | undefined {
   if (file === undefined) return undefined;
   const saved = readRun(file);
-  if (saved.test === name || (saved.version === undefined && saved.test === formerName)) return { file, saved };
+  if (withoutSeed(saved.test) === withoutSeed(name) || (saved.version === undefined && saved.test === formerName))
+    return { file, saved };
   console.warn(`${file} is a run of "${saved.test}". This is "${name}": not replaying it.`);
   return undefined;
 }

@@ -44,9 +44,9 @@ export async function simulateForReal(
       const body = await bodyFor(seed);
       const backend = new RealBackend(withServerSettings({ ...plan, seed }), options);
       try {
-        coverage.add(
-          await runForReal(name, { ...plan, seed, faults: realFaults(plan, backend.servers) }, body, backend),
-        );
+        const run = (): Promise<RunCoverage> =>
+          runForReal(name, { ...plan, seed, faults: realFaults(plan, backend.servers) }, body, backend);
+        coverage.add(await (plan.around?.(run) ?? run()));
       } finally {
         for (const one of backend.leftOut) leftOut.add(one);
         await backend.end();

@@ -2,7 +2,6 @@
  * Builds the report of a failed test: repeats the run with a recorder attached, and formats its timeline. Also replays
  * a saved run. `latencies` is a second seed, which changes only the network latencies.
  */
-import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { RunCoverage } from "../coverage.ts";
 import type { Body, Outcome, RunObserver, RunPlan } from "../run.ts";
 import { runOnce } from "../run.ts";
@@ -27,10 +26,8 @@ export interface FailedTest {
   readonly test: RunningTest | undefined;
   /** Paragraphs to print before the timeline. */
   readonly notes: readonly string[];
-  /** Encoded for the saved run. */
-  readonly values: string | undefined;
-  /** The faults before shrinking; see {@link SavedRun.foundWith}. */
-  readonly foundWith: readonly ScheduledFault[] | undefined;
+  /** What the saved run needs to restore the test's values. */
+  readonly values: Pick<SavedRun, "values" | "foundWith" | "shrinkRuns" | "example">;
   /** The files of the test's regressions, which the saved run must not replace. */
   readonly keep: readonly string[];
 }
@@ -76,7 +73,7 @@ export async function explain(
   plan: RunPlan,
   body: Body,
   failed: Outcome,
-  { name, test, notes, values, foundWith, keep }: FailedTest,
+  { name, test, notes, values, keep }: FailedTest,
 ): Promise<SimulationError> {
   const recorder = new Recorder();
   const again = await runOnce(plan, body, recorder, selfCheck(true), ...(await debugging(plan, body)));
@@ -108,8 +105,7 @@ export async function explain(
       seed,
       drawn,
       ...(plan.learnedPeriod !== undefined && { learnedPeriod: plan.learnedPeriod }),
-      ...(values !== undefined && { values }),
-      ...(foundWith !== undefined && { foundWith }),
+      ...values,
       faults,
       failure: failureOf(again),
     },

@@ -12,14 +12,14 @@ import { parseJson } from "../../sim/base/json.ts";
 import { plannedFaultSchema } from "../options.ts";
 import type { PlannedFault } from "../faults.ts";
 import type { Outcome } from "../run.ts";
-import { exactly, millis, plain, read, text, whole } from "../../sim/base/schema.ts";
+import { exactly, millis, natural, plain, read, text, whole } from "../../sim/base/schema.ts";
 import { execute } from "../../sim/run/execute.ts";
 import { noProbes } from "../../sim/run/probe-runner.ts";
 
 export interface SavedRun {
   /**
    * Absent in format 1, whose runs did not wait for daemons. Before format 3, runs removed no containers; before 4, they
-   * had `earlierTcp`; before 5, `delaysFailover`.
+   * had `earlierTcp`; before 5, `delaysFailover`. Before 6, a `backup` did not set the clock.
    */
   readonly version?: number | undefined;
   /** The generated values, serialized by V8, in base64. */
@@ -40,12 +40,15 @@ export interface SavedRun {
    * not be saved, since a replay must then generate and shrink the values again.
    */
   readonly foundWith?: readonly ScheduledFault[];
+  /** For the same case, the runs that shrinking the values took, and the index of the example that it began with. */
+  readonly shrinkRuns?: number;
+  readonly example?: number;
   /** The failure as it was recorded. Absent in format 1. */
   readonly failure?: { readonly build: string; readonly what: string; readonly at: number; readonly hash: string };
 }
 
 const DIRECTORY = ".vivarium";
-const FORMAT_VERSION = 5;
+const FORMAT_VERSION = 6;
 const SCHEMA = exactly({
   version: v.optional(v.pipe(whole, v.maxValue(FORMAT_VERSION, "the file needs a newer Vivarium"))),
   failure: v.exactOptional(exactly({ build: text, what: text, at: millis, hash: text })),
@@ -55,6 +58,8 @@ const SCHEMA = exactly({
   seed: whole,
   drawn: v.exactOptional(v.boolean()),
   foundWith: v.exactOptional(v.array(plannedFaultSchema)),
+  shrinkRuns: v.exactOptional(natural),
+  example: v.exactOptional(natural),
   learnedPeriod: v.exactOptional(millis),
   faults: v.array(plannedFaultSchema),
 });
@@ -105,20 +110,29 @@ export function saveRun(run: SavedRun, source?: string, keep: readonly string[] 
   return file;
 }
 
+function formatValues(values: unknown): string {
+  const whole = { depth: null, maxArrayLength: null, breakLength: Infinity, compact: true };
+  // fast-check generates records with and without a prototype.
+  return inspect(values, whole).replaceAll("[Object: null prototype] ", "");
+}
+
 /** Undefined for values that would not come back the same, such as functions and class instances. */
 export function encodeValues(values: unknown): string | undefined {
-  // fast-check generates records with and without a prototype.
-  const format = (value: unknown): string =>
-    inspect(value, { depth: null, maxArrayLength: null, breakLength: Infinity, compact: true }).replaceAll(
-      "[Object: null prototype] ",
-      "",
-    );
   try {
     const encoded = serialize(values).toString("base64");
-    return format(decodeValues(encoded)) === format(values) ? encoded : undefined;
+    return formatValues(decodeValues(encoded)) === formatValues(values) ? encoded : undefined;
   } catch {
     return undefined;
   }
+}
+
+/** For an object of plain data, a function that returns a new copy. */
+export function copierOf<Values>(values: Values): (() => Values) | undefined {
+  const encoded = typeof values === "object" ? encodeValues(values) : undefined;
+  if (encoded === undefined) return undefined;
+  // `structuredClone` turns a Buffer into a Uint8Array, and decoding gives typed arrays an offset in their buffer.
+  const hasBuffer = formatValues(values).includes("<Buffer ");
+  return () => (hasBuffer ? (decodeValues(encoded) as Values) : structuredClone(values));
 }
 
 export function decodeValues(encoded: string): unknown {

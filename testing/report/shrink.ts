@@ -7,16 +7,13 @@ import { muted } from "./console-output.ts";
 import { dropFaults } from "../../real/drop-faults.ts";
 import { runOnce } from "../run.ts";
 
-/** The most runs to spend on shrinking. */
-const RUNS = 200;
-
 /** `until`: when to stop looking, by `performance.now()`. Returns the smallest failing run that was found. */
 export async function shrinkFaults(
   plan: RunPlan,
   body: Body,
   failed: Outcome,
   until: number,
-): Promise<Outcome & { readonly tries: number }> {
+): Promise<Outcome & { readonly tries: number; readonly isCutShort: boolean }> {
   let best = failed;
   let runs = 0;
   const attempt = async (faults: readonly ScheduledFault[]): Promise<boolean> => {
@@ -26,10 +23,12 @@ export async function shrinkFaults(
     best = outcome;
     return true;
   };
-  const isOver = (): boolean => runs >= RUNS || performance.now() >= until;
+  let isCutShort = false;
+  // Asked only before a run.
+  const isOver = (): boolean => (isCutShort ||= performance.now() >= until);
   await dropFaults(best.faults, attempt, isOver);
   for (let i = 0; i < best.faults.length; i++) {
-    for (let simpler = true; simpler && !isOver();) {
+    for (let simpler = true; simpler;) {
       simpler = false;
       for (const one of simplerThan(best.faults[i]!)) {
         simpler = !isOver() && (await attempt(best.faults.with(i, one)));
@@ -37,7 +36,7 @@ export async function shrinkFaults(
       }
     }
   }
-  return { ...best, tries: runs };
+  return { ...best, tries: runs, isCutShort };
 }
 
 /** Also compares the kind of error: "ann fails" covers all of them, and an assertion must not shrink to a lost connection. */

@@ -6,7 +6,7 @@ import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { hostsOf } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import { muted } from "../report/console-output.ts";
-import { encodeValues } from "../report/saved-run.ts";
+import { copierOf } from "../report/saved-run.ts";
 import { isSameFailure } from "../report/shrink.ts";
 import type { Body, Outcome, RunObserver, RunPlan } from "../run.ts";
 import { runOnce } from "../run.ts";
@@ -14,10 +14,33 @@ import { isPrecondition } from "../violation.ts";
 import type { Runner } from "../runner.ts";
 import type { World } from "../world.ts";
 
+/** Which values a run gets, and how long they are shrunk if it fails. */
+export interface Draw {
+  readonly seed: number;
+  /** The index of the example to take instead of generated values. */
+  readonly example: number | undefined;
+  /** Whether shrinking may go on after so many runs. */
+  readonly mayShrink: (runs: number) => boolean;
+}
+
+export interface Found<Values> {
+  readonly values: Values;
+  readonly outcome: Outcome;
+  /** `tried`: lines for the report, if the test has asked for them. */
+  readonly shrinking?: { readonly runs: number; readonly isCutShort: boolean; readonly tried: readonly string[] };
+}
+
 /** Where the body's values come from. */
 export interface ValueSource<Values> {
+  /** The number of examples, which run before the generated values. */
+  readonly examples: number;
+  /** Warnings that a sound test may get too. */
+  readonly warnings: ReadonlySet<string>;
+  readonly around: RunPlan["around"];
   /** Runs one seed. After a failure, resolves with the smallest values that still fail. */
-  search(seed: number, run: (values: Values) => Promise<Outcome>): Promise<{ values: Values; outcome: Outcome }>;
+  search(draw: Draw, run: (values: Values) => Promise<Outcome>): Promise<Found<Values>>;
+  /** For values that record their use, such as `fc.gen()`, an unused copy. Otherwise the values themselves. */
+  copy(values: Values): Values;
   describe(values: Values): string;
 }
 
@@ -26,7 +49,12 @@ export interface Subject<Values> {
   readonly body: (world: World, values: Values) => unknown;
   readonly source: ValueSource<Values> | undefined;
   readonly given: Values | undefined;
+  /** See {@link Draw.example}. */
+  readonly example?: number | undefined;
 }
+
+/** Values are shrunk for at least so many runs, however slow the machine is. Saved runs before format 6 had no more. */
+export const SHRINK_RUNS = 300;
 
 /** What the processes did in a run without faults. */
 interface Calls {
@@ -35,10 +63,10 @@ interface Calls {
   count(when: When): number;
 }
 
-export function bodyWith<Values>({ body }: Subject<Values>, values: Values): Body {
-  // A body that consumes its values must not change them for shrinking and replay.
-  const isPlain = typeof values === "object" && encodeValues(values) !== undefined;
-  return (world) => body(world, isPlain ? structuredClone(values) : values);
+/** Each run gets its own copy of the values, so that a body that consumes them does not change the next run. */
+export function bodyWith<Values>({ body, source }: Subject<Values>, values: Values): Body {
+  const copy = copierOf(values) ?? ((): Values => (source === undefined ? values : source.copy(values)));
+  return (world) => body(world, copy());
 }
 
 /** True if the seed alone does not determine the run's faults. */
@@ -48,15 +76,17 @@ function isPlaced({ search, faults, drawn }: RunPlan): boolean {
 }
 
 /**
- * `observers` watch the runs up to the first failure. `movesFaults` is false for saved runs of formats 1 to 3.
- * `foundWith`: the faults of the first failure, if the seed alone does not determine them.
+ * `observers` watch the runs up to the first failure. `version` is the format of a saved run whose shrinking is to be
+ * repeated exactly. `foundWith`: the faults of the first failure, if the seed alone does not determine them.
  */
 export async function runSeed<Values>(
   plan: RunPlan,
   subject: Subject<Values>,
   observers: () => readonly RunObserver[],
-  movesFaults: boolean = true,
-): Promise<{ values: Values; outcome: Outcome; foundWith: readonly ScheduledFault[] | undefined }> {
+  mayShrink: Draw["mayShrink"],
+  version: number = Infinity,
+): Promise<Found<Values> & { readonly foundWith: readonly ScheduledFault[] | undefined }> {
+  const movesFaults = version >= 4;
   const again: RunPlan = { ...plan, search: undefined };
   /** The smallest failure so far. */
   let best: { readonly values: Values; readonly outcome: Outcome; calls?: Calls } | undefined;
@@ -64,32 +94,35 @@ export async function runSeed<Values>(
   let fixed: readonly ScheduledFault[] | undefined;
   let foundWith: typeof fixed;
 
-  const runWith = (values: Values, faults: typeof fixed, ...more: RunObserver[]): Promise<Outcome> =>
-    runOnce({ ...again, ...(faults && { faults, drawn: true }) }, bodyWith(subject, values), muted(), ...more);
+  // fast-check shrinks commands and `fc.gen()` by what one run did with them, so that run gets the values themselves.
+  const original = (values: Values): Body => bodyWith({ ...subject, source: undefined }, values);
+  const copied = version < 6 ? original : (values: Values): Body => bodyWith(subject, values);
+  const runWith = (body: Body, faults: typeof fixed, ...more: RunObserver[]): Promise<Outcome> =>
+    runOnce({ ...again, ...(faults && { faults, drawn: true }) }, body, muted(), ...more);
   const callsOf = async (values: Values): Promise<Calls> => {
     const counter = new CallCounter();
-    await runWith(values, [], counter);
+    await runWith(copied(values), [], counter);
     return counter;
   };
   const runSmaller = async (values: Values, failed: NonNullable<typeof best>): Promise<Outcome> => {
     // A reused fault may name a process that smaller values do not start.
     const hasHosts = fixed?.some((one) => !("passes" in one.when)) === true && movesFaults;
     let calls = hasHosts ? await callsOf(values) : undefined;
-    const outcome = await runWith(values, calls === undefined ? fixed : ofHosts(fixed!, calls));
+    const outcome = await runWith(original(values), calls === undefined ? fixed : ofHosts(fixed!, calls));
     const { faults, drawn } = failed.outcome;
     if (outcome.violation !== undefined || !movesFaults || !drawn || !faults.some(({ when }) => nthOf(when) > 1))
       return outcome;
     calls ??= await callsOf(values);
     const moved = move(ofHosts(faults, calls), (failed.calls ??= await callsOf(failed.values)), calls);
     if (moved === undefined) return outcome;
-    const second = await runWith(values, moved);
+    const second = await runWith(copied(values), moved);
     if (!isSameFailure(second, failed.outcome)) return outcome;
     fixed = moved;
     return second;
   };
   const run = async (values: Values): Promise<Outcome> => {
     const outcome = await (best === undefined
-      ? runOnce(plan, bodyWith(subject, values), ...observers())
+      ? runOnce(plan, original(values), ...observers())
       : runSmaller(values, best));
     if (isPrecondition(outcome.violation?.error)) throw outcome.violation!.error;
     if (outcome.violation === undefined) return outcome;
@@ -97,8 +130,9 @@ export async function runSeed<Values>(
     if (best === undefined || isSameFailure(outcome, best.outcome)) best = { values, outcome };
     return outcome;
   };
-  const { source, given } = subject;
-  const result = await (source?.search(plan.seed, run) ?? { values: given!, outcome: await run(given!) });
+  const { source, given, example } = subject;
+  const draw = { seed: plan.seed, example, mayShrink };
+  const result = await (source?.search(draw, run) ?? { values: given!, outcome: await run(given!) });
   return { ...result, foundWith };
 }
 
