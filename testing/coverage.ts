@@ -51,7 +51,7 @@ export interface Summary {
 
 /** Something that should happen in at least one run. */
 export interface Goal {
-  readonly kind: "fault" | "optional fault" | "sometimes" | "property" | "start";
+  readonly kind: "fault" | "optional fault" | "sometimes" | "assertion" | "property" | "start";
   readonly name: string;
   /** The message if it never happens. */
   readonly unmet: string;
@@ -264,7 +264,7 @@ export class Coverage {
     const entries = [...this.#goals.values()];
     const warnings = [
       ...this.#notes,
-      ...this.unmet("start", "fault", "sometimes", "property").map(({ unmet }) => `${unmet}.`),
+      ...this.unmet("start", "fault", "sometimes", "assertion", "property").map(({ unmet }) => `${unmet}.`),
     ];
     for (const { goal, misses } of entries) {
       if (misses > 0 && goal.kind === "fault")
@@ -299,7 +299,7 @@ export class Coverage {
       sometimes: Object.fromEntries(
         entries.filter(({ goal }) => goal.kind === "sometimes").map(({ goal, runs }) => [goal.name, runs]),
       ),
-      unexercised: this.unmet("property").map(({ name }) => name),
+      unexercised: this.unmet("assertion", "property").map(({ name }) => name),
       faultPoints: summarizePoints(this.#points),
       warnings,
     };

@@ -5,6 +5,8 @@ import { findOrder } from "../check/find-order.ts";
 import type { Operation } from "../check/history.ts";
 import type { Model } from "../check/model.ts";
 import type { Micros } from "../sim/base/time.ts";
+import { Condition } from "./assertions.ts";
+import type { FinalCheck } from "./final-checks.ts";
 import { running } from "./runtime/runtime.ts";
 import { ask, describeValue, isThenable, valueOf } from "./violation.ts";
 import { TEST } from "./supervisor.ts";
@@ -30,12 +32,22 @@ export function failingOn<Values>(
   };
 }
 
-/** Fails the run when `holds` is false after a step of a process or a change of the tree. It must only read. */
-export function always(world: World, property: string, holds: () => boolean): void {
+/**
+ * Fails the run when `holds` is false or throws after a step of a process or a change of the tree. It must only read. It
+ * may use `expect` and return nothing.
+ */
+export function always(world: World, property: string, holds: () => boolean | void): void {
+  const condition = new Condition(world, property, holds);
   world.watchClosely((report) => {
-    const value = valueOf(holds);
-    if (!value) report(property, `the condition became false${value === false ? "" : ` (${describeValue(value)})`}`);
+    const { result, hasAsserted } = condition.call();
+    const value = valueOf(() => result);
+    if (value === undefined ? condition.passesWithoutResult(hasAsserted()) : value) return;
+    report(property, `the condition became false${value === false ? "" : ` (${describeResult(value)})`}`);
   }, property);
+}
+
+function describeResult(value: unknown): string {
+  return `${describeValue(value)}${value === undefined ? ", and did not call expect" : ""}`;
 }
 
 /** The negation of {@link always}: fails the run as soon as `happens` is true. */
@@ -76,13 +88,13 @@ export interface EventuallyOptions {
 }
 
 /**
- * `holds` must become true, once faults have healed and all processes but daemons have finished. It may be async, and runs
- * on the test's host. A number as the last argument is `within`.
+ * `holds` must become true, once faults have healed and all processes but daemons have finished. It may be async, or use
+ * `expect` and return nothing. It runs on the test's host. A number as the last argument is `within`.
  */
 export function eventually(
   world: World,
   property: string,
-  holds: () => boolean | PromiseLike<boolean>,
+  holds: () => boolean | void | PromiseLike<boolean | void>,
   options: Millis | EventuallyOptions = {},
 ): void {
   const {
@@ -92,9 +104,14 @@ export function eventually(
   } = typeof options === "object" ? options : { within: options };
   if (!(within >= 0 && staysFor >= 0 && staysFor < Infinity) || Object.keys(unknown).length > 0)
     throw new TypeError(`${property}: expected milliseconds, or { within, staysFor } in milliseconds`);
-  const describe = (value: unknown): string | undefined =>
-    value ? undefined : `it does not hold (${describeValue(value)})`;
-  world.runner.finalChecks.push({ property, within, staysFor, missing: () => mapMaybeAsync(holds(), describe) });
+  const condition = new Condition(world, property, holds);
+  const missing = (): ReturnType<FinalCheck["missing"]> => {
+    const { result, hasAsserted } = condition.call();
+    return mapMaybeAsync(result, (value) =>
+      (value === undefined ? hasAsserted() : value) ? undefined : `it does not hold (${describeResult(value)})`,
+    );
+  };
+  world.runner.finalChecks.push({ property, within, staysFor, missing });
 }
 
 function mapMaybeAsync<T, Result>(value: T | PromiseLike<T>, then: (value: T) => Result): Result | Promise<Result> {

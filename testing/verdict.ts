@@ -21,7 +21,7 @@ export function failureOf(
   coverage: Coverage,
   { strict, isExample, hasAllRuns, isReal, isOutOfTime }: Circumstances,
 ): Violation | undefined {
-  const [goal] = isExample ? coverage.unmet("sometimes") : coverage.unmet("fault", "sometimes");
+  const [goal] = isExample ? coverage.unmet("sometimes") : coverage.unmet("fault", "sometimes", "assertion");
   if (hasAllRuns && goal !== undefined)
     return { property: goal.kind === "fault" ? "every armed fault strikes" : goal.name, what: goal.unmet, at: 0 };
   const [warning] = hasAllRuns ? coverage.strictWarnings : isReal ? [] : coverage.notes;
