@@ -1,6 +1,7 @@
 /** The option `backup`: turns a snapshot into the files with which each server of a run starts. */
 import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
+import type { Millis } from "../core/actor.ts";
 import type { SessionId } from "../core/base/ids.ts";
 import type { Zxid } from "../core/base/zxid.ts";
 import { epochOf, packZxid } from "../core/base/zxid.ts";
@@ -13,12 +14,22 @@ import { SnapshotReader } from "../core/storage/snapshot-reader.ts";
 import type { DataTree } from "../core/tree/data-tree.ts";
 import { NO_LISTENER } from "../core/tree/data-tree.ts";
 import { encodeImage } from "../net/backup/image.ts";
+import { WALL_ORIGIN } from "../sim/world/host/clock.ts";
 
 /** Contents by name, such as `data/version-2/currentEpoch`. */
 export type ServerFiles = ReadonlyMap<string, Uint8Array>;
 
+export interface Backup {
+  readonly serverFiles: ServerFiles;
+  /** The usual start of the simulated wall clocks, or the first whole second after the newest node if that is later. */
+  readonly wallOrigin: Millis;
+}
+
+/** The start of the year 10000. A later time in a node is no date, and clocks could not go on from it. */
+const DATES_END: Millis = 253_402_300_800_000;
+
 /** Leaves out the sessions and their ephemeral nodes, whose clients are not in the test. Errors name the file. */
-export async function readBackup(file: string, settings: Partial<ServerConfig> = {}): Promise<ServerFiles> {
+export async function readBackup(file: string, settings: Partial<ServerConfig> = {}): Promise<Backup> {
   const config = { ...DEFAULT_SERVER_CONFIG, ...settings };
   const tree = emptyTree(config);
   try {
@@ -27,7 +38,8 @@ export async function readBackup(file: string, settings: Partial<ServerConfig> =
   } catch (error) {
     throw new Error(`backup: cannot read ${file} as a snapshot: ${(error as Error).message}`, { cause: error });
   }
-  const epoch = epochOf(newestZxidIn(tree)) + 1;
+  const newest = newestIn(tree);
+  const epoch = epochOf(newest.zxid) + 1;
   const zxid = packZxid(epoch, 0);
   const type = OpCode.closeSession;
   for (const clientId of Array.from(tree.sessionsWithEphemerals()) as SessionId[])
@@ -37,16 +49,17 @@ export async function readBackup(file: string, settings: Partial<ServerConfig> =
   const files = new Map([[snapshotFileName(zxid, "none"), snapshot]]);
   for (const name of ["acceptedEpoch", "currentEpoch"])
     files.set(fileIn(SNAPSHOT_DIRECTORY, name), new TextEncoder().encode(String(epoch)));
-  return files;
+  return { serverFiles: files, wallOrigin: Math.max(WALL_ORIGIN, 1000 * (Math.floor(newest.time / 1000) + 1)) };
 }
 
 /** A snapshot need not record its last zxid, and may hold later changes. */
-function newestZxidIn(tree: DataTree): Zxid {
-  let newest = 0;
+function newestIn(tree: DataTree): { readonly zxid: Zxid; readonly time: Millis } {
+  let [zxid, time] = [0, 0];
   const nodes = [tree.find("/")];
   for (const node of nodes) {
-    newest = Math.max(newest, tree.czxid(node), tree.mzxid(node), tree.pzxid(node));
+    zxid = Math.max(zxid, tree.czxid(node), tree.mzxid(node), tree.pzxid(node));
+    time = Math.max(time, ...[tree.ctime(node), tree.mtime(node)].filter((at) => at < DATES_END));
     for (let child = tree.firstChild(node); child >= 0; child = tree.nextSibling(child)) nodes.push(child);
   }
-  return newest as Zxid;
+  return { zxid: zxid as Zxid, time };
 }

@@ -49,6 +49,7 @@ function worldOf({ version = 1, learnedPeriod }: SavedRun): Omit<RunPlan, "seed"
     earlierTcp: isBefore4,
     prolongsOnce: isBefore4,
     delaysFailover: version < 5,
+    ...(version < 6 && { wallOrigin: undefined }),
   };
 }
 

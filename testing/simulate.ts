@@ -53,6 +53,7 @@ export interface SimulateOptions<Values = unknown> extends Omit<
   | "search"
   | "around"
   | "serverFiles"
+  | "wallOrigin"
 > {
   /** Default: the test's name in vitest or jest. */
   readonly name?: string;
@@ -60,7 +61,7 @@ export interface SimulateOptions<Values = unknown> extends Omit<
   readonly runs?: number;
   /** Real milliseconds after which the search starts no more runs. `runs` is then unlimited by default. */
   readonly runFor?: Millis;
-  /** A snapshot file, by path from the working directory or URL. Each run starts with its nodes, except the ephemeral ones. */
+  /** A snapshot file, by path from the working directory or URL. Each run starts with its nodes, except the ephemeral ones, and with clocks later than the newest. */
   readonly backup?: string | URL;
   /** The first seed, a number or text. Default 1. `VIVARIUM_SEED` overrides it. */
   readonly seed?: number | string;
@@ -141,7 +142,7 @@ export async function runTest<Values>(
   const plan = {
     ...rest,
     around: source?.around,
-    ...(backup !== undefined && { serverFiles: await readBackup(toPath(backup), rest.config) }),
+    ...(backup !== undefined && (await readBackup(toPath(backup), rest.config))),
   };
   if (typeof plan.faults?.[0] === "string")
     plan.faults = (plan.faults as string[]).flatMap((fault) => KINDS_BY_NAME.get(fault) ?? fault);

@@ -76,3 +76,19 @@ test.each([
 ])("backup: a file that is %s is refused by name", async (_, file) => {
   await expect(simulate({ backup: file }, () => {})).rejects.toThrow(`backup: cannot read ${file} as a snapshot: `);
 });
+
+test("backup: the clocks of servers and processes start after its newest node", async () => {
+  const time = Date.UTC(2031, 0, 1, 12, 0, 0, 999);
+  const tree = emptyTree(DEFAULT_SERVER_CONFIG);
+  const header = { clientId: 1n as SessionId, cxid: 1, zxid: 1 as Zxid, time, type: OpCode.create } as const;
+  const node = { path: "/job", data: null, acl: OPEN_ACL_UNSAFE, ephemeral: false, parentCVersion: 1 };
+  tree.apply(header, { type: OpCode.create, ...node }, NO_LISTENER);
+  const image = await buffer(encodeImage({ tree, sessions: new Map() }, DEFAULT_SERVER_CONFIG));
+  await simulate({ ...ONCE, backup: fileOf("fresh", image) }, (world) =>
+    world.process("reaper", async ({ connect }) => {
+      const zk = await connect();
+      const { mtime } = await zk.setData("/job", "x");
+      for (const now of [Date.now(), mtime]) expect(Math.ceil((now - time) / 1000)).toBe(1);
+    }),
+  );
+});

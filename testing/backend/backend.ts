@@ -55,6 +55,8 @@ export interface Backend {
   onFault: (fault: Fault, scheduled?: Fault) => void;
   /** Sessions that have timed out. Real servers do not report them. */
   readonly expiries: number;
+  /** The newest committed transaction. Real servers do not report it. */
+  readonly committed?: number;
   hasSession(id: bigint): boolean;
   /** As `hasSession`, but true where the servers do not say. */
   mayHaveSession(id: bigint): boolean;

@@ -32,6 +32,10 @@ export class ServedTrees implements FactListener {
     this.#onChange = onChange;
   }
 
+  get newest(): number {
+    return this.#newest;
+  }
+
   /** The subtree at `below`, by path. */
   see(below: string): ReadonlyMap<string, NodeSeen> {
     const trees = [...this.#served.values()];

@@ -11,6 +11,8 @@ import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { FactListener, Simulator } from "../../sim/faults/simulator.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
+import type { ClockProfile } from "../../sim/world/host/clock.ts";
+import { STEADY_CLOCK } from "../../sim/world/host/clock.ts";
 import type { Exit } from "../../sim/world/host/types.ts";
 import type { SimHost } from "../../sim/world/host/host.ts";
 import type { Boot, Backend, ProcessHost, ServerWatch } from "./backend.ts";
@@ -45,6 +47,8 @@ export interface BackendOptions {
   readonly names?: Readonly<Record<string, string>>;
   /** What each server has on its disk at the start. */
   readonly serverFiles?: ServerFiles | undefined;
+  /** What the wall clocks show at the start. */
+  readonly wallOrigin?: Millis | undefined;
   /** A second seed, which changes the network latencies and nothing else. */
   readonly latencies?: number | undefined;
   readonly listeners?: readonly FactListener[];
@@ -62,6 +66,7 @@ export class SimulatedBackend implements Backend {
   readonly #sessions = new SessionLog();
   readonly #actors = new Map<string, ProcessActor>();
   readonly #ensemble: Ensemble;
+  readonly #clock: ClockProfile;
   readonly #trees: ServedTrees = new ServedTrees(
     (name) => this.#treeOf(name),
     () => this.onChange(),
@@ -69,7 +74,9 @@ export class SimulatedBackend implements Backend {
 
   constructor(options: BackendOptions) {
     const { seed, latencies, servers = 3, config, ensemble, names, listeners = [], earlierTcp = false } = options;
+    const clock = (this.#clock = { ...STEADY_CLOCK, wallOrigin: options.wallOrigin ?? STEADY_CLOCK.wallOrigin });
     this.#ensemble = new Ensemble({
+      clockOf: () => clock,
       seed,
       latencies,
       network: earlierTcp ? FAST_NETWORK : LINUX_NETWORK,
@@ -117,6 +124,7 @@ export class SimulatedBackend implements Backend {
     const { simulator } = this;
     const host: SimHost = simulator.addHost({
       name,
+      clock: this.#clock,
       boot: (seed, run) => {
         const actor = boot(onHost, simulator.fork(`${name} ${seed}`), run);
         this.#actors.set(name, actor);
@@ -145,6 +153,9 @@ export class SimulatedBackend implements Backend {
     return this.#trees.see(below);
   }
 
+  get committed(): number {
+    return this.#trees.newest;
+  }
   get expiries(): number {
     return this.#sessions.expired.size;
   }
