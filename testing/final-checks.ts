@@ -5,6 +5,7 @@
 import { types } from "node:util";
 import type { Millis } from "../core/actor.ts";
 import { describeError } from "./violation.ts";
+import type { Evidence } from "./report/evidence.ts";
 import type { Runner } from "./runner.ts";
 
 export interface FinalCheck {
@@ -53,7 +54,7 @@ export async function outlastAbandonedSessions(runner: Runner): Promise<void> {
 export function checkHistories(runner: Runner): void {
   for (const { property, missing, isHistory } of runner.finalChecks) {
     const what = isHistory === true && runner.violation === undefined ? runner.observe(missing) : undefined;
-    if (typeof what === "string") runner.reportViolation(property, what);
+    if (typeof what === "string") runner.violate({ property, what }, undefined);
   }
 }
 
@@ -88,6 +89,8 @@ class PolledCheck {
   readonly #since: string;
   readonly #deadline: Millis;
   #missing: string | undefined = PENDING;
+  /** Of the last time that it stopped holding, or else of the last call. */
+  #evidence: Evidence | undefined;
   #holdsSince: Millis = Infinity;
   #breaks = 0;
   #answeredAt: Millis = -Infinity;
@@ -118,6 +121,8 @@ class PolledCheck {
   evaluate(): void {
     const runner = this.#runner;
     if (this.#calledAt !== undefined || runner.now < this.#callAt) return;
+    runner.treeReads.begin();
+    const reads = runner.treeReads.current;
     try {
       const missing = runner.observe(this.#check.missing);
       if (!types.isPromise(missing)) return this.#record(missing);
@@ -125,6 +130,7 @@ class PolledCheck {
       void missing.catch(describeError).then((what) => {
         this.#calledAt = undefined;
         this.#callAt = runner.now + ASYNC_POLL;
+        runner.treeReads.current.addAll(reads);
         this.#record(what);
       });
     } catch (error) {
@@ -136,7 +142,7 @@ class PolledCheck {
   /** True once it has passed or failed. */
   decide(): boolean {
     const { now } = this.#runner;
-    const { property, within, staysFor = 0 } = this.#check;
+    const { property, within, staysFor = 0, isHistory = false } = this.#check;
     const hasPassed = (): boolean => this.#answeredAt >= this.#holdsSince + staysFor;
     if (hasPassed()) return true;
     const callTimeout = Math.max(within, staysFor) + ASYNC_GRACE;
@@ -146,7 +152,8 @@ class PolledCheck {
     if (this.isHolding || now < this.#deadline + (this.#calledAt === undefined ? 0 : ASYNC_GRACE)) return false;
     const limit = within === 0 ? "" : `, ${within} ms ${this.#since}`;
     const breaks = this.#breaks === 0 ? "" : `; it held before, but never for ${staysFor} ms`;
-    this.#runner.reportViolation(property, `${this.#missing}${limit}${breaks}`);
+    const what = `${this.#missing}${limit}${breaks}`;
+    this.#runner.violate({ property, what }, isHistory ? undefined : this.#evidence);
     return true;
   }
 
@@ -154,7 +161,11 @@ class PolledCheck {
     const { now } = this.#runner;
     // After the time limit, a check that has broken must not start over.
     if (this.#breaks > 0 && !this.isHolding && now > this.#deadline) return;
-    if (missing !== undefined && this.isHolding) this.#breaks++;
+    if (missing !== undefined && this.isHolding) {
+      this.#breaks++;
+      this.#evidence = this.#runner.gatherEvidence();
+    } else if (missing !== undefined && this.#breaks === 0)
+      this.#evidence = { ...this.#runner.gatherEvidence(), followsCommit: false, ran: [] };
     this.#missing = missing;
     this.#answeredAt = now;
     this.#holdsSince = missing === undefined ? Math.min(this.#holdsSince, now) : Infinity;

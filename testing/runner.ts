@@ -17,6 +17,7 @@ import type { PlannedFault } from "./faults.ts";
 import { GENERATED, scaled } from "./faults.ts";
 import type { FinalCheck } from "./final-checks.ts";
 import { validateFault, validateProcess } from "./options.ts";
+import type { Evidence } from "./report/evidence.ts";
 import { TreeReads } from "./report/tree-reads.ts";
 import { SERVER_ROLES } from "../sim/faults/roles.ts";
 import { hostsOfWhen } from "../sim/faults/when.ts";
@@ -54,6 +55,8 @@ export class Runner implements ProcessControl {
   readonly writtenFaults: WrittenFaults = new WrittenFaults();
   /** The crashes that stand for an exit that the test has not asked for with `stop`. */
   readonly exits: WeakSet<Fault> = new WeakSet();
+  /** Of the violation, unless its text explains it, as that of a history does. */
+  evidence: Evidence | undefined;
   readonly #processes: Map<string, Supervisor> = new Map();
   /** Hosts that the test has named. They may start later. */
   readonly #namedHosts: Set<string> = new Set();
@@ -65,6 +68,7 @@ export class Runner implements ProcessControl {
   readonly #directories: Directories = new Directories();
   #environment: Environment | undefined;
   #violation: Violation | undefined;
+  #followsCommit = false;
   #healedAt: Millis = Infinity;
 
   constructor(plan: RunPlan, backend: Backend) {
@@ -82,7 +86,11 @@ export class Runner implements ProcessControl {
       target?.signal(signal);
       return target !== undefined;
     };
-    backend.onChange = () => this.#runChecks(this.#treeChecks);
+    backend.onChange = () => {
+      this.#followsCommit = true;
+      this.#runChecks(this.#treeChecks);
+      this.#followsCommit = false;
+    };
     runtime.onPoint = ({ name }, passed) => {
       if (name !== TEST && this.#healedAt === Infinity && ["request", "send"].includes(passed.type))
         this.coverage.hasCalls = true;
@@ -186,8 +194,8 @@ export class Runner implements ProcessControl {
   tree(below: string = "/"): ReadonlyMap<string, NodeSeen> {
     // An invalid path would look like an empty subtree.
     requirePath(below);
-    if (this.#violation === undefined) this.treeReads.add(below, this.now);
-    return this.backend.tree(below);
+    const nodes = this.backend.tree(below);
+    return this.#violation === undefined ? this.treeReads.read(below, this.now, nodes) : nodes;
   }
   watches(process?: string): readonly ActiveWatch[] {
     const owners = new Map(this.sessionsOf(process).map((session) => [session.id, session.process]));
@@ -221,8 +229,17 @@ export class Runner implements ProcessControl {
     return this.#violation;
   }
   readonly reportViolation: ReportViolation = (property, what) => {
-    if (running()?.isInterrupted !== true) this.#violation ??= { property, what, at: this.now };
+    if (running()?.isInterrupted !== true) this.violate({ property, what }, this.gatherEvidence());
   };
+  violate({ property, what, ...rest }: Omit<Violation, "at">, evidence: Evidence | undefined): void {
+    if (this.#violation !== undefined) return;
+    this.#violation = { property, what, at: this.now, ...rest };
+    this.evidence = evidence;
+  }
+  gatherEvidence(): Evidence {
+    const { committed: zxid = Infinity, now: at, runtime } = this.backend;
+    return { at, reads: this.treeReads.current, zxid, followsCommit: this.#followsCommit, ran: [...runtime.ran] };
+  }
   watch(check: (report: ReportViolation) => void, property: string = "a property"): void {
     this.#checks.push({ property, check });
   }
@@ -261,6 +278,7 @@ export class Runner implements ProcessControl {
   look(): void {
     for (const supervisor of this.#processes.values()) supervisor.checkIdle();
     this.#runChecks(this.#checks);
+    this.backend.runtime.ran.clear();
   }
 
   /** Starts the test's own process. */
@@ -299,7 +317,7 @@ export class Runner implements ProcessControl {
     return scaled(duration, this.plan);
   }
   fail(property: string, error: unknown): void {
-    this.#violation ??= { property, what: describeError(error), at: this.now, error };
+    this.violate({ property, what: describeError(error), error }, this.gatherEvidence());
   }
   schedule({ when, fault }: ScheduledFault, isGenerated: boolean = false): void {
     if (isGenerated) this.coverage.generated.add(fault);
@@ -330,6 +348,7 @@ export class Runner implements ProcessControl {
 
   #runChecks(checks: readonly PropertyCheck[]): void {
     for (const { property, check } of checks) {
+      this.treeReads.begin();
       try {
         this.observe(() => check(this.reportViolation));
       } catch (error) {
@@ -337,5 +356,6 @@ export class Runner implements ProcessControl {
         this.fail(property, error);
       }
     }
+    this.treeReads.begin();
   }
 }

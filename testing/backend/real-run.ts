@@ -2,7 +2,7 @@
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { EventLog } from "../../sim/timeline/event-log.ts";
 import type { Coverage, RunCoverage } from "../coverage.ts";
-import { headlineOf, isPrecondition } from "../violation.ts";
+import { adviceFor, headlineOf, isPrecondition } from "../violation.ts";
 import { cutAtAnyServer } from "../../real/any-server.ts";
 import type { PlannedFault } from "../faults.ts";
 import { CLIENT_FAULTS } from "../faults.ts";
@@ -79,6 +79,7 @@ async function runForReal(name: string, plan: RunPlan, body: Body, backend: Real
     const busy = `This machine was busy, and up to ${backend.lateness} ms late. VIVARIUM_SLOWER=3 gives servers more time.`;
     const text = [
       summary,
+      ...adviceFor(violation),
       ...outcome.coverage.notes,
       timeline,
       realTimeNote,

@@ -9,7 +9,7 @@ import { findFakeTimers } from "../runtime/real-work.ts";
 import type { RunningTest } from "../settings.ts";
 import { readSettings } from "../settings.ts";
 import { breakpointFor } from "./breakpoint.ts";
-import { headlineOf, isPrecondition } from "../violation.ts";
+import { adviceFor, headlineOf, isPrecondition } from "../violation.ts";
 import { muted } from "./console-output.ts";
 import { isTimerPoint } from "../search/timeouts.ts";
 import { Recorder } from "./recorder.ts";
@@ -49,7 +49,8 @@ export async function replay(name: string, plan: RunPlan & SavedRun, body: Body)
     );
   if (isPrecondition(violation?.error)) throw violation!.error;
   const { timeline, page } = recorder.report(`${pathOf(plan)}-replay.html`, name, outcome);
-  const text = [...coverage.notes, timeline, `${compareWithSaved(plan, outcome)}\n${page}`].join("\n\n");
+  const advice = violation === undefined ? [] : adviceFor(violation);
+  const text = [...advice, ...coverage.notes, timeline, `${compareWithSaved(plan, outcome)}\n${page}`].join("\n\n");
   if (violation !== undefined) throw new SimulationError(text, violation, plan.seed, undefined);
   console.log(text);
   return coverage;
@@ -88,7 +89,7 @@ export async function explain(
         `An outage was generated to outlast a ${when.passes} in ${when.process}. A process that may give up then needs restartAfter; faultPeriod limits the length of outages.`,
       );
   }
-  const paragraphs = [headlineOf(violation), ...findings];
+  const paragraphs = [headlineOf(violation), ...findings, ...adviceFor(violation)];
   if (!isSame || again.hash !== failed.hash) {
     paragraphs.push(
       `Seed ${seed} behaved differently when repeated: the code under test depends on something outside the seed, such as a file that it changes or module state that outlives a run. Start the process from a module to get fresh state.`,

@@ -23,8 +23,9 @@ import { Probe } from "../../viewer/record/probe.ts";
 import type { Run } from "../../viewer/record/run.ts";
 import { recordRun } from "../../viewer/record/run.ts";
 import type { RunObserver, Outcome } from "../run.ts";
-import { LIVENESS, wordingOf } from "../violation.ts";
+import { LIVENESS, ONE_AT_A_TIME, wordingOf } from "../violation.ts";
 import { captureOutput } from "./console-output.ts";
+import { causesIn } from "./evidence.ts";
 import { refusedAmong } from "./refused-calls.ts";
 import { readSettings } from "../settings.ts";
 import { TEST } from "../supervisor.ts";
@@ -70,6 +71,7 @@ export class Recorder implements RunObserver {
     const { simulator, runtime } = backend;
     this.#output.attach!(runner, backend);
     this.#runner = runner;
+    runner.treeReads.isDetailed = true;
     this.#simulator = simulator;
     const history = new ClientHistory(
       () => simulator.now,
@@ -125,7 +127,8 @@ export function reportRun(
   let { timeline } = runOf(name, runner, eventLog, ending, readSettings(process.env).fullTimeline);
   let page = `Run page: ${file}`;
   try {
-    const recording = recordRun({ ...runOf(name, runner, eventLog, { ...ending, end: "no violation" }, true), probe });
+    const run = runOf(name, runner, eventLog, { ...ending, end: "no violation" }, true);
+    const recording = recordRun({ ...run, probe, causes: knownCausesOf(runner, eventLog) });
     timeline = { ...timeline, causes: causesOf(recording) };
     if (file === undefined) return { timeline: formatTimeline(timeline), page: "" };
     mkdirSync(dirname(file), { recursive: true });
@@ -134,6 +137,19 @@ export function reportRun(
     page = `The run page cannot be written: ${(error as Error).message}`;
   }
   return { timeline: formatTimeline(timeline), page };
+}
+
+function knownCausesOf({ evidence, violation, clients }: Runner, { history }: EventLog): Run["causes"] {
+  if (evidence === undefined || violation === undefined) return undefined;
+  const { property } = violation;
+  // These violations name their processes, whose last requests explain them.
+  const namesProcesses =
+    property === LIVENESS || property.startsWith(ONE_AT_A_TIME) || clients.some((name) => property === `${name} fails`);
+  if (namesProcesses && evidence.reads.isEmpty) return undefined;
+  return (operations) => ({
+    ...causesIn(namesProcesses ? { ...evidence, ran: [] } : evidence, operations, history.calls),
+    isComplete: !namesProcesses,
+  });
 }
 
 /** The healings that follow another one, with no fault between them. */

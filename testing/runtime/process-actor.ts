@@ -424,7 +424,7 @@ export class ProcessActor implements Actor {
   }
   #enter(child: ChildActor, cx: Context, f: (own: Context) => void): void {
     this.hasNewWork = false;
-    this.#runtime.touched();
+    this.#runtime.touched(this);
     this.#runtime.as(this, () => f(child.with(cx)));
   }
 }

@@ -95,6 +95,8 @@ export class Runtime {
   nativeSessions = 0;
   /** Counts the writes to sockets. */
   writes = 0;
+  /** The processes that have run since the checks last looked. */
+  readonly ran: Set<string> = new Set();
   #tasks: Task[] = [];
   #hasHandledEvent = false;
   #pid = PID_MAX;
@@ -116,7 +118,8 @@ export class Runtime {
     return this.#hasHandledEvent || this.#tasks.length > 0 || this.#io.length > 0;
   }
 
-  touched(): void {
+  touched(process: ProcessActor): void {
+    this.ran.add(process.name);
     this.#hasHandledEvent = true;
     this.onBusy();
   }
@@ -186,6 +189,7 @@ export class Runtime {
 
   #run({ process, run }: Task): void {
     if (!process.alive) return;
+    this.ran.add(process.name);
     try {
       this.as(process, run);
     } catch (error) {

@@ -3,10 +3,27 @@
  * and a `related` item is only highlighted. Each host has one lane. The heuristic starts from the hosts, transactions
  * and watches that the violation names, and adds what last happened to them.
  */
+import { formatZxid } from "../../sim/base/names.ts";
+import type { Operation } from "../../sim/timeline/operations.ts";
+import type { Call } from "../../sim/workload/history.ts";
 import type { Item, RecordedViolation, Recording } from "../recording.ts";
+
+/** What a checker knows about the causes of its violation. */
+export interface KnownCauses {
+  readonly calls: ReadonlySet<Call>;
+  /** Transactions without a request, such as a session's expiry. */
+  readonly serverTxns: readonly Operation[];
+  /** The processes whose step broke the property, and the time of that step. */
+  readonly ran: readonly string[];
+  readonly ranAt: number;
+  /** No other request is a cause. */
+  readonly isComplete: boolean;
+}
 
 const FAULTS_MAX = 3;
 const TXNS_MAX = 3;
+const EXPIRIES_MAX = 2;
+const STEP_ITEMS_MAX = 2;
 
 /** The lanes whose names occur in a text as whole words. */
 export function lanesIn(text: string, lanes: readonly string[]): string[] {
@@ -76,7 +93,7 @@ export function markCauses(
         step(own, ({ kind, zxid, tone, end }) => kind === "operation" && !!zxid && !tone && end! <= section.at)) ??
       step(own, ({ kind, end }) => kind === "operation" && end! <= at);
     // A write that took effect without a reply is the usual reason for doing something twice.
-    if (zxids.length === 0) step(own, ({ kind, zxid, tone }) => kind === "operation" && !!zxid && tone === "warn");
+    if (zxids.length === 0) step(own, (item) => isUnacknowledgedWrite(item, at));
     const watch = step(
       own,
       (item) =>
@@ -87,14 +104,68 @@ export function markCauses(
     step(past, (item) => item.kind === "event" && item.at >= since && item.label.includes(`: ${lane}'s session`));
   }
 
-  // A fault is drawn as a band on each of its hosts, but counts once. Of many faults, prefer those on the named hosts.
+  markFaults(past, named);
+}
+
+/** `requests`: the items of `known.calls`. `open`: the intervals that had not ended with the run. May add items. */
+export function markKnownCauses(
+  items: Item[],
+  at: number,
+  { serverTxns, ran, ranAt, isComplete }: KnownCauses,
+  requests: readonly Item[],
+  named: readonly string[],
+  open: ReadonlySet<Item>,
+): void {
+  const past = items.filter((item) => item.at <= at);
+  const steps = [...requests];
+  for (const request of requests) {
+    if (request.zxid !== undefined && open.has(request))
+      request.label = request.label.replace(/no reply (?=\S+$)/, "committed, no reply yet ");
+  }
+  for (const { zxid, what } of serverTxns) {
+    const commit = past.find((item) => item.kind === "event" && item.zxid === formatZxid(zxid));
+    if (commit !== undefined && !commit.label.includes(what)) commit.label += `: ${what}`;
+    if (commit !== undefined) steps.push(commit);
+  }
+  for (const lane of ran) {
+    const isThen = (item: Item): boolean =>
+      item.kind === "operation"
+        ? item.end === ranAt && !open.has(item)
+        : item.at === ranAt && (item.kind === "section" || (item.end === undefined && item.to === undefined));
+    const own = past.filter((item) => item.lane === lane && isThen(item)).slice(-STEP_ITEMS_MAX);
+    if (own.length === 0) {
+      own.push({
+        kind: "event",
+        lane,
+        at: ranAt,
+        label: "runs after a timer, a message or a change of its connection",
+      });
+      items.splice(items.findLastIndex((item) => item.at <= ranAt) + 1, 0, ...own);
+    }
+    steps.push(...own);
+  }
+  for (const item of steps) item.cause = "step";
+  if (!isComplete) return;
+  const lanes = [...named, ...ran, ...requests.map(({ lane }) => lane)];
+  const expiries = past.filter(({ kind, label }) => kind === "event" && /'s session \S+ expires/.test(label));
+  for (const item of expiries.slice(-EXPIRIES_MAX)) item.cause = "step";
+  markFaults(past, lanes);
+}
+
+/** The connection was lost before the reply. A request that is still under way at `at` does not count. */
+function isUnacknowledgedWrite({ kind, zxid, tone, end }: Item, at: number): boolean {
+  return kind === "operation" && !!zxid && tone === "warn" && end! < at;
+}
+
+/** A fault is drawn as a band on each of its hosts, but counts once. Of many faults, prefers those on the named hosts. */
+function markFaults(past: readonly Item[], named: readonly string[]): void {
   const bands = past.filter(({ kind }) => kind === "fault");
   const key = (band: Item): string => `${band.at} ${band.label}`;
   const direct = bands.filter(({ lane }) => named.includes(lane));
   const isFew = new Set(bands.map(key)).size <= FAULTS_MAX;
   for (const fault of [...new Set((isFew || direct.length === 0 ? bands : direct).map(key))].slice(-FAULTS_MAX)) {
     const matches = (band: Item): boolean => band.kind === "fault" && key(band) === fault;
-    if (!step(direct.toReversed(), matches)) step(bands.toReversed(), matches);
-    relate(matches);
+    (direct.find(matches) ?? bands.find(matches)!).cause = "step";
+    for (const band of bands.filter(matches)) band.cause ??= "related";
   }
 }

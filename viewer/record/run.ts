@@ -15,7 +15,8 @@ import type { Timeline } from "../../sim/timeline/timeline.ts";
 import { clauseOf } from "../../sim/timeline/timeline.ts";
 import { formatAct } from "../../sim/workload/steps.ts";
 import type { Item, Recording, StateChange } from "../recording.ts";
-import { lanesIn, markCauses } from "./causes.ts";
+import type { KnownCauses } from "./causes.ts";
+import { lanesIn, markCauses, markKnownCauses } from "./causes.ts";
 import { HostItems } from "./hosts.ts";
 import type { Probe } from "./probe.ts";
 import type { Change } from "./watches.ts";
@@ -30,9 +31,12 @@ export interface Run {
   readonly violation: Violation | undefined;
   /** Observes a simulation. Without it the recording has no packets and no server state. */
   readonly probe?: Probe | undefined;
+  /** For a violation whose text does not say what led to it. */
+  readonly causes?: ((operations: Operations) => KnownCauses) | undefined;
 }
 
-export function recordRun({ servers, clients, standalone = false, log, timeline, violation, probe }: Run): Recording {
+export function recordRun(run: Run): Recording {
+  const { servers, clients, standalone = false, log, timeline, violation, probe } = run;
   const events = log.events();
   const { history, truth } = log;
   const operations = new Operations(history, truth.payloads, log.reusedZxids());
@@ -40,9 +44,10 @@ export function recordRun({ servers, clients, standalone = false, log, timeline,
   for (const event of events) hosts.on(event);
   const changes = changesOf(commitTimes(events, truth.payloads, standalone), truth.payloads);
   nameDeletedNodes(hosts.items, changes.changes);
+  const requests = operationItems(log, operations);
   const items = [
     ...hosts.items,
-    ...operationItems(log, operations),
+    ...requests,
     ...watchItems(history.connections, changes),
     ...(probe?.items ?? []),
   ].sort((a, b) => a.at - b.at);
@@ -53,7 +58,8 @@ export function recordRun({ servers, clients, standalone = false, log, timeline,
     probe?.states ?? [],
     operations,
   );
-  for (const item of items) if (item.end !== undefined) item.end = Math.min(item.end, last);
+  const open = new Set(items.filter(({ end = 0 }) => end > last));
+  for (const item of open) item.end = last;
   const recording = {
     title: timeline.opening[0]!,
     lanes,
@@ -78,7 +84,13 @@ export function recordRun({ servers, clients, standalone = false, log, timeline,
     const label = `completes ${copy.operation}, and its disk is copied`;
     items.splice(items.findLastIndex((item) => item.at <= at) + 1, 0, { kind: "event", lane: copy.host, at, label });
   }
-  markCauses(items, shown, named.length > 0 ? named : clients.slice(0, 3), servers);
+  const known = run.causes?.(operations);
+  if (known === undefined) markCauses(items, shown, named.length > 0 ? named : clients.slice(0, 3), servers);
+  else {
+    const blamed = requests.filter((_, i) => known.calls.has(history.calls[i]!));
+    markKnownCauses(items, at, known, blamed, named, open);
+    if (!known.isComplete) markCauses(items, shown, named, servers);
+  }
   return { ...recording, violation: shown };
 }
 

@@ -1,0 +1,119 @@
+/** "Causes" has the step after which a condition failed, and no unrelated request. */
+import { expect, test } from "vitest";
+import type { Environment, World } from "../../../testing/index.ts";
+import { always, eventually, never, simulate } from "../../../testing/index.ts";
+import { failureOf, ONCE } from "../failure.ts";
+
+/** The causes of the failure, beside a process that makes unrelated requests all the time. */
+async function causesOf(body: (world: World) => unknown, seed = 1) {
+  const noise = async ({ connect }: Environment) => {
+    const zk = await connect();
+    await zk.create("/noise");
+    for (let i = 0; i < 400; i++) await Promise.all([zk.setData("/noise", `${i}`), zk.exists("/noise")]);
+  };
+  const { message } = await failureOf(
+    simulate({ ...ONCE, seed }, (world) => (world.process("noisy", noise), body(world))),
+  );
+  const list = /^Causes:\n([^]*?)\n\n/m.exec(message)?.[1] ?? "";
+  return list.split(/^ +\d+\. +[\d.]+ +/m).flatMap((line) => line.replace(/\s+/g, " ").trim() || []);
+}
+const matching = (...patterns: RegExp[]) => patterns.map((pattern) => expect.stringMatching(pattern));
+
+test("a lost update: the stale read, the write that it missed, and the write that broke the sum", async () => {
+  const accounts = ["/a", "/b", "/c"];
+  const transfers = async (world: World) => {
+    const setup = await world.connect();
+    for (const path of accounts) await setup.create(path, "100");
+    always(world, "sum", () => accounts.reduce((sum, path) => sum + Number(world.tree().get(path)!.data), 0) === 300);
+    const transfer =
+      (from: string) =>
+      async ({ connect, sleep }: Environment) => {
+        const zk = await connect();
+        const { data } = await zk.getData("/a", { encoding: "utf8" });
+        await sleep(10);
+        await zk
+          .transaction()
+          .setData(from, "99")
+          .setData("/a", `${Number(data) + 1}`)
+          .commit();
+        await zk.close();
+      };
+    world.process("ann", transfer("/b"));
+    world.process("bob", transfer("/c"));
+  };
+  for (let seed = 1; seed <= 8; seed++) {
+    const [read, ...writes] = await causesOf(transfers, seed);
+    expect(read).toMatch(/reads \/a: "100"/);
+    expect(writes.sort()).toEqual(matching(/^ann runs multi .*\(1:\w+\)/, /^bob runs multi .*\(1:\w+\)/));
+  }
+});
+
+test("a session's expiry that removes a node", async () => {
+  const causes = await causesOf(async (world) => {
+    const ann = world.process("ann", async ({ connect }) => {
+      await (await connect({ sessionTimeout: 400 })).create("/ann", null, { mode: "ephemeral" });
+    });
+    await ann.done;
+    always(world, "registered", () => world.tree().has("/ann"));
+    ann.pause(1000);
+    await world.sleep(1000);
+  });
+  expect(causes).toEqual(matching(/ann.*pause/i, /ann's session \S+ expires, deleting \/ann/));
+});
+
+test.each([
+  ["a reply", /^ann creates \/job: OK/, (zk) => zk.create("/job")],
+  ["a timer", /^ann runs after a timer/, (_, sleep) => sleep(20)],
+  [
+    "a watch event",
+    /^ann: receives \w+ \/noise/,
+    (zk) => new Promise((resolve) => void zk.exists("/noise", { watch: resolve })),
+  ],
+])("a condition on a process's own state, which changes after %s", async (_, step, waitFor) => {
+  const causes = await causesOf((world) => {
+    let isDone = false;
+    world.process("ann", async ({ connect, sleep }) => {
+      const zk = await connect();
+      await zk.exists("/earlier");
+      await waitFor(zk, sleep);
+      isDone = true;
+      await zk.exists("/later");
+    });
+    never(world, "ann is done", () => isDone);
+  });
+  expect(causes).toEqual(matching(step));
+});
+
+test("eventually: the last write to the node that it reads, or the write that was refused", async () => {
+  const writing = (path: string) => (world: World) => {
+    world.process("ann", async ({ connect }) => (await connect()).create(path, "old").catch(() => {}));
+    eventually(world, "new", () => world.tree().get(path)?.data === "new", 100);
+  };
+  expect(await causesOf(writing("/a"))).toEqual(matching(/^ann creates \/a: OK/));
+  expect(await causesOf(writing("/missing/a"))).toEqual(matching(/^ann creates \/missing\/a: NONODE/));
+});
+
+test("an assertion of the body: the write to the node that it read", async () => {
+  const causes = await causesOf(async (world) => {
+    await (await world.connect()).create("/setup");
+    await world.process("ann", async ({ connect }) => (await connect()).create("/a", "old")).done;
+    await world.sleep(20);
+    expect(world.tree().get("/a")!.data).toBe("new");
+  });
+  expect(causes).toEqual(matching(/^ann creates \/a: OK/, /^test runs after a timer/));
+});
+
+test("an uncaught CONNECTIONLOSS suggests handling it, or restartAfter; another error does not", async () => {
+  const reportOf = async (path: string) => {
+    const run = simulate(ONCE, (world) => {
+      world.loseReply("ann", 2);
+      world.process("ann", async ({ connect }) => {
+        const zk = await connect();
+        for (const one of [path, "/b"]) await zk.create(one);
+      });
+    });
+    return (await failureOf(run)).message;
+  };
+  expect(await reportOf("/a")).toMatch(/ann did not handle CONNECTIONLOSS\. .*Catch the error.*restartAfter: 100/);
+  expect(await reportOf("/missing/a")).not.toContain("did not handle");
+});

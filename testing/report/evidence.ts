@@ -1,0 +1,76 @@
+/** Chooses the requests that a report lists as the causes of a failed condition, from what the condition read. */
+import type { Micros } from "../../sim/base/time.ts";
+import { pathsOf } from "../../sim/timeline/named-calls.ts";
+import type { Operation, Operations } from "../../sim/timeline/operations.ts";
+import type { Call } from "../../sim/workload/history.ts";
+import { errorOf, isWrite } from "../../sim/workload/history.ts";
+import type { KnownCauses } from "../../viewer/record/causes.ts";
+import type { PathSet } from "./tree-reads.ts";
+
+/** The state of a run at the moment when a check failed. */
+export interface Evidence {
+  readonly at: Micros;
+  /** What the check read of the tree. */
+  readonly reads: PathSet;
+  /** The newest committed transaction. Infinity on real servers. */
+  readonly zxid: number;
+  /** The check failed after that transaction, and not after a step of a process. */
+  readonly followsCommit: boolean;
+  /** The processes whose step the check followed. */
+  readonly ran: readonly string[];
+}
+
+const REFUSED_MAX = 2;
+const parentOf = (path: string): string => path.slice(0, path.lastIndexOf("/")) || "/";
+
+/** `calls`: all requests, in order. */
+export function causesIn(
+  { at, reads, zxid, followsCommit, ran }: Evidence,
+  operations: Operations,
+  calls: readonly Call[],
+): Omit<KnownCauses, "isComplete"> {
+  const committed =
+    zxid === Infinity
+      ? calls.filter(({ answered }) => answered !== Infinity).map((call) => operations.ofCall(call))
+      : operations.txns.filter((txn) => txn.zxid <= zxid);
+  const writes = reads.writesAmong(committed.filter(({ call }) => call === undefined || !errorOf(call)));
+  const newest = followsCommit ? committed.at(-1) : undefined;
+  // The opening or end of a session, and the removal of a container, name no path.
+  const isPathless = newest !== undefined && (newest.call === undefined || pathsOf(newest.call).length === 0);
+  const last = isPathless ? newest : (writes.at(-1) ?? (followsCommit ? newest : undefined));
+  const paths = last?.call === undefined ? [] : pathsOf(last.call).filter((path) => reads.covers(path));
+  const parents = paths.map(parentOf).filter((parent) => parent !== "/");
+  const touches = (call: Call | undefined, test: (path: string) => boolean): boolean =>
+    call !== undefined && pathsOf(call).some(test);
+
+  // The write that the last one conflicts with or repeats, and the read on which the last one was based.
+  const earlier = writes.filter((write) => write.zxid < (last?.zxid ?? 0));
+  const conflicting =
+    earlier.findLast(({ call }) => touches(call, (path) => paths.includes(path))) ??
+    earlier.findLast(({ call }) => touches(call, (path) => parents.includes(parentOf(path))));
+  const basis = calls.findLast(
+    (call) =>
+      call.client === last?.call?.client &&
+      call.answered <= last.call.asked &&
+      !isWrite(call.request) &&
+      touches(call, (path) => paths.includes(path) || parents.includes(path)),
+  );
+  // If no step broke the condition, a write that it waits for may have been refused or lost.
+  const failed = calls.filter(
+    (call) =>
+      isWrite(call.request) &&
+      (call.answered === Infinity ? operations.ofCall(call).zxid === 0 : errorOf(call) !== undefined) &&
+      touches(call, (path) => reads.covers(path)),
+  );
+  const chosen = [last, conflicting].filter((one): one is Operation => one !== undefined);
+  return {
+    calls: new Set([
+      ...chosen.flatMap(({ call }) => call ?? []),
+      ...(basis === undefined ? [] : [basis]),
+      ...(followsCommit || ran.length > 0 ? [] : failed.slice(-REFUSED_MAX)),
+    ]),
+    serverTxns: chosen.filter(({ call }) => call === undefined),
+    ran,
+    ranAt: at,
+  };
+}
