@@ -5,6 +5,7 @@
  */
 import type { Millis } from "../core/actor.ts";
 import { DefaultMap } from "../sim/base/default-map.ts";
+import { plural } from "../sim/base/text.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { formatFault } from "../sim/faults/table.ts";
 import type { Tappable } from "../sim/wire/tap.ts";
@@ -55,6 +56,8 @@ export interface Goal {
   readonly name: string;
   /** The message if it never happens. */
   readonly unmet: string;
+  /** What to do then, provided that the test has had its runs. */
+  readonly advice?: string | undefined;
   reached: boolean;
   /** The fault was to cut a connection, but there was none. */
   missed?: boolean;
@@ -106,9 +109,9 @@ export class RunCoverage {
   }
 
   /** `key` identifies the goal across runs. */
-  goal(kind: Goal["kind"], name: string, unmet: string, key: string = name): Goal {
+  goal(kind: Goal["kind"], name: string, unmet: string, advice?: string, key: string = name): Goal {
     const id = `${kind} ${key}`;
-    if (!this.goals.has(id)) this.goals.set(id, { kind, name, unmet, reached: false });
+    if (!this.goals.has(id)) this.goals.set(id, { kind, name, unmet, advice, reached: false });
     return this.goals.get(id)!;
   }
 
@@ -116,11 +119,11 @@ export class RunCoverage {
   arm(scheduled: ScheduledFault, site: string, optional: boolean): void {
     const name = formatFault(scheduled);
     const json = JSON.stringify(scheduled).replace(/"server\d+"/g, "server");
-    const unmet = `"${name}" never struck. Correct its trigger, make the run last until then, or mark it with optional: true`;
     const goal = this.goal(
       optional ? "optional fault" : "fault",
       name,
-      unmet,
+      `"${name}" never struck`,
+      "Correct its trigger, make the run last until then, or mark it with optional: true",
       `${site} ${json.replace(/:-?[\d.]+/g, "")}`,
     );
     // The same cut armed for each server counts as one: a client is connected to only one of them.
@@ -165,10 +168,13 @@ export class RunCoverage {
   }
 }
 
+export const NO_FAULT_IN_TIME = "No generated fault struck within runFor.";
 const ADVISORIES_MAX = 10;
 const ALL_KNOWN = "Every run ended with a known finding, so nothing after it was tested.";
 
 export class Coverage {
+  /** `runFor` ended the search before the test had its runs, so what did not happen may need no change to the test. */
+  isCutShort = false;
   readonly #goals = new Map<string, { readonly goal: Goal; runs: number; misses: number }>();
   readonly #notes = new Set<string>();
   readonly #totals = {
@@ -198,7 +204,7 @@ export class Coverage {
     for (const warning of warnings) this.#notes.add(warning);
     for (const text of advisories) this.#advisories.set(text, text);
     for (const [pattern, runs] of this.#known) {
-      if (runs === 0)
+      if (runs === 0 && !this.isCutShort)
         this.#advisories.set(pattern, `No run had the known finding ${pattern}. If it is fixed, remove it from known.`);
     }
   }
@@ -234,6 +240,11 @@ export class Coverage {
       .map(({ goal }) => goal);
   }
 
+  describeUnmet({ unmet, advice }: Goal): string {
+    if (this.isCutShort) return `${unmet} in the ${plural(this.#totals.runs, "run")} within runFor`;
+    return advice === undefined ? unmet : `${unmet}. ${advice}`;
+  }
+
   get notes(): string[] {
     return [...this.#notes];
   }
@@ -264,7 +275,9 @@ export class Coverage {
     const entries = [...this.#goals.values()];
     const warnings = [
       ...this.#notes,
-      ...this.unmet("start", "fault", "sometimes", "assertion", "property").map(({ unmet }) => `${unmet}.`),
+      ...this.unmet("start", "fault", "sometimes", "assertion", "property").map(
+        (goal) => `${this.describeUnmet(goal)}.`,
+      ),
     ];
     for (const { goal, misses } of entries) {
       if (misses > 0 && goal.kind === "fault")
@@ -274,7 +287,9 @@ export class Coverage {
     }
     if (this.lacksFaults)
       warnings.push(
-        "No generated fault struck: the runs ended first. Await all work, or mark services with daemon: true.",
+        this.isCutShort
+          ? NO_FAULT_IN_TIME
+          : "No generated fault struck: the runs ended first. Await all work, or mark services with daemon: true.",
       );
     // A single run may be one example of a fast-check property.
     if (totals.runs > 1 && this.#isAllKnown) warnings.push(ALL_KNOWN);

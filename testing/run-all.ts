@@ -102,7 +102,14 @@ async function report<Values>(
     shrunk,
     bodyWith(subject, values),
     { ...small, faults: faultsToSave(small) },
-    { name, test: origin, notes, values: encoded === undefined ? (again ?? {}) : { values: encoded }, keep },
+    {
+      name,
+      test: origin,
+      notes,
+      values: encoded === undefined ? (again ?? {}) : { values: encoded },
+      isRepeated: !outcome.drawn || small.faults !== outcome.faults,
+      keep,
+    },
   );
 }
 

@@ -166,8 +166,8 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   timing.noteTimers(runner);
   coverage.expiries += runner.backend.expiries;
   for (const name of coverage.hasGeneratedFaults ? runner.clients : []) {
-    const unmet = `${name} started after the fault period, so no fault struck it. Start it sooner, or raise faultPeriod`;
-    coverage.goal("start", name, unmet).reached = targets.includes(name);
+    const unmet = `${name} started after the fault period, so no fault struck it`;
+    coverage.goal("start", name, unmet, "Start it sooner, or raise faultPeriod").reached = targets.includes(name);
   }
   coverage.contacts = Contacts.of(runner);
   coverage.known = runner.violation && matchKnown(plan.known ?? [], runner.violation);

@@ -247,8 +247,10 @@ export async function runTest<Values>(
     isPeriodSet: period !== undefined,
   });
   const searched = await runAll(prepared, search.runs());
+  const hasAllRuns = searched + examples.length >= runs || search.isComplete;
+  coverage.isCutShort = !hasAllRuns && isOutOfTime();
   coverage.addSearch(search);
-  return finish(searched + examples.length >= runs || search.isComplete);
+  return finish(hasAllRuns);
 }
 
 function* only(plan: RunPlan): Generator<RunPlan, void, unknown> {

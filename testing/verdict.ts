@@ -2,6 +2,7 @@
 import type { Millis } from "../core/actor.ts";
 import { plural } from "../sim/base/text.ts";
 import type { Coverage, Summary } from "./coverage.ts";
+import { NO_FAULT_IN_TIME } from "./coverage.ts";
 import { SimulationError } from "./report/simulation-error.ts";
 import type { Violation } from "./violation.ts";
 
@@ -23,9 +24,13 @@ export function failureOf(
 ): Violation | undefined {
   const [goal] = isExample ? coverage.unmet("sometimes") : coverage.unmet("fault", "sometimes", "assertion");
   if (hasAllRuns && goal !== undefined)
-    return { property: goal.kind === "fault" ? "every armed fault strikes" : goal.name, what: goal.unmet, at: 0 };
+    return {
+      property: goal.kind === "fault" ? "every armed fault strikes" : goal.name,
+      what: coverage.describeUnmet(goal),
+      at: 0,
+    };
   const [warning] = hasAllRuns ? coverage.strictWarnings : isReal ? [] : coverage.notes;
-  const tooShort = isOutOfTime && coverage.lacksFaults ? "No generated fault struck within runFor." : undefined;
+  const tooShort = isOutOfTime && coverage.lacksFaults ? NO_FAULT_IN_TIME : undefined;
   const what = warning ?? (isExample ? undefined : (coverage.whyEmpty ?? tooShort));
   return strict && what !== undefined ? { property: "no warnings", what, at: 0 } : undefined;
 }

@@ -20,6 +20,8 @@ import { selfCheck } from "./self-check.ts";
 import { SimulationError } from "./simulation-error.ts";
 
 const LATENCY_SEEDS = 20;
+const OUTSIDE =
+  "something outside the seed, such as a file, a variable or a generated value that a run changes. Start each process from a module to get fresh module state.";
 
 export interface FailedTest {
   readonly name: string;
@@ -28,6 +30,8 @@ export interface FailedTest {
   readonly notes: readonly string[];
   /** What the saved run needs to restore the test's values. */
   readonly values: Pick<SavedRun, "values" | "foundWith" | "shrinkRuns" | "example">;
+  /** The failure occurred with exactly the schedule that is now repeated, and not with one that the search placed. */
+  readonly isRepeated: boolean;
   /** The files of the test's regressions, which the saved run must not replace. */
   readonly keep: readonly string[];
 }
@@ -74,7 +78,7 @@ export async function explain(
   plan: RunPlan,
   body: Body,
   failed: Outcome,
-  { name, test, notes, values, keep }: FailedTest,
+  { name, test, notes, values, isRepeated, keep }: FailedTest,
 ): Promise<SimulationError> {
   const recorder = new Recorder();
   const again = await runOnce(plan, body, recorder, selfCheck(true), ...(await debugging(plan, body)));
@@ -91,9 +95,13 @@ export async function explain(
   }
   const paragraphs = [headlineOf(violation), ...findings, ...adviceFor(violation)];
   if (!isSame || again.hash !== failed.hash) {
-    paragraphs.push(
-      `Seed ${seed} behaved differently when repeated: the code under test depends on something outside the seed, such as a file that it changes or module state that outlives a run. Start the process from a module to get fresh state.`,
-    );
+    // A run that the search steered is not the same input as its schedule, so only equal inputs count as evidence.
+    const differs = isRepeated || (await runOnce(plan, body, muted())).hash !== again.hash;
+    if (differs) paragraphs.push(`Seed ${seed} behaved differently when repeated: the test depends on ${OUTSIDE}`);
+    else if (!isSame)
+      paragraphs.push(
+        `The failure did not recur with the same faults, so no run is saved. That is a bug in Vivarium, unless the test depends on ${OUTSIDE}`,
+      );
   }
   const fake = findFakeTimers();
   if (fake !== undefined) paragraphs.push(fake);

@@ -91,7 +91,7 @@ export class ProcessActor implements Actor {
   readonly files: Files = new Files(this);
   /** What its own instance of undici keeps on `globalThis`, oldest first. */
   readonly dispatchers: Map<symbol, unknown[]> = new Map();
-  readonly #calls = new ZooKeeperCalls((passed) => this.passes(passed));
+  readonly calls: ZooKeeperCalls = new ZooKeeperCalls((passed) => this.passes(passed));
   /** When it was last paused, or ended. */
   #frozenAt: Millis = Infinity;
   #hasListened = false;
@@ -319,7 +319,7 @@ export class ProcessActor implements Actor {
     const child = new ChildActor(actor, this.host, this.#owners, this.names, (conn, to, bytes) => {
       this.sessions.sent(conn, to, bytes, actor);
       this.#runtime.traffic?.sent(this.name, conn, to, bytes);
-      this.#calls.sent(conn, to, bytes);
+      this.calls.sent(conn, to, bytes);
     });
     this.#children.add(child);
     if (accepted !== undefined) this.#owners.set(accepted, child);
@@ -368,7 +368,7 @@ export class ProcessActor implements Actor {
     this.#dispatch(cx, conn, (actor, own) => actor.onConnected(own, conn));
   }
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void {
-    if (!this.#calls.received(conn, bytes)) return;
+    if (!this.calls.received(conn, bytes)) return;
     this.#runtime.traffic?.received(this.name, conn, bytes);
     this.sessions.received(conn, bytes);
     this.#dispatch(cx, conn, (actor, own) => actor.onReceived(own, conn, bytes));
@@ -379,7 +379,7 @@ export class ProcessActor implements Actor {
   onClosed(cx: Context, conn: ConnId, cause: CloseCause): void {
     this.#dispatch(cx, conn, (actor, own) => actor.onClosed(own, conn, cause));
     this.#owners.delete(conn);
-    this.#calls.closed(conn);
+    this.calls.closed(conn);
     this.sessions.closed(conn);
   }
   onStopRequested(): void {

@@ -30,6 +30,7 @@ const READS: ReadonlySet<number> = new Set([
 const EPHEMERAL_FLAGS = [1, 3];
 
 interface Connection {
+  readonly server: string;
   readonly decoder: ClientDecoder;
   /** A fault has lost some of its data, so none after that may arrive. */
   isLost: boolean;
@@ -41,6 +42,11 @@ export class ZooKeeperCalls {
 
   constructor(onPoint: PointListener) {
     this.#onPoint = onPoint;
+  }
+
+  /** The server of each open connection. */
+  get servers(): string[] {
+    return Array.from(this.#connections.values(), ({ server }) => server);
   }
 
   sent(conn: ConnId, to: Address, bytes: Uint8Array): void {
@@ -92,7 +98,7 @@ export class ZooKeeperCalls {
           call: { path: path ?? "", isWrite: false },
         }),
     });
-    const connection = { decoder, isLost: false };
+    const connection = { server: peer, decoder, isLost: false };
     this.#connections.set(conn, connection);
     return connection;
   }

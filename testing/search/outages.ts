@@ -97,8 +97,8 @@ export class Outages {
     group.queue.unshift({ timeout, lasts: Math.min(RETRIES * delay, this.#longest(at - from)), seed, faults });
   }
 
-  /** Names the longest timeout that neither an outage nor the usual faults have outlasted. */
-  get warning(): string | undefined {
+  /** Names the longest timeout that neither an outage nor the usual faults have outlasted. `more`: how to get more runs. */
+  warning(more: string): string | undefined {
     const missed = [...this.#groups.values()].filter(({ isOutlasted }) => !isOutlasted);
     const [group] = missed.sort((a, b) => b.example.delay - a.example.delay);
     if (group === undefined || group.example.delay <= this.#period) return undefined;
@@ -106,7 +106,7 @@ export class Outages {
     const period = Math.ceil((at + lengthOf(group.example)) / 1000) * 1000;
     const advice =
       group.attempts === 0 && group.queue.length > 0
-        ? "use more runs"
+        ? more
         : `set faultPeriod: ${period}, and let the body expect no recovery before then`;
     return `No outage outlasted a timeout of ${delay} ms in ${role}. Shorten it in the test, or ${advice}.`;
   }

@@ -9,6 +9,10 @@ export interface Site {
   readonly type: PointType;
   readonly process: string;
   readonly peer: string | undefined;
+  /** The point is the request or reply of a write. */
+  readonly isWrite: boolean;
+  /** The servers to which the processes under test are connected. */
+  readonly serversInUse: () => readonly string[];
   readonly servers: readonly string[];
   readonly leader: string | undefined;
   /** The longest session timeout of the process; undefined if it has had no session. */
@@ -24,6 +28,8 @@ interface PointFault {
   /** How likely the fault is chosen at each type of point. It does not apply to types that are not listed. */
   readonly weights: Readonly<Partial<Record<PointType, number>>>;
   readonly applies?: (site: Site) => boolean;
+  /** The process loses its session, or gives it up. */
+  readonly endsSession?: true;
   /** `lasts`: the duration, if the search has chosen one. */
   readonly records: (site: Site, lasts: Millis | undefined) => Fault[];
 }
@@ -38,15 +44,23 @@ const cut = ({ process, peer }: Site): Fault => ({ kind: "cut", from: process, t
 /** Long enough for the session to expire and a successor to make progress. */
 const pastExpiry = ({ session, longestSession }: Site): Millis => Math.ceil((session ?? longestSession) * 1.25) + 700;
 
-/** The faults by name. The `vivarium chaos` command uses the same names (real/chaos/faults.ts). */
+const followersOf = ({ servers, leader }: Site): string[] =>
+  leader === undefined ? [] : servers.filter((server) => server !== leader);
+/** A follower at which a client can miss the write: it has a client, and is not the writer's server. */
+const readersServer = (site: Site): string | undefined =>
+  site.serversInUse().find((server) => server !== site.peer && followersOf(site).includes(server));
+
+/** The faults by name. Where the `vivarium chaos` command has one of them, it uses the same name (real/chaos/faults.ts). */
 const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
   crash: {
     kinds: ["crash"],
+    endsSession: true,
     weights: { written: 3, read: 1, idle: 2, send: 2, arrival: 2, step: 3, truncated: 1 },
     records: ({ process }, down = RESTART) => [{ kind: "crash", host: process, seed: 0, down }],
   },
   pause: {
     kinds: ["pause"],
+    endsSession: true,
     weights: { request: 1, written: 2, read: 2, event: 1, idle: 2, send: 4, arrival: 1, step: 2 },
     records: (site) => [{ kind: "pause", host: site.process, lasts: pastExpiry(site) }],
   },
@@ -60,6 +74,7 @@ const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
   },
   expire: {
     kinds: ["partition"],
+    endsSession: true,
     weights: { request: 1, written: 2, read: 1, event: 1, idle: 2, send: 1, step: 2 },
     applies: hasSession,
     records: (site) => [isolate(site.process, site.servers, pastExpiry(site))],
@@ -68,15 +83,37 @@ const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
     kinds: ["slow"],
     weights: { written: 1, read: 1, send: 1, arrival: 1, step: 1 },
     applies: ({ leader, servers, longestSession }) => leader !== undefined && servers.length > 2 && longestSession > 0,
-    records({ leader, servers, peer, longestSession }) {
-      const followers = servers.filter((server) => server !== leader);
+    records(site) {
+      const { leader, peer, longestSession } = site;
+      const followers = followersOf(site);
       const to = followers.find((server) => server === peer) ?? followers[0]!;
       return [{ kind: "slow", from: leader!, to, by: LAG, lasts: longestSession }];
+    },
+  },
+  "lagging-reader": {
+    kinds: ["slow"],
+    weights: { request: 3 },
+    applies: (site) => site.isWrite && site.servers.length > 2 && readersServer(site) !== undefined,
+    records: (site) => [
+      { kind: "slow", from: site.leader!, to: readersServer(site)!, by: LAG, lasts: site.longestSession },
+    ],
+  },
+  "uncommitted-write": {
+    kinds: ["cut", "slow"],
+    weights: { request: 3 },
+    applies: (site) => site.isWrite && hasSession(site) && followersOf(site).length > 0,
+    records(site) {
+      // The client must have time to resume its session at a follower, which has to ask the leader.
+      const by = Math.min(LAG, Math.ceil(site.session! / 4));
+      const late = followersOf(site).map((to): Fault => ({ kind: "slow", from: site.leader!, to, by, lasts: 2 * by }));
+      // Unlike a reset at both ends, this lets the request arrive.
+      return [...late, { kind: "cut", from: site.process, to: site.peer!, how: "half" }];
     },
   },
   SIGTERM: {
     // The process restarts afterwards, which the test only expects if it allows `crash`.
     kinds: ["stop", "crash"],
+    endsSession: true,
     weights: { written: 1, read: 1, idle: 2, send: 2, step: 3 },
     applies: ({ handlesSigterm }) => handlesSigterm,
     records: ({ process }) => [{ kind: "stop", host: process }],
@@ -137,7 +174,7 @@ export function longestDelayAt({ session }: { readonly session: Millis }): Milli
 }
 
 export function keepsSession(fault: string): boolean {
-  return ["lost-request", "lost-reply", "disconnect", "lagging-server"].includes(fault);
+  return POINT_FAULTS[fault]?.endsSession !== true;
 }
 
 export function faultsAt(site: Site, name: string, lasts?: Millis): Fault[] {

@@ -172,13 +172,18 @@ function injectAtPoints(
   });
 }
 
-function siteOf(runner: Runner, { process }: CallPoint, { type, peer }: Passed): Site {
+function siteOf(runner: Runner, { process }: CallPoint, { type, peer, call }: Passed): Site {
   const supervisor = runner.supervisorOf(process);
   const longest = Math.max(...runner.supervisors.map(({ longestSession = 0 }) => longestSession));
   return {
     type,
     process,
     peer,
+    isWrite: call?.isWrite === true,
+    serversInUse: () =>
+      runner.supervisors.flatMap(({ process: { name, actor } }) =>
+        name !== TEST && actor?.alive === true ? actor.calls.servers : [],
+      ),
     servers: runner.servers,
     leader: runner.leader,
     session: supervisor.longestSession,

@@ -6,7 +6,6 @@
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
-import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { CallPoint } from "../../sim/faults/when.ts";
 import type { Coverage } from "../../sim/search/coverage.ts";
 import type { RunState } from "../../sim/search/online-planner.ts";
@@ -14,6 +13,8 @@ import { OnlinePlanner } from "../../sim/search/online-planner.ts";
 import type { Outcome, RunPlan } from "../run.ts";
 import type { Delayer } from "./delays.ts";
 import { Delays } from "./delays.ts";
+import type { Placement } from "./exhaustive.ts";
+import { DEPTH_MAX, Placements } from "./exhaustive.ts";
 import { Horizon } from "./horizon.ts";
 import { Outages } from "./outages.ts";
 import { keepsSession } from "./point-faults.ts";
@@ -47,6 +48,9 @@ interface Probed {
   readonly points: readonly ProcessPoint[];
   readonly races: readonly Race[];
   readonly lateKinds: number;
+  /** The same run without the search, and the hash that it must have. */
+  readonly again: NextRun;
+  readonly hash: number;
 }
 
 /** A test with fewer runs than this gets only random schedules, each decided by its seed alone. */
@@ -62,7 +66,7 @@ const STRATEGIES = [
 /** What the code does may depend on the seed, so the probe is repeated. */
 const PROBE_EVERY = 2 * STRATEGIES.length;
 const ADVICE =
-  "The code under test depends on something outside the seed, such as module state that outlives a run, so a failure may not replay. Start each process from a module to get fresh state.";
+  "The test or the code under test depends on something outside the seed, such as module state that outlives a run, so a failure may not replay. Start each process from a module to get fresh state.";
 
 export class Search {
   readonly warnings: string[] = [];
@@ -77,11 +81,12 @@ export class Search {
   readonly #races: RaceQueue;
   readonly #horizon: Horizon;
   readonly #outages: Outages;
-  #probed: Probed = { points: [], races: [], lateKinds: 0 };
+  #probed: Probed = { points: [], races: [], lateKinds: 0, again: { seed: 0 }, hash: 0 };
   /** The points of the current run at which a fault could strike. */
   readonly #passed: ProcessPoint[] = [];
   #everydayEvents = 0;
   #isComplete = false;
+  #isOutOfTime = false;
 
   constructor(options: SearchOptions) {
     const { first, period, isPeriodSet, isExhaustive, count } = (this.#options = options);
@@ -118,16 +123,16 @@ export class Search {
       if (text !== undefined) this.late.push(text);
     this.advisories.push(...this.late);
     // A late timer may be that same timeout, and its advice is the same.
-    const { warning } = this.#outages;
+    const warning = this.#outages.warning(this.#isOutOfTime ? "raise runFor" : "use more runs");
     if (warning !== undefined && lateTimer === undefined) this.advisories.push(warning);
   }
 
   *#sample(): Runs {
-    const { first, step, count, isGenerated, needsEverySeed, isOutOfTime } = this.#options;
+    const { first, step, count, isGenerated, needsEverySeed } = this.#options;
     const repeats = count >= PLANNED_FROM && !needsEverySeed;
     let firstHash: number | undefined;
     for (let nth = 0; nth < (repeats ? count - 1 : count); nth++) {
-      if (nth > 0 && isOutOfTime()) {
+      if (nth > 0 && this.#endsByTime()) {
         if (nth < PLANNED_FROM) return;
         break;
       }
@@ -222,7 +227,8 @@ export class Search {
     const outcome = yield { seed, ...this.#lasting(period), search: { draws: "nothing", isExhaustive, choose } };
     this.#learn(seed, outcome);
     const points = this.#passed.splice(0);
-    this.#probed = { points, races: findRaces(points), lateKinds: late.size };
+    const again = { seed, faults: [], drawn: true, ...this.#lasting(period) };
+    this.#probed = { points, races: findRaces(points), lateKinds: late.size, again, hash: outcome.hash };
   }
 
   #learn(seed: number, outcome: Outcome): void {
@@ -251,40 +257,70 @@ export class Search {
   }
 
   *#exhaustive(): Runs {
-    const { first: seed, count, isOutOfTime } = this.#options;
-    let probes = 0;
-    for (; probes < count && this.#horizon.needsProbe; probes++) yield* this.#probe(seed);
-    if (probes === 0) return;
-    const { points, races, lateKinds } = this.#probed;
-    const placements: { readonly faults: ScheduledFault[]; readonly onTried: () => void }[] = points.flatMap((point) =>
-      Array.from(new Set(point.faults), (fault) => ({
-        faults: point.scheduleOf(fault),
-        onTried: () => this.#planner.countTried(point.kind, fault),
-      })),
-    );
-    // A limit that was chosen to cover the faults may leave out the races and outages, which come last.
-    const coversFaults = placements.length < count;
-    for (const { point, schedule } of races)
-      placements.push({ faults: schedule(), onTried: () => this.#delays.countTried(point.kind) });
-    let [missed, runs] = [0, probes];
-    const mayGoOn = (): boolean => runs < count && !isOutOfTime();
-    for (; runs - probes < placements.length && mayGoOn(); runs++) {
-      const { faults, onTried } = placements[runs - probes]!;
-      const { coverage } = yield { seed, faults, drawn: true, ...this.#lasting() };
-      if (coverage.placed > 0) onTried();
-      else missed++;
-    }
-    const needed = placements.length + probes + this.#outages.pending;
+    const { first: seed, count } = this.#options;
+    let [runs, missed] = [0, 0];
+    for (; runs < count && this.#horizon.needsProbe; runs++) yield* this.#probe(seed);
+    if (runs === 0) return;
+    const probes = runs;
+    const placements = new Placements(this.#probed.points, this.#probed.races);
+    const { queue, tooDeep } = placements;
+    const mayGoOn = (): boolean => runs < count && !this.#endsByTime();
+    for (; runs - probes < queue.length && mayGoOn(); runs++)
+      if (!(yield* this.#place(queue[runs - probes]!, placements))) missed++;
+    const needed = queue.length + probes + this.#outages.pending;
+    const mayNeedMore = runs - probes < queue.length;
     for (; runs < needed && mayGoOn(); runs++) yield* this.#outages.run(this.#lasting());
     this.#isComplete = needed <= runs && !this.#horizon.needsProbe;
-    const warn = (text: string): void => void this.warnings.push(text);
-    if (missed > 0) warn(`Seed ${seed} missed ${missed} of its points when repeated. ${ADVICE}`);
+
+    if (missed > 0) {
+      const what = `Seed ${seed} missed ${missed} of its points when repeated`;
+      const repeats = (yield this.#probed.again).hash === this.#probed.hash;
+      this.warnings.push(repeats ? `${what}, so their faults were not tried.` : `${what}. ${ADVICE}`);
+    }
+    const { lateKinds } = this.#probed;
     if (lateKinds > 0)
-      warn(`${lateKinds} kinds of point come only after the fault period and were not tried. Raise faultPeriod.`);
+      this.warnings.push(
+        `${lateKinds} kinds of point come only after the fault period and were not tried. Raise faultPeriod.`,
+      );
+    if (tooDeep.size > 0)
+      this.advisories.push(
+        `The exhaustive search did not strike "${[...tooDeep].join('", "')}", which the code reaches only after ${DEPTH_MAX} faults.`,
+      );
     if (this.#isComplete) return;
-    (coversFaults ? this.advisories : this.warnings).push(
-      `The exhaustive search stopped after ${runs} runs. It needs runs: ${needed}.`,
-    );
+    const amount = `${mayNeedMore ? "at least " : ""}${needed}`;
+    const text = this.#isOutOfTime
+      ? `The exhaustive search stopped after ${runs} of ${amount} runs, because runFor had passed.`
+      : `The exhaustive search stopped after ${runs} runs. It needs runs: ${needed}${mayNeedMore ? ", and more if those runs reach recovery code" : ""}.`;
+    // A limit that was chosen to cover the single faults may leave out the races, recoveries and outages.
+    (placements.singleFaults < count ? this.advisories : this.warnings).push(text);
+  }
+
+  /** Runs one placement, and queues the points of the recovery from it. False if the run missed its point. */
+  *#place(placement: Placement, placements: Placements): Runs<boolean> {
+    const { faults, kind, name } = placement;
+    const observe = this.#planner.observe();
+    // Each run needs faults of its own, because the kit tracks them by identity.
+    const given = faults.map(({ when, fault }) => ({ when, fault: { ...fault } }));
+    const waiting = new Set(given);
+    const choose: RunSearch["choose"] = (point, state) => {
+      if (waiting.size === 0 && state !== "closed" && placements.isOfRecovery(point)) {
+        observe(point, state);
+        placements.addRecovery(point, placement);
+      }
+      for (const one of waiting) if (isSamePoint(one.when as CallPoint, point.when)) waiting.delete(one);
+      return [];
+    };
+    const search: RunSearch = { draws: "nothing", isExhaustive: true, given, choose };
+    const { coverage } = yield { seed: this.#options.first, search, ...this.#lasting() };
+    if (coverage.placed < given.length) return false;
+    if (name === undefined) this.#delays.countTried(kind);
+    else this.#planner.countTried(kind, name);
+    return true;
+  }
+
+  /** Asked only before a run that would otherwise be made. */
+  #endsByTime(): boolean {
+    return (this.#isOutOfTime ||= this.#options.isOutOfTime());
   }
 }
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { forAll } from "../../../testing/fast-check.ts";
-import type { SimulationError, World } from "../../../testing/index.ts";
+import type { Environment, SimulationError, World } from "../../../testing/index.ts";
 import { simulate, sometimes } from "../../../testing/index.ts";
 import { failureOf } from "../failure.ts";
 
@@ -40,7 +40,7 @@ test.each([false, true])("runFor: the search stops, and says how far it got (exh
     writer(Infinity)(world);
   });
   expect(runs).toBe(1);
-  expect(warnings.join()).toContain(exhaustive ? "stopped after 1 runs" : "never reached");
+  expect(warnings.join()).toContain(exhaustive ? "stopped after 1 of" : "never reached");
   expect(console.log).toHaveBeenCalledWith(expect.stringMatching(/1 run with \d+ faults? in [\d.]+ s/));
 });
 
@@ -83,3 +83,19 @@ test("nearRegressions: faults by hand stay as they are, and the seed varies", as
   expect([seeds.size, faults]).toEqual([4, 0]);
   await expect(simulate({ nearRegressions: 3 }, () => {})).rejects.toThrow("needs the option regressions");
 });
+
+test.each([false, true])(
+  "runFor: no warning advises a change that would not help (exhaustive: %s)",
+  async (exhaustive) => {
+    const { warnings } = await simulate({ runFor: 1, servers: 1, exhaustive, known: ["rare"] }, (world) => {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
+      world.arm({ process: "ann", nth: 1, logs: "recovers" }, { kind: "pause", host: "ann", lasts: 10 });
+      const main = async ({ connect }: Environment) =>
+        (await connect()).exists("/", { signal: AbortSignal.timeout(20_000) });
+      world.process("ann", main, { restartAfter: 100 });
+    });
+    expect(warnings.length).toBeGreaterThan(1);
+    expect(warnings.filter((text) => !text.includes("runFor"))).toEqual([]);
+    expect(warnings.join()).not.toMatch(/needs runs|more runs|Await all work|Correct its trigger/);
+  },
+);

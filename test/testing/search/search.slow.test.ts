@@ -180,7 +180,9 @@ test("the option runs limits an exhaustive search, which then reports the untrie
   const { runs, faultPoints, warnings } = await simulate({ exhaustive: true, runs: 4 }, (world) => saver(world, true));
   expect([runs, faultPoints.tried]).toEqual([4, 3]);
   expect(faultPoints.untried).toContain('crash at "ann: rename total"');
-  expect(warnings).toEqual([`The exhaustive search stopped after 4 runs. It needs runs: ${faultPoints.seen + 1}.`]);
+  expect(warnings).toEqual([
+    `The exhaustive search stopped after 4 runs. It needs runs: ${faultPoints.seen + 1}, and more if those runs reach recovery code.`,
+  ]);
   await expect(simulate({ exhaustive: true, faults: [] }, () => {})).rejects.toThrow("exhaustive generates the faults");
 });
 
