@@ -93,7 +93,7 @@ class FaultArbitrary extends fc.Arbitrary<ScheduledFault> {
     const only = this.#options.only?.flatMap((name) => KINDS_BY_NAME.get(name) ?? name);
     const names = Array.from({ length: servers }, (_, i) => `server${i + 1}`);
     for (;;) {
-      const prng = new Prng(random.nextInt());
+      const prng = new Prng(random.nextInt(-(2 ** 31), 2 ** 31 - 1));
       const drawn = drawClientFaults(prng, { servers: names, clients, from: 0, to: within, only });
       if (drawn.length > 0) return new fc.Value(pick(prng, drawn), undefined);
     }

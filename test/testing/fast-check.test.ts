@@ -8,6 +8,14 @@ import { ONCE } from "./failure.ts";
 import { simulate } from "../../testing/index.ts";
 import { faults, forAll, scenarios, steps } from "../../testing/fast-check.ts";
 
+/** `fc.check`, which fast-check 5 does not have. */
+function check(property, parameters) {
+  return new Promise<fc.RunDetails<unknown>>((resolve) => {
+    const plugins = [() => ({ onAllRunsComplete: resolve })];
+    fc.assert(property, { ...parameters, plugins }).catch(() => {});
+  });
+}
+
 test("a property over fault schedules shrinks to the one fault that breaks it", async () => {
   const schedules = faults({ clients: ["ann"], only: ["crash", "pause"] });
   const property = fc.asyncProperty(schedules, async (schedule) => {
@@ -21,7 +29,7 @@ test("a property over fault schedules shrinks to the one fault that breaks it", 
     // A killed process is restarted, which breaks this.
     expect(runs).toBe(1);
   });
-  const { failed, counterexample } = await fc.check(property, { seed: 1, numRuns: 200 });
+  const { failed, counterexample } = await check(property, { seed: 1, numRuns: 200 });
   expect(failed).toBe(true);
   const [schedule] = counterexample as [ScheduledFault[]];
   expect(schedule.length).toBeLessThanOrEqual(2);
@@ -40,7 +48,7 @@ test("a fast-check property can return simulate(), skip with fc.pre, and have fa
       world.process("ann", () => fc.pre(n > 4), { restartAfter: 1 }),
     );
   });
-  const { failed, numSkips } = await fc.check(property, { seed: 5, numRuns: 5 });
+  const { failed, numSkips } = await check(property, { seed: 5, numRuns: 5 });
   expect([failed, numSkips > 0]).toEqual([false, true]);
   await expect(forAll(ONCE, fc.nat(9), (_, n) => fc.pre(n > 7))).resolves.toMatchObject({ runs: 1 });
 });

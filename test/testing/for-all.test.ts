@@ -5,6 +5,7 @@ import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { forAll } from "../../testing/fast-check.ts";
 import type { SimulationError } from "../../testing/index.ts";
 import { simulate } from "../../testing/index.ts";
+import { ROOT } from "../support/project.ts";
 import { failureOf } from "./failure.ts";
 
 const QUICK = { faults: [], servers: 1 } as const;
@@ -74,7 +75,9 @@ test.each([
 });
 
 test("parameters: each one that fast-check declares works, or is refused with an alternative", async () => {
-  const declarations = readFileSync(new URL("lib/fast-check.d.ts", import.meta.resolve("fast-check/package.json")));
+  const declarations = readFileSync(
+    `${process.env["FAST_CHECK"] ?? `${ROOT}/node_modules/fast-check`}/lib/fast-check.d.ts`,
+  );
   const members = /interface Parameters<[^]*?^}/m.exec(String(declarations))![0];
   const names = Array.from(members.matchAll(/^ {2}(\w+)\?/gm), (match) => match[1]!);
   expect(names).toContain("numRuns");
@@ -182,7 +185,7 @@ test("arbitraries: fc.context has the lines of the reported run alone", async ()
 });
 
 test("arbitraries: functions, endless streams and schedulers start afresh in each run", async () => {
-  const stream = (fc.infiniteStream ?? Reflect.get(fc, "iterator"))(fc.nat(9));
+  const stream = isVersion4 ? fc.infiniteStream(fc.nat(9)) : Reflect.get(fc, "iterator")(fc.nat(9));
   await failAndReplay(() =>
     forAll(QUICK, fc.func(fc.nat(9)), stream, fc.scheduler(), async (world, pure, numbers, scheduler) => {
       const order: number[] = [];

@@ -57,7 +57,7 @@ export class DrawnValues<T> implements ValueSource<T> {
     const attempt: Attempt<T> = (value) =>
       run(value).catch((error: unknown) => (isPrecondition(error) ? undefined : Promise.reject(error)));
     let skips = 0;
-    for (const first of this.#candidates(draw)) {
+    for await (const first of this.#candidates(draw)) {
       const outcome = await attempt(first.value);
       if (outcome?.violation !== undefined) return this.#shrink(first, outcome, attempt, draw);
       if (outcome !== undefined) return { values: first.value, outcome };
@@ -68,7 +68,7 @@ export class DrawnValues<T> implements ValueSource<T> {
     throw new Error(`fc.pre rejected ${what}. Narrow the arbitrary, or raise maxSkipsPerRun.`);
   }
 
-  *#candidates({ seed, example }: Draw): Iterable<Candidate<T>> {
+  async *#candidates({ seed, example }: Draw): AsyncIterable<Candidate<T>> {
     if (example !== undefined) {
       if (example >= this.examples) throw new RangeError(`the saved run needs examples.${example}, which is missing`);
       yield { value: this.copy(this.#examples[example]!), context: undefined };
@@ -77,7 +77,10 @@ export class DrawnValues<T> implements ValueSource<T> {
     const { randomType, unbiased = false } = this.#parameters;
     // A first value is biased toward small and extreme ones; most seeds should get an ordinary one.
     const isBiased = !unbiased && seed % 4 === 0;
-    for (const [random, bias] of randomnessOf({ seed: new Prng(seed).next() | 0, ...(randomType && { randomType }) })) {
+    for await (const [random, bias] of randomnessOf({
+      seed: new Prng(seed).next() | 0,
+      ...(randomType && { randomType }),
+    })) {
       const { value, context } = this.#arbitrary.generate(random, isBiased ? bias : undefined);
       fixSchedulerCopies(value);
       yield { value, context };

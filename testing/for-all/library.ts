@@ -33,6 +33,8 @@ export function libraryOf(arbitrary: unknown): Library | undefined {
 /** What an arbitrary generates a value from. */
 export type Randomness = readonly [random: imported.Random, bias: number | undefined];
 
+type Sampling = Pick<imported.Parameters, "seed" | "randomType">;
+
 class RandomnessArbitrary extends imported.Arbitrary<Randomness> {
   override generate(random: imported.Random, bias: number | undefined): imported.Value<Randomness> {
     return new imported.Value([random.clone(), bias], undefined);
@@ -46,18 +48,19 @@ class RandomnessArbitrary extends imported.Arbitrary<Randomness> {
 }
 
 /** The endless sequence with which `fc.assert` would generate values for these parameters. */
-export function* randomnessOf(parameters: Pick<imported.Parameters, "seed" | "randomType">): Iterable<Randomness> {
-  for (let done = 0, count = 1; ; done = count, count *= 2) {
-    // `sample` refuses the global hooks of async properties.
-    const settings = imported.readConfigureGlobal();
-    imported.resetConfigureGlobal();
-    let all: Randomness[];
-    try {
-      all = imported.sample(new RandomnessArbitrary(), { ...parameters, numRuns: count });
-    } finally {
-      imported.configureGlobal(settings);
-    }
-    yield* all.slice(done);
+export async function* randomnessOf(parameters: Sampling): AsyncIterable<Randomness> {
+  for (let done = 0, count = 1; ; done = count, count *= 2) yield* (await sample(parameters, count)).slice(done);
+}
+
+function sample(parameters: Sampling, numRuns: number): Randomness[] | Promise<Randomness[]> {
+  // Version 4 refuses the global hooks of async properties here, and version 5 would call the global plugins.
+  const isolated = { ...parameters, numRuns, noGlobalPlugins: true };
+  const settings = imported.readConfigureGlobal();
+  imported.resetConfigureGlobal();
+  try {
+    return imported.sample(new RandomnessArbitrary(), isolated);
+  } finally {
+    imported.configureGlobal(settings);
   }
 }
 
