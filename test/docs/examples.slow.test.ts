@@ -122,7 +122,7 @@ async function checkScript(block: Block, next: Block | undefined): Promise<void>
 
 /** A test that is shown to fail: vitest reports the text of the next block. */
 async function checkFailingTest(block: Block, next: Block): Promise<void> {
-  install("vitest");
+  install("vitest", "@fast-check");
   writeFileSync(path.join(place, "lock.test.js"), block.text);
   // As in an installed package, vitest leaves Vivarium's modules to Node.
   writeFileSync(
@@ -134,11 +134,11 @@ async function checkFailingTest(block: Block, next: Block): Promise<void> {
   expect(code).toBe(1);
 }
 
-/** Makes the page's directory a project with Vivarium and one more package. */
-function install(name: string): void {
+/** Makes the page's directory a project with Vivarium and these packages or scopes. */
+function install(...names: string[]): void {
   if (mkdirSync(path.join(place, "node_modules"), { recursive: true }) === undefined) return;
   symlinkSync(ROOT, path.join(place, "node_modules/vivarium"));
-  symlinkSync(path.join(ROOT, "node_modules", name), path.join(place, "node_modules", name));
+  for (const name of names) symlinkSync(path.join(ROOT, "node_modules", name), path.join(place, "node_modules", name));
 }
 
 /** It must parse without a warning, and becomes the page's zoo.cfg. */

@@ -39,11 +39,11 @@ test("an Express service in a simulation gives the same trace in two runs", () =
 });
 
 test.each([
-  ["cjs", "", 'const { simulate } = require("vivarium/testing");'],
+  ["cjs", "", 'const { always, simulate } = require("vivarium/testing");'],
   [
     "mjs",
     "--experimental-vm-modules ",
-    'import { jest } from "@jest/globals"; import { simulate } from "vivarium/testing";',
+    'import { jest } from "@jest/globals"; import { always, simulate } from "vivarium/testing";',
   ],
 ])("jest runs a test in %s", (type, flags, header) => {
   write(
@@ -67,6 +67,11 @@ test.each([
       expect(restarts).toBe(1);
     });
     test("expect fails the test", () => expect(once(({ run }) => expect(run).toBe(2))).rejects.toThrow("npx jest kit.test"));
+    test("a condition may use expect", async () => {
+      const run = (holds) => simulate({ runs: 1, faults: [] }, (world) => always(world, "p", holds));
+      await run(() => expect(1).toBe(1));
+      await expect(run(() => {})).rejects.toThrow("returned undefined");
+    });
     jest.mock("./stubbed.cjs");
     test("a mock that cannot apply is named", async () => {
       expect((await once("./requires.cjs")).warnings.join()).toContain("stubbed.cjs, but");
@@ -81,7 +86,7 @@ test.each([
     node(
       `${flags}node_modules/jest/bin/jest.js ${preset}--cacheDirectory cache --no-watchman --testTimeout 60000 kit.test.${type}`,
     ),
-  ).toContain("4 passed");
+  ).toContain("5 passed");
 });
 
 test("a simulated TypeScript service keeps path aliases, decorators, and vitest's mocks and coverage", () => {
@@ -178,4 +183,27 @@ test("a seed given as text maps to the same number in every command", () => {
   expect(hashFrom("9c2241f")).toBe(hashFrom("189983908074451"));
   expect(vivarium("replay 1 --seed 2", 2)).toContain("not both");
   expect(vivarium("replay --seed=", 2)).toContain("or text");
+});
+
+test("forAll obeys the global settings of the fast-check that a CommonJS test has loaded", () => {
+  write(
+    "global.cjs",
+    `const fc = require("fast-check");
+    fc.configureGlobal({ numRuns: 3 });
+    require("vivarium/testing/fast-check").forAll({ faults: [] }, fc.nat(), () => true).then(({ runs }) => console.log(runs));`,
+  );
+  expect(node("global.cjs")).toMatch(/^3$/m);
+});
+
+test("forAll runs inside fast-check's global plugins, and names their limits", () => {
+  write(
+    "plugins.mjs",
+    `import fc from "fast-check";
+    import { forAll } from "vivarium/testing/fast-check";
+    let hooks = 0;
+    fc.installGlobalPlugin(fc.beforeEach(() => void hooks++));
+    await forAll({ runs: 3, faults: [] }, fc.nat(), () => true);
+    console.log(hooks);`,
+  );
+  expect(node("plugins.mjs")).toMatch(/^3\n.*global plugins surround each run on its own/);
 });
