@@ -7,6 +7,8 @@ import type { World } from "./world.ts";
 
 const VITEST_STATES = Symbol.for("matchers-object");
 const JEST_STATE = Symbol.for("$$jest-matchers-object");
+/** A `return` of anything but `true` or an assertion. */
+const RETURNS_RESULT = /\breturn\b(?![ \t]*([;}\r\n]|true\b)|[\w \t(),.]*\bexpect\b)/;
 const counted = new WeakSet<object>();
 let vitestCalls = 0;
 
@@ -22,6 +24,16 @@ function countOfExpects(): number {
   return vitestCalls;
 }
 
+function sourceOf(condition: () => unknown): string {
+  return String(condition).replace(/\/\*[^]*?\*\/|(?<!:)\/\/.*/g, "");
+}
+
+/** Whether the function's body is a block that neither returns, throws nor asserts. */
+export function lacksResult(condition: () => unknown): boolean {
+  const source = sourceOf(condition);
+  return /^[^={]*(=>\s*)?{/.test(source) && !/\b(return|throw|expect|assert|native code)\b/.test(source);
+}
+
 /** One condition of `always` or `eventually`. */
 export class Condition {
   readonly #world: World;
@@ -29,6 +41,8 @@ export class Condition {
   readonly #holds: () => unknown;
   /** It calls `expect`, at least at times. */
   #usesExpect: boolean;
+  /** It has a `return` with an expression, so undefined is a result, such as a node that was not found. */
+  readonly returnsResult: boolean;
   #goal: Goal | undefined;
 
   constructor(world: World, property: string, holds: () => unknown) {
@@ -36,7 +50,9 @@ export class Condition {
     this.#world = world;
     this.#property = property;
     this.#holds = holds;
-    this.#usesExpect = /\bexpect\b/.test(String(holds).replace(/\/\*[^]*?\*\/|(?<!:)\/\/.*/g, ""));
+    const source = sourceOf(holds);
+    this.#usesExpect = /\bexpect\b/.test(source);
+    this.returnsResult = RETURNS_RESULT.test(source);
   }
 
   /** Calls the condition. Once its result is there, `hasAsserted` says whether it called `expect`. */
@@ -46,7 +62,10 @@ export class Condition {
     const atOnce = countOfExpects() > before;
     this.#usesExpect ||= atOnce;
     // While an async condition waits, other code may call `expect` too.
-    return { result, hasAsserted: () => atOnce || (this.#usesExpect && countOfExpects() > before) };
+    return {
+      result,
+      hasAsserted: () => !this.returnsResult && (atOnce || (this.#usesExpect && countOfExpects() > before)),
+    };
   }
 
   /**
@@ -54,7 +73,7 @@ export class Condition {
    * passes if the condition uses `expect`. The test then fails unless some call makes an assertion.
    */
   passesWithoutResult(hasAsserted: boolean): boolean {
-    if (!this.#usesExpect) return false;
+    if (!this.#usesExpect || this.returnsResult) return false;
     const unmet = `"${this.#property}" checked nothing: its condition never returned a result or called expect`;
     this.#goal ??= this.#world.runner.coverage.goal("assertion", this.#property, unmet);
     this.#goal.reached ||= hasAsserted;

@@ -5,7 +5,7 @@ import { findOrder } from "../check/find-order.ts";
 import type { Operation } from "../check/history.ts";
 import type { Model } from "../check/model.ts";
 import type { Micros } from "../sim/base/time.ts";
-import { Condition } from "./assertions.ts";
+import { Condition, lacksResult } from "./assertions.ts";
 import type { FinalCheck } from "./final-checks.ts";
 import { running } from "./runtime/runtime.ts";
 import { ask, describeValue, isThenable, valueOf } from "./violation.ts";
@@ -42,16 +42,18 @@ export function always(world: World, property: string, holds: () => boolean | vo
     const { result, hasAsserted } = condition.call();
     const value = valueOf(() => result);
     if (value === undefined ? condition.passesWithoutResult(hasAsserted()) : value) return;
-    report(property, `the condition became false${value === false ? "" : ` (${describeResult(value)})`}`);
+    report(property, `the condition became false${value === false ? "" : ` (${describeResult(value, condition)})`}`);
   }, property);
 }
 
-function describeResult(value: unknown): string {
-  return `${describeValue(value)}${value === undefined ? ", and did not call expect" : ""}`;
+function describeResult(value: unknown, { returnsResult }: Condition): string {
+  return `${describeValue(value)}${value === undefined && !returnsResult ? ", and did not call expect" : ""}`;
 }
 
 /** The negation of {@link always}: fails the run as soon as `happens` is true. */
 export function never(world: World, property: string, happens: () => boolean): void {
+  if (lacksResult(happens))
+    world.runner.coverage.goal("property", property, `The condition of "${property}" has no return`);
   world.watchClosely((report) => {
     const value = valueOf(happens);
     if (value) report(property, `the condition became true${value === true ? "" : ` (${describeValue(value)})`}`);
@@ -108,7 +110,9 @@ export function eventually(
   const missing = (): ReturnType<FinalCheck["missing"]> => {
     const { result, hasAsserted } = condition.call();
     return mapMaybeAsync(result, (value) =>
-      (value === undefined ? hasAsserted() : value) ? undefined : `it does not hold (${describeResult(value)})`,
+      (value === undefined ? hasAsserted() : value)
+        ? undefined
+        : `it does not hold (${describeResult(value, condition)})`,
     );
   };
   world.runner.finalChecks.push({ property, within, staysFor, missing });

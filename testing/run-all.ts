@@ -6,9 +6,9 @@ import type { Coverage } from "./coverage.ts";
 import { faultsToSave } from "./regressions.ts";
 import { muted } from "./report/console-output.ts";
 import { explain } from "./report/explain.ts";
-import { encodeValues } from "./report/saved-run.ts";
+import { decodeValues, encodeValues } from "./report/saved-run.ts";
 import { runChecks, selfCheck } from "./report/self-check.ts";
-import { shrinkFaults } from "./report/shrink.ts";
+import { isSameFailure, shrinkFaults } from "./report/shrink.ts";
 import type { Outcome, RunObserver, RunPlan } from "./run.ts";
 import { runOnce } from "./run.ts";
 import { FileHistory } from "./runtime/file-history.ts";
@@ -72,9 +72,14 @@ async function report<Values>(
   const { source } = subject;
   const small = await shrinkFaults(plan, bodyWith(subject, values), outcome, performance.now() + shrinkFor);
   const hasValues = source !== undefined || values !== undefined;
-  const encoded = hasValues ? encodeValues(values) : undefined;
-  const shrunkFrom = `${plural(small.tries, "more run")} shrank ${plural(outcome.faults.length, "scheduled fault")} to ${small.faults.length}`;
   const shrunk = { ...plan, faults: small.faults, drawn: small.drawn };
+  let encoded = hasValues ? encodeValues(values) : undefined;
+  if (encoded !== undefined && typeof values === "object") {
+    // A saved copy is another object, and may have another prototype. The failure may depend on either.
+    const withCopy = await runOnce(shrunk, bodyWith(subject, decodeValues(encoded) as Values), muted());
+    if (!isSameFailure(withCopy, small)) encoded = undefined;
+  }
+  const shrunkFrom = `${plural(small.tries, "more run")} shrank ${plural(outcome.faults.length, "scheduled fault")} to ${small.faults.length}`;
   // Commands, `fc.gen()` and `fc.context()` print what a run did with them, which should be the reported run.
   const shown = source === undefined ? values : source.copy(values);
   if (!Object.is(shown, values)) await runOnce(shrunk, (world) => subject.body(world, shown), muted());

@@ -169,6 +169,11 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
     const unmet = `${name} started after the fault period, so no fault struck it`;
     coverage.goal("start", name, unmet, "Start it sooner, or raise faultPeriod").reached = targets.includes(name);
   }
+  for (const { process, role, hasReturnedFalse } of runner.supervisors) {
+    if (!hasReturnedFalse || process.isAwaited) continue;
+    const text = `${process.name} returned false, which fails nothing. To fail the run, throw, or return the process's done from the body.`;
+    coverage.advisories.set(`${role} returned false`, text);
+  }
   coverage.contacts = Contacts.of(runner);
   coverage.known = runner.violation && matchKnown(plan.known ?? [], runner.violation);
   if (coverage.known !== undefined && !coverage.hasFaults) {

@@ -57,6 +57,7 @@ export class Runner implements ProcessControl {
   readonly exits: WeakSet<Fault> = new WeakSet();
   /** Of the violation, unless its text explains it, as that of a history does. */
   evidence: Evidence | undefined;
+  onEnd: () => void = () => {};
   readonly #processes: Map<string, Supervisor> = new Map();
   /** Hosts that the test has named. They may start later. */
   readonly #namedHosts: Set<string> = new Set();
@@ -338,6 +339,7 @@ export class Runner implements ProcessControl {
     this.backend.runtime.over = true;
     for (const { process } of this.#processes.values()) process.actor?.dispose();
     this.#directories.remove();
+    this.onEnd();
   }
 
   /** A fault may name a role such as `leader`, but its trigger may not. */

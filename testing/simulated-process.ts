@@ -43,6 +43,8 @@ export class SimulatedProcess<T = unknown> {
   #ended = false;
   /** The error that ended its latest start, if any. */
   failure: string | undefined;
+  /** @internal The test has asked for {@link done}. */
+  isAwaited = false;
   /** @internal The current or latest start. */
   actor: ProcessActor | undefined;
 
@@ -60,6 +62,7 @@ export class SimulatedProcess<T = unknown> {
 
   /** The result of `main`, from the first start that finishes. */
   get done(): Promise<T> {
+    this.isAwaited = true;
     const caller = running();
     if (caller?.variables === undefined) return this.#done;
     // Another process gets the result only while it is alive and not paused.

@@ -37,6 +37,8 @@ export class Supervisor {
   readonly role: string;
   /** Starts that ended with an error. */
   failures = 0;
+  /** Its `main` has returned false, which a test that is written like a fast-check property means as a failure. */
+  hasReturnedFalse = false;
   lastFailedAt: Millis = 0;
   /** How long it stays down after the next SIGTERM. */
   downAfterStop: Millis = Infinity;
@@ -143,6 +145,7 @@ export class Supervisor {
       const isListening = actor.acceptors.size > 0 && actor.name !== TEST;
       if (value === result || this.#isBackground || actor.hasNewWork || isListening) this.#phase = "returned";
       this.#isFinishedJob = value !== result && !isListening && this.process.options.daemon !== true;
+      if (value === false && actor.name !== TEST) this.hasReturnedFalse = true;
       this.process.finish({ value });
     } catch (error) {
       this.threw(actor, error);

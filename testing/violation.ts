@@ -38,17 +38,26 @@ export function headlineOf(violation: Violation): string {
 /** Vivarium's client has these as codes, and other clients have them in their messages, some with an underscore. */
 const LOST = /\b(CONNECTION_?LOSS|SESSION_?EXPIRED)\b/;
 
-/** For a process that died of an error that any ZooKeeper request can get, what to do about it. */
-export function adviceFor({ property, error }: Violation): string[] {
-  const name = /^(.*) fails$/s.exec(property)?.[1];
+/** The process that died of an error that any ZooKeeper request can get, and the code of that error. */
+export function lostIn({
+  property,
+  error,
+}: Violation): { readonly process: string; readonly code: string } | undefined {
+  const process = /^(.*) fails$/s.exec(property)?.[1];
   const code = LOST.exec(
     chainOf(error)
       .map(({ code, message }) => `${String(code)} ${message}`)
       .join(" "),
   )?.[1];
-  if (name === undefined || code === undefined || isBug(error)) return [];
+  return process === undefined || code === undefined || isBug(error) ? undefined : { process, code };
+}
+
+/** What to do about such an error. */
+export function adviceFor(violation: Violation): string[] {
+  const { process: name, code } = lostIn(violation) ?? {};
+  if (code === undefined) return [];
   const handle = code.startsWith("CONNECTION")
-    ? "Any request can lose its connection, and a write may then have been carried out. Catch the error and find out. With Vivarium's client, connect({ retry: true }) repeats the requests that are safe to repeat."
+    ? "Any request can lose its connection, and a write may then have been carried out. Catch the error and find out. The option retry of Vivarium's client repeats only reads, and writes that are known to have failed."
     : "Any session can expire. Catch the error and connect again.";
   const restart = ` If a supervisor restarts the process in production, pass { restartAfter: 100 } to world.process.`;
   return [`${name} did not handle ${code}. ${handle}${name === "test" ? "" : restart}`];

@@ -1,7 +1,7 @@
 /** A condition may use `expect` and return nothing. One that checks nothing does not pass. */
 import { expect, test } from "vitest";
 import type { World } from "../../testing/index.ts";
-import { always, eventually, simulate } from "../../testing/index.ts";
+import { always, eventually, never, simulate } from "../../testing/index.ts";
 import { failureOf, ONCE } from "./failure.ts";
 
 /** Ann creates /jobs/0, /jobs/1 and so on, with these data. */
@@ -71,4 +71,30 @@ test("eventually: an empty async condition does not pass on the assertions of ot
     eventually(world, "p", () => world.sleep(20), 100);
   };
   expect(await messageOf(run(declare, "a"))).toContain("did not call expect");
+});
+
+test("a condition that calls expect and then returns a missing node fails", async () => {
+  for (const property of [always, eventually]) {
+    const declare = (world: World) =>
+      property(
+        world,
+        "p",
+        () => {
+          expect(world.now).toBeGreaterThan(0);
+          return world.tree().get("/missing")?.data?.startsWith("a");
+        },
+        100,
+      );
+    expect(await messageOf(run(declare, "a"))).toMatch(/^p: .*returned undefined\)/);
+  }
+});
+
+test("never: a condition without a return is named, and one that finds no node is not", async () => {
+  const { unexercised } = await run((world) => {
+    never(world, "forgotten", () => {
+      world.tree().has("/jobs");
+    });
+    never(world, "missing", () => world.tree().get("/missing"));
+  }, "a");
+  expect(unexercised).toEqual(["forgotten"]);
 });

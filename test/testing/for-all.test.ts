@@ -32,6 +32,7 @@ async function failAndReplay(run: () => Promise<unknown>) {
   expect(first.message).not.toContain("behaved differently");
   vi.stubEnv("VIVARIUM_REPLAY", first.file);
   expect((await failureOf(run())).message).toContain("The run is identical to the recorded one.");
+  vi.unstubAllEnvs();
   return first;
 }
 
@@ -198,7 +199,10 @@ test("arbitraries: functions, endless streams and schedulers start afresh in eac
 });
 
 test("arbitraries: a Buffer stays a Buffer, and a body may consume its value", async () => {
-  const buffers = fc.array(fc.uint8Array({ minLength: 1 }).map(Buffer.from), { minLength: 1 });
+  const buffers = fc.array(
+    fc.uint8Array({ minLength: 1 }).map((bytes) => Buffer.from(bytes)),
+    { minLength: 1 },
+  );
   const failure = await failAndReplay(() =>
     forAll(QUICK, buffers, (_, list) => !Buffer.isBuffer(list.pop()) || list.length > 0),
   );
@@ -227,4 +231,28 @@ test("shrinking: a replay repeats as many steps as the report took, for values t
       return list().filter((n) => n > 1000).length < 3;
     });
   });
+});
+
+test("arbitraries: the fields beside a stateful value survive in a tuple, a record and a mapped value", async () => {
+  const logged = fc.record({ context: fc.context(), n: fc.nat() });
+  const failure = await failAndReplay(() =>
+    forAll(QUICK, logged, (_, { context, n }) => (context.log(`${context.size()}`), n < 10)),
+  );
+  expect(valuesOf(failure)).toContain('"context":{"logs":["0"]},"n":10');
+  expect(valuesOf(await failureOf(forAll(QUICK, fc.context(), fc.nat(), (_, __, n) => n < 10)))).toMatch(/,10]$/);
+  const mapped = fc.tuple(fc.context(), fc.nat()).map(([, n]) => new URL(`http://host/${n}`));
+  expect(valuesOf(await failureOf(forAll(QUICK, mapped, (_, url) => url.pathname.length < 3)))).toContain("/10");
+});
+
+test("arbitraries: the body gets the generated objects themselves, also in a replay", async () => {
+  const [read, write] = [{ op: "read" }, { op: "write" }];
+  const operations = fc.array(fc.constantFrom(read, write));
+  await failAndReplay(() => forAll(QUICK, operations, (_, list) => !list.splice(0).includes(write)));
+  await failAndReplay(() => forAll(QUICK, fc.record({ n: fc.nat() }), (_, record) => "hasOwnProperty" in record));
+});
+
+test("a warning names a process whose false is not passed on, and the single value of an exhaustive test", async () => {
+  vi.spyOn(console, "warn").mockImplementation(() => {});
+  const { warnings } = await forAll({ exhaustive: true }, fc.nat(), (world) => world.process("ann", () => false));
+  expect(warnings.join()).toMatch(/ann returned false, which fails nothing.*values of one seed/);
 });

@@ -6,7 +6,7 @@ import type { Outcome } from "../run.ts";
 import type { Draw, Found, ValueSource } from "../search/values.ts";
 import { isPrecondition } from "../violation.ts";
 import type { Library } from "./library.ts";
-import { fixSchedulerCopies, randomnessOf, withHooks } from "./library.ts";
+import { fixSchedulerCopies, randomnessOf, unusedCopy, withHooks } from "./library.ts";
 import type { FastCheckParameters } from "./parameters.ts";
 
 /** Resolves with undefined if `fc.pre` rejects the value. */
@@ -45,7 +45,7 @@ export class DrawnValues<T> implements ValueSource<T> {
     return this.#examples.length;
   }
   copy(value: T): T {
-    return this.#fc.cloneIfNeeded(value);
+    return unusedCopy(value);
   }
   describe(value: T): string {
     return this.#fc.stringify(value);

@@ -16,6 +16,8 @@ type Body<Values extends unknown[]> = (world: World, ...values: Values) => unkno
 const USAGE = "expected forAll(options, ...arbitraries, (world, ...values) => …), where the options may be left out";
 const OTHER_COPY =
   "The arbitraries come from another copy of fast-check than Vivarium's, so their global settings have no effect in forAll. Install one version of fast-check.";
+const ONE_VALUE =
+  "exhaustive tries its faults with the generated values of one seed. To try many values, run the test without it as well.";
 const RUNS = 100;
 
 /**
@@ -46,6 +48,7 @@ export async function forAll(...args: unknown[]): Promise<Summary> {
   const runs = options.runs ?? (options.runFor !== undefined || options.exhaustive === true ? Infinity : RUNS);
   const source = new DrawnValues(fc, arbitrary, examples, parameters, runs);
   for (const warning of [...warnings, ...(library === undefined ? [OTHER_COPY] : [])]) source.warnings.add(warning);
+  if (options.exhaustive === true) source.warnings.add(ONE_VALUE);
 
   const spread = (world: World, values: unknown): unknown => {
     if (isSingle) return body(world, values);

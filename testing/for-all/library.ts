@@ -65,6 +65,22 @@ function sample(parameters: Sampling, numRuns: number): Randomness[] | Promise<R
 }
 
 /**
+ * An unused copy of a value that records its use, such as that of `fc.gen()`. fast-check's own copy of a tuple or record
+ * loses the fields after the last such value, so these are copied here. What a test has mapped from a tuple cannot be
+ * copied safely, and is reused.
+ */
+export function unusedCopy<T>(value: T): T {
+  if (!hasCloneMethod(value)) return value;
+  if (Array.isArray(value)) return value.map(unusedCopy) as T;
+  const isMapped = Object.getOwnPropertyDescriptor(value, cloneMethod)?.get !== undefined;
+  if (!isMapped) return value[cloneMethod]();
+  const prototype: object | null = Object.getPrototypeOf(value);
+  if (prototype !== null && Object.getPrototypeOf(prototype) !== null) return value;
+  const fields = Object.entries(value).map(([key, field]) => [key, unusedCopy(field)]);
+  return Object.setPrototypeOf(Object.fromEntries(fields), prototype);
+}
+
+/**
  * Makes every copy of an `fc.scheduler()` in `value` choose the same order, so that a failure can be repeated. In
  * fast-check, the copies of one scheduler share their randomness, and only a copy of the newest copy starts afresh.
  */

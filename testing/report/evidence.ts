@@ -23,11 +23,12 @@ export interface Evidence {
 const REFUSED_MAX = 2;
 const parentOf = (path: string): string => path.slice(0, path.lastIndexOf("/")) || "/";
 
-/** `calls`: all requests, in order. */
+/** `calls`: all requests, in order. `disconnected`: a process that failed because a request lost its connection. */
 export function causesIn(
   { at, reads, zxid, followsCommit, ran }: Evidence,
   operations: Operations,
   calls: readonly Call[],
+  disconnected: string | undefined,
 ): Omit<KnownCauses, "isComplete"> {
   const committed =
     zxid === Infinity
@@ -62,11 +63,19 @@ export function causesIn(
       (call.answered === Infinity ? operations.ofCall(call).zxid === 0 : errorOf(call) !== undefined) &&
       touches(call, (path) => reads.covers(path)),
   );
-  const chosen = [last, conflicting].filter((one): one is Operation => one !== undefined);
+  // A process that acts on a read may have missed the last write to that node, or to one of its children.
+  const read = calls.findLast((call) => ran.includes(call.client) && call.answered === at && !isWrite(call.request));
+  const isRead = (path: string): boolean =>
+    touches(read, (one) => one === path || (one === parentOf(path) && read!.request.op.startsWith("getChildren")));
+  const missed = committed.findLast(
+    ({ call, error }) => error === undefined && touches(call, isRead) && isWrite(call!.request),
+  );
+  const lost = calls.findLast(({ client, answered }) => client === disconnected && answered === Infinity);
+  const chosen = [last, conflicting, missed].filter((one): one is Operation => one !== undefined);
   return {
     calls: new Set([
       ...chosen.flatMap(({ call }) => call ?? []),
-      ...(basis === undefined ? [] : [basis]),
+      ...[basis, lost].filter((call) => call !== undefined),
       ...(followsCommit || ran.length > 0 ? [] : failed.slice(-REFUSED_MAX)),
     ]),
     serverTxns: chosen.filter(({ call }) => call === undefined),

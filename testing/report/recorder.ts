@@ -23,7 +23,7 @@ import { Probe } from "../../viewer/record/probe.ts";
 import type { Run } from "../../viewer/record/run.ts";
 import { recordRun } from "../../viewer/record/run.ts";
 import type { RunObserver, Outcome } from "../run.ts";
-import { LIVENESS, ONE_AT_A_TIME, wordingOf } from "../violation.ts";
+import { LIVENESS, lostIn, ONE_AT_A_TIME, wordingOf } from "../violation.ts";
 import { captureOutput } from "./console-output.ts";
 import { causesIn } from "./evidence.ts";
 import { refusedAmong } from "./refused-calls.ts";
@@ -145,9 +145,14 @@ function knownCausesOf({ evidence, violation, clients }: Runner, { history }: Ev
   // These violations name their processes, whose last requests explain them.
   const namesProcesses =
     property === LIVENESS || property.startsWith(ONE_AT_A_TIME) || clients.some((name) => property === `${name} fails`);
-  if (namesProcesses && evidence.reads.isEmpty) return undefined;
+  const disconnected = lostIn(violation)?.process;
   return (operations) => ({
-    ...causesIn(namesProcesses ? { ...evidence, ran: [] } : evidence, operations, history.calls),
+    ...causesIn(
+      namesProcesses || disconnected ? { ...evidence, ran: [] } : evidence,
+      operations,
+      history.calls,
+      disconnected,
+    ),
     isComplete: !namesProcesses,
   });
 }

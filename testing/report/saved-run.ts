@@ -126,15 +126,6 @@ export function encodeValues(values: unknown): string | undefined {
   }
 }
 
-/** For an object of plain data, a function that returns a new copy. */
-export function copierOf<Values>(values: Values): (() => Values) | undefined {
-  const encoded = typeof values === "object" ? encodeValues(values) : undefined;
-  if (encoded === undefined) return undefined;
-  // `structuredClone` turns a Buffer into a Uint8Array, and decoding gives typed arrays an offset in their buffer.
-  const hasBuffer = formatValues(values).includes("<Buffer ");
-  return () => (hasBuffer ? (decodeValues(encoded) as Values) : structuredClone(values));
-}
-
 export function decodeValues(encoded: string): unknown {
   return deserialize(Buffer.from(encoded, "base64"));
 }

@@ -13,9 +13,6 @@ export class PathSet {
   readonly roots: Set<string> = new Set();
   readonly nodes: Set<string> = new Set();
 
-  get isEmpty(): boolean {
-    return this.roots.size + this.nodes.size === 0;
-  }
   covers(path: string): boolean {
     return this.nodes.has(path) || [...this.roots].some((root) => isBelow(path, root));
   }
@@ -65,7 +62,7 @@ export class TreeReads {
     for (const name of ["get", "has", "size", "keys", "values", "entries", "forEach", Symbol.iterator] as const) {
       const lookUp = (path: string): unknown => {
         this.current.nodes.add(path);
-        return (name === "get" ? Map.prototype.get : Map.prototype.has).call(nodes, path);
+        return name === "get" ? Map.prototype.get.call(nodes, path) : Map.prototype.has.call(nodes, path);
       };
       const get = (): unknown => {
         if (name === "get" || name === "has") return lookUp;

@@ -20,6 +20,8 @@ export interface Placement {
 /** A fault, one in the recovery from it, and one in the recovery from that. */
 export const DEPTH_MAX = 3;
 
+const requestOf = (kind: string): string => kind.replace(": reply to ", ": ");
+
 export class Placements {
   readonly queue: Placement[] = [];
   /** The number of placements that need no other fault and are no race. */
@@ -39,9 +41,10 @@ export class Placements {
       this.queue.push({ faults: schedule(), kind: point.kind, name: undefined, depth: 1 });
   }
 
-  /** A ping is left out, because any wait causes one. */
-  isOfRecovery({ kind, type }: ProcessPoint): boolean {
-    return type !== "idle" && !this.#usual.has(kind);
+  /** A new kind of point, or the retry of a request that was lost. A ping is left out, because any wait causes one. */
+  isOfRecovery({ kind, type }: ProcessPoint, after: Placement): boolean {
+    const isRetry = after.name?.startsWith("lost-") === true && requestOf(kind) === requestOf(after.kind);
+    return isRetry || (type !== "idle" && !this.#usual.has(kind));
   }
 
   /**

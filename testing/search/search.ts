@@ -303,7 +303,7 @@ export class Search {
     const given = faults.map(({ when, fault }) => ({ when, fault: { ...fault } }));
     const waiting = new Set(given);
     const choose: RunSearch["choose"] = (point, state) => {
-      if (waiting.size === 0 && state !== "closed" && placements.isOfRecovery(point)) {
+      if (waiting.size === 0 && state !== "closed" && placements.isOfRecovery(point, placement)) {
         observe(point, state);
         placements.addRecovery(point, placement);
       }

@@ -6,12 +6,13 @@ import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { hostsOf } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import { muted } from "../report/console-output.ts";
-import { copierOf } from "../report/saved-run.ts";
+import { encodeValues } from "../report/saved-run.ts";
 import { isSameFailure } from "../report/shrink.ts";
 import type { Body, Outcome, RunObserver, RunPlan } from "../run.ts";
 import { runOnce } from "../run.ts";
 import { isPrecondition } from "../violation.ts";
 import type { Runner } from "../runner.ts";
+import { remember } from "./unchanged.ts";
 import type { World } from "../world.ts";
 
 /** Which values a run gets, and how long they are shrunk if it fails. */
@@ -63,10 +64,13 @@ interface Calls {
   count(when: When): number;
 }
 
-/** Each run gets its own copy of the values, so that a body that consumes them does not change the next run. */
+/** Each run gets the values as they were generated, even if the run before has consumed them. */
 export function bodyWith<Values>({ body, source }: Subject<Values>, values: Values): Body {
-  const copy = copierOf(values) ?? ((): Values => (source === undefined ? values : source.copy(values)));
-  return (world) => body(world, copy());
+  const isPlain = typeof values === "object" && encodeValues(values) !== undefined;
+  return (world) => {
+    if (isPlain) world.runner.onEnd = remember(values);
+    return body(world, source === undefined ? values : source.copy(values));
+  };
 }
 
 /** True if the seed alone does not determine the run's faults. */

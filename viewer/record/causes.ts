@@ -118,9 +118,11 @@ export function markKnownCauses(
 ): void {
   const past = items.filter((item) => item.at <= at);
   const steps = [...requests];
+  const isCommitted = ({ zxid }: Item): boolean =>
+    past.some((item) => item.zxid === zxid && item.label.startsWith("commits "));
   for (const request of requests) {
-    if (request.zxid !== undefined && open.has(request))
-      request.label = request.label.replace(/no reply (?=\S+$)/, "committed, no reply yet ");
+    if (request.zxid !== undefined && open.has(request) && isCommitted(request))
+      request.label = request.label.replace(/no reply (?=\S+$)/, "committed, without a reply ");
   }
   for (const { zxid, what } of serverTxns) {
     const commit = past.find((item) => item.kind === "event" && item.zxid === formatZxid(zxid));

@@ -117,3 +117,23 @@ test("an uncaught CONNECTIONLOSS suggests handling it, or restartAfter; another 
   expect(await reportOf("/a")).toMatch(/ann did not handle CONNECTIONLOSS\. .*Catch the error.*restartAfter: 100/);
   expect(await reportOf("/missing/a")).not.toContain("did not handle");
 });
+
+test("a process that reports what it has read: the read, and the last write to that node", async () => {
+  const causes = await causesOf(async (world) => {
+    await (await world.connect()).create("/a", "old");
+    world.process("ann", async ({ connect }) => {
+      await (await connect()).getData("/a");
+      world.reportViolation("fresh", "it is old");
+    });
+  });
+  expect(causes).toEqual(matching(/^test creates \/a: OK/, /^ann reads \/a: "old"/));
+});
+
+test("a lost connection in the body: the request that lost it", async () => {
+  const causes = await causesOf(async (world) => {
+    const zk = await world.connect();
+    world.loseReply("test");
+    await zk.create("/a");
+  });
+  expect(causes.filter((cause) => !cause.endsWith("are reset."))).toEqual(matching(/^test creates \/a: .*reply/));
+});

@@ -157,7 +157,8 @@ test("an exhaustive search tries every fault at every injection point, file call
     "the total is lost",
   );
   const { runs, faultPoints } = await simulate({ exhaustive: true, strict: true }, (world) => saver(world, true));
-  expect(faultPoints).toEqual({ seen: runs - 1, tried: runs - 1, untried: [] });
+  // One run has no faults, and as many runs again strike the retries of lost requests.
+  expect(faultPoints).toEqual({ seen: (runs - 1) / 2, tried: (runs - 1) / 2, untried: [] });
 });
 
 test("an exhaustive search also injects crashes in the middle of writeFile()", async () => {
@@ -181,7 +182,7 @@ test("the option runs limits an exhaustive search, which then reports the untrie
   expect([runs, faultPoints.tried]).toEqual([4, 3]);
   expect(faultPoints.untried).toContain('crash at "ann: rename total"');
   expect(warnings).toEqual([
-    `The exhaustive search stopped after 4 runs. It needs runs: ${faultPoints.seen + 1}, and more if those runs reach recovery code.`,
+    `The exhaustive search stopped after 4 runs. It needs runs: 28, and more if those runs reach recovery code.`,
   ]);
   await expect(simulate({ exhaustive: true, faults: [] }, () => {})).rejects.toThrow("exhaustive generates the faults");
 });

@@ -7,7 +7,7 @@ import { failureOf } from "../failure.ts";
 const isLost = (error: { code?: string }) => error.code === "CONNECTIONLOSS" || Promise.reject(error);
 
 /** After a lost connection, ann looks for her node to see whether the create happened. */
-const tickets = (isThere: (zk: any, find: () => Promise<boolean>) => Promise<boolean>) => async (world: World) => {
+const tickets = (isThere: (zk: unknown, find: () => Promise<boolean>) => Promise<boolean>) => async (world: World) => {
   await (await world.connect()).create("/tickets");
   const main = async ({ connect, sleep, run }: Environment) => {
     const zk = await connect();
@@ -85,4 +85,14 @@ test("exhaustive: it names the requests that come only after more faults than it
     });
   });
   expect(warnings).toEqual([expect.stringMatching(/did not strike "ann: exists \/d".* only after 3 faults/)]);
+});
+
+test("exhaustive: it also strikes the retry of a lost request", async () => {
+  const run = simulate({ exhaustive: true, servers: 1, faults: ["cut"], shrinkFor: 0 }, (world) => {
+    world.process("ann", async ({ connect }) => {
+      const zk = await connect();
+      await zk.exists("/").catch(() => zk.exists("/"));
+    });
+  });
+  expect((await failureOf(run)).violation.what).toContain("CONNECTIONLOSS");
 });
