@@ -95,7 +95,7 @@ export class Repair implements RoleRepair {
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
     this.surviving =
       result instanceof UnfinishedRepair ? yield* survivingZxid(io, config, onTree) : (result as DamageError).surviving;
-    this.remains = yield* readRemains(io, config, readable, result instanceof UnfinishedRepair && result.isReceiving);
+    this.remains = yield* readRemains(io, config, readable);
     this.#begin(io.cx, result.message);
     io.cx.facts.log("error", REPAIR_STARTED, { damage: result.message });
     const tree = emptyTree(config);

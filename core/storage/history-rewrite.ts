@@ -29,11 +29,10 @@ import {
 } from "./files.ts";
 import { logHeader } from "./formats.ts";
 import { markReached, removeMarks } from "./history-marks.ts";
-import type { KeptKind } from "./kept-files.ts";
-import { copyLog, FILES_KEPT, keptName, timeForKept } from "./kept-files.ts";
+import { copyLog, FILES_KEPT, keptName, renameKept, timeForKept } from "./kept-files.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { entriesOf, listHistory } from "./listing.ts";
-import { REPAIR_RECEIVING, REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
+import { REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
 import { logSetAside, moveFiles, setAside, timeForAside } from "./set-aside.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 import type { RewritePlan } from "./truncation.ts";
@@ -140,12 +139,7 @@ function* finishReplacing(
   yield* keep(others);
   if (how === "aside") yield* logSetAside(io, description, time);
   else io.cx.facts.log("warn", FILES_KEPT, { names: `replaced-${time}-*` });
-  yield* isRepair ? writeNote(io, REPAIR_RECEIVING) : removeNote(io);
-}
-
-function* renameKept(io: DiskIo, files: readonly FileName[], kind: KeptKind, time: Millis): DiskJob {
-  for (const file of files) yield* io.must(io.cx.rename(file, keptName(kind, time, file)));
-  yield* io.all([SNAPSHOT_DIRECTORY, LOG_DIRECTORY].map((directory) => io.cx.syncDirectory(directory)));
+  yield* isRepair ? writeNote(io, REPAIR_REQUESTED) : removeNote(io);
 }
 
 /** Writes the note for a restore. From then on a start makes `snapshot` the whole history, if it exists. */
@@ -176,7 +170,8 @@ export function beforeRestore(volume: "data" | "log", zxid: Zxid): DirectoryName
 export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, REWRITE_NOTE)));
   if (typeof text === "object") throw new StorageError(text.error, "io");
-  if (text === REPAIR_REQUESTED || text === REPAIR_RECEIVING) throw new UnfinishedRepair(text === REPAIR_RECEIVING);
+  // Releases before 0.4.0 also wrote "repair receiving".
+  if (text === REPAIR_REQUESTED || text === "repair receiving") throw new UnfinishedRepair();
   const [, kind, subject = "", when, repair] =
     /^(keep|restore|truncate|aside|replaced) ([^ ]*)(?: (-?\d+)( repair)?)?$/.exec(text ?? "") ?? [];
   const zxid = kind === "truncate" ? parseZxidHex(subject) : undefined;

@@ -29,6 +29,11 @@ export function keptName(kind: KeptKind, time: Millis, file: FileName): FileName
   return fileIn(directoryOf(file), `${kind}-${time}-${baseNameOf(file)}`);
 }
 
+export function* renameKept(io: DiskIo, files: readonly FileName[], kind: KeptKind, time: Millis): DiskJob {
+  for (const file of files) yield* io.must(io.cx.rename(file, keptName(kind, time, file)));
+  yield* io.all([SNAPSHOT_DIRECTORY, LOG_DIRECTORY].map((directory) => io.cx.syncDirectory(directory)));
+}
+
 export function directoryOf(file: FileName): DirectoryName {
   return file.slice(0, file.lastIndexOf("/")) as DirectoryName;
 }

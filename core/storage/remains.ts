@@ -11,12 +11,9 @@ import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, StorageError } from "./disk-runner.ts";
 import type { LogFile } from "./files.ts";
 import { listHistory } from "./listing.ts";
-import { mayBeReceived } from "./repair-files.ts";
 import { TxnLogReader } from "./txn-log-reader.ts";
 
 export interface Remains {
-  /** The files came from a leader in an interrupted repair, so this server has acknowledged none of their txns. */
-  readonly isReceived: boolean;
   /** The history went at least this far. */
   readonly reached: Zxid;
   readonly oldestNode: NodeOrigin | undefined;
@@ -29,7 +26,6 @@ export function* readRemains(
   io: DiskIo,
   config: ServerConfig,
   tree: DataTree | undefined,
-  isReceiving: boolean,
 ): DiskJob<Remains | undefined> {
   const { logs, snapshots } = yield* listHistory(io);
   const reached = Math.max(logs.at(-1)?.zxid ?? 0, snapshots[0]?.zxid ?? 0, tree?.lastProcessedZxid ?? 0) as Zxid;
@@ -37,8 +33,7 @@ export function* readRemains(
   const oldest = tree && oldestNode(tree);
   let since = oldest?.ctime;
   for (const log of logs) since ??= yield* firstTxnTime(io, config, log);
-  const isReceived = isReceiving && mayBeReceived({ logs, snapshots });
-  return { isReceived, reached, oldestNode: oldest, since: since && Math.max(0, since) };
+  return { reached, oldestNode: oldest, since: since && Math.max(0, since) };
 }
 
 function* firstTxnTime(io: DiskIo, config: ServerConfig, log: LogFile): DiskJob<Millis | undefined> {

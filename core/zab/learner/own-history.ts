@@ -116,7 +116,7 @@ export class OwnHistory {
    */
   #isRepairedBy(received: DataTree, theirs: Spans = []): boolean {
     const { epochs, lineage, repair } = this.#host;
-    if (repair.remains === undefined || repair.remains.isReceived) return true;
+    if (repair.remains === undefined) return true;
     const { reached, oldestNode: oldest } = repair.remains;
     // The unreadable part may hold any txn of the last epoch, also those that an accepted loss has left behind.
     const latest = packZxid(Math.max(epochs.current, epochOf(reached)), ZXID_COUNTER_MAX);
