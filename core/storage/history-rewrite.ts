@@ -29,21 +29,21 @@ import {
 } from "./files.ts";
 import { logHeader } from "./formats.ts";
 import { markReached, removeMarks } from "./history-marks.ts";
-import { copyLog, FILES_KEPT, keptName, renameKept, timeForKept } from "./kept-files.ts";
+import { copyLog, FILES_KEPT, keptName, listKept, renameKept, timeForKept } from "./kept-files.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { entriesOf, listHistory } from "./listing.ts";
 import { REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
 import { logSetAside, moveFiles, setAside, timeForAside } from "./set-aside.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
-import type { RewritePlan } from "./truncation.ts";
-import { planTruncation } from "./truncation.ts";
+import type { CommonTxn, Cut, RewritePlan } from "./truncation.ts";
+import { planTail, planTruncation } from "./truncation.ts";
 
 export function hasRewriteNote(snapshotDirectory: readonly FileEntry[]): boolean {
   return snapshotDirectory.some(({ name }) => name === baseNameOf(REWRITE_NOTE));
 }
 
-/** Where a SNAP puts the old files: among the kept files of this ensemble, or in a `set-aside` directory. */
-export type Keeping = "replaced" | "aside";
+/** Where all the old files go: among the kept files of this ensemble, or in a `set-aside` directory. */
+type Keeping = "replaced" | "aside";
 
 /**
  * Takes everything after `zxid` out of the history, and keeps it as `truncated-*`. Logging must have stopped. A refusal
@@ -57,7 +57,7 @@ export function* truncateHistory(
 ): DiskJob<{ readonly refused: string } | undefined> {
   function* prepare(): DiskJob<readonly [RewritePlan, Millis | undefined]> {
     const plan = yield* planTruncation(io, config, zxid, bugs);
-    const time = bugs.otherHistoryDeleted ? undefined : yield* copyTails(io, plan);
+    const time = bugs.otherHistoryDeleted ? undefined : yield* copyTails(io, plan.cuts);
     yield* writeNote(io, `truncate ${zxidHex(zxid)}${time === undefined ? "" : ` ${time}`}`);
     return [plan, time];
   }
@@ -67,8 +67,18 @@ export function* truncateHistory(
   return undefined;
 }
 
-/** Copies what `plan` cuts off into logs of their own, and returns the time in their names. */
-function* copyTails(io: DiskIo, { cuts }: RewritePlan): DiskJob<Millis> {
+/** Before a SNAP, keeps the txns after `common` as a TRUNC would. False if only all the files would have them. */
+export function* keepTail(io: DiskIo, config: ServerConfig, common: CommonTxn): DiskJob<boolean> {
+  const cuts = yield* attempt(planTail(io, config, common));
+  if (!Array.isArray(cuts)) return false;
+  const time = yield* attempt(copyTails(io, cuts));
+  if (time instanceof StorageError) return false;
+  if (cuts.length > 0) io.cx.facts.log("warn", FILES_KEPT, { names: `truncated-${time}-*` });
+  return true;
+}
+
+/** Copies what `cuts` cut off into logs of their own, and returns the time in their names. */
+function* copyTails(io: DiskIo, cuts: readonly Cut[]): DiskJob<Millis> {
   const time = yield* timeForKept(io);
   for (const { file, length, first, end } of cuts) {
     const copy = keptName("truncated", time, logFileName(first));
@@ -122,8 +132,10 @@ function* finishReplacing(
   snapshot: FileName,
   { how, time, isRepair }: { readonly how: Keeping; readonly time: Millis; readonly isRepair: boolean },
 ): DiskJob {
+  // 0.3.0 may have begun the set under another name.
+  const kind = (yield* listKept(io)).find((set) => set.time === time)?.kind ?? "truncated";
   const keep = (files: readonly FileName[]): DiskJob =>
-    how === "aside" ? setAside(io, time, files) : renameKept(io, files, "replaced", time);
+    how === "aside" ? setAside(io, time, files) : renameKept(io, files, kind, time);
   // After a kill, the note and the last rename may not be durable yet.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   const data = entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY)));
@@ -138,7 +150,7 @@ function* finishReplacing(
   if (how === "aside") yield* io.remove([LINEAGE_FILE]);
   yield* keep(others);
   if (how === "aside") yield* logSetAside(io, description, time);
-  else io.cx.facts.log("warn", FILES_KEPT, { names: `replaced-${time}-*` });
+  else io.cx.facts.log("warn", FILES_KEPT, { names: `${kind}-${time}-*` });
   yield* isRepair ? writeNote(io, REPAIR_REQUESTED) : removeNote(io);
 }
 
@@ -191,7 +203,7 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   const cut = (yield* listHistory(io)).logs.findLast((log) => log.zxid <= zxid);
   if (cut !== undefined) yield* io.must(io.cx.sync(cut.file));
   // A release before 0.3.0 copied nothing before it wrote the note.
-  yield* carryOut(io, plan, when === undefined ? yield* copyTails(io, plan) : Number(when));
+  yield* carryOut(io, plan, when === undefined ? yield* copyTails(io, plan.cuts) : Number(when));
 }
 
 function* allBut(io: DiskIo, kept: FileName): DiskJob<HistoryFiles> {

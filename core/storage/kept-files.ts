@@ -9,7 +9,7 @@ import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { baseNameOf, fileIn, LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "./files.ts";
 import { entriesOf } from "./listing.ts";
 
-/** What a repair or a power loss left; what a TRUNC cut off; what a SNAP replaced. */
+/** What a repair or a power loss left; what a leader may lack. Only 0.3.0 wrote `replaced`. */
 export type KeptKind = "damaged" | "truncated" | "replaced";
 
 export const KEPT_PREFIX: RegExp = /^(damaged|truncated|replaced)-(\d{1,15})-/;
@@ -67,17 +67,10 @@ export function* timeForKept(io: DiskIo): DiskJob<Millis> {
   return Math.max(io.cx.wall, (newest?.time ?? 0) + 1);
 }
 
-/**
- * The sets that a purge removes. The newest of each kind stays, and so does the largest, which the small ones of ordinary
- * fail-overs must not displace. The others stay while they fit into `limit` bytes.
- */
+/** The sets that a purge removes. From the newest on, sets stay while they fit into `limit` bytes. */
 export function beyondLimit(sets: readonly KeptSet[], limit: number): KeptSet[] {
-  const bySize = sets.toSorted((a, b) => b.bytes - a.bytes);
-  const firstOf = (list: readonly KeptSet[], kind: KeptKind): KeptSet | undefined =>
-    list.find((one) => one.kind === kind);
   let room = limit;
   return sets.filter((set) => {
-    if (firstOf(sets, set.kind) === set || firstOf(bySize, set.kind) === set) return false;
     if (set.bytes > room) return true;
     room -= set.bytes;
     return false;

@@ -6,7 +6,7 @@
  * - Snapshots go first, then logs from the oldest on, each removal durable before the next. A gap between two epochs
  *   cannot be seen in the zxids, so a crash must not leave one behind a snapshot or between two logs.
  */
-import type { FileEntry, FileName } from "../actor.ts";
+import type { FileName } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
@@ -14,6 +14,7 @@ import { anyError, attempt, StorageError, throwIf, unlessMissing } from "./disk-
 import type { SnapshotFile } from "./files.ts";
 import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY, logsFrom, logsIn, snapshotsIn } from "./files.ts";
 import { hasRewriteNote } from "./history-rewrite.ts";
+import type { KeptSet } from "./kept-files.ts";
 import { beyondLimit, keptSets } from "./kept-files.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { entriesOf } from "./listing.ts";
@@ -53,7 +54,9 @@ export function* purge(io: DiskIo, retain: number, options: PurgeOptions = {}): 
       0,
     );
     const { keptSizeLimit = Infinity } = options;
-    yield* removeKept(io, [data, log], keptSizeLimit < 0 ? left : keptSizeLimit, options, removed);
+    const sets = keptSets(data, log);
+    const limit = keptSizeLimit < 0 ? Math.max(left, sets[0]?.bytes ?? 0) : keptSizeLimit;
+    yield* removeKept(io, beyondLimit(sets, limit), options, removed);
   }
   const error = yield* attempt(both());
   return error instanceof StorageError ? { removed, failure: error.message } : { removed };
@@ -73,12 +76,11 @@ export function* autopurge(io: DiskIo, config: ServerConfig, options: PurgeOptio
 
 function* removeKept(
   io: DiskIo,
-  [data, log]: readonly [data: readonly FileEntry[], log: readonly FileEntry[]],
-  limit: number,
+  sets: readonly KeptSet[],
   { isAbandoned }: PurgeOptions,
   removed: FileName[],
 ): DiskJob {
-  for (const { kind, time, files, bytes } of beyondLimit(keptSets(data, log), limit)) {
+  for (const { kind, time, files, bytes } of sets) {
     if (isAbandoned?.() === true) return;
     yield* io.remove(files);
     removed.push(...files);

@@ -2,8 +2,6 @@
 import type { Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
-import { Reader } from "../jute/reader.ts";
-import { readTxnEntry } from "../protocol/txns.ts";
 import type { NodeOrigin } from "../tree/data-age.ts";
 import { oldestNode } from "../tree/data-age.ts";
 import type { DataTree } from "../tree/data-tree.ts";
@@ -11,6 +9,7 @@ import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, StorageError } from "./disk-runner.ts";
 import type { LogFile } from "./files.ts";
 import { listHistory } from "./listing.ts";
+import { timeOfEntry } from "./truncation.ts";
 import { TxnLogReader } from "./txn-log-reader.ts";
 
 export interface Remains {
@@ -41,5 +40,5 @@ function* firstTxnTime(io: DiskIo, config: ServerConfig, log: LogFile): DiskJob<
   let step = reader.next();
   for (; step === "more"; step = reader.next())
     if ((yield* attempt(reader.readMore(io, log.file))) instanceof StorageError) return undefined;
-  return step === "entry" ? readTxnEntry(new Reader(reader.bytes, reader.start, reader.end))?.header.time : undefined;
+  return step === "entry" ? timeOfEntry(reader) : undefined;
 }

@@ -11,12 +11,14 @@
  *
  * `bugs` switches on deliberate bugs, for tests.
  */
-import type { DiskError, FileName } from "../actor.ts";
+import type { DiskError, FileName, Millis } from "../actor.ts";
 import { counterOf, epochOf, formatZxid, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
+import { Reader } from "../jute/reader.ts";
 import type { Bugs } from "../mutants.ts";
+import { readTxnEntry } from "../protocol/txns.ts";
 import { DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
@@ -34,7 +36,7 @@ export interface RewritePlan extends HistoryFiles {
   readonly last?: Zxid;
 }
 
-interface Cut {
+export interface Cut {
   readonly file: FileName;
   readonly length: number;
   /** The first txn that is cut off, and where the last one ends. */
@@ -114,6 +116,36 @@ function* planLogs(
   if (missing !== undefined) throw new DamageError(`the logs may lack txns of the snapshot at ${formatZxid(missing)}`);
   const later = logs.filter((log) => log.zxid > zxid);
   return { last, cuts, logs: bugs.truncateKeepsNext && !isLogged && cuts.length === 0 ? later.slice(1) : later };
+}
+
+/** A txn that the leader has. With `time` that is proven only if the log has the same time for it. */
+export interface CommonTxn {
+  readonly zxid: Zxid;
+  readonly time?: Millis;
+}
+
+/** Where the logs have the txns after `common`. Undefined if they do not prove it, or if some are only in a snapshot. */
+export function* planTail(io: DiskIo, config: ServerConfig, { zxid, time }: CommonTxn): DiskJob<Cut[] | undefined> {
+  const { snapshots, logs } = yield* listHistory(io);
+  const unlogged = new Set(snapshots.map((snapshot) => snapshot.zxid).filter((name) => name > zxid));
+  const cuts = new Map<FileName, Cut>();
+  let isProven = time === undefined;
+  for (const { file, zxid: first } of logsFrom(logs, zxid)) {
+    const reader = new TxnLogReader(first, config.juteMaxBuffer + config.juteMaxBufferExtra);
+    for (let step = reader.next(); step !== "end"; step = reader.next()) {
+      const { lastZxid: entry, entryOffset: length, entryEnd: end } = reader;
+      if (step === "damaged") return undefined;
+      if (step === "more") yield* reader.readMore(io, file);
+      else if (entry === zxid) isProven ||= timeOfEntry(reader) === time;
+      else if (entry > zxid) cuts.set(file, { file, length, first: entry, ...cuts.get(file), end });
+      unlogged.delete(entry);
+    }
+  }
+  return isProven && unlogged.size === 0 ? [...cuts.values()] : undefined;
+}
+
+export function timeOfEntry({ bytes, start, end }: TxnLogReader): Millis | undefined {
+  return readTxnEntry(new Reader(bytes, start, end))?.header.time;
 }
 
 /** Where the preallocated zeros begin. Infinity if damage hides that. */

@@ -38,6 +38,19 @@ export function hasNode(tree: DataTree, { path, czxid, ctime }: NodeOrigin): boo
   return n !== NO_NODE && tree.czxid(n) === czxid && tree.ctime(n) === ctime;
 }
 
+/** The newest txn up to `limit` that made or changed a node of the tree. */
+export function newestWrite(tree: DataTree, limit: Zxid): { readonly zxid: Zxid; readonly time: Millis } {
+  let [zxid, time] = [0 as Zxid, 0];
+  const cursor = new PreorderCursor(tree);
+  for (let n = cursor.next(); n !== NO_NODE; n = cursor.next()) {
+    const isChanged = tree.mzxid(n) <= limit;
+    const own = isChanged ? tree.mzxid(n) : tree.czxid(n);
+    if (own > zxid && own <= limit && !isBuiltIn(tree, n))
+      [zxid, time] = [own, isChanged ? tree.mtime(n) : tree.ctime(n)];
+  }
+  return { zxid, time };
+}
+
 /** Whether a stat in the tree has a zxid above `zxid`. A changed ACL or a deletion may leave no such trace. */
 export function hasChangeAfter(tree: DataTree, zxid: Zxid): boolean {
   let newest = 0;

@@ -14,8 +14,7 @@ import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../storage/disk-runner.ts";
 import { attempt, explain, StorageError } from "../storage/disk-runner.ts";
-import type { Keeping } from "../storage/history-rewrite.ts";
-import { replaceKeeping, resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
+import { keepTail, replaceKeeping, resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
 import { restoredIdentity } from "../storage/identity.ts";
 import type { SharedLineage } from "../storage/lineage-file.ts";
 import { relate } from "../storage/lineage.ts";
@@ -28,6 +27,7 @@ import { RestoreWriter } from "../storage/restore-files.ts";
 import { logSetAside, setAside, timeForAside } from "../storage/set-aside.ts";
 import type { FuzzyEnd } from "../storage/snapshot-writer.ts";
 import { SnapshotWriter } from "../storage/snapshot-writer.ts";
+import type { CommonTxn } from "../storage/truncation.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import type { RoleHost } from "./role.ts";
 import { invariant } from "../invariant.ts";
@@ -51,6 +51,9 @@ export interface Install {
   abandon(cx: Context): boolean;
 }
 
+/** What a SNAP keeps of the old files: the txns after one that the leader has, or all in a `set-aside` directory. */
+export type Keeping = CommonTxn | "aside";
+
 export interface ReceivedSnapshot {
   readonly tree: DataTree;
   readonly sessions: Map<SessionId, Millis>;
@@ -58,9 +61,7 @@ export interface ReceivedSnapshot {
   readonly fuzzyEnd?: FuzzyEnd | undefined;
   /** The leader's lineage, if it keeps one. */
   readonly theirs?: SharedLineage | undefined;
-  /** That lineage also describes the history that the snapshot replaces. */
-  readonly describesOld?: boolean;
-  /** Where the present snapshots and logs are kept. Undefined: they are deleted, unless they are damaged. */
+  /** Undefined: the present snapshots and logs are deleted, unless they are damaged. */
   readonly keeping?: Keeping | undefined;
   /** The leader's epoch. */
   readonly epoch?: number;
@@ -75,27 +76,32 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
   const writer = new SnapshotWriter(tree, sessions, zxid, config, bugs);
   if (!bugs.snapFuzzinessUnrecorded) writer.fuzzyEnd = fuzzyEnd;
   const fuzzyUntil = fuzzyEnd === "unknown" ? FUZZY_END_UNKNOWN : fuzzyEnd?.zxid;
+  const isDescribed = keeping !== "aside" && keeping?.time === undefined;
   // No client is served meanwhile, so the snapshot's slices follow each other at once.
   function* replace(io: DiskIo): DiskJob {
     if (isDamaged) {
       yield* explain("the damaged history cannot be set aside", setHistoryAside(io));
       lineage.reset();
     }
+    // If the leader's lineage describes the old history too, it comes first: a crash then leaves no txn without its span.
+    if (isDescribed) yield* adoptLineage(io, host, theirs);
+    // The note of a repair is written only when all files are kept.
+    const isRedundant =
+      keeping === undefined || (keeping !== "aside" && !repair.isNeeded && (yield* keepTail(io, config, keeping)));
+    if (isRedundant) {
+      yield* explain("the leader's snapshot", writer.write(io, 0));
+      if (!isDamaged) yield* resetHistory(io, writer.file);
+    } else yield* replaceAndKeep(io, keeping === "aside" ? "aside" : "replaced");
+    if (!isDescribed) lineage.reset();
     yield* adoptLineage(io, host, theirs);
-    yield* explain("the leader's snapshot", writer.write(io, 0));
-    if (!isDamaged) yield* resetHistory(io, writer.file);
   }
-  function* replaceAndKeep(io: DiskIo, how: Keeping): DiskJob {
-    // As before a TRUNC. Otherwise a crash could leave the snapshot without its span, and the next SNAP would set it aside.
-    if (how === "replaced" && received.describesOld === true) yield* adoptLineage(io, host, theirs);
+  function* replaceAndKeep(io: DiskIo, how: "aside" | "replaced"): DiskJob {
     yield* explain("the leader's snapshot", writer.writeTemporary(io, 0));
     yield* explain("the history cannot be kept", replaceKeeping(io, config, writer.file, how, repair.isNeeded));
     if (how === "aside") stats.count("histories_set_aside");
     // A diverged server with a higher epoch than the leader's (an observer: no leader steps down for it) resets its
     // epochs. If it later became a voter, it would otherwise win elections with any data.
     if (lineage.isOther && host.epochs.current > epoch) yield* host.epochs.restart(io, zxid, epoch);
-    lineage.reset();
-    yield* adoptLineage(io, host, theirs);
   }
   // An interrupted repair has turned the history into kept files, and the ensemble has accepted a loss since.
   const { current } = host.epochs;
@@ -111,7 +117,7 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
     // The tree may have a pending configuration. Only the files then tell a restart which one that replaces.
     while (host.isWritingConfig) yield* io.sleep(CONFIG_POLL);
     if (followsLoss && repair.isNeeded && keeping !== "aside") yield* setKeptAside(io);
-    yield* keeping === undefined ? replace(io) : replaceAndKeep(io, keeping);
+    yield* replace(io);
     host.replaceDatabase(io.cx, { ...databaseOf(tree, sessions), snapshot: writer.file, fuzzyUntil });
     return { how: "snap", zxid };
   });

@@ -319,14 +319,7 @@ export class Learner implements Role {
       this.#reported = { progress: 0, at: cx.now };
       this.#continuity.begin({ ...leader, how: "snap", zxid, isProven: true });
       const keeping = this.#ownHistory.keeping(spans, zxid, origin);
-      const snapshot = {
-        epoch: this.#epoch,
-        zxid,
-        theirs,
-        keeping,
-        describesOld: this.#ownHistory.isDescribedBy(spans),
-      };
-      return this.#leaveOnError(cx, this.#receiver.beginSnapshot(cx, snapshot));
+      return this.#leaveOnError(cx, this.#receiver.beginSnapshot(cx, { epoch: this.#epoch, zxid, theirs, keeping }));
     }
     const how = type === PacketType.diff ? "diff" : type === PacketType.trunc ? "trunc" : undefined;
     if (how === undefined || repair.needsSnapshot) return this.#leaveForType(cx, packet);

@@ -9,12 +9,12 @@ import type { Zxid } from "../../base/zxid.ts";
 import { counterOf, epochOf, formatZxid, packZxid, ZXID_COUNTER_MAX } from "../../base/zxid.ts";
 import type { Bugs } from "../../mutants.ts";
 import { LOSS_EPOCH_JUMP } from "../../storage/epochs.ts";
-import type { Keeping } from "../../storage/history-rewrite.ts";
 import type { Origin } from "../../storage/identity.ts";
 import type { Relation, Spans } from "../../storage/lineage.ts";
 import { agreeOn, lastTxnAt, relate, spanOf } from "../../storage/lineage.ts";
-import { hasData, hasNode, oldestNode } from "../../tree/data-age.ts";
+import { hasData, hasNode, newestWrite, oldestNode } from "../../tree/data-age.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
+import type { Keeping } from "../install.ts";
 import type { RoleHost } from "../role.ts";
 
 type Host = Pick<RoleHost, "epochs" | "lineage" | "state" | "repair" | "isOfOtherEnsemble">;
@@ -75,16 +75,10 @@ export class OwnHistory {
     return spanOf(lineage.spans, last) !== undefined && (relation === "shared" || relation === "dropped");
   }
 
-  /** Whether the leader's lineage names the same leader for this history's last txn, and so describes it too. */
-  isDescribedBy(theirs: Spans | undefined): boolean {
-    const { lineage, state } = this.#host;
-    return lastTxnAt(lineage.spans, state.tree.lastProcessedZxid) > 0 && this.isProven(theirs);
-  }
-
   /**
-   * For a SNAP at `zxid`: returns a function that says, given the received tree, where the old files are kept. If the
-   * lineages do not decide it, they are `replaced` if the leader's history is not shown to lack the last txn, and has
-   * the old tree's oldest node. Otherwise they are set aside. If the old tree has no node, the identity decides.
+   * For a SNAP at `zxid`: returns a function that says, given the received tree, what is kept of the old files. If the
+   * lineages do not decide it, the leader continues this history if it is not behind, and has the old tree's oldest node.
+   * Otherwise the files are set aside. If the old tree has no node, the identity decides.
    */
   keeping(
     theirs: Spans | undefined,
@@ -101,13 +95,19 @@ export class OwnHistory {
       return (received) => (this.#isRepairedBy(received, theirs) ? undefined : "aside");
     if (last <= 0 && !hasData(tree)) return () => (isOtherEnsemble ? "aside" : undefined);
     const relation = this.#relate(theirs, last);
-    if (relation !== "other" && last > 0 && this.isProven(theirs))
-      return () => (relation === "shared" ? undefined : "replaced");
-    // The leader lacks txns, and nothing shows that they were only proposals of its own ensemble.
-    if (relation !== "unknown" || (zxid < last && counterOf(last) > 0)) return () => "aside";
+    if (relation !== "other" && last > 0 && this.isProven(theirs)) {
+      if (relation === "shared") return () => undefined;
+      const [own, { after }] = [spanOf(lineage.spans, last)!, theirs!.find(({ from }) => from > last)!];
+      // A snapshot from the start of the last epoch has none of its txns.
+      return () => ({ zxid: own.after === after ? own.from : after });
+    }
+    // What a standalone server logs in epoch 0 is committed, so no fail-over drops it.
+    const lacksCommits = relation === "other" || (relation === "dropped" && epochOf(last) === 0);
+    if (lacksCommits || (zxid < last && counterOf(last) > 0)) return () => "aside";
     // The oldest node outweighs the identity: a leader that has lost its lineage draws another identity for the same data.
     const oldest = oldestNode(tree);
-    return (received) => ((oldest === undefined ? !isOtherEnsemble : hasNode(received, oldest)) ? "replaced" : "aside");
+    return (received) =>
+      (oldest === undefined ? !isOtherEnsemble : hasNode(received, oldest)) ? newestWrite(received, last) : "aside";
   }
 
   /**

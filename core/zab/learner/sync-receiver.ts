@@ -14,12 +14,11 @@ import { invariant } from "../../invariant.ts";
 import type { PacketStream } from "../../protocol/quorum-packets.ts";
 import { PacketType, readSnapEndDigest } from "../../protocol/quorum-packets.ts";
 import { emptyTree } from "../../storage/empty-tree.ts";
-import type { Keeping } from "../../storage/history-rewrite.ts";
 import type { SharedLineage } from "../../storage/lineage-file.ts";
 import { SnapshotStreamReader } from "../../storage/snapshot-stream.ts";
 import type { FuzzyEnd } from "../../storage/snapshot-writer.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
-import type { Install, Installed } from "../install.ts";
+import type { Install, Installed, Keeping } from "../install.ts";
 import {
   databaseOf,
   installFromDisk,
@@ -40,7 +39,6 @@ interface SnapshotOffer {
   readonly zxid: Zxid;
   /** A leader that sends its lineage also ends the snapshot with SNAPEND. */
   readonly theirs: SharedLineage | undefined;
-  readonly describesOld: boolean;
   readonly keeping: (received: DataTree) => Keeping | undefined;
 }
 
@@ -109,17 +107,13 @@ export class SyncReceiver {
   }
 
   #installSnapshot(cx: Context, snapshot: IncomingSnapshot, fuzzyEnd: FuzzyEnd | undefined): void {
-    const {
-      epoch,
-      theirs,
-      describesOld,
-      reader: { tree },
-    } = snapshot;
+    const { epoch, theirs, reader } = snapshot;
+    const { tree } = reader;
     const { bugs } = this.#host.state;
     this.#snapshot = undefined;
     tree.lastProcessedZxid = snapshot.zxid;
-    const sessions = bugs.sessionsNotSynced ? new Map<SessionId, Millis>() : snapshot.reader.sessions;
-    const received = { tree, sessions, fuzzyEnd, epoch, theirs, describesOld, keeping: snapshot.keeping(tree) };
+    const sessions = bugs.sessionsNotSynced ? new Map<SessionId, Millis>() : reader.sessions;
+    const received = { tree, sessions, fuzzyEnd, epoch, theirs, keeping: snapshot.keeping(tree) };
     if (bugs.treeKeptAfterHalfSnap) this.#host.replaceDatabase(cx, databaseOf(tree, sessions));
     this.#begin(cx, () => installSnapshot(cx, this.#host, received, this.#onInstalled));
   }

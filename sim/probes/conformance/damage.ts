@@ -184,7 +184,7 @@ export function probeDamage(bed: Testbed): void {
     expectEqual(`the nodes after ${name}`, childrenAt(reader), childrenAt(writer));
     reader.closeSession();
     // Files that only lack their epochs are intact.
-    const prefix = outcome === "seeded" ? /replaced-\d+-/ : /damaged-\d+-/;
+    const prefix = outcome === "seeded" ? /truncated-\d+-/ : /damaged-\d+-/;
     const aside = bed.disk.names().filter((file) => prefix.test(file));
     for (const [file, content] of repairs > 0 ? damaged : [])
       expectBytes(

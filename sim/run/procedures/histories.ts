@@ -101,13 +101,13 @@ export class Histories {
   checkKept(server: string, tree: DataTree): void {
     const kept = new Set(writesIn(tree));
     for (const [place, files] of keptFiles(this.#diskOf(server))) {
-      if (place.startsWith("truncated")) {
-        for (const write of createdIn(files)) kept.add(write);
-        continue;
-      }
+      // The end of a history is read as a log. Such a set may also be a whole history, or have snapshots of its end.
+      const isTail = place.startsWith("truncated");
+      if (isTail) for (const write of createdIn(files)) kept.add(write);
+      if (isTail && !files.some(([name]) => name.includes("/snapshot."))) continue;
       const recovered = this.#reader.recover(files);
       if (recovered instanceof StorageError) {
-        if (!place.startsWith("damaged") && !this.#damaged.has(server))
+        if (!isTail && !place.startsWith("damaged") && !this.#damaged.has(server))
           this.#report("H2", `${place} of ${server} is not a complete history: ${recovered.message}`);
         continue;
       }
