@@ -158,6 +158,7 @@ export class Election implements ElectionParts {
     if (screened === "ignored" && (isVoter || !this.looking || !this.host.view.isVoter(this.host.myId))) return;
     if (phase.kind === "abstaining") return phase.abstention.onNotification(cx, from, n);
     if (this.looking && isVoter) return this.#algorithm.onNotification(cx, from, n);
+    if (this.looking) this.#algorithm.checkQuorum(cx);
     // Java answers a non-voter in any state, so two non-voters would answer each other forever.
     if (phase.kind === "idle" || n.state !== PeerState.looking) return;
     if (phase.kind === "settled") {

@@ -12,6 +12,7 @@ import { ZXID_NONE } from "../protocol/quorum-packets.ts";
 import { Demotion } from "./additions/demotion.ts";
 import { hasAnyQuorum, isFollowedButUnreachable, isLeadersOwnClaim } from "./additions/direct-join.ts";
 import { isUnanimous } from "./additions/early-decision.ts";
+import { OBSERVER_WAIT, unheardObservers } from "./additions/empty-start.ts";
 import { MissingHistory } from "./additions/missing-history.ts";
 import { QUERY_INTERVAL_MAX } from "./additions/non-voter-queries.ts";
 import { ReconfigRound } from "./additions/reconfig-rounds.ts";
@@ -207,6 +208,7 @@ export class FastLeaderElection implements Algorithm {
   #sendNotifications(cx: Context): void {
     const { myId, view } = this.#host;
     this.#election.messenger.broadcast(cx, this.proposal, this.round);
+    for (const id of unheardObservers(this.#election, this)) this.sendProposal(cx, id); // + empty-start
     if (this.#mayVote && view.isVoter(this.proposal.leader)) this.received.set(myId, this.#castProposal());
     this.checkQuorum(cx);
   }
@@ -224,8 +226,9 @@ export class FastLeaderElection implements Algorithm {
     const { view, myId, ensemble } = this.#host;
     if (!view.isVoter(myId)) return;
     if (!view.containsQuorum(supporters(this.received, this.#castProposal()))) return this.#timers.disarm("finalize");
-    if (isUnanimous(this.#election, this)) return this.#timers.arm("finalize", cx.now); // + early-decision
-    if (!this.#timers.isArmed("finalize")) this.#timers.arm("finalize", cx.now + ensemble.finalizeWait);
+    const wait = unheardObservers(this.#election, this).length > 0 ? OBSERVER_WAIT : 0; // + empty-start
+    if (wait === 0 && isUnanimous(this.#election, this)) return this.#timers.arm("finalize", cx.now); // + early-decision
+    if (!this.#timers.isArmed("finalize")) this.#timers.arm("finalize", cx.now + Math.max(wait, ensemble.finalizeWait));
   }
 
   /** setPeerState, `return endVote` */

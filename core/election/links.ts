@@ -125,6 +125,10 @@ export class Links {
     return peer !== undefined && peer.link === undefined && peer.down;
   }
 
+  wasHeard(id: number): boolean {
+    return this.#peers.get(id)?.link?.wasHeard === true;
+  }
+
   isUp(id: number): boolean {
     return this.#peers.get(id)?.link !== undefined;
   }
