@@ -102,6 +102,52 @@ export const PROCEDURES: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
+      name: "current-member-meets-old-volumes",
+      about:
+        "Three members shrink to one, and grow again. The two old volumes start first, and the current member waits.",
+      ensemble: { standaloneEnabled: false },
+      procedure: {
+        kind: "resize-static",
+        steps: [
+          ...FIRST_HISTORY,
+          { op: "stop", servers: THREE },
+          { op: "configure", servers: OLD, members: OLD },
+          ...[1, 2, 3].flatMap((count): ProcedureStep[] => [...serve(OLD, count), { op: "stop", servers: OLD }]),
+          { op: "configure", servers: OLD, members: THREE },
+          ...serve(OTHERS, 2),
+          { op: "start", servers: OLD },
+          { op: "awaitReason", servers: THREE },
+          // The current member does not win the next election either.
+          { op: "stop", servers: ["server3"] },
+          { op: "start", servers: ["server3"], after: 1000 },
+          { op: "awaitReason", servers: THREE, after: 1000 },
+          { op: "awaitLeader", servers: THREE, keeps: "oldest" },
+        ],
+      },
+    }),
+    shows: ["loss accepted", "history set aside"],
+  },
+  {
+    scenario: scenario({
+      name: "empty-voters-beside-an-observer",
+      about: "All voters lose their volumes while an observer runs. They ask it before they elect, and so wait.",
+      voters: 4,
+      procedure: {
+        kind: "observer-survives",
+        steps: [
+          { op: "configure", servers: [...THREE, "server4"], members: THREE, observers: ["server4"] },
+          ...serve([...THREE, "server4"], 4),
+          { op: "kill", servers: THREE },
+          { op: "empty", servers: THREE },
+          { op: "start", servers: THREE, after: 3500 },
+          { op: "awaitReason", servers: [...THREE, "server4"], after: 3000, keeps: "all" },
+        ],
+      },
+    }),
+    shows: [],
+  },
+  {
+    scenario: scenario({
       name: "accepted-copy-is-restarting",
       about:
         "The operator runs the command while the member with the copy that it names is down. No empty tree is served.",

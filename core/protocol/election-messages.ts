@@ -115,6 +115,8 @@ export interface EnsembleReport {
   readonly hasData: boolean;
   /** The id of the ensemble that {@link Standing.acceptsLossAfter} is a zxid of. */
   readonly acceptedId: number;
+  /** See `Origin.isFork`. Absent from the reports of 0.3.0. */
+  readonly isFork?: boolean;
 }
 
 /** `VIVA` */
@@ -141,11 +143,12 @@ export function writeWithReport(w: Writer, message: Uint8Array, report: MemberRe
     w.int(servedSpanId);
   }
   if (report.standing?.ensemble !== undefined) {
-    const { id, acceptedId, since, beganEmpty, hasData, spanIds } = report.standing.ensemble;
+    const { id, acceptedId, since, beganEmpty, hasData, spanIds, isFork } = report.standing.ensemble;
     for (const each of [id, acceptedId]) w.int(each);
     w.long(since);
     for (const flag of [beganEmpty, hasData]) w.boolean(flag);
     for (const each of [spanIds.length, ...spanIds]) w.int(each);
+    if (isFork === true) w.boolean(true);
   }
   w.patchInt(start, w.length - start - 4);
 }
@@ -165,7 +168,9 @@ function readReport(r: Reader): MemberReport | undefined {
   if (!(since >= 0 && since < 2 ** 52) || spans < 0 || spans > Math.min(SPAN_IDS_MAX, r.remaining / 4))
     return { ...report, standing };
   const spanIds = Array.from({ length: spans }, () => r.int() >>> 0);
-  return { ...report, standing: { ...standing, ensemble: { id, acceptedId, since, beganEmpty, hasData, spanIds } } };
+  const fork = r.remaining > 0 && r.boolean() && { isFork: true };
+  const ensemble = { id, acceptedId, since, beganEmpty, hasData, spanIds, ...fork };
+  return { ...report, standing: { ...standing, ensemble } };
 }
 
 const V0_BYTES = 28;

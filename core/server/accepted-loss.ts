@@ -122,6 +122,8 @@ export class AcceptedLoss {
       return;
     }
     this.#refusal = waiting?.kind === "repair" ? waiting : undefined;
+    // The other side only answers, and its clients may have written meanwhile.
+    if (waiting?.kind === "ensemble") this.#life.election.announceReport(cx);
     // A prospective leader may still need this server.
     if (rejoin.reports.hasLeader) return;
     if (waiting?.kind === "config" && commanded !== undefined) this.#life.dropProposedConfig(cx);
@@ -146,7 +148,7 @@ export class AcceptedLoss {
     const together = all.filter((copy) => !areApart(own, copy));
     // Beside a member that serves, only those wait that refuse its leader. The others follow, and do not report that.
     const waits = ({ ensemble }: Copy): boolean =>
-      !this.#life.isServing || (ensemble!.hasData && own.ensemble!.beganEmpty);
+      !this.#life.isServing || (ensemble!.hasData && (own.ensemble!.beganEmpty || ensemble!.isFork === true));
     return {
       voters: together.filter(({ id }) => view.isVoter(id)),
       observers: together.filter(({ id }) => !view.isVoter(id)),

@@ -26,7 +26,7 @@ export function ownOrigin(host: Host, life: PeerLifecycle, bugs: Bugs): OwnOrigi
     (host.epochs.current > 0 || host.repair.remains !== undefined) && (identity !== undefined || spans.length > 0);
   const isDamaged = tree.lastProcessedZxid < 0 && (hasJoined || since !== undefined);
   const origin = originOf(identity ?? { ...identityOf(tree), ...(since !== undefined && { since }) }, spans);
-  return { ...origin, hasData: (isDamaged || hasData(tree)) && !bugs.otherHistoryMixed };
+  return { ...origin, ...life.rejoin.fork, hasData: (isDamaged || hasData(tree)) && !bugs.otherHistoryMixed };
 }
 
 export function ownReport(host: Host, life: PeerLifecycle, origin: OwnOrigin): MemberReport {

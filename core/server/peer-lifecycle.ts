@@ -244,7 +244,7 @@ export class PeerLifecycle {
 
   replaceDatabase(cx: Context, recovered: Recovered): void {
     // A restored history lacks the epoch that earlier reports say is served, and would be given up for it.
-    this.rejoin.reports.clear();
+    this.rejoin.forgetOthers();
     this.#replace(cx, recovered);
     this.inRole.roleState = this.#newRoleState(cx);
   }
@@ -272,7 +272,7 @@ export class PeerLifecycle {
     this.recovered.onExact();
     this.#host.lineage.hasServed = true;
     this.#membership.onServing(cx, epoch, tree);
-    this.rejoin.reports.clear();
+    this.rejoin.forgetOthers();
     this.loss.onServing(cx);
     port.serve(cx, roleState.state, roleState.reads);
     if (kind === "leading") {

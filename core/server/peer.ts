@@ -247,7 +247,8 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
   /** @deprecated Internal. */
   refusesLeaderOf(theirs: Origin): boolean {
-    return theirs.beganEmpty && !this.lineage.isOther && !this.repair.countsAsEmpty && this.isOfOtherEnsemble(theirs);
+    const needsChoice = theirs.beganEmpty || this.#life.rejoin.fork !== undefined;
+    return needsChoice && !this.lineage.isOther && !this.repair.countsAsEmpty && this.isOfOtherEnsemble(theirs);
   }
   get #origin(): OwnOrigin {
     return ownOrigin(this, this.#life, this.#bugs);

@@ -17,6 +17,7 @@ import type { Notification } from "../protocol/election-messages.ts";
 import { PeerState } from "../protocol/election-messages.ts";
 import { StorageError } from "../storage/disk-runner.ts";
 import { EPOCHS_AHEAD_MAX } from "../storage/epochs.ts";
+import type { Origin } from "../storage/identity.ts";
 import { spanOf } from "../storage/lineage.ts";
 import { noteRepair } from "../storage/repair-files.ts";
 import type { RoleHost } from "../zab/role.ts";
@@ -46,6 +47,8 @@ type Phase = "unnoted" | "writing" | "asking" | "ready";
 export class Rejoin {
   readonly joined: JoinedMembers;
   readonly reports: VoterReports;
+  /** What this member reports in place of its origin, while it waits beside a quorum that lacks its last epochs. */
+  fork: Pick<Origin, "id" | "spanIds" | "isFork"> | undefined;
   readonly #host: RejoinHost;
   readonly #bugs: Bugs;
   readonly #lifecycle: Lifecycle;
@@ -110,6 +113,7 @@ export class Rejoin {
   /** This server abstains from now on, and sets its files aside at the next synchronization. */
   giveUpHistory(cx: Context, evidence: string): void {
     this.#host.lineage.isOther = true;
+    this.fork = undefined;
     this.#host.repair.beginOther(cx, evidence);
     this.#phase = "unnoted";
     this.#lifecycle.onDataLost(cx);
@@ -141,6 +145,7 @@ export class Rejoin {
   /** Sees each notification before the election does, and decides how it counts there. */
   screen(cx: Context, from: number, n: Notification): Screened {
     this.reports.onHeard(from, n);
+    this.#considerServed(cx);
     const isApart = this.reports.isApart(n);
     if (!isApart) this.joined.onHeard(cx, from, n.report);
     if (this.#bugs.wipedMemberVotes) return "counts";
@@ -152,7 +157,6 @@ export class Rejoin {
       return "ignored";
     }
     if (isPlausible && this.#revealsLoss(cx, from, n)) this.#lifecycle.onDataLost(cx);
-    else this.#considerServed(cx);
     if (this.#isEmpty && !this.hasAdopted) this.#considerVoting(cx, from, n);
     const mayFollow = this.#phase === "ready";
     if (this.#lifecycle.isElecting) this.#advance(cx);
@@ -176,7 +180,7 @@ export class Rejoin {
     const { view, epochs } = this.#host;
     const theirs = n.report!.standing!.ensemble!;
     if (!this.#host.report().standing!.ensemble!.hasData) return true;
-    if (n.state !== PeerState.looking && !theirs.beganEmpty) return true;
+    if (n.state !== PeerState.looking && !this.#host.refusesLeaderOf(theirs)) return true;
     const own = { ...n, zxid: this.#host.lastZxid(), peerEpoch: epochs.current };
     const isWorse = n.state === PeerState.looking && !coversHistory(n, own);
     return !theirs.hasData && (n.leader === view.myId || isWorse);
@@ -207,11 +211,25 @@ export class Rejoin {
     return (own === undefined ? epochs.current <= served.epoch : own.id === served.spanId) ? undefined : served;
   }
 
-  /** This server could otherwise win the next election, and replace the data that clients are using. */
+  /**
+   * This server could otherwise win the next election, and replace the data that clients are using. It gives way only to
+   * an ensemble that an operator has started anew from a backup. In its own, it may have the only copy of later writes.
+   */
   #considerServed(cx: Context): void {
-    const served = this.#otherServed;
-    if (served?.identity === undefined || this.#host.refusesLeaderOf(served.identity)) return;
-    this.giveUpHistory(cx, `a quorum serves in epoch ${served.epoch}, whose leader is not in this server's history`);
+    const { identity: theirs, epoch, spanId } = this.#otherServed ?? {};
+    if (theirs === undefined || this.#host.refusesLeaderOf(theirs)) return;
+    const { id, spanIds: all, hasData } = this.#host.report().standing!.ensemble!;
+    const spanIds = all.filter((one) => !theirs.spanIds.includes(one));
+    if (!hasData || (id !== theirs.id && all.length > 0 && spanIds.length === all.length))
+      return this.giveUpHistory(cx, `a quorum serves in epoch ${epoch}, whose leader is not in this server's history`);
+    this.fork = { id: spanId!, spanIds, isFork: true };
+    this.#lifecycle.lookForLeader(cx);
+  }
+
+  /** This server has begun to serve, or has another history. */
+  forgetOthers(): void {
+    this.fork = undefined;
+    this.reports.clear();
   }
 
   #onReady(cx: Context): void {

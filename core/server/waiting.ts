@@ -18,7 +18,7 @@ export interface Waiting {
    * - `config`: enough are for the active configuration, but not for a proposed one;
    * - `data`: too few of them have their data;
    * - `repair`: there is a leader, which this member may not follow yet;
-   * - `ensemble`: some members have the data of another ensemble. This member may serve meanwhile.
+   * - `ensemble`: some members have the data of another ensemble, or a fork of this one's. This member may serve meanwhile.
    */
   readonly kind: "quorum" | "config" | "data" | "repair" | "ensemble";
   readonly reason: string;
@@ -77,12 +77,15 @@ export function describeEnsembles(
     return bestCopy(view, copies) ?? bestOf(copies)!;
   };
   const [older, newer] = [sideOf(own), sideOf(bestOf(apart)!)].sort(
-    (a, b) => Number(isWorthServing(b)) - Number(isWorthServing(a)) || a.ensemble!.since - b.ensemble!.since,
+    (a, b) =>
+      Number(isWorthServing(b)) - Number(isWorthServing(a)) ||
+      a.ensemble!.since - b.ensemble!.since ||
+      Number(isFork(b)) - Number(isFork(a)),
   ) as [Copy, Copy];
   const accept = (copy: Copy): string => `${ACCEPT} ${shellQuote(dataDir)} --copy ${formatCopy(nameOfCopy(copy))}`;
   const sides = [older, newer].filter((copy) => isWorthServing(copy) || !copy.ensemble!.hasData);
   const reason = [
-    `another ensemble's data is on ${servers(apart.map(({ id }) => id))}`,
+    `${isFork(older) || isFork(newer) ? "data that has diverged from this server's" : "another ensemble's data"} is on ${servers(apart.map(({ id }) => id))}`,
     describeCopy(older),
     describeCopy(newer),
     // A member that serves does not keep track of the others.
@@ -95,9 +98,7 @@ export function describeEnsembles(
     ),
     "The other side then sets its files aside",
   ].join(". ");
-  // Nothing here shows which of two histories is wanted.
-  const isClear = isWorthServing(older) && !newer.ensemble!.hasData && canLead(view, older);
-  return { kind: "ensemble", reason, command: isClear ? accept(older) : VERIFY };
+  return { kind: "ensemble", reason, command: VERIFY };
 }
 
 function describeAbsent(absent: readonly number[]): string[] {
@@ -106,6 +107,8 @@ function describeAbsent(absent: readonly number[]): string[] {
     `There is no answer from ${servers(absent)}, ${MAY_BE_AHEAD}: start it first if you can, and if it still has its data`,
   ];
 }
+
+const isFork = ({ ensemble }: Copy): boolean => ensemble!.isFork === true;
 
 function isWorthServing({ ensemble, zxid }: Copy): boolean {
   return ensemble!.hasData && zxid > 0;

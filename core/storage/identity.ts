@@ -19,6 +19,11 @@ export interface Identity {
 /** What shows which ensemble some data is of: an identity, and the ids of its spans. */
 export interface Origin extends Identity {
   readonly spanIds: readonly number[];
+  /**
+   * A quorum of its own ensemble serves in an earlier epoch, without its last spans. It counts as another ensemble until
+   * the operator chooses, so it has an id of its own, and names only those spans.
+   */
+  readonly isFork?: boolean;
 }
 
 const NEVER: Millis = 2 ** 48;
@@ -55,6 +60,7 @@ export function originOf(identity: Identity, spans: Spans): Origin {
  */
 export function areDifferentEnsembles(a: Origin, b: Origin): boolean {
   if (a.id === b.id || a.spanIds.some((id) => b.spanIds.includes(id))) return false;
+  if (a.isFork === true || b.isFork === true) return [a, b].every(({ id }) => id !== 0);
   const excludes = (empty: Origin, other: Origin): boolean =>
     empty.beganEmpty && (other.id !== 0 || other.spanIds.length > 0 || other.since < empty.since);
   return excludes(a, b) || excludes(b, a);

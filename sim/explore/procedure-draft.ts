@@ -64,9 +64,9 @@ export class ProcedureDraft {
     this.add({ op: "start", servers });
     this.awaitLeader(all, outcome);
   }
-  startInAnyOrder(servers: Servers): void {
+  startInAnyOrder(servers: Servers, delay: Millis = 0): void {
     for (const [i, server] of this.shuffled(servers).entries()) {
-      const after = i === 0 ? 0 : pick(this.prng, START_GAPS);
+      const after = i === 0 ? delay : pick(this.prng, START_GAPS);
       this.add({ op: "start", servers: [server], ...(after > 0 && { after }) });
     }
   }

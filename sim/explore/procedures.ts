@@ -147,6 +147,7 @@ function replace(draft: ProcedureDraft): Result {
 
 /** Resizes without reconfig: either by a rolling restart, or all servers stop and start with new files. */
 function resizeStatic(draft: ProcedureDraft): Result {
+  if (draft.rarely(4)) return shrinkAndGrowAgain(draft);
   const [before, servers] = drawSizes(draft);
   if (draft.rarely(2)) draft.ensemble = { standaloneEnabled: false };
   draft.create(before);
@@ -160,6 +161,26 @@ function resizeStatic(draft: ProcedureDraft): Result {
     draft.startInAnyOrder(servers);
     draft.awaitLeader(servers, { keeps: "oldest" });
   } else draft.startQuorumFirst(kept, servers, { keeps: "all" });
+  return { servers };
+}
+
+/** Three members shrink to one, and grow again with the two old volumes, which start first. The operator chooses. */
+function shrinkAndGrowAgain(draft: ProcedureDraft): Result {
+  const servers = hosts(1, 3);
+  const [current, ...old] = draft.shuffled(servers) as [string, ...string[]];
+  draft.ensemble = { standaloneEnabled: false };
+  draft.reconfigEnabled = false;
+  draft.create(servers);
+  draft.stop(servers);
+  draft.create([current], 3 + draft.prng.below(3));
+  draft.stop([current]);
+  draft.configure(servers);
+  draft.start(old);
+  draft.write(old);
+  draft.begin();
+  draft.add({ op: "start", servers: [current] });
+  draft.add({ op: "awaitReason", servers: [current] });
+  draft.awaitLeader(servers, draft.rarely(3) ? {} : { keeps: "oldest" });
   return { servers };
 }
 
@@ -326,12 +347,13 @@ function observerSurvives(draft: ProcedureDraft): Result {
   draft.stop(draft.rarely(2) ? voters : servers);
   draft.add({ op: "empty", servers: lost });
   draft.add({ op: "start", servers: observer });
-  draft.startInAnyOrder(voters);
+  // By then the observer dials the voters only now and then.
+  draft.startInAnyOrder(voters, pick(draft.prng, [0, 3500, 4200]));
   if (lost.length < voters.length) {
     draft.awaitLeader(servers, { acceptLoss: !isUnattended, keeps: "oldest" });
     return { servers };
   }
-  draft.add({ op: "awaitReason", servers: observer, after: 1000 });
+  draft.add({ op: "awaitReason", servers, after: 1000, keeps: "all" });
   draft.stop(servers);
   draft.add({ op: "backup", servers: observer });
   draft.add({ op: "empty", servers });

@@ -16,7 +16,9 @@ export const BACKUP_PARTS = ["snapshot", "history", "directory"] as const;
 export type BackupPart = (typeof BACKUP_PARTS)[number];
 
 type Action =
-  | { readonly op: "start" | "stop" | "kill" | "empty" | "damage" | "backup" | "awaitReason" }
+  | { readonly op: "start" | "stop" | "kill" | "empty" | "damage" | "backup" }
+  /** `keeps`: a server that serves meanwhile has all acknowledged writes. */
+  | { readonly op: "awaitReason"; readonly keeps?: "all" }
   /** Runs the `vivarium data accept-loss` that each of `servers` named at its last `awaitReason`, if it named one. */
   | { readonly op: "acceptLoss" }
   /** Writes a new zoo.cfg. One member is a standalone server, unless `standaloneEnabled` is false. */
@@ -67,9 +69,10 @@ export const procedureSchema: Schema<Procedure> = exactly({
   steps: v.array(
     v.variant("op", [
       exactly({
-        op: oneOf(["start", "stop", "kill", "empty", "damage", "backup", "awaitReason", "acceptLoss", "reconfig"]),
+        op: oneOf(["start", "stop", "kill", "empty", "damage", "backup", "acceptLoss", "reconfig"]),
         ...COMMON,
       }),
+      exactly({ op: v.literal("awaitReason"), ...COMMON, keeps: v.exactOptional(v.literal("all")) }),
       exactly({ op: v.literal("configure"), ...COMMON, members: hosts, observers: v.exactOptional(hosts) }),
       exactly({ op: v.literal("restore"), ...COMMON, part: oneOf(BACKUP_PARTS), from: v.exactOptional(text) }),
       exactly({ op: v.literal("write"), ...COMMON, count: atMost(count, 1000), every: time }),

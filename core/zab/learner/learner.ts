@@ -302,7 +302,7 @@ export class Learner implements Role {
     const theirs = this.#leaderTakesExtensions && data !== null ? parseLineage(readTextData(data)) : undefined;
     // The leader may have drawn its identity after this server chose it.
     const origin = theirs?.identity && originOf(theirs.identity, theirs.spans);
-    if (origin && this.#host.refusesLeaderOf(origin)) return this.#leave(cx, "the leader's ensemble began empty");
+    if (origin && this.#host.refusesLeaderOf(origin)) return this.#leave(cx, "the leader has another ensemble's data");
     const spans = theirs?.spans;
     const leader = { spans, maySkipZxids: !this.#leaderTakesExtensions };
     const { initLimit, syncLimit } = this.#host.ensemble;

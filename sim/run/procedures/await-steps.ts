@@ -114,15 +114,23 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
   for (const [server, tree] of trees) histories.checkKept(server, tree);
 }
 
-/** An emptied server must also have recorded its loss, or it would form a new ensemble with the next emptied one. */
-export function awaitReason(run: ProcedureRun, servers: readonly string[]): void {
+/**
+ * An emptied server must also have recorded its loss, or it would form a new ensemble with the next emptied one.
+ * `keepsAll` checks for that outcome itself.
+ */
+export function awaitReason(run: ProcedureRun, servers: readonly string[], keepsAll: boolean): void {
   const hasNoted = (server: string): boolean =>
+    keepsAll ||
     !run.emptied.has(server) ||
     waitingOf(run, server)?.kind === "ensemble" ||
     run.world.host(server).disk.file(REWRITE_NOTE) !== undefined;
   if (!run.waitFor(() => servers.every((server) => Boolean(waitingOf(run, server)?.reason) && hasNoted(server))))
     return run.report("H5", `not every server waits and states a reason: ${formatStates(run, servers)}`);
-  for (const server of servers) run.told.set(server, waitingOf(run, server)!);
+  for (const server of servers) {
+    run.told.set(server, waitingOf(run, server)!);
+    const tree = keepsAll ? run.deployment.statusOf(server)!.state?.tree : undefined;
+    if (tree !== undefined) run.histories.checkServed(tree, run.histories.acknowledged.keys(), server);
+  }
 }
 
 function waitingOf(run: ProcedureRun, server: string): ServerStatus["waiting"] {

@@ -44,7 +44,7 @@ export class ProcedureRun {
   readonly emptied: Set<string> = new Set();
   /** Servers that were given snapshots or logs, and have followed no leader since. */
   readonly seeded: Set<string> = new Set();
-  /** A server has begun to lead with a seeded history, or without one although writes had been acknowledged. */
+  /** A server has begun to lead with a seeded history, without one although writes had been acknowledged, or in an epoch that is over. */
   hasTwoEnsembles = false;
   /** What each server told the operator at its last `awaitReason`. */
   readonly told: Map<string, Waiting> = new Map();
@@ -55,6 +55,8 @@ export class ProcedureRun {
   isHealed = false;
   readonly #listeners: readonly FactListener[];
   readonly #wrongStep: WrongStep;
+  /** The latest epoch of the source, and of its clone. */
+  readonly #latestEpochs = [0, 0];
 
   constructor(scenario: Scenario, { mutants, listeners = [], attach }: RunOptions) {
     const { clones = [] } = scenario.procedure!;
@@ -67,8 +69,9 @@ export class ProcedureRun {
       scenario.oneVolume,
     );
     const origins: FactListener = {
-      hears: ["role", "synced"],
+      hears: ["role", "synced", "established"],
       fact: (host, name, role, epoch) => {
+        if (name === "established") return this.#onEstablished(clones.includes(host), Number(role));
         if (name === "synced") return void this.seeded.delete(host);
         if (role !== ROLE_CODES.leading || epoch > 0) return;
         const isEmpty = (this.world.host(host).actor as Peer).lastZxid() === 0;
@@ -102,6 +105,12 @@ export class ProcedureRun {
     this.writers = new Writers(world, scenario, history, report);
     if (clones.length > 0) checkClones(world, clones, () => this.isSourceRestarted, report);
     world.at(scenario.calmAt, () => this.heal());
+  }
+
+  #onEstablished(isClone: boolean, epoch: number): void {
+    const latest = this.#latestEpochs[Number(isClone)]!;
+    this.hasTwoEnsembles ||= epoch <= latest;
+    this.#latestEpochs[Number(isClone)] = Math.max(epoch, latest);
   }
 
   get now(): Millis {

@@ -65,7 +65,7 @@ function runStep(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Fi
     case "awaitLeader":
       return awaitLeader(run, step);
     case "awaitReason":
-      return awaitReason(run, servers);
+      return awaitReason(run, servers, step.keeps === "all");
     case "acceptLoss":
       return servers.forEach((server) => repeatCommand(run, server));
     default:
