@@ -15,6 +15,7 @@ import {
 } from "../../core/server/loss-request.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { pathOf } from "../../net/data/read-only-host.ts";
+import { describeGivenUp } from "./given-up.ts";
 import { say } from "./records.ts";
 
 /** A member that waits looks for the request twice a second, from three seconds after its start. */
@@ -22,8 +23,20 @@ const WAIT_MS = 8000;
 const POLL_MS = 50;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
+export async function previewLoss(config: ServeConfig, copy: CopyName | undefined): Promise<boolean> {
+  for (const line of describeGivenUp(config, copy)) await say(line);
+  await say("Nothing was changed: this is a dry run.");
+  return true;
+}
+
 /** Returns whether the member has taken the request. One that it has not taken is withdrawn. */
 export async function acceptLoss(config: ServeConfig, copy: CopyName | undefined): Promise<boolean> {
+  // Scripts read the outcome from standard output, and a file that cannot be read must not prevent a recovery.
+  try {
+    for (const line of describeGivenUp(config, copy)) await say(line, process.stderr);
+  } catch (error) {
+    await say(`The writes that are given up cannot be shown: ${(error as Error).message}`, process.stderr);
+  }
   const [file, answerFile] = [pathOf(config, ACCEPT_LOSS_REQUEST), pathOf(config, ACCEPT_LOSS_ANSWER)];
   let deadline = performance.now() + WAIT_MS;
   const stopWaiting = (): void => void (deadline = 0);

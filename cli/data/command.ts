@@ -13,7 +13,7 @@ import { configFromSettings, readConfigFile } from "../../net/config/file.ts";
 import { kindOfFile } from "../../net/data/read-files.ts";
 import { hasEpochs, historyOf } from "../../net/data/dry-runs.ts";
 import { ExitCode, StartError } from "../../net/start-error.ts";
-import { acceptLoss } from "./accept-loss.ts";
+import { acceptLoss, previewLoss } from "./accept-loss.ts";
 import { print, RECORD_BYTES_MAX, verify } from "./inspect.ts";
 import { listKept } from "./kept.ts";
 import { purgeFiles } from "./purge.ts";
@@ -37,13 +37,18 @@ that has them sets them aside.
 
 Without a flag it goes on from the best copy, if there is no doubt which that is.
 
-Exit code: 0 if the server has taken the request, 1 if it has not.`;
+It first shows the writes in this member's logs that it gives up, and does not ask. To see
+them before you decide, run it with --dry-run beside each member. Name the zoo.cfg if the
+member has a dataLogDir.
+
+Exit code: 0 if the server has taken the request, or after a dry run; 1 if it has not.`;
 
 const KEPT_HELP = `
 damaged:   the files before a repair, or the end of a log after a power loss
 truncated: the end of a log that the leader lacked
-replaced:  the files before the leader's snapshot replaced them
-A purge keeps the newest and the largest set of each of these, and others up to autopurge.keptSizeLimitInKb.
+replaced:  the files before the leader's snapshot replaced them; only 0.3.0 left these
+A purge keeps these up to autopurge.keptSizeLimitInKb in all. By default that is the size
+of the snapshots and logs, or of the newest set if that is larger.
 
 set-aside, before-restore, abandoned-restore: another history, or what an accepted loss gave up. Only you delete these.`;
 
@@ -102,8 +107,9 @@ export function register(command: Command): void {
     .argument("<server>", "the zoo.cfg or data directory of a running member")
     .option("--copy <name>", 'go on from this copy, which "vivarium status" names')
     .addOption(new Option("--empty", "start an empty ensemble, if no voter that is present has data").conflicts("copy"))
+    .option("--dry-run", "only show the writes on this member that it would give up")
     .addHelpText("after", ACCEPT_LOSS_HELP)
-    .action((server: string, { copy, empty }: { copy?: string; empty?: true }) =>
+    .action((server: string, { copy, empty, dryRun }: { copy?: string; empty?: true; dryRun?: true }) =>
       run(() => {
         const named =
           copy === undefined
@@ -113,7 +119,7 @@ export function register(command: Command): void {
         const config = configOf(server, statOf(server).isFile() ? {} : { logDir: server });
         if (config.server.ensemble === undefined)
           refuse(`${server} is not of a member of an ensemble; for a single server, use "vivarium data repair"`);
-        return acceptLoss(config, named);
+        return (dryRun ? previewLoss : acceptLoss)(config, named);
       }),
     );
   serverCommand("purge", "remove old snapshots, logs and kept files, also of a running server")

@@ -11,7 +11,7 @@ import { originalName, readLog, readSnapshot } from "../../net/data/read-files.t
 import type { DataRecord } from "./records.ts";
 import { hex, recordLine, say } from "./records.ts";
 
-const NO_WRITES: ReadonlySet<number> = new Set([OpCode.createSession, OpCode.closeSession, OpCode.error]);
+export const NO_WRITES: ReadonlySet<number> = new Set([OpCode.createSession, OpCode.closeSession, OpCode.error]);
 
 export async function listKept(config: ServeConfig, json: boolean): Promise<boolean> {
   const records = (await findKept(config.dataDir, config.dataLogDir)).map((kept) => recordOf(kept, config));

@@ -85,7 +85,7 @@ export function recordLine({ type, ...fields }: DataRecord): string {
 }
 
 /** Prints one line, with backpressure. A file's control characters, also those of direction, never reach the terminal. */
-export async function say(line: string): Promise<void> {
+export async function say(line: string, stream: NodeJS.WriteStream = process.stdout): Promise<void> {
   const safe = escapeControls(printable(line));
-  if (!process.stdout.write(`${safe}\n`)) await new Promise((resolve) => process.stdout.once("drain", resolve));
+  if (!stream.write(`${safe}\n`)) await new Promise((resolve) => stream.once("drain", resolve));
 }

@@ -99,7 +99,11 @@ test("both sides of two ensembles say so, a command keeps the older, and data ke
     output: expect.stringContaining(`Command: ${command}\n`),
   });
 
-  expect((await run(/run "(vivarium .*? --copy [\w:]+)"/.exec(reason)![1]!)).code).toBe(0);
+  const keepOlder = /run "(vivarium .*? --copy [\w:]+)"/.exec(reason)![1]!;
+  const shown = { code: 0, output: expect.stringMatching(/Readable writes: 1, .*\n  create.* path=\/new /) };
+  expect(await run(`${keepOlder} --dry-run`)).toEqual(shown);
+  await waitOf(emptied, "ensemble");
+  expect(await run(`${keepOlder} 2>&1 >/dev/null`)).toEqual(shown);
   await leaderFirst(sites);
   expect(await (await third.connect()).getChildren("/")).toEqual(expect.arrayContaining(["kept"]));
   const { kept } = JSON.parse((await onSite(emptied, "data kept zoo.cfg --json")).output);

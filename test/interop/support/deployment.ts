@@ -36,7 +36,8 @@ const BLOCKS = {
   add: ["Grow and shrink by reconfig", 0],
   remove: ["Grow and shrink by reconfig", 1],
   list: ["Grow and shrink by reconfig", 2],
-  acceptLoss: ["Recover from a lost quorum", 0],
+  previewLoss: ["Recover from a lost quorum", 0],
+  acceptLoss: ["Recover from a lost quorum", 1],
   serveAside: ["Serve data that was set aside", 0],
 } as const;
 type Step = keyof typeof BLOCKS;
@@ -117,12 +118,14 @@ export class Deployment {
     return output;
   }
 
-  /** Runs the page's command with the copy that `member` names, or with the last one in its reason. */
+  /** Runs the page's commands with the copy that `member` names, or with the last one in its reason. */
   async acceptLoss(member: Member, line: "Command" | "Waiting" = "Command"): Promise<void> {
     const pattern = new RegExp(`^${line}: .* --copy ([\\w:]+)`, "m");
     const named = async (): Promise<string | undefined> =>
       pattern.exec((await member.word(`srvr${ASK_WHY}`)) ?? "")?.[1];
-    await this.run("acceptLoss", member, { COPY: await until(`member ${member.id} names a copy`, named, TIMEOUT) });
+    const COPY = await until(`member ${member.id} names a copy`, named, TIMEOUT);
+    expect(await this.run("previewLoss", member, { COPY })).toContain("this is a dry run");
+    await this.run("acceptLoss", member, { COPY });
   }
 
   /** Stops the members, and then empties them. */

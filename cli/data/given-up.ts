@@ -1,0 +1,128 @@
+/**
+ * Describes the writes in one member's logs that `vivarium data accept-loss` gives up. Of the other copy only the name is
+ * known, and zxids are comparable only within one history, so the text says where the list is uncertain.
+ */
+import fs from "node:fs";
+import { shellQuote } from "../../core/base/printable.ts";
+import type { Zxid } from "../../core/base/zxid.ts";
+import { epochOf, ZXID_ZERO } from "../../core/base/zxid.ts";
+import { TXN_HEADER_BYTES } from "../../core/protocol/txns.ts";
+import type { CopyName } from "../../core/server/loss-request.ts";
+import { isEmptyCopy } from "../../core/server/loss-request.ts";
+import { DamageError } from "../../core/storage/damage.ts";
+import { StorageError } from "../../core/storage/disk-runner.ts";
+import { fileIn, LOG_DIRECTORY, logsFrom, logsIn, REWRITE_NOTE } from "../../core/storage/files.ts";
+import type { LogFile } from "../../core/storage/files.ts";
+import { Lineage } from "../../core/storage/lineage-file.ts";
+import { lastTxnAt } from "../../core/storage/lineage.ts";
+import { UnfinishedRepair } from "../../core/storage/repair-files.ts";
+import { intAt } from "../../core/storage/snapshot-body.ts";
+import { zxidIn } from "../../core/storage/txn-log-reader.ts";
+import type { ServeConfig } from "../../net/config/file.ts";
+import { historyOf, planSalvage, tryStart } from "../../net/data/dry-runs.ts";
+import { originalName, readLog } from "../../net/data/read-files.ts";
+import { pathOf, runJobReadOnly } from "../../net/data/read-only-host.ts";
+import { NO_WRITES } from "./kept.ts";
+import { hex, recordLine, txnRecord } from "./records.ts";
+
+const SAMPLE_MAX = 10;
+const LINE_MAX = 300;
+
+export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined): Generator<string> {
+  const logs = logsOf(config);
+  const lineage = new Lineage();
+  const failure = runJobReadOnly(config, (io) => lineage.load(io, { lastZxid: ZXID_ZERO }));
+  if (failure instanceof StorageError) throw failure;
+  const named = copy && lastTxnAt(lineage.spans, copy.zxid);
+  const isForeign = copy !== undefined && (copy.ensemble !== (lineage.identity?.id ?? 0) || lineage.isOther);
+  const after = isForeign ? ZXID_ZERO : (named ?? survivingZxid(config));
+  const { lines, lastLogged } = writesAfter(config, logs, after);
+  const [snapshot] = historyOf(config).snapshots;
+  const last = Math.max(lastLogged, snapshot?.zxid ?? 0);
+
+  if (last === 0) yield "No transaction was found on this member.";
+  else if (copy === undefined) yield `This member loads up to ${hex(after)}. A better copy may have its later writes.`;
+  else if (isEmptyCopy(copy)) yield "An empty start gives up this member's whole history.";
+  else if (isForeign && named === last)
+    yield (
+      'The copy ends where this member does. If "vivarium status" says that it is this member\'s, nothing is given ' +
+      "up here. Otherwise this member's whole history may be."
+    );
+  else if (isForeign)
+    yield (
+      "The copy is not shown to have this member's history, so all of that may be given up. If the two sides were " +
+      "once one ensemble, the writes from before they parted stay."
+    );
+  else {
+    yield `The copy ends at ${hex(copy.zxid)}. This member's later writes are given up, unless that copy has them by now.`;
+    if (epochOf(lineage.spans.at(-1)?.from ?? (last as Zxid)) > epochOf(copy.zxid) && named !== last)
+      yield (
+        "This member has a later epoch. If the two sides took writes while apart, they used the same zxids, and " +
+        `this member's writes from that time are given up too, also those up to ${hex(copy.zxid)}.`
+      );
+  }
+  if (logs.length > 0) yield* lines;
+  else yield `${config.dataLogDir} holds no log. If this member's dataLogDir is another directory, name its zoo.cfg.`;
+  if (snapshot !== undefined && snapshot.zxid > after)
+    yield `A snapshot may hold more: ${printCommand(pathOf(config, snapshot.file))}`;
+  yield "Other members' files were not read. To see their writes, run this command beside each, with --dry-run.";
+}
+
+/** Oldest first. An unfinished repair may have renamed the history to `damaged-*`. */
+function logsOf(config: ServeConfig): LogFile[] {
+  const isInRepair = fs.existsSync(pathOf(config, REWRITE_NOTE));
+  return fs
+    .readdirSync(pathOf(config, LOG_DIRECTORY))
+    .flatMap((name) =>
+      logsIn([{ name: isInRepair && name.startsWith("damaged-") ? originalName(name) : name, size: 0 }]).map((log) => ({
+        ...log,
+        file: fileIn(LOG_DIRECTORY, name),
+      })),
+    )
+    .sort((a, b) => a.zxid - b.zxid);
+}
+
+/** The best copy has at least this. */
+function survivingZxid(config: ServeConfig): Zxid {
+  const start = tryStart(config);
+  if (start instanceof UnfinishedRepair) return planSalvage(config).after?.zxid ?? ZXID_ZERO;
+  if (start instanceof DamageError) return start.surviving;
+  if (start instanceof StorageError) throw start;
+  return start.zxid;
+}
+
+/** Decodes only the sample and the headers, because a log may have millions of txns. */
+function writesAfter(config: ServeConfig, logs: LogFile[], after: Zxid): { lines: string[]; lastLogged: number } {
+  const [sample, commands, damage]: [string[], string[], string[]] = [[], [], []];
+  let [count, first, last, lastLogged, from, to] = [0, 0, 0, 0, 0, 0];
+  // The logs from before a repair may overlap with later ones.
+  for (const log of logs.some(({ file }) => file.includes("/damaged-")) ? logs : logsFrom(logs, after)) {
+    const [file, before] = [pathOf(config, log.file), count];
+    for (const entry of readLog(file, config.server)) {
+      if ("damage" in entry) {
+        damage.push(`What is unreadable is not counted: ${file}, ${entry.damage}`);
+        continue;
+      }
+      const zxid = zxidIn(entry.payload, 0);
+      lastLogged = Math.max(lastLogged, zxid);
+      // A header ends with the time and the type.
+      const word = (back: number): number => intAt(entry.payload, TXN_HEADER_BYTES - back);
+      if (zxid <= after || NO_WRITES.has(word(4))) continue;
+      [last, to] = [zxid, word(12) * 2 ** 32 + (word(8) >>> 0)];
+      if (count === 0) [first, from] = [last, to];
+      if (count++ >= SAMPLE_MAX) continue;
+      const line = recordLine(txnRecord(entry, false));
+      sample.push(`  ${line.length > LINE_MAX ? `${line.slice(0, LINE_MAX)}...` : line}`);
+    }
+    if (count > before) commands.push(`  ${printCommand(file)}`);
+  }
+  const title = `Readable writes${after > 0 ? ` after ${hex(after)}` : ""}: ${count}`;
+  if (count === 0) return { lines: [`${title}.`, ...damage], lastLogged };
+  const range = `${hex(first)} (${new Date(from).toJSON()}) to ${hex(last)} (${new Date(to).toJSON()})`;
+  const rest = count > SAMPLE_MAX ? `${count - SAMPLE_MAX} more are not shown. ` : "";
+  return { lines: [`${title}, from ${range}.`, ...sample, `${rest}To see all:`, ...commands, ...damage], lastLogged };
+}
+
+function printCommand(file: string): string {
+  return `vivarium data print ${shellQuote(file)}`;
+}
