@@ -76,7 +76,7 @@ export async function startServer(
     serve.audit &&
     new (await import("./audit-log.ts")).AuditLog(serve.audit.directory, serve.where("audit.enable"), facts);
   const directories = openDirectories(serve);
-  for (const warning of [...directories.warnings, ...volumeWarnings(serve)]) facts.log("warn", warning);
+  for (const warning of [...directories.warnings, ...(await volumeWarnings(serve))]) facts.log("warn", warning);
   const serverId = (serve.ensemble === undefined ? directories.serverId : undefined) ?? serve.server.serverId;
   const instance = new Instance({ ...serve, server: { ...serve.server, serverId, audit } }, ports, facts);
   await instance.start().catch((error: unknown) => {

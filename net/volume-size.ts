@@ -1,8 +1,9 @@
-/** Compares the size of a server's volumes with what a purge keeps on them. */
+/** Compares the size of a server's volumes with what a purge keeps on them, and what recoveries add. */
 import fs from "node:fs";
 import path from "node:path";
 import { printable } from "../core/base/printable.ts";
 import type { ServeConfig } from "./config/file.ts";
+import { findKept } from "./data/kept.ts";
 import { dataFiles } from "./data-directory.ts";
 
 const MIB = 1024 * 1024;
@@ -16,12 +17,13 @@ export interface Volume {
 /**
  * With n retained snapshots, a purge keeps the n - 1 logs between them, the log before the oldest, and the current one.
  * One more snapshot is being written. Without autopurge, the largest log so far stands in for the limit: the server may
- * never be purged, or never get large values.
+ * never be purged, or never get large values. A member also needs room for kept files up to their limit, and in a repair
+ * for one snapshot and log beside its damaged history. docs/server.md has the formula.
  */
-export function volumeWarnings(
+export async function volumeWarnings(
   config: ServeConfig,
   volumeOf: (directory: string) => Volume | undefined = systemVolume,
-): string[] {
+): Promise<string[]> {
   const { snapRetainCount, snapSizeLimit, snapCount, juteMaxBuffer, preAllocSize, purgeInterval } = config.server;
   const count = snapRetainCount + 1;
   const isBounded = purgeInterval > 0 && snapSizeLimit > 0;
@@ -31,25 +33,40 @@ export function volumeWarnings(
   const [logs, snapshots] = [count * oneLog, count * largest(config.dataDir, "snapshot")];
   const [dataVolume, logVolume] = [volumeOf(config.dataDir), volumeOf(config.dataLogDir)];
   const isShared = dataVolume?.device === logVolume?.device;
-  const check = (
+  const { keptSizeLimit = -1 } = config.server;
+  const isMember = config.ensemble !== undefined;
+  /** How many more snapshots and logs than `count` the recoveries take. */
+  const extra = isMember ? 1 + (keptSizeLimit < 0 ? count : 0) : 0;
+  const check = async (
     key: "dataDir" | "dataLogDir",
     volume: Volume | undefined,
     ofLogs: number,
     ofSnapshots: number,
-  ): string[] => {
-    if (volume === undefined || ofLogs + ofSnapshots <= volume.size) return [];
+  ): Promise<string[]> => {
+    const other = isShared ? config.dataLogDir : config[key];
+    const fixed = (isMember ? Math.max(0, keptSizeLimit) : 0) + (await permanentBytes(config[key], other));
+    const ofRecoveries = fixed + ((ofLogs + ofSnapshots) / count) * extra;
+    if (volume === undefined || ofLogs + ofSnapshots + ofRecoveries <= volume.size) return [];
     const kept = [
       ofLogs > 0 && `${sizeText(ofLogs)} of logs`,
       ofSnapshots > 0 && `${sizeText(ofSnapshots)} of snapshots`,
     ];
-    // Half of the volume stays free, for a recovery and for what is written between two purges.
-    const limit = Math.floor(((volume.size / 2 - ofSnapshots) / count - preAllocSize) / MIB) * 1024;
+    // Half of the volume stays free, for what is written between two purges.
+    const room = (volume.size / 2 - fixed) / (count + extra) - ofSnapshots / count;
+    const limit = Math.floor((room - preAllocSize) / MIB) * 1024;
+    const more = ofRecoveries > 0 ? `; kept files and a repair can take ${sizeText(ofRecoveries)} more` : "";
     const lower = ofLogs > 0 && limit > 0 ? `, or write snapSizeLimitInKb=${limit}` : "";
-    const problem = `the volume of ${config[key]} has ${sizeText(volume.size)}, and a purge can keep ${kept.filter(Boolean).join(" and ")}`;
-    return [printable(`${config.where(key)}: ${problem}; enlarge the volume${lower}`)];
+    const problem = `the volume of ${config[key]} has ${sizeText(volume.size)}, and a purge can keep ${kept.filter(Boolean).join(" and ") || "its snapshots and logs"}`;
+    return [printable(`${config.where(key)}: ${problem}${more}; enlarge the volume${lower}`)];
   };
   if (isShared) return check("dataDir", dataVolume, logs, snapshots);
-  return [...check("dataDir", dataVolume, 0, snapshots), ...check("dataLogDir", logVolume, logs, 0)];
+  return [...(await check("dataDir", dataVolume, 0, snapshots)), ...(await check("dataLogDir", logVolume, logs, 0))];
+}
+
+/** The size of the kept files that no purge removes. A directory that cannot be read is reported elsewhere. */
+async function permanentBytes(dataDir: string, dataLogDir: string): Promise<number> {
+  const kept = await findKept(dataDir, dataLogDir).catch(() => []);
+  return kept.reduce((sum, { isPermanent, bytes }) => sum + (isPermanent ? bytes : 0), 0);
 }
 
 /** The volume on which `version-2` is, or would be created. Undefined if it states no size. */

@@ -100,6 +100,7 @@ spec:
                 quorumListenOnAllIPs=true
                 recoverFromBestCopy=true
                 snapSizeLimitInKb=262144
+                autopurge.keptSizeLimitInKb=1048576
                 admin.snapshot.enabled=false
                 admin.restore.enabled=false
                 metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
@@ -133,6 +134,6 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          # With snapSizeLimitInKb above, a purge keeps up to 1.25 GiB of logs, and 2 GiB of snapshots if each has 512 MiB.
-          # A recovery keeps one more copy of both. That leaves 3.5 GiB for what is written between two purges.
+          # With the limits above and snapshots of 512 MiB, the history takes 3.25 GiB, kept files 1 GiB and a repair 0.8 GiB
+          # ("Purging" in docs/server.md). The rest holds one history that is set aside, and 1.7 GiB between two purges.
           requests: { storage: 10Gi }

@@ -32,7 +32,7 @@ export async function diagnose(file: string, env: Environment): Promise<Diagnosi
   const origin = { name: path.basename(file), file: path.resolve(file), env };
   const config = checks.configuration.attempt(() => inspectConfig(readTextFile(file), origin, checks.configuration));
   if (config !== undefined) {
-    checkData(config, checks.data);
+    await checkData(config, checks.data);
     checkTls(config, checks.tls);
     await checkPorts(config, checks.ports);
   }
@@ -40,7 +40,7 @@ export async function diagnose(file: string, env: Environment): Promise<Diagnosi
   return { ok: findings.every(({ severity }) => severity === "warning" || severity === "note"), findings };
 }
 
-function checkData(config: ServeConfig, findings: Findings): void {
+async function checkData(config: ServeConfig, findings: Findings): Promise<void> {
   const [snapshots, logs] = [path.join(config.dataDir, "version-2"), path.join(config.dataLogDir, "version-2")];
   for (const [directory, key] of new Map([
     [logs, "dataLogDir"],
@@ -57,7 +57,7 @@ function checkData(config: ServeConfig, findings: Findings): void {
     }
   }
   findings.attempt(() => checkServerId(readServerId(config.dataDir), config));
-  for (const warning of volumeWarnings(config)) findings.add("warning", warning);
+  for (const warning of await volumeWarnings(config)) findings.add("warning", warning);
   if (findings.messages("error").length > 0) return;
   if (dataFiles(snapshots, "snapshot").length > 0 && dataFiles(logs, "log").length === 0) {
     findings.add(
