@@ -75,7 +75,7 @@ export interface ServerConfig {
   readonly serializeLastProcessedZxid: boolean;
   /** `autopurge.snapRetainCount`. */
   readonly snapRetainCount: number;
-  /** `autopurge.keptSizeLimitInKb` in bytes. Below 0, or if absent: the size of the snapshots and logs, or of the newest kept set. */
+  /** `autopurge.keptSizeLimitInKb` in bytes. Below 0, or if absent: the size of the snapshots, the logs and the newest kept set. */
   readonly keptSizeLimit?: number;
   /** `autopurge.purgeInterval` in milliseconds; 0 or less = off. */
   readonly purgeInterval: Millis;

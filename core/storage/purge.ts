@@ -55,7 +55,7 @@ export function* purge(io: DiskIo, retain: number, options: PurgeOptions = {}): 
     );
     const { keptSizeLimit = Infinity } = options;
     const sets = keptSets(data, log);
-    const limit = keptSizeLimit < 0 ? Math.max(left, sets[0]?.bytes ?? 0) : keptSizeLimit;
+    const limit = keptSizeLimit < 0 ? left + (sets[0]?.bytes ?? 0) : keptSizeLimit;
     yield* removeKept(io, beyondLimit(sets, limit), options, removed);
   }
   const error = yield* attempt(both());

@@ -134,7 +134,7 @@ const STORAGE: readonly KeyRow[] = [
     "autopurge.keptSizeLimitInKb",
     integer("KiB", 1_048_576, -1),
     -1,
-    "size of the kept files that a purge leaves; -1 = that of the snapshots and logs, or of the newest set if that is larger",
+    "size of the kept files that a purge leaves; -1 = that of the snapshots, the logs and the newest kept set",
     (d, v) => {
       d.server.keptSizeLimit = v * 1024;
     },

@@ -211,6 +211,8 @@ test("a looking server answers a non-voter with its current vote, not with the p
   const server = lookingServer({ config: configOf([1, 2, 3], [8]) });
   server.event(() => server.election.settled("following", { leader: 3, zxid: z(1, 0), round: 1, peerEpoch: 1 }));
   server.event((cx) => server.election.lookForLeader(cx));
+  // A voter without a history has asked the observer by itself.
+  server.heard(8);
   server.say(8, { leader: LONG_MIN, zxid: LONG_MIN as Zxid, peerEpoch: LONG_MIN, round: 9 });
   expect(server.heard(8)).toMatchObject([{ state: looking, leader: 1, round: 2 }]);
 });

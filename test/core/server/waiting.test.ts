@@ -71,12 +71,11 @@ test("after a loss, an absent member is to start first only if it has its data",
   );
 });
 
-test("of two ensembles, the command chooses one only if the other has no data", () => {
+test("of two ensembles, no single command chooses one, even if the other has no data", () => {
   const [old, others] = [[intact(1, z(1, 7))], [intact(2, z(1, 90), NEW), intact(3, z(1, 90), NEW)]];
   const empty = others.map((copy) => ({ ...copy, ensemble: { ...NEW, hasData: false } }));
-  const command = "vivarium data accept-loss /data --copy a:0x100000007";
-  expect(adviceFor({ voters: old, apart: empty })).toMatchObject({ kind: "ensemble", command });
-  expect(adviceFor({ voters: empty, apart: old }, 2)).toMatchObject({ kind: "ensemble", command });
+  for (const advice of [adviceFor({ voters: old, apart: empty }), adviceFor({ voters: empty, apart: old }, 2)])
+    expect(advice).toMatchObject({ kind: "ensemble", command: "vivarium data verify zoo.cfg" });
   for (const advice of [adviceFor({ voters: old, apart: others }), adviceFor({ voters: others, apart: old }, 2)]) {
     expect(advice!.command).toBe("vivarium data verify zoo.cfg");
     expect(advice!.reason).toMatch(/no answer from server 4.*--copy a:0x100000007".*--copy b:0x10000005a"/);
@@ -94,6 +93,7 @@ test.each([
   ["its own data after a downgrade", { ...UNKNOWN, since: 0, spanIds: [3] }, false],
   ["its own data after another upgrade", { id: 7, beganEmpty: false, since: 0, spanIds: [3, 4] }, false],
   ["its own backup, by the time", { ...UNKNOWN, since: 2001 }, false],
+  ["a fork of itself", { ...NEW, id: 9, spanIds: [9], isFork: true }, true],
   ["an older backup, by the time", { ...UNKNOWN, since: 1999 }, true],
 ])("an ensemble that began empty is compared with %s", (_, other, areDifferent) => {
   expect([areDifferentEnsembles(NEW, other), areDifferentEnsembles(other, NEW)]).toEqual([areDifferent, areDifferent]);

@@ -161,19 +161,16 @@ function withKept(sets: Record<string, number>): MemoryDisk {
 }
 
 test.each([
-  [0, ["damaged-9", "replaced-2", "truncated-7", "truncated-2"]],
-  [150, ["damaged-9", "damaged-8", "replaced-2", "truncated-7", "truncated-2", "truncated-1"]],
-  [-1, ["damaged-9", "damaged-8", "damaged-5", "replaced-2", "truncated-7", "truncated-2", "truncated-1"]],
-])(
-  "purge: with a limit of %i, the newest and the largest kept files of a kind stay, and others that fit",
-  (limit, stay) => {
-    const sizes = { "damaged-9": 9000, "damaged-8": 100, "damaged-5": 100, "damaged-3": 9000, "replaced-2": 9000 };
-    const disk = withKept({ ...sizes, "truncated-7": 10, "truncated-2": 9000, "truncated-1": 10 });
-    runJob(disk, (io) => purgeJob(io, 3, { keptSizeLimit: limit }));
-    const expected = stay.flatMap((prefix) => [`${prefix}-snapshot.1`, `${prefix}-log.1`]);
-    expect(left(disk).sort()).toEqual([...expected, "snapshot.10", "snapshot.1"].sort());
-  },
-);
+  [0, []],
+  [150, ["damaged-8", "truncated-7", "truncated-1"]],
+  [-1, ["damaged-9", "damaged-8", "damaged-5", "truncated-7", "truncated-1"]],
+])("purge: with a limit of %i, the newest kept files stay that fit", (limit, stay) => {
+  const sizes = { "damaged-9": 9000, "damaged-8": 100, "damaged-5": 100, "damaged-3": 9000, "replaced-2": 9000 };
+  const disk = withKept({ ...sizes, "truncated-7": 10, "truncated-2": 9000, "truncated-1": 10 });
+  runJob(disk, (io) => purgeJob(io, 3, { keptSizeLimit: limit }));
+  const expected = stay.flatMap((prefix) => [`${prefix}-snapshot.1`, `${prefix}-log.1`]);
+  expect(left(disk).sort()).toEqual([...expected, "snapshot.10", "snapshot.1"].sort());
+});
 
 test("purge: kept files stay if no limit is known, or while a repair is pending", () => {
   const disk = withKept({ "damaged-9": 9000, "damaged-8": 9000 });

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
-import { readRemains } from "../../../core/storage/remains.ts";
-import { noteRepair, REPAIR_RECEIVING, setHistoryAside } from "../../../core/storage/repair-files.ts";
+import { finishRewrite } from "../../../core/storage/history-rewrite.ts";
+import { noteRepair, setHistoryAside, UnfinishedRepair } from "../../../core/storage/repair-files.ts";
 import { ascii } from "../../support/bytes.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
@@ -21,15 +21,10 @@ test("repair: files that appear after an empty member has noted its loss are kep
   expect(keptIn(disk)).toEqual(names);
 });
 
-test.each([
-  [["snapshot.5"], true],
-  [["log.6", "snapshot.5"], true],
-  [["log.1", "log.6", "snapshot.5"], false],
-  [["log.6"], false],
-  [["log.1", "snapshot.0"], false],
-])("repair: a second attempt deletes %j only if a leader can have sent them (%s)", (names, isReceived) => {
-  const disk = new SimStorage(new Map(filesOf(names)).set(REWRITE_NOTE, ascii(REPAIR_RECEIVING)));
-  expect(runJob(disk, (io) => readRemains(io, configWith(), undefined, true))).toMatchObject({ isReceived });
+test.each(["repair requested", "repair receiving"])("repair: a second attempt after %j deletes no file", (note) => {
+  const names = ["log.6", "snapshot.5"];
+  const disk = new SimStorage(new Map(filesOf(names)).set(REWRITE_NOTE, ascii(note)));
+  expect(runJob(disk, (io) => finishRewrite(io, configWith()))).toBeInstanceOf(UnfinishedRepair);
   runJob(disk, setHistoryAside);
-  expect(keptIn(disk)).toEqual(isReceived ? [] : names);
+  expect(keptIn(disk)).toEqual(names);
 });

@@ -104,16 +104,34 @@ test("diverged history: the tail that a TRUNC cut off goes with the other files 
   expect(setAside(bench)).toEqual(["snapshot.0", "log.100000001", expect.stringMatching(/^truncated-/)]);
 });
 
-const LATER_TREES: [string, string, (mine: History) => History][] = [
-  ["more nodes", "replaced", (mine) => mine.forkAt(mine.last).fill(3, "/more")],
-  ["a later epoch", "replaced", (mine) => continued(mine.forkAt(mine.last), (theirs) => setData(theirs, "/n0", 2))],
+const ALL = ["snapshot.0", "log.100000001"];
+/** The leader's history, the files that are kept, and those that are set aside. The learner has five txns. */
+const LATER_TREES: [string, (mine: History) => History, string[], string[]][] = [
+  ["more nodes", (mine) => mine.forkAt(mine.last).fill(3, "/more"), [], []],
   [
     "new nodes in place of the newest",
-    "replaced",
     (mine) => continued(mine.forkAt(packZxid(1, 2)), (t) => t.fill(9, "/x")),
+    ["log.100000003"],
+    [],
   ],
-  ["unrelated nodes under the same zxids", "set aside", () => new History(1).fill(20, "/theirs")],
-  ["an earlier state", "set aside", (mine) => mine.forkAt(packZxid(1, 2))],
+  [
+    "no trace of the last write",
+    (mine) => continued(mine.forkAt(mine.last), (t) => setData(t, "/n0", 2)),
+    ["log.100000005"],
+    [],
+  ],
+  [
+    "another write under the same zxid",
+    (mine) => {
+      const theirs = mine.forkAt(packZxid(1, 4));
+      setData(theirs, "/n0", 1, 2000);
+      return theirs;
+    },
+    ALL,
+    [],
+  ],
+  ["unrelated nodes under the same zxids", () => new History(1).fill(20, "/theirs"), [], ALL],
+  ["an earlier state", (mine) => mine.forkAt(packZxid(1, 2)), [], ALL],
 ];
 
 function continued(history: History, go: (history: History) => unknown): History {
@@ -122,14 +140,13 @@ function continued(history: History, go: (history: History) => unknown): History
   return history;
 }
 
-test.each(LATER_TREES)("SNAP with %s: nothing proves what the leader has, so the old files are %s", (_, how, make) => {
+test.each(LATER_TREES)("SNAP with %s: only the txns that the tree proves are deleted", (_, make, tail, aside) => {
   const mine = new History(1).fill(4);
   setData(mine, "/n0", 1);
   const bench = withHistory(mine);
   bench.say(make(mine).snap());
   bench.run();
-  const files = ["snapshot.0", "log.100000001"];
-  expect([kept(bench, "replaced"), setAside(bench)]).toEqual(how === "replaced" ? [files, []] : [[], files]);
+  expect([kept(bench, "truncated"), setAside(bench)]).toEqual([tail, aside]);
 });
 
 test.each([false, true])(
@@ -151,14 +168,28 @@ test.each([false, true])(
       const isReplaced = bench.tree.treeDigest.equals(theirs.tree.treeDigest);
       found.add(isReplaced);
       expect(isReplaced || bench.tree.treeDigest.equals(mine.tree.treeDigest), `step ${steps}`).toBe(true);
-      // The first SNAP has kept the files before it.
-      const files = ["replaced-log.100000001", "replaced-snapshot.0", "snapshot.100000003"];
-      const aside = setAside(bench).map((name) => name.replace(/-\d+-/, "-"));
-      expect(aside.toSorted(), `step ${steps}`).toEqual(isReplaced ? files : []);
+      expect(setAside(bench), `step ${steps}`).toEqual(isReplaced ? ["snapshot.100000003"] : []);
     }
     expect([...found]).toEqual([false, true]);
   },
 );
+
+test.each([false, true])("SNAP: a crash while the end of the log is kept loses no txn (power loss: %s)", (power) => {
+  const mine = new History(1).fill(4);
+  const theirs = continued(mine.forkAt(packZxid(1, 2)), (history) => history.fill(3, "/x"));
+  const found = new Set<boolean>();
+  for (let steps = 0, isDone = false; !isDone; steps++) {
+    const bench = withHistory(mine);
+    bench.say(theirs.snap());
+    for (let i = 0; i < steps && !isDone; i++) isDone = !bench.step();
+    bench.restart(power);
+    const isReplaced = bench.tree.treeDigest.equals(theirs.tree.treeDigest);
+    found.add(isReplaced);
+    if (isReplaced) expect(kept(bench, "truncated"), `step ${steps}`).toEqual(["log.100000003"]);
+    else expect(bench.tree.treeDigest.equals(mine.tree.treeDigest), `step ${steps}`).toBe(true);
+  }
+  expect([...found]).toEqual([false, true]);
+});
 
 test("SNAP: a fuzzy snapshot and the txns after it recover without damage or a digest mismatch", () => {
   const theirs = new History(1).fill(3);
