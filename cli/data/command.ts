@@ -48,7 +48,7 @@ damaged:   the files before a repair, or the end of a log after a power loss
 truncated: the end of a log that the leader lacked
 replaced:  the files before the leader's snapshot replaced them; only 0.3.0 left these
 A purge keeps these up to autopurge.keptSizeLimitInKb in all. By default that is the size
-of the snapshots and logs, or of the newest set if that is larger.
+of the snapshots, the logs and the newest set.
 
 set-aside, before-restore, abandoned-restore: another history, or what an accepted loss gave up. Only you delete these.`;
 

@@ -96,7 +96,7 @@ export function describeEnsembles(
     ...sides.map(
       (copy) => `${GO_ON_FROM} the data of server ${copy.id}, ${canLead(view, copy) ? `run "${accept(copy)}"` : SEED}`,
     ),
-    "The other side then sets its files aside",
+    "The other side then sets its files aside. With --dry-run, a command only shows the writes that a member gives up",
   ].join(". ");
   return { kind: "ensemble", reason, command: VERIFY };
 }

@@ -17,7 +17,7 @@ import { metricOf, Release, SETTINGS, startAll } from "./release.ts";
 const release = new Release("aac487d5");
 
 /** What `data kept` of 0.3.0 listed in each directory, and the sets that its purge removed with a limit of 0. */
-const KEPT: Record<string, { kept: { name: string }[]; purged: string[] }> = JSON.parse(release.read("kept.json"));
+const KEPT: Record<string, { kept: { name: string }[] }> = JSON.parse(release.read("kept.json"));
 
 function keptIn(site: Site): { name: string }[] {
   const args = ["data", "kept", site.path("data"), "--log-dir", site.path("log"), "--json"];
@@ -148,17 +148,15 @@ describe("the file ownMembers written by 0.3.0", () => {
   });
 });
 
-describe.each(Object.entries(KEPT))("the kept files of 0.3.0 in %s", (name, { kept, purged }) => {
+describe.each(Object.entries(KEPT))("the kept files of 0.3.0 in %s", (name, { kept }) => {
   test("are listed by data kept, with what each set holds", () => {
     expect(keptIn(release.fill(name))).toMatchObject(kept);
   });
 
-  test("are purged beyond the limit, except the newest and the largest set of a kind and what is set aside", () => {
+  test("are purged beyond the limit, except what is set aside", () => {
     const site = release.fill(name).add("autopurge.keptSizeLimitInKb=0");
     expect(runVivarium(["data", "purge", site.file]).status).toBe(0);
-    const left = Object.entries(keptFiles(release.path(name))).filter(
-      ([file]) => !purged.some((pattern) => file.includes(pattern.replace("*", ""))),
-    );
+    const left = Object.entries(keptFiles(release.path(name))).filter(([file]) => !/^\w+.version-2./.test(file));
     expect(keptFiles(site.root)).toEqual(Object.fromEntries(left));
   });
 });

@@ -151,7 +151,7 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
     await expectSetAside(site, old, { old: 40 });
   });
 
-  test("a SNAP within one history sets nothing aside, and keeps the files unless a lineage proves them redundant", async () => {
+  test("a SNAP within one history sets nothing aside, and keeps none of the writes that the leader has", async () => {
     const site = await Deployment.prepare([KIND, leader, leader], { forceSnapshotSync: true, snapCount: 20 });
     const [member, two, three] = site.members;
     await site.serve(two, three);
@@ -164,8 +164,9 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
     await site.serve(member);
     await site.expectServed(site.members, { kept: 40, later: 5 });
     expect(await metric(leading, "snap_count")).toBeGreaterThan(snaps);
-    const replaced = IS_OURS && leader === "apache" ? { replaced: { kept: 40 } } : {};
-    expect(stored(member)).toEqual({ "version-2": { kept: 40, later: 5 }, ...replaced });
+    // Nothing in the tree of Apache's leader shows that it has the end of the last session.
+    const { truncated = {}, ...others } = stored(member);
+    expect([truncated, others]).toEqual([{}, { "version-2": { kept: 40, later: 5 } }]);
   });
 
   fullTest("a TRUNC within one history keeps its tail, and sets nothing aside", async () => {
