@@ -35,8 +35,8 @@ export interface Volumes {
   /** Permissions of the files that are made there. */
   readonly confMode?: number | undefined;
   /**
-   * If false, a file in `log/` counts as synced once the kernel has its bytes. As in Apache, they then survive a crash
-   * of the process, but not of the machine.
+   * If false, appends to a transaction log count as synced once the kernel has them. As in Apache, they then survive a
+   * crash of the process, but not of the machine. Truncations and all other files are still synced.
    */
   readonly forceSync?: boolean;
 }
@@ -52,7 +52,7 @@ interface OpenFile {
   readonly path: string;
   /** Permissions, if it has to be made. */
   readonly mode: number;
-  readonly isForced: boolean;
+  isForced: boolean;
   readonly steps: Step[];
   busy: boolean;
   /** Descriptors: plain, and one whose writes are durable. -1 when not open. */
@@ -82,6 +82,7 @@ const WRITE_BUFFER_KEPT = 4 * 1024 * 1024;
 const SPARE_BUFFERS = 4;
 /** Descriptors are kept for this many files. */
 const OPEN_FILES = 8;
+const TXN_LOG_PREFIX = "log/version-2/log.";
 const SYNCED: DiskOutcome = { kind: "synced" };
 
 export class Disk {
@@ -106,6 +107,7 @@ export class Disk {
 
   append(name: FileName, bytes: Uint8Array, start: number, end: number): void {
     const file = this.#file(name);
+    if (this.#volumes.forceSync === false && name.startsWith(TXN_LOG_PREFIX)) file.isForced = false;
     const length = end - start;
     let step = file.steps.at(-1);
     if (step?.kind !== "write") {
@@ -215,6 +217,7 @@ export class Disk {
           file.direct?.close();
           file.direct = undefined;
           file.position = length;
+          file.isForced = true;
           file.unsynced = true;
           finish();
           this.#done(op, { kind: "truncated" });
@@ -249,7 +252,7 @@ export class Disk {
       file = {
         path: this.#path(name),
         mode: (name.startsWith("conf/") ? this.#volumes.confMode : undefined) ?? 0o644,
-        isForced: this.#volumes.forceSync !== false || !name.startsWith("log/"),
+        isForced: true,
         steps: [],
         busy: false,
         fd: -1,

@@ -411,9 +411,9 @@ test("with forceSync off a log counts as synced once the OS has its bytes, and o
     sync.mock.calls.length + open.mock.calls.filter(([, flags]) => (Number(flags) & fs.constants.O_DSYNC) !== 0).length;
   const bench = start({ forceSync: false });
   const seen: string[] = [];
-  bench.onDone = () => void seen.push(bench.text(A));
+  bench.onDone = () => void seen.push(bench.text("data/version-2/log.1" as FileName));
   // Both volumes are one directory here.
-  const log = A.replace("data", "log") as FileName;
+  const log = "log/version-2/log.1" as FileName;
   for (const text of ["one ", "two"]) {
     bench.append(log, text);
     bench.disk.sync(bench.op(), log);
@@ -421,10 +421,19 @@ test("with forceSync off a log counts as synced once the OS has its bytes, and o
   }
   expect(seen).toEqual(["one ", "one two"]);
   expect(forced()).toBe(0);
-  bench.append(B, "text");
-  bench.disk.sync(bench.op(), B);
-  await bench.settle();
-  expect(forced()).toBeGreaterThan(0);
+  const kept = "log/version-2/truncated-1-log.1" as FileName;
+  const changes: [FileName, () => void][] = [
+    [B, () => bench.append(B, "text")],
+    [kept, () => bench.append(kept, "text")],
+    [log, () => bench.disk.truncate(bench.op(), log, 4)],
+  ];
+  for (const [file, change] of changes) {
+    const before = forced();
+    change();
+    bench.disk.sync(bench.op(), file);
+    await bench.settle();
+    expect(forced(), file).toBeGreaterThan(before);
+  }
   open.mockRestore();
   sync.mockRestore();
 });
