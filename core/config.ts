@@ -57,6 +57,8 @@ export interface ServerConfig {
   readonly preAllocSize: number;
   /** `txnLogSizeLimitInKb` in bytes; 0 = off. */
   readonly txnLogSizeLimit: number;
+  /** `forceSync`; true if absent. If false, the host reports appends to a log as synced before they are durable. */
+  readonly forceSync?: boolean;
   /** `fsync.warningthresholdms`. */
   readonly fsyncWarningThreshold: Millis;
   /** `slowRequestThresholdMs`; 0 = off. */
@@ -254,7 +256,10 @@ export interface ServerDescription {
   /** Process-wide counts for `mntr`: output lines that were dropped, and connections refused to save descriptors. */
   readonly droppedLines?: (kind: "log" | "audit") => number;
   readonly refusedForDescriptors?: () => number;
-  /** Whether the machine went down under a running server, and no recovery has finished since. */
+  /**
+   * Whether the machine went down under a running server, and no recovery has finished since. Without
+   * `forceSync`: whether it may have gone down since the logs were written.
+   */
   readonly lostPower?: () => boolean;
   /** Whether snapshots and logs are read from two different directories, once links are resolved. */
   readonly hasTwoDirectories?: () => boolean;

@@ -64,7 +64,7 @@ export class Instance {
     const { config, facts } = this;
     const { server } = config;
     const { listeners, addresses } = this.#ports;
-    const boot = new BootMarker(config.dataLogDir);
+    const boot = new BootMarker(config.dataLogDir, config.forceSync);
     const description = {
       ...server.description,
       lostPower: () => boot.lostPower,

@@ -2,6 +2,9 @@
  * Detects whether the machine crashed or lost power while a server was using a directory. A running server keeps the id
  * of the current boot in a file, and removes it when it stops. Only Linux has such an id; elsewhere no power loss is
  * ever assumed.
+ *
+ * Without `forceSync` the logs are not durable after a stop either. So the file stays, and a power loss is assumed
+ * unless it shows that the machine has been up since.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -13,13 +16,15 @@ export class BootMarker {
   /** If true, recovery may find partly written, unsynced data. {@link set} resets it. */
   lostPower: boolean;
   readonly #file: string;
+  readonly #forceSync: boolean;
   readonly #boot = readOrNothing("/proc/sys/kernel/random/boot_id");
 
   /** Only reads. */
-  constructor(logDirectory: string) {
+  constructor(logDirectory: string, forceSync: boolean) {
+    this.#forceSync = forceSync;
     this.#file = path.join(logDirectory, BOOT_FILE);
     const last = readOrNothing(this.#file);
-    this.lostPower = this.#boot !== "" && last !== "" && last !== this.#boot;
+    this.lostPower = this.#boot === "" || last === "" ? !forceSync : last !== this.#boot;
   }
 
   /** Call it after recovery and before the first write. */
@@ -43,7 +48,7 @@ export class BootMarker {
 
   /** After a clean stop. */
   clear(): void {
-    if (this.lostPower) return;
+    if (this.lostPower || !this.#forceSync) return;
     try {
       fs.rmSync(this.#file, { force: true });
       syncDirectory(path.dirname(this.#file));

@@ -7,7 +7,8 @@
  * - `reached.ZXID`: a start recovered up to that zxid. It replaces the others, since no start appends to an old log.
  *
  * A mark is created after the fact that it states is durable, and removed before the history is truncated or replaced.
- * If a mark cannot be created, the server goes on: the earlier marks stay true.
+ * If a mark cannot be created, the server goes on: the earlier marks stay true. Without `forceSync` no txn is known to
+ * be durable, so a start removes the marks unchecked, and logging creates none.
  */
 import type { Context, DiskOp, FileEntry, FileName } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -18,9 +19,6 @@ import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import type { LogFile } from "./files.ts";
 import { displayName, fileIn, LOG_DIRECTORY, logFileName, SNAPSHOT_DIRECTORY } from "./files.ts";
 import { entriesOf } from "./listing.ts";
-
-/** How the message about an unmet mark begins. */
-const HISTORY_ENDS_EARLY = "transactions are missing: the history ends with";
 
 const MARK = /^(newestLog|reached)\.([0-9a-f]+)$/;
 const NOTHING = new Uint8Array(0);
@@ -64,8 +62,8 @@ export function checkMarks(
     ? `had written ${displayName(logFileName(mark.zxid), description)}`
     : `had reached ${formatZxid(mark.zxid)}`;
   throw new DamageError(
-    `${HISTORY_ENDS_EARLY} ${formatZxid(last)}, but this server ${had}. ` +
-      `Check that its logs are in ${displayName(LOG_DIRECTORY, description)}`,
+    `transactions are missing: the history ends with ${formatZxid(last)}, but this server ${had}. ` +
+      `Check that its logs are in ${displayName(LOG_DIRECTORY, description)}, and were not copied before its dataDir`,
     { kind: "files", files: unmet.map(({ file }) => file) },
     last,
   );

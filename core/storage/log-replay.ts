@@ -20,7 +20,7 @@ import { NO_LISTENER } from "../tree/data-tree.ts";
 import { DIGEST_VERSION } from "../tree/digest.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { hasChangeAfter } from "../tree/data-age.ts";
-import { DAMAGED_AT, DamageError } from "./damage.ts";
+import { DAMAGED_AT, DamageError, GapBetweenLogs } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
 import { SNAPSHOT_DIRECTORY, displayName, largerThanAllowed } from "./files.ts";
@@ -79,6 +79,15 @@ export interface Jump {
 
 export const FUZZY_END_UNKNOWN: Zxid = Infinity as Zxid;
 
+const HOLE_CAUSES =
+  "Either the disk lost a write, or this is a copy that was made while the server wrote to the log. " +
+  "A repair of such a copy loses only writes that were made during the copying";
+
+/** Whether a power loss may have taken any part of the logs that was written lately, and not only their end. */
+export function mayLackWrites({ forceSync, description }: ServerConfig): boolean {
+  return forceSync === false && description.lostPower?.() === true;
+}
+
 export class LogReplay {
   txnsReplayed = 0;
   digestMismatches = 0;
@@ -87,8 +96,8 @@ export class LogReplay {
   readonly emptyLogs: LogFile[] = [];
   /** The zxid of the last entry read, even if the snapshot has it. */
   lastLogged: Zxid | undefined;
-  /** The end of the newest log, if a power loss left it half written. The caller must cut it off before it logs. */
-  tornTail: TornTail | undefined;
+  /** The ends of logs that a power loss left half written. The caller must cut them off before it logs. */
+  readonly tornTails: TornTail[] = [];
   /** As in the input, corrected by the digests. */
   fuzzyUntil: Zxid;
   /** The data of the config node before the last reconfig txn that was replayed. */
@@ -174,11 +183,12 @@ export class LogReplay {
     const { damage, damageOffset: offset } = reader;
     const next = this.#input.logs[this.#index + 1];
     if (reader.isContinuedBy(next) || this.#input.bugs.damageTakenForEnd) return;
-    const report = this.#damageAt(damage, offset);
-    if (next === undefined && this.#config.description.lostPower?.() === true) {
-      const before = { zxid: reader.lastZxid, time: this.#lastTime };
-      this.tornTail = yield* explain(this.#name(), findTornTail(io, this.#log.file, offset, before));
-      if (this.tornTail !== undefined) return;
+    const report = this.#damageAt(reader.isHole && next === undefined ? `${damage}. ${HOLE_CAUSES}` : damage, offset);
+    const isSynced = this.#config.forceSync !== false;
+    if ((next === undefined || !isSynced) && this.#config.description.lostPower?.() === true) {
+      const before = isSynced ? { zxid: reader.lastZxid, time: this.#lastTime } : undefined;
+      const tail = yield* explain(this.#name(), findTornTail(io, this.#log.file, offset, before));
+      if (tail !== undefined) return void this.tornTails.push(tail);
     }
     // Other servers leave the remains of a torn tail in place, and continue in a new epoch. The next digest decides.
     if (reader.isFragment && next !== undefined && epochOf(next.zxid) > epochOf(reader.lastZxid)) {
@@ -204,7 +214,8 @@ export class LogReplay {
   #onLogEnd(cx: Context, reader: TxnLogReader): void {
     const log = this.#log;
     // Only the newest log can have been interrupted before its header was durable; an older one was used before.
-    if (reader.lacksHeader && log.size > 0 && this.#index < this.#input.logs.length - 1) {
+    const mustHaveHeader = reader.lacksHeader && !mayLackWrites(this.#config);
+    if (mustHaveHeader && log.size > 0 && this.#index < this.#input.logs.length - 1) {
       throw this.#damageAt("the file ends inside its header", 0);
     }
     if (reader.entryCount === 0) this.emptyLogs.push(log);
@@ -307,7 +318,12 @@ export class LogReplay {
   #gapAt(last: Zxid, zxid: Zxid): DamageError {
     const offset = this.#reader!.entryOffset;
     const message = `transactions are missing: in ${this.#name()}, at offset ${offset}, ${formatZxid(zxid)} comes after ${formatZxid(last)}`;
-    return new DamageError(message, { kind: "cut", file: this.#log.file, offset }, last);
+    const isBetweenLogs = this.#reader!.entryCount === 1 && this.#index > 0 && this.#input.mustReach.length === 0;
+    return new (isBetweenLogs ? GapBetweenLogs : DamageError)(
+      message,
+      { kind: "cut", file: this.#log.file, offset },
+      last,
+    );
   }
 
   #withoutSnapshot(first: Zxid): DamageError {

@@ -12,7 +12,7 @@ import type { ServerConfig } from "../config.ts";
 import type { Bugs } from "../mutants.ts";
 import { NO_BUGS } from "../mutants.ts";
 import type { DataTree } from "../tree/data-tree.ts";
-import { DamageError } from "./damage.ts";
+import { DamageError, GapBetweenLogs } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError, unlessMissing } from "./disk-runner.ts";
 import {
@@ -32,9 +32,11 @@ import { checkMarks, markReached } from "./history-marks.ts";
 import { isEarlierRestore } from "./leftover-restore.ts";
 import { finishRewrite, hasRewriteNote } from "./history-rewrite.ts";
 import { findMarkers, removeMarkers } from "./initialize-marker.ts";
+import { keptName, timeForKept } from "./kept-files.ts";
 import type { Layout } from "./listing.ts";
 import { DATA_ROOT, LOG_ROOT, entriesOf } from "./listing.ts";
 import type { Jump, LoggedTxn } from "./log-replay.ts";
+import { mayLackWrites } from "./log-replay.ts";
 import { autopurge } from "./purge.ts";
 import { SnapshotWriter } from "./snapshot-writer.ts";
 import { checkStrayFiles } from "./stray-files.ts";
@@ -60,6 +62,7 @@ export interface Recovered {
   readonly digestMismatches: number;
 }
 
+const UNSYNCED_LOGS_DROPPED = "with forceSync=no, a power loss left logs empty or behind a gap: starting without them";
 const UNUSABLE = "the data directory cannot be used";
 
 export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS, onTree?: OnTree): DiskJob<Recovered> {
@@ -68,16 +71,19 @@ export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS,
   const isMarked = markers.length > 0;
   const history = yield* attempt(readHistory(io, config, files, bugs, onTree));
   yield* checkStrayFiles(io, config, files, history, isMarked);
+  const error = history instanceof StorageError ? history : yield* attempt(checkComplete(io, config, files, history));
+  if (mayLackWrites(config) && (yield* dropUnsyncedLogs(io, config, files.logs, error ?? history)))
+    return yield* recover(io, config, bugs, onTree);
   if (history instanceof StorageError) throw history;
+  if (error !== undefined) throw error;
   const { tree, loaded, incomplete, isEmpty } = history;
-  yield* checkComplete(io, config, files, history);
   if (config.purgeInterval > 0 && loaded !== undefined) yield* autopurge(io, config, { loaded: loaded.zxid });
   yield* makeDurable(io, config, files.logs, history);
   if (isEmpty) {
     if (isMarked || config.dbAutocreate) yield* createDatabase(io, config, tree, isMarked ? undefined : incomplete[0]);
     else tree.lastProcessedZxid = -1 as Zxid;
   }
-  yield* markReached(io, files.data, tree.lastProcessedZxid);
+  yield* markReached(io, files.data, config.forceSync === false ? ZXID_ZERO : tree.lastProcessedZxid);
   yield* explain(UNUSABLE, removeMarkers(io, markers));
   return recoveredFrom(io, history);
 }
@@ -87,15 +93,42 @@ export function* reload(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS):
   const files = yield* cleanUp(io, config);
   const history = yield* readHistory(io, config, files, bugs);
   yield* makeDurable(io, config, files.logs, history);
-  yield* markReached(io, files.data, history.tree.lastProcessedZxid);
+  yield* markReached(io, files.data, config.forceSync === false ? ZXID_ZERO : history.tree.lastProcessedZxid);
   return recoveredFrom(io, history);
+}
+
+/**
+ * Takes the logs behind a gap out of the history, or else those without a txn. Returns whether there were any. The
+ * history must then be read again: a gap shows only once a later txn is applied, and an empty log hides the one before.
+ */
+function* dropUnsyncedLogs(
+  io: DiskIo,
+  config: ServerConfig,
+  logs: readonly LogFile[],
+  read: History | StorageError,
+): DiskJob<boolean> {
+  let dropped: readonly LogFile[] = read instanceof StorageError ? [] : read.replay.emptyLogs;
+  const gap = read instanceof GapBetweenLogs ? read.salvage : undefined;
+  if (gap?.kind === "cut") dropped = logs.slice(logs.findIndex(({ file }) => file === gap.file));
+  if (dropped.length === 0) return false;
+  const time = yield* timeForKept(io);
+  for (const { file } of dropped.toReversed()) {
+    yield* explain(UNUSABLE, io.must(io.cx.rename(file, keptName("damaged", time, file))));
+    yield* complete(io, [io.cx.syncDirectory(LOG_DIRECTORY)]);
+  }
+  io.cx.facts.log("warn", UNSYNCED_LOGS_DROPPED, {
+    first: displayName(dropped[0]!.file, config.description),
+    names: `damaged-${time}-*`,
+  });
+  return true;
 }
 
 /** Throws if the history is shorter than this server's marker files (`marks`), its lineage or its currentEpoch say that it was. */
 function* checkComplete(io: DiskIo, config: ServerConfig, { data, logs }: Layout, history: History): DiskJob {
   // A restore by an earlier release left the marker files of the replaced history behind.
   if (yield* isEarlierRestore(io, config, history)) return;
-  checkMarks(config.description, data, logs, history.replay.emptyLogs, history.tree.lastProcessedZxid);
+  if (config.forceSync !== false)
+    checkMarks(config.description, data, logs, history.replay.emptyLogs, history.tree.lastProcessedZxid);
   yield* checkJumps(io, config, data, history.replay.jumps);
   if (config.ensemble === undefined) return;
   // ZooKeeper 3.4 wrote no first snapshot.
@@ -173,8 +206,8 @@ function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<Layout> {
  * file, so a power loss could otherwise keep them and lose the older ones. Java does not sync here.
  */
 function* makeDurable(io: DiskIo, config: ServerConfig, logs: readonly LogFile[], { tree, replay }: History): DiskJob {
-  const { emptyLogs: empty, tornTail } = replay;
-  if (tornTail !== undefined) yield* cutTornTail(io, config.description, tornTail);
+  const { emptyLogs: empty, tornTails } = replay;
+  for (const tail of tornTails) yield* cutTornTail(io, config.description, tail);
   const { cx } = io;
   const ops: DiskOp[] = [];
   // The next log is named after the next txn, so an empty log must not have that name.

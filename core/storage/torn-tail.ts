@@ -3,6 +3,7 @@
  * in any order, so that end can have holes of zeros with intact entries after them. Those txns were never acknowledged.
  * Corrupted txns may have been, so a tail is cut only if an unwritten sector explains its first unreadable entry better
  * than a few changed bits do. An entry is an Adler-32 checksum (8 bytes), a length (4), the txn and an end byte.
+ * Without `forceSync` any log can have such a tail, and its txns may have been acknowledged.
  *
  * A hole is zeros where a sector or a write begins. Where a torn tail and damage leave the same bytes, two cases count
  * as damage although nothing acknowledged is lost. In one, the unwritten sectors change the checksum as a small
@@ -18,14 +19,13 @@ import { LOG_CHUNK_BYTES } from "../limits.ts";
 import { TXN_HEADER_BYTES } from "../protocol/txns.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError } from "./disk-runner.ts";
-import { LOG_DIRECTORY, displayName, temporaryNameOf } from "./files.ts";
+import { displayName } from "./files.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "./formats.ts";
-import { keptName } from "./kept-files.ts";
+import { copyLog, keptName, timeForKept } from "./kept-files.ts";
 import { hasIntactPayload, intactEntries, valuesEnd } from "./log-scan.ts";
-import { replaceFile } from "./small-file.ts";
 import { intAt } from "./snapshot-body.ts";
 import { zxidIn } from "./txn-log-reader.ts";
-import { filledEnd, firstFilled } from "./zeros.ts";
+import { filledEnd } from "./zeros.ts";
 
 export const TORN_TAIL_CUT = "cut off the end of a transaction log that a power loss interrupted";
 
@@ -45,10 +45,9 @@ const TIME_OFFSET = 20;
 
 export interface TornTail {
   readonly file: FileName;
-  /** Where the first unreadable entry begins. */
+  /** Where the first unreadable entry begins, and where the zeros at the end of the file begin. */
   readonly offset: number;
-  /** From there to the last byte that is not zero. */
-  readonly bytes: Uint8Array;
+  readonly end: number;
 }
 
 /** The last txn before the hole. */
@@ -57,35 +56,41 @@ interface Before {
   readonly time: Millis | undefined;
 }
 
-/** Only reads. `offset` is where the first unreadable entry begins. Undefined if that is damage. */
+/**
+ * Only reads. `offset` is where the first unreadable entry begins. Undefined if that is damage. Without `before` the
+ * log was never synced, and the tail may have any size and age.
+ */
 export function* findTornTail(
   io: DiskIo,
   file: FileName,
   offset: number,
-  before: Before,
+  before?: Before,
 ): DiskJob<TornTail | undefined> {
   let { bytes, endOfFile } = yield* io.bytes(io.cx.readAt(file, offset, UNSYNCED_BYTES_MAX));
   const tail = bytes.subarray(0, filledEnd(bytes));
+  let end = offset + tail.length;
   for (let at = offset + bytes.length; !endOfFile && bytes.length > 0; at += bytes.length) {
     ({ bytes, endOfFile } = yield* io.bytes(io.cx.readAt(file, at, LOG_CHUNK_BYTES)));
-    if (firstFilled(bytes, 0) < bytes.length) return undefined;
+    if (filledEnd(bytes) === 0) continue;
+    if (before !== undefined) return undefined;
+    end = at + filledEnd(bytes);
   }
-  return lacksSector(tail, offset) && timeSpan(tail, before) <= UNSYNCED_TIME_MAX
-    ? { file, offset, bytes: tail }
-    : undefined;
+  const isTorn = lacksSector(tail, offset) && (before === undefined || timeSpan(tail, before) <= UNSYNCED_TIME_MAX);
+  return isTorn ? { file, offset, end } : undefined;
 }
 
 /** Truncates the log, after saving a copy of the tail. */
-export function* cutTornTail(io: DiskIo, description: ServerDescription, { file, offset, bytes }: TornTail): DiskJob {
-  const copy = `${keptName("damaged", io.cx.wall, file)}-from-${offset}` as FileName;
+export function* cutTornTail(io: DiskIo, description: ServerDescription, { file, offset, end }: TornTail): DiskJob {
+  const copy = `${keptName("damaged", yield* timeForKept(io), file)}-from-${offset}` as FileName;
   const name = displayName(file, description);
-  const error = yield* attempt(explain(`the unfinished end of ${name} cannot be copied`, replaceFile(io, copy, bytes)));
+  const error = yield* attempt(
+    explain(`the unfinished end of ${name} cannot be copied`, copyLog(io, file, copy, offset, end)),
+  );
   if (error instanceof StorageError) {
     // Each attempt has another name, and would take more of a full disk.
-    yield* io.outcome(io.cx.remove(temporaryNameOf(copy)));
+    yield* io.outcome(io.cx.remove(copy));
     throw error;
   }
-  yield* explain(name, io.must(io.cx.syncDirectory(LOG_DIRECTORY)));
   yield* explain(name, io.must(io.cx.truncate(file, offset)));
   yield* explain(name, io.must(io.cx.sync(file)));
   io.cx.facts.log("warn", TORN_TAIL_CUT, { file: name, offset, copy: displayName(copy, description) });
@@ -94,7 +99,7 @@ export function* cutTornTail(io: DiskIo, description: ServerDescription, { file,
 /** Whether an unwritten sector explains the first entry of `tail`, which begins at `offset` of its file. */
 function lacksSector(tail: Uint8Array, offset: number): boolean {
   const isZero = (from: number, to: number): boolean => tail.subarray(from, to).every((byte) => byte === 0);
-  if (offset === 0) return tail[0] === 0;
+  if (offset === 0) return isZero(0, 1);
   // The checksum is never zero.
   if (isZero(0, 8)) return true;
   if (!isZero(0, 4) || intAt(tail, 8) < 0 || hasIntactPayload(tail, 0)) return false;

@@ -53,6 +53,8 @@ export class TxnLogReader {
   endedCleanly = true;
   /** The damage could be mistaken for an interrupted write. */
   isTorn = false;
+  /** The damage begins with zeros in the place of an entry. */
+  isHole = false;
   /** No intact entry follows the damage, but the end byte of a later entry does. */
   isFragment = false;
   /** The header was never fully written: a crash interrupted the file's creation, and it holds no entry. */
@@ -162,7 +164,7 @@ export class TxnLogReader {
     this.#at = this.#intactAt - this.#base;
     this.#tornAt = this.#intactAt = -1;
     this.damage = "";
-    this.isTorn = false;
+    this.isTorn = this.isHole = false;
     return true;
   }
 
@@ -249,6 +251,7 @@ export class TxnLogReader {
     const longest = Math.min(this.#payloadMax, FRAME_SEARCH_BYTES) + ENTRY_OVERHEAD_BYTES;
     if (!isPadding && !this.#endOfFile && bytes.length - at < longest) return this.#short(longest);
     this.#hasDamagedFrame = hasDamagedFrame(bytes, at);
+    this.isHole = isPadding;
     this.#tornAt = this.#base + at;
     this.#claimedEnd = this.#tornAt + ENTRY_PREFIX_BYTES + intAt(bytes, at + 8);
     this.#lastByteAt = -1;

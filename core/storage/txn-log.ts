@@ -22,7 +22,7 @@ import { makeMark, markName } from "./history-marks.ts";
 
 export type TxnLogConfig = Pick<
   ServerConfig,
-  "preAllocSize" | "txnLogSizeLimit" | "fsyncWarningThreshold" | "description" | "limits"
+  "preAllocSize" | "txnLogSizeLimit" | "forceSync" | "fsyncWarningThreshold" | "description" | "limits"
 >;
 
 /**
@@ -239,7 +239,7 @@ export class TxnLog {
     this.#position = 0;
     this.#durablePosition = 0;
     this.#nameDurable = false;
-    this.#dueMark = markName("newestLog", zxid);
+    if (this.#config.forceSync !== false) this.#dueMark = markName("newestLog", zxid);
     const header = logHeader();
     cx.append(this.#file, header);
     this.#position = header.length;

@@ -278,6 +278,7 @@ function finish(
   const juteMaxBufferExtra = Math.max(draft.juteMaxBufferExtra ?? 0, juteMaxBuffer);
   const server: ServerConfig = {
     ...draft.server,
+    forceSync: draft.forceSync,
     serverId: membership?.serverId ?? draft.server.serverId,
     ensemble: membership?.ensemble && withMinimumQueue(membership.ensemble, juteMaxBuffer + juteMaxBufferExtra),
     minSessionTimeout,

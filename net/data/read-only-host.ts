@@ -50,8 +50,8 @@ export function pathOf(config: ServeConfig, name: string): string {
 }
 
 /** The configuration that a start would give the server. */
-export function startConfig({ server, dataLogDir }: ServeConfig): ServerConfig {
-  const { lostPower } = new BootMarker(dataLogDir);
+export function startConfig({ server, dataLogDir, forceSync }: ServeConfig): ServerConfig {
+  const { lostPower } = new BootMarker(dataLogDir, forceSync);
   return { ...server, description: { ...server.description, lostPower: () => lostPower } };
 }
 

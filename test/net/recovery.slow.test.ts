@@ -75,3 +75,32 @@ test("a member without its snapshots is repaired from the leader", async () => {
   expect(await countOf(member, "acked")).toBe(5);
   expect(member.log).toContain("repaired from the leader");
 });
+
+test("with forceSync=no a server serves what precedes a hole, if the machine restarted even after a clean stop", async () => {
+  const site = await new Site("forceSync=no", "preAllocSize=64").start();
+  await write(site, "early", 20);
+  await write(site, "late", 20, "y".repeat(1000));
+  await site.server.stop();
+  editLog(site, (bytes) => bytes.fill(0, 8192, 12_288));
+  if (process.platform === "linux") expect(verify(site)).toBe(1);
+  site.write(`data/${BOOT_FILE}`, "an earlier boot");
+  expect(verify(site)).toBe(0);
+  expect(await countOf(await site.start(), "early")).toBe(20);
+});
+
+test("a copy of a log that was being written is refused with its cause, and serves after a repair", async () => {
+  const site = await new Site("preAllocSize=64").start();
+  await write(site, "before", 20);
+  const firstBlock = fs.readFileSync(filesOf(site, "log")[0]!).subarray(0, 10_240);
+  await write(site, "during", 20, "x".repeat(1000));
+  await site.server.stop();
+  editLog(site, (bytes) => bytes.set(firstBlock));
+  const cause = "a copy that was made while the server wrote";
+  expect(runVivarium(["data", "verify", site.file])).toMatchObject({
+    status: 1,
+    stdout: expect.stringContaining(cause),
+  });
+  await expect(site.start()).rejects.toMatchObject({ exitCode: 3, message: expect.stringContaining(cause) });
+  expect(runVivarium(["data", "repair", site.file, "--yes"]).status).toBe(0);
+  expect(await countOf(await site.start(), "before")).toBe(20);
+});

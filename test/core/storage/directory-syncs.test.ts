@@ -79,9 +79,12 @@ function* repair(io: DiskIo): DiskJob {
 const JOBS: Record<string, readonly [Files, (disk: SimStorage) => void]> = {
   "first start": [plus("data/initialize", "", NONE), start],
   start: [history(), start],
-  "torn tail": [
-    history(),
-    job((io) => cutTornTail(io, config.description, { file: LOG, offset: 16, bytes: ascii("x") })),
+  "torn tail": [history(), job((io) => cutTornTail(io, config.description, { file: LOG, offset: 16, end: 17 }))],
+  "logs that were never synced": [
+    plus("log/version-2/log.3", "\0"),
+    job((io) =>
+      recover(io, { ...config, forceSync: false, description: { ...config.description, lostPower: () => true } }),
+    ),
   ],
   "abandoned logs, and a new one": [NONE, abandonAndLog],
   purge: [history(5), job((io) => purge(io, 3))],

@@ -93,3 +93,10 @@ test("torn tail: a reduced length field in the last entry is detected with any r
     expect(recover(disk, configWith({ sizes }))).toEqual({ fatal: expect.stringContaining("is damaged") });
   }
 });
+
+test("a copy that read a block before the server filled it is damage, and the error names that cause", () => {
+  const { changed, ends } = history([10, 1100, 0, 0]);
+  const disk = changed((log) => log.fill(0, ends[0], 512));
+  expect(recover(disk)).toEqual({ fatal: expect.stringContaining("a copy that was made while the server wrote") });
+  expect(recover(changed((log) => (log[600]! ^= 1)))).toEqual({ fatal: expect.not.stringContaining("a copy") });
+});

@@ -1,0 +1,150 @@
+/** Recovery with forceSync=no, where a power loss can take any page of any recent log. */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import type { ServerConfig } from "../../../core/config.ts";
+import { intactEntries } from "../../../core/storage/log-scan.ts";
+import { TxnLog } from "../../../core/storage/txn-log.ts";
+import { zxidIn } from "../../../core/storage/txn-log-reader.ts";
+import { MemoryDisk } from "../../support/memory-disk.ts";
+import { configWith, HistoryWriter, recover, recovered, zxidsIn } from "../../support/storage-history.ts";
+
+const configFor = (forceSync: boolean, lostPower: boolean): ServerConfig =>
+  configWith({ forceSync, description: { ...configWith().description, lostPower: () => lostPower } });
+const AFTER_POWER_LOSS = configFor(false, true);
+const SAME_BOOT = configFor(false, false);
+const LOG_1 = "log/version-2/log.1";
+const LOG_11 = "log/version-2/log.b";
+const LOG_21 = "log/version-2/log.15";
+const upTo = (last: number): number[] => Array.from({ length: last }, (_, i) => i + 1);
+const marksOn = (disk: MemoryDisk): string[] => disk.names().filter((name) => !disk.historyNames().includes(name));
+
+/** Three logs of ten txns, a minute apart, with the marks that 0.2.0 and 0.3.0 wrote in this mode too. */
+function threeLogs(): MemoryDisk {
+  const writer = new HistoryWriter(configWith({ preAllocSize: 8192 }));
+  for (let i = 1; i <= 30; i++) {
+    writer.write(300);
+    writer.time += 60_000;
+    if (i % 10 === 0) writer.roll();
+  }
+  writer.disk.write("data/version-2/reached.14", new Uint8Array(0));
+  return writer.disk;
+}
+function zero(disk: MemoryDisk, log: string, from = 0, to?: number): void {
+  disk.write(log, disk.read(log).fill(0, from, to));
+}
+function entryOffset(disk: MemoryDisk, log: string, index: number): number {
+  return [...intactEntries(disk.read(log))][index]!.offset;
+}
+/** The intact txns in logs and kept files. */
+function zxidsOn(disk: MemoryDisk): number[] {
+  const entries = disk.names().flatMap((name) => (name.includes("log.") ? [...intactEntries(disk.read(name))] : []));
+  return entries.map(({ payload }) => zxidIn(payload, 0)).toSorted((a, b) => a - b);
+}
+
+const LOSSES: [string, number, (disk: MemoryDisk) => void][] = [
+  ["the newest log is missing", 20, (disk) => disk.delete(LOG_21)],
+  ["the newest log is empty", 20, (disk) => disk.write(LOG_21, new Uint8Array(0))],
+  ["the newest log is zeroed", 20, (disk) => zero(disk, LOG_21)],
+  ["the newest log lacks its first sector", 20, (disk) => zero(disk, LOG_21, 0, 512)],
+  ["the newest log has a hole", 23, (disk) => zero(disk, LOG_21, entryOffset(disk, LOG_21, 3), 2048)],
+  ["an older log is missing", 10, (disk) => disk.delete(LOG_11)],
+  ["an older log is empty", 10, (disk) => disk.write(LOG_11, new Uint8Array(0))],
+  ["an older log is zeroed", 10, (disk) => zero(disk, LOG_11)],
+  ["an older log lacks its end", 15, (disk) => zero(disk, LOG_11, entryOffset(disk, LOG_11, 5))],
+  ["an older log has a hole", 3, (disk) => zero(disk, LOG_1, entryOffset(disk, LOG_1, 3), 2048)],
+  ["all logs are zeroed", 0, (disk) => [LOG_1, LOG_11, LOG_21].forEach((log) => zero(disk, log))],
+];
+
+test.each(LOSSES)("forceSync=no: if %s, a start serves %i txns and keeps the others", (_, last, lose) => {
+  const disk = threeLogs();
+  lose(disk);
+  const intact = zxidsOn(disk);
+  expect(zxidsIn(recovered(disk, AFTER_POWER_LOSS).tree)).toEqual(upTo(last));
+  disk.crash();
+  expect(zxidsOn(disk)).toEqual(intact);
+  expect(marksOn(disk)).toEqual([]);
+  expect(zxidsIn(recovered(disk).tree)).toEqual(upTo(last));
+});
+
+test.each(LOSSES)("forceSync=yes: if %s, that is damage even after a power loss", (_, _last, lose) => {
+  const disk = threeLogs();
+  lose(disk);
+  expect(recover(disk, configFor(true, true))).toHaveProperty("fatal");
+});
+
+test.each(LOSSES.filter(([name]) => /older|hole|sector/.test(name)))(
+  "forceSync=no: if %s, that is damage without a power loss",
+  (_, _last, lose) => {
+    const disk = threeLogs();
+    lose(disk);
+    expect(recover(disk, SAME_BOOT)).toHaveProperty("fatal");
+  },
+);
+
+test.each<[string, (disk: MemoryDisk) => void]>([
+  ["a flipped bit", (disk) => disk.write(LOG_11, disk.read(LOG_11).with(200, disk.read(LOG_11)[200]! ^ 1))],
+  ["a gap right after the snapshot", (disk) => disk.delete(LOG_1)],
+])("forceSync=no: %s is damage even after a power loss, and no file is changed", (_, damage) => {
+  const disk = threeLogs();
+  damage(disk);
+  const names = disk.names();
+  expect(recover(disk, AFTER_POWER_LOSS)).toHaveProperty("fatal");
+  expect(disk.names()).toEqual(names);
+});
+
+test("forceSync=no: neither logging nor a start creates a mark", () => {
+  const writer = new HistoryWriter(SAME_BOOT);
+  writer.writeMany(3);
+  writer.commit();
+  expect(marksOn(writer.disk)).toEqual([]);
+  recovered(writer.disk, SAME_BOOT);
+  expect(marksOn(writer.disk)).toEqual([]);
+});
+
+test("forceSync=no: the tail behind a hole is kept whole, even beyond 16 MiB", () => {
+  const writer = new HistoryWriter(SAME_BOOT);
+  for (let i = 0; i < 20; i++) writer.write(1_000_000);
+  writer.commit();
+  zero(writer.disk, LOG_1, 1024 * 1024, 1028 * 1024);
+  expect(recovered(writer.disk, AFTER_POWER_LOSS).lastZxid).toBe(1);
+  expect(zxidsOn(writer.disk)).toEqual(upTo(20).filter((zxid) => zxid !== 2));
+});
+
+test("forceSync=no: whichever sectors are lost, a start serves a prefix that a new epoch can continue", () => {
+  const step = fc.oneof({ weight: 6, arbitrary: fc.nat(900) }, fc.constantFrom("roll", "epoch", "snapshot"));
+  const steps = fc.array(step, { minLength: 5, maxLength: 40 });
+  const property = fc.property(steps, fc.infiniteStream(fc.nat(5)), (program, dice) => {
+    const writer = new HistoryWriter({ ...SAME_BOOT, preAllocSize: 1024 });
+    writer.nextEpoch();
+    for (const each of program) {
+      if (typeof each === "number") writer.write(each);
+      else if (each === "snapshot") writer.snapshot();
+      else writer.roll();
+      if (each === "epoch") writer.nextEpoch();
+    }
+    const disk = new MemoryDisk();
+    for (const [name, bytes] of writer.files()) {
+      for (let at = 0; name.includes("/log.") && at < bytes.length; at += 512)
+        if (dice.next().value === 0) bytes.fill(0, at, at + 512);
+      disk.write(name, bytes);
+    }
+    const intact = zxidsOn(disk);
+    const { tree, lastZxid } = recovered(disk, AFTER_POWER_LOSS);
+    const served = zxidsIn(tree);
+    expect(served).toEqual(writer.zxids.slice(0, served.length));
+    expect(lastZxid).toBeGreaterThanOrEqual(writer.snapshots.at(-1) ?? 0);
+    expect(zxidsOn(disk)).toEqual(intact);
+
+    const next = Object.assign(new HistoryWriter(), {
+      disk,
+      tree,
+      log: new TxnLog(SAME_BOOT, lastZxid),
+      last: writer.last,
+    });
+    next.nextEpoch();
+    served.push(next.write());
+    next.commit();
+    expect(zxidsIn(recovered(disk, SAME_BOOT).tree)).toEqual(served);
+  });
+  fc.assert(property, { seed: 60, numRuns: 200 });
+});
