@@ -1,7 +1,7 @@
 /**
  * Checks that autopurge removes only files that the retained snapshots make obsolete (invariant F1), and all of those
  * (F2). TRUNC, SNAP and repair remove files while the `rewriting` marker file exists; after SNAP only the new snapshot
- * may remain (F4). The newest kept files of each kind stay (F1). `did` receives each disk operation, and `fact` each role change.
+ * may remain (F4). The newest set of kept files stays (F1). `did` receives each disk operation, and `fact` each role change.
  */
 import type { DiskOutcome, Millis } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
@@ -73,9 +73,9 @@ export class Files implements FactListener {
       .host(host)
       .disk.names()
       .map((other) => KEPT_FILE.exec(other) ?? [])
-      .some(([, , otherKind, otherTime]) => otherKind === kind && Number(otherTime) > Number(time));
+      .some(([, , , otherTime]) => Number(otherTime) > Number(time));
     if (this.#interval <= 0) this.#report("F1", `${host} removed ${name} although autopurge is off`);
-    else if (!hasNewer) this.#report("F1", `${host} removed ${name}, which is of its newest ${kind} files`);
+    else if (!hasNewer) this.#report("F1", `${host} removed ${name}, which is of its newest kept files`);
   }
 
   #checkReplaced(host: string): void {
