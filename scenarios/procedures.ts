@@ -193,6 +193,32 @@ export const PROCEDURES: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
+      name: "later-writes-only-in-snapshots",
+      about:
+        "Two members get earlier copies of their volumes. The third has purged its older logs, so it keeps its snapshots.",
+      config: { snapCount: 4, purgeInterval: 20 },
+      ensemble: { forceSnapshotSync: true },
+      procedure: {
+        kind: "restore-files",
+        steps: [
+          ...FIRST_HISTORY,
+          { op: "backup", servers: OTHERS },
+          { op: "write", servers: THREE, count: 40, every: 10 },
+          { op: "awaitLeader", servers: THREE, after: 500 },
+          { op: "kill", servers: THREE },
+          { op: "restore", servers: OTHERS, part: "directory" },
+          ...serve(OTHERS, 1),
+          { op: "start", servers: OLD },
+          { op: "awaitLeader", servers: THREE },
+        ],
+      },
+    }),
+    shows: ["SNAP"],
+    never: ["history set aside"],
+    mutant: "other-history-deleted",
+  },
+  {
+    scenario: scenario({
       name: "volume-returns-after-a-recovery",
       about: "Two killed members start without their volumes, and the loss is accepted. A volume that returns is kept.",
       ensemble: { recoverFromBestCopy: true },

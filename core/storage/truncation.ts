@@ -129,15 +129,17 @@ export function* planTail(io: DiskIo, config: ServerConfig, { zxid, time }: Comm
   const { snapshots, logs } = yield* listHistory(io);
   const unlogged = new Set(snapshots.map((snapshot) => snapshot.zxid).filter((name) => name > zxid));
   const cuts = new Map<FileName, Cut>();
-  let isProven = time === undefined;
+  // Behind a later snapshot, a purge may have removed the logs that follow `common`.
+  let isProven = time === undefined && unlogged.size === 0;
   for (const { file, zxid: first } of logsFrom(logs, zxid)) {
     const reader = new TxnLogReader(first, config.juteMaxBuffer + config.juteMaxBufferExtra);
     for (let step = reader.next(); step !== "end"; step = reader.next()) {
       const { lastZxid: entry, entryOffset: length, entryEnd: end } = reader;
       if (step === "damaged") return undefined;
       if (step === "more") yield* reader.readMore(io, file);
-      else if (entry === zxid) isProven ||= timeOfEntry(reader) === time;
+      else if (entry === zxid) isProven ||= time === undefined || timeOfEntry(reader) === time;
       else if (entry > zxid) cuts.set(file, { file, length, first: entry, ...cuts.get(file), end });
+      isProven ||= time === undefined && step === "entry" && entry === zxid + 1;
       unlogged.delete(entry);
     }
   }

@@ -35,6 +35,7 @@ export function drawProcedure(seed: number, chosen?: string): Scenario {
       ...(rarely(4) && { serializeLastProcessedZxid: false }),
       ...(rarely(5) && { purgeInterval: 50 + prng.below(500) }),
       ...((draft.reconfigEnabled ?? rarely(3)) && { reconfigEnabled: true, skipAcl: true }),
+      ...draft.config,
     },
     ensemble: {
       initLimit: 5,

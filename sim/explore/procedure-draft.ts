@@ -1,7 +1,7 @@
 /** Builds the steps of a generated operator's procedure. Its methods are sequences that procedures share. */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
-import type { EnsembleConfig } from "../../core/config.ts";
+import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import { pick, shuffled } from "../base/random.ts";
 import type { ProcedureStep } from "../scenario/procedure.ts";
 
@@ -16,6 +16,7 @@ const START_GAPS: readonly Millis[] = [0, 0, 0, 3, 30, 150, 700];
 export class ProcedureDraft {
   readonly prng: Prng;
   readonly steps: ProcedureStep[] = [];
+  config: Partial<ServerConfig> = {};
   ensemble: Partial<EnsembleConfig> = {};
   /** Undefined: the procedure works either way. */
   reconfigEnabled: boolean | undefined;

@@ -86,6 +86,12 @@ function restoreFiles(draft: ProcedureDraft): Result {
     draft.start(servers);
   }
   draft.write(servers);
+  if (draft.rarely(3)) {
+    // So many snapshots that a purge removes the logs which follow the backup.
+    draft.config = { snapCount: 2, purgeInterval: 10 };
+    draft.add({ op: "write", servers, count: 16, every: 8 });
+    draft.add({ op: "awaitLeader", servers, after: 160 });
+  }
   draft.begin();
   draft.stop(servers);
   const part = pick(draft.prng, BACKUP_PARTS);
