@@ -38,8 +38,7 @@ that has them sets them aside.
 Without a flag it goes on from the best copy, if there is no doubt which that is.
 
 It first shows the writes in this member's logs that it gives up, and does not ask. To see
-them before you decide, run it with --dry-run beside each member. Name the zoo.cfg if the
-member has a dataLogDir.
+them before you decide, run it with --dry-run beside each member.
 
 Exit code: 0 if the server has taken the request, or after a dry run; 1 if it has not.`;
 
@@ -105,22 +104,30 @@ export function register(command: Command): void {
     .command("accept-loss")
     .description("end the wait after a quorum has lost data, or choose between two ensembles")
     .argument("<server>", "the zoo.cfg or data directory of a running member")
+    .option("--log-dir <directory>", "with a data directory: its dataLogDir")
     .option("--copy <name>", 'go on from this copy, which "vivarium status" names')
     .addOption(new Option("--empty", "start an empty ensemble, if no voter that is present has data").conflicts("copy"))
     .option("--dry-run", "only show the writes on this member that it would give up")
     .addHelpText("after", ACCEPT_LOSS_HELP)
-    .action((server: string, { copy, empty, dryRun }: { copy?: string; empty?: true; dryRun?: true }) =>
-      run(() => {
-        const named =
-          copy === undefined
-            ? empty && EMPTY_COPY
-            : (parseCopy(copy) ??
-              refuse(`--copy ${copy}: expected a name from "vivarium status", such as 1f2e3d4c:0x100000005`));
-        const config = configOf(server, statOf(server).isFile() ? {} : { logDir: server });
-        if (config.server.ensemble === undefined)
-          refuse(`${server} is not of a member of an ensemble; for a single server, use "vivarium data repair"`);
-        return (dryRun ? previewLoss : acceptLoss)(config, named);
-      }),
+    .action(
+      (
+        server: string,
+        { copy, empty, dryRun, logDir }: LogDirOption & { copy?: string; empty?: true; dryRun?: true },
+      ) =>
+        run(() => {
+          const named =
+            copy === undefined
+              ? empty && EMPTY_COPY
+              : (parseCopy(copy) ??
+                refuse(`--copy ${copy}: expected a name from "vivarium status", such as 1f2e3d4c:0x100000005`));
+          const config = configOf(
+            server,
+            logDir === undefined && statOf(server).isFile() ? {} : { logDir: logDir ?? server },
+          );
+          if (config.server.ensemble === undefined)
+            refuse(`${server} is not of a member of an ensemble; for a single server, use "vivarium data repair"`);
+          return (dryRun ? previewLoss : acceptLoss)(config, named);
+        }),
     );
   serverCommand("purge", "remove old snapshots, logs and kept files, also of a running server")
     .argument("[snapDir]", "as in zkCleanup.sh: the dataDir, after the dataLogDir")

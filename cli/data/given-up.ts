@@ -35,9 +35,12 @@ export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined
   if (failure instanceof StorageError) throw failure;
   const named = copy && lastTxnAt(lineage.spans, copy.zxid);
   const isForeign = copy !== undefined && (copy.ensemble !== (lineage.identity?.id ?? 0) || lineage.isOther);
-  const after = isForeign ? ZXID_ZERO : (named ?? survivingZxid(config));
-  const { lines, lastLogged } = writesAfter(config, logs, after);
   const [snapshot] = historyOf(config).snapshots;
+  const epoch = epochOf(Math.max(logs.at(-1)?.zxid ?? 0, snapshot?.zxid ?? 0) as Zxid);
+  // Two sides that took writes while apart have used the same zxids.
+  const mayHaveDiverged = isForeign || (copy !== undefined && epoch > epochOf(copy.zxid));
+  const after = mayHaveDiverged ? ZXID_ZERO : (named ?? survivingZxid(config));
+  const { lines, lastLogged } = writesAfter(config, logs, after);
   const last = Math.max(lastLogged, snapshot?.zxid ?? 0);
 
   if (last === 0) yield "No transaction was found on this member.";
@@ -48,21 +51,19 @@ export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined
       'The copy ends where this member does. If "vivarium status" says that it is this member\'s, nothing is given ' +
       "up here. Otherwise this member's whole history may be."
     );
-  else if (isForeign)
+  else if (mayHaveDiverged)
     yield (
       "The copy is not shown to have this member's history, so all of that may be given up. If the two sides were " +
       "once one ensemble, the writes from before they parted stay."
     );
-  else {
-    yield `The copy ends at ${hex(copy.zxid)}. This member's later writes are given up, unless that copy has them by now.`;
-    if (epochOf(lineage.spans.at(-1)?.from ?? (last as Zxid)) > epochOf(copy.zxid) && named !== last)
-      yield (
-        "This member has a later epoch. If the two sides took writes while apart, they used the same zxids, and " +
-        `this member's writes from that time are given up too, also those up to ${hex(copy.zxid)}.`
-      );
-  }
+  else
+    yield (
+      `The copy ends at ${hex(copy.zxid)}. This member's later writes are given up, unless that copy has them by now. ` +
+      'If "vivarium status" reports data that has diverged, earlier ones are too: --empty --dry-run lists them all.'
+    );
   if (logs.length > 0) yield* lines;
-  else yield `${config.dataLogDir} holds no log. If this member's dataLogDir is another directory, name its zoo.cfg.`;
+  else
+    yield `${config.dataLogDir} holds no log. If this member's dataLogDir is another directory, name it with --log-dir.`;
   if (snapshot !== undefined && snapshot.zxid > after)
     yield `A snapshot may hold more: ${printCommand(pathOf(config, snapshot.file))}`;
   yield "Other members' files were not read. To see their writes, run this command beside each, with --dry-run.";

@@ -77,16 +77,28 @@ export class AcceptedLoss {
 
   get waiting(): Waiting | undefined {
     const { view, config } = this.#host;
-    const { dataDir } = config.description;
+    const { dataDir, dataLogDir } = config.description;
     if (this.#life.isServing) {
       const copies = this.checkAt === Infinity ? undefined : this.#copies;
-      return copies?.apart.length ? describeEnsembles({ view, dataDir, ...copies, isServing: true }) : undefined;
+      return copies?.apart.length
+        ? describeEnsembles({ view, dataDir, dataLogDir, ...copies, isServing: true })
+        : undefined;
     }
     // A member that its leader refuses spends part of its time on attempts to follow.
     if (!this.#life.isElecting) return this.#refusal;
     const { reports, lacksPromises, isAhead } = this.#life.rejoin;
     const { leader, hasLeader, followed } = reports;
-    return describeWait({ view, ...this.#copies, leader, hasLeader, followed, isAhead, lacksPromises, dataDir });
+    return describeWait({
+      view,
+      ...this.#copies,
+      leader,
+      hasLeader,
+      followed,
+      isAhead,
+      lacksPromises,
+      dataDir,
+      dataLogDir,
+    });
   }
 
   /** Called at startup, and when a role ends in which this server served clients. */

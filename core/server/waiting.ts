@@ -44,6 +44,7 @@ export interface WaitFacts extends Copies {
   /** This server has lost its epoch files, and has yet to hear the other voters' acceptedEpoch. */
   readonly lacksPromises: boolean;
   readonly dataDir: string;
+  readonly dataLogDir?: string;
 }
 
 /** Stands in a command that has to be run on another server. */
@@ -68,9 +69,9 @@ export function describeWait(facts: WaitFacts): Waiting | undefined {
 }
 
 export function describeEnsembles(
-  facts: Copies & Pick<WaitFacts, "view" | "dataDir"> & { readonly isServing?: boolean },
+  facts: Copies & Pick<WaitFacts, "view" | "dataDir" | "dataLogDir"> & { readonly isServing?: boolean },
 ): Waiting {
-  const { view, voters, observers, apart, dataDir } = facts;
+  const { view, voters, observers, apart } = facts;
   const own = [...voters, ...observers].find(({ id }) => id === view.myId)!;
   const sideOf = ({ ensemble }: Copy): Copy => {
     const copies = [...voters, ...observers, ...apart].filter((copy) => copy.ensemble?.id === ensemble!.id);
@@ -82,7 +83,7 @@ export function describeEnsembles(
       a.ensemble!.since - b.ensemble!.since ||
       Number(isFork(b)) - Number(isFork(a)),
   ) as [Copy, Copy];
-  const accept = (copy: Copy): string => `${ACCEPT} ${shellQuote(dataDir)} --copy ${formatCopy(nameOfCopy(copy))}`;
+  const accept = (copy: Copy): string => acceptCommand(facts, `--copy ${formatCopy(nameOfCopy(copy))}`);
   const sides = [older, newer].filter((copy) => isWorthServing(copy) || !copy.ensemble!.hasData);
   const reason = [
     `${isFork(older) || isFork(newer) ? "data that has diverged from this server's" : "another ensemble's data"} is on ${servers(apart.map(({ id }) => id))}`,
@@ -195,12 +196,21 @@ function describeLoss(facts: WaitFacts): Waiting {
   return { kind: "data", reason: lines.join(". "), command: hasFiles && absent.length === 0 ? KEPT : START };
 }
 
+/** The command reads the logs, to show what it gives up. */
+function acceptCommand(
+  { dataDir, dataLogDir = dataDir }: Pick<WaitFacts, "dataDir" | "dataLogDir">,
+  flag: string,
+): string {
+  return `${ACCEPT} ${shellQuote(dataDir)} ${flag}${dataLogDir === dataDir ? "" : ` --log-dir ${shellQuote(dataLogDir)}`}`;
+}
+
 /** A wait that the command ends, from the best copy. */
-function accepting({ view, voters, dataDir }: WaitFacts, kind: "config" | "data", reason: string): Waiting {
+function accepting(facts: WaitFacts, kind: "config" | "data", reason: string): Waiting {
+  const { view, voters } = facts;
   const best = bestCopy(view, voters);
   const flag = best === undefined || best.zxid === 0 ? "--empty" : `--copy ${formatCopy(nameOfCopy(best))}`;
   // An observer has no part in the decision, and some voters may not know a voter of the proposed configuration.
-  if (view.current.isVoter(view.myId)) return { kind, reason, command: `${ACCEPT} ${shellQuote(dataDir)} ${flag}` };
+  if (view.current.isVoter(view.myId)) return { kind, reason, command: acceptCommand(facts, flag) };
   return {
     kind,
     reason: `${reason}. Run the command on one of the voters of the active configuration (${servers(view.current.voters)})`,

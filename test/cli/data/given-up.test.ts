@@ -37,7 +37,7 @@ test("an intact member: the writes after the copy, or all if the copy may be ano
     /7 more are not shown. To see all:\n {2}vivarium data print '.*log\.100000001'\nOther members/,
   );
   expect(behind).not.toMatch(/secret|later epoch/);
-  expect(shown(site, copyAt("0x3"))).toContain("This member has a later epoch");
+  expect(shown(site, copyAt("0x3"))).toMatch(/all of that may be given up.*\nReadable writes: 19,/);
   expect(shown(site, parseCopy("1:0x200000001"))).toMatch(/all of that may be given up.*\nReadable writes: 19,/);
   expect(shown(site, parseCopy("1:0x100000015"))).toContain("nothing is given up here. Otherwise");
 });
