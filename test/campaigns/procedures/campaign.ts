@@ -1,0 +1,149 @@
+/**
+ * Follows each procedure of the manual in each start order, with empty volumes and with older ones, on our servers and
+ * on Apache's, and compares the outcomes. Each history is written once, and copied for its rows.
+ */
+import { InvalidArgumentError } from "commander";
+import { Ensemble } from "../../interop/support/ensemble.ts";
+import type { ServerKind } from "../../interop/support/servers.ts";
+import { type Campaign, type Runner, workersOption } from "../runner.ts";
+import { type Procedure, PROCEDURES, THREE, VOLUMES } from "./procedures.ts";
+import { Site } from "./site.ts";
+import { isWait, OUTCOMES, type Result, verdictOf, worst } from "./verdict.ts";
+
+const KINDS: readonly ServerKind[] = ["vivarium", "apache"];
+/** When the members with the current data start. */
+const ORDERS = ["first", "last", "together"] as const;
+const ROWS = Object.keys(PROCEDURES).flatMap((procedure) =>
+  VOLUMES.flatMap((volumes) =>
+    ORDERS.map((order) => ({ procedure, volumes, order, name: `${procedure}/${volumes}/${order}` })),
+  ),
+);
+type Row = (typeof ROWS)[number];
+type Results = Map<Row, Result & { readonly logs: string }>;
+
+/** A start of all members together is a race, which can also turn out as either of the other orders. */
+const possibleAs = (row: Row): Row[] =>
+  row.order === "together"
+    ? ROWS.filter((each) => each.procedure === row.procedure && each.volumes === row.volumes)
+    : [row];
+
+/** Runs the command that `vivarium status` states on a waiting member. Of two, it takes that for the current data. */
+async function decide(
+  site: Site,
+  ids: readonly number[],
+  current: readonly number[],
+): Promise<NonNullable<Result["decided"]>> {
+  const id = ids.find((each) => !site.serves(each)) ?? ids[0]!;
+  const { output } = await site.shell(id, 'vivarium status "$CFG"');
+  const side = new RegExp(`the data of server [${current.join("")}], run "(.*?)"`);
+  const command = (side.exec(output) ?? /^Command: (vivarium data accept-loss .*)/m.exec(output))?.[1];
+  if (command === undefined) return /^Waiting: /m.test(output) ? "no command" : "no reason";
+  await site.shell(id, command);
+  await site.settle();
+  const outcome = await site.observe(ids);
+  await site.elect();
+  return worst(outcome, await site.observe(ids));
+}
+
+async function follow(site: Site, procedure: Procedure, { order }: Row, kind: ServerKind): Promise<Result> {
+  const { current, others } = procedure;
+  const all = order === "last" ? [...others, ...current] : [...current, ...others];
+  await procedure.begin?.(site);
+  for (const group of order === "together" ? [all] : all.map((id) => [id])) await site.start(group);
+  const ids = (await procedure.finish?.(site)) ?? all;
+  const started = await site.observe(ids);
+  await site.elect();
+  const elected = await site.observe(ids);
+  return {
+    started,
+    elected,
+    ...(kind === "vivarium" && isWait(elected) && { decided: await decide(site, ids, current) }),
+  };
+}
+
+/** The rows of one procedure run in turn, because its files name the members' ports. */
+async function runRows(rows: readonly Row[], kind: ServerKind, results: Results, runner: Runner): Promise<void> {
+  const procedure = PROCEDURES[rows[0]!.procedure]!;
+  const kinds = Array.from({ length: Math.max(...THREE, ...procedure.others) }, () => kind);
+  const ensemble = await Ensemble.prepare({ kinds, proxied: false });
+  const site = new Site(ensemble, procedure.settings);
+  const attempt = async (name: string, action: () => Promise<void>): Promise<boolean> => {
+    const failure = await action().catch((error: Error) => `${name}, ${kind}: ${error.stack}\n${ensemble.tails()}`);
+    await ensemble.close();
+    if (failure !== undefined) runner.fail(failure);
+    return failure === undefined;
+  };
+  const isWritten = await attempt(rows[0]!.procedure, async () => {
+    site.configure(THREE);
+    await site.epoch(THREE, "early");
+    site.save("older");
+    await procedure.history(site);
+    site.save("history");
+  });
+  if (!isWritten) return;
+  let prepared: string | undefined;
+  for (const row of rows) {
+    await attempt(row.name, async () => {
+      if (prepared !== row.volumes) {
+        site.restore("history");
+        if (row.volumes === "empty") await site.wipe(procedure.others);
+        await procedure.diverge?.(site, row.volumes);
+        site.save("row");
+        prepared = row.volumes;
+      }
+      site.restore("row");
+      results.set(row, { ...(await follow(site, procedure, row, kind)), logs: ensemble.tails() });
+      console.error(`${Math.round(runner.seconds)} s: ${row.name}, ${kind}: ${describe(results.get(row))}`);
+    });
+  }
+}
+
+function describe(result: Result | undefined): string {
+  if (result === undefined) return "failed";
+  return `${result.started}, ${result.elected}${result.decided === undefined ? "" : ` -> ${result.decided}`}`;
+}
+
+function matching(pattern: string): Row[] {
+  const rows = ROWS.filter(({ name }) => pattern.split(",").some((part) => `/${name}/`.includes(`/${part}/`)));
+  if (rows.length > 0) return rows;
+  throw new InvalidArgumentError(`No row matches; the procedures are ${Object.keys(PROCEDURES).join(", ")}.`);
+}
+
+export const campaign: Campaign<{ only?: Row[]; workers: number }> = {
+  about: "follows the manual's procedures in every start order, and compares the outcomes with Apache's",
+  options: (command) =>
+    command
+      .option("--only <rows>", "parts of the rows' names, comma-separated, such as seed,replace/empty", matching)
+      // Most of a row's time is spent waiting.
+      .addOption(workersOption().default(4)),
+  async run({ only = ROWS, workers }, runner) {
+    const results: Record<ServerKind, Results> = { vivarium: new Map(), apache: new Map() };
+    const needed = { vivarium: only, apache: ROWS.filter((row) => only.flatMap(possibleAs).includes(row)) };
+    const jobs = [...new Set(only.map(({ procedure }) => procedure))]
+      .flatMap((name) => KINDS.map((kind) => ({ kind, rows: needed[kind].filter((row) => row.procedure === name) })))
+      // The last procedures wait longest.
+      .toReversed()
+      .values();
+    const drain = async (): Promise<void> => {
+      for (const { kind, rows } of jobs) await runRows(rows, kind, results[kind], runner);
+    };
+    await Promise.all(Array.from({ length: workers }, drain));
+
+    const table = [["procedure/other volumes/current data starts", "Vivarium", "Apache", "verdict"]];
+    for (const row of only) {
+      const ours = results.vivarium.get(row);
+      const apache = possibleAs(row).flatMap((each) => results.apache.get(each) ?? []);
+      const hasLostData = row.volumes === "empty" && PROCEDURES[row.procedure]!.losesQuorum === true;
+      const verdict = ours === undefined || apache.length === 0 ? "failed" : verdictOf(ours, apache, hasLostData);
+      if (verdict === "WORSE") runner.fail(`${row.name} is worse than Apache's: ${describe(ours)}\n${ours!.logs}`);
+      table.push([row.name, describe(ours), describe(results.apache.get(row)), verdict]);
+    }
+    console.log(
+      "\nThe outcome after the starts, after one more election, and (->) after the stated command. From best to worst:",
+    );
+    for (const [outcome, meaning] of Object.entries(OUTCOMES)) console.log(`  ${outcome.padEnd(11)}${meaning}`);
+    for (const [name, ...cells] of table)
+      console.log((name!.padEnd(45) + cells.map((cell) => cell.padEnd(28)).join("")).trimEnd());
+    return { rows: only.filter((row) => KINDS.every((kind) => results[kind].has(row))).length };
+  },
+};
