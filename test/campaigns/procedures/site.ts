@@ -145,17 +145,17 @@ export class Site {
   observe(ids: readonly number[]): Promise<Outcome> {
     const members = this.members(ids);
     const read = async (): Promise<Outcome | undefined> => {
+      const ended = members.find((member) => !member.running);
+      if (ended !== undefined) throw new Error(`member ${ended.id} ended with ${ended.exitCode}`);
       const trees = await Promise.allSettled(
         members.map(async (member) => (this.serves(member.id) ? served(member) : undefined)),
       );
       const values = trees.flatMap((tree) => (tree.status === "fulfilled" ? [tree.value] : []));
       const isSettled = values.length === members.length && (await this.ensemble.modes()).join() === this.#modes.join();
-      if (!isSettled) return void (await this.settle());
-      return classify(
-        this.#acknowledged,
-        values,
-        members.flatMap((member) => Object.values(stored(member))),
-      );
+      const files = (): Counts[] => members.flatMap((member) => Object.values(stored(member)));
+      if (isSettled) return classify(this.#acknowledged, values, files());
+      await this.settle();
+      return undefined;
     };
     return until("the members that serve can be read", read, 2 * TIMEOUT);
   }
