@@ -60,7 +60,7 @@ const FILES: Record<string, Record<string, Source>> = {
   },
   "zoo.cfg": { dynamicConfigFile: by("LoadConfig", "spec/storage"), order: ORDER },
   "zoo.cfg.bak accept-loss.answer": { content: { reason: "Only an operator reads it." } },
-  "truncated replaced damaged": { content: KEPT, order: ORDER, removal: by("F1", "checkers/files") },
+  "truncated damaged": { content: KEPT, order: ORDER, removal: by("F1", "checkers/files") },
   probe: { content: { reason: "It only takes up space, and is removed." } },
 };
 
