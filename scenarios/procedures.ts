@@ -129,6 +129,27 @@ export const PROCEDURES: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
+      name: "current-member-meets-a-seeded-quorum",
+      about: "Two members are seeded from an old backup, and serve. The third has a later epoch, and waits.",
+      procedure: {
+        kind: "restore-files",
+        steps: [
+          ...FIRST_HISTORY,
+          { op: "stop", servers: THREE },
+          { op: "backup", servers: OTHERS },
+          ...[1, 2, 3].flatMap((count): ProcedureStep[] => [...serve(THREE, count), { op: "stop", servers: THREE }]),
+          { op: "restore", servers: OTHERS, part: "history" },
+          ...serve(OTHERS, 2),
+          { op: "start", servers: OLD },
+          { op: "awaitReason", servers: THREE },
+          { op: "awaitLeader", servers: THREE, keeps: "oldest" },
+        ],
+      },
+    }),
+    shows: ["loss accepted", "history set aside"],
+  },
+  {
+    scenario: scenario({
       name: "empty-voters-beside-an-observer",
       about: "All voters lose their volumes while an observer runs. They ask it before they elect, and so wait.",
       voters: 4,

@@ -211,18 +211,14 @@ export class Rejoin {
     return (own === undefined ? epochs.current <= served.epoch : own.id === served.spanId) ? undefined : served;
   }
 
-  /**
-   * This server could otherwise win the next election, and replace the data that clients are using. It gives way only to
-   * an ensemble that an operator has started anew from a backup. In its own, it may have the only copy of later writes.
-   */
+  /** This server could otherwise win the next election, and replace the data that clients are using. */
   #considerServed(cx: Context): void {
     const { identity: theirs, epoch, spanId } = this.#otherServed ?? {};
     if (theirs === undefined || this.#host.refusesLeaderOf(theirs)) return;
-    const { id, spanIds: all, hasData } = this.#host.report().standing!.ensemble!;
-    const spanIds = all.filter((one) => !theirs.spanIds.includes(one));
-    if (!hasData || (id !== theirs.id && all.length > 0 && spanIds.length === all.length))
+    const { spanIds, hasData } = this.#host.report().standing!.ensemble!;
+    if (!hasData)
       return this.giveUpHistory(cx, `a quorum serves in epoch ${epoch}, whose leader is not in this server's history`);
-    this.fork = { id: spanId!, spanIds, isFork: true };
+    this.fork = { id: spanId!, spanIds: spanIds.filter((one) => !theirs.spanIds.includes(one)), isFork: true };
     this.#lifecycle.lookForLeader(cx);
   }
 
