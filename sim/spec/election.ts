@@ -21,17 +21,20 @@ export const stop: ServerAction = {
   effect: ({ server }) => void Object.assign(server, newProcess()),
 };
 
-/** A LOOKING notification. `currentEpoch` and `history` are the candidate's. */
-export const vote: ServerAction<{ to: Server; candidate: string; round: number; currentEpoch: number; history: Zxid }> = {
+/**
+ * A LOOKING notification. `currentEpoch` and `history` are the candidate's. `zxid` is the message's name for that history,
+ * which a server repeats even if it does not know the epoch.
+ */
+export const vote: ServerAction<{ to: Server; candidate: string; round: number; currentEpoch: number; history: Zxid; zxid?: Zxid }> = {
   name: "Vote",
   guards: [
     expects("R1", "a damaged server votes for no candidate", ({ server }) => !server.isDamaged),
     expects("Z1", "a server with a role casts no vote", ({ server }) => server.isLooking),
     expects("Z1", "the rounds of an election never decrease", ({ server, round }) => round >= server.round),
     expects("Z1", "a vote states the voter's own currentEpoch and history, or repeats one that was sent to it",
-      ({ server, candidate, currentEpoch, history }) =>
+      ({ server, candidate, currentEpoch, history, zxid = history }) =>
         (candidate === server.name && currentEpoch === server.currentEpoch && history === server.history) ||
-        server.candidacies.has(`${candidate} ${currentEpoch} ${history}`)),
+        server.candidacies.has(`${candidate} ${currentEpoch} ${zxid}`)),
     expects("Z1", "a server votes for no other server of weight 0",
       ({ server, candidate }) => candidate === server.name || server.config.weightless?.includes(candidate) !== true),
     expects("Z1", "a server that has always been a voter votes for no history older than its own",
@@ -39,8 +42,8 @@ export const vote: ServerAction<{ to: Server; candidate: string; round: number; 
         !isMoreRecent(state, [server.currentEpoch, server.history], [currentEpoch, history]) ||
         state.configs.some(({ voters }) => !voters.includes(server.name))),
   ],
-  effect({ server, to, candidate, round, currentEpoch, history }) {
-    to.candidacies.add(`${candidate} ${currentEpoch} ${history}`);
+  effect({ server, to, candidate, round, currentEpoch, history, zxid = history }) {
+    to.candidacies.add(`${candidate} ${currentEpoch} ${zxid}`);
     const ballot = to.ballots.findLast((one) => one.candidate === candidate && one.round === round);
     if (ballot === undefined) to.ballots.push({ candidate, round, voters: new Set([to.name, server.name]) });
     else ballot.voters.add(server.name);

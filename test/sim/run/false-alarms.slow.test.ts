@@ -29,6 +29,7 @@ test.each([
   "snapshot-is-corrupted-before-its-rename",
   "choice-is-refused-during-an-election",
   "vote-for-a-member-of-a-new-zoo-cfg",
+  "empty-server-repeats-a-vote",
 ])("the shrunk run %s violates nothing", (name) => {
   const text = readFileSync(new URL(`${name}.json`, import.meta.url), "utf8");
   expect(runScenario(readScenario(text)).violation).toBeUndefined();
