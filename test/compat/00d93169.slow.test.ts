@@ -65,7 +65,10 @@ describe("an ensemble's data directories written by 0.2.0", () => {
     const aside = setAsideIn(member);
     expect(aside).toHaveLength(1);
     const kept = await findKept(member.path("data"), member.path("log"));
-    expect(kept).toMatchObject([{ name: aside[0], isPermanent: true }]);
+    // The retry of an interrupted repair keeps the snapshot that the first attempt received.
+    const received = { files: [expect.stringMatching(/damaged-\d+-snapshot\.400000000$/)], isPermanent: false };
+    const retried = name === "member-in-set-aside" ? [received] : [];
+    expect(kept).toMatchObject([{ name: aside[0], isPermanent: true }, ...retried]);
     const reader = new Site(...SETTINGS);
     for (const volume of ["data", "log"])
       fs.cpSync(member.path(`${volume}/${aside[0]}`), reader.path(volume), { recursive: true });
