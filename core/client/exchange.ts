@@ -183,12 +183,12 @@ export class Exchange {
   }
 
   #onWatchSet(cx: Context, { operation, completion, covered }: Call, nodeMissing: boolean): void {
+    if (operation.watch === undefined) return;
     const wanted = completion.withdrawn?.() !== true;
     const disturbed = this.watching.wasSet(operation, nodeMissing, wanted, covered);
     if (disturbed !== undefined) this.#setAgain(cx, disturbed, this.watching.batches(disturbed));
-    else if (!wanted && operation.watch !== undefined) {
-      this.watching.removeAborted(operation, this.watchServer(cx));
-    } else if (operation.watch?.kind === "child") {
+    else if (!wanted) this.watching.removeAborted(operation, this.watchServer(cx));
+    else if (operation.watch.kind === "child") {
       // On 3.8 a recursive watch that is being set again replaces this child watch, so that is set again too. This
       // waits for the reply: had the call failed, the server would report the missing node as deleted.
       const path = this.#root.toServer(operation.path!);

@@ -64,8 +64,7 @@ export class Watching {
    * must be set again, because this one may have displaced others or its covering watch is gone.
    */
   wasSet(operation: Operation<unknown>, nodeMissing: boolean, wanted: boolean, covered: boolean): string | undefined {
-    const { watch } = operation;
-    if (watch === undefined) return undefined;
+    const watch = operation.watch!;
     const serverPath = this.#serverPath(operation);
     if (wanted) this.#registry.add(nodeMissing ? "exist" : watch.kind, serverPath, watch.listener);
     if (wanted && watch.context !== undefined) this.#contexts.set(watch.listener, serverPath, watch.context);
@@ -85,9 +84,9 @@ export class Watching {
 
   /** Removes the watch of an aborted call, unless on 3.8 the path's other watches would go with it. */
   removeAborted(operation: Operation<unknown>, server: WatchServer): void {
-    const [path, serverPath] = [operation.path!, this.#serverPath(operation)];
-    if (this.#registry.isWatched(serverPath) || server.mayWatch(path)) return;
-    server.forget(path, serverPath, WatcherTypes.any, { resolve() {}, reject() {} });
+    const serverPath = this.#serverPath(operation);
+    if (this.#registry.isWatched(serverPath) || server.mayWatch(operation.path!)) return;
+    server.forget(operation.path!, serverPath, WatcherTypes.any, { resolve() {}, reject() {} });
   }
 
   /** Ignores unknown event types. */

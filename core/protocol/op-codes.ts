@@ -81,8 +81,9 @@ type NamesOfKind<Kind> = { [Name in OpName]: (typeof KINDS)[Name] extends Kind ?
 export type ReadOpCode = (typeof OpCode)[NamesOfKind<"read">];
 export type WriteOpCode = (typeof OpCode)[NamesOfKind<"write">];
 
-export const READS: ReadonlySet<number> = codesOfKind("read");
-export const WRITES: ReadonlySet<number> = codesOfKind("write");
+// The client uses neither set, and the annotations let its bundler leave them out.
+export const READS: ReadonlySet<number> = /* @__PURE__ */ codesOfKind("read");
+export const WRITES: ReadonlySet<number> = /* @__PURE__ */ codesOfKind("write");
 
 function codesOfKind(kind: "read" | "write"): Set<number> {
   const names = Object.keys(OpCode) as OpName[];
