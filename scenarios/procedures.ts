@@ -150,6 +150,27 @@ export const PROCEDURES: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
+      name: "unattended-recovery-beside-an-observer",
+      about: "With recoverFromBestCopy, empty voters ask the observer, which dials later than they would wait for it.",
+      voters: 4,
+      ensemble: { initLimit: 5, recoverFromBestCopy: true },
+      procedure: {
+        kind: "observer-survives",
+        steps: [
+          { op: "configure", servers: [...THREE, "server4"], members: THREE, observers: ["server4"] },
+          ...serve([...THREE, "server4"], 1),
+          { op: "stop", servers: [...THREE, "server4"] },
+          { op: "empty", servers: THREE },
+          { op: "start", servers: ["server4"] },
+          { op: "start", servers: THREE, after: 3500 },
+          { op: "awaitReason", servers: [...THREE, "server4"], after: 3000, keeps: "all" },
+        ],
+      },
+    }),
+    shows: [],
+  },
+  {
+    scenario: scenario({
       name: "empty-voters-beside-an-observer",
       about: "All voters lose their volumes while an observer runs. They ask it before they elect, and so wait.",
       voters: 4,

@@ -9,8 +9,11 @@ import type { Algorithm, ElectionParts } from "../parts.ts";
 export const OBSERVER_WAIT: Millis = 1000;
 
 /** The observers that have neither answered nor refused, if the proposed leader has no history. */
-export function unheardObservers({ host: { view }, links }: ElectionParts, { proposal }: Algorithm): number[] {
-  if (proposal.zxid !== 0 || proposal.peerEpoch !== 0) return [];
+export function unheardObservers({ host, links }: ElectionParts, { proposal }: Algorithm): number[] {
+  const { view, ensemble } = host;
+  // With `recoverFromBestCopy` an empty voter proposes no leader while it waits for the other members.
+  const awaitsMembers = proposal.zxid < 0 && ensemble.recoverFromBestCopy === true && view.isVoter(view.myId);
+  if (!awaitsMembers && (proposal.zxid !== 0 || proposal.peerEpoch !== 0)) return [];
   return view
     .members()
     .filter((id) => id !== view.myId && !view.isVoter(id) && !links.wasHeard(id) && !links.isDown(id));
