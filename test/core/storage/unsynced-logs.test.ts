@@ -113,7 +113,7 @@ test("forceSync=no: the tail behind a hole is kept whole, even beyond 16 MiB", (
 test("forceSync=no: whichever sectors are lost, a start serves a prefix that a new epoch can continue", () => {
   const step = fc.oneof({ weight: 6, arbitrary: fc.nat(900) }, fc.constantFrom("roll", "epoch", "snapshot"));
   const steps = fc.array(step, { minLength: 5, maxLength: 40 });
-  const property = fc.property(steps, fc.infiniteStream(fc.nat(5)), (program, dice) => {
+  const property = fc.property(steps, fc.infiniteStream(fc.nat(5)), (program, draws) => {
     const writer = new HistoryWriter({ ...SAME_BOOT, preAllocSize: 1024 });
     writer.nextEpoch();
     for (const each of program) {
@@ -125,7 +125,7 @@ test("forceSync=no: whichever sectors are lost, a start serves a prefix that a n
     const disk = new MemoryDisk();
     for (const [name, bytes] of writer.files()) {
       for (let at = 0; name.includes("/log.") && at < bytes.length; at += 512)
-        if (dice.next().value === 0) bytes.fill(0, at, at + 512);
+        if (draws.next().value === 0) bytes.fill(0, at, at + 512);
       disk.write(name, bytes);
     }
     const intact = zxidsOn(disk);
