@@ -20,7 +20,7 @@ export interface Identity {
 export interface Origin extends Identity {
   readonly spanIds: readonly number[];
   /**
-   * A quorum of its own ensemble serves in an earlier epoch, without its last spans. It counts as another ensemble until
+   * A quorum serves in an earlier epoch, without the last spans of this data. It counts as another ensemble until
    * the operator chooses, so it has an id of its own, and names only those spans.
    */
   readonly isFork?: boolean;
