@@ -98,7 +98,14 @@ export class Instance {
       });
     const { configDirectory: conf, configMode: confMode } = config.ensemble ?? {};
     const host: NetHost = (this.host = new NetHost(authenticated ?? actor, {
-      volumes: { data: config.dataDir, log: config.dataLogDir, conf, confMode, forceSync: config.forceSync },
+      volumes: {
+        data: config.dataDir,
+        log: config.dataLogDir,
+        conf,
+        confMode,
+        forceSync: config.forceSync,
+        directWrites: config.directWrites,
+      },
       dialling: this.#ports.dialling,
       bareSockets: config.bareSockets !== false,
       facts: withHooks(facts, onRecovered, onActivated),

@@ -47,6 +47,8 @@ export interface ServeConfig {
   readonly dataLogDir: string;
   readonly createDirectories: boolean;
   readonly forceSync: boolean;
+  /** False: the log is always written through the page cache. */
+  readonly directWrites?: boolean | undefined;
   /** Set when some port for clients speaks TLS. */
   readonly tls: TlsSettings | undefined;
   /** Set for a server of an ensemble, together with `server.ensemble`. */
@@ -308,6 +310,7 @@ function finish(
     backlog: draft.backlog,
     keepAlive: draft.keepAlive,
     bareSockets: draft.bareSockets,
+    directWrites: draft.directWrites,
     preferIPv6: draft.preferIPv6 ?? false,
     portUnification: draft.portUnification,
     dataDir,

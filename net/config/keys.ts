@@ -106,6 +106,13 @@ const STORAGE: readonly KeyRow[] = [
   row("forceSync", yesOrNo, "yes", "fsync before acknowledging; with no, a power failure can lose writes", (d, v) => {
     d.forceSync = v;
   }),
+  row(
+    "directWrites",
+    flag,
+    true,
+    "write the log past the page cache (O_DIRECT) on Linux, unless address space is limited; not in Apache",
+    (d, v) => (d.directWrites = v),
+  ),
   server("fsync.warningthresholdms", "fsyncWarningThreshold", milliseconds(1000), "a slower sync is logged"),
   server("flushDelay", "flushDelay", milliseconds(0), "delay before an fsync, to batch more writes"),
   server("maxBatchSize", "maxBatchSize", integer("transactions", 1000, 1), "maximum transactions per fsync"),

@@ -35,6 +35,7 @@ export interface ConfigDraft {
   dataLogDir?: string;
   createDirectories: boolean;
   forceSync: boolean;
+  directWrites?: boolean;
   minSessionTimeout?: number;
   maxSessionTimeout?: number;
   juteMaxBufferExtra?: number;

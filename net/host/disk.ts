@@ -39,6 +39,8 @@ export interface Volumes {
    * crash of the process, but not of the machine. Truncations and all other files are still synced.
    */
   readonly forceSync?: boolean;
+  /** If false, no write bypasses the page cache. */
+  readonly directWrites?: boolean | undefined;
 }
 
 /** One step in a file's queue. It must call `finish` exactly once, when it is done. */
@@ -134,7 +136,7 @@ export class Disk {
           if (stat.size >= length) return finish();
           fs.ftruncate(file.fd, length, (cutError) => {
             if (cutError) return this.#fail(file, cutError, finish);
-            (file.direct ??= new DirectAppender(file.path)).padded = length;
+            if (this.#volumes.directWrites !== false) (file.direct ??= new DirectAppender(file.path)).padded = length;
             finish();
           });
         });

@@ -6,6 +6,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import type { DirectoryName, DiskOp, DiskOutcome, FileName } from "../../../core/actor.ts";
 import { Disk } from "../../../net/host/disk.ts";
 import type { Volumes } from "../../../net/host/disk.ts";
+import { Site } from "../site.ts";
 
 const A = "data/version-2/a" as FileName;
 const B = "data/version-2/b" as FileName;
@@ -238,6 +239,13 @@ test("servers of one process append directly at the same time, each its own byte
   const texts = await Promise.all(three.map((bench) => syncEach(bench, 10, 20_000)));
   expect(three.map((bench, i) => bench.text(A) === texts[i]!.padEnd(300_000, "\0"))).toEqual([true, true, true]);
   expect(sizes).toHaveLength(3 * 9);
+});
+
+test.each([true, false])("directWrites=%s: a server writes its log directly only if it is true", async (isOn) => {
+  const sizes = fakeDirectWrites();
+  const zk = await (await new Site(`directWrites=${isOn}`).start()).connect();
+  await zk.create("/large", Buffer.alloc(50_000, 1));
+  expect(sizes).toHaveLength(Number(isOn && process.platform === "linux"));
 });
 
 test("a log whose descriptors were closed for other files goes on appending directly", async () => {
