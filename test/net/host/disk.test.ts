@@ -244,8 +244,8 @@ test("servers of one process append directly at the same time, each its own byte
 test.each([true, false])("directWrites=%s: a server writes its log directly only if it is true", async (isOn) => {
   const sizes = fakeDirectWrites();
   const zk = await (await new Site(`directWrites=${isOn}`).start()).connect();
-  await zk.create("/large", Buffer.alloc(50_000, 1));
-  expect(sizes).toHaveLength(Number(isOn && process.platform === "linux"));
+  for (const name of ["/a", "/b", "/c"]) await zk.create(name, Buffer.alloc(50_000, 1));
+  expect(sizes.length > 0).toBe(isOn && process.platform === "linux");
 });
 
 test("a log whose descriptors were closed for other files goes on appending directly", async () => {
