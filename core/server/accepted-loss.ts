@@ -86,7 +86,7 @@ export class AcceptedLoss {
     }
     // A member that its leader refuses spends part of its time on attempts to follow.
     if (!this.#life.isElecting) return this.#refusal;
-    const { reports, lacksPromises, isAhead } = this.#life.rejoin;
+    const { reports, lacksPromises, isAhead, seededAhead } = this.#life.rejoin;
     const { leader, hasLeader, followed } = reports;
     return describeWait({
       view,
@@ -95,6 +95,7 @@ export class AcceptedLoss {
       hasLeader,
       followed,
       isAhead,
+      seededAhead,
       lacksPromises,
       dataDir,
       dataLogDir,
@@ -206,6 +207,7 @@ export class AcceptedLoss {
     const standings = this.#standings;
     if (!standings.some(({ recoversUnattended }) => recoversUnattended) || standings.some(({ isOther }) => isOther))
       return undefined;
+    if (this.#life.rejoin.seededAhead !== undefined) return undefined;
     const { voters, observers, apart } = this.#copies;
     const best = voters.length === view.voters().length ? bestCopy(view, voters) : undefined;
     const mayBeEmpty =
@@ -216,7 +218,7 @@ export class AcceptedLoss {
   /** The copy that a request accepts, or why it is refused. Without a name, there must be only one that it can mean. */
   #decide(named: CopyName | undefined): CopyName | string {
     const { view } = this.#host;
-    const { reports, joined } = this.#life.rejoin;
+    const { reports, joined, seededAhead } = this.#life.rejoin;
     const { waiting } = this;
     if (!this.#isDecidedHere(waiting)) return "this server no longer waits for lost data";
     const copies = this.#copies;
@@ -226,7 +228,8 @@ export class AcceptedLoss {
       return `server ${best.id} has data up to ${formatZxid(best.zxid)}, so the ensemble would not be empty`;
     if (named !== undefined) return best ? named : `no voter that is present has the copy ${formatCopy(named)}`;
     const withData = all.filter(({ zxid }) => zxid > 0);
-    if (waiting!.kind === "ensemble" || new Set(withData.map(({ isOther }) => isOther === true)).size > 1)
+    const sides = new Set(withData.map(({ id, isOther }) => isOther === true || id === seededAhead));
+    if (waiting!.kind === "ensemble" || sides.size > 1)
       return "the members have two histories, so the command has to name one with --copy";
     const gone = bestOf(reports.copies((id) => joined.has(id), false));
     if (gone !== undefined && gone.zxid > (best?.zxid ?? 0))

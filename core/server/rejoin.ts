@@ -56,6 +56,7 @@ export class Rejoin {
   #isEmpty = false;
   #awaitsAll = false;
   #isDataOnObservers = false;
+  #awaitsChoice = false;
   #phase: Phase = "ready";
 
   constructor(host: RejoinHost, bugs: Bugs, lifecycle: Lifecycle) {
@@ -79,10 +80,13 @@ export class Rejoin {
   /**
    * An empty voter does not vote while only observers are known to have data. With `recoverFromBestCopy` it also does
    * not before it has heard from every member, or from a voter with a history: members may start in any order, and the
-   * one that has data to load starts slowest.
+   * one that has data to load starts slowest. A voter with a history waits for the operator beside {@link seededAhead}.
    */
   get awaitsVoters(): boolean {
-    return (this.#awaitsAll || this.#isDataOnObservers) && !this.hasAdopted;
+    return this.hasAdopted ? this.#awaitsChoice : this.#awaitsAll || this.#isDataOnObservers;
+  }
+  get seededAhead(): number | undefined {
+    return this.reports.seededAhead((id) => this.joined.has(id));
   }
   /** The leader's epoch is over for this server, which waits for the next election as Apache's server does. */
   get isAhead(): boolean {
@@ -158,6 +162,7 @@ export class Rejoin {
     }
     if (isPlausible && this.#revealsLoss(cx, from, n)) this.#lifecycle.onDataLost(cx);
     if (this.#isEmpty && !this.hasAdopted) this.#considerVoting(cx, from, n);
+    this.#considerSeeded(cx);
     const mayFollow = this.#phase === "ready";
     if (this.#lifecycle.isElecting) this.#advance(cx);
     const disturbs = n.report !== undefined && this.#lifecycle.isElecting && this.isAhead;
@@ -173,6 +178,16 @@ export class Rejoin {
     const holders = this.reports.holders;
     this.#isDataOnObservers = holders.length > 0 && !holders.some((id) => view.isVoter(id));
     if (this.awaitsVoters !== before && this.#lifecycle.isElecting) this.#lifecycle.lookForLeader(cx);
+  }
+
+  /** A server that has served goes on, so that files which are put on one member cannot stop a running ensemble. */
+  #considerSeeded(cx: Context): void {
+    const { lineage, view } = this.#host;
+    if (lineage.hasServed || !this.hasAdopted || !view.isVoter(view.myId)) return;
+    if (!this.#lifecycle.isElecting || this.isWriting || this.#awaitsChoice === (this.seededAhead !== undefined))
+      return;
+    this.#awaitsChoice = !this.#awaitsChoice;
+    this.#lifecycle.lookForLeader(cx);
   }
 
   /** Whether the notification of another ensemble's member counts. It does if it cannot cost this server its data. */
@@ -225,11 +240,14 @@ export class Rejoin {
   /** This server has begun to serve, or has another history. */
   forgetOthers(): void {
     this.fork = undefined;
+    this.#awaitsChoice = false;
     this.reports.clear();
   }
 
   #onReady(cx: Context): void {
     this.#phase = "ready";
+    // An accepted loss has raised this server's epoch.
+    this.#awaitsChoice &&= this.seededAhead !== undefined;
     if (this.#lifecycle.isElecting) this.#lifecycle.lookForLeader(cx);
   }
 

@@ -105,6 +105,23 @@ export class VoterReports {
     return [...this.#heard].flatMap(([id, n]) => ((n.report?.standing?.lastZxid ?? n.zxid) > 0 ? [id] : []));
   }
 
+  /**
+   * A past voter that was given txns ("seeded") of an epoch that a quorum of the others has never accepted. Every quorum
+   * knows every epoch that has txns, so either that quorum has lost data, or the txns are another ensemble's.
+   */
+  seededAhead(hasJoined: (id: number) => boolean): number | undefined {
+    // Also voters that are no longer connected: a restart of the seeded one must not decide.
+    const others = [...this.#heard].flatMap(([id, n]) => (n.report && !this.isApart(n) ? [{ id, ...n.report }] : []));
+    const voters = [...others, { id: this.#view.myId, ...this.#own() }].filter(({ id }) => this.#view.isVoter(id));
+    const adopted = voters.filter(({ currentEpoch }) => currentEpoch > 0);
+    if (this.hasLeader || !this.#view.containsQuorum(adopted.map(({ id }) => id))) return undefined;
+    const accepted = Math.max(...adopted.map(({ acceptedEpoch }) => acceptedEpoch));
+    return voters.find(
+      ({ id, currentEpoch, standing }) =>
+        currentEpoch === 0 && hasJoined(id) && standing?.isOther === false && epochOf(standing.lastZxid) > accepted,
+    )?.id;
+  }
+
   get hasLeader(): boolean {
     return this.present.some(([, { state }]) => state !== PeerState.looking);
   }

@@ -41,6 +41,8 @@ export interface WaitFacts extends Copies {
   readonly followed: number | undefined;
   /** The leader's epoch is over for this server, and that leader will not step down for it. */
   readonly isAhead: boolean;
+  /** A voter that was given txns of an epoch that a quorum of the others has never accepted. */
+  readonly seededAhead?: number | undefined;
   /** This server has lost its epoch files, and has yet to hear the other voters' acceptedEpoch. */
   readonly lacksPromises: boolean;
   readonly dataDir: string;
@@ -83,7 +85,6 @@ export function describeEnsembles(
       a.ensemble!.since - b.ensemble!.since ||
       Number(isFork(b)) - Number(isFork(a)),
   ) as [Copy, Copy];
-  const accept = (copy: Copy): string => acceptCommand(facts, `--copy ${formatCopy(nameOfCopy(copy))}`);
   const sides = [older, newer].filter((copy) => isWorthServing(copy) || !copy.ensemble!.hasData);
   const reason = [
     `${isFork(older) || isFork(newer) ? "data that has diverged from this server's" : "another ensemble's data"} is on ${servers(apart.map(({ id }) => id))}`,
@@ -93,13 +94,31 @@ export function describeEnsembles(
     ...(facts.isServing === true
       ? ["Start all members before you choose"]
       : describeAbsent(absentMembers(view, facts))),
-    "Either side may have the only copy of data that the other has lost: compare them first",
-    ...sides.map(
-      (copy) => `${GO_ON_FROM} the data of server ${copy.id}, ${canLead(view, copy) ? `run "${accept(copy)}"` : SEED}`,
-    ),
-    "The other side then sets its files aside. With --dry-run, a command only shows the writes that a member gives up",
+    ...describeChoice(facts, sides),
   ].join(". ");
   return { kind: "ensemble", reason, command: VERIFY };
+}
+
+function describeChoice(facts: Pick<WaitFacts, "view" | "dataDir" | "dataLogDir">, sides: readonly Copy[]): string[] {
+  const accept = (copy: Copy): string => `run "${acceptCommand(facts, `--copy ${formatCopy(nameOfCopy(copy))}`)}"`;
+  return [
+    "Either side may have the only copy of data that the other has lost: compare them first",
+    ...sides.map(
+      (copy) => `${GO_ON_FROM} the data of server ${copy.id}, ${canLead(facts.view, copy) ? accept(copy) : SEED}`,
+    ),
+    "The other side then sets its files aside. With --dry-run, a command only shows the writes that a member gives up",
+  ];
+}
+
+function describeSeeded(facts: WaitFacts, seeded: Copy): Waiting {
+  const other = bestOf(facts.voters.filter((copy) => copy !== seeded))!;
+  const reason = [
+    `server ${seeded.id} was given data up to ${formatZxid(seeded.zxid)}, of an epoch that the other voters have never had`,
+    `Server ${other.id} has data up to ${formatZxid(other.zxid)}`,
+    ...describeAbsent(absentMembers(facts.view, facts)),
+    ...describeChoice(facts, [seeded, other]),
+  ].join(". ");
+  return { kind: "data", reason, command: VERIFY };
 }
 
 function describeAbsent(absent: readonly number[]): string[] {
@@ -154,6 +173,8 @@ function describeElection(facts: WaitFacts): Waiting | undefined {
 
 function describeLoss(facts: WaitFacts): Waiting {
   const { view, voters, observers } = facts;
+  const seeded = voters.find(({ id }) => id === facts.seededAhead);
+  if (seeded !== undefined) return describeSeeded(facts, seeded);
   const [others, lacking] = [true, false].map((isOther) =>
     voters.flatMap((copy) => (!copy.isIntact && (copy.isOther ?? false) === isOther ? [copy.id] : [])),
   ) as [number[], number[]];
