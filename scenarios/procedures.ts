@@ -150,6 +150,31 @@ export const PROCEDURES: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
+      name: "newer-backup-meets-old-volumes",
+      about:
+        "One member is seeded from a backup of a later epoch than the others' volumes have. All wait for a choice.",
+      procedure: {
+        kind: "restore-files",
+        steps: [
+          ...FIRST_HISTORY,
+          { op: "stop", servers: THREE },
+          { op: "backup", servers: OTHERS },
+          ...serve(THREE, 3),
+          { op: "stop", servers: THREE },
+          { op: "backup", servers: OLD },
+          { op: "restore", servers: OLD, part: "history" },
+          { op: "restore", servers: OTHERS, part: "directory" },
+          { op: "start", servers: OLD },
+          { op: "start", servers: OTHERS, after: 500 },
+          { op: "awaitReason", servers: THREE, after: 1000 },
+          { op: "awaitLeader", servers: THREE, acceptLoss: true, keeps: "all" },
+        ],
+      },
+    }),
+    shows: ["loss accepted"],
+  },
+  {
+    scenario: scenario({
       name: "unattended-recovery-beside-an-observer",
       about: "With recoverFromBestCopy, empty voters ask the observer, which dials later than they would wait for it.",
       voters: 4,

@@ -76,6 +76,7 @@ function seedRunning(draft: ProcedureDraft): Result {
 
 /** All members, or all but one that has later writes, go back to a backup. */
 function restoreFiles(draft: ProcedureDraft): Result {
+  if (draft.rarely(4)) return seedBesideOldVolumes(draft);
   const servers = drawServers(draft);
   const survivors = draft.rarely(3) ? [] : [pick(draft.prng, servers)];
   const restored = without(servers, survivors);
@@ -105,6 +106,24 @@ function restoreFiles(draft: ProcedureDraft): Result {
     draft.startInAnyOrder(servers);
     draft.awaitLeader(servers, { acceptLoss: true });
   }
+  return { servers };
+}
+
+/** One member gets the newest backup, and the others keep volumes of an earlier epoch instead of being emptied. */
+function seedBesideOldVolumes(draft: ProcedureDraft): Result {
+  const servers = drawServers(draft);
+  const [first, ...old] = draft.shuffled(servers) as [string, ...string[]];
+  draft.create(servers);
+  draft.stop(servers);
+  draft.add({ op: "backup", servers: old });
+  draft.create(servers);
+  draft.stop(servers);
+  draft.add({ op: "backup", servers: [first] });
+  draft.begin();
+  draft.add({ op: "restore", servers: [first], part: pick(draft.prng, ["snapshot", "history"] as const) });
+  draft.add({ op: "restore", servers: old, part: "directory" });
+  draft.startInAnyOrder(servers);
+  draft.awaitLeader(servers, { acceptLoss: true });
   return { servers };
 }
 

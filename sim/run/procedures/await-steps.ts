@@ -26,6 +26,8 @@ const UNHEARD = new RegExp(`(\\d[\\d, ]*), ${MAY_BE_AHEAD}`);
 /** How long the operator gives a command before reading the status again. */
 const PATIENCE = 1500;
 
+const isChoice = (reason: string): boolean => reason.includes(`${GO_ON_FROM} the data of`);
+
 /** The command that the operator takes from what a server says, if any. */
 function commandIn({ kind, reason, command }: Waiting, run: ProcedureRun, step: AwaitLeader): string | undefined {
   const { servers, acceptLoss, keeps } = step;
@@ -41,6 +43,9 @@ function commandIn({ kind, reason, command }: Waiting, run: ProcedureRun, step: 
   // The operator follows the advice to let a server be heard first, if it is one of those that run.
   const unheard = UNHEARD.exec(reason)?.[1]!.split(", ") ?? [];
   if (unheard.some((id) => servers.includes(nameOf(Number(id))))) return undefined;
+  // Beside a seeded member the reason offers its data first, and then the others'.
+  if (isChoice(reason) && keeps === undefined && run.scenario.seed % 2 === 0)
+    return COMMAND.exec(reason.split(GO_ON_FROM).at(-1)!)?.[0];
   const offer = (COMMAND.exec(command) ?? COMMAND.exec(reason))?.[0];
   return offer?.includes(ANOTHER_DATA_DIR) === true ? undefined : offer;
 }
@@ -93,11 +98,11 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
     const candidates = asking();
     const [server, { kind, reason }, command] = candidates[run.world.fork("accept-loss").below(candidates.length)]!;
     for (const each of servers) run.readDisk(each);
-    if (kind !== "ensemble" && keeps !== "oldest" && !commands.hasChosen) best = histories.bestCopy(servers);
+    commands.hasChosen ||= kind === "ensemble" || isChoice(reason);
+    if (keeps !== "oldest" && !commands.hasChosen) best = histories.bestCopy(servers);
     if (run.isHealed || run.scenario.faults.length === 0) commands[kind === "ensemble" ? kind : "loss"]++;
     else commands.duringFaults = true;
     commands.last = run.now;
-    commands.hasChosen ||= kind === "ensemble";
     runCommand(run, server, command, reason);
   }
   const trees = deployment.settledTrees(servers, withLeader);

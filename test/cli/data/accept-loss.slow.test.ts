@@ -161,3 +161,37 @@ test("a member filled from a backup and restarted before it joins archives that 
   const names = fs.readdirSync(seeded!.path("data"), { recursive: true, encoding: "utf8" });
   expect(names.filter((name) => /damaged|log\.1$/.test(name))).toEqual([expect.stringMatching(/^set-aside.*log\.1$/)]);
 });
+
+test("beside a backup of a later epoch on one member, the command has to name a side, and may name the others'", async () => {
+  const sites = await startThree(...ADMIN, "tickTime=200", "initLimit=100");
+  const [seeded, ...old] = sites as [Site, Site, Site];
+  const stopAll = () => Promise.all(sites.map((site) => site.server.stop()));
+  await (await seeded.connect()).create("/early");
+  await stopAll();
+  for (const site of old) fs.cpSync(site.path("data"), site.path("older"), { recursive: true });
+  // The stop itself may begin an epoch.
+  for (const path of ["/late", "/later"]) {
+    await leaderFirst(await Promise.all(sites.map((site) => site.start())));
+    await (await seeded.connect()).create(path);
+    await stopAll();
+  }
+  for (const name of fs.readdirSync(seeded.path("data/version-2")))
+    if (!/^(snapshot|log)\./.test(name)) fs.rmSync(seeded.path(`data/version-2/${name}`));
+  await seeded.start();
+  for (const site of old) {
+    fs.rmSync(site.path("data"), { recursive: true });
+    fs.renameSync(site.path("older"), site.path("data"));
+    await site.start();
+  }
+  const commands = await eventually(async () => {
+    const offers = [...(await waitOf(old[0])).reason.matchAll(/run "(.*?)"/g)].map(([, command]) => command);
+    expect(offers).toHaveLength(2);
+    return offers;
+  });
+  const unnamed = await onSite(old[0], "data accept-loss zoo.cfg");
+  expect(unnamed).toEqual({ code: 1, output: expect.stringContaining("name one with --copy") });
+  expect((await run(commands[1])).code).toBe(0);
+  await leaderFirst(sites);
+  expect((await (await seeded.connect()).getChildren("/")).toSorted()).toEqual(["early", "zookeeper"]);
+  expect(fs.readdirSync(seeded.path("data"))).toContainEqual(expect.stringMatching(/^set-aside/));
+});

@@ -197,6 +197,46 @@ test("recoverFromBestCopy does not start empty beside a member whose data cannot
   expect(hostsThat(logOf(given), "set aside")).toEqual(OLD);
 });
 
+/** The first member has a backup of epoch 4 without epoch files, and the others have their volumes of epoch 1. */
+const NEWER_BACKUP: ProcedureStep[] = [
+  ...PLAIN,
+  { op: "stop", servers: ALL },
+  { op: "backup", servers: OTHERS },
+  ...[1, 2, 3].flatMap((count): ProcedureStep[] => [...serve(ALL, count), { op: "stop", servers: ALL }]),
+  { op: "backup", servers: OLD },
+  { op: "restore", servers: OLD, part: "history" },
+  { op: "restore", servers: OTHERS, part: "directory" },
+];
+
+test("voters wait beside a backup of a later epoch, also with recoverFromBestCopy, until its member is emptied", () => {
+  const steps: ProcedureStep[] = [
+    ...NEWER_BACKUP,
+    { op: "start", servers: OLD },
+    { op: "start", servers: OTHERS, after: 100 },
+    { op: "awaitReason", servers: ALL, after: 5000 },
+    { op: "kill", servers: OLD },
+    { op: "awaitReason", servers: OTHERS, after: 5000 },
+    { op: "empty", servers: OLD },
+    { op: "start", servers: OLD },
+    { op: "awaitLeader", servers: ALL },
+  ];
+  const lines = logOf(scenario({ ensemble: { recoverFromBestCopy: true }, procedure: { kind: "test", steps } }));
+  expect(hostsThat(lines, "a loss of data is accepted")).toEqual([]);
+});
+
+test("a backup of a later epoch on one member does not stop voters that have served", () => {
+  const steps: ProcedureStep[] = [
+    ...NEWER_BACKUP,
+    ...serve(OTHERS, 2),
+    { op: "start", servers: OLD },
+    { op: "awaitLeader", servers: OTHERS, after: 5000 },
+    { op: "stop", servers: ["server3"] },
+    { op: "start", servers: ["server3"] },
+    { op: "awaitLeader", servers: ALL, after: 1000 },
+  ];
+  expect(hostsThat(logOf(scenario({ procedure: { kind: "test", steps } })), "repaired from the leader")).toEqual(OLD);
+});
+
 const SEEDING: ProcedureStep = { op: "restore", servers: OTHERS, part: "history", from: "server1" };
 const WITHOUT_LINEAGE: ProcedureStep[] = [
   { op: "backup", servers: OLD },
