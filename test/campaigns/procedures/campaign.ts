@@ -133,7 +133,7 @@ export const campaign: Campaign<{ only?: Row[]; workers: number }> = {
     for (const row of only) {
       const ours = results.vivarium.get(row);
       const apache = possibleAs(row).flatMap((each) => results.apache.get(each) ?? []);
-      const hasLostData = row.volumes === "empty" && PROCEDURES[row.procedure]!.losesQuorum === true;
+      const hasLostData = PROCEDURES[row.procedure]!.losesQuorum === row.volumes;
       const verdict = ours === undefined || apache.length === 0 ? "failed" : verdictOf(ours, apache, hasLostData);
       if (verdict === "WORSE") runner.fail(`${row.name} is worse than Apache's: ${describe(ours)}\n${ours!.logs}`);
       table.push([row.name, describe(ours), describe(results.apache.get(row)), verdict]);

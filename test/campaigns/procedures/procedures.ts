@@ -13,8 +13,8 @@ export interface Procedure {
   readonly current: readonly number[];
   /** The members with empty or older volumes. */
   readonly others: readonly number[];
-  /** Whether, if the others are empty, too few voters still have the data that they once had. */
-  readonly losesQuorum?: boolean;
+  /** The volumes of the others with which no quorum of voters may vote with the data that it once had. */
+  readonly losesQuorum?: Volumes;
   /** Follows an epoch of members 1 to 3, which is saved as `older`. It leaves the others with their older volumes. */
   history(site: Site): Promise<void>;
   /** What the others do with their volumes before the row begins. */
@@ -56,9 +56,11 @@ async function reconfig(
 }
 
 export const PROCEDURES: Readonly<Record<string, Procedure>> = {
+  // With older volumes, each of the three has lost data. Empty ones form a new ensemble with the seeded member.
   seed: {
     current: [1],
     others: [2, 3],
+    losesQuorum: "older",
     async history(site) {
       await goOn(site, [2, 3]);
       await site.seed(1, "backup");
@@ -95,7 +97,7 @@ export const PROCEDURES: Readonly<Record<string, Procedure>> = {
   "shrink-static": {
     current: [1],
     others: [2],
-    losesQuorum: true,
+    losesQuorum: "empty",
     async history(site) {
       await site.epoch([1, 3], "late");
       site.configure([1, 2]);
@@ -119,7 +121,7 @@ export const PROCEDURES: Readonly<Record<string, Procedure>> = {
     history: (site) => goOn(site, [3]),
     finish: (site) => reconfig(site, "remove", 2, [1, 3]),
   },
-  "lost-quorum": { current: [1], others: [2, 3], losesQuorum: true, history: (site) => goOn(site, [2, 3]) },
+  "lost-quorum": { current: [1], others: [2, 3], losesQuorum: "empty", history: (site) => goOn(site, [2, 3]) },
   // The new ensemble began empty or from an older backup, and has writes of its own. So no tree can have all writes.
   "new-ensemble": {
     current: [1],
