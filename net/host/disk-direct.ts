@@ -26,8 +26,12 @@ declare const WebAssembly: { Memory: new (size: { initial: number }) => { buffer
 const idleStages: Uint8Array[] = [];
 let stagesLeft = 8;
 
-/** WebAssembly's is the only memory that Node aligns to a page. */
+/**
+ * WebAssembly's is the only memory that Node aligns to a page. V8 reserves up to 10 GiB of address space for each,
+ * which under a limit would be taken from the tree.
+ */
 function makeStage(): Uint8Array | undefined {
+  if (stagesLeft > 0 && !hasUnlimitedAddressSpace()) stagesLeft = 0;
   if (stagesLeft === 0) return undefined;
   try {
     stagesLeft--;
@@ -35,6 +39,14 @@ function makeStage(): Uint8Array | undefined {
   } catch {
     stagesLeft = 0;
     return undefined;
+  }
+}
+
+function hasUnlimitedAddressSpace(): boolean {
+  try {
+    return /^Max address space +unlimited /m.test(fs.readFileSync("/proc/self/limits", "latin1"));
+  } catch {
+    return false;
   }
 }
 

@@ -1,6 +1,6 @@
 /** An HTTP port with limits on connections, sizes and time. It shares the event loop with the server's clients. */
 import { once } from "node:events";
-import http from "node:http";
+import type http from "node:http";
 import net from "node:net";
 import type { Facts, Millis } from "../../core/actor.ts";
 import { bindAddress } from "../host/bind-address.ts";
@@ -52,8 +52,14 @@ export async function listenHttp(options: HttpOptions, handle: Handler, facts: F
       else reply(response, 500, "Internal error\n");
     });
   };
-  const parser = http.createServer(
-    { maxHeaderSize: HEADER_BYTES_MAX, headersTimeout, requestTimeout: REQUEST_MS, connectionsCheckingInterval: 1000 },
+  // On Node 22, an import also loads the HTTP client, whose WebAssembly reserves 10 GiB of address space.
+  const parser = process.getBuiltinModule("node:http").createServer(
+    {
+      maxHeaderSize: HEADER_BYTES_MAX,
+      headersTimeout,
+      requestTimeout: REQUEST_MS,
+      connectionsCheckingInterval: 1000,
+    },
     onRequest,
   );
   // The handler sends 100 Continue itself, after authentication.
