@@ -8,6 +8,8 @@ import { printable } from "../core/base/printable.ts";
 import { isZooKeeperError } from "../core/client/errors.ts";
 import { parseConnectString } from "../core/client/hosts.ts";
 import { ASK_WHY } from "../core/protocol/words.ts";
+import { ON_SOCKET } from "../net/client-dialling.ts";
+import type { SocketObserver } from "../net/client-dialling.ts";
 import { readClientConfig } from "../net/config/client.ts";
 import { inspectConfig } from "../net/config/file.ts";
 import { Findings } from "../net/config/findings.ts";
@@ -125,9 +127,11 @@ async function printWaitReason(target: Target): Promise<void> {
 }
 
 async function ask({ host, port, isSecure }: Target, question: string): Promise<string> {
+  const options = isSecure ? tlsOptions() : undefined;
   const socket = isSecure
-    ? tls.connect({ ...tlsOptions(), host, port, servername: serverName(host) })
+    ? tls.connect({ ...options, host, port, servername: serverName(host) })
     : net.connect({ host, port });
+  options?.[ON_SOCKET]?.(socket as tls.TLSSocket);
   const timer = setTimeout(() => socket.destroy(new Error(`no answer within ${TIMEOUT_MS} ms`)), TIMEOUT_MS);
   try {
     socket.setEncoding("utf8").write(question);
@@ -140,7 +144,7 @@ async function ask({ host, port, isSecure }: Target, question: string): Promise<
 }
 
 /** From the variables that zkServer.sh passes to its client, in the same order. */
-function tlsOptions(): tls.ConnectionOptions | undefined {
+function tlsOptions(): (tls.ConnectionOptions & SocketObserver) | undefined {
   const JVMFLAGS = `${jvmFlags()} -Dzookeeper.client.secure=true -Dzookeeper.sasl.client=false`;
   return readClientConfig(undefined, { JVMFLAGS }).tls;
 }

@@ -26,6 +26,12 @@ export interface ClientDiallingOptions {
   readonly resolveSrv?: ((name: string) => Promise<readonly dns.SrvRecord[]>) | undefined;
 }
 
+/** The key of a function among the TLS options that gets each new socket. It is for the shell, and not public. */
+export const ON_SOCKET: unique symbol = Symbol();
+export interface SocketObserver {
+  readonly [ON_SOCKET]?: (socket: tls.TLSSocket) => void;
+}
+
 /** What `tls.connect` reads, for itself, its context and its socket. The client replaces `host`, `port` and `lookup`. */
 const TLS_NAMES = `ca cert key pfx passphrase crl servername checkServerIdentity rejectUnauthorized secureContext minVersion
   maxVersion ciphers sigalgs ecdhCurve dhparam minDHSize honorCipherOrder secureOptions secureProtocol allowPartialTrustChain
@@ -82,7 +88,12 @@ export function clientDialling(options: ClientDiallingOptions, seed: number, res
     plain.on("error", (error) => socket.destroy(error));
     return socket;
   };
-  return secure === undefined ? { open: openPlain } : { tls: { connect: openSecure } };
+  const connect = (host: string, port: number): tls.TLSSocket => {
+    const socket = openSecure(host, port);
+    (secure as SocketObserver)[ON_SOCKET]?.(socket);
+    return socket;
+  };
+  return secure === undefined ? { open: openPlain } : { tls: { connect } };
 }
 
 /**

@@ -4,6 +4,7 @@ import type { ConnectOptions } from "../client.ts";
 import { JAAS_KEY, Logins } from "../sasl/logins.ts";
 import { ExitCode, StartError } from "../start-error.ts";
 import { tlsContext } from "../tls/context.ts";
+import { namesakesIn } from "../tls/namesakes.ts";
 import { parseProperties } from "./properties.ts";
 import { readTextFile } from "./read-file.ts";
 import { CLIENT_TLS, row, tlsRows } from "./rows.ts";
@@ -11,7 +12,8 @@ import type { ConfigDraft, TlsSettings } from "./rows.ts";
 import { systemProperties, withoutPrefix } from "./system-properties.ts";
 import type { Environment } from "./system-properties.ts";
 import { flag } from "./values.ts";
-import type { ClientTlsOptions } from "../client-dialling.ts";
+import { ON_SOCKET } from "../client-dialling.ts";
+import type { ClientTlsOptions, SocketObserver } from "../client-dialling.ts";
 
 type Lookup<T> = (key: string) => T;
 
@@ -19,7 +21,7 @@ type Lookup<T> = (key: string) => T;
 export function readClientConfig(
   file: string | undefined,
   env: Environment,
-): Pick<ConnectOptions, "saslMechanism"> & { readonly tls?: ClientTlsOptions | undefined } {
+): Pick<ConnectOptions, "saslMechanism"> & { readonly tls?: (ClientTlsOptions & SocketObserver) | undefined } {
   const read = parseProperties(file === undefined ? "" : readTextFile(file));
   if (read.kind === "malformed") throw new StartError(`${file}:${read.line}: ${read.reason}`, ExitCode.invocation);
   const flags = systemProperties(env, ["CLIENT_JVMFLAGS", "JVMFLAGS"]);
@@ -44,7 +46,10 @@ export function readClientConfig(
   };
 }
 
-function tlsOf(get: Lookup<string | undefined>, where: Lookup<string>): ClientTlsOptions | undefined {
+function tlsOf(
+  get: Lookup<string | undefined>,
+  where: Lookup<string>,
+): (ClientTlsOptions & SocketObserver) | undefined {
   let secure = false;
   // As zkCli does, the shell checks a server against the default CA list if it has no trust store.
   const settings: TlsSettings = { trustSystemCAs: true };
@@ -59,5 +64,9 @@ function tlsOf(get: Lookup<string | undefined>, where: Lookup<string>): ClientTl
   }
   if (!secure) return undefined;
   const context = tlsContext(settings, { prefix: "ssl.", where }, "client");
-  return settings.hostnameVerification === false ? { ...context, checkServerIdentity: () => undefined } : context;
+  return {
+    ...context,
+    ...(settings.hostnameVerification === false && { checkServerIdentity: () => undefined }),
+    [ON_SOCKET]: (socket) => namesakesIn(context)?.dialled(socket),
+  };
 }

@@ -9,6 +9,7 @@ import type { Facts } from "../../core/actor.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { STORE_KEYS, storesOf } from "../config/rows.ts";
 import { child, decode, Tag, tagOf } from "./der.ts";
+import { peerChain } from "./namesakes.ts";
 import { loadStore } from "./stores.ts";
 import { subjectName } from "./subject-name.ts";
 
@@ -29,14 +30,6 @@ export function adminSubject(socket: Socket, { admin, where }: ServeConfig, fact
   }
   facts.log("warn", "authentication failed", { scheme: "x509", subject, reason });
   return undefined;
-}
-
-function peerChain(socket: TLSSocket): X509Certificate[] {
-  const chain = new Set<Buffer>();
-  // A root is its own issuer.
-  for (let link = socket.getPeerCertificate(true); link?.raw && !chain.has(link.raw); link = link.issuerCertificate)
-    chain.add(link.raw);
-  return [...chain].map((raw) => new X509Certificate(raw));
 }
 
 /** Node uses only one trust store per handshake, so this validates the chain. Node has checked the leaf's usage. */

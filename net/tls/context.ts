@@ -11,8 +11,9 @@ import type { TlsRole, TlsSettings } from "../config/rows.ts";
 import type { TlsListener } from "../host/tcp.ts";
 import { ExitCode, StartError } from "../start-error.ts";
 import { matchesClient } from "./host-names.ts";
+import { namesakesIn } from "./namesakes.ts";
 import { purposeProblem } from "./purpose.ts";
-import { loadStore } from "./stores.ts";
+import { chainOf, loadStore } from "./stores.ts";
 import type { TlsKeys } from "./stores.ts";
 import { subjectName } from "./subject-name.ts";
 
@@ -56,8 +57,6 @@ export function listening(
     requestCert: clientAuth !== "none",
     rejectUnauthorized: clientAuth === "need",
     handshakeTimeout,
-    // A resumed session lacks the caller's intermediate certificates, which admin-identity.ts needs.
-    ...(settings.adminPort && clientAuth !== "none" && { secureOptions: constants.SSL_OP_NO_TICKET }),
   };
   return {
     plainToo,
@@ -68,20 +67,28 @@ export function listening(
         const context = source();
         // A new server also has new ticket keys, so a peer that is no longer trusted cannot resume its TLS session.
         if (current?.context !== context) {
-          current = { context, server: createServer({ ...context, ...options }) };
+          current = { context, server: createServer(context, options, settings.adminPort !== undefined) };
           setUp(current.server);
         }
-        current.server.emit("connection", socket);
+        const namesakes = options.requestCert ? namesakesIn(context) : undefined;
+        if (namesakes === undefined) current.server.emit("connection", socket);
+        else namesakes.accept(current.server, socket);
       };
     },
   };
 }
 
-function createServer(options: tls.TlsOptions): tls.Server {
-  const server = tls.createServer(options);
+function createServer(context: tls.SecureContextOptions, options: tls.TlsOptions, isAdminPort: boolean): tls.Server {
+  // A resumed session lacks the peer's intermediate certificates, which admin-identity.ts and namesakes.ts need.
+  const needsChain = options.requestCert === true && (isAdminPort || namesakesIn(context) !== undefined);
+  const server = tls.createServer({
+    ...context,
+    ...options,
+    ...(needsChain && { secureOptions: constants.SSL_OP_NO_TICKET }),
+  });
   // tls.Server does not pass this option on to its context. If these internals change, partial chains are refused.
   const { _sharedCreds: shared } = server as { _sharedCreds?: { context?: { setAllowPartialTrustChain?(): void } } };
-  if (options.allowPartialTrustChain === true) shared?.context?.setAllowPartialTrustChain?.();
+  if (context.allowPartialTrustChain === true) shared?.context?.setAllowPartialTrustChain?.();
   return server;
 }
 
@@ -151,7 +158,17 @@ export function tlsContext(settings: TlsSettings, keys: TlsKeys, role: TlsRole =
       `${settings[which]} cannot be used: ${(error as Error).message}`,
     );
   }
-  return context;
+  return withIssuer(context);
+}
+
+/** OpenSSL completes a lone certificate with its issuer from the trust store, and might send the wrong namesake. */
+function withIssuer(context: tls.SecureContextOptions): tls.SecureContextOptions {
+  const namesakes = namesakesIn(context);
+  if (namesakes === undefined) return context;
+  const [own, ...issuers] = chainOf(context);
+  if (own === undefined || issuers.length > 0) return context;
+  const issuer = namesakes.issuerOf(own);
+  return issuer === undefined || issuer.raw.equals(own.raw) ? context : { ...context, cert: [own, issuer].join("") };
 }
 
 /** Node takes a range of versions, and keeps its own suites for TLS 1.3 if the list has none. Neither may allow more. */

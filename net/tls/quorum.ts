@@ -8,6 +8,7 @@ import type { TlsSettings } from "../config/rows.ts";
 import type { TlsDialler, TlsListener } from "../host/tcp.ts";
 import { contextSource, listening } from "./context.ts";
 import { checkServer, matchesClient } from "./host-names.ts";
+import { namesakesIn } from "./namesakes.ts";
 import { serverName } from "./server-name.ts";
 import type { TlsKeys } from "./stores.ts";
 
@@ -44,9 +45,10 @@ export function quorumTls(
     },
     dialler: {
       connect(host, port, lookup) {
+        const context = dialling();
         // The types do not know allowHalfOpen, which Node takes.
         const options: tls.ConnectionOptions & { readonly allowHalfOpen: boolean } = {
-          ...dialling(),
+          ...context,
           host,
           port,
           lookup,
@@ -56,6 +58,7 @@ export function quorumTls(
             checkServers ? checkServer(certificate, host, socket.remoteAddress) : undefined,
         };
         const socket = tls.connect(options);
+        namesakesIn(context)?.dialled(socket);
         return socket;
       },
     },
