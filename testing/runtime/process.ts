@@ -2,6 +2,7 @@
 import type { EventEmitter } from "node:events";
 import { syncBuiltinESMExports } from "node:module";
 import { WARNING_NAME } from "../../core/base/warnings.ts";
+import { copyOfEnvironment } from "./environment-copy.ts";
 import type { AnyFunction, Simulated } from "./patch.ts";
 import { patch, patchValue, put, wrap } from "./patch.ts";
 import { outOfSimulation, running } from "./runtime.ts";
@@ -103,10 +104,7 @@ export function variablesOf(
     argv: [...argv],
     get env() {
       if (env !== undefined) return env;
-      env = new Proxy(
-        outOfSimulation(() => ({ ...process.env })),
-        { set: (target, key, value) => Reflect.set(target, key, String(value)) },
-      );
+      env = outOfSimulation(() => copyOfEnvironment(process.env));
       for (const [key, value] of Object.entries(added)) {
         if (value === undefined) delete env[key];
         else env[key] = value;
