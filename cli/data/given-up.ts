@@ -3,7 +3,6 @@
  * known, and zxids are comparable only within one history, so the text says where the list is uncertain.
  */
 import fs from "node:fs";
-import { shellQuote } from "../../core/base/printable.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { epochOf, ZXID_ZERO } from "../../core/base/zxid.ts";
 import { TXN_HEADER_BYTES } from "../../core/protocol/txns.ts";
@@ -24,6 +23,7 @@ import { originalName, readLog } from "../../net/data/read-files.ts";
 import { pathOf, runJobReadOnly } from "../../net/data/read-only-host.ts";
 import { NO_WRITES } from "./kept.ts";
 import { hex, recordLine, txnRecord } from "./records.ts";
+import { quoted } from "../options/usage.ts";
 
 const SAMPLE_MAX = 10;
 const LINE_MAX = 300;
@@ -125,5 +125,5 @@ function writesAfter(config: ServeConfig, logs: LogFile[], after: Zxid): { lines
 }
 
 function printCommand(file: string): string {
-  return `vivarium data print ${shellQuote(file)}`;
+  return `vivarium data print ${quoted(file)}`;
 }

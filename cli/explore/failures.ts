@@ -34,7 +34,7 @@ export function reportFailure(
   const { seed, invariant, what, at, hash } = failure;
   const mutants = new Set(choices.mutant && [choices.mutant]);
   if (found === undefined) {
-    const flags = formatChoices(choices).replace("the defaults", "");
+    const flags = (formatChoices(choices).replace("the defaults", "").match(/\S+/g) ?? []).map(quoted).join(" ");
     print(`seed ${seed} did not finish: ${what}\n  npx vivarium explore --from ${seed} --seeds 1 ${flags}\n`);
     return () => Promise.resolve();
   }

@@ -1,3 +1,6 @@
+import { shellQuote } from "../../core/base/printable.ts";
+import { isWindows } from "../../net/platform.ts";
+
 /** A command line that cannot be carried out. Exit code 2. */
 export class UsageError extends Error {
   override readonly name = "UsageError";
@@ -5,5 +8,5 @@ export class UsageError extends Error {
 
 /** An argument of a printed command, safe to paste into a shell. */
 export function quoted(argument: string): string {
-  return /^[\w./-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", "'\\''")}'`;
+  return shellQuote(argument, isWindows());
 }

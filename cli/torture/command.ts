@@ -8,6 +8,7 @@ import type { Command } from "commander";
 import { InvalidArgumentError, Option } from "commander";
 import type { Adapter, Failure, Mode } from "../../torture/index.ts";
 import { MODES } from "../../torture/index.ts";
+import { quoted } from "../options/usage.ts";
 import type { Terminal } from "../replay/command.ts";
 import { TERMINAL } from "../replay/command.ts";
 import type { Trial, Trials, Verdict } from "./trial.ts";
@@ -98,7 +99,7 @@ export async function runTorture(options: TortureOptions, terminal: Terminal): P
     );
     for (const timeline of timelines) print(`\n${timeline}\n`);
     for (const page of pages) print(`    ${page}`);
-    const again = `vivarium torture${file === undefined ? "" : ` --client ${file}`} --only ${number}`;
+    const again = `npx vivarium torture${file === undefined ? "" : ` --client ${quoted(file)}`} --only ${number}`;
     const explain = ({ seed, violation }: Failure, who: string): void => {
       const { invariant, what } = wordingOf(reworded(violation));
       failures.push(`${number}${who}: ${invariant}: ${what}\n    ${again} --from ${seed} --seeds 1 --timeline`);

@@ -7,7 +7,7 @@
  * history has been read as it would be afterwards.
  */
 import type { DirectoryName, FileEntry } from "../actor.ts";
-import { printable, shellQuote } from "../base/printable.ts";
+import { isWindowsPath, printable, shellQuote } from "../base/printable.ts";
 import { counterOf } from "../base/zxid.ts";
 import type { ServerConfig, ServerDescription } from "../config.ts";
 import { NO_BUGS } from "../mutants.ts";
@@ -172,13 +172,17 @@ function advice(moves: readonly Strays[], { snapshots, logs }: Layout, descripti
     moves.every((one) => one.directory === directory)
   )
     return printable(`write ${keyOf(directory)}=${parent}`);
+  // The shells of Windows have no common command for this.
+  const isForWindows = isWindowsPath(description.dataDir);
   // Each file by its name: a pattern could match others.
   const commands = moves.map(({ kind, directory: source, entries, epochs }) => {
     const from = pathOf(source, description);
     const files = [...epochs, ...entries.map(({ name }) => name)].map((name) => shellQuote(`${from}/${name}`));
     const target = shellQuote(pathOf(HOMES[kind], description));
+    if (isForWindows) return `${files.join(" ")} into the directory ${target}`;
     return `mkdir -p ${target} && mv -n ${files.join(" ")} ${target}`;
   });
+  if (isForWindows) return printable(`move them all, and replace no file: ${commands.join("; ")}`);
   return printable(`move them all: ${commands.join(" && ")} && sync`);
 }
 

@@ -2,11 +2,9 @@
 import { rmSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import net from "node:net";
-import path from "node:path";
 import { expect, test, vi } from "vitest";
 import type { ScheduledFault } from "../../sim/index.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
-import { commandFor } from "../../testing/report/replay-command.ts";
 import type { Environment, World } from "../../testing/index.ts";
 import {
   always,
@@ -197,22 +195,6 @@ test("invalid options, unknown hosts and fake timers are refused", async () => {
   vi.setSystemTime(0);
   await expect(simulate({}, body).finally(() => vi.useRealTimers())).rejects.toThrow("time is faked");
   await simulate({ runs: 1, faults: [] }, () => expect(new Date().getUTCFullYear()).toBe(2024));
-});
-
-test("the printed replay command selects exactly the failed test", () => {
-  const names = ["locks > one (of two) holds it", "it's there > a > b", "-1 is refused"];
-  const commands = names.map((name) => commandFor({ name, file: path.resolve("a/lock.test.js") }, process));
-  const patterns = commands.map((command) => /^npx vitest run a\/lock\.test\.js -t '(.*)'$/.exec(command)![1]!);
-  // Vitest matches the pattern against the titles joined by spaces.
-  expect("locks one (of two) holds it").toMatch(new RegExp(patterns[0]!));
-  expect("it's there a > b").toMatch(new RegExp(patterns[1]!));
-  expect("-1 is refused").toMatch(new RegExp(patterns[2]!));
-  // A leading dash would be parsed as an option.
-  expect(patterns[2]).not.toMatch(/^-/);
-  expect("locks two of two hold it").not.toMatch(new RegExp(patterns[0]!));
-  const argv = ["/bin/node", path.resolve("a/lock.mjs"), "--name=x", "it's $5"];
-  const script = { argv, execArgv: ["--import", "./first.mjs"] };
-  expect(commandFor(undefined, script)).toBe(`node --import ./first.mjs a/lock.mjs --name=x 'it'\\''s $5'`);
 });
 
 test("the same seed gives the same run, including Date, Math.random and crypto", async () => {

@@ -13,7 +13,7 @@ import { adviceFor, headlineOf, isPrecondition } from "../violation.ts";
 import { muted } from "./console-output.ts";
 import { isTimerPoint } from "../search/timeouts.ts";
 import { Recorder } from "./recorder.ts";
-import { commandFor } from "./replay-command.ts";
+import { replayCommand } from "./replay-command.ts";
 import { compareWithSaved, isOfOtherBuild, failureOf, pathOf, saveRun } from "./saved-run.ts";
 import type { SavedRun } from "./saved-run.ts";
 import { selfCheck } from "./self-check.ts";
@@ -122,6 +122,6 @@ export async function explain(
     keep,
   );
   const { timeline, page } = recorder.report(file.replace(/json$/, "html"), name, again);
-  paragraphs.push(timeline, `${page}\nTo replay:\n  VIVARIUM_REPLAY=${file} ${commandFor(test, process)}`);
+  paragraphs.push(timeline, `${page}\n${replayCommand(file, test, process)}`);
   return new SimulationError(paragraphs.join("\n\n"), violation, seed, file);
 }

@@ -1,28 +1,53 @@
-/** The shell command that reruns a failed test. */
+/** The shell command that reruns a failed test with its saved run. */
 import path from "node:path";
 import vm from "node:vm";
+import { shellQuote } from "../../core/base/printable.ts";
 import type { RunningTest } from "../settings.ts";
 
-/** Without `test`, the command reruns the current script. */
-export function commandFor(
-  test: RunningTest | undefined,
-  { argv, execArgv }: Pick<NodeJS.Process, "argv" | "execArgv">,
-): string {
-  if (test === undefined) {
-    const words = argv.slice(1).map((word, at) => (at === 0 ? path.relative("", word) : word));
-    return ["node", ...execArgv, ...words].map(quoted).join(" ");
-  }
-  const { name, file } = test;
-  const esm = "SourceTextModule" in vm ? "NODE_OPTIONS=--experimental-vm-modules " : "";
-  const runner = test.runner === "jest" ? `${esm}npx jest` : "npx vitest run";
-  const command = `${runner}${file === undefined ? "" : ` ${quoted(path.relative("", file))}`}`;
-  if (name === undefined) return command;
-  // Vitest says "suite > test", and `-t` takes a regular expression for "suite test". A title may hold " > " itself, and
-  // one that begins with a dash would be taken for an option.
-  const pattern = name.replace(/^-|[$()*+.?[\\\]^{|}]/g, "\\$&").replaceAll(" > ", " .*");
-  return `${command} -t '${pattern.replaceAll("'", ".")}'`;
+type Process = Pick<NodeJS.Process, "argv" | "execArgv" | "platform">;
+
+/**
+ * Without `test`, the command reruns the current script. A process on Windows cannot tell which shell its user types in,
+ * because npm starts it through cmd.exe. So each shell gets a line, which also removes the variable again.
+ */
+export function replayCommand(file: string, test: RunningTest | undefined, process: Process): string {
+  const isWindows = process.platform === "win32";
+  const words = test === undefined ? scriptWords(process) : runnerWords(test);
+  const command = words.map((word) => shellQuote(word, isWindows)).join(" ");
+  const saved = shellQuote(file, isWindows);
+  const posix = `VIVARIUM_REPLAY=${saved} ${command}`;
+  if (!isWindows) return `To replay:\n  ${posix}`;
+  const text = /^["']/.test(saved) ? saved : `"${saved}"`;
+  const inCmd = words.map((word) => (/[$`]/.test(word) ? `"${word}"` : shellQuote(word, true))).join(" ");
+  return [
+    "To replay in PowerShell:",
+    `  try { $env:VIVARIUM_REPLAY=${text}; ${command} } finally { $env:VIVARIUM_REPLAY=$null }`,
+    "In cmd.exe:",
+    `  set "VIVARIUM_REPLAY=${file}" && ${inCmd} & set "VIVARIUM_REPLAY="`,
+    "In Git Bash:",
+    `  ${posix}`,
+  ].join("\n");
 }
 
-function quoted(word: string): string {
-  return /^[\w%+,./:=@^-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+function scriptWords({ argv: [, script, ...args], execArgv }: Process): string[] {
+  return ["node", ...execArgv, ...(script === undefined ? [] : [path.relative("", script)]), ...args];
+}
+
+function runnerWords({ runner, name, file }: RunningTest): string[] {
+  const esm = "SourceTextModule" in vm ? ["--node-options=--experimental-vm-modules"] : [];
+  return [
+    ...(runner === "jest" ? ["npx", ...esm, "jest"] : ["npx", "vitest", "run"]),
+    ...(file === undefined ? [] : [path.relative("", file)]),
+    ...(name === undefined ? [] : ["-t", patternFor(name)]),
+  ];
+}
+
+/**
+ * Vitest says "suite > test", and `-t` takes a regular expression for "suite test". A title may hold " > " itself. A dot
+ * stands for each character that a regular expression or one of the shells would interpret, and for a leading dash.
+ */
+function patternFor(name: string): string {
+  const plain = (part: string): string => part.replace(/^-|[!-+.;<>?[-^`{-~\u2018-\u201e]/g, ".");
+  const [firstLine] = name.split(/[\r\n]/);
+  return firstLine!.split(" > ").map(plain).join(" .*");
 }
