@@ -1,4 +1,6 @@
 /** Extracts the fenced code blocks of a Markdown page, in order. */
+import { readFileSync, writeFileSync } from "node:fs";
+import path from "node:path";
 
 export interface Block {
   readonly language: string;
@@ -33,6 +35,19 @@ export function blocksOf(page: string): Block[] {
     varies = file = undefined;
   }
   return blocks;
+}
+
+/** Writes a block with a `file` in `directory`. A `diff` block replaces its `-` line in that file with its `+` line. */
+export function writeFileOf({ file, language, text }: Block, directory: string): void {
+  const target = path.join(directory, file!);
+  if (language !== "diff") return writeFileSync(target, `${text}\n`);
+  const [, removed, added] = /^-(.*)\n\+(.*)$/.exec(text)!;
+  const before = readFileSync(target, "utf8");
+  if (!before.includes(removed!)) throw new Error(`${file} has no line ${removed}`);
+  writeFileSync(
+    target,
+    before.replace(removed!, () => added!),
+  );
 }
 
 /** One command of a transcript and what it printed. */

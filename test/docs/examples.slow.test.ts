@@ -22,7 +22,7 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { parseConfig } from "../../net/config/file.ts";
 import { COMMAND, projectFiles, ROOT } from "../support/project.ts";
 import type { Block } from "./blocks.ts";
-import { blocksOf, exchangesOf } from "./blocks.ts";
+import { blocksOf, exchangesOf, writeFileOf } from "./blocks.ts";
 
 const PAGES = projectFiles().filter((file) => /^(README|docs\/.*)\.md$/.test(file));
 const blocksIn = (page: string): Block[] => blocksOf(readFileSync(path.join(ROOT, page), "utf8"));
@@ -66,7 +66,7 @@ for (const page of PAGES) {
 async function check(block: Block, next: Block | undefined): Promise<void> {
   if (block.file !== undefined) {
     install("fast-check");
-    return writeFileSync(path.join(place, block.file), `${block.text}\n`);
+    return writeFileOf(block, place);
   }
   switch (block.language) {
     case "sh":
