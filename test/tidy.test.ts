@@ -211,8 +211,8 @@ test("a file with tests of the full size also has a test that .ci/run runs", () 
   expect(onlyFull).toEqual([]);
 });
 
-/** What not every machine has (zombies under /proc, an address that is called localhost), and the full size. */
-const CONDITIONAL = ["test/net/data-directory.test.ts", "test/net/tls/quorum-tls.test.ts", "test/support/size.ts"];
+/** What not every machine has, and the full size. */
+const CONDITIONAL = ["test/support/features.ts", "test/support/size.ts"];
 
 test("no test is skipped or exclusive, and no file has a FIXME", () => {
   const wrong: string[] = [];

@@ -10,6 +10,7 @@ import { openDirectories } from "../../net/data-directory.ts";
 import type { DataDirectories } from "../../net/data-directory.ts";
 import { startServer } from "../../net/server.ts";
 import { StartError } from "../../net/start-error.ts";
+import { has, testWith } from "../support/features.ts";
 import { until } from "../support/until.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-directories-"));
@@ -92,7 +93,7 @@ test("a directory locked by a live process is refused; a dead process or a recyc
   const dataDir = fresh();
   fs.mkdirSync(dataDir, { recursive: true });
   // Only Linux tells when a process started.
-  const stat = process.platform === "linux" ? fs.readFileSync(`/proc/${process.ppid}/stat`, "utf8") : undefined;
+  const stat = has("/proc") ? fs.readFileSync(`/proc/${process.ppid}/stat`, "utf8") : undefined;
   const start = Number(stat?.slice(stat.lastIndexOf(")") + 2).split(" ")[19] ?? 0);
   const claim = (pid: number, began: number): string => claimOf(dataDir, pid, began);
   fs.writeFileSync(claim(process.ppid, start), "");
@@ -151,7 +152,7 @@ test("txn logs in the snapshot directory, or snapshots in the log directory, are
   await expect(start()).rejects.toThrow(/^dataLogDir: holds snapshot\.0/);
 });
 
-test("a dataLogDir that is a symlink to dataDir is treated as the same directory", async () => {
+testWith("links to directories")("a dataLogDir that is a link to dataDir counts as the same directory", async () => {
   const [dataDir, dataLogDir] = [fresh(), fresh()];
   fs.mkdirSync(dataDir, { recursive: true });
   fs.symlinkSync(dataDir, dataLogDir, "junction");
@@ -161,7 +162,7 @@ test("a dataLogDir that is a symlink to dataDir is treated as the same directory
   }
 });
 
-test.runIf(process.platform === "linux")("a zombie process does not keep a data directory locked", async () => {
+testWith("/proc", "a POSIX shell")("a zombie process does not keep a data directory locked", async () => {
   const dataDir = fresh();
   fs.mkdirSync(dataDir, { recursive: true });
   // The shell execs `sleep`, which never reaps the shell's child, so that child becomes a zombie.

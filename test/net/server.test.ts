@@ -8,6 +8,7 @@ import type { Facts } from "../../core/actor.ts";
 import { connect } from "../../net/client.ts";
 import { startServer, StartError } from "../../net/server.ts";
 import type { RunningServer, Settings } from "../../net/server.ts";
+import { has } from "../support/features.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-server-"));
 let count = 0;
@@ -49,7 +50,7 @@ test("a server answers, stops gracefully with code 0, and releases its data dire
   await expect(start({ dataDir })).rejects.toThrow(/is in use/);
   // The first example of how Apache's plugin for Nagios is used: without this line it says "Critical".
   const descriptors = /^zk_open_file_descriptor_count\t(\d+)\nzk_max_file_descriptor_count\t(\d+)$/m;
-  if (fs.existsSync("/proc/self/limits")) {
+  if (has("/proc")) {
     const [, open, max] = descriptors.exec(await ask(first.clientPort!, "mntr"))!;
     expect(Number(open)).toBeGreaterThan(5);
     expect(Number(max)).toBeGreaterThan(Number(open));

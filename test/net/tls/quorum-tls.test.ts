@@ -13,6 +13,7 @@ import { readPkcs12Certificates } from "../../../net/tls/pkcs12.ts";
 import { quorumTls } from "../../../net/tls/quorum.ts";
 import type { QuorumTls } from "../../../net/tls/quorum.ts";
 import { tlsListener } from "../../../net/tls/context.ts";
+import { found, testWith } from "../../support/features.ts";
 
 const file = (name: string): string => path.join(import.meta.dirname, "../certificates", name);
 const where = (key: string): string => `zoo.cfg: ${key}`;
@@ -140,7 +141,7 @@ test("a connecting server refuses a certificate that names another host", async 
 
 // Some machines have a name of their own for this address.
 const LOCAL = (await lookupService("127.0.0.1", 0)).hostname;
-test.runIf(/^localhost(\.localdomain)?$/.test(LOCAL))(
+testWith(found("the name localhost for 127.0.0.1", /^localhost(\.localdomain)?$/.test(LOCAL)))(
   "a caller that is not a member may be verified by its name in /etc/hosts",
   async () => {
     const byName = between({ keyStore: file("by-name.pem"), trustStore: file("by-name.pem") });

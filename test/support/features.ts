@@ -1,0 +1,73 @@
+/**
+ * What not every platform or file system has. A test that needs one of these asks for it here, and never for the name
+ * of the platform. In CI on Linux with ext4 a missing feature is an error, so that no test is left out there unnoticed.
+ */
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { test } from "vitest";
+import type { TestAPI } from "vitest";
+
+const [EXT4, XFS] = [0xef53, 0x58465342];
+const isLinuxOn = (...types: number[]): boolean =>
+  process.platform === "linux" && types.includes(fs.statfsSync(os.tmpdir()).type);
+
+/** Each probe gets an empty temporary directory. One that throws counts as false. */
+const PROBES = {
+  /** Linux's files about processes. */
+  "/proc": () => fs.readFileSync("/proc/self/stat").length > 0,
+  /** A log in the temporary directory is written with O_DIRECT. */
+  "direct writes": () => isLinuxOn(EXT4, XFS),
+  /** A link of the type "junction", which is a symbolic link outside Windows. */
+  "links to directories": (directory) => {
+    fs.mkdirSync(path.join(directory, "target"));
+    fs.symlinkSync(path.join(directory, "target"), path.join(directory, "link"), "junction");
+    return fs.lstatSync(path.join(directory, "link")).isSymbolicLink();
+  },
+  /** Windows allows them only to administrators, and in its developer mode. */
+  "symbolic links": (directory) => {
+    fs.writeFileSync(path.join(directory, "target"), "");
+    fs.symlinkSync("target", path.join(directory, "link"));
+    return fs.lstatSync(path.join(directory, "link")).isSymbolicLink();
+  },
+  /** Permissions for the owner, the group and others. */
+  "file modes": (directory) => {
+    fs.chmodSync(directory, 0o750);
+    return (fs.statSync(directory).mode & 0o777) === 0o750;
+  },
+  /** `sh` and the POSIX utilities. */
+  "a POSIX shell": () => process.platform !== "win32" && execFileSync("sh", ["-c", "echo yes"]).length > 0,
+  /** Signals that a process can catch, SIGSTOP, and process groups. */
+  "POSIX signals": () => process.platform !== "win32",
+} satisfies Record<string, (directory: string) => boolean>;
+
+export type Feature = keyof typeof PROBES;
+const known = new Map<Feature, boolean>();
+
+function probe(feature: Feature): boolean {
+  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-feature-"));
+  try {
+    return PROBES[feature](directory);
+  } catch {
+    return false;
+  } finally {
+    fs.rmSync(directory, { recursive: true });
+  }
+}
+
+/** Returns `isThere`. For a feature that only one file needs, and that it probes itself. */
+export function found(feature: string, isThere: boolean): boolean {
+  if (isThere || !process.env["CI"] || !isLinuxOn(EXT4)) return isThere;
+  throw new Error(`CI on Linux with ext4 must run every test, but this machine lacks: ${feature}`);
+}
+
+/** For a part of a test. */
+export function has(feature: Feature): boolean {
+  if (!known.has(feature)) known.set(feature, probe(feature));
+  return found(feature, known.get(feature)!);
+}
+
+/** A test that is skipped where a feature is missing: `testWith("/proc")("title", ...)`. A boolean is from `found`. */
+export const testWith = (...features: (Feature | boolean)[]): TestAPI =>
+  test.runIf(features.every((feature) => (typeof feature === "string" ? has(feature) : feature))) as TestAPI;
