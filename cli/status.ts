@@ -30,7 +30,8 @@ the zookeeper.ssl.* properties in CLIENT_JVMFLAGS, SERVER_JVMFLAGS and JVMFLAGS 
 For host:port, -Dzookeeper.client.secure=true there selects TLS, as it does for the shell.
 
 Exit code: 0 if the server serves, otherwise 1. A member without a quorum does not serve: standard error
-then has the reason, and the command that ends the wait. So it does if members have the data of two ensembles.`;
+then has the reason, and the command that ends the wait. So it does if members have the data of two ensembles.
+It also names each port that a member has yet to bind.`;
 
 interface Target {
   readonly host: string;
@@ -122,8 +123,8 @@ function targetIn(file: string): Target | undefined {
 
 async function printWaitReason(target: Target): Promise<void> {
   const answer = await ask(target, `srvr${ASK_WHY}`).catch(() => "");
-  const [, reason, command] = /^Waiting: (.*)\nCommand: (.*)\n$/.exec(answer) ?? [];
-  if (reason !== undefined) process.stderr.write(`Waiting: ${printable(reason)}.\nCommand: ${printable(command!)}\n`);
+  for (const [line, label] of answer.matchAll(/^(Waiting|Command|Warning): .*$/gm))
+    process.stderr.write(`${printable(line)}${label === "Command" ? "" : "."}\n`);
 }
 
 async function ask({ host, port, isSecure }: Target, question: string): Promise<string> {

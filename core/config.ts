@@ -263,6 +263,8 @@ export interface ServerDescription {
   readonly lostPower?: () => boolean;
   /** Whether snapshots and logs are read from two different directories, once links are resolved. */
   readonly hasTwoDirectories?: () => boolean;
+  /** Why each port that should be open is not, for `vivarium status`. */
+  readonly unboundPorts?: () => readonly string[];
 }
 
 export const DEFAULT_SERVER_CONFIG: ServerConfig = Object.freeze<ServerConfig>({

@@ -2,7 +2,7 @@
  * One running server: its state machine (the actor), and the `NetHost` that gives it sockets, files and timers. The
  * actor reports log lines and protocol events through the callbacks in `facts`.
  */
-import type { Facts } from "../core/actor.ts";
+import type { Facts, RoleName } from "../core/actor.ts";
 import { NO_FACTS } from "../core/actor.ts";
 import type { Monitor } from "../core/server/monitoring/monitor.ts";
 import type { Peer } from "../core/server/peer.ts";
@@ -22,6 +22,7 @@ import { MovingPorts } from "./moving-ports.ts";
 import { limitingRefusals } from "./refusal-log.ts";
 import { bindAndStart } from "./server-listeners.ts";
 import type { Ports } from "./server-listeners.ts";
+import { startsWithSharedPort } from "./shared-quorum-port.ts";
 import { StartError } from "./start-error.ts";
 
 const LAG_SAMPLE_MS = 100;
@@ -72,6 +73,7 @@ export class Instance {
       pendingHandshakes: () => host.pendingHandshakes,
       droppedLines,
       refusedForDescriptors,
+      unboundPorts: () => moving.problems,
     };
     // Each kind of server loads only its own code.
     const Server =
@@ -93,8 +95,9 @@ export class Instance {
     const onActivated = (): void =>
       void setImmediate(() => {
         const { current, lastSeen } = actor.monitor.status().view!;
-        addresses?.setMembers(hostsOf([...current.members.values(), ...lastSeen.members.values()]));
-        moving.follow(current.members.get(server.serverId));
+        const members = [...current.members.values(), ...lastSeen.members.values()];
+        addresses?.setMembers(hostsOf(members));
+        moving.follow(current.members.get(server.serverId), members);
       });
     const { configDirectory: conf, configMode: confMode } = config.ensemble ?? {};
     const host: NetHost = (this.host = new NetHost(authenticated ?? actor, {
@@ -108,18 +111,22 @@ export class Instance {
       },
       dialling: this.#ports.dialling,
       bareSockets: config.bareSockets !== false,
-      facts: withHooks(facts, onRecovered, onActivated),
+      facts: withHooks(facts, onRecovered, onActivated, (role) => moving.setLeading(role === "leading")),
     }));
-    const moving = new MovingPorts(host, config, listeners, facts);
+    const moving: MovingPorts = new MovingPorts(host, config, listeners, facts);
     addresses?.start();
     void host.halted.then(() => addresses?.stop());
+    const isQuorumPortShared = await startsWithSharedPort(config);
     try {
-      await bindAndStart(host, config, listeners, facts);
+      await bindAndStart(host, config, listeners, isQuorumPortShared, facts);
     } catch (error) {
       await host.kill();
       throw error;
     }
-    if (config.ensemble !== undefined) void moving.followNames();
+    if (config.ensemble !== undefined) {
+      moving.start(isQuorumPortShared);
+      void moving.followNames();
+    }
     const ended = await Promise.race([recovered, host.halted]);
     if (ended !== undefined) throw new StartError(ended.reason, ended.code);
     const sampler = sampleLag(actor.monitor, this.facts);
@@ -140,8 +147,13 @@ function sampleLag(monitor: Monitor, facts: Facts): NodeJS.Timeout {
   }, LAG_SAMPLE_MS).unref();
 }
 
-/** Wraps `facts`, to limit repeated refusals, and to call back after recovery and when a configuration is activated. */
-function withHooks(facts: Facts, recovered: () => void, activated: () => void): Facts {
+/** Wraps `facts`, to limit repeated refusals, and to call back after recovery, a new configuration or a new role. */
+function withHooks(
+  facts: Facts,
+  recovered: () => void,
+  activated: () => void,
+  roleChanged: (role: RoleName) => void,
+): Facts {
   const names = Object.keys(NO_FACTS) as (keyof Facts)[];
   const watched = Object.fromEntries(names.map((name) => [name, facts[name].bind(facts)])) as unknown as Facts;
   return {
@@ -154,6 +166,10 @@ function withHooks(facts: Facts, recovered: () => void, activated: () => void): 
     activated(version) {
       facts.activated(version);
       activated();
+    },
+    role(role, epoch) {
+      facts.role(role, epoch);
+      roleChanged(role);
     },
   };
 }

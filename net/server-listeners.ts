@@ -14,13 +14,13 @@ export interface Ports {
   readonly addresses?: AddressBook;
 }
 
-const BIND_PAUSE_MS = 1000;
+export const BIND_PAUSE_MS = 1000;
 /** Apache's default of electionPortBindRetry. */
 const BIND_TRIES = 3;
 const LOG_EVERY_TRIES = 30;
 const UNRESOLVED: readonly (string | undefined)[] = ["ENOTFOUND", "EAI_AGAIN"];
 /** Errors that may be temporary: the previous process is still exiting, or an interface or name is not up yet. */
-const TRANSIENT: readonly (string | undefined)[] = ["EADDRINUSE", "EADDRNOTAVAIL", ...UNRESOLVED];
+export const TRANSIENT: readonly (string | undefined)[] = ["EADDRINUSE", "EADDRNOTAVAIL", ...UNRESOLVED];
 
 /** Throws {@link StartError} when keys or certificates cannot be used. TLS code is loaded only if needed. */
 export async function portsOf(config: ServeConfig, log?: Facts["log"]): Promise<Ports> {
@@ -75,18 +75,26 @@ export function bindTargets(addresses: readonly Address[], everywhere: boolean):
 }
 
 /**
- * Binds the listeners and starts the host. A member whose own name does not resolve starts first and binds later,
- * because Kubernetes publishes a pod's name only after its probe has passed. Rejects with a {@link StartError}.
+ * Binds the listeners and starts the host. Rejects with a {@link StartError}. These are left to moving-ports.ts:
+ *
+ * - a name that does not resolve yet, because Kubernetes publishes a pod's name only after its probe has passed;
+ * - a further address of a member, because one is enough, as in Apache;
+ * - a shared quorum port, which is only checked here.
  */
 export async function bindAndStart(
   host: NetHost,
   config: ServeConfig,
   listeners: readonly Listener[],
+  isQuorumPortShared: boolean,
   facts: Facts,
 ): Promise<void> {
   const configuredTries = config.ensemble?.bindTries;
-  const bind = (listener: Listener): Promise<NodeJS.ErrnoException | void> =>
-    host.listen(listener).catch((error: Error) => error);
+  const bind = async (listener: Listener): Promise<NodeJS.ErrnoException | void> => {
+    const error = await host.listen(listener).catch((failure: NodeJS.ErrnoException) => failure);
+    if (!isQuorumPortShared || listener.port !== "quorum") return error;
+    host.unlisten(listener);
+    return error?.code === "EADDRINUSE" ? undefined : error;
+  };
   const retry = async (listener: Listener, first: NodeJS.ErrnoException, tries: number): Promise<void> => {
     for (let attempt = 1, error: NodeJS.ErrnoException | void = first; error !== undefined; attempt++) {
       const problem = describeBindError(config, listener, error);
@@ -104,17 +112,13 @@ export async function bindAndStart(
   const required: (() => Promise<void>)[] = [];
   for (const [i, listener] of listeners.entries()) {
     const error = errors[i];
-    if (error === undefined) continue;
-    // One of a member's several addresses is enough, as in Apache.
-    const hasOtherAddress = host.portOf(listener.port) !== undefined;
+    const hasOtherAddress =
+      host.portOf(listener.port) !== undefined ||
+      listeners.some(({ port }, other) => port === listener.port && errors[other] === undefined);
+    if (error === undefined || hasOtherAddress) continue;
     const unresolved = config.ensemble !== undefined && UNRESOLVED.includes(error.code);
-    if (hasOtherAddress) retry(listener, error, 0).catch(({ message }: StartError) => facts.log("warn", message));
-    else if (!unresolved) await retry(listener, error, isPeerPort(listener) ? (configuredTries ?? BIND_TRIES) : 1);
+    if (!unresolved) await retry(listener, error, isPeerPort(listener) ? (configuredTries ?? BIND_TRIES) : 1);
     else if (configuredTries) required.push(() => retry(listener, error, configuredTries));
-    else
-      retry(listener, error, 0).catch(({ exitCode, message }: StartError) =>
-        host.run((cx) => cx.halt(exitCode, message)),
-      );
   }
   host.start();
   await Promise.all(required.map((run) => run()));

@@ -85,10 +85,10 @@ export async function startServer(
     throw error;
   });
   audit?.serverEvent("serverStart", "success");
-  const { admin, metrics } = await openEndpoints(instance);
+  const endpoints = await openEndpoints(instance);
   const halted = instance.host.halted.then((halt) => {
-    admin?.close();
-    metrics?.close();
+    endpoints.admin?.close();
+    endpoints.metrics?.close();
     audit?.serverEvent("serverStop", "invoked");
     directories.release();
     return halt;
@@ -100,8 +100,12 @@ export async function startServer(
     get secureClientPort() {
       return instance.host.portOf("secureClient");
     },
-    adminPort: admin?.port,
-    metricsPort: metrics?.port,
+    get adminPort() {
+      return endpoints.admin?.port;
+    },
+    get metricsPort() {
+      return endpoints.metrics?.port;
+    },
     halted,
     stop() {
       instance.host.requestStop();

@@ -97,11 +97,12 @@ function readEntry(draft: Draft, key: string, value: string): string | undefined
 
 /** Parses the value of `server.N=`. Returns a string for an error. */
 export function readMember(id: number, value: string): Member | string {
-  const parts = value.split(";");
+  // Empty fields at the end are absent, as with Java's String.split.
+  const parts = withoutEmptyEnd(value.split(";"));
   if (parts.length > 3) return `"${excerpt(value)}" has more than two ";"; write ${CLIENT_FORMS}`;
   let role: Member["role"] | undefined;
   const places: { readonly host: string; readonly quorumPort: number; readonly electionPort: number }[] = [];
-  for (const text of parts[0]!.split("|")) {
+  for (const text of withoutEmptyEnd(parts[0]!.split("|"))) {
     const place = splitHost(text.trim());
     if (place === undefined)
       return `"${excerpt(text.trim())}" is not of the form host:port:port; write e.g. ${EXAMPLE}`;
@@ -139,8 +140,7 @@ export function readMember(id: number, value: string): Member | string {
 /** The plain address and the TLS address. One of the two may be empty. Returns a string for an error. */
 function readClientAddresses(texts: readonly string[]): Pick<Member, "clientAddress" | "secureClientAddress"> | string {
   const addresses = texts.map(readClientAddress);
-  const isBlank = texts.every((text) => text === "");
-  const invalid = texts.find((text, i) => addresses[i] === undefined && (text !== "" || isBlank));
+  const invalid = texts.find((text, i) => addresses[i] === undefined && text !== "");
   if (invalid !== undefined) return `"${excerpt(invalid)}" is not a client port or host:port; write ${CLIENT_FORMS}`;
   const [clientAddress, secureClientAddress] = addresses;
   if (secureClientAddress === undefined) return { clientAddress };
@@ -150,12 +150,22 @@ function readClientAddresses(texts: readonly string[]): Pick<Member, "clientAddr
 }
 
 function readClientAddress(text: string): Address | undefined {
-  const bare = readPort(text);
+  const bare = readPort(withoutEmptyEnd(text.split(":")).join(":"));
   if (bare !== undefined) return `0.0.0.0:${bare}` as Address;
   const place = splitHost(text);
   if (place?.rest.length !== 1) return undefined;
   const port = readPort(place.rest[0]!);
   return port === undefined ? undefined : (`${place.host}:${port}` as Address);
+}
+
+function withoutEmptyEnd(fields: readonly string[]): readonly string[] {
+  return fields.slice(
+    0,
+    Math.max(
+      0,
+      fields.findLastIndex((field) => field.trim() !== ""),
+    ) + 1,
+  );
 }
 
 function readPort(text: string): number | undefined {
@@ -168,12 +178,12 @@ function splitHost(text: string): { readonly host: string; readonly rest: readon
   const v6 = /^\[([0-9A-Za-z:.%_-]+)\]:(.*)$/.exec(text);
   if (v6 !== null) {
     const host = hostAddress(`[${v6[1]}]:0` as Address);
-    const rest = v6[2]!.split(":");
+    const rest = withoutEmptyEnd(v6[2]!.split(":"));
     if (host.includes(":")) return { host: `[${host}]`, rest };
     // It is printed without brackets, and must be readable so.
     return HOST_NAME.test(host) ? { host, rest } : undefined;
   }
-  const [host, ...rest] = text.split(":");
+  const [host, ...rest] = withoutEmptyEnd(text.split(":"));
   return rest.length > 0 && HOST_NAME.test(host!) ? { host: host!, rest } : undefined;
 }
 

@@ -74,7 +74,7 @@ export const ENSEMBLE: readonly KeyRow[] = [
       "electionPortBindRetry",
       integer("tries", 3),
       3,
-      "attempts to bind the election and quorum ports; 0 = unlimited",
+      "attempts at the start to bind the election and quorum ports; 0 = unlimited",
       (d, v) => {
         d.quorum.bindTries = v;
       },

@@ -15,6 +15,7 @@ import { bindAddress } from "../host/bind-address.ts";
 import type { Listener } from "../host/tcp.ts";
 import { openRootWarning } from "../http/open-root.ts";
 import { describeBindError, listenersOf } from "../server-listeners.ts";
+import { SHARED_PORT, startsWithSharedPort } from "../shared-quorum-port.ts";
 import { volumeWarnings } from "../volume-size.ts";
 import { checkTls } from "./certificates.ts";
 import { dryRunRecovery } from "./dry-run.ts";
@@ -89,9 +90,11 @@ async function checkPorts(config: ServeConfig, findings: Findings): Promise<void
   // Before a migration, the server that is to be replaced still has the ports.
   const replacing =
     client === undefined || ((await tryBind(client))?.code === "EADDRINUSE" && (await answersSrvr(client)));
+  const isShared = await startsWithSharedPort(config);
+  if (isShared) findings.add("note", `${config.where(config.ensemble!.key)}: ${SHARED_PORT}`);
   for (const listener of listeners) {
     const error = await tryBind(listener);
-    if (error === undefined) continue;
+    if (error === undefined || (isShared && listener.port === "quorum" && error.code === "EADDRINUSE")) continue;
     const retried = error.syscall === "getaddrinfo" && config.ensemble !== undefined;
     const expected = error.code === "EADDRINUSE" && replacing;
     const advice = expected ? "that is expected if the server to be replaced still runs" : undefined;

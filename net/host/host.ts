@@ -118,8 +118,8 @@ export class NetHost {
   }
 
   /** Connections that come before {@link start} are turned away. */
-  async listen(listener: Listener): Promise<void> {
-    this.#ports.set(listener.port, await this.#tcp.listen(listener));
+  async listen(listener: Listener, address?: string): Promise<void> {
+    this.#ports.set(listener.port, await this.#tcp.listen(listener, address));
     // The actor may have ended meanwhile.
     if (this.#state === "halted") this.#tcp.stopListening();
   }

@@ -20,8 +20,6 @@ export interface Listener {
   /** Absent: every interface. */
   readonly host?: string | undefined;
   readonly preferIPv6?: boolean | undefined;
-  /** The address of `host` to bind, if it has just been looked up. */
-  readonly address?: string | undefined;
   /** 0: any free one. */
   readonly tcpPort: number;
   /** Connections that wait to be accepted; -1 is the system's choice. */
@@ -109,9 +107,9 @@ export class Tcp {
     this.#nextConn = nextConn;
   }
 
-  /** Resolves with the port it got. Rejects with the system's error, e.g. EADDRINUSE. */
-  async listen(listener: Listener): Promise<number> {
-    const host = await bindAddress(listener.address ?? listener.host, listener.preferIPv6).catch((error: Error) => {
+  /** Resolves with the port it got. Rejects with the system's error, e.g. EADDRINUSE. `address` saves a look-up. */
+  async listen(listener: Listener, address: string | undefined = listener.host): Promise<number> {
+    const host = await bindAddress(address, listener.preferIPv6).catch((error: Error) => {
       if (!this.#bound.has(listener.host)) throw error;
       return this.#bound.get(listener.host);
     });

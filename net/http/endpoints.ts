@@ -1,45 +1,68 @@
 /** Opens the AdminServer and the Prometheus endpoint, if they are configured. Their code is loaded only then. */
+import type { AdminSettings, MetricsSettings } from "../config/monitoring-keys.ts";
 import { bindAddress } from "../host/bind-address.ts";
 import type { Instance } from "../instance.ts";
+import { BIND_PAUSE_MS, TRANSIENT } from "../server-listeners.ts";
 import type { Handler, HttpListener, HttpOptions } from "./listener.ts";
 
+/** Each is undefined while it is not bound. */
 export interface Endpoints {
-  readonly admin: HttpListener | undefined;
-  readonly metrics: HttpListener | undefined;
+  admin?: HttpListener | undefined;
+  metrics?: HttpListener | undefined;
 }
 
-/** If a port is busy or, as in Apache, its certificates are unusable, the server logs a warning and runs without it. */
+type Bind = () => Promise<HttpListener>;
+
+const REMINDER_TRIES = 30;
+
+/**
+ * If a port cannot be bound or, as in Apache, its certificates are unusable, the server logs a warning and runs without
+ * it. A port that is busy, or whose address is not there yet, is tried until the server stops.
+ */
 export async function openEndpoints(instance: Instance): Promise<Endpoints> {
   const { facts } = instance;
   const { admin, metrics, where, preferIPv6 } = instance.config;
   const listen = async (options: Omit<HttpOptions, "preferIPv6">, handler: Handler): Promise<HttpListener> =>
     (await import("./listener.ts")).listenHttp({ ...options, preferIPv6 }, handler, facts);
-  const openAdmin = async (): Promise<HttpListener | undefined> => {
-    if (admin === undefined) return undefined;
+  const prepareAdmin = async (settings: AdminSettings): Promise<Bind> => {
     let tls: HttpOptions["tls"];
-    if (admin.tls !== undefined) {
+    if (settings.tls !== undefined) {
       const { contextSource, listening } = await import("../tls/context.ts");
       tls = listening(
-        admin.tls,
-        !admin.forceHttps,
-        contextSource(admin.tls, { prefix: "ssl.quorum.", where }, facts.log.bind(facts)),
+        settings.tls,
+        !settings.forceHttps,
+        contextSource(settings.tls, { prefix: "ssl.quorum.", where }, facts.log.bind(facts)),
       );
     }
-    const address = await bindAddress(admin.host, preferIPv6);
-    const handler = (await import("./admin-server.ts")).adminHandler(instance, admin, address);
-    const listener = await listen({ ...admin, host: address, tls }, handler);
-    (await import("./open-root.ts")).watchOpenRoot(instance);
-    return listener;
-  };
-  const openMetrics = async (): Promise<HttpListener | undefined> =>
-    metrics && listen(metrics, (await import("./prometheus.ts")).prometheusHandler(instance, metrics));
-  const warn =
-    (key: string) =>
-    (error: Error): undefined => {
-      facts.log("warn", `${where(key)}: ${error.message}; continuing without this HTTP port`);
+    return async () => {
+      const address = await bindAddress(settings.host, preferIPv6);
+      const handler = (await import("./admin-server.ts")).adminHandler(instance, settings, address);
+      const listener = await listen({ ...settings, host: address, tls }, handler);
+      (await import("./open-root.ts")).watchOpenRoot(instance);
+      return listener;
     };
-  return {
-    admin: await openAdmin().catch(warn("admin.serverPort")),
-    metrics: await openMetrics().catch(warn("metricsProvider.httpPort")),
   };
+  const prepareMetrics = async (settings: MetricsSettings): Promise<Bind> => {
+    const handler = (await import("./prometheus.ts")).prometheusHandler(instance, settings);
+    return () => listen(settings, handler);
+  };
+  const endpoints: Endpoints = {};
+  const open = async (name: keyof Endpoints, key: string, prepared: Promise<Bind>, attempt = 1): Promise<void> => {
+    try {
+      const listener = await (await prepared)();
+      if (instance.host.stopped) return listener.close();
+      endpoints[name] = listener;
+      if (attempt > 1) facts.log("info", "listener bound", { port: name, to: listener.port });
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      const warning = `${where(key)}: ${message}; continuing without this HTTP port`;
+      if (!TRANSIENT.includes(code)) return facts.log("warn", warning);
+      if (attempt % REMINDER_TRIES === 1) facts.log("warn", `${warning}, and trying again`, { attempt });
+      const retry = (): void => void (instance.host.stopped || open(name, key, prepared, attempt + 1));
+      setTimeout(retry, BIND_PAUSE_MS).unref();
+    }
+  };
+  if (admin !== undefined) await open("admin", "admin.serverPort", prepareAdmin(admin));
+  if (metrics !== undefined) await open("metrics", "metricsProvider.httpPort", prepareMetrics(metrics));
+  return endpoints;
 }

@@ -240,8 +240,7 @@ test("a reconfiguration to a busy client port frees the old one, and a later one
   const entry = new TextDecoder().decode((await there.getConfig()).data!).match(/^server\.3=.*;/m)![0];
   const busy = all[0]!.clientPort;
   await there.reconfig({ joining: [`${entry}127.0.0.1:${busy}`] });
-  await until("the port is closed", () => said.some((line) => line.startsWith("the client port is closed")));
-  expect(said.join("\n")).toContain(`${busy} is in use`);
+  await until("the port is closed", () => said.some((line) => line.includes(`${busy} is in use`)));
   expect(server.clientPort).toBeUndefined();
   expect(await modeOf(third)).toBeUndefined();
   // Over the connection that it had before.

@@ -54,7 +54,9 @@ test("a listener moves with its name, and stays while the name has no usable add
   const actor = { onStarted() {}, onAccepted() {}, onClosed() {}, deadline: () => Infinity } as unknown as Actor;
   const host = await startNetHost(actor, { listeners });
   onTestFinished(async () => void (await host.kill()));
-  const following = new MovingPorts(host, readConfigFile(new Site().file), listeners, facts).followNames(1);
+  const moving = new MovingPorts(host, readConfigFile(new Site().file), listeners, facts);
+  moving.start(false);
+  const following = moving.followNames(1);
   const { tcpPort } = listeners[0]!;
   const openAfter = async (addresses: string[] | undefined): Promise<boolean[]> => {
     if (addresses === undefined) names.delete("own");

@@ -35,6 +35,13 @@ export function isWhitelisted(word: Word, { fourLetterWords, readOnlyModeEnabled
   return word === "isro" && readOnlyModeEnabled;
 }
 
+/** The answer to `srvr why`. */
+function troubleOf({ waiting, config }: WordSource): string {
+  const lines = waiting === undefined ? [] : [`Waiting: ${waiting.reason}`, `Command: ${waiting.command}`];
+  for (const problem of config.description.unboundPorts?.() ?? []) lines.push(`Warning: ${problem}`);
+  return lines.map((line) => `${printable(line)}\n`).join("");
+}
+
 /**
  * The answer's text; undefined closes the connection without a byte. `rest` is what followed the word. An answer that
  * grows with the server's load is a generator, and the server may change between its pieces.
@@ -46,8 +53,8 @@ export function answerWord(
   word: Word,
   rest: Uint8Array,
 ): string | Generator<string> | undefined {
-  if (word === "srvr" && source.waiting !== undefined && decodeUtf8(rest, 0, rest.length) === ASK_WHY)
-    return `Waiting: ${printable(source.waiting.reason)}\nCommand: ${printable(source.waiting.command)}\n`;
+  const trouble = word === "srvr" && decodeUtf8(rest, 0, rest.length) === ASK_WHY ? troubleOf(source) : "";
+  if (trouble !== "") return trouble;
   if (source.state === undefined && !ALWAYS.has(word)) return NOT_SERVING;
   const state = source.state!;
   switch (word) {

@@ -87,7 +87,8 @@ test("quorum config: parse errors say what is wrong and how to fix it", () => {
   expect(errorOf("server.1=a:1:2;x")).toMatch(/^server.1: "x" is not a client port or host:port/);
   expect(errorOf("server.1=a:1:2;2181;2281;2381")).toMatch(/more than two ";"/);
   expect(errorOf("server.1=a:1:2;;x")).toMatch(/^server.1: "x" is not a client port .*;;2281 for TLS$/);
-  expect(errorOf("server.1=a:1:2;;")).toMatch(/"" is not a client port/);
+  expect(errorOf("server.1=a:1:")).toMatch(/must name a host, the quorum port and the election port/);
+  expect(errorOf("server.1=;")).toMatch(/"" is not of the form/);
   expect(errorOf("server.1=a:1:2;2181;b:2181")).toMatch(/the plain port and the TLS port are both 2181/);
   expect(errorOf("server.1=a:1:2\nserver.1=b:1:2")).toBe("server.1: is given twice; remove one of the lines");
   expect(errorOf("server.x=a:1:2")).toMatch(/^server.x: is not a membership key/);
@@ -198,6 +199,10 @@ test.each([
   [";;b:2281", ";;b:2281"],
   [";b:2181;[::1]:2281", ";b:2181;[0:0:0:0:0:0:0:1]:2281"],
   [";2181;", ";0.0.0.0:2181"],
+  ...[";", ";;;", ":", "::", ":participant;", ":participant:", "|", " ; "].map((ending) => [ending, ""]),
+  [":;b:2181", ";b:2181"],
+  [";b:2181:", ";b:2181"],
+  [";2181:", ";0.0.0.0:2181"],
 ])("quorum config: the client addresses %s are printed as %s", (written, printed) => {
   const text = parsed(`server.1=a:1:2${written}`).text();
   expect(text).toBe(`server.1=a:1:2:participant${printed}\nversion=0`);

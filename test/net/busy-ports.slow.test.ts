@@ -1,0 +1,175 @@
+/** Ports that are busy for a while, and a quorum port that members share. */
+import { once } from "node:events";
+import fs from "node:fs";
+import net from "node:net";
+import { expect, onTestFinished, test } from "vitest";
+import { readConfigFile } from "../../net/config/file.ts";
+import { diagnose } from "../../net/doctor/doctor.ts";
+import { startsWithSharedPort } from "../../net/shared-quorum-port.ts";
+import { freePort } from "../../real/servers/free-port.ts";
+import { fullTest } from "../support/size.ts";
+import { eventually, leaderFirst, PROMETHEUS, Site } from "./site.ts";
+
+async function hold(port: number): Promise<net.Server> {
+  const holder = net.createServer((socket) => socket.destroy()).listen(port, "127.0.0.1");
+  onTestFinished(() => void holder.close());
+  await once(holder, "listening");
+  return holder;
+}
+
+async function isOpen(port: number): Promise<boolean> {
+  const socket = net.connect(port, "127.0.0.1");
+  const connected = await once(socket, "connect").then(Boolean, () => false);
+  socket.destroy();
+  return connected;
+}
+
+interface Member {
+  readonly id: number;
+  readonly quorum: number;
+  readonly election: number;
+  readonly client: number;
+}
+const lineOf = ({ id, quorum, election, client }: Member): string =>
+  `server.${id}=127.0.0.1:${quorum}:${election};127.0.0.1:${client}`;
+
+/** Three members with reconfig, not yet started. */
+async function ensemble(sharedPort?: number): Promise<Map<Site, Member>> {
+  const members: Member[] = [];
+  for (const id of [1, 2, 3])
+    members.push({
+      id,
+      quorum: sharedPort ?? (await freePort()),
+      election: await freePort(),
+      client: await freePort(),
+    });
+  return new Map(
+    members.map((member) => {
+      const site = new Site(...members.map(lineOf), "reconfigEnabled=true", "skipACL=yes");
+      fs.writeFileSync(site.file, fs.readFileSync(site.file, "utf8").replaceAll(/^clientPort.*\n/gm, ""));
+      site.write("data/myid", String(member.id));
+      return [site, member];
+    }),
+  );
+}
+const startAll = async (sites: Iterable<Site>): Promise<Site[]> =>
+  leaderFirst(await Promise.all([...sites].map((site) => site.start())));
+
+test("busy ports: a member binds the ports of a reconfig once they are free, and can then lead", async () => {
+  const members = await ensemble();
+  const [leader, moved, behind] = (await startAll(members.keys())) as [Site, Site, Site];
+  const old = members.get(moved)!;
+  const next = { ...old, quorum: await freePort(), election: await freePort() };
+  const holders = [await hold(next.quorum), await hold(next.election)];
+  const zk = await leader.connect();
+  await zk.reconfig({ joining: [lineOf(next)] });
+  await eventually(async () => {
+    const answer = await moved.word("srvr why");
+    for (const port of ["quorum", "election"] as const)
+      expect(answer).toMatch(new RegExp(`^Warning: the ${port} port is not bound: .* ${next[port]} is in use`, "m"));
+    expect(moved.log).toMatch(new RegExp(`^error .* ${next.quorum} is in use.*; trying again`, "m"));
+  });
+  expect(await isOpen(old.quorum)).toBe(false);
+  for (const holder of holders) holder.close();
+  await eventually(async () => expect(await moved.word("srvr why")).toContain("Mode: follower"));
+  await behind.server.stop();
+  await zk.create("/newest");
+  await zk.close();
+  await leader.server.stop();
+  expect(await leaderFirst([await behind.start(), moved])).toEqual([moved, behind]);
+});
+
+test("busy ports: two members swap all their ports in one reconfig", async () => {
+  const members = await ensemble();
+  const [leader, a, b] = (await startAll(members.keys())) as [Site, Site, Site];
+  const [first, second] = [members.get(a)!, members.get(b)!];
+  const swapped = [lineOf({ ...second, id: first.id }), lineOf({ ...first, id: second.id })];
+  const zk = await leader.connect();
+  await zk.reconfig({ joining: swapped });
+  await eventually(() => expect([a.server.clientPort, b.server.clientPort]).toEqual([second.client, first.client]));
+  await zk.close();
+  await leader.server.kill();
+  expect(await leaderFirst([a, b])).toHaveLength(2);
+});
+
+test("busy ports: an old quorum port stays open while the new address is not this machine's", async () => {
+  const [quorum, election, client] = [await freePort(), await freePort(), await freePort()];
+  const rest = `:${quorum}:${election};127.0.0.1:${client}`;
+  const site = new Site(`server.1=127.0.0.1${rest}`, "standaloneEnabled=false", "reconfigEnabled=true", "skipACL=yes");
+  site.add(`clientPort=${client}`).write("data/myid", "1");
+  await site.start();
+  // An address for documentation. It is only bound, because a single member dials no one.
+  await (await site.connect()).reconfig({ joining: [`server.1=192.0.2.1${rest}`] });
+  await eventually(async () => expect(await site.word("srvr why")).toMatch(/quorum port .* not an address of this/));
+  expect([await isOpen(quorum), await isOpen(election)]).toEqual([true, true]);
+});
+
+test("busy ports: the AdminServer and the metrics open once their ports are free", async () => {
+  const [adminPort, metricsPort] = [await freePort(), await freePort()];
+  const holders = [await hold(adminPort), await hold(metricsPort)];
+  const site = new Site(`admin.serverPort=${adminPort}`, "admin.serverAddress=127.0.0.1", ...PROMETHEUS);
+  await site.add(`metricsProvider.httpPort=${metricsPort}`).start();
+  expect(site.log.match(/^warn .*EADDRINUSE.*trying again/gm)).toHaveLength(2);
+  for (const holder of holders) holder.close();
+  await eventually(() => expect(site.server).toMatchObject({ adminPort, metricsPort }));
+  expect((await site.http("ruok")).status).toBe(200);
+  await site.server.stop();
+  expect([await isOpen(adminPort), await isOpen(metricsPort)]).toEqual([false, false]);
+});
+
+test("shared quorum port: only the leader binds it, through kills and restarts", async () => {
+  const port = await freePort();
+  const [first, ...others] = [...(await ensemble(port)).keys()] as [Site, ...Site[]];
+  await first.start();
+  expect(await isOpen(port)).toBe(false);
+  const holder = await hold(port);
+  expect((await diagnose(others[0]!.file, {})).findings.filter(({ check }) => check === "ports")).toMatchObject([
+    { message: expect.stringContaining("admin.enableServer") },
+    { severity: "note", message: expect.stringContaining("binds it only while it leads") },
+  ]);
+  await once(holder.close(), "close");
+  const all = [first, ...(await Promise.all(others.map((site) => site.start())))];
+  for (const end of ["kill", "stop", "kill"] as const) {
+    const [leader, ...followers] = (await leaderFirst(all)) as [Site, ...Site[]];
+    await leader.server[end]();
+    await leaderFirst(followers);
+    await leader.start();
+  }
+  const [leader, ...followers] = (await leaderFirst(all)) as [Site, ...Site[]];
+  for (const follower of followers) await follower.server.kill();
+  await eventually(async () => expect(await isOpen(port)).toBe(false));
+  expect(await leader.word("srvr why")).not.toContain("Warning");
+});
+
+fullTest("shared quorum port: a reconfig makes members share a port, and gives them their own again", async () => {
+  const members = await ensemble();
+  const [leader, a, b] = (await startAll(members.keys())) as [Site, Site, Site];
+  const { quorum } = members.get(a)!;
+  const zk = await leader.connect();
+  await zk.reconfig({ joining: [lineOf({ ...members.get(b)!, quorum })] });
+  await eventually(async () => expect(await isOpen(quorum)).toBe(false));
+  await zk.close();
+  await leader.server.kill();
+  const [second] = await leaderFirst([a, b]);
+  await leaderFirst([await leader.start(), second!]);
+  // If the leader moves its port, the connection is lost before the reply.
+  await (await leader.connect()).reconfig({ joining: [lineOf(members.get(b)!)] }).catch(() => {});
+  await eventually(async () =>
+    expect([await isOpen(quorum), await isOpen(members.get(b)!.quorum)]).toEqual([true, true]),
+  );
+});
+
+test.each([
+  ["127.0.0.1:2888:3888", "127.0.0.1:2888:3889", true],
+  ["127.0.0.1:2888:3888", "localhost:2888:3889", true],
+  ["0.0.0.0:2888:3888", "127.0.0.2:2888:3889", true],
+  ["[::1]:2888:3888", "[0::1]:2888:3889", true],
+  ["127.0.0.1:2888:3888", "127.0.0.2:2888:3889", false],
+  ["127.0.0.1:2888:3888", "127.0.0.1:2889:3889", false],
+  ["0.0.0.0:2888:3888", "192.0.2.1:2888:3889", false],
+  ["0.0.0.0:2888:3888", "zk2:2888:3888", false],
+])("shared quorum port: %s beside %s is %s", async (own, other, isShared) => {
+  const site = new Site(`server.1=${own}`, `server.2=${other}`);
+  site.write("data/myid", "1");
+  expect(await startsWithSharedPort(readConfigFile(site.file))).toBe(isShared);
+});
