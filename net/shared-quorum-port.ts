@@ -4,7 +4,7 @@
  */
 import os from "node:os";
 import type { Address } from "../core/actor.ts";
-import { portOf, QuorumConfig } from "../core/quorum/config.ts";
+import { portOf, QuorumConfig, rivalAddresses } from "../core/quorum/config.ts";
 import type { Member } from "../core/quorum/config.ts";
 import type { ServeConfig } from "./config/file.ts";
 import { bindAddress } from "./host/bind-address.ts";
@@ -22,11 +22,7 @@ export async function startsWithSharedPort(config: ServeConfig): Promise<boolean
 }
 
 export async function sharesQuorumPort(config: ServeConfig, own: Member, members: readonly Member[]): Promise<boolean> {
-  // Election ports are always bound, so a member with the same one is at another address. That saves most look-ups.
-  const electionPorts = own.electionAddresses.map(portOf);
-  const others = members
-    .filter(({ id, electionAddresses }) => id !== own.id && !electionPorts.includes(portOf(electionAddresses[0]!)))
-    .flatMap(({ quorumAddresses }) => quorumAddresses);
+  const others = rivalAddresses(own, members);
   for (const mine of own.quorumAddresses) {
     for (const other of others) if (portOf(other) === portOf(mine) && (await collide(config, mine, other))) return true;
   }

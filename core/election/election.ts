@@ -11,8 +11,10 @@ import { formatZxid } from "../base/zxid.ts";
 import { invariant } from "../invariant.ts";
 import type { Bugs } from "../mutants.ts";
 import { NO_BUGS } from "../mutants.ts";
+import type { Notification } from "../protocol/election-messages.ts";
 import { PeerState } from "../protocol/election-messages.ts";
 import { ZXID_NONE } from "../protocol/quorum-packets.ts";
+import { rivalAddresses } from "../quorum/config.ts";
 import { Abstention } from "./additions/abstention.ts";
 import { NonVoterQueries } from "./additions/non-voter-queries.ts";
 import { FastLeaderElection } from "./fast-leader-election.ts";
@@ -164,8 +166,16 @@ export class Election implements ElectionParts {
     if (phase.kind === "settled") {
       this.#answer(cx, from);
       if (isVoter) this.host.onVoterLooks(cx);
-      if (from === this.vote.leader && n.round > this.vote.round) this.host.onLeaderLooks?.(cx);
+      if (from === this.vote.leader) this.#onLeaderLooks(cx, n);
     } else if (this.#queries.admit(cx.now, from)) this.#algorithm.sendProposal(cx, from);
+  }
+
+  #onLeaderLooks(cx: Context, { round, leader }: Notification): void {
+    const { members } = this.host.view.current;
+    const chosen = members.get(this.vote.leader);
+    const sharesPort = chosen !== undefined && rivalAddresses(chosen, members.values()).length > 0;
+    // A server that has failed to lead abstains in the same round.
+    if (round > this.vote.round || (sharesPort && leader === NO_VOTE.leader)) this.host.onLeaderLooks?.(cx, sharesPort);
   }
 
   /** A voter gets the round of the settled vote, and a non-voter the logical clock, as in Java. */

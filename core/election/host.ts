@@ -20,8 +20,11 @@ export interface ElectionHost {
   onElected(cx: Context, vote: Vote): void;
   /** A voter is looking while this server has a role. */
   onVoterLooks(cx: Context): void;
-  /** The server that this one has chosen as its leader has begun a later election. */
-  onLeaderLooks?(cx: Context): void;
+  /**
+   * The server that this one has chosen as its leader has begun a later election. `mayFollowAnother`: it shares its
+   * quorum port, so the connection to that port may have reached another leader.
+   */
+  onLeaderLooks?(cx: Context, mayFollowAnother?: boolean): void;
   /** A notification carried a newer configuration. True if the server adopts it, which restarts the election. */
   onNewerConfig(cx: Context, config: QuorumConfig, n?: Notification): boolean;
   /** Failed attempts to follow `leader` since this server last served clients. */

@@ -188,6 +188,17 @@ export function clientAddressesOf({ clientAddress, secureClientAddress }: Member
   return [clientAddress, secureClientAddress].filter((address) => address !== undefined);
 }
 
+/**
+ * The other members' quorum addresses that may be the same socket as one of `own`, on one machine. Election ports are
+ * always bound, so a member with the same election port is at another address.
+ */
+export function rivalAddresses(own: Member, members: Iterable<Member>): Address[] {
+  const [quorumPorts, electionPorts] = [own.quorumAddresses.map(portOf), own.electionAddresses.map(portOf)];
+  return [...members]
+    .filter(({ id, electionAddresses }) => id !== own.id && !electionPorts.includes(portOf(electionAddresses[0]!)))
+    .flatMap(({ quorumAddresses }) => quorumAddresses.filter((address) => quorumPorts.includes(portOf(address))));
+}
+
 export function portOf(address: Address): number {
   return Number(address.slice(address.lastIndexOf(":") + 1));
 }

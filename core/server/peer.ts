@@ -346,8 +346,8 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     if (this.role instanceof Leader) this.role.onVoterLooks(cx);
   }
   /** @deprecated Internal. Once the leader has named an epoch, its connection shows whether it still leads. */
-  onLeaderLooks(cx: Context): void {
-    if (this.role?.epoch === 0) this.role.abort(cx, "the leader has begun another election");
+  onLeaderLooks(cx: Context, mayFollowAnother = false): void {
+    if (this.role?.epoch === 0 || mayFollowAnother) this.role?.abort(cx, "the leader has begun another election");
   }
   /** @deprecated Internal. */
   failedAttempts(leader: number): number {

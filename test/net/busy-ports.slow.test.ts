@@ -1,4 +1,5 @@
 /** Ports that are busy for a while, and a quorum port that members share. */
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
@@ -7,6 +8,7 @@ import { readConfigFile } from "../../net/config/file.ts";
 import { diagnose } from "../../net/doctor/doctor.ts";
 import { startsWithSharedPort } from "../../net/shared-quorum-port.ts";
 import { freePort } from "../../real/servers/free-port.ts";
+import { COMMAND } from "../support/project.ts";
 import { fullTest } from "../support/size.ts";
 import { eventually, leaderFirst, PROMETHEUS, Site } from "./site.ts";
 
@@ -34,7 +36,7 @@ const lineOf = ({ id, quorum, election, client }: Member): string =>
   `server.${id}=127.0.0.1:${quorum}:${election};127.0.0.1:${client}`;
 
 /** Three members with reconfig, not yet started. */
-async function ensemble(sharedPort?: number): Promise<Map<Site, Member>> {
+async function ensemble(sharedPort?: number, ...lines: string[]): Promise<Map<Site, Member>> {
   const members: Member[] = [];
   for (const id of [1, 2, 3])
     members.push({
@@ -45,7 +47,7 @@ async function ensemble(sharedPort?: number): Promise<Map<Site, Member>> {
     });
   return new Map(
     members.map((member) => {
-      const site = new Site(...members.map(lineOf), "reconfigEnabled=true", "skipACL=yes");
+      const site = new Site(...members.map(lineOf), "reconfigEnabled=true", "skipACL=yes", ...lines);
       fs.writeFileSync(site.file, fs.readFileSync(site.file, "utf8").replaceAll(/^clientPort.*\n/gm, ""));
       site.write("data/myid", String(member.id));
       return [site, member];
@@ -157,6 +159,30 @@ fullTest("shared quorum port: a reconfig makes members share a port, and gives t
   await eventually(async () =>
     expect([await isOpen(quorum), await isOpen(members.get(b)!.quorum)]).toEqual([true, true]),
   );
+});
+
+fullTest("shared quorum port: after a pause of the leader, every member names the server that it follows", async () => {
+  const [one, two, three] = [...(await ensemble(await freePort(), "tickTime=300")).keys()] as [Site, Site, Site];
+  const child = spawn(process.execPath, [COMMAND, "serve", three.file], { stdio: ["ignore", "pipe", "inherit"] });
+  onTestFinished(async () => void (child.kill("SIGKILL") && (await once(child, "exit"))));
+  child.stdout.on("data", (text: Buffer) => (three.log += text.toString()));
+  const named = ({ log }: Site): string | undefined =>
+    [...log.matchAll(/"leader":(\d),"zxid":"\w+","sessions"/g)].at(-1)?.[1];
+  for (const site of [two, one]) {
+    await site.start();
+    await eventually(() => expect(named(site)).toBe("3"));
+  }
+  child.kill("SIGSTOP");
+  // After its second failure to lead, a member abstains.
+  const failures = ({ log }: Site): number => log.match(/^error .* is in use.*; trying again/gm)?.length ?? 0;
+  await eventually(() => expect(Math.max(failures(one), failures(two))).toBeGreaterThan(1));
+  one.log = two.log = "";
+  child.kill("SIGCONT");
+  await eventually(() => {
+    expect(named(one)).toBeDefined();
+    expect([named(two), named(three)]).toEqual([named(one), named(one)]);
+  });
+  expect(await (await one.connect()).create("/a")).toBe("/a");
 });
 
 test.each([
