@@ -109,7 +109,7 @@ export class Instance {
         forceSync: config.forceSync,
         directWrites: config.directWrites,
       },
-      dialling: this.#ports.dialling,
+      dialling: { ...this.#ports.dialling, outcomes: "logins" in actor ? actor.logins : undefined },
       bareSockets: config.bareSockets !== false,
       facts: withHooks(facts, onRecovered, onActivated, (role) => moving.setLeading(role === "leading")),
     }));

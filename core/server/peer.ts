@@ -40,6 +40,7 @@ import type { Proposal, Role, RoleHost } from "../zab/role.ts";
 import type { ClientLink } from "./clients/connection.ts";
 import type { ClientPort, PortServer, ServerMode, WordAnswer } from "./clients/port.ts";
 import type { Database } from "./database.ts";
+import { LoginRecord } from "./login-record.ts";
 import { Membership } from "./membership.ts";
 import type { OwnOrigin } from "./own-report.ts";
 import { ownOrigin, ownReport } from "./own-report.ts";
@@ -72,6 +73,8 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   readonly repair: Repair;
   /** @deprecated Internal. */
   readonly restore: Restore;
+  /** @internal Filled by the layers below this class: the host's TLS, and quorum SASL. */
+  readonly logins: LoginRecord = new LoginRecord();
   readonly #bugs: Bugs;
   readonly #parts: ServerParts;
   readonly #port: ClientPort;
@@ -107,7 +110,12 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
 
   /** Why this member has no leader, or another does not join it, and what the operator can do. */
   get waiting(): Waiting | undefined {
-    return this.#life.loss.waiting;
+    const { waiting } = this.#life.loss;
+    if (waiting === undefined || waiting.kind === "ensemble" || waiting.kind === "repair") return waiting;
+    const present = [this.myId, ...this.#life.rejoin.reports.present.map(([id]) => id)];
+    const { members, voters } = this.view.current;
+    const absent = voters.filter((id) => !present.includes(id)).map((id) => members.get(id)!);
+    return this.logins.explain(waiting, absent);
   }
 
   /** Replaces the data of the whole ensemble with a backup. The restore begins at the next deadline. */

@@ -51,6 +51,8 @@ export interface Dialling {
   readonly tls?: TlsDialler | undefined;
   /** In place of `dns.lookup`. */
   readonly lookup?: LookupFunction | undefined;
+  /** Learns how each attempt ends. A `failure` is that of the TLS handshake. */
+  readonly outcomes?: { onReached(to: Address, failure?: string): void; onUnreachable(to: Address): void } | undefined;
 }
 export interface TlsDialler {
   /** Starts a connection that emits `secureConnect` once the peer is verified. */
@@ -156,7 +158,7 @@ export class Tcp {
 
   connect(conn: ConnId, to: Address): void {
     const { host, port } = splitAddress(to);
-    const { keepAlive = false, timeout, open, tls, lookup } = this.#dialling;
+    const { keepAlive = false, timeout, open, tls, lookup, outcomes } = this.#dialling;
     const onread = readInto(this.#linkHost.readBuffer, () => link);
     const dial = (): Socket => {
       try {
@@ -173,16 +175,26 @@ export class Tcp {
     const socket = dial();
     const link: Link = this.#add(conn, socket, "dialled");
     const timer = timeout === undefined ? undefined : setTimeout(() => socket.destroy(), timeout);
-    const settled = (): void => clearTimeout(timer);
-    socket.once("close", settled);
+    let isReached = false;
+    const reached = (failure?: string): void => {
+      isReached = true;
+      outcomes?.onReached(to, failure);
+    };
+    socket.once("close", () => {
+      clearTimeout(timer);
+      if (!isReached) outcomes?.onUnreachable(to);
+    });
     const connected = (): void => {
-      settled();
+      clearTimeout(timer);
+      reached();
       link.opened(tls === undefined ? this.#bareSockets.descriptorOf(socket) : undefined);
     };
     if (tls === undefined) return void socket.once("connect", connected);
     const refused = (error: NodeJS.ErrnoException): void => {
       const reason = error.code === "INVALID_PURPOSE" ? lacksPurpose("serverAuth") : detailOf(error);
       this.#events.log(isTlsError(error) ? "warn" : "debug", "no TLS connection", { to, error: reason });
+      // A server without TLS only closes the connection.
+      if (isTlsError(error) || error.code === "ECONNRESET") reached(isTlsError(error) ? reason : undefined);
     };
     socket.once("error", refused);
     socket.once("secureConnect", () => {

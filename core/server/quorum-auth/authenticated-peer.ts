@@ -36,6 +36,7 @@ const INCOMING_MAX = 64;
 const WARNING_INTERVAL: Millis = 5000;
 /** Distinct reasons logged per interval. Several, so that a frequent one does not hide the real cause. */
 const REASONS_MAX = 4;
+const TIMED_OUT = "timed out";
 const KDC_TIMED_OUT = "timed out; check that the KDC answers";
 /** An election greeting begins with a negative version, a quorum packet with a small positive type. */
 const GREETING_FIRST_BYTE = 0xff;
@@ -123,7 +124,7 @@ export class AuthenticatedPeer implements Actor {
   onDeadline(cx: Context): void {
     for (const [conn, pending] of this.#pending) {
       const { pollAt } = pending.handshake;
-      const reason = waitsForKdc(pending) ? KDC_TIMED_OUT : "timed out";
+      const reason = waitsForKdc(pending) ? KDC_TIMED_OUT : TIMED_OUT;
       if (pending.until <= cx.now) this.#conclude(cx, conn, pending, { ok: false, reason });
       else if (pollAt <= cx.now) this.#conclude(cx, conn, pending, this.#advance(cx, pending));
     }
@@ -168,7 +169,9 @@ export class AuthenticatedPeer implements Actor {
   #conclude(cx: Context, conn: ConnId, pending: Pending, result: SaslResult | undefined): void {
     if (result === undefined) return;
     const { handshake, port, held, remote } = pending;
-    if (!result.ok && (port === undefined || this.#auth.required)) return this.#fail(cx, conn, pending, result.reason);
+    const failure = !result.ok && (port === undefined || this.#auth.required) ? result.reason : undefined;
+    if (failure !== TIMED_OUT) this.#record(pending, failure);
+    if (failure !== undefined) return this.#fail(cx, conn, pending, failure);
     handshake.dispose();
     this.#pending.delete(conn);
     // Held bytes are dropped: they may be the FOLLOWERINFO of a role that has ended.
@@ -177,6 +180,15 @@ export class AuthenticatedPeer implements Actor {
     this.#readAhead.set(conn, { chunks: [...held, handshake.input.unread()], paused: false });
     if (port !== undefined) this.#peer.onAccepted(this.#inner(cx), conn, port, remote);
     this.#deliver(cx);
+  }
+
+  /** For `vivarium status`. A caller is known only by the id in its election greeting. */
+  #record({ port, remote, held }: Pending, failure: string | undefined): void {
+    const { logins, view } = this.#peer;
+    if (port === undefined) return logins.onOwnLogin(remote, failure);
+    const greeting = port === "election" && held.length > 0 ? readGreeting(held[0]!) : undefined;
+    const caller = typeof greeting === "object" ? view.current.members.get(Number(greeting.id)) : undefined;
+    if (caller !== undefined) logins.onTheirLogin(caller.electionAddresses[0]!, failure === undefined);
   }
 
   #deliver(cx: Context): void {
