@@ -27,6 +27,7 @@ const ADDRESS = /^[^/\\]*:(\d|\/\/)/;
 const HELP = `
 Sends srvr to the client port in zoo.cfg or its dynamic configuration file. If there is only a secureClientPort,
 the zookeeper.ssl.* properties in CLIENT_JVMFLAGS, SERVER_JVMFLAGS and JVMFLAGS name the key and trust stores.
+If they name no key store, ssl.client.keyStore in zoo.cfg is used, and by default its ssl.trustStore.
 For host:port, -Dzookeeper.client.secure=true there selects TLS, as it does for the shell.
 
 Exit code: 0 if the server serves, otherwise 1. A member without a quorum does not serve: standard error
@@ -37,6 +38,8 @@ interface Target {
   readonly host: string;
   readonly port: number;
   readonly isSecure: boolean;
+  /** Its zoo.cfg, if the server asks for a certificate. */
+  readonly storesFrom?: string | undefined;
 }
 
 export function register(command: Command): void {
@@ -80,7 +83,10 @@ async function printStatus(target: Target): Promise<boolean> {
       printError(
         "the server is running, but it is not serving clients; for scripts, zkServer.sh's line for that follows",
       );
-    else if (isSecure) printError("the TLS settings are the -Dzookeeper.ssl.* properties in CLIENT_JVMFLAGS");
+    else if (isSecure)
+      printError(
+        "the TLS settings are the -Dzookeeper.ssl.* properties in CLIENT_JVMFLAGS, or ssl.client.keyStore in zoo.cfg",
+      );
     process.stdout.write("Error contacting service. It is probably not running.\n");
     return false;
   }
@@ -111,8 +117,15 @@ function targetIn(file: string): Target | undefined {
     const config = inspectConfig(readTextFile(file), origin, findings);
     if (config?.clientPort !== undefined)
       return { host: config.clientPortAddress ?? "localhost", port: config.clientPort, isSecure: false };
-    if (config?.secureClientPort !== undefined)
-      return { host: config.secureClientPortAddress ?? "localhost", port: config.secureClientPort, isSecure: true };
+    if (config?.secureClientPort !== undefined) {
+      const storesFrom = (config.tls!.clientAuth ?? "need") === "need" ? file : undefined;
+      return {
+        host: config.secureClientPortAddress ?? "localhost",
+        port: config.secureClientPort,
+        isSecure: true,
+        storesFrom,
+      };
+    }
     findings.messages("error").forEach(printError);
   } catch (error) {
     if (!(error instanceof StartError)) throw error;
@@ -127,8 +140,8 @@ async function printWaitReason(target: Target): Promise<void> {
     process.stderr.write(`${printable(line)}${label === "Command" ? "" : "."}\n`);
 }
 
-async function ask({ host, port, isSecure }: Target, question: string): Promise<string> {
-  const options = isSecure ? tlsOptions() : undefined;
+async function ask({ host, port, isSecure, storesFrom }: Target, question: string): Promise<string> {
+  const options = isSecure ? tlsOptions(storesFrom) : undefined;
   const socket = isSecure
     ? tls.connect({ ...options, host, port, servername: serverName(host) })
     : net.connect({ host, port });
@@ -145,9 +158,9 @@ async function ask({ host, port, isSecure }: Target, question: string): Promise<
 }
 
 /** From the variables that zkServer.sh passes to its client, in the same order. */
-function tlsOptions(): (tls.ConnectionOptions & SocketObserver) | undefined {
+function tlsOptions(zooCfg: string | undefined): (tls.ConnectionOptions & SocketObserver) | undefined {
   const JVMFLAGS = `${jvmFlags()} -Dzookeeper.client.secure=true -Dzookeeper.sasl.client=false`;
-  return readClientConfig(undefined, { JVMFLAGS }).tls;
+  return readClientConfig(undefined, { JVMFLAGS }, zooCfg).tls;
 }
 
 function printError(message: string): void {

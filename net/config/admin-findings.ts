@@ -1,11 +1,10 @@
 /** Warns about `admin.*` settings that are misspelled, or that have no effect because of other settings. */
-import { editDistance } from "../../core/base/edit-distance.ts";
 import type { Findings } from "./findings.ts";
+import { isMisspelling } from "./idle-keys.ts";
 import { MONITORING } from "./monitoring-keys.ts";
 import type { ConfigDraft } from "./rows.ts";
 
 const KNOWN: readonly string[] = MONITORING.map(({ key }) => key).filter((key) => /^admin\.\w/.test(key));
-const TYPOS_MAX = 2;
 
 /** `written`: the keys in zoo.cfg and `-D` flags. Nothing here fails `--strict`, as earlier releases accepted it. */
 export function reportUnmetAdminKeys(
@@ -37,11 +36,4 @@ export function reportUnmetAdminKeys(
   }
   if (admin.portUnification && admin.forceHttps)
     warn("admin.portUnification", "has no effect: admin.forceHttps refuses plain HTTP");
-}
-
-function isMisspelling(key: string, known: string): boolean {
-  return (
-    Math.abs(key.length - known.length) <= TYPOS_MAX &&
-    editDistance(key.toLowerCase(), known.toLowerCase()) <= TYPOS_MAX
-  );
 }

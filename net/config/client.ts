@@ -6,6 +6,7 @@ import { ExitCode, StartError } from "../start-error.ts";
 import { tlsContext } from "../tls/context.ts";
 import { namesakesIn } from "../tls/namesakes.ts";
 import { parseProperties } from "./properties.ts";
+import type { Property } from "./properties.ts";
 import { readTextFile } from "./read-file.ts";
 import { CLIENT_TLS, row, tlsRows } from "./rows.ts";
 import type { ConfigDraft, TlsSettings } from "./rows.ts";
@@ -17,15 +18,22 @@ import type { ClientTlsOptions, SocketObserver } from "../client-dialling.ts";
 
 type Lookup<T> = (key: string) => T;
 
-/** `file` is `-client-configuration`; it overrides CLIENT_JVMFLAGS and JVMFLAGS. Throws {@link StartError}. */
+/**
+ * `file` is `-client-configuration`; it overrides CLIENT_JVMFLAGS and JVMFLAGS. `zooCfg` is the file of a server that
+ * needs a certificate; it supplies the stores that those lack. Throws {@link StartError}.
+ */
 export function readClientConfig(
   file: string | undefined,
   env: Environment,
+  zooCfg?: string,
 ): Pick<ConnectOptions, "saslMechanism"> & { readonly tls?: (ClientTlsOptions & SocketObserver) | undefined } {
   const read = parseProperties(file === undefined ? "" : readTextFile(file));
   if (read.kind === "malformed") throw new StartError(`${file}:${read.line}: ${read.reason}`, ExitCode.invocation);
   const flags = systemProperties(env, ["CLIENT_JVMFLAGS", "JVMFLAGS"]);
-  const properties = new Map([...flags, ...read.properties].map((property) => [withoutPrefix(property.key), property]));
+  const given = [...flags, ...read.properties];
+  const properties = new Map(
+    [...given, ...storesIn(zooCfg, given)].map((property) => [withoutPrefix(property.key), property]),
+  );
   const get: Lookup<string | undefined> = (key) => properties.get(key)?.value;
   const where: Lookup<string> = (key) =>
     `${properties.get(key)?.variable ?? `${file}:${properties.get(key)?.line ?? 1}`}: ${key}`;
@@ -44,6 +52,19 @@ export function readClientConfig(
         ? undefined
         : logins.initiator(section, DigestService.client, realm ? `${service}@${realm}` : service),
   };
+}
+
+/** The lines of `ssl.client.keyStore` and `ssl.trustStore`. A store is taken whole, so that its password fits. */
+function storesIn(zooCfg: string | undefined, given: readonly Property[]): Property[] {
+  const read = parseProperties(zooCfg === undefined ? "" : readTextFile(zooCfg));
+  const lines = read.kind === "read" ? read.properties : [];
+  const names = (properties: readonly Property[], store: string): boolean =>
+    properties.some(({ key, value }) => withoutPrefix(key) === `ssl.${store}.location` && value !== "");
+  if (!names(lines, "client.keyStore") || names(given, "keyStore") || names(given, "client.keyStore")) return [];
+  const stores = names(given, "trustStore") ? ["client.keyStore"] : ["client.keyStore", "trustStore"];
+  return lines
+    .filter(({ key }) => stores.some((store) => withoutPrefix(key).startsWith(`ssl.${store}.`)))
+    .map((line) => ({ ...line, variable: `${zooCfg}:${line.line}` }));
 }
 
 function tlsOf(

@@ -3,11 +3,13 @@ import fs from "node:fs";
 import path from "node:path";
 import type { Address } from "../../core/actor.ts";
 import type { EnsembleConfig } from "../../core/config.ts";
+import type { ConfigError } from "../../core/quorum/config-text.ts";
 import { QuorumConfig } from "../../core/quorum/config.ts";
 import type { Member } from "../../core/quorum/config.ts";
 import { CLIENT_TLS, missingTrust, QUORUM_TLS } from "./rows.ts";
 import type { ConfigDraft, TlsSettings } from "./rows.ts";
 import { readServerId } from "../data-directory.ts";
+import { addressProblems, misreadLine, mistakeIn } from "./member-lines.ts";
 import { parseProperties } from "./properties.ts";
 import { ExitCode, StartError } from "../start-error.ts";
 import { shellQuote } from "../../core/base/printable.ts";
@@ -71,9 +73,11 @@ export function readMembership(draft: ConfigDraft, source: ConfigSource, dataDir
         "false needs members; add e.g. server.1=localhost:2888:3888 and a file myid",
       );
     }
-    return undefined;
+    if (draft.quorum.dynamicConfigFile === undefined) return undefined;
+    const warning = `${source.where("dynamicConfigFile")}: the file lists no member, so the server runs standalone`;
+    return { serverId: undefined, ensemble: undefined, serving: undefined, notes: [], warnings: [warning] };
   }
-  const { config, key } = found;
+  const { config, key, warnings = [] } = found;
   const alone = isAlone(draft, config, key, source);
   const serverId = readServerId(dataDir);
   if (alone) {
@@ -81,7 +85,15 @@ export function readMembership(draft: ConfigDraft, source: ConfigSource, dataDir
     const own = serverId === undefined ? undefined : config.members.get(serverId);
     if (own !== undefined) takeClientPorts(draft, own, source);
     const note = `${source.where(key)}: only one member is listed, so the server runs standalone`;
-    return { serverId, ensemble: undefined, serving: undefined, notes: [note], warnings: [] };
+    const unlisted = own === undefined && serverId !== undefined;
+    const mismatch = `${source.where(key)}: myid says ${serverId}, but only server ${config.voters[0]} is listed; an ensemble needs a line for each member`;
+    return {
+      serverId,
+      ensemble: undefined,
+      serving: undefined,
+      notes: [note],
+      warnings: unlisted ? [...warnings, mismatch] : warnings,
+    };
   }
   for (const limit of ["initLimit", "syncLimit"] as const) {
     if (!source.written(limit)) source.complain(limit, `is missing; write e.g. ${limit}=${draft.ensemble[limit]}`);
@@ -96,6 +108,9 @@ export function readMembership(draft: ConfigDraft, source: ConfigSource, dataDir
     serving: quorumPortsOf(draft, config, own, source),
     notes: config.listsTlsPort && draft.server.reconfigEnabled ? [`${source.where(key)}: ${TLS_PORTS_NOTE}`] : [],
     warnings: [
+      ...warnings,
+      ...clientPortWarning(draft, own, source),
+      ...addressProblems(config, own).map(([id, problem]) => `${source.where(keyOfLine(id, source))}: ${problem}`),
       ...warningsOf(config, key, source),
       ...idWarnings(config, key, source),
       ...peerTypeWarning(draft, own, source),
@@ -107,6 +122,7 @@ interface Members {
   readonly config: QuorumConfig;
   /** The key to name in errors about the list as a whole. */
   readonly key: string;
+  readonly warnings?: readonly string[];
 }
 
 function readMembers(draft: ConfigDraft, source: ConfigSource): Members | undefined {
@@ -116,7 +132,7 @@ function readMembers(draft: ConfigDraft, source: ConfigSource): Members | undefi
   const first = keys.find((key) => key.startsWith("server."));
   if (first === undefined) return undefined;
   const config = QuorumConfig.parse(lines.join("\n"));
-  if ("error" in config) return source.complain(config.key ?? first, config.reason);
+  if ("error" in config) return source.complain(config.key ?? first, reasonOf(config, lines));
   return { config, key: first };
 }
 
@@ -143,8 +159,30 @@ function readDynamicFile(given: string, draft: ConfigDraft, source: ConfigSource
   const version = /\.([0-9a-fA-F]{1,13})$/.exec(file)?.[1];
   if (version !== undefined) lines.push(`version=${version}`);
   const config = QuorumConfig.parse(lines.join("\n"));
-  if ("error" in config) return complain(`${file}: ${config.error}`);
-  return { config, key };
+  if ("error" in config)
+    return complain(`${file}: ${config.key === undefined ? "" : `${config.key}: `}${reasonOf(config, lines)}`);
+  const warnings = read.properties.flatMap((property) => {
+    const problem = misreadLine(property, true);
+    return problem === undefined ? [] : [`${source.where(key)}: ${file}:${property.line}: ${property.key}: ${problem}`];
+  });
+  return { config, key, warnings };
+}
+
+function reasonOf({ key, reason }: ConfigError, lines: readonly string[]): string {
+  // An error without a key may be about what follows a comma in a line.
+  const suspects = lines.filter((line) => line.startsWith(key === undefined ? "server." : `${key}=`));
+  return suspects.map((line) => mistakeIn(line.slice(line.indexOf("=") + 1))).find(Boolean) ?? reason;
+}
+
+function keyOfLine(id: number, { written }: ConfigSource): string {
+  return written(`server.${id}`) || !written("dynamicConfigFile") ? `server.${id}` : "dynamicConfigFile";
+}
+
+function clientPortWarning(draft: ConfigDraft, { id }: Member, source: ConfigSource): string[] {
+  if (draft.clientPort !== undefined || draft.secureClientPort !== undefined) return [];
+  return [
+    `${source.where(keyOfLine(id, source))}: this server has no client port, so no client or health check can connect to it; write e.g. clientPort=2181`,
+  ];
 }
 
 /**
@@ -274,7 +312,7 @@ function quorumPortsOf(draft: ConfigDraft, config: QuorumConfig, own: Member, so
   const trustError = tlsWanted ? missingTrust(quorum.tls, QUORUM_TLS, quorum.tlsOn ? "client" : "server") : undefined;
   if (trustError !== undefined) source.complain("ssl.quorum.trustStore.location", trustError);
   return {
-    key: source.written(`server.${own.id}`) ? `server.${own.id}` : "dynamicConfigFile",
+    key: keyOfLine(own.id, source),
     quorumAddresses: own.quorumAddresses,
     electionAddresses: own.electionAddresses,
     own,

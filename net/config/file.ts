@@ -8,6 +8,8 @@ import type { QuorumAuth } from "../../core/server/quorum-auth/authenticated-pee
 import { reportUnmetAdminKeys } from "./admin-findings.ts";
 import { applyProperty, findRow, mergeProperties, redact } from "./apply.ts";
 import { Findings } from "./findings.ts";
+import { reportIdleKeys } from "./idle-keys.ts";
+import { misreadLine } from "./member-lines.ts";
 import { ADMIN_DEFAULTS, METRICS_DEFAULTS } from "./monitoring-keys.ts";
 import type { AdminSettings, MetricsSettings } from "./monitoring-keys.ts";
 import { readTextFile } from "./read-file.ts";
@@ -173,8 +175,15 @@ function configure(
   }
   for (const warning of [...(membership?.warnings ?? []), ...digestWarning(draft.auth, where)])
     findings.add("warning", warning);
+  for (const line of lines) {
+    const problem = misreadLine(line, inEnsemble);
+    if (problem !== undefined) findings.add("warning", `${place(line)}: ${problem}`);
+  }
+  const built = finish(draft, membership, report);
+  // After an error the draft is incomplete.
+  if (findings.messages("error").length === 0) reportIdleKeys(draft, built, [...written.keys()], where, findings);
   return {
-    ...finish(draft, membership, report),
+    ...built,
     quorumAuth,
     where,
     properties: Array.from(written.values(), (property) => ({ ...property, value: redact(property) })),

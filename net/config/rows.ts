@@ -294,7 +294,10 @@ export function tlsRows(use: TlsUse): KeyRow[] {
       tls(`${key}.type`, `${field}Type`, storeType, "detected", "the content decides; BCFKS is not supported"),
     ];
   };
-  const dialler = use === QUORUM_TLS ? "when this server dials another" : "of the shell and `status`";
+  const dialler =
+    use === QUORUM_TLS
+      ? "when this server dials another"
+      : "of `status`, for a server that has only a TLS port and needs a certificate; as a flag, also of the shell";
   return [
     ...store("keyStore", "server.pem", "required", "key and certificates"),
     ...store("trustStore", "ca.pem", "none", `certificates trusted for ${use.peers}`),

@@ -1,6 +1,6 @@
 /** The doctor's checks of TLS: every store that a server would open, with its certificate's dates and purposes. */
 import type { ServeConfig } from "../config/file.ts";
-import type { Findings } from "../config/findings.ts";
+import { Findings } from "../config/findings.ts";
 import { STORE_KEYS, storesOf } from "../config/rows.ts";
 import type { TlsRole, TlsSettings } from "../config/rows.ts";
 import { tlsContext } from "../tls/context.ts";
@@ -21,6 +21,12 @@ export function checkTls({ tls, ensemble, admin, where }: ServeConfig, findings:
     }
     const isUsable = checkStores(settings, { prefix, where }, "server", findings);
     if (isUsable && settings === ensemble?.tls) checkStores(settings, { prefix, where }, "client", findings);
+  }
+  if (tls?.clientKeyStore !== undefined) {
+    // Only `status` opens this store, so it cannot prevent a start.
+    const own = new Findings();
+    checkStores(tls, { prefix: "ssl.", where }, "client", own);
+    for (const { severity, message } of own.all) findings.add(severity === "note" ? "note" : "warning", message);
   }
   if (ensemble?.tls !== undefined && ensemble.tls.hostnameVerification !== false) {
     findings.add(

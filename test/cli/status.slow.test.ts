@@ -6,9 +6,12 @@ import os from "node:os";
 import path from "node:path";
 import tls from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
+import { diagnose } from "../../net/doctor/doctor.ts";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
 import { freePort } from "../../real/servers/free-port.ts";
+import { eventually, JAAS, QUORUM_SASL, threeSites } from "../net/site.ts";
+import type { Site } from "../net/site.ts";
 import { COMMAND, ROOT } from "../support/project.ts";
 
 const CERTIFICATES = path.join(ROOT, "test/net/certificates");
@@ -43,6 +46,7 @@ function run(
 const status = (directory: string, env = {}) =>
   run(`${directory}/zkServer.sh`, ["status"], { ZOO_CONF_DIR: directory, ...env });
 const statusAt = (address: string, env = {}) => run(process.execPath, [COMMAND, "status", address], env);
+const why = async ({ server }: Site): Promise<string> => (await statusAt(`127.0.0.1:${server.clientPort}`)).err;
 
 test("status: prints the same lines as zkServer.sh, and exits with 0 only while the server serves", async () => {
   const port = await freePort();
@@ -97,6 +101,64 @@ test("status: uses the secure port if there is no other, with the key stores in 
   const secure = { CLIENT_JVMFLAGS: `${flags.join(" ")} -Dzookeeper.client.secure=true` };
   expect(await statusAt(`127.0.0.1:${port}`, secure)).toMatchObject({ code: 0, out: trusted.out });
   expect(await status(directory)).toMatchObject({ code: 1, out: found + NOT_RUNNING });
+});
+
+test("status: takes its certificate from ssl.client.keyStore in zoo.cfg, unless a flag names one", async () => {
+  const port = await freePort();
+  const directory = configure(
+    `secureClientPort=${port}`,
+    "secureClientPortAddress=127.0.0.1",
+    `ssl.keyStore.location=${CERTIFICATES}/server.pem`,
+    `ssl.trustStore.location=${CERTIFICATES}/ca.pem`,
+    `ssl.client.keyStore.location=${CERTIFICATES}/server.p12`,
+    "ssl.client.keyStore.password=secret",
+  );
+  await serve(directory);
+  const trust = `-Dzookeeper.ssl.trustStore.location=${CERTIFICATES}/ca.pem`;
+  const stranger = `${trust} -Dzookeeper.ssl.keyStore.location=${CERTIFICATES}/stranger.pem`;
+  const results = await Promise.all(
+    ["", trust, stranger].map((CLIENT_JVMFLAGS) => status(directory, { CLIENT_JVMFLAGS })),
+  );
+  expect(results.map(({ code }) => code)).toEqual([0, 0, 1]);
+  fs.appendFileSync(`${directory}/zoo.cfg`, "\nssl.client.keyStore.password=wrong");
+  expect((await status(directory)).err).toMatch(/zoo\.cfg:\d: ssl\.client\.keyStore\./);
+  expect((await diagnose(`${directory}/zoo.cfg`, {})).findings).toContainEqual(
+    expect.objectContaining({ severity: "warning", message: expect.stringContaining("ssl.client.keyStore.") }),
+  );
+});
+
+test("status: tells a failed login between members from a member that does not answer", async () => {
+  const [two, three] = (await threeSites([...QUORUM_SASL, "java.security.auth.login.config=./jaas.conf"])).slice(1) as [
+    Site,
+    Site,
+  ];
+  two.write("jaas.conf", JAAS.replace('password="hunter4"', 'password="mistyped"'));
+  three.write("jaas.conf", JAAS.replace('password="hunter4"', 'password="mistyped"'));
+  await Promise.all([two.start(), three.start()]);
+  await eventually(async () =>
+    expect(await why(three)).toMatch(
+      /^Waiting: authentication with server 2 failed \(.*\); no answer from server 1\./m,
+    ),
+  );
+  await eventually(async () =>
+    expect(await why(two)).toMatch(/^Waiting: authentication with server 3 failed .*\nCommand: vivarium doctor/m),
+  );
+  expect(await why(two)).not.toMatch(/mistyped|hunter|empty directories/);
+  await two.server.stop();
+  await eventually(async () => expect(await why(three)).toContain("Waiting: no answer from servers 1, 2."));
+});
+
+test("status: names a failed TLS handshake between members, on both sides", async () => {
+  const stores = (name: string): string[] => [
+    `ssl.quorum.keyStore.location=${CERTIFICATES}/${name}`,
+    `ssl.quorum.trustStore.location=${CERTIFICATES}/ca.pem`,
+  ];
+  const [one, two] = (await threeSites(["sslQuorum=true"])) as [Site, Site];
+  await Promise.all([one.add(...stores("stranger.pem")).start(), two.add(...stores("server.pem")).start()]);
+  await eventually(async () =>
+    expect(await why(two)).toMatch(/authentication with server 1 failed in the TLS handshake \(.*self.signed/),
+  );
+  await eventually(async () => expect(await why(one)).toContain("server 2 accepts connections, but has sent no vote"));
 });
 
 test("status: sends the server name, by which a proxy routes", async () => {

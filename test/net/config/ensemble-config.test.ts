@@ -171,19 +171,19 @@ test("one participant runs standalone, unless standaloneEnabled is false", () =>
 });
 
 test("an ensemble size that adds no fault tolerance gets a warning", () => {
-  expect(read([...LIMITS, ...THREE.slice(1)]).warnings).toEqual([
+  expect(read([...LIMITS, ...THREE.slice(1), "clientPort=2181"]).warnings).toEqual([
     "zoo.cfg:4: server.2: an ensemble of 2 tolerates no failure; that takes three participants",
   ]);
-  expect(read([...LIMITS, ...THREE, "server.4=d:2888:3888"]).warnings).toEqual([
+  expect(read([...LIMITS, ...THREE, "server.4=d:2888:3888", "clientPort=2181"]).warnings).toEqual([
     "zoo.cfg:4: server.1: 4 participants tolerate no more failures than 3",
   ]);
 });
 
 test("the server.N line decides whether a server observes; a different peerType gets a warning", () => {
-  const members = [...THREE, "server.4=d:2888:3888:observer"];
+  const members = [...THREE, "server.4=d:2888:3888:observer;2181"];
   const observer = read([...LIMITS, ...members], { myid: "4" });
   expect([observer.server.ensemble!.peerType, observer.warnings]).toEqual(["observer", []]);
-  const other = read([...LIMITS, ...members, "peerType=observer"]);
+  const other = read([...LIMITS, ...members, "peerType=observer", "clientPort=2181"]);
   expect(other.server.ensemble!.peerType).toBe("participant");
   expect(other.warnings).toEqual([
     "zoo.cfg:8: peerType: server.2 is in the list as participant, which takes precedence",
