@@ -27,11 +27,13 @@ export class LoginRecord {
   }
 
   onOwnLogin(address: Address, failure: string | undefined): void {
+    if (failure === undefined && !this.#failures.has(address)) return;
     this.#set(address, { ownLogin: failure && `failed (${failure})` });
   }
 
   /** Anyone can ask for the status, so only the log says what was wrong with the credentials. */
   onTheirLogin(address: Address, isAdmitted: boolean): void {
+    if (isAdmitted && !this.#failures.has(address)) return;
     this.#set(address, {
       theirLogin: isAdmitted ? undefined : "failed (this server refused it, and its log says why)",
     });
