@@ -26,8 +26,8 @@ export const builtModules: Plugin = {
 const FIRST = "test/testing/runtime/real-work.test.ts";
 /** Campaigns, and tests that start many processes: `npm run test:slow`. */
 const SLOW = "test/**/*.slow.test.ts";
-/** `vivarium chaos` needs POSIX signals, and refuses to run on Windows. */
-const POSIX_ONLY = process.platform === "win32" ? ["test/real/{chaos,control}/**"] : [];
+/** `vivarium chaos` needs POSIX signals, and refuses to run on Windows. The container image is for Linux. */
+const POSIX_ONLY = process.platform === "win32" ? ["test/real/{chaos,control}/**", "test/net/container/**"] : [];
 
 // What `npm test` runs: needs nothing but Node. The tests with real Java, Python and C peers have a configuration of
 // their own (vitest.interop.config.ts), because they install those peers first.

@@ -1,10 +1,11 @@
 /** `vivarium doctor zoo.cfg`: a read-only check before a migration. */
 import type { Command } from "commander";
-import { diagnose } from "../net/doctor/doctor.ts";
+import { diagnoseWithVariables } from "../net/container/doctor.ts";
 
 const HELP = `
 Checks the configuration, data directory, key stores and ports, and changes nothing.
 Run it as the server's user, with the server's SERVER_JVMFLAGS and JVMFLAGS.
+In the container image, it also checks the container's variables.
 
   error     the server would not start
   strict    it would start, but the line does not do what it says
@@ -19,7 +20,7 @@ export function register(command: Command): void {
     .option("--json", "print { ok, findings: [{ check, severity, message }] }")
     .addHelpText("after", HELP)
     .action(async (file: string, options: { readonly json?: true }) => {
-      const diagnosis = await diagnose(file, process.env);
+      const diagnosis = await diagnoseWithVariables(file, process.env);
       const lines = diagnosis.findings.map(({ severity, message }) => `${severity.padEnd(8)}${message}`);
       lines.push(diagnosis.ok ? "Check passed" : "Check failed");
       process.stdout.write(`${options.json ? JSON.stringify(diagnosis, null, 2) : lines.join("\n")}\n`);

@@ -36,17 +36,21 @@ export function register(command: Command): void {
         command.error(`error: ${flag} is for a server without a zoo.cfg; write it into ${file} instead`);
       }
       const { logLevel, supervised = false } = options;
-      process.exitCode = await serve(
-        () =>
-          file === undefined
-            ? embeddedConfig(options)
-            : readConfigFile(file, { strict: options.strict, env: supervised ? {} : process.env }),
-        {
-          logLevel,
-          supervised,
-          listening: supervised ? reportingFacts : (facts) => facts,
-        },
-      );
+      const env = supervised ? {} : process.env;
+      const container = env["VIVARIUM_CONTAINER"] === undefined ? undefined : await import("../net/container/start.ts");
+      const configure = (): ServeConfig => {
+        const { strict } = options;
+        if (file !== undefined)
+          return container?.prepareServer(file, env, strict) ?? readConfigFile(file, { strict, env });
+        const config = embeddedConfig(options);
+        container?.prepareUser([config.dataDir], env);
+        return config;
+      };
+      process.exitCode = await serve(configure, {
+        logLevel,
+        supervised,
+        listening: supervised ? reportingFacts : (facts) => facts,
+      });
     });
 }
 

@@ -1,8 +1,9 @@
-#!/bin/sh
+#!/usr/bin/env bash
 # The commands of Apache's zkServer.sh that containers use, for existing health checks and start commands.
 set -eu
 
-conf=${ZOOCFGDIR:-${ZOO_CONF_DIR:-/conf}}
+conf=${ZOOCFGDIR:-/conf}
+[ "$conf" != /conf ] || conf=${ZOO_CONF_DIR:-/conf}
 if [ "${1:-}" = --config ] && [ $# -ge 2 ]; then
   conf=$2
   shift 2
@@ -13,6 +14,15 @@ case "$file" in
   */*) ;;
   *) file=$conf/$file ;;
 esac
+
+# As in Apache, these may set JVMFLAGS and SERVER_JVMFLAGS.
+for script in "$conf/zookeeper-env.sh" "$conf/java.env"; do
+  [ -f "$script" ] || continue
+  set -a +eu
+  # shellcheck source=/dev/null
+  . "$script"
+  set +a -eu
+done
 
 main=$(dirname "$(readlink -f "$0")")/../dist/cli/main.js
 case "${1:-}" in

@@ -1,0 +1,133 @@
+/** Decides, from a container's variables and files, which zoo.cfg and myid its server starts with. Writes nothing. */
+import { createHash } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+import type { Findings } from "../config/findings.ts";
+import { parseProperties } from "../config/properties.ts";
+import { readTextFile } from "../config/read-file.ts";
+import type { Environment } from "../config/system-properties.ts";
+import { readServerId } from "../data-directory.ts";
+import { keyOf, readSettings, reportUnused } from "./settings.ts";
+import type { ContainerSettings, Setting } from "./settings.ts";
+import { BITNAMI, findVolumes, ownFileSystem } from "./volumes.ts";
+import type { FileSystem } from "./volumes.ts";
+
+export interface Plan {
+  readonly settings: ContainerSettings;
+  /** The text of zoo.cfg. Undefined if the existing file counts. */
+  readonly text: string | undefined;
+  /** `dataDir`, and `dataLogDir` if there is one. Empty if the configuration has no `dataDir`. */
+  readonly directories: readonly string[];
+  /** Undefined if `myid` exists, or is not needed. */
+  readonly id: string | undefined;
+}
+
+/** A reconfiguration moves these keys out of zoo.cfg. */
+const DYNAMIC_KEYS = /^((server|group|weight)\.|(secureC|c)lientPort)/;
+
+export function configFileOf(env: Environment): string {
+  return path.resolve(env["ZOO_CONF_DIR"] || "/conf", "zoo.cfg");
+}
+
+/**
+ * The server's start replaces a draft, unless it has been edited. A command that comes before the server gets a draft,
+ * since it may still set variables.
+ */
+export function asDraft(text: string): string {
+  const hash = createHash("sha256").update(text).digest("hex");
+  return `${text}# Until this file is edited, the server's start writes it again from the variables. ${hash}\n`;
+}
+
+function isReplaceable(file: string, { lines }: ContainerSettings): boolean {
+  if (!fs.existsSync(file)) return true;
+  const text = readTextFile(file);
+  // An init container may have had the members, which this one lacks.
+  const isEnsemble = (keys: Iterable<string>): boolean =>
+    [...keys].filter((key) => key.startsWith("server.")).length > 1;
+  if (isEnsemble(valuesOf(text).keys()) && !isEnsemble(lines.keys())) return false;
+  return text === asDraft(text.slice(0, text.lastIndexOf("# Until")));
+}
+
+/** Throws {@link StartError} if `file` cannot be read. */
+export function planStart(
+  file: string,
+  env: Environment,
+  findings: Findings,
+  fileSystem: FileSystem = ownFileSystem(),
+): Plan {
+  const settings = readSettings(env, findings);
+  const isWritten = path.resolve(file) === configFileOf(env) && isReplaceable(file, settings);
+  const text = isWritten ? compose(settings, fileSystem, findings) : readTextFile(file);
+  const values = valuesOf(text);
+  if (!isWritten) reportOverridden(settings, values, file, findings);
+  const dataDir = values.get("dataDir");
+  const directories = dataDir ? [dataDir, values.get("dataLogDir") || dataDir].map((each) => path.resolve(each)) : [];
+  return {
+    settings,
+    text: isWritten ? text : undefined,
+    directories: [...new Set(directories)],
+    id: dataDir ? newId(settings, directories[0]!, isWritten, findings) : undefined,
+  };
+}
+
+function compose(settings: ContainerSettings, fileSystem: FileSystem, findings: Findings): string {
+  const { lines, given } = settings;
+  const volumes = lines.has("dataDir")
+    ? { dataLogDir: given.get("ZOO_DATA_LOG_DIR") ?? (settings.image === "bitnami" ? undefined : "/datalog") }
+    : findVolumes(settings, fileSystem, findings);
+  const found = Object.entries(volumes ?? {}).filter(([key, value]) => value !== undefined && !lines.has(key));
+  for (const [key, value] of found) {
+    const variable = key === "dataDir" ? "ZOO_DATA_DIR" : "ZOO_DATA_LOG_DIR";
+    if (given.has(variable) && path.resolve(given.get(variable)!) !== path.resolve(value!))
+      reportUnused(variable, [], `the volume is at ${value!}`, findings);
+  }
+  const all = [...found.map((entry) => entry.join("=")), ...Array.from(lines.values(), ({ text }) => text)];
+  return all.map((line) => `${line}\n`).join("");
+}
+
+function valuesOf(text: string): Map<string, string> {
+  const read = parseProperties(text);
+  return new Map(read.kind === "read" ? read.properties.map(({ key, value }) => [key, value]) : []);
+}
+
+function reportOverridden(
+  { lines }: ContainerSettings,
+  values: ReadonlyMap<string, string>,
+  file: string,
+  findings: Findings,
+): void {
+  const differs = ({ text }: Setting): boolean =>
+    [...valuesOf(text)].some(
+      ([key, value]) => values.get(key) !== value && !(values.has("dynamicConfigFile") && DYNAMIC_KEYS.test(key)),
+    );
+  const lost = [...lines.values()].filter((line) => line.variable !== undefined && differs(line));
+  for (const variable of new Set(lost.map((line) => line.variable!))) {
+    const texts = lost.filter((line) => line.variable === variable).map(({ text }) => text);
+    reportUnused(variable, texts, `${file} exists, and does not have its ${keyOf(texts[0]!)}`, findings);
+  }
+}
+
+function newId(
+  { id, image, given }: ContainerSettings,
+  dataDir: string,
+  isWritten: boolean,
+  findings: Findings,
+): string | undefined {
+  const file = path.join(dataDir, "myid");
+  if (fs.existsSync(file) && fs.statSync(file).size > 0) {
+    const stored = id && findings.attempt(() => readServerId(dataDir));
+    if (stored !== undefined && stored !== Number(id!.text))
+      reportUnused(id!.variable!, [], `${file} exists, and says ${stored}`, findings);
+    return undefined;
+  }
+  if (id !== undefined) {
+    if (/^[+-]?\d{1,15}$/.test(id.text)) return id.text;
+    findings.add("error", `${id.variable!}: is not a server id; write the number of this server among the members`);
+  } else if (image === "confluent" && given.has("ZOOKEEPER_SERVERS"))
+    findings.add("error", "ZOOKEEPER_SERVER_ID: is missing; write this server's position in ZOOKEEPER_SERVERS, from 1");
+  // A zoo.cfg with a directory of its own comes with its own myid. A default there would give all members one id.
+  else if (isWritten || [given.get("ZOO_DATA_DIR") ?? "/data", BITNAMI].some(isAt(dataDir))) return "1";
+  return undefined;
+}
+
+const isAt = (directory: string) => (other: string) => path.resolve(other) === directory;

@@ -1,0 +1,187 @@
+/** Turns a container's environment into lines of zoo.cfg, a server id and `-D` flags, and reports what it leaves out. */
+import type { Findings } from "../config/findings.ts";
+import type { Property } from "../config/properties.ts";
+import { readTextFile } from "../config/read-file.ts";
+import { isFileKey, systemProperties, withoutPrefix } from "../config/system-properties.ts";
+import type { Environment } from "../config/system-properties.ts";
+import {
+  booleanOf,
+  DEFAULT_LINES,
+  DEFAULT_MEMBER,
+  IMAGE_ENVIRONMENT,
+  IMAGE_NAMES,
+  key,
+  VARIABLES,
+} from "./variables.ts";
+import type { Image, Meaning } from "./variables.ts";
+
+export interface Setting {
+  /** A line of zoo.cfg, or the server's id. */
+  readonly text: string;
+  /** Absent for a default. */
+  readonly variable?: string;
+}
+
+export interface ContainerSettings {
+  /** The image for which the variables were written. */
+  readonly image: Image;
+  /** The variables that are set. */
+  readonly given: ReadonlyMap<string, string>;
+  /** By key. */
+  readonly lines: ReadonlyMap<string, Setting>;
+  /** The `-D` flags of all variables. The server finds those of Confluent's variables in SERVER_JVMFLAGS. */
+  readonly flags: readonly Property[];
+  readonly id: Setting | undefined;
+  /** The environment in which the server reads zoo.cfg. */
+  readonly env: Environment;
+}
+
+/** Kubernetes sets these for each Service, and so do Docker's links. A Service may be named `zookeeper-client`. */
+const SERVICE_NAME = /_SERVICE_(HOST|PORT)(_|$)|_PORT_\d+_(TCP|UDP|SCTP)(_|$)/;
+const SERVICE_VALUE = /^(tcp|udp|sctp):\/\//;
+/** Lines without which a server would admit more than it was meant to. */
+const RESTRICTING = new RegExp(
+  String.raw`^(secureClientPort=|\S+Address=(?!0\.0\.0\.0$)|\S+\.clientAuth=need|` +
+    String.raw`(sslQuorum|enforce\.auth\.enabled|\S*Require\w*SASL\w*|admin\.(forceHttps|needClientAuth))=true)`,
+  "i",
+);
+
+export function keyOf(line: string): string {
+  return line.split(/[=:]/, 1)[0]!;
+}
+
+/** Never quotes a value, which may be a password. */
+export function reportUnused(variable: string, lines: readonly string[], reason: string, findings: Findings): void {
+  // The official image's variables never stop a start: files rely on a zoo.cfg that overrides them.
+  if (!(variable in VARIABLES.official) && lines.some((line) => RESTRICTING.test(line.slice(0, 200))))
+    findings.add("error", `${variable} would restrict access, but has no effect: ${reason}`);
+  else findings.add("warning", `${variable} has no effect: ${reason}`);
+}
+
+export function readSettings(env: Environment, findings: Findings): ContainerSettings {
+  const given = givenVariables(env, findings);
+  const image = imageOf(given);
+  const flagVariables: string[] = [];
+  const lines = new Map<string, Setting>(DEFAULT_LINES[image].map((text) => [keyOf(text), { text }]));
+  let id: Setting | undefined;
+
+  for (const [variable, meaning, isForeign] of meanings(given, image)) {
+    const value = given.get(variable)!;
+    const unused = (reason: string, lost: readonly string[] = []): void =>
+      reportUnused(variable, lost, reason, findings);
+    const foreign = `the other variables are those of ${IMAGE_NAMES[image]}`;
+    if (meaning.kind === "ignored") reportIgnored(variable, value, meaning, findings);
+    else if (meaning.kind === "id") {
+      // Otherwise all members would have the default id.
+      if (isForeign && id !== undefined) unused(foreign);
+      else id = override(id, { text: value, variable }, "myid", findings);
+    } else if (meaning.kind === "flags") {
+      const properties = systemProperties(env, [variable]).map((each) => `${withoutPrefix(each.key)}=${each.value}`);
+      if (properties.length === 0) unused("there is no JVM here");
+      else if (isForeign) unused(foreign, properties);
+      else flagVariables.push(variable);
+    } else if (meaning.kind === "lines") {
+      const result = meaning.lines(value, (name) => given.get(name));
+      if (meaning.needs !== undefined && booleanOf(given.get(meaning.needs) ?? "") !== true)
+        unused(`${meaning.needs} is off`);
+      else if (isForeign) unused(foreign, typeof result === "string" ? [] : result);
+      else if (typeof result === "string") findings.add("error", `${variable}: ${result}`);
+      else if (variable === "ZOO_PORT" && result.length === 0) unused("a client port follows the ; in ZOO_SERVERS");
+      else if (!(variable in VARIABLES.official) && result.some(isNotOneLine))
+        findings.add("error", `${variable}: has a line break, or ends with a backslash`);
+      else {
+        for (const text of result)
+          lines.set(keyOf(text), override(lines.get(keyOf(text)), { text, variable }, keyOf(text), findings));
+      }
+    }
+  }
+  const implied = impliedLine(image, given, lines);
+  if (implied !== undefined && !lines.has(keyOf(implied))) lines.set(keyOf(implied), { text: implied });
+  const flags = systemProperties(Object.fromEntries(given), [...flagVariables, "SERVER_JVMFLAGS", "JVMFLAGS"]);
+  // A default line would override the flag. The official image's do.
+  for (const name of image === "official" ? [] : flags.map((flag) => withoutPrefix(flag.key)))
+    if (!isFileKey(name) && lines.get(name)?.variable === undefined) lines.delete(name);
+  const SERVER_JVMFLAGS = [...flagVariables, "SERVER_JVMFLAGS"].map((name) => given.get(name) ?? "").join(" ");
+  return { image, given, lines, flags, id, env: { ...env, SERVER_JVMFLAGS, JVMFLAGS: given.get("JVMFLAGS") } };
+}
+
+function givenVariables(env: Environment, findings: Findings): Map<string, string> {
+  const given = new Map<string, string>();
+  for (const [variable, value = ""] of Object.entries(env)) {
+    if (value.trim() === "" || value === IMAGE_ENVIRONMENT[variable]) continue;
+    if (!SERVICE_NAME.test(variable) && !SERVICE_VALUE.test(value)) given.set(variable, value.trim());
+  }
+  for (const variable of Object.keys({ ...VARIABLES.official, ...VARIABLES.bitnami })) {
+    const file = given.get(`${variable}_FILE`);
+    if (file === undefined) continue;
+    given.delete(`${variable}_FILE`);
+    const value = findings.attempt(() => readTextFile(file, `${variable}_FILE`).trim());
+    if (value) given.set(variable, value);
+  }
+  return given;
+}
+
+/** Files often carry a variable of another image, which their own ignores. So the members and the id decide first. */
+function imageOf(given: ReadonlyMap<string, string>): Image {
+  const members = given.get("ZOO_SERVERS");
+  if (members !== undefined) return members.includes("=") ? "official" : "bitnami";
+  if (given.has("ZOOKEEPER_SERVERS")) return "confluent";
+  if (given.has("ZOO_MY_ID") || given.has("ZOO_STANDALONE_ENABLED")) return "official";
+  const names = [...given.keys()];
+  if (names.some((name) => (name.startsWith("ZOO_") && name in VARIABLES.bitnami) || isKeyVariable(name)))
+    return "bitnami";
+  if (names.some((name) => /^(ZOOKEEPER_|KAFKA_OPTS)/.test(name) && name in VARIABLES.confluent)) return "confluent";
+  return given.has("ALLOW_ANONYMOUS_LOGIN") ? "bitnami" : "official";
+}
+
+function isKeyVariable(variable: string): boolean {
+  return /^ZOO_CFG_(?!EXTRA$)[\w.-]+$/.test(variable);
+}
+
+/** The given variables in the order of their precedence. The official image's count beside those of any other. */
+function meanings(given: ReadonlyMap<string, string>, image: Image): [string, Meaning, isForeign: boolean][] {
+  const { ZOO_CFG_EXTRA, ...own } = { ...VARIABLES.official, ...VARIABLES[image] };
+  const table: Record<string, Meaning> = { ...own, ZOO_CFG_EXTRA: ZOO_CFG_EXTRA! };
+  const foreign: Record<string, Meaning> = { ...VARIABLES.confluent, ...VARIABLES.bitnami };
+  for (const variable of [...given.keys()].toSorted()) {
+    if (isKeyVariable(variable))
+      (image === "bitnami" ? table : foreign)[variable] = key(variable.slice("ZOO_CFG_".length).replaceAll("_", "."));
+    else if (/^(ZOO|ZOOKEEPER|KAFKA)_/.test(variable))
+      foreign[variable] ??= { kind: "ignored", reason: "it is no variable of this image" };
+  }
+  return [...new Set([...Object.keys(table), ...Object.keys(foreign)])]
+    .filter((variable) => given.has(variable))
+    .map((variable) => [variable, table[variable] ?? foreign[variable]!, !(variable in table)]);
+}
+
+function reportIgnored(
+  variable: string,
+  value: string,
+  { reason, restricts }: Meaning & { kind: "ignored" },
+  findings: Findings,
+): void {
+  if (restricts === undefined) findings.add("warning", `${variable} has no effect: ${reason}`);
+  else if (booleanOf(value) !== !restricts)
+    findings.add("error", `${variable} would restrict access, but has no effect: ${reason}`);
+}
+
+function override(earlier: Setting | undefined, later: Setting, name: string, findings: Findings): Setting {
+  if (earlier?.variable !== undefined && earlier.text !== later.text)
+    findings.add("warning", `${earlier.variable}: its ${name} is overridden by ${later.variable!}`);
+  return later;
+}
+
+/** Backslashes are escapes, as in the images that these variables come from. An odd one would join the next line. */
+function isNotOneLine(line: string): boolean {
+  return /[\r\n]/.test(line) || line.replaceAll("\\\\", "").endsWith("\\");
+}
+
+/** The client port, where no variable gives one. */
+function impliedLine(
+  image: Image,
+  given: ReadonlyMap<string, string>,
+  lines: ReadonlyMap<string, Setting>,
+): string | undefined {
+  if (image === "official") return given.has("ZOO_SERVERS") ? undefined : DEFAULT_MEMBER;
+  return lines.has("secureClientPort") ? undefined : "clientPort=2181";
+}

@@ -1,0 +1,98 @@
+/** Writes a container's zoo.cfg and myid from its variables, and gives up root before the server starts. */
+import fs from "node:fs";
+import path from "node:path";
+import { readConfigFile } from "../config/file.ts";
+import type { ServeConfig } from "../config/file.ts";
+import { Findings } from "../config/findings.ts";
+import type { Environment } from "../config/system-properties.ts";
+import { makeDirectories, REASONS, syncDirectory } from "../directories.ts";
+import { ExitCode, StartError } from "../start-error.ts";
+import { asDraft, configFileOf, planStart } from "./plan.ts";
+import type { ContainerSettings } from "./settings.ts";
+import { checkAccess, leaveRoot } from "./user.ts";
+import { DEFAULT_MEMBER } from "./variables.ts";
+
+/** For a command other than the server's. It runs whatever happens here: the server's start reports what is wrong. */
+export function writeDraft(env: Environment, program: string | undefined): void {
+  const [file, findings] = [configFileOf(env), new Findings()];
+  findings.attempt(() => {
+    const { settings, text, directories, id } = planStart(file, env, findings);
+    // Without a myid, `doctor` would not find the port in the default member's line.
+    const lacksPort =
+      program === "vivarium" && text?.endsWith(`${DEFAULT_MEMBER}\n`) && !settings.lines.has("clientPort");
+    if (text !== undefined) write(file, asDraft(lacksPort ? `${text}clientPort=2181\n` : text));
+    // A default, or the placeholder of a chart, would outlast the id that a shell command sets.
+    const isFinal = settings.id !== undefined && (settings.id.variable === "ZOO_MY_ID" || program === "vivarium");
+    if (id !== undefined && isFinal) write(path.join(directories[0]!, "myid"), `${id}\n`);
+  });
+}
+
+/** Throws {@link StartError}. */
+export function prepareServer(file: string, env: Environment, strict: boolean | undefined): ServeConfig {
+  const findings = new Findings();
+  const { settings, text, directories, id } = planStart(file, env, findings);
+  findings.throwErrors(false);
+  const written = text === undefined ? [] : [file];
+  for (const directory of directories) checkAccess(directory);
+  if (id !== undefined) write(path.join(directories[0]!, "myid"), `${id}\n`);
+  // The official image keeps the first zoo.cfg that it has written.
+  if (text !== undefined) write(file, settings.image === "official" ? text : asDraft(text));
+  try {
+    prepareUser(directories, env, written);
+    const config = readConfigFile(file, { strict, env: settings.env });
+    const named = (message: string): string => withVariable(message, settings);
+    const warnings = [...findings.messages("warning"), ...config.warnings.map(named)];
+    return { ...config, warnings, notes: config.notes.map(named) };
+  } catch (error) {
+    if (!(error instanceof StartError)) throw error;
+    // The next start must not prefer this file to corrected variables.
+    if (text !== undefined) new Findings().attempt(() => write(file, asDraft(text)));
+    const lines = error.message.split("\n").map((line) => withVariable(line, settings));
+    throw new StartError(lines.join("\n"), error.exitCode);
+  }
+}
+
+/** Outside the image, its scripts run the server as whoever calls them. Throws {@link StartError}. */
+export function prepareUser(directories: readonly string[], env: Environment, files: readonly string[] = []): void {
+  if (env["VIVARIUM_CONTAINER"] !== "image" || process.getuid?.() !== 0) return;
+  for (const directory of directories) {
+    // The server reports a directory that cannot be made.
+    new Findings().attempt(() => explaining(directory, () => makeDirectories(directory)));
+  }
+  leaveRoot([...directories, ...files, env["ZOO_LOG_DIR"] || "/logs"]);
+  for (const directory of directories) checkAccess(directory);
+}
+
+/** Begins a message about a line or a flag with the variable that has set it. */
+export function withVariable(message: string, { lines, flags }: ContainerSettings): string {
+  const [, flagKey] = /^SERVER_JVMFLAGS: -D([^\s:]+)/.exec(message) ?? [];
+  const flag = flags.findLast((each) => each.key === flagKey);
+  if (flag !== undefined) return message.replace("SERVER_JVMFLAGS", flag.variable!);
+  const key = /^[^:]+:\d+: ([^\s:]+)/.exec(message)?.[1];
+  const variable = lines.get(key ?? "")?.variable;
+  return variable === undefined ? message : `${variable}: ${message}`;
+}
+
+function write(file: string, text: string): void {
+  const directory = path.dirname(file);
+  explaining(file, () => {
+    makeDirectories(directory);
+    fs.rmSync(`${file}.tmp`, { force: true });
+    fs.writeFileSync(`${file}.tmp`, text, { flag: "wx", flush: true, mode: /password/i.test(text) ? 0o600 : 0o666 });
+    fs.renameSync(`${file}.tmp`, file);
+    syncDirectory(directory);
+  });
+}
+
+function explaining(file: string, action: () => void): void {
+  try {
+    action();
+  } catch (error) {
+    const { code = "", message } = error as NodeJS.ErrnoException;
+    throw new StartError(
+      `${file}: cannot be written (${REASONS[code] ?? message}); ` +
+        `mount a volume at ${path.dirname(file)} that user ${process.getuid?.()} can write to`,
+      ExitCode.dataDirectory,
+    );
+  }
+}

@@ -1,0 +1,73 @@
+/** The user of the image's server, and its access to the volumes. */
+import fs from "node:fs";
+import path from "node:path";
+import { isWritableDirectory, REASONS } from "../directories.ts";
+import { ExitCode, StartError } from "../start-error.ts";
+
+/** The id of the user and of the group, as in the official image. */
+const SERVER_USER = 1000;
+/** What a server keeps in its directories. A volume may hold other programs' files too. */
+const OWN_NAMES = /^(version-2|myid|initialize|zookeeper_audit\.log.*|\.vivarium\..*)$/;
+
+/** Gives these files, and the server's files in these directories, to the server's user, and becomes that user. */
+export function leaveRoot(paths: readonly string[]): void {
+  for (const each of paths.filter((file) => fs.existsSync(file))) {
+    try {
+      giveAway(fs.realpathSync(each), OWN_NAMES);
+    } catch {
+      // A file system may refuse this and still let the user write. `checkAccess` reports one that does not.
+    }
+  }
+  try {
+    process.setgroups!(process.getgroups!().filter((group) => group !== 0));
+    process.setgid!(SERVER_USER);
+    process.setuid!(SERVER_USER);
+  } catch (error) {
+    throw new StartError(
+      `the server does not run as root, and cannot become user ${SERVER_USER} (${(error as Error).message}); ` +
+        `run the container as that user, or give it the capabilities CHOWN, DAC_OVERRIDE, SETGID and SETUID`,
+      ExitCode.invocation,
+    );
+  }
+}
+
+/** Follows no symbolic link. */
+function giveAway(file: string, names = /./): void {
+  fs.lchownSync(file, SERVER_USER, SERVER_USER);
+  if (!fs.lstatSync(file).isDirectory()) return;
+  // A mounted myid may be read-only, so it comes last.
+  const entries = fs.readdirSync(file).toSorted((a, b) => Number(a === "myid") - Number(b === "myid"));
+  for (const name of entries) if (names.test(name)) giveAway(path.join(file, name));
+}
+
+/** Throws a {@link StartError} with the remedy if the owner of a file keeps this user from using a data directory. */
+export function checkAccess(directory: string): void {
+  const inner = path.join(directory, "version-2");
+  let existing = inner;
+  while (!fs.existsSync(existing)) existing = path.dirname(existing);
+  const directories = existing === inner ? [directory, inner] : [existing];
+  const closed =
+    directories.find((each) => denies(each, fs.constants.W_OK | fs.constants.X_OK)) ??
+    (isWritableDirectory(inner) ? fs.readdirSync(inner) : [])
+      .map((name) => path.join(inner, name))
+      .find((file) => denies(file, fs.constants.R_OK));
+  if (closed === undefined) return;
+  const [owner, user] = [fs.statSync(closed).uid, process.getuid?.()];
+  // Nobody should change the owner of a whole file system, or try it where the user is the owner already.
+  if (owner === user || closed === "/") return;
+  const asOwner = owner === 0 ? "" : `run the container as user ${owner}, or `;
+  throw new StartError(
+    `${closed}: ${REASONS["EACCES"]!}: its owner is user ${owner}, and the server is user ${user}; ${asOwner}` +
+      `chown -R the volume to ${user}, or run the container as root, which changes the owner and serves as user ${SERVER_USER}`,
+    ExitCode.dataDirectory,
+  );
+}
+
+function denies(file: string, mode: number): boolean {
+  try {
+    fs.accessSync(file, mode);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "EACCES";
+  }
+}

@@ -1,0 +1,236 @@
+/** What the variables and volumes of the official, Confluent's and Bitnami's images become. */
+import fs from "node:fs";
+import { describe, expect, test } from "vitest";
+import { Findings } from "../../../net/config/findings.ts";
+import { asDraft, planStart } from "../../../net/container/plan.ts";
+import { withVariable } from "../../../net/container/start.ts";
+import { IMAGE_ENVIRONMENT } from "../../../net/container/variables.ts";
+import { ROOT } from "../../support/project.ts";
+import { Site } from "../site.ts";
+
+type Variables = Record<string, string>;
+interface Container {
+  /** Directories with a `version-2`. */
+  readonly data?: readonly string[];
+  readonly mounts?: readonly string[];
+  readonly zooCfg?: string;
+}
+
+/** With the Dockerfile's environment, and an anonymous volume at each of its `VOLUME`s that has no mount. */
+function plan(variables: Variables, { data = [], mounts = [], zooCfg }: Container = {}) {
+  const site = new Site();
+  for (const directory of data) site.write(`${directory}/version-2/snapshot.0`, "");
+  if (zooCfg !== undefined) site.write("conf/zoo.cfg", zooCfg);
+  const lines = [
+    "1 0 0:1 / / rw",
+    ...["/data", "/datalog"].map((target) => `2 1 8:1 /volumes/${"a1".repeat(32)}/_data ${target} rw`),
+    ...mounts.map((target) => `3 1 8:1 /volumes/named/_data ${target} rw`),
+  ];
+  const env = { ...IMAGE_ENVIRONMENT, ZOO_CONF_DIR: site.path("conf"), ...variables };
+  const findings = new Findings();
+  const result = planStart(site.path("conf/zoo.cfg"), env, findings, { root: site.root, mounts: lines.join("\n") });
+  return {
+    ...result,
+    lines: result.text?.split("\n"),
+    errors: findings.messages("error"),
+    warnings: findings.messages("warning"),
+  };
+}
+
+const named = (messages: readonly string[]): string[] => messages.map((message) => /^\w+/.exec(message)![0]).toSorted();
+const OFFICIAL = { ZOO_MY_ID: "2", ZOO_SERVERS: "server.1=a:1:2;2181 server.2=b:1:2;2181" };
+const CONFLUENT = { ZOOKEEPER_SERVER_ID: "2", ZOOKEEPER_SERVERS: "a:1:2;b:1:2" };
+const BITNAMI = { ZOO_SERVER_ID: "2", ZOO_SERVERS: "a:1:2,b:1:2" };
+const CONFLUENT_DIRECTORIES = ["/var/lib/zookeeper/data", "/var/lib/zookeeper/log"];
+const MOUNTED = { mounts: CONFLUENT_DIRECTORIES };
+
+test("the Dockerfile has the environment that the table expects, and the official image's paths and programs", () => {
+  const text = fs.readFileSync(`${ROOT}/deploy/Dockerfile`, "utf8");
+  const pairs = [...text.matchAll(/\b(ZOO_\w+)=(\S+)/g)].map(([, name, value]) => [name, value]);
+  expect(Object.fromEntries(pairs)).toEqual(IMAGE_ENVIRONMENT);
+  for (const word of [" /docker-entrypoint.sh ", " wget ", "/zkCli.sh ", "\nUSER 1000:"]) expect(text).toContain(word);
+});
+
+describe("variables", () => {
+  test.each<[string, Variables, string[]]>([
+    ["none", {}, ["server.1=localhost:2888:3888;2181", "initLimit=5", "syncLimit=2", "admin.enableServer=true"]],
+    ["official", { ...OFFICIAL, ZOO_CFG_EXTRA: "a=b\ninitLimit=7" }, ["server.2=b:1:2;2181", "a=b", "initLimit=7"]],
+    ["official 3.4", { ZOO_SERVERS: "server.1=a:1:2 server.2=b:1:2", ZOO_PORT: "2182" }, ["clientPort=2182"]],
+    [
+      "Confluent",
+      {
+        ...CONFLUENT,
+        ZOOKEEPER_SERVERS: "a:1:2; b:1:2:observer;",
+        ZOOKEEPER_CLIENT_PORT: "7",
+        ZOOKEEPER_GROUPS: "1:2",
+      },
+      ["server.1=a:1:2", "server.2=b:1:2:observer", "clientPort=7", "group.1=1:2", "tickTime=3000", "initLimit=10"],
+    ],
+    [
+      "Confluent with TLS",
+      { ZOOKEEPER_SSL_QUORUM: "true", ZOOKEEPER_SSL_QUORUM_KEYSTORE_LOCATION: "/k", ZOOKEEPER_SSL_CLIENT_AUTH: "want" },
+      ["sslQuorum=true", "ssl.quorum.keyStore.location=/k", "ssl.clientAuth=want"],
+    ],
+    [
+      "Bitnami",
+      { ...BITNAMI, ZOO_PORT_NUMBER: "7", ZOO_RECONFIG_ENABLED: "YES", ZOO_CFG_admin_idleTimeout: "9" },
+      ["server.2=b:1:2;7", "clientPort=7", "reconfigEnabled=true", "admin.idleTimeout=9", "initLimit=10"],
+    ],
+    ["Bitnami with the official image's default", { ...BITNAMI, ZOO_INIT_LIMIT: "5" }, ["initLimit=5"]],
+    [
+      "Bitnami with ids",
+      { ZOO_SERVERS: "a:1:2::10 [::1]:1:2:observer::4 " },
+      ["server.10=a:1:2;2181", "server.4=[::1]:1:2:observer;2181"],
+    ],
+    [
+      "Bitnami with TLS",
+      { ZOO_TLS_CLIENT_ENABLE: "true", ZOO_TLS_CLIENT_KEYSTORE_FILE: "/k", ZOO_TLS_QUORUM_ENABLE: "yes" },
+      ["clientPort=2181", "secureClientPort=3181", "ssl.keyStore.location=/k", "sslQuorum=true"],
+    ],
+  ])("become lines of zoo.cfg: %s", (_, variables, lines) => {
+    expect(plan(variables, MOUNTED)).toMatchObject({ lines: expect.arrayContaining(lines), errors: [], warnings: [] });
+  });
+
+  test.each([OFFICIAL, CONFLUENT, BITNAMI, { ZOO_SERVERS: OFFICIAL.ZOO_SERVERS, ZOO_SERVER_ID: "2" }])(
+    "give the id: %o",
+    (variables) => {
+      expect(plan(variables).id).toBe("2");
+    },
+  );
+
+  test("with only Confluent's secure port, there is no plain one", () => {
+    expect(plan({ ZOOKEEPER_SECURE_CLIENT_PORT: "2182" }).text).not.toMatch(/^clientPort/m);
+  });
+
+  test("the flags in KAFKA_OPTS reach the server", () => {
+    const { settings } = plan({ ...CONFLUENT, KAFKA_OPTS: "-Da=b", SERVER_JVMFLAGS: "-Dc=d" });
+    expect(settings.env["SERVER_JVMFLAGS"]).toBe("-Da=b -Dc=d");
+  });
+
+  test("a flag wins over a default, and a message about it names its variable", () => {
+    const flag = "-Dzookeeper.admin.enableServer";
+    const { text, settings } = plan({ ...CONFLUENT, KAFKA_OPTS: `${flag}=false` });
+    expect(text).not.toContain("admin.enableServer");
+    expect(withVariable(`SERVER_JVMFLAGS: ${flag} is applied`, settings)).toBe(`KAFKA_OPTS: ${flag} is applied`);
+  });
+
+  test("X_FILE gives the value of X", () => {
+    const file = new Site().write("secret", "yes\n");
+    expect(plan({ ZOO_RECONFIG_ENABLED_FILE: file }).lines).toContain("reconfigEnabled=true");
+    expect(named(plan({ ZOO_ENABLE_AUTH_FILE: file }).errors)).toEqual(["ZOO_ENABLE_AUTH"]);
+  });
+
+  test("those without an effect are named, and their values are not", () => {
+    const unused = {
+      ZOO_HEAP_SIZE: "secret",
+      ZOO_SERVER_PASSWORDS: "secret",
+      ZOO_TLS_CLIENT_KEYSTORE_PASSWORD: "secret",
+      ZOO_TICKTIME: "secret",
+      ZOOKEEPER_CLIENT_PORT: "secret",
+      KAFKA_HEAP_OPTS: "-Xmxsecret",
+    };
+    const { errors, warnings, text } = plan({
+      ...BITNAMI,
+      ...unused,
+      ZOO_ENABLE_AUTH: "no",
+      ALLOW_ANONYMOUS_LOGIN: "yes",
+    });
+    expect([errors, named(warnings)]).toEqual([[], Object.keys(unused).toSorted()]);
+    expect(warnings.join() + text).not.toContain("secret");
+  });
+
+  test.each<[Variables, string, string]>([
+    [BITNAMI, "ZOO_ENABLE_AUTH", "yes"],
+    [BITNAMI, "ZOO_ENABLE_QUORUM_AUTH", "on"],
+    [BITNAMI, "ALLOW_ANONYMOUS_LOGIN", "no"],
+    [BITNAMI, "ZOO_TLS_CLIENT_ENABLE", "ture"],
+    [BITNAMI, "ZOO_SERVERS", "a:1:2;2181,b:1:2;2181"],
+    [BITNAMI, "ZOO_SERVERS", "a:1:2::1,b:1:2"],
+    [BITNAMI, "ZOO_SERVERS", "a:1:2::1,b:1:2::1"],
+    [BITNAMI, "ZOO_SERVER_ID_FILE", "/no/such/file"],
+    [BITNAMI, "ZOOKEEPER_SECURE_CLIENT_PORT", "2182"],
+    [OFFICIAL, "ZOO_TLS_QUORUM_ENABLE", "true"],
+    [OFFICIAL, "ZOO_CFG_sessionRequireClientSASLAuth", "true"],
+    [OFFICIAL, "KAFKA_OPTS", "-Dzookeeper.enforce.auth.enabled=true"],
+    [CONFLUENT, "ZOOKEEPER_SERVERS", "a:1:2,b:1:2"],
+    [CONFLUENT, "ZOOKEEPER_SERVER_ID", ""],
+    [CONFLUENT, "ZOOKEEPER_SERVER_ID", "zookeeper-0"],
+    [CONFLUENT, "ZOOKEEPER_TICK_TIME", "1\nskipACL=yes"],
+    [CONFLUENT, "ZOOKEEPER_SSL_KEYSTORE_PASSWORD", "a\\"],
+  ])("one that is invalid, or would restrict access, stops the start: %o with %s=%j", (variables, name, value) => {
+    expect(named(plan({ ...variables, [name]: value }).errors)).toEqual([name]);
+  });
+
+  test("those of a Kubernetes Service change nothing", () => {
+    const url = "tcp://10.0.0.1:2181";
+    const parts = { PORT: url, PORT_2181_TCP: url, PORT_2181_TCP_PORT: "2181", PORT_2181_TCP_PROTO: "tcp" };
+    const service = Object.entries({ ...parts, SERVICE_HOST: "10.0.0.1", SERVICE_PORT: "1", SERVICE_PORT_TLS: "2" });
+    const names = ["ZOO", "ZOO_CFG", "ZOOKEEPER", "ZOOKEEPER_CLIENT", "ZOOKEEPER_SECURE_CLIENT", "KAFKA", "KAFKA_JMX"];
+    const variables = Object.fromEntries(
+      names.flatMap((name) => service.map(([key, value]) => [`${name}_${key}`, value])),
+    );
+    expect(plan(variables)).toMatchObject({ text: plan({}).text, errors: [], warnings: [] });
+  });
+});
+
+describe("an existing zoo.cfg", () => {
+  const zooCfg = "dataDir=/no/such/directory\nclientPort=2181\n";
+
+  test("is kept, and the variables that it overrides are named", () => {
+    const { text, warnings, errors } = plan({ ...BITNAMI, ZOO_PORT_NUMBER: "2181", ZOO_TICK_TIME: "1" }, { zooCfg });
+    expect([text, errors, named(warnings)]).toEqual([undefined, [], ["ZOO_SERVERS", "ZOO_TICK_TIME"]]);
+  });
+
+  test("stops the start if it lacks the TLS that a variable asks for", () => {
+    expect(named(plan({ ZOO_TLS_QUORUM_ENABLE: "yes" }, { zooCfg }).errors)).toEqual(["ZOO_TLS_QUORUM_ENABLE"]);
+  });
+
+  test("gets no default id in a directory of its own", () => {
+    expect(plan({}, { zooCfg }).id).toBeUndefined();
+  });
+
+  test("is replaced if it is a draft, unless it was edited or has members that the variables lack", () => {
+    expect(plan(OFFICIAL, { zooCfg: asDraft(zooCfg) }).lines).toContain("server.2=b:1:2;2181");
+    for (const edited of [`${asDraft(zooCfg)}a=b\n`, asDraft(zooCfg).replace("2181", "2182")])
+      expect(plan(OFFICIAL, { zooCfg: edited }).text).toBeUndefined();
+    expect(plan({}, { zooCfg: asDraft(plan(OFFICIAL).text!) }).text).toBeUndefined();
+  });
+});
+
+describe("directories", () => {
+  const [data, log] = CONFLUENT_DIRECTORIES as [string, string];
+  const bitnami = "/bitnami/zookeeper/data";
+
+  test.each<[string, Variables, Container, string[]]>([
+    ["nothing is mounted", BITNAMI, {}, ["/data", "/datalog"]],
+    ["Confluent's are mounted", CONFLUENT, MOUNTED, [data, log]],
+    ["only Confluent's data directory is mounted", CONFLUENT, { mounts: [data] }, [data, `${data}/log`]],
+    ["and has been used", CONFLUENT, { mounts: [data], data: [data, `${data}/log`] }, [data, `${data}/log`]],
+    ["Confluent's log volume is new", CONFLUENT, { ...MOUNTED, data: [data] }, [data, log]],
+    ["Confluent's hold data", { ...OFFICIAL, ZOO_DATA_DIR: "/x" }, { data: [data, log] }, [data, log]],
+    ["Bitnami's is mounted", {}, { mounts: ["/bitnami"] }, [bitnami]],
+    ["Bitnami's holds data", OFFICIAL, { mounts: ["/data"], data: [bitnami] }, [bitnami]],
+    ["Bitnami's has its logs apart", { ZOO_DATA_LOG_DIR: "/x" }, { data: [bitnami] }, [bitnami, "/x"]],
+    ["Bitnami's has its logs in /datalog", BITNAMI, { data: [bitnami, "/datalog"] }, [bitnami, "/datalog"]],
+    ["an earlier release has ignored the variables", CONFLUENT, { ...MOUNTED, data: ["/data"] }, ["/data", "/datalog"]],
+    ["the user has chosen", { ZOO_CFG_EXTRA: "dataDir=/x dataLogDir=/y" }, { data: ["/data", bitnami] }, ["/x", "/y"]],
+  ])("%s", (_, variables, container, directories) => {
+    expect(plan(variables, container)).toMatchObject({ directories, errors: [] });
+  });
+
+  test("two with data stop the start", () => {
+    expect(plan(BITNAMI, { data: ["/data", bitnami] })).toMatchObject({
+      directories: [],
+      errors: [expect.stringContaining(`/data and ${bitnami} each hold data`)],
+    });
+  });
+
+  test("what Confluent's image may have left in an anonymous volume is reported", () => {
+    expect(plan(CONFLUENT, { mounts: [data], data: [data] }).errors).toEqual([
+      expect.stringContaining(`had at ${log}`),
+    ]);
+    expect(plan(CONFLUENT, { mounts: ["/var/lib/zookeeper"] }).warnings).toEqual([
+      expect.stringContaining(`had at ${data}`),
+    ]);
+  });
+});
