@@ -3,7 +3,8 @@
  * needs no image registry: the base is made by debootstrap, with Node from conda-forge, and stays in
  * ~/.cache/vivarium/image-base. podman runs the image alone, and then as three pods with the manifest's command,
  * environment, security context, volumes and probes. dnsmasq serves their names. The campaign fails if the pod or its
- * container has a field that it does not know.
+ * container has a field that it does not know. Then podman runs the services of the manual's compose file and of twelve
+ * public files that were written for other images.
  */
 import { join } from "node:path";
 import { temporaryDirectory } from "../../interop/support/processes.ts";
@@ -14,7 +15,7 @@ import type { Report } from "./steps.ts";
 const BUILD_TIMEOUT = 1_200_000;
 
 export const campaign: Campaign = {
-  about: "builds the image, and runs the manifest's pods through a kill, new addresses and a lost volume",
+  about: "builds the image, runs the manifest's pods through faults, and runs compose files of other images",
   options: (command) => command,
   async run(_, runner) {
     await requireNamespaces("debootstrap", "buildah", "podman", "runc", "dnsmasq");
@@ -25,6 +26,8 @@ export const campaign: Campaign = {
     const { lines, writes } = await runIsolated<Report>(new URL("steps.ts", import.meta.url), store);
     for (const line of lines) console.log(line);
     console.log(`${writes} writes acknowledged, none lost, and the history is linearizable`);
+    for (const line of await runIsolated<string[]>(new URL("deployments.ts", import.meta.url), store))
+      console.log(line);
     return { writes };
   },
 };
