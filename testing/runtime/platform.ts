@@ -1,5 +1,6 @@
 /** Access to the real Node process and call stack. jest runs tests in a sandbox with copies of `process` and `node:module`. */
 import type Module from "node:module";
+import { sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { runInThisContext } from "node:vm";
 
@@ -29,7 +30,8 @@ const NOT_USERS = /^(node:|null:|undefined:)|node_modules.(@?vite|vitest|@?jest)
 
 /** For a result of {@link callers}. */
 export function isOwnFile(site: string): boolean {
-  const file = site.startsWith("file:") ? fileURLToPath(site) : site;
+  // On Windows, vitest names the files that it compiles with forward slashes.
+  const file = site.startsWith("file:") ? fileURLToPath(site) : site.replaceAll("/", sep);
   return file.startsWith(OWN_FOLDER) ? OWN_FILE.test(file.slice(OWN_FOLDER.length)) : CLIENT_PACKAGE.test(file);
 }
 
