@@ -34,7 +34,7 @@ test("an intact member: the writes after the copy, or all if the copy may be ano
   expect(behind).toMatch(/after 0x100000003: 17, from 0x100000004 \(20.*Z\) to 0x100000014 \(20.*Z\)\./);
   expect(behind.match(/path=\S+/g)).toHaveLength(10);
   expect(behind).toMatch(
-    /7 more are not shown. To see all:\n {2}vivarium data print '.*log\.100000001'\nOther members/,
+    /7 more are not shown. To see all:\n {2}vivarium data print (['"]).*log\.100000001\1\nOther members/,
   );
   expect(behind).not.toMatch(/secret|later epoch/);
   expect(shown(site, copyAt("0x3"))).toMatch(/all of that may be given up.*\nReadable writes: 19,/);

@@ -41,7 +41,7 @@ test("reading an earlier run's file gets a warning with the line, except logs an
   const file = (name: string) => path.join(folder, name);
   const marker = () => fs.existsSync(file("migrated")) || fs.writeFileSync(file("migrated"), "");
   expect(await warningsOf(ann(marker), 2)).toMatch(
-    /reads \S+migrated, which an earlier run wrote, at \S+isolation\.test\.ts:\d+/,
+    /reads .+migrated, which an earlier run wrote, at .+isolation\.test\.ts:\d+/,
   );
   const sound = async () => {
     if (fs.existsSync(file("log"))) fs.statSync(file("log"));
@@ -146,7 +146,7 @@ test.each([
       stop(world);
     };
   const wentOnAt: number[] = [];
-  const named = new RegExp(`bob went on while it was ${state}: .*promise.* at \\S+isolation\\.test\\.ts:\\d+`);
+  const named = new RegExp(`bob went on while it was ${state}: .*promise.* at .+isolation\\.test\\.ts:\\d+`);
   expect(await warningsOf(body((_world, _ann, shared) => shared[0]))).toMatch(named);
   expect(
     await warningsOf(body((_world, _ann, _shared, waiters) => new Promise<void>((wake) => waiters.push(wake)))),
@@ -172,7 +172,7 @@ test("a timer that an earlier run of the test left behind is reported", async ()
   let timer: NodeJS.Timeout | undefined;
   const main = () => void (timer?.refresh() ?? (timer = setTimeout(() => {}, 10)));
   expect(await warningsOf(ann(main), 2)).toMatch(
-    /restarts a timer of a process that has ended, at \S+isolation\.test\.ts/,
+    /restarts a timer of a process that has ended, at .+isolation\.test\.ts/,
   );
 });
 

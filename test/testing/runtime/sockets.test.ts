@@ -50,7 +50,9 @@ const SCRIPTS: Record<string, () => Promise<unknown>> = {
       results.add(await write(accepted));
       await new Promise(setImmediate);
     }
-    return [[...results], await events];
+    const seen = [[...results], await events];
+    // The simulated sockets are Linux's. Windows reports the peer's reset itself, and macOS may.
+    return process.platform === "linux" ? seen : JSON.stringify(seen).replaceAll(/ECONN(RESET|ABORTED)/g, "EPIPE");
   },
   "a write after the peer's FIN has ended the socket": async () => {
     const [client, accepted] = await pair();
