@@ -1,6 +1,6 @@
 /** Access to the real Node process and call stack. jest runs tests in a sandbox with copies of `process` and `node:module`. */
 import type Module from "node:module";
-import { sep } from "node:path";
+import { isAbsolute, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { runInThisContext } from "node:vm";
 
@@ -28,10 +28,14 @@ const OWN_FILE = /^(core|net|sim|recipes|testing)[/\\]/;
 const CLIENT_PACKAGE = /[/\\]node_modules[/\\]vivarium-client[/\\]/;
 const NOT_USERS = /^(node:|null:|undefined:)|node_modules.(@?vite|vitest|@?jest)/;
 
+/** On Windows, vitest names the files that it compiles with forward slashes. */
+export function nativePath(file: string): string {
+  return isAbsolute(file) ? file.replaceAll("/", sep) : file;
+}
+
 /** For a result of {@link callers}. */
 export function isOwnFile(site: string): boolean {
-  // On Windows, vitest names the files that it compiles with forward slashes.
-  const file = site.startsWith("file:") ? fileURLToPath(site) : site.replaceAll("/", sep);
+  const file = site.startsWith("file:") ? fileURLToPath(site) : nativePath(site);
   return file.startsWith(OWN_FOLDER) ? OWN_FILE.test(file.slice(OWN_FOLDER.length)) : CLIENT_PACKAGE.test(file);
 }
 

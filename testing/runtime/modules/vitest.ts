@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { nativePath } from "../platform.ts";
 import type { ProcessActor } from "../process-actor.ts";
 
 type Exports = Record<string, unknown>;
@@ -70,7 +71,7 @@ export class VitestModules {
     const createImportMeta = (file: string): object => ({
       url: pathToFileURL(file).href,
       ...options.createImportMeta?.(file),
-      main: isMain(file),
+      main: isMain(nativePath(file)),
     });
     this.#runner = new ModuleRunner(
       { transport: { invoke }, hmr: false, sourcemapInterceptor: false, createImportMeta },
@@ -109,7 +110,7 @@ export class VitestModules {
       return { externalize: node.id, type: "builtin" };
     };
     // A mock is the test's own object, so that the test can assert on it.
-    if ("mockedModule" in node.meta || isMockedByVitest(node.id) || this.#packages.isShared(file)) {
+    if ("mockedModule" in node.meta || isMockedByVitest(node.id) || this.#packages.isShared(nativePath(file))) {
       const exports = await tests.cachedRequest(url, node, importer === undefined ? [] : [importer]);
       return external(() => Promise.resolve(exports));
     }
