@@ -10,7 +10,7 @@ import { type Campaign, onlyOption } from "../runner.ts";
 import { Project } from "./manual.ts";
 import { Wine } from "./wine.ts";
 
-const MANUAL = ["servers", "replay", "explore", "failingTest", "tutorial"] as const;
+const MANUAL = ["servers", "replay", "explore", "failingTest", "tutorial", "service"] as const;
 
 async function npmTest(wine: Wine): Promise<void> {
   const checkout = wine.path("My Projects/vivarium");
@@ -32,7 +32,7 @@ function installPackage(wine: Wine): Project {
   fs.writeFileSync(path.join(directory, "package.json"), JSON.stringify({ private: true, type: "module" }));
   must(run(ROOT, "npm", "pack", "--ignore-scripts", "--pack-destination", directory));
   const tarball = fs.readdirSync(directory).find((name) => name.endsWith(".tgz"))!;
-  const tools = ["vitest", "fast-check"].map((name) => {
+  const tools = ["vitest", "jest", "fast-check"].map((name) => {
     const { version } = JSON.parse(fs.readFileSync(path.join(ROOT, "node_modules", name, "package.json"), "utf8"));
     return `${name}@${version}`;
   });

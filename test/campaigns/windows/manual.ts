@@ -5,6 +5,7 @@ import path from "node:path";
 import { type Block, blocksOf, exchangesOf, writeFileOf } from "../../docs/blocks.ts";
 import { ROOT } from "../../package/checkout.ts";
 import { until } from "../../support/until.ts";
+import { RUNNERS, SERVICE } from "./service.ts";
 import type { Command, Wine } from "./wine.ts";
 
 const TIMEOUT = 120_000;
@@ -93,7 +94,7 @@ export class Project {
     assert.ok(line !== undefined, report);
     // In a batch file, only `call` returns from another one, such as npx.cmd. The prompt needs none.
     const { output } = await this.#run(line.replace(" && npx ", " && call npx "), "echo left: [%VIVARIUM_REPLAY%]");
-    assert.match(output, /is violated[^]*-replay\.html[^]*left: \[\]/, `${line}\n${output}`);
+    assert.match(output, /(is violated|fails)[^]*-replay\.html[^]*left: \[\]/, `${line}\n${output}`);
   }
 
   async tutorial(): Promise<void> {
@@ -107,6 +108,16 @@ export class Project {
           if (output.includes("To replay")) await this.#replayAsPrinted(report);
         }
       }
+    }
+  }
+
+  /** A service that is started from a module, under each test runner. Its last test fails, for the replay command. */
+  async service(): Promise<void> {
+    for (const [file, text] of Object.entries(SERVICE)) fs.writeFileSync(path.join(this.#directory, file), text);
+    for (const line of RUNNERS) {
+      const { output } = await this.#run(line);
+      assert.match(output, /Tests:? +1 failed(,| \|) 1 passed/, output);
+      await this.#replayAsPrinted(output);
     }
   }
 
