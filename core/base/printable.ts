@@ -16,6 +16,10 @@ export function shellQuote(word: string, isForWindows: boolean = isWindowsPath(w
   if (!isForWindows) return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
   const slashed = word.replaceAll("\\", "/");
   if (/^[\w./:-]+$/.test(slashed)) return slashed;
-  // PowerShell also takes typographic quotes for quotes.
-  return /[$`"\u201c-\u201e]/.test(slashed) ? `'${slashed.replace(/['\u2018-\u201b]/g, "$&$&")}'` : `"${slashed}"`;
+  return /[$`"\u201c-\u201e]/.test(slashed) ? inPowerShell(slashed) : `"${slashed}"`;
+}
+
+/** PowerShell also takes typographic quotes for quotes. */
+export function inPowerShell(word: string): string {
+  return `'${word.replace(/['\u2018-\u201b]/g, "$&$&")}'`;
 }

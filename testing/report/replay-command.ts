@@ -1,7 +1,7 @@
 /** The shell command that reruns a failed test with its saved run. */
 import path from "node:path";
 import vm from "node:vm";
-import { shellQuote } from "../../core/base/printable.ts";
+import { inPowerShell, shellQuote } from "../../core/base/printable.ts";
 import type { RunningTest } from "../settings.ts";
 
 type Process = Pick<NodeJS.Process, "argv" | "execArgv" | "platform">;
@@ -11,33 +11,35 @@ type Process = Pick<NodeJS.Process, "argv" | "execArgv" | "platform">;
  * because npm starts it through cmd.exe. So each shell gets a line, which also removes the variable again.
  */
 export function replayCommand(file: string, test: RunningTest | undefined, process: Process): string {
-  const isWindows = process.platform === "win32";
   const words = test === undefined ? scriptWords(process) : runnerWords(test);
-  const command = words.map((word) => shellQuote(word, isWindows)).join(" ");
-  const saved = shellQuote(file, isWindows);
-  const posix = `VIVARIUM_REPLAY=${saved} ${command}`;
-  if (!isWindows) return `To replay:\n  ${posix}`;
-  const text = /^["']/.test(saved) ? saved : `"${saved}"`;
-  const inCmd = words.map((word) => (/[$`]/.test(word) ? `"${word}"` : shellQuote(word, true))).join(" ");
+  const command = (quote: (word: string) => string): string =>
+    words.map((word) => (/^[\w./-]+$/.test(word) ? word : quote(word))).join(" ");
+  const saved = slashed(file);
+  const posix = `VIVARIUM_REPLAY=${inSh(saved)} ${command(inSh)}`;
+  if (process.platform !== "win32") return `To replay:\n  ${posix}`;
   return [
     "To replay in PowerShell:",
-    `  try { $env:VIVARIUM_REPLAY=${text}; ${command} } finally { $env:VIVARIUM_REPLAY=$null }`,
+    `  try { $env:VIVARIUM_REPLAY=${inPowerShell(saved)}; ${command(inPowerShell)} } finally { $env:VIVARIUM_REPLAY=$null }`,
     "In cmd.exe:",
-    `  set "VIVARIUM_REPLAY=${file}" && ${inCmd} & set "VIVARIUM_REPLAY="`,
+    `  set "VIVARIUM_REPLAY=${saved}" && ${command(inCmd)} & set "VIVARIUM_REPLAY="`,
     "In Git Bash:",
     `  ${posix}`,
   ].join("\n");
 }
 
+const slashed = (file: string): string => file.replaceAll(path.sep, "/");
+const inSh = (word: string): string => shellQuote(word, false);
+const inCmd = (word: string): string => `"${word.replace(/(\\*)("|$)/g, "$1$1$2$2")}"`;
+
 function scriptWords({ argv: [, script, ...args], execArgv }: Process): string[] {
-  return ["node", ...execArgv, ...(script === undefined ? [] : [path.relative("", script)]), ...args];
+  return ["node", ...execArgv, ...(script === undefined ? [] : [slashed(path.relative("", script))]), ...args];
 }
 
 function runnerWords({ runner, name, file }: RunningTest): string[] {
   const esm = "SourceTextModule" in vm ? ["--node-options=--experimental-vm-modules"] : [];
   return [
     ...(runner === "jest" ? ["npx", ...esm, "jest"] : ["npx", "vitest", "run"]),
-    ...(file === undefined ? [] : [path.relative("", file)]),
+    ...(file === undefined ? [] : [slashed(path.relative("", file))]),
     ...(name === undefined ? [] : ["-t", patternFor(name)]),
   ];
 }

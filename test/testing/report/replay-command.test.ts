@@ -1,5 +1,6 @@
 import path from "node:path";
 import { expect, test } from "vitest";
+import { shellQuote } from "../../../core/base/printable.ts";
 import { replayCommand } from "../../../testing/report/replay-command.ts";
 
 const LINUX = { argv: [], execArgv: [], platform: "linux" } as const;
@@ -28,20 +29,23 @@ test("a script is rerun with its options and arguments", () => {
 });
 
 test("on Windows each shell has a command, which leaves the variable unset", () => {
-  const failed = { name: "one holds it", file: path.resolve("my tests/lock.test.js") };
-  const command = 'npx vitest run "my tests/lock.test.js" -t "one holds it"';
-  expect(replayCommand(".vivarium\\a.json", failed, WINDOWS).split("\n")).toEqual([
+  const failed = { name: "one holds it", file: path.resolve("routes/$id's.test.js") };
+  expect(replayCommand(path.join(".vivarium", "a.json"), failed, WINDOWS).split("\n")).toEqual([
     "To replay in PowerShell:",
-    `  try { $env:VIVARIUM_REPLAY=".vivarium/a.json"; ${command} } finally { $env:VIVARIUM_REPLAY=$null }`,
+    "  try { $env:VIVARIUM_REPLAY='.vivarium/a.json'; npx vitest run 'routes/$id''s.test.js' -t 'one holds it' } finally { $env:VIVARIUM_REPLAY=$null }",
     "In cmd.exe:",
-    `  set "VIVARIUM_REPLAY=.vivarium\\a.json" && ${command} & set "VIVARIUM_REPLAY="`,
+    `  set "VIVARIUM_REPLAY=.vivarium/a.json" && npx vitest run "routes/$id's.test.js" -t "one holds it" & set "VIVARIUM_REPLAY="`,
     "In Git Bash:",
-    `  VIVARIUM_REPLAY=.vivarium/a.json ${command}`,
+    "  VIVARIUM_REPLAY=.vivarium/a.json npx vitest run 'routes/$id'\\''s.test.js' -t 'one holds it'",
   ]);
 });
 
-test("on Windows a dollar sign in a path is quoted so that PowerShell does not expand it", () => {
-  const lines = replayCommand("a.json", { file: path.resolve("routes/$id.test.js") }, WINDOWS).split("\n");
-  expect(lines[1]).toContain("npx vitest run 'routes/$id.test.js' }");
-  expect(lines[3]).toMatch(/npx vitest run "routes.\$id\.test\.js" &/);
+test("a path of Windows is quoted so that its shells read it alike, and expand nothing", () => {
+  const paths = ["C:\\zk\\data", "C:\\My Data\\", "\\\\host\\a&b", "C:\\$(it's)"];
+  expect(paths.map((each) => shellQuote(each))).toEqual([
+    "C:/zk/data",
+    '"C:/My Data/"',
+    '"//host/a&b"',
+    "'C:/$(it''s)'",
+  ]);
 });
