@@ -69,6 +69,8 @@ export class Link implements BareReader {
   #hasSent = false;
   #passedHighWater = false;
   #paused = false;
+  /** The peer finished during a pause. Node's streams report that even when they are paused, unless they have `onread`. */
+  #isEndHeld = false;
   /** The actor can no longer send or receive on it, and gets only its close event. */
   #over = false;
   /**
@@ -198,6 +200,7 @@ export class Link implements BareReader {
     // Bytes may be waiting, so a close in this turn must linger.
     this.#lastReadTurn = this.#host.turn;
     this.stream().resume();
+    if (this.#isEndHeld) setImmediate(() => this.#peerFinished());
   }
 
   /** The actor's close. `closed` is called in a later turn. */
@@ -269,6 +272,8 @@ export class Link implements BareReader {
 
   /** A client that has half-closed still gets the bytes sent before, but sends no more requests. */
   #peerFinished(): void {
+    this.#isEndHeld = this.#paused && !this.#over;
+    if (this.#isEndHeld) return;
     this.#finish("peer");
     this.#endAfterFlush();
   }

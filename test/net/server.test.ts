@@ -2,6 +2,8 @@ import fs from "node:fs";
 import net from "node:net";
 import os from "node:os";
 import path from "node:path";
+import { text as textOf } from "node:stream/consumers";
+import tls from "node:tls";
 import { afterEach, expect, test, vi } from "vitest";
 import { NO_FACTS } from "../../core/actor.ts";
 import type { Facts } from "../../core/actor.ts";
@@ -9,6 +11,7 @@ import { connect } from "../../net/client.ts";
 import { startServer, StartError } from "../../net/server.ts";
 import type { RunningServer, Settings } from "../../net/server.ts";
 import { has } from "../support/features.ts";
+import { certificate, Site } from "./site.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-server-"));
 let count = 0;
@@ -59,6 +62,21 @@ test("a server answers, stops gracefully with code 0, and releases its data dire
   const second = await start({ dataDir });
   expect((await ask(second.clientPort!, "srvr")).startsWith("Zookeeper version:")).toBe(true);
 });
+
+test.each(["conf", "dirs"])(
+  "%s, whose answer waits for the disk, reaches a TLS caller that half-closes",
+  async (word) => {
+    const { server } = await new Site(
+      "secureClientPort=0",
+      "secureClientPortAddress=127.0.0.1",
+      "ssl.clientAuth=none",
+      `ssl.keyStore.location=${certificate("server.pem").replaceAll("\\", "/")}`,
+    ).start();
+    const options = { host: "127.0.0.1", port: server.secureClientPort, ca: fs.readFileSync(certificate("ca.pem")) };
+    const socket = tls.connect(options, () => socket.end(word));
+    expect(await textOf(socket)).toMatch(/^(dataDirSize=|datadir_size: )\d+$/m);
+  },
+);
 
 test("the log message about a snapshot gives its actual file name", async () => {
   const dataDir = fresh();
