@@ -30,8 +30,13 @@ export function makeDirectories(directory: string): void {
   syncDirectory(parent);
 }
 
+/** Where a file system ignores case, `realpath` keeps the given spelling, so the inodes are compared too. */
 export function isSameDirectory(a: string, b: string): boolean {
-  return a === b || (fs.existsSync(a) && fs.existsSync(b) && fs.realpathSync(a) === fs.realpathSync(b));
+  if (a === b) return true;
+  if (!fs.existsSync(a) || !fs.existsSync(b)) return false;
+  const id = directoryIdOf(a);
+  // Some network file systems give every file the inode 0.
+  return fs.realpathSync(a) === fs.realpathSync(b) || (id === directoryIdOf(b) && !id.endsWith("-0"));
 }
 
 /** False where directories cannot be synced. Throws if a sync fails. */

@@ -41,7 +41,7 @@ function complaint(settings: Settings): StartError {
 
 /** The file with which a process claims a directory. */
 function claimOf(directory: string, pid: number, began: number): string {
-  const { dev, ino } = fs.statSync(directory);
+  const { dev, ino } = fs.statSync(directory, { bigint: true });
   return path.join(directory, `.vivarium.${pid}.${began}.${dev}-${ino}.lock`);
 }
 
@@ -56,7 +56,7 @@ test("datadir.autocreate=false does not create missing directories", () => {
   const dataDir = fresh();
   const { message, exitCode } = complaint({ dataDir, "datadir.autocreate": false });
   expect(message).toBe(
-    `dataDir: ${dataDir}/version-2 does not exist and datadir.autocreate is false; check that the volume is mounted`,
+    `dataDir: ${path.join(dataDir, "version-2")} does not exist and datadir.autocreate is false; check that the volume is mounted`,
   );
   expect(exitCode).toBe(3);
 });
@@ -136,7 +136,9 @@ test.each<[string, Settings]>([
   fs.mkdirSync(dataDir, { recursive: true });
   fs.writeFileSync(path.join(dataDir, "myid"), "255\n");
   const { message, exitCode } = complaint({ dataDir, extendedTypesEnabled: true, ...settings });
-  expect(message).toBe(`extendedTypesEnabled: requires a server id of at most 254, and ${dataDir}/myid says 255`);
+  expect(message).toBe(
+    `extendedTypesEnabled: requires a server id of at most 254, and ${path.join(dataDir, "myid")} says 255`,
+  );
   expect(exitCode).toBe(2);
   expect(open({ dataDir, ...settings }).serverId).toBe(255);
 });
@@ -160,6 +162,12 @@ testWith("links to directories")("a dataLogDir that is a link to dataDir counts 
     const server = await startServer({ clientPort: 0, clientPortAddress: "127.0.0.1", dataDir, dataLogDir });
     expect((await server.stop()).code).toBe(0);
   }
+});
+
+test("a dataLogDir that differs from dataDir only in case is the same directory if the file system says so", () => {
+  const [dataDir, dataLogDir] = [path.join(root, "data"), path.join(root, "DATA")];
+  open({ dataDir, dataLogDir });
+  expect(fs.readdirSync(dataLogDir).filter((name) => name.endsWith(".lock"))).toHaveLength(1);
 });
 
 testWith("/proc", "a POSIX shell")("a zombie process does not keep a data directory locked", async () => {
