@@ -4,7 +4,7 @@
  */
 import { once } from "node:events";
 import type { Server } from "node:net";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 
 /** Below the ephemeral range, where an outgoing connection could take a server's port while it is down. */
@@ -31,7 +31,15 @@ export async function isFree(port: number): Promise<boolean> {
   if (server === undefined) return false;
   server.close();
   await once(server, "close");
-  return true;
+  // macOS and Windows let a listener on 127.0.0.1 take the connections of one that is bound to every interface.
+  return process.platform === "linux" || !(await answers(port));
+}
+
+function answers(port: number): Promise<boolean> {
+  const socket = connect(port, "127.0.0.1");
+  return new Promise<boolean>((resolve) => {
+    socket.once("connect", () => resolve(true)).on("error", () => resolve(false));
+  }).finally(() => socket.destroy());
 }
 
 async function claimBlock(): Promise<number> {

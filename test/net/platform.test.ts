@@ -1,4 +1,5 @@
 /** Servers and their files under the limits of other platforms, which are imitated. */
+import { once } from "node:events";
 import fs from "node:fs";
 import { createRequire } from "node:module";
 import net from "node:net";
@@ -8,6 +9,7 @@ import { readConfigFile } from "../../net/config/file.ts";
 import { runJobWriting } from "../../net/data/writing-host.ts";
 import { claimDirectory } from "../../net/directories.ts";
 import { Disk } from "../../net/host/disk.ts";
+import { isFree } from "../../real/servers/free-port.ts";
 import { exportBuiltins } from "../../testing/runtime/process.ts";
 import { Site } from "./site.ts";
 
@@ -111,6 +113,22 @@ test("Windows: a locked directory is refused, with the file to delete if the pro
   expect(() => claimDirectory(root, "dataDir")).toThrow(`If that process runs no server, delete ${other}`);
   fs.rmSync(other);
   expect(claimDirectory(root, "dataDir")).toBe(own);
+});
+
+test("macOS and Windows: a port that answers is not free, even if it can be bound", async () => {
+  const other = net.createServer((socket) => socket.on("error", () => {}).end()).listen(0, "127.0.0.1");
+  await once(other, "listening");
+  const { port } = other.address() as net.AddressInfo;
+  likeWindows();
+  // There the bind succeeds if the other program listens on every interface.
+  const { listen } = net.Server.prototype as { listen: (...args: unknown[]) => net.Server };
+  const spy = vi.spyOn(net.Server.prototype, "listen").mockImplementation(function (this: net.Server, ...args) {
+    return listen.call(this, 0, "127.0.0.1", args.at(-1));
+  });
+  onTestFinished(() => spy.mockRestore());
+  const whileListening = await isFree(port);
+  await once(other.close(), "close");
+  expect([whileListening, await isFree(port)]).toEqual([false, true]);
 });
 
 test("Bun: a server answers on a socket whose handle is not one of libuv's streams", async () => {
