@@ -51,8 +51,5 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 22
-      # Tests of name resolution use these loopback addresses, and macOS has only the first.
-      - if: runner.os == 'macOS'
-        run: for last in 7 8 9; do sudo ifconfig lo0 alias "127.0.0.$last"; done
       - run: npm ci
       - run: npm test

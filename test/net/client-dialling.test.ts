@@ -4,7 +4,7 @@ import net from "node:net";
 import type { LookupFunction } from "node:net";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import { connect } from "../../net/client.ts";
 import type { ConnectOptions } from "../../net/client.ts";
@@ -31,7 +31,7 @@ beforeAll(async () => {
     "ssl.trustStore.location": certificate("ca.pem"),
   });
   port = server.clientPort!;
-});
+}, 30_000);
 afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
@@ -57,19 +57,42 @@ function names(...addresses: readonly string[]): { readonly lookup: LookupFuncti
   return { lookup, asked };
 }
 
-/** Accepts connections, and sends nothing. */
-async function silentServer(host: string, at = 0): Promise<number> {
+type Dial = (request: object, address: string, port: number) => number;
+
+/**
+ * Sends the connections for each of these addresses to a port of 127.0.0.1, since macOS has no other loopback address.
+ * It does so in Node's TCP handle, after Node has chosen among the addresses of a name.
+ */
+function forward(ports: Readonly<Record<string, number>>): void {
+  const socket = net.connect(port, "127.0.0.1");
+  const handles = Object.getPrototypeOf(Reflect.get(socket, "_handle") as object) as { connect: Dial };
+  socket.destroy();
+  const dial = handles.connect;
+  const spy = vi.spyOn(handles, "connect").mockImplementation(function (this: object, request, address, asked) {
+    return dial.call(this, request, address in ports ? "127.0.0.1" : address, ports[address] ?? asked);
+  });
+  cleanups.push(() => spy.mockRestore());
+}
+/** A port on which nothing listens. */
+const CLOSED = 1;
+
+/** Returns its port. By default it accepts connections, and sends nothing. */
+async function otherServer(accepted: (socket: net.Socket) => unknown = () => {}): Promise<number> {
   const sockets = new Set<net.Socket>();
-  const silent = net.createServer((socket) => sockets.add(socket.on("error", () => {})));
-  await new Promise<void>((resolve) => silent.listen(at, host, resolve));
+  const other = net.createServer((socket) => {
+    sockets.add(socket.on("error", () => {}));
+    accepted(socket);
+  });
+  await new Promise<void>((resolve) => other.listen(0, "127.0.0.1", resolve));
   cleanups.push(() => {
     for (const socket of sockets) socket.destroy();
-    silent.close();
+    other.close();
   });
-  return (silent.address() as net.AddressInfo).port;
+  return (other.address() as net.AddressInfo).port;
 }
 
 test("the client resolves a host name at every attempt, and so finds a server that has moved", async () => {
+  forward({ "127.0.0.9": CLOSED });
   let address = "127.0.0.9";
   const asked: string[] = [];
   const lookup: LookupFunction = (name, _options, done) => {
@@ -83,9 +106,8 @@ test("the client resolves a host name at every attempt, and so finds a server th
 });
 
 test("the client tries all addresses of a name, also if one accepts connections and stays silent", async () => {
-  // Nothing listens on the first.
+  forward({ "127.0.0.8": await otherServer(), "127.0.0.9": CLOSED });
   await client(`zk.example:${port}`, { lookup: names("127.0.0.9", "127.0.0.1").lookup });
-  await silentServer("127.0.0.8", port);
   const options = { lookup: names("127.0.0.8", "127.0.0.1").lookup, sessionTimeout: 1500, connectTimeout: 10_000 };
   await Promise.all([client(`zk.example:${port}`, options), client(`zk.example:${port}`, options)]);
 }, 20_000);
@@ -96,11 +118,8 @@ test("with several names that have several addresses each, every address is trie
     ["b.example", ["127.0.0.7", "127.0.0.8"]],
   ]);
   // They accept connections and close them, as a server without a quorum does.
-  for (const host of ["127.0.0.7", "127.0.0.8"]) {
-    const unwilling = net.createServer((socket) => socket.destroy());
-    await new Promise<void>((resolve) => unwilling.listen(port, host, resolve));
-    cleanups.push(() => unwilling.close());
-  }
+  const unwilling = await otherServer((socket) => socket.destroy());
+  forward({ "127.0.0.7": unwilling, "127.0.0.8": unwilling });
   // A third-party resolver, which passes undefined where Node passes null.
   const lookup = ((name: string, _options: object, done: (error: undefined, found: object[]) => void) =>
     done(
@@ -113,16 +132,14 @@ test("with several names that have several addresses each, every address is trie
 
 test("a client on a read-only server finds a read-write server behind the same DNS name", async () => {
   let visits = 0;
-  const readOnly = net.createServer((socket) => {
-    socket.on("error", () => {});
+  const readOnly = await otherServer((socket) => {
     socket.once("data", (bytes) => {
       if (bytes.toString() === "isro") return void socket.end("ro");
       visits++;
       socket.write(connectResponse({ readOnly: true }));
     });
   });
-  await new Promise<void>((resolve) => readOnly.listen(port, "127.0.0.8", resolve));
-  cleanups.push(() => readOnly.close());
+  forward({ "127.0.0.8": readOnly });
   const { lookup } = names("127.0.0.8", "127.0.0.1");
   const find = (): Promise<void> =>
     new Promise((resolve, reject) => {
@@ -246,6 +263,6 @@ test("when no server can be reached, the error says why", async () => {
   expect(await failure("_zk._tcp.example", { resolveSrv: async () => [] })).toContain(
     "_zk._tcp.example has no SRV record",
   );
-  const silent = await silentServer("127.0.0.1");
+  const silent = await otherServer();
   expect(await failure(`127.0.0.1:${silent}`)).toContain(`127.0.0.1:${silent} does not answer`);
 });

@@ -17,6 +17,8 @@ const isLinuxOn = (...types: number[]): boolean =>
 const PROBES = {
   /** Linux's files about processes. */
   "/proc": () => fs.readFileSync("/proc/self/stat").length > 0,
+  /** The server has a path for direct writes, which tests may take on a fake ext4. */
+  O_DIRECT: () => process.platform === "linux",
   /** A log in the temporary directory is written with O_DIRECT. */
   "direct writes": () => isLinuxOn(EXT4, XFS),
   /** A link of the type "junction", which is a symbolic link outside Windows. */

@@ -181,7 +181,8 @@ test("turns: a burst of connections shares turns, at most 17 in one", async () =
   await until(() => turns.at(-1) === 40);
   const batches = turns.map((total, i) => total - (turns[i - 1] ?? 0));
   expect(Math.max(...batches)).toBeGreaterThan(1);
-  expect(Math.max(...batches)).toBeLessThanOrEqual(17);
+  // A turn has at most 17 polls. In each, libuv accepts one connection, and on Windows up to 32.
+  expect(Math.max(...batches)).toBeLessThanOrEqual(onWindows ? 17 * 32 : 17);
 });
 
 test("turns: a reply is written before the next slice of long work begins", async () => {

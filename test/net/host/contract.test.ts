@@ -399,6 +399,8 @@ describe.each([
       let received = 0;
       client.probe.onReceived = (_cx, _conn, piece) => void (received += piece.length);
       await world.until(() => server.exit() !== undefined);
+      // Under Wine the reset reaches the peer only after the halt. A listing lets the event loop poll in between.
+      await disk(client, (cx) => [cx.list(DIRECTORY)]);
       client.run((cx) => cx.resume(FIRST));
       await world.until(() => client.probe.count("closed") > 0);
       expect(received).toBeLessThan(1 << 19);
@@ -469,7 +471,7 @@ describe.each([
 
     test("list() includes files appended before it, in code unit order, and a missing directory is empty", async () => {
       const one = await start();
-      const names = ["log.a", "log.10", "log.9", "snapshot.1", "Log.z", "log.A"];
+      const names = ["log.a", "log.10", "log.9", "snapshot.1", "Log.z", "log.B"];
       const [listed, nothing] = await disk(one, (cx) => {
         for (const [index, name] of names.entries()) {
           cx.append(`log/version-2/${name}` as FileName, new Uint8Array(index));
@@ -482,7 +484,7 @@ describe.each([
           { name: "Log.z", size: 4 },
           { name: "log.10", size: 1 },
           { name: "log.9", size: 2 },
-          { name: "log.A", size: 5 },
+          { name: "log.B", size: 5 },
           { name: "log.a", size: 0 },
           { name: "snapshot.1", size: 3 },
         ],

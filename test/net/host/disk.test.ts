@@ -6,6 +6,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import type { DirectoryName, DiskOp, DiskOutcome, FileName } from "../../../core/actor.ts";
 import { Disk } from "../../../net/host/disk.ts";
 import type { Volumes } from "../../../net/host/disk.ts";
+import { has, testWith } from "../../support/features.ts";
 import { Site } from "../site.ts";
 
 const A = "data/version-2/a" as FileName;
@@ -141,7 +142,7 @@ test("large and small appends to a padded file leave its bytes in order, and zer
     expect(bench.text(A) === text.padEnd(PADDED, "\0"), `after ${length}`).toBe(true);
   }
   const wholeBlocks = write.mock.calls.filter((call: unknown[]) => call[3] === 90_112 && call[4] === 0);
-  expect(wholeBlocks).toHaveLength(Number([0xef53, 0x58465342].includes(fs.statfsSync(bench.directory).type)));
+  expect(wholeBlocks).toHaveLength(Number(has("direct writes")));
 });
 
 /**
@@ -183,7 +184,9 @@ async function syncEach(bench: Bench, count: number, length: number): Promise<st
   return text;
 }
 
-test.each([
+const directTest = testWith("O_DIRECT");
+
+directTest.each([
   ["EINVAL", "synced"],
   ["ENOSPC", "failed full"],
   ["EIO", "failed io"],
@@ -198,17 +201,20 @@ test.each([
   expect(bench.text(A) === (outcome === "synced" ? first + second : first).padEnd(100_000, "\0")).toBe(true);
 });
 
-test("a series of small appends writes zeros ahead, at most as many as it wrote and not beyond the padding", async () => {
-  const bench = start();
-  const sizes = fakeDirectWrites();
-  bench.disk.reserve(A, 300_000);
-  const text = await syncEach(bench, 58, 5000);
-  expect(bench.text(A) === text.padEnd(300_000, "\0")).toBe(true);
-  // After 70,000 bytes, 17 blocks of zeros; after 145,000, 35; and no whole block of the padding is left then.
-  expect(sizes.filter((size) => size > 12_288).map((size) => size / 4096)).toEqual([2 + 17, 2 + 35]);
-});
+directTest(
+  "a series of small appends writes zeros ahead, at most as many as it wrote and not beyond the padding",
+  async () => {
+    const bench = start();
+    const sizes = fakeDirectWrites();
+    bench.disk.reserve(A, 300_000);
+    const text = await syncEach(bench, 58, 5000);
+    expect(bench.text(A) === text.padEnd(300_000, "\0")).toBe(true);
+    // After 70,000 bytes, 17 blocks of zeros; after 145,000, 35; and no whole block of the padding is left then.
+    expect(sizes.filter((size) => size > 12_288).map((size) => size / 4096)).toEqual([2 + 17, 2 + 35]);
+  },
+);
 
-test("small appends stay cached between large ones, and between ones that are synced separately", async () => {
+directTest("small appends stay cached between large ones, and between ones that are synced separately", async () => {
   const bench = start();
   const sizes = fakeDirectWrites();
   bench.disk.reserve(A, 1_000_000);
@@ -223,16 +229,19 @@ test("small appends stay cached between large ones, and between ones that are sy
   expect(sizes).toEqual([40_960, 40_960, 40_960]);
 });
 
-test.each(["ENOSPC", "EDQUOT", 4096])("an append succeeds if only its zeros find no room: %s", async (refusal) => {
-  const bench = start();
-  const sizes = fakeDirectWrites(() => refusal);
-  bench.disk.reserve(A, 300_000);
-  const text = await syncEach(bench, 30, 5000);
-  expect(bench.text(A) === text.padEnd(300_000, "\0")).toBe(true);
-  expect(sizes).toHaveLength(2);
-});
+directTest.each(["ENOSPC", "EDQUOT", 4096])(
+  "an append succeeds if only its zeros find no room: %s",
+  async (refusal) => {
+    const bench = start();
+    const sizes = fakeDirectWrites(() => refusal);
+    bench.disk.reserve(A, 300_000);
+    const text = await syncEach(bench, 30, 5000);
+    expect(bench.text(A) === text.padEnd(300_000, "\0")).toBe(true);
+    expect(sizes).toHaveLength(2);
+  },
+);
 
-test("servers of one process append directly at the same time, each its own bytes", async () => {
+directTest("servers of one process append directly at the same time, each its own bytes", async () => {
   const three = [start(), start(), start()];
   const sizes = fakeDirectWrites();
   for (const bench of three) bench.disk.reserve(A, 300_000);
@@ -245,10 +254,10 @@ test.each([true, false])("directWrites=%s: a server writes its log directly only
   const sizes = fakeDirectWrites();
   const zk = await (await new Site(`directWrites=${isOn}`).start()).connect();
   for (const name of ["/a", "/b", "/c"]) await zk.create(name, Buffer.alloc(50_000, 1));
-  expect(sizes.length > 0).toBe(isOn && process.platform === "linux");
+  expect(sizes.length > 0).toBe(isOn && has("O_DIRECT"));
 });
 
-test("a log whose descriptors were closed for other files goes on appending directly", async () => {
+directTest("a log whose descriptors were closed for other files goes on appending directly", async () => {
   const bench = start();
   const sizes = fakeDirectWrites();
   bench.disk.reserve(A, 300_000);
@@ -277,10 +286,10 @@ test("a listing sees what was appended before it, sorted by code unit", async ()
   const bench = start();
   bench.append(B, "bb");
   bench.append(A, "a");
-  bench.append("data/version-2/B" as FileName, "");
+  bench.append("data/version-2/C" as FileName, "");
   bench.disk.list(bench.op(), HERE);
   bench.disk.list(bench.op(), "data/nowhere" as DirectoryName);
-  expect((await bench.settle()).sort()).toEqual(["1 listed B:0 a:1 b:2", "2 listed "]);
+  expect((await bench.settle()).sort()).toEqual(["1 listed C:0 a:1 b:2", "2 listed "]);
 });
 
 test("a directory is synced only after the pending creation of its files", async () => {
@@ -325,15 +334,33 @@ test("operations on a nonexistent file fail as missing", async () => {
   expect(await bench.settle()).toEqual([1, 2, 3, 4, 5].map((op) => `${op} failed missing`));
 });
 
+/** Until the returned function is called, opening the file A fails with EIO. */
+function breakFile(): () => void {
+  const { open, openSync } = fs;
+  const error = Object.assign(new Error("EIO: i/o error, open"), { code: "EIO" });
+  const isBroken = (file: unknown): boolean => path.basename(String(file)) === path.basename(A);
+  const spies = [
+    vi.spyOn(fs, "open").mockImplementation((...call: unknown[]) => {
+      if (isBroken(call[0])) setImmediate(call.at(-1) as (error: Error) => void, error);
+      else Reflect.apply(open, fs, call);
+    }),
+    vi.spyOn(fs, "openSync").mockImplementation((...call) => {
+      if (isBroken(call[0])) throw error;
+      return openSync(...call);
+    }),
+  ];
+  return () => spies.forEach((spy) => spy.mockRestore());
+}
+
 test("a failed append is reported once, by the next sync of its file", async () => {
   const bench = start();
-  fs.mkdirSync(path.join(bench.directory, "version-2/a"));
+  const repair = breakFile();
   bench.append(A, "x");
   bench.append(B, "y");
   bench.disk.sync(bench.op(), A);
   bench.disk.sync(bench.op(), B);
   expect((await bench.settle()).sort()).toEqual(["1 failed io", "2 synced"]);
-  fs.rmdirSync(path.join(bench.directory, "version-2/a"));
+  repair();
   bench.append(A, "z");
   bench.disk.sync(bench.op(), A);
   expect(await bench.settle()).toEqual(["3 synced"]);
@@ -342,7 +369,7 @@ test("a failed append is reported once, by the next sync of its file", async () 
 
 test("a sync after a failed append reports its error only after earlier operations have completed", async () => {
   const bench = start();
-  fs.mkdirSync(path.join(bench.directory, "version-2/a"));
+  breakFile();
   bench.append(A, "x");
   bench.disk.readAt(bench.op(), A, 0, 1);
   bench.disk.sync(bench.op(), A);
@@ -379,14 +406,23 @@ test("a read-only file can be read and synced; a write fails and leaves it uncha
 test("an error on closing a file is ignored", async () => {
   const bench = start();
   bench.append(A, "text");
-  const { close } = fs;
-  const failing = vi.spyOn(fs, "close").mockImplementation((fd, callback) => {
-    close(fd, () => callback!(new Error("EIO: i/o error, close")));
-  });
+  const { close, closeSync } = fs;
+  const fail = vi.fn<() => Error>(() => new Error("EIO: i/o error, close"));
+  const spies = [
+    vi.spyOn(fs, "close").mockImplementation((fd, callback) => {
+      const error = fail();
+      close(fd, () => callback!(error));
+    }),
+    // On Windows a file is closed before it is removed.
+    vi.spyOn(fs, "closeSync").mockImplementation((fd) => {
+      closeSync(fd);
+      throw fail();
+    }),
+  ];
   bench.disk.remove(bench.op(), A);
   expect(await bench.settle()).toEqual(["1 removed"]);
-  expect(failing).toHaveBeenCalled();
-  failing.mockRestore();
+  expect(fail).toHaveBeenCalled();
+  for (const spy of spies) spy.mockRestore();
 });
 
 test("closing the disk during a rename calls back exactly once", async () => {
@@ -458,17 +494,16 @@ test("a large append is written to the file completely", async () => {
 
 test("appends queued behind a failed one are dropped, and no sync claims to cover them", async () => {
   const bench = start();
-  const inTheWay = path.join(bench.directory, "version-2/a");
-  fs.mkdirSync(inTheWay);
+  const repair = breakFile();
   bench.append(A, "first");
   bench.disk.sync(bench.op(), A);
   bench.append(A, "second");
   bench.disk.sync(bench.op(), A);
   // From the first outcome on writing would work again: nothing but the second half would be in the file.
-  bench.onDone = () => fs.existsSync(inTheWay) && fs.rmSync(inTheWay, { recursive: true });
+  bench.onDone = repair;
   expect(await bench.settle()).toEqual(["1 failed io", "2 failed io"]);
   bench.onDone = () => {};
-  expect(fs.existsSync(inTheWay)).toBe(false);
+  expect(fs.existsSync(path.join(bench.directory, "version-2/a"))).toBe(false);
   bench.append(A, "third");
   bench.disk.sync(bench.op(), A);
   expect(await bench.settle()).toEqual(["3 synced"]);

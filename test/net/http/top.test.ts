@@ -1,3 +1,5 @@
+import { once } from "node:events";
+import http from "node:http";
 import net from "node:net";
 import { text } from "node:stream/consumers";
 import { expect, test } from "vitest";
@@ -6,12 +8,19 @@ import { ADMIN, Site } from "../site.ts";
 
 const start = (): Promise<Site> => new Site(...ADMIN, "forceSync=no").start();
 
+/** Not `fetch`, which asks for TCP keep-alive, which Wine 8 lacks. */
+async function top({ server }: Site, query: string): Promise<{ status: number | undefined; body: string }> {
+  const request = http.get(`http://127.0.0.1:${server.adminPort}/commands/top?${query}`, { agent: false });
+  const [response] = (await once(request, "response")) as [http.IncomingMessage];
+  return { status: response.statusCode, body: await text(response) };
+}
+
 test("top: lists the largest subtrees and the busiest sessions, and no data", async () => {
   const site = await start();
   const [busy, quiet] = [await site.connect(), await site.connect()];
   for (const path of ["/app/many/1", "/app/many/2", "/app/many/3"]) await busy.create(path, "", { recursive: true });
   await quiet.create('/app/"large"', "secret");
-  const reply = await (await site.http("top?path=/app&limit=2&depth=1&seconds=0")).text();
+  const { body: reply } = await top(site, "path=/app&limit=2&depth=1&seconds=0");
   const large = { path: '/app/"large"', nodes: 1, bytes: 6, children: 0 };
   expect(JSON.parse(reply)).toMatchObject({
     path: "/app",
@@ -52,7 +61,7 @@ test("top: a bad parameter gets an error that names it", async () => {
     "path=/none": "404 There is no node /none",
   };
   for (const [query, expected] of Object.entries(errors)) {
-    const response = await site.http(`top?${query}`);
-    expect(`${response.status} ${((await response.json()) as { error: string }).error}`).toContain(expected);
+    const { status, body } = await top(site, query);
+    expect(`${status} ${(JSON.parse(body) as { error: string }).error}`).toContain(expected);
   }
 });

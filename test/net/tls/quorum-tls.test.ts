@@ -1,4 +1,5 @@
 import { lookupService } from "node:dns/promises";
+import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
 import os from "node:os";
@@ -56,6 +57,10 @@ async function accepting(given: QuorumTls, facts: Facts = NO_FACTS): Promise<num
   return host.portOf("quorum")!;
 }
 
+/** Wine 8 lacks the option TCP_KEEPALIVE, and so fails a connection that asks for keep-alive before it is made. */
+const [refusal] = (await once(net.connect(1, "127.0.0.1").setKeepAlive(true), "error")) as [NodeJS.ErrnoException];
+const keepAlive = found("TCP keep-alive", refusal.code === "ECONNREFUSED");
+
 /** What a connecting server gets: the echo of its bytes, or the reason for the close. */
 function dial(
   given: QuorumTls | undefined,
@@ -75,7 +80,7 @@ function dial(
       },
       onClosed: (_cx, _conn, cause) => resolve(cause),
     };
-    void startNetHost(actor, { facts, dialling: { tls: given?.dialler, timeout: 5000, keepAlive: true } }).then(
+    void startNetHost(actor, { facts, dialling: { tls: given?.dialler, timeout: 5000, keepAlive } }).then(
       (host: NetHost) => cleanups.push(() => host.kill()),
     );
   });
