@@ -13,7 +13,12 @@ function imitateWindows() {
   const replace = (owner, name, make) => {
     const before = Object.getOwnPropertyDescriptor(owner, name);
     undo.push(() => Object.defineProperty(owner, name, before));
-    Object.defineProperty(owner, name, { ...before, value: make(before.value) });
+    Object.defineProperty(owner, name, {
+      value: make(owner[name]),
+      enumerable: before.enumerable,
+      configurable: true,
+      writable: true,
+    });
   };
   /** Both forms of a call of node:fs fail with the code that `codeOf` returns. */
   const refuse = (name, codeOf) => {
