@@ -12,7 +12,7 @@ import { readServerId } from "../data-directory.ts";
 import { addressProblems, misreadLine, mistakeIn } from "./member-lines.ts";
 import { parseProperties } from "./properties.ts";
 import { ExitCode, StartError } from "../start-error.ts";
-import { shellQuote } from "../../core/base/printable.ts";
+import { isWindowsPath, shellQuote } from "../../core/base/printable.ts";
 import { splitAddress } from "../host/tcp.ts";
 
 /** The network and file settings of a member of an ensemble. Its protocol settings are in core's EnsembleConfig. */
@@ -226,9 +226,13 @@ function ownMember(
   const ids = [...config.members.keys()].join(", ");
   if (serverId === undefined) {
     // A command with an id could be pasted on any server, and give two servers the same id.
+    // The `>` of Windows PowerShell writes UTF-16.
+    const create = isWindowsPath(file)
+      ? `create that file with the text ${ids}`
+      : `write mkdir -p ${shellQuote(dataDir)} && echo ${ids} > ${shellQuote(file)}`;
     const advice =
       config.members.size === 1
-        ? `write mkdir -p ${shellQuote(dataDir)} && echo ${ids} > ${shellQuote(file)}`
+        ? create
         : "create that file with the N of the server.N line that has this server's own address and ports";
     throw new StartError(
       `${source.where(key)}: which of the servers ${ids} this is must be in ${file}; ${advice}`,

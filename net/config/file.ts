@@ -27,6 +27,7 @@ import type { ConfigSource, QuorumPorts, Membership } from "./ensemble.ts";
 import { parseProperties } from "./properties.ts";
 import type { Property } from "./properties.ts";
 import { shellQuote } from "../../core/base/printable.ts";
+import { isWindows } from "../platform.ts";
 import { ExitCode, StartError } from "../start-error.ts";
 
 /** The configuration of a server process. Paths are absolute. */
@@ -198,10 +199,15 @@ function digestWarning({ superDigest, digestAlgorithm }: AuthConfig, where: (key
   const [user, hash] = superDigest.includes(":") ? superDigest.split(":", 2) : ["super", ""];
   const algorithm = DIGEST_ALGORITHMS[digestAlgorithm];
   if (Buffer.from(hash!, "base64").length === algorithm.hash(new Uint8Array(0)).length) return [];
-  const openssl = `openssl dgst -binary ${algorithm.openssl} | openssl base64 -A`;
+  const text = shellQuote(`${user}:PASSWORD`, isWindows());
+  const [name, , length] = algorithm.openssl.slice(1).split(" ");
+  const options = length === undefined ? "" : `, { outputLength: ${length} }`;
+  const command = isWindows()
+    ? `node -p "crypto.createHash('${name}'${options}).update(process.argv[1]).digest('base64')" -- ${text}`
+    : `printf %s ${text} | openssl dgst -binary ${algorithm.openssl} | openssl base64 -A`;
   return [
     `${where("DigestAuthenticationProvider.superDigest")}: matches no password because it has no ${digestAlgorithm} hash; ` +
-      `write ${user}: and what this prints: printf %s ${shellQuote(`${user}:PASSWORD`)} | ${openssl}`,
+      `write ${user}: and what this prints: ${command}`,
   ];
 }
 

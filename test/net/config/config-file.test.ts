@@ -124,7 +124,9 @@ test("a plain password as superDigest admits no client, and gets a warning that 
   const warnings = (lines: string): readonly string[] => parseConfig(`${MINIMAL}${key}=${lines}`, "zoo.cfg").warnings;
   expect(warnings("root:secret")).toEqual([
     `zoo.cfg:3: ${key}: matches no password because it has no SHA1 hash; write root: and what this prints: ` +
-      "printf %s 'root:PASSWORD' | openssl dgst -binary -sha1 | openssl base64 -A",
+      (process.platform === "win32"
+        ? `node -p "crypto.createHash('sha1').update(process.argv[1]).digest('base64')" -- root:PASSWORD`
+        : "printf %s 'root:PASSWORD' | openssl dgst -binary -sha1 | openssl base64 -A"),
   ]);
   expect(warnings("secret").join()).not.toContain("secret");
   expect(warnings(digestId("root:secret", "SHA1"))).toEqual([]);

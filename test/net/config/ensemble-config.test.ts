@@ -132,7 +132,9 @@ test("a missing ensemble setting is named in the error", () => {
     "zoo.cfg:4: server.1: which of the servers 1, 2, 3 this is must be in PLACE/data/myid; create that file with the N of the server.N line that has this server's own address and ports",
   );
   expect(complaint([...LIMITS, "standaloneEnabled=false", THREE[1]!], { myid: "" })).toContain(
-    "; write mkdir -p PLACE/data && echo 2 > PLACE/data/myid",
+    process.platform === "win32"
+      ? "; create that file with the text 2"
+      : "; write mkdir -p PLACE/data && echo 2 > PLACE/data/myid",
   );
   expect(complaint([...LIMITS, ...THREE], { myid: "-1" })).toContain("which of the servers 1, 2, 3 this is must be in");
   expect(complaint([...LIMITS, ...THREE], { myid: "two" })).toBe(
