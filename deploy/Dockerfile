@@ -14,10 +14,12 @@ COPY --from=build /src/node_modules /opt/vivarium/node_modules
 COPY --from=build /src/dist /opt/vivarium/dist
 COPY --from=build /src/deploy /opt/vivarium/deploy
 # The user and the paths of the official, Confluent's and Bitnami's images, which commands and mounts name.
+# An engine copies .vivarium.new into a new volume, which tells it from one that Confluent's image has used.
 RUN groupadd --non-unique --gid 1000 zookeeper \
   && useradd --non-unique --uid 1000 --gid 1000 --no-create-home zookeeper \
   && install -d -o 1000 -g 0 -m 775 /data /datalog /logs /bitnami /bitnami/zookeeper \
     /var/lib/zookeeper /var/lib/zookeeper/data /var/lib/zookeeper/log \
+  && touch /var/lib/zookeeper/.vivarium.new \
   && install -d -o 1000 -g 1000 -m 777 /conf \
   && mkdir -p /etc/confluent/docker /opt/bitnami/zookeeper /opt/bitnami/scripts/zookeeper \
   && ln -s /opt/vivarium/dist/cli/main.js /usr/local/bin/vivarium \

@@ -20,7 +20,11 @@ export interface Plan {
   readonly directories: readonly string[];
   /** Undefined if `myid` exists, or is not needed. */
   readonly id: string | undefined;
+  /** What root must give to the server's user, besides `directories`. */
+  readonly configPaths: readonly string[];
 }
+
+const DRAFT_NOTE = "# Until this file is edited, the server's start writes it again from the variables.";
 
 /** A reconfiguration moves these keys out of zoo.cfg. */
 const DYNAMIC_KEYS = /^((server|group|weight)\.|(secureC|c)lientPort)/;
@@ -35,7 +39,7 @@ export function configFileOf(env: Environment): string {
  */
 export function asDraft(text: string): string {
   const hash = createHash("sha256").update(text).digest("hex");
-  return `${text}# Until this file is edited, the server's start writes it again from the variables. ${hash}\n`;
+  return `${text}${DRAFT_NOTE} ${hash}\n`;
 }
 
 function isReplaceable(file: string, { lines }: ContainerSettings): boolean {
@@ -45,7 +49,7 @@ function isReplaceable(file: string, { lines }: ContainerSettings): boolean {
   const isEnsemble = (keys: Iterable<string>): boolean =>
     [...keys].filter((key) => key.startsWith("server.")).length > 1;
   if (isEnsemble(valuesOf(text).keys()) && !isEnsemble(lines.keys())) return false;
-  return text === asDraft(text.slice(0, text.lastIndexOf("# Until")));
+  return text === asDraft(text.slice(0, text.lastIndexOf(DRAFT_NOTE)));
 }
 
 /** Throws {@link StartError} if `file` cannot be read. */
@@ -56,7 +60,8 @@ export function planStart(
   fileSystem: FileSystem = ownFileSystem(),
 ): Plan {
   const settings = readSettings(env, findings);
-  const isWritten = path.resolve(file) === configFileOf(env) && isReplaceable(file, settings);
+  const isImageFile = path.resolve(file) === configFileOf(env);
+  const isWritten = isImageFile && isReplaceable(file, settings);
   const text = isWritten ? compose(settings, fileSystem, findings) : readTextFile(file);
   const values = valuesOf(text);
   if (!isWritten) reportOverridden(settings, values, file, findings);
@@ -67,21 +72,24 @@ export function planStart(
     text: isWritten ? text : undefined,
     directories: [...new Set(directories)],
     id: dataDir ? newId(settings, directories[0]!, isWritten, findings) : undefined,
+    configPaths: [
+      ...(isWritten || text.includes(DRAFT_NOTE) ? [file] : []),
+      ...(isImageFile && values.get("reconfigEnabled")?.toLowerCase() === "true" ? [path.dirname(file)] : []),
+    ],
   };
 }
 
 function compose(settings: ContainerSettings, fileSystem: FileSystem, findings: Findings): string {
   const { lines, given } = settings;
-  const volumes = lines.has("dataDir")
-    ? { dataLogDir: given.get("ZOO_DATA_LOG_DIR") ?? (settings.image === "bitnami" ? undefined : "/datalog") }
-    : findVolumes(settings, fileSystem, findings);
-  const found = Object.entries(volumes ?? {}).filter(([key, value]) => value !== undefined && !lines.has(key));
+  const texts = Array.from(lines.values(), ({ text }) => text);
+  const volumes = findVolumes(settings, valuesOf(texts.join("\n")), fileSystem, findings);
+  const found = Object.entries<string>({ ...volumes }).filter(([key]) => !lines.has(key));
   for (const [key, value] of found) {
     const variable = key === "dataDir" ? "ZOO_DATA_DIR" : "ZOO_DATA_LOG_DIR";
-    if (given.has(variable) && path.resolve(given.get(variable)!) !== path.resolve(value!))
-      reportUnused(variable, [], `the volume is at ${value!}`, findings);
+    if (given.has(variable) && path.resolve(given.get(variable)!) !== path.resolve(value))
+      reportUnused(variable, [], `the volume is at ${value}`, findings);
   }
-  const all = [...found.map((entry) => entry.join("=")), ...Array.from(lines.values(), ({ text }) => text)];
+  const all = [...found.map((entry) => entry.join("=")), ...texts];
   return all.map((line) => `${line}\n`).join("");
 }
 
@@ -96,9 +104,12 @@ function reportOverridden(
   file: string,
   findings: Findings,
 ): void {
+  const implied = (key: string): string | undefined =>
+    key === "admin.enableServer" ? String(values.has("admin.serverPort")) : undefined;
   const differs = ({ text }: Setting): boolean =>
     [...valuesOf(text)].some(
-      ([key, value]) => values.get(key) !== value && !(values.has("dynamicConfigFile") && DYNAMIC_KEYS.test(key)),
+      ([key, value]) =>
+        (values.get(key) ?? implied(key)) !== value && !(values.has("dynamicConfigFile") && DYNAMIC_KEYS.test(key)),
     );
   const lost = [...lines.values()].filter((line) => line.variable !== undefined && differs(line));
   for (const variable of new Set(lost.map((line) => line.variable!))) {

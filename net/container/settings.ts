@@ -41,7 +41,7 @@ const SERVICE_NAME = /_SERVICE_(HOST|PORT)(_|$)|_PORT_\d+_(TCP|UDP|SCTP)(_|$)/;
 const SERVICE_VALUE = /^(tcp|udp|sctp):\/\//;
 /** Lines without which a server would admit more than it was meant to. */
 const RESTRICTING = new RegExp(
-  String.raw`^(secureClientPort=|\S+Address=(?!0\.0\.0\.0$)|\S+\.clientAuth=need|` +
+  String.raw`^(secureClientPort=|admin\.enableServer=false|\S+Address=(?!0\.0\.0\.0$)|\S+\.clientAuth=need|` +
     String.raw`(sslQuorum|enforce\.auth\.enabled|\S*Require\w*SASL\w*|admin\.(forceHttps|needClientAuth))=true)`,
   "i",
 );
@@ -68,7 +68,12 @@ export function readSettings(env: Environment, findings: Findings): ContainerSet
   for (const [variable, meaning, isForeign] of meanings(given, image)) {
     const value = given.get(variable)!;
     const unused = (reason: string, lost: readonly string[] = []): void =>
-      reportUnused(variable, lost, reason, findings);
+      reportUnused(
+        variable,
+        lost.filter((text) => lines.get(keyOf(text))?.text !== text),
+        reason,
+        findings,
+      );
     const foreign = `the other variables are those of ${IMAGE_NAMES[image]}`;
     if (meaning.kind === "ignored") reportIgnored(variable, value, meaning, findings);
     else if (meaning.kind === "id") {

@@ -22,30 +22,30 @@ export function writeDraft(env: Environment, program: string | undefined): void 
       program === "vivarium" && text?.endsWith(`${DEFAULT_MEMBER}\n`) && !settings.lines.has("clientPort");
     if (text !== undefined) write(file, asDraft(lacksPort ? `${text}clientPort=2181\n` : text));
     // A default, or the placeholder of a chart, would outlast the id that a shell command sets.
-    const isFinal = settings.id !== undefined && (settings.id.variable === "ZOO_MY_ID" || program === "vivarium");
-    if (id !== undefined && isFinal) write(path.join(directories[0]!, "myid"), `${id}\n`);
+    const isFinal = program === "vivarium" || (settings.id?.variable === "ZOO_MY_ID" && !program?.endsWith("sh"));
+    if (id !== undefined && settings.id !== undefined && isFinal) write(path.join(directories[0]!, "myid"), `${id}\n`);
   });
 }
 
 /** Throws {@link StartError}. */
 export function prepareServer(file: string, env: Environment, strict: boolean | undefined): ServeConfig {
   const findings = new Findings();
-  const { settings, text, directories, id } = planStart(file, env, findings);
+  const { settings, text, directories, id, configPaths } = planStart(file, env, findings);
   findings.throwErrors(false);
-  const written = text === undefined ? [] : [file];
   for (const directory of directories) checkAccess(directory);
   if (id !== undefined) write(path.join(directories[0]!, "myid"), `${id}\n`);
   // The official image keeps the first zoo.cfg that it has written.
   if (text !== undefined) write(file, settings.image === "official" ? text : asDraft(text));
   try {
-    prepareUser(directories, env, written);
+    prepareUser(directories, env, configPaths);
     const config = readConfigFile(file, { strict, env: settings.env });
     const named = (message: string): string => withVariable(message, settings);
     const warnings = [...findings.messages("warning"), ...config.warnings.map(named)];
     return { ...config, warnings, notes: config.notes.map(named) };
   } catch (error) {
     if (!(error instanceof StartError)) throw error;
-    // The next start must not prefer this file to corrected variables.
+    // The next start must not prefer these files to corrected variables.
+    if (id !== undefined) new Findings().attempt(() => remove(path.join(directories[0]!, "myid")));
     if (text !== undefined) new Findings().attempt(() => write(file, asDraft(text)));
     const lines = error.message.split("\n").map((line) => withVariable(line, settings));
     throw new StartError(lines.join("\n"), error.exitCode);
@@ -60,7 +60,7 @@ export function prepareUser(directories: readonly string[], env: Environment, fi
     new Findings().attempt(() => explaining(directory, () => makeDirectories(directory)));
   }
   leaveRoot([...directories, ...files, env["ZOO_LOG_DIR"] || "/logs"]);
-  for (const directory of directories) checkAccess(directory);
+  for (const directory of directories) checkAccess(directory, true);
 }
 
 /** Begins a message about a line or a flag with the variable that has set it. */
@@ -82,6 +82,10 @@ function write(file: string, text: string): void {
     fs.renameSync(`${file}.tmp`, file);
     syncDirectory(directory);
   });
+}
+
+function remove(file: string): void {
+  explaining(file, () => fs.rmSync(file, { force: true }));
 }
 
 function explaining(file: string, action: () => void): void {

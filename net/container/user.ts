@@ -7,13 +7,13 @@ import { ExitCode, StartError } from "../start-error.ts";
 /** The id of the user and of the group, as in the official image. */
 const SERVER_USER = 1000;
 /** What a server keeps in its directories. A volume may hold other programs' files too. */
-const OWN_NAMES = /^(version-2|myid|initialize|zookeeper_audit\.log.*|\.vivarium\..*)$/;
+const OWN_NAMES = /^(version-2|myid|initialize|zookeeper_audit\.log.*|\.vivarium\..*|zoo\.cfg\.dynamic.*)$/;
 
 /** Gives these files, and the server's files in these directories, to the server's user, and becomes that user. */
 export function leaveRoot(paths: readonly string[]): void {
   for (const each of paths.filter((file) => fs.existsSync(file))) {
     try {
-      giveAway(fs.realpathSync(each), OWN_NAMES);
+      if (!hasForeignLink(path.resolve(each))) giveAway(fs.realpathSync(each), OWN_NAMES);
     } catch {
       // A file system may refuse this and still let the user write. `checkAccess` reports one that does not.
     }
@@ -31,6 +31,16 @@ export function leaveRoot(paths: readonly string[]): void {
   }
 }
 
+/** Whether the path has a symbolic link that root has not made. Whoever writes to a volume can point one anywhere. */
+export function hasForeignLink(file: string): boolean {
+  const parent = path.dirname(file);
+  if (parent === file) return false;
+  if (hasForeignLink(parent)) return true;
+  const stats = fs.lstatSync(file);
+  if (!stats.isSymbolicLink()) return false;
+  return stats.uid !== 0 || hasForeignLink(path.resolve(fs.realpathSync(parent), fs.readlinkSync(file)));
+}
+
 /** Follows no symbolic link. */
 function giveAway(file: string, names = /./): void {
   fs.lchownSync(file, SERVER_USER, SERVER_USER);
@@ -41,7 +51,7 @@ function giveAway(file: string, names = /./): void {
 }
 
 /** Throws a {@link StartError} with the remedy if the owner of a file keeps this user from using a data directory. */
-export function checkAccess(directory: string): void {
+export function checkAccess(directory: string, wasRoot = false): void {
   const inner = path.join(directory, "version-2");
   let existing = inner;
   while (!fs.existsSync(existing)) existing = path.dirname(existing);
@@ -56,9 +66,12 @@ export function checkAccess(directory: string): void {
   // Nobody should change the owner of a whole file system, or try it where the user is the owner already.
   if (owner === user || closed === "/") return;
   const asOwner = owner === 0 ? "" : `run the container as user ${owner}, or `;
+  const asRoot = wasRoot
+    ? "; root changes the owner only within the server's directories, and follows only its own symbolic links"
+    : `, or run the container as root, which changes the owner and serves as user ${SERVER_USER}`;
   throw new StartError(
     `${closed}: ${REASONS["EACCES"]!}: its owner is user ${owner}, and the server is user ${user}; ${asOwner}` +
-      `chown -R the volume to ${user}, or run the container as root, which changes the owner and serves as user ${SERVER_USER}`,
+      `chown -R the volume to ${user}${asRoot}`,
     ExitCode.dataDirectory,
   );
 }

@@ -179,7 +179,8 @@ const CONFLUENT: Table = {
     X509_AUTHENTICATION_PROVIDER_SUPER_USER=X509AuthenticationProvider.superUser
     SSL_AUTH_PROVIDER=ssl.authProvider SSL_QUORUM=sslQuorum
     ADMIN_ENABLE_SERVER=admin.enableServer ADMIN_SERVER_ADDRESS=admin.serverAddress ADMIN_SERVER_PORT=admin.serverPort
-    ADMIN_IDLE_TIMEOUT=admin.idleTimeout ADMIN_COMMAND_URL=admin.commandURL`,
+    ADMIN_IDLE_TIMEOUT=admin.idleTimeout ADMIN_COMMAND_URL=admin.commandURL
+    4LW_COMMANDS_WHITELIST=4lw.commands.whitelist`,
   ),
   ...keys("ZOOKEEPER_SSL_", CONFLUENT_TLS.replaceAll("=", "=ssl.")),
   ...keys("ZOOKEEPER_SSL_QUORUM_", CONFLUENT_TLS.replaceAll("=", "=ssl.quorum.")),

@@ -1,6 +1,7 @@
 /** The image's entry point as a local process, on loopback. The `containers` campaign runs it in the image. */
 import fs from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
+import { hasForeignLink } from "../../../net/container/user.ts";
 import { modeOf } from "../../../real/servers/four-letter-word.ts";
 import { fourLetterWord, freePort, Process, run } from "../../interop/support/processes.ts";
 import { COMMAND, ROOT } from "../../support/project.ts";
@@ -70,6 +71,29 @@ test("the start and doctor name a variable that would restrict access, and one w
     const doctor = start(ENTRY_POINT, "vivarium", "doctor", site.path("conf/zoo.cfg"));
     expect([await doctor.ended, doctor.out]).toEqual([1, expect.stringContaining(`error   ${name}`)]);
   }
+});
+
+test("a refused start leaves no myid, and a shell command may replace the container's id", async () => {
+  const member = `127.0.0.1:${await freePort()}:${await freePort()};127.0.0.1:${await freePort()}`;
+  const { site, start } = container({
+    ZOO_MY_ID: "0",
+    ZOO_STANDALONE_ENABLED: "false",
+    ZOO_SERVERS: `server.2=${member}`,
+  });
+  expect(await start(ENTRY_POINT).ended).toBe(2);
+  start(ENTRY_POINT, "sh", "-c", "ZOO_MY_ID=2 exec entrypoint.sh");
+  await eventually(async () => expect(await modeAt(Number(member.split(":").at(-1)))).toBe("leader"));
+  expect(fs.readFileSync(site.path("data/myid"), "utf8")).toBe("2\n");
+});
+
+test("root follows no link that another user has put into a volume", () => {
+  const site = new Site();
+  site.write("etc/data/passwd", "");
+  fs.symlinkSync("etc", site.path("foreign"));
+  fs.symlinkSync("foreign", site.path("indirect"));
+  if (process.getuid!() === 0) fs.lchownSync(site.path("foreign"), 1000, 1000);
+  const paths = ["etc/data", "foreign", "foreign/data", "indirect"].map((each) => site.path(each));
+  expect(paths.map(hasForeignLink)).toEqual([false, true, true, true]);
 });
 
 test("a data directory of root's is refused with the remedy", async () => {

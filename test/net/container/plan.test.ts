@@ -1,5 +1,6 @@
 /** What the variables and volumes of the official, Confluent's and Bitnami's images become. */
 import fs from "node:fs";
+import path from "node:path";
 import { describe, expect, test } from "vitest";
 import { Findings } from "../../../net/config/findings.ts";
 import { asDraft, planStart } from "../../../net/container/plan.ts";
@@ -14,12 +15,18 @@ interface Container {
   readonly data?: readonly string[];
   readonly mounts?: readonly string[];
   readonly zooCfg?: string;
+  /** Further empty files, and directories if they end with a slash. */
+  readonly files?: readonly string[];
 }
 
 /** With the Dockerfile's environment, and an anonymous volume at each of its `VOLUME`s that has no mount. */
-function plan(variables: Variables, { data = [], mounts = [], zooCfg }: Container = {}) {
+function plan(variables: Variables, { data = [], mounts = [], zooCfg, files = [] }: Container = {}) {
   const site = new Site();
   for (const directory of data) site.write(`${directory}/version-2/snapshot.0`, "");
+  for (const file of files) {
+    if (file.endsWith("/")) fs.mkdirSync(site.path(file), { recursive: true });
+    else site.write(file, "");
+  }
   if (zooCfg !== undefined) site.write("conf/zoo.cfg", zooCfg);
   const lines = [
     "1 0 0:1 / / rw",
@@ -63,6 +70,7 @@ describe("variables", () => {
         ZOOKEEPER_SERVERS: "a:1:2; b:1:2:observer;",
         ZOOKEEPER_CLIENT_PORT: "7",
         ZOOKEEPER_GROUPS: "1:2",
+        ZOOKEEPER_4LW_COMMANDS_WHITELIST: "ruok",
       },
       ["server.1=a:1:2", "server.2=b:1:2:observer", "clientPort=7", "group.1=1:2", "tickTime=3000", "initLimit=10"],
     ],
@@ -150,6 +158,7 @@ describe("variables", () => {
     [BITNAMI, "ZOO_SERVER_ID_FILE", "/no/such/file"],
     [BITNAMI, "ZOOKEEPER_SECURE_CLIENT_PORT", "2182"],
     [OFFICIAL, "ZOO_TLS_QUORUM_ENABLE", "true"],
+    [OFFICIAL, "ZOO_ENABLE_ADMIN_SERVER", "no"],
     [OFFICIAL, "ZOO_CFG_sessionRequireClientSASLAuth", "true"],
     [OFFICIAL, "KAFKA_OPTS", "-Dzookeeper.enforce.auth.enabled=true"],
     [CONFLUENT, "ZOOKEEPER_SERVERS", "a:1:2,b:1:2"],
@@ -159,6 +168,13 @@ describe("variables", () => {
     [CONFLUENT, "ZOOKEEPER_SSL_KEYSTORE_PASSWORD", "a\\"],
   ])("one that is invalid, or would restrict access, stops the start: %o with %s=%j", (variables, name, value) => {
     expect(named(plan({ ...variables, [name]: value }).errors)).toEqual([name]);
+  });
+
+  test("a restriction that is in force anyway does not stop the start", () => {
+    const off = { ZOO_ENABLE_ADMIN_SERVER: "no" };
+    expect(plan({ ...OFFICIAL, ...off, ZOO_ADMINSERVER_ENABLED: "false" }).errors).toEqual([]);
+    expect(plan(off, { zooCfg: "dataDir=/x\n" }).errors).toEqual([]);
+    expect(named(plan(off, { zooCfg: "dataDir=/x\nadmin.serverPort=1\n" }).errors)).toEqual(Object.keys(off));
   });
 
   test("those of a Kubernetes Service change nothing", () => {
@@ -185,6 +201,13 @@ describe("an existing zoo.cfg", () => {
     expect(named(plan({ ZOO_TLS_QUORUM_ENABLE: "yes" }, { zooCfg }).errors)).toEqual(["ZOO_TLS_QUORUM_ENABLE"]);
   });
 
+  test("goes to the server's user if it was a draft, and its directory does if a reconfig rewrites it", () => {
+    const names = (text: string) => plan({}, { zooCfg: text }).configPaths.map((each) => path.basename(each));
+    expect(names(zooCfg)).toEqual([]);
+    expect(names(`${asDraft(zooCfg)}a=b\n`)).toEqual(["zoo.cfg"]);
+    expect(names(`${zooCfg}reconfigEnabled=true\n`)).toEqual(["conf"]);
+  });
+
   test("gets no default id in a directory of its own", () => {
     expect(plan({}, { zooCfg }).id).toBeUndefined();
   });
@@ -207,7 +230,31 @@ describe("directories", () => {
     ["only Confluent's data directory is mounted", CONFLUENT, { mounts: [data] }, [data, `${data}/log`]],
     ["and has been used", CONFLUENT, { mounts: [data], data: [data, `${data}/log`] }, [data, `${data}/log`]],
     ["Confluent's log volume is new", CONFLUENT, { ...MOUNTED, data: [data] }, [data, log]],
-    ["Confluent's hold data", { ...OFFICIAL, ZOO_DATA_DIR: "/x" }, { data: [data, log] }, [data, log]],
+    ["Confluent's hold data", OFFICIAL, { data: [data, log] }, [data, log]],
+    ["and its image ignored ZOO_DATA_DIR", { ...CONFLUENT, ZOO_DATA_DIR: "/x" }, { data: [data, log] }, [data, log]],
+    ["ZOO_DATA_DIR names Confluent's", { ...OFFICIAL, ZOO_DATA_DIR: data }, { data: [data, log] }, [data, log]],
+    [
+      "a line names Confluent's",
+      { ...CONFLUENT, ZOO_CFG_EXTRA: `dataDir=${data}` },
+      { data: [data, log] },
+      [data, log],
+    ],
+    ["a line names its logs", { ZOO_CFG_EXTRA: "dataLogDir=/y" }, { data: [data, "/y"] }, [data, "/y"]],
+    ["the official image ran there", { ZOO_DATA_DIR: data }, { data: [data, "/datalog"] }, [data, "/datalog"]],
+    ["ZOO_DATA_DIR names Bitnami's", { ...BITNAMI, ZOO_DATA_DIR: bitnami }, { data: [bitnami] }, [bitnami]],
+    ["ZOO_DATA_DIR names one of two", { ZOO_DATA_DIR: "/x" }, { data: ["/x", data, log] }, ["/x", "/datalog"]],
+    [
+      "a line names one of two",
+      { ...BITNAMI, ZOO_CFG_EXTRA: `dataDir=${bitnami}` },
+      { data: [bitnami, "/data", "/datalog"] },
+      [bitnami],
+    ],
+    [
+      "an earlier release used /datalog",
+      { ZOO_HEAP_SIZE: "1", ZOO_CFG_EXTRA: "dataDir=/x" },
+      { data: ["/x", "/datalog"] },
+      ["/x", "/datalog"],
+    ],
     ["Bitnami's is mounted", {}, { mounts: ["/bitnami"] }, [bitnami]],
     ["Bitnami's holds data", OFFICIAL, { mounts: ["/data"], data: [bitnami] }, [bitnami]],
     ["Bitnami's has its logs apart", { ZOO_DATA_LOG_DIR: "/x" }, { data: [bitnami] }, [bitnami, "/x"]],
@@ -223,6 +270,33 @@ describe("directories", () => {
       directories: [],
       errors: [expect.stringContaining(`/data and ${bitnami} each hold data`)],
     });
+  });
+
+  test("each choice between two has its own logs", () => {
+    expect(plan(BITNAMI, { data: ["/data", "/datalog", bitnami] }).errors[0]).toContain(
+      `"dataDir=/data dataLogDir=/datalog", "dataDir=${bitnami} dataLogDir=${bitnami}"`,
+    );
+  });
+
+  const parent = { mounts: ["/var/lib/zookeeper"], files: [`${data}/`, `${log}/`] };
+
+  test.each<[string, Variables, Container, string]>([
+    ["ZOO_DATA_DIR has quotes", { ZOO_DATA_DIR: '"/data"' }, { data: ["/data"] }, "there is data in /data"],
+    ["ZOO_DATA_LOG_DIR has quotes", { ZOO_DATA_LOG_DIR: '"/datalog"' }, { data: ["/data", "/datalog"] }, "has some"],
+    ["ZOO_DATA_DIR is new", { ZOO_DATA_DIR: "/x" }, { data: [data, log] }, `there is data in ${data}`],
+    ["only Confluent's logs are mounted", CONFLUENT, { mounts: [log], data: [log] }, `had at ${data}`],
+    ["Confluent's logs were below a volume", CONFLUENT, { ...parent, data: [data] }, `had at ${log}`],
+    ["both of Confluent's were below a volume", CONFLUENT, parent, "only the empty directories"],
+  ])("a start that would miss data is refused: %s", (_, variables, container, message) => {
+    expect(plan(variables, container)).toMatchObject({ directories: [], errors: [expect.stringContaining(message)] });
+  });
+
+  test("a volume above Confluent's directories starts empty if it is new, or if the user says so", () => {
+    const marker = "/var/lib/zookeeper/.vivarium.new";
+    const started = { directories: [data, log], errors: [] };
+    expect(fs.readFileSync(`${ROOT}/deploy/Dockerfile`, "utf8")).toContain(`touch ${marker} `);
+    expect(plan(CONFLUENT, { ...parent, files: [...parent.files, marker] })).toMatchObject(started);
+    expect(plan({ ...CONFLUENT, ZOO_CFG_EXTRA: `dataDir=${data}` }, parent)).toMatchObject(started);
   });
 
   test("what Confluent's image may have left in an anonymous volume is reported", () => {
