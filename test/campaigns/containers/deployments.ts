@@ -129,6 +129,10 @@ async function runStarts(podman: Podman): Promise<string> {
   writeFileSync(file, "clientPort=2181\ndataDir=/var/lib/zookeeper/data\n");
   const volumes = [`${file}:/opt/bitnami/zookeeper/conf/zoo.cfg`, "data:/var/lib/zookeeper"];
   await serveTwice(await one({ volumes, read_only: true }));
+
+  // The engine fills a new volume with the image's empty directories, which Confluent's image would have left too.
+  const environment = { ZOOKEEPER_CLIENT_PORT: 2181 };
+  await serveTwice(await one({ environment, volumes: ["parent:/var/lib/zookeeper"] }));
   return "the image starts as root, through a shell, and with a read-only root file system";
 }
 
