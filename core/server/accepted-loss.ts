@@ -115,7 +115,7 @@ export class AcceptedLoss {
 
   /** A member may have reported another ensemble's data, or an operator's command. */
   onHeard(cx: Context): void {
-    if (this.#copies.apart.length === 0) return;
+    if (this.#copies.apart.length === 0 && this.#rivalSeeded === undefined) return;
     if (this.checkAt === Infinity) this.checkAt = cx.now;
     this.#giveWay(cx);
   }
@@ -169,6 +169,12 @@ export class AcceptedLoss {
     };
   }
 
+  /** The seeded voter whose data would replace this server's. */
+  get #rivalSeeded(): number | undefined {
+    const { isElecting, rejoin } = this.#life;
+    return isElecting && rejoin.hasAdopted && !this.#host.lineage.isOther ? rejoin.seededAhead : undefined;
+  }
+
   get #standings(): Standing[] {
     const reports = [this.#host.report(), ...this.#life.rejoin.reports.members.map(([, { report }]) => report)];
     return reports.flatMap((report) => report?.standing ?? []);
@@ -179,19 +185,25 @@ export class AcceptedLoss {
     const { view } = this.#host;
     const accepted = this.#standings.flatMap(({ acceptsLossAfter: zxid, ensemble }) => {
       if (zxid < 0) return [];
-      const best = bestCopy(view, copies, ensemble && { ensemble: ensemble.acceptedId, zxid });
+      // Seeded data has no identity, and would pass for a later copy of other data that has none.
+      const meant = copies.filter((copy) => copy.id !== this.#life.rejoin.seededAhead || copy.zxid === zxid);
+      const best = bestCopy(view, meant, ensemble && { ensemble: ensemble.acceptedId, zxid });
       return best !== undefined && best.zxid >= zxid ? [best] : [];
     });
     return bestOf(accepted);
   }
 
-  /** Gives this server's history up if the operator has chosen another ensemble's. */
+  /**
+   * Gives this server's history up if the operator has chosen another ensemble's, or a seeded voter's. That is stored, so
+   * the side that was not chosen cannot elect one of its members if the chosen one is slow or restarts.
+   */
   #giveWay(cx: Context): boolean {
     const { isElecting, isServing, rejoin } = this.#life;
     if (!(isElecting || isServing) || rejoin.isWriting || rejoin.lacksPromises) return false;
     const { voters, apart } = this.#copies;
-    const chosen = apart.length === 0 ? undefined : this.#commanded([...voters, ...apart]);
-    if (chosen === undefined || !apart.includes(chosen) || !this.#isNamed(chosen)) return false;
+    const rivals = [...apart, ...voters.filter(({ id }) => id === this.#rivalSeeded)];
+    const chosen = rivals.length === 0 ? undefined : this.#commanded([...voters, ...apart]);
+    if (chosen === undefined || !rivals.includes(chosen) || !this.#isNamed(chosen)) return false;
     rejoin.giveUpHistory(cx, `the operator has chosen the data of server ${chosen.id}`);
     return true;
   }

@@ -1,6 +1,7 @@
 /** A member with data meets an ensemble that began empty. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Peer } from "../../../../core/server/peer.ts";
+import { crashAt } from "../../../../sim/faults/records.ts";
 import type { Scenario } from "../../../../sim/index.ts";
 import { runScenario, scenario } from "../../../../sim/index.ts";
 import type { ProcedureStep } from "../../../../sim/scenario/procedure.ts";
@@ -222,6 +223,35 @@ test("voters wait beside a backup of a later epoch, also with recoverFromBestCop
   ];
   const lines = logOf(scenario({ ensemble: { recoverFromBestCopy: true }, procedure: { kind: "test", steps } }));
   expect(hostsThat(lines, "a loss of data is accepted")).toEqual([]);
+});
+
+const SEEDED_WAITS: ProcedureStep[] = [
+  ...NEWER_BACKUP,
+  { op: "start", servers: OLD },
+  { op: "start", servers: OTHERS, after: 500 },
+  { op: "awaitReason", servers: ALL, after: 1000 },
+];
+
+test("the choice of a backup of a later epoch holds if its member crashes as it is elected", () => {
+  const steps: ProcedureStep[] = [...SEEDED_WAITS, { op: "awaitLeader", servers: ALL, acceptLoss: true, keeps: "all" }];
+  const faults = [crashAt({ host: "server1", fact: "elected", nth: 5 }, "server1", { down: 4000 })];
+  const lines = logOf(scenario({ procedure: { kind: "test", steps }, faults, calmAt: 20_000 }));
+  // Had the others served meanwhile, the operator would have had to choose again.
+  expect(hostsThat(lines, "two ensembles")).toEqual([]);
+  expect(hostsThat(lines, "set aside transactions")).toEqual(OTHERS);
+});
+
+test("old volumes without an identity can be chosen beside a backup of a later epoch", () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  // As after a migration from Apache, whose data has no lineage.
+  around(Peer, "report", (report) => {
+    const { standing, ...rest } = report();
+    return { ...rest, standing: { ...standing, ensemble: { ...standing.ensemble, id: 0, beganEmpty: false } } };
+  })();
+  const steps: ProcedureStep[] = [...SEEDED_WAITS, { op: "awaitLeader", servers: ALL, acceptLoss: true }];
+  // With an even seed, the operator chooses the old volumes.
+  const lines = logOf(scenario({ seed: 2, procedure: { kind: "test", steps } }));
+  expect(hostsThat(lines, "set aside transactions")).toEqual(OLD);
 });
 
 test("a backup of a later epoch on one member does not stop voters that have served", () => {
