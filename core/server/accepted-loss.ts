@@ -18,6 +18,7 @@ import { StorageError } from "../storage/disk-runner.ts";
 import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../storage/epochs.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { RoleHost } from "../zab/role.ts";
+import type { LoginRecord } from "./login-record.ts";
 import type { CopyName } from "./loss-request.ts";
 import { EMPTY_COPY, formatCopy, isEmptyCopy, LOSS_REQUEST_LIFETIME, takeLossRequest } from "./loss-request.ts";
 import type { Rejoin } from "./rejoin.ts";
@@ -37,7 +38,7 @@ const CHECK_INTERVAL_MAX: Millis = 500;
 const REMINDER_INTERVAL: Millis = 30_000;
 
 type Host = Pick<RoleHost, "config" | "ensemble" | "myId" | "view" | "epochs" | "lineage" | "disk"> &
-  Required<Pick<ElectionHost, "report">> & { readonly repair: Repair };
+  Required<Pick<ElectionHost, "report">> & { readonly repair: Repair; readonly logins: LoginRecord };
 
 interface Lifecycle {
   readonly election: Election;
@@ -88,7 +89,7 @@ export class AcceptedLoss {
     if (!this.#life.isElecting) return this.#refusal;
     const { reports, lacksPromises, isAhead, seededAhead } = this.#life.rejoin;
     const { leader, hasLeader, followed } = reports;
-    return describeWait({
+    const waiting = describeWait({
       view,
       ...this.#copies,
       leader,
@@ -100,6 +101,11 @@ export class AcceptedLoss {
       dataDir,
       dataLogDir,
     });
+    if (waiting === undefined || waiting.kind === "ensemble" || waiting.kind === "repair") return waiting;
+    const present = [view.myId, ...reports.present.map(([id]) => id)];
+    const { members, voters } = view.current;
+    const absent = voters.filter((id) => !present.includes(id)).map((id) => members.get(id)!);
+    return this.#host.logins.explain(waiting, absent);
   }
 
   /** Called at startup, and when a role ends in which this server served clients. */

@@ -27,6 +27,7 @@ import { Database } from "./database.ts";
 import { deadSessions } from "./dead-sessions.ts";
 import { EarlyLearners } from "./early-learners.ts";
 import { ElectionBackoff } from "./election-backoff.ts";
+import type { LoginRecord } from "./login-record.ts";
 import type { Membership } from "./membership.ts";
 import { configIn } from "./membership.ts";
 import { sharesAddress } from "./own-members.ts";
@@ -38,7 +39,9 @@ import { RoleState } from "./role-state.ts";
 import type { ServerParts } from "./server-parts.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 
-type Host = RoleHost & ElectionHost & Required<Pick<ElectionHost, "report">> & { readonly repair: Repair };
+type Host = RoleHost &
+  ElectionHost &
+  Required<Pick<ElectionHost, "report">> & { readonly repair: Repair; readonly logins: LoginRecord };
 
 export class PeerLifecycle {
   readonly election: Election;

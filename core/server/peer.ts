@@ -110,12 +110,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
 
   /** Why this member has no leader, or another does not join it, and what the operator can do. */
   get waiting(): Waiting | undefined {
-    const { waiting } = this.#life.loss;
-    if (waiting === undefined || waiting.kind === "ensemble" || waiting.kind === "repair") return waiting;
-    const present = [this.myId, ...this.#life.rejoin.reports.present.map(([id]) => id)];
-    const { members, voters } = this.view.current;
-    const absent = voters.filter((id) => !present.includes(id)).map((id) => members.get(id)!);
-    return this.logins.explain(waiting, absent);
+    return this.#life.loss.waiting;
   }
 
   /** Replaces the data of the whole ensemble with a backup. The restore begins at the next deadline. */

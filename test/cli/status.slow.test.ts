@@ -143,6 +143,7 @@ test("status: tells a failed login between members from a member that does not a
   await eventually(async () =>
     expect(await why(two)).toMatch(/^Waiting: authentication with server 3 failed .*\nCommand: vivarium doctor/m),
   );
+  await eventually(async () => expect(two.log).toMatch(/still waiting for a leader.*authentication with server 3/));
   expect(await why(two)).not.toMatch(/mistyped|hunter|empty directories/);
   await two.server.stop();
   await eventually(async () => expect(await why(three)).toContain("Waiting: no answer from servers 1, 2."));
