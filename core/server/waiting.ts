@@ -59,6 +59,7 @@ const VERIFY = "vivarium data verify zoo.cfg";
 const KEPT = "vivarium data kept zoo.cfg";
 const ACCEPT = "vivarium data accept-loss";
 const SEED = 'follow "Seed an ensemble" in docs/procedures.md with its files';
+const OF_A_LATER_EPOCH = "of an epoch that the other voters have never had";
 const COMPARE =
   'This server may have the only copy of data that the others have lost: compare them first, with "vivarium data verify". ' +
   "Only if the leader's data is the right one";
@@ -88,8 +89,8 @@ export function describeEnsembles(
   const sides = [older, newer].filter((copy) => isWorthServing(copy) || !copy.ensemble!.hasData);
   const reason = [
     `${isFork(older) || isFork(newer) ? "data that has diverged from this server's" : "another ensemble's data"} is on ${servers(apart.map(({ id }) => id))}`,
-    describeCopy(older),
-    describeCopy(newer),
+    describeCopy(older, newer),
+    describeCopy(newer, older),
     // A member that serves does not keep track of the others.
     ...(facts.isServing === true
       ? ["Start all members before you choose"]
@@ -113,7 +114,7 @@ function describeChoice(facts: Pick<WaitFacts, "view" | "dataDir" | "dataLogDir"
 function describeSeeded(facts: WaitFacts, seeded: Copy): Waiting {
   const other = bestOf(facts.voters.filter((copy) => copy !== seeded))!;
   const reason = [
-    `server ${seeded.id} was given data up to ${formatZxid(seeded.zxid)}, of an epoch that the other voters have never had`,
+    `server ${seeded.id} was given data up to ${formatZxid(seeded.zxid)}, ${OF_A_LATER_EPOCH}`,
     `Server ${other.id} has data up to ${formatZxid(other.zxid)}`,
     ...describeAbsent(absentMembers(facts.view, facts)),
     ...describeChoice(facts, [seeded, other]),
@@ -134,8 +135,10 @@ function isWorthServing({ ensemble, zxid }: Copy): boolean {
   return ensemble!.hasData && zxid > 0;
 }
 
-function describeCopy(copy: Copy): string {
-  const { hasData, beganEmpty, since } = copy.ensemble!;
+function describeCopy(copy: Copy, other: Copy): string {
+  const { hasData, since } = copy.ensemble!;
+  // Most ensembles once began empty. To say so of a fork, or of its other side, would suggest that it has lost its data.
+  const beganEmpty = copy.ensemble!.beganEmpty && !isFork(copy) && !(isFork(other) && since === other.ensemble!.since);
   const data = isWorthServing(copy)
     ? `${copy.isIntact ? "data" : "damaged data, readable"} up to ${formatZxid(copy.zxid)}`
     : hasData
@@ -182,7 +185,11 @@ function describeLoss(facts: WaitFacts): Waiting {
     ...(lacking.length === 0 ? [] : [`data is damaged, missing or replaced on ${servers(lacking)}`]),
     ...(others.length === 0 ? [] : [`the data of ${servers(others)} is intact, but differs from the last leader's`]),
   ];
-  const lines = [causes.join("; "), "The remaining voters are not a quorum"];
+  // Beside a seeded voter that no longer answers, intact voters abstain too.
+  const lines =
+    facts.seededAhead === undefined
+      ? [causes.join("; "), "The remaining voters are not a quorum"]
+      : [`server ${facts.seededAhead} was given data ${OF_A_LATER_EPOCH}`];
   const absent = absentMembers(view, facts);
   lines.push(...describeAbsent(absent));
   const best = bestCopy(view, voters);

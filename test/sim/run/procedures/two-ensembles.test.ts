@@ -1,6 +1,7 @@
 /** A member with data meets an ensemble that began empty. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Peer } from "../../../../core/server/peer.ts";
+import { PROCEDURES } from "../../../../scenarios/procedures.ts";
 import { crashAt } from "../../../../sim/faults/records.ts";
 import type { Scenario } from "../../../../sim/index.ts";
 import { runScenario, scenario } from "../../../../sim/index.ts";
@@ -34,9 +35,13 @@ function meeting(before: ProcedureStep[], written: number, keeps?: "oldest", mor
   return scenario({ voters: 4, procedure: { kind: "test", steps }, ...more });
 }
 
-function logOf(given: Scenario): string[] {
+function logOf(given: Scenario, reasons: string[] = []): string[] {
   const lines: string[] = [];
-  const listeners = [{ hears: [], fact() {}, log: (host, _level, message) => void lines.push(`${host} ${message}`) }];
+  const log = (host, _level, message, fields) => {
+    lines.push(`${host} ${message}`);
+    if (message.includes("wait") || message.includes("choose")) reasons.push(fields?.reason ?? "");
+  };
+  const listeners = [{ hears: [], fact() {}, log }];
   expect(runScenario(given, { listeners }).violation).toBeUndefined();
   return lines;
 }
@@ -221,8 +226,17 @@ test("voters wait beside a backup of a later epoch, also with recoverFromBestCop
     { op: "start", servers: OLD },
     { op: "awaitLeader", servers: ALL },
   ];
-  const lines = logOf(scenario({ ensemble: { recoverFromBestCopy: true }, procedure: { kind: "test", steps } }));
-  expect(hostsThat(lines, "a loss of data is accepted")).toEqual([]);
+  const reasons: string[] = [];
+  const given = scenario({ ensemble: { recoverFromBestCopy: true }, procedure: { kind: "test", steps } });
+  expect(hostsThat(logOf(given, reasons), "a loss of data is accepted")).toEqual([]);
+  expect(reasons.join("\n")).toMatch(/^server 1 was given data of an epoch .* no answer from server 1/m);
+});
+
+test("neither side of a fork is said to have begun empty", () => {
+  const reasons: string[] = [];
+  logOf(PROCEDURES.find((each) => each.scenario.name === "current-member-meets-old-volumes")!.scenario, reasons);
+  expect(reasons.join()).toContain("has diverged");
+  expect(reasons.join()).not.toContain("began empty");
 });
 
 const SEEDED_WAITS: ProcedureStep[] = [
