@@ -10,6 +10,7 @@ import { keptBytesGauge } from "./data/kept.ts";
 import { isSameDirectory } from "./directories.ts";
 import { fileDescriptors } from "./host/file-descriptors.ts";
 import { packageFile } from "./package-files.ts";
+import { homeDirectory } from "./home-directory.ts";
 
 export function describeServer(
   given: Omit<ServerDescription, "version" | "environment" | "fileDescriptors">,
@@ -54,7 +55,7 @@ function environment(version: string): [string, string][] {
     ["os.arch", os.arch()],
     ["os.version", os.release()],
     ["user.name", username],
-    ["user.home", os.homedir()],
+    ["user.home", homeDirectory()],
     ["user.dir", process.cwd()],
     ["os.memory.free", megabytes(memory.heapTotal - memory.heapUsed)],
     ["os.memory.max", megabytes(os.totalmem())],

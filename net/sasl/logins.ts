@@ -1,9 +1,9 @@
 /** Turns the sections of a JAAS file into SASL mechanisms. Passwords stay inside the returned closures. Java: Login. */
-import os from "node:os";
 import { acceptDigest, initiateDigest } from "../../core/protocol/digest-md5.ts";
 import type { SaslAcceptor, SaslInitiator } from "../../core/protocol/sasl.ts";
 import type { Property } from "../config/properties.ts";
 import { readTextFile } from "../config/read-file.ts";
+import { homeDirectory } from "../home-directory.ts";
 import { ExitCode, StartError } from "../start-error.ts";
 import { DIGEST_TOOLS } from "./digest-tools.ts";
 import { checkKeyTab } from "./gssapi-exchanges.ts";
@@ -24,7 +24,7 @@ export class Logins {
     // Java also takes `==path` and file URLs.
     this.#file = location.replace(/^=?(file:(\/\/)?)?/, "");
     const properties = new Map([
-      ["user.home", os.homedir()],
+      ["user.home", homeDirectory()],
       ["user.dir", process.cwd()],
     ]);
     for (const { key, value } of flags) properties.set(key, value);
