@@ -67,11 +67,16 @@ export function planStart(
   if (!isWritten) reportOverridden(settings, values, file, findings);
   const dataDir = values.get("dataDir");
   const directories = dataDir ? [dataDir, values.get("dataLogDir") || dataDir].map((each) => path.resolve(each)) : [];
+  const id = dataDir ? newId(settings, directories[0]!, isWritten, findings) : undefined;
+  // The default member line, which has the client port, is that of server 1.
+  const hasPort = ["clientPort", "secureClientPort", `server.${Number(id ?? 1)}`].some((name) => values.has(name));
+  if (isWritten && settings.image === "official" && !settings.given.has("ZOO_SERVERS") && !hasPort)
+    findings.add("error", "ZOO_SERVERS: is missing, and a server whose id is not 1 needs it; write the members' lines");
   return {
     settings,
     text: isWritten ? text : undefined,
     directories: [...new Set(directories)],
-    id: dataDir ? newId(settings, directories[0]!, isWritten, findings) : undefined,
+    id,
     configPaths: [
       ...(isWritten || text.includes(DRAFT_NOTE) ? [file] : []),
       ...(isImageFile && values.get("reconfigEnabled")?.toLowerCase() === "true" ? [path.dirname(file)] : []),

@@ -58,6 +58,12 @@ test("the Dockerfile has the environment that the table expects, and the officia
   for (const word of [" /docker-entrypoint.sh ", " wget ", "/zkCli.sh ", "\nUSER 1000:"]) expect(text).toContain(word);
 });
 
+test("an id without ZOO_SERVERS is refused by name, unless the server has a client port", () => {
+  expect(named(plan({ ZOO_MY_ID: "2" }).errors)).toEqual(["ZOO_SERVERS"]);
+  expect(plan({ ZOO_MY_ID: "2", ZOO_CFG_EXTRA: "clientPort=2181" }).errors).toEqual([]);
+  expect(plan({ ZOO_MY_ID: "1" }).errors).toEqual([]);
+});
+
 describe("variables", () => {
   test.each<[string, Variables, string[]]>([
     ["none", {}, ["server.1=localhost:2888:3888;2181", "initLimit=5", "syncLimit=2", "admin.enableServer=true"]],
