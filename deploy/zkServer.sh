@@ -18,6 +18,16 @@ esac
 # As in Apache, these may set JVMFLAGS and SERVER_JVMFLAGS.
 for script in "$conf/zookeeper-env.sh" "$conf/java.env"; do
   [ -f "$script" ] || continue
+  if [ "${VIVARIUM_CONTAINER:-}" = image ] && [ "$(id -u)" -eq 0 ]; then
+    # The server's user may be able to write the script, so root does not run it.
+    for name in JVMFLAGS SERVER_JVMFLAGS; do
+      # shellcheck disable=SC2016
+      value=$(setpriv --reuid 1000 --regid 1000 --clear-groups bash -c '[ -r "$0" ] && { . "$0" >&2; printf %s "${!1}"; }' "$script" "$name") ||
+        { echo "$script: user 1000 cannot read or run this file" >&2 && exit 2; }
+      export "$name=$value"
+    done
+    continue
+  fi
   set -a +eu
   # shellcheck source=/dev/null
   . "$script"
