@@ -1,3 +1,4 @@
+import path from "node:path";
 import { expect, test } from "vitest";
 import { digestId } from "../../../core/auth/providers.ts";
 import { CONFIG_KEYS } from "../../../net/config/keys.ts";
@@ -29,7 +30,8 @@ test("ZooKeeper's sample file is accepted", () => {
     "#maxClientCnxns=60",
   ].join("\n");
   const config = parseConfig(sample, "zoo.cfg");
-  expect(config).toMatchObject({ clientPort: 2181, dataDir: "/var/lib/zookeeper", dataLogDir: "/var/lib/zookeeper" });
+  const dataDir = path.resolve("/var/lib/zookeeper");
+  expect(config).toMatchObject({ clientPort: 2181, dataDir, dataLogDir: dataDir });
   expect(config.server).toMatchObject({ tickTime: 2000, minSessionTimeout: 4000, maxSessionTimeout: 40_000 });
   expect(config.notes.length).toBe(2);
 });
@@ -64,8 +66,8 @@ test("zoo.cfg is parsed as Java properties: comments, separators, escapes, conti
     "dataLogDir=/x\\\\y",
   ].join("\r\n");
   const { server, dataDir, dataLogDir } = parseConfig(text, "zoo.cfg");
-  expect(dataDir).toBe("/abc d");
-  expect(dataLogDir).toBe("/x\\y");
+  expect(dataDir).toBe(path.resolve("/abc d"));
+  expect(dataLogDir).toBe(path.resolve("/x\\y"));
   expect(server.tickTime).toBe(4000);
   expect(server.fourLetterWords).toEqual(["stat", "ruok", "mntr", "srvr"]);
 });

@@ -38,7 +38,7 @@ function complaint(lines: readonly string[], place?: Place): string {
     expect(error).toBeInstanceOf(StartError);
     expect(error).toMatchObject({ exitCode: 2 });
     expect((error as StartError).message).not.toContain("\n");
-    return (error as StartError).message.replaceAll(path.dirname(file), "PLACE");
+    return (error as StartError).message.replaceAll(path.dirname(file), "PLACE").replaceAll(path.sep, "/");
   }
   return "accepted";
 }
@@ -199,7 +199,7 @@ test("members may be in a dynamic configuration file, whose name ends in its ver
   expect(beside.server.ensemble).toMatchObject({ configFile: "zoo.cfg" });
   expect(beside.server.ensemble!.members).toMatch(/\nversion=100000000$/);
   expect(beside.ensemble!.configDirectory).toBe(path.join(root, String(count - 1)));
-  const elsewhere = path.join(root, "members");
+  const elsewhere = path.join(root, "members").replaceAll(path.sep, "/");
   fs.writeFileSync(elsewhere, THREE.join("\n"));
   expect(read([...lines, `dynamicConfigFile=${elsewhere}`]).server.ensemble!.members).toMatch(/\nversion=0$/);
   fs.rmSync(elsewhere);
