@@ -8,8 +8,9 @@ import { readConfigFile } from "../../net/config/file.ts";
 import { diagnose } from "../../net/doctor/doctor.ts";
 import { startsWithSharedPort } from "../../net/shared-quorum-port.ts";
 import { freePort } from "../../real/servers/free-port.ts";
+import { testWith } from "../support/features.ts";
 import { COMMAND } from "../support/project.ts";
-import { fullTest } from "../support/size.ts";
+import { fullTest, sized } from "../support/size.ts";
 import { eventually, leaderFirst, PROMETHEUS, Site } from "./site.ts";
 
 async function hold(port: number): Promise<net.Server> {
@@ -161,29 +162,32 @@ fullTest("shared quorum port: a reconfig makes members share a port, and gives t
   );
 });
 
-fullTest("shared quorum port: after a pause of the leader, every member names the server that it follows", async () => {
-  const [one, two, three] = [...(await ensemble(await freePort(), "tickTime=300")).keys()] as [Site, Site, Site];
-  const child = spawn(process.execPath, [COMMAND, "serve", three.file], { stdio: ["ignore", "pipe", "inherit"] });
-  onTestFinished(async () => void (child.kill("SIGKILL") && (await once(child, "exit"))));
-  child.stdout.on("data", (text: Buffer) => (three.log += text.toString()));
-  const named = ({ log }: Site): string | undefined =>
-    [...log.matchAll(/"leader":(\d),"zxid":"\w+","sessions"/g)].at(-1)?.[1];
-  for (const site of [two, one]) {
-    await site.start();
-    await eventually(() => expect(named(site)).toBe("3"));
-  }
-  child.kill("SIGSTOP");
-  // After its second failure to lead, a member abstains.
-  const failures = ({ log }: Site): number => log.match(/^error .* is in use.*; trying again/gm)?.length ?? 0;
-  await eventually(() => expect(Math.max(failures(one), failures(two))).toBeGreaterThan(1));
-  one.log = two.log = "";
-  child.kill("SIGCONT");
-  await eventually(() => {
-    expect(named(one)).toBeDefined();
-    expect([named(two), named(three)]).toEqual([named(one), named(one)]);
-  });
-  expect(await (await one.connect()).create("/a")).toBe("/a");
-});
+testWith(sized(false, true), "POSIX signals")(
+  "shared quorum port: after a pause of the leader, every member names the server that it follows",
+  async () => {
+    const [one, two, three] = [...(await ensemble(await freePort(), "tickTime=300")).keys()] as [Site, Site, Site];
+    const child = spawn(process.execPath, [COMMAND, "serve", three.file], { stdio: ["ignore", "pipe", "inherit"] });
+    onTestFinished(async () => void (child.kill("SIGKILL") && (await once(child, "exit"))));
+    child.stdout.on("data", (text: Buffer) => (three.log += text.toString()));
+    const named = ({ log }: Site): string | undefined =>
+      [...log.matchAll(/"leader":(\d),"zxid":"\w+","sessions"/g)].at(-1)?.[1];
+    for (const site of [two, one]) {
+      await site.start();
+      await eventually(() => expect(named(site)).toBe("3"));
+    }
+    child.kill("SIGSTOP");
+    // After its second failure to lead, a member abstains.
+    const failures = ({ log }: Site): number => log.match(/^error .* is in use.*; trying again/gm)?.length ?? 0;
+    await eventually(() => expect(Math.max(failures(one), failures(two))).toBeGreaterThan(1));
+    one.log = two.log = "";
+    child.kill("SIGCONT");
+    await eventually(() => {
+      expect(named(one)).toBeDefined();
+      expect([named(two), named(three)]).toEqual([named(one), named(one)]);
+    });
+    expect(await (await one.connect()).create("/a")).toBe("/a");
+  },
+);
 
 test.each([
   ["127.0.0.1:2888:3888", "127.0.0.1:2888:3889", true],

@@ -12,6 +12,7 @@ import { connect } from "../../net/client.ts";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
 import { freePort } from "../../real/servers/free-port.ts";
+import { has } from "../support/features.ts";
 import { until } from "../support/until.ts";
 
 const CERTIFICATES = path.join(import.meta.dirname, "certificates");
@@ -225,7 +226,8 @@ test("a reconfiguration moves a server's client port, and existing connections s
   });
   expect(text).not.toMatch(/^server\./m);
   // There may be passwords in it, and in the copy of what it was.
-  for (const name of [third.file, `${third.file}.bak`]) expect(fs.statSync(name).mode & 0o777).toBe(0o600);
+  if (has("file modes"))
+    for (const name of [third.file, `${third.file}.bak`]) expect(fs.statSync(name).mode & 0o777).toBe(0o600);
   await servers[2]!.stop();
   expect((await start(third)).clientPort).toBe(port);
 });

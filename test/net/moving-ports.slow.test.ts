@@ -10,6 +10,7 @@ import { readConfigFile } from "../../net/config/file.ts";
 import { startNetHost } from "../../net/host/host.ts";
 import { MovingPorts } from "../../net/moving-ports.ts";
 import { freePort } from "../../real/servers/free-port.ts";
+import { found, testWith } from "../support/features.ts";
 import { fullTest } from "../support/size.ts";
 import { certificate, eventually, leaderFirst, Site } from "./site.ts";
 
@@ -46,43 +47,52 @@ function member(id: number, ...lines: string[]): Site {
   return site;
 }
 
-test("a listener moves with its name, and stays while the name has no usable address", async () => {
-  const names = zone({ own: ["127.0.0.1"] });
-  const lines: unknown[] = [];
-  const facts: Facts = { ...NO_FACTS, log: (level, _message, fields) => void lines.push({ level, ...fields }) };
-  const listeners = [{ port: "election", host: "own", tcpPort: await freePort() } as const];
-  const actor = { onStarted() {}, onAccepted() {}, onClosed() {}, deadline: () => Infinity } as unknown as Actor;
-  const host = await startNetHost(actor, { listeners });
-  onTestFinished(async () => void (await host.kill()));
-  const moving = new MovingPorts(host, readConfigFile(new Site().file), listeners, facts);
-  moving.start(false);
-  const following = moving.followNames(1);
-  const { tcpPort } = listeners[0]!;
-  const openAfter = async (addresses: string[] | undefined): Promise<boolean[]> => {
-    if (addresses === undefined) names.delete("own");
-    else names.set("own", addresses);
-    const { calls } = vi.mocked(dns.lookup).mock;
-    const asked = calls.length;
-    await eventually(() => expect(calls.length).toBeGreaterThan(asked + 2));
-    return [await isOpen(tcpPort), await isOpen(tcpPort, "127.0.0.2")];
-  };
-  expect(await openAfter(undefined)).toEqual([true, false]);
-  expect(await openAfter(["127.0.0.2", "127.0.0.1"])).toEqual([true, false]);
-  expect(lines).toEqual([]);
-  const busy = net.createServer().listen(tcpPort, "127.0.0.3");
-  onTestFinished(() => void busy.close());
-  await once(busy, "listening");
-  expect(await openAfter(["127.0.0.3"])).toEqual([true, false]);
-  expect(await openAfter(["127.0.0.2"])).toEqual([false, true]);
-  expect(await openAfter(["127.0.0.1"])).toEqual([true, false]);
-  expect(lines).toMatchObject([
-    { level: "warn", host: "own", from: "127.0.0.1", to: "127.0.0.3" },
-    { level: "info", to: "127.0.0.2" },
-    { level: "info", to: "127.0.0.1" },
-  ]);
-  await host.kill();
-  await following;
+/** macOS has only 127.0.0.1. */
+const canBindOthers = await new Promise<boolean>((resolve) => {
+  const probe = net.createServer().on("error", () => resolve(false));
+  probe.listen(0, "127.0.0.2", () => probe.close(() => resolve(true)));
 });
+
+testWith(found("all of 127.0.0.0/8", canBindOthers))(
+  "a listener moves with its name, and stays while the name has no usable address",
+  async () => {
+    const names = zone({ own: ["127.0.0.1"] });
+    const lines: unknown[] = [];
+    const facts: Facts = { ...NO_FACTS, log: (level, _message, fields) => void lines.push({ level, ...fields }) };
+    const listeners = [{ port: "election", host: "own", tcpPort: await freePort() } as const];
+    const actor = { onStarted() {}, onAccepted() {}, onClosed() {}, deadline: () => Infinity } as unknown as Actor;
+    const host = await startNetHost(actor, { listeners });
+    onTestFinished(async () => void (await host.kill()));
+    const moving = new MovingPorts(host, readConfigFile(new Site().file), listeners, facts);
+    moving.start(false);
+    const following = moving.followNames(1);
+    const { tcpPort } = listeners[0]!;
+    const openAfter = async (addresses: string[] | undefined): Promise<boolean[]> => {
+      if (addresses === undefined) names.delete("own");
+      else names.set("own", addresses);
+      const { calls } = vi.mocked(dns.lookup).mock;
+      const asked = calls.length;
+      await eventually(() => expect(calls.length).toBeGreaterThan(asked + 2));
+      return [await isOpen(tcpPort), await isOpen(tcpPort, "127.0.0.2")];
+    };
+    expect(await openAfter(undefined)).toEqual([true, false]);
+    expect(await openAfter(["127.0.0.2", "127.0.0.1"])).toEqual([true, false]);
+    expect(lines).toEqual([]);
+    const busy = net.createServer().listen(tcpPort, "127.0.0.3");
+    onTestFinished(() => void busy.close());
+    await once(busy, "listening");
+    expect(await openAfter(["127.0.0.3"])).toEqual([true, false]);
+    expect(await openAfter(["127.0.0.2"])).toEqual([false, true]);
+    expect(await openAfter(["127.0.0.1"])).toEqual([true, false]);
+    expect(lines).toMatchObject([
+      { level: "warn", host: "own", from: "127.0.0.1", to: "127.0.0.3" },
+      { level: "info", to: "127.0.0.2" },
+      { level: "info", to: "127.0.0.1" },
+    ]);
+    await host.kill();
+    await following;
+  },
+);
 
 fullTest("two members that were bound to outdated addresses form a quorum", async () => {
   const names = zone({ zk1: ["127.0.0.1"], zk2: ["127.0.0.1"] });

@@ -2,6 +2,7 @@
 import fs from "node:fs";
 import { expect, test } from "vitest";
 import { BOOT_FILE } from "../../net/power-loss.ts";
+import { has } from "../support/features.ts";
 import { runVivarium } from "../support/launch.ts";
 import { leaderFirst, Site, startThree } from "./site.ts";
 
@@ -60,7 +61,7 @@ test("a dated backup directory next to version-2 only gets a warning, and a brok
   expect(await countOf(await site.start(), "acked")).toBe(50);
   expect(site.log).toContain("warn dataDir: holds snapshot.20260105");
   await site.server.stop();
-  fs.symlinkSync("loop", site.path("data/loop"));
+  if (has("symbolic links")) fs.symlinkSync("loop", site.path("data/loop"));
   expect(await countOf(await site.start(), "acked")).toBe(50);
 });
 
@@ -82,7 +83,7 @@ test("with forceSync=no a server serves what precedes a hole, if the machine res
   await write(site, "late", 20, "y".repeat(1000));
   await site.server.stop();
   editLog(site, (bytes) => bytes.fill(0, 8192, 12_288));
-  if (process.platform === "linux") expect(verify(site)).toBe(1);
+  if (has("/proc")) expect(verify(site)).toBe(1);
   site.write(`data/${BOOT_FILE}`, "an earlier boot");
   expect(verify(site)).toBe(0);
   expect(await countOf(await site.start(), "early")).toBe(20);

@@ -70,7 +70,7 @@ test.each(["conf", "dirs"])(
       "secureClientPort=0",
       "secureClientPortAddress=127.0.0.1",
       "ssl.clientAuth=none",
-      `ssl.keyStore.location=${certificate("server.pem").replaceAll("\\", "/")}`,
+      `ssl.keyStore.location=${certificate("server.pem")}`,
     ).start();
     const options = { host: "127.0.0.1", port: server.secureClientPort, ca: fs.readFileSync(certificate("ca.pem")) };
     const socket = tls.connect(options, () => socket.end(word));

@@ -16,7 +16,9 @@ import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
 import { freePort } from "../../real/servers/free-port.ts";
 
-export const certificate = (name: string): string => path.join(import.meta.dirname, "certificates", name);
+/** With slashes, since a backslash in zoo.cfg is an escape. */
+export const certificate = (name: string): string =>
+  path.join(import.meta.dirname, "certificates", name).replaceAll("\\", "/");
 export const eventually = <T>(check: () => T | Promise<T>): Promise<T> =>
   vi.waitFor(check, { timeout: 60_000, interval: 50 });
 

@@ -70,6 +70,6 @@ export function has(feature: Feature): boolean {
   return found(feature, known.get(feature)!);
 }
 
-/** A test that is skipped where a feature is missing: `testWith("/proc")("title", ...)`. A boolean is from `found`. */
+/** A test that is skipped where a feature is missing: `testWith("/proc")("title", ...)`. A boolean is from `found` or `sized`. */
 export const testWith = (...features: (Feature | boolean)[]): TestAPI =>
   test.runIf(features.every((feature) => (typeof feature === "string" ? has(feature) : feature))) as TestAPI;

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { whyNotRewritable } from "../../../net/config/rewritable.ts";
+import { testWith } from "../../support/features.ts";
 import { Site, threeSites } from "../site.ts";
 
 /** Root may write anywhere, so this drops its rights once the code is loaded. */
@@ -14,7 +15,7 @@ const { findings } = await diagnose(process.argv[2], {});
 const strict = findings.filter(({ severity }) => severity === "strict").map(({ message }) => message);
 console.log(JSON.stringify([strict, readConfigFile(process.argv[2]).warnings]));`;
 
-test("doctor and the start name a directory that reconfig cannot write", async () => {
+testWith("file modes")("doctor and the start name a directory that reconfig cannot write", async () => {
   const site = (await threeSites())[0]!;
   const built = new URL("../../../dist/net/", import.meta.url).href;
   const check = (): unknown =>

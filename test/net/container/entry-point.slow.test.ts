@@ -1,12 +1,14 @@
 /** The image's entry point as a local process, on loopback. The `containers` campaign runs it in the image. */
 import fs from "node:fs";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished } from "vitest";
 import { hasForeignLink } from "../../../net/container/user.ts";
 import { modeOf } from "../../../real/servers/four-letter-word.ts";
 import { fourLetterWord, freePort, Process, run } from "../../interop/support/processes.ts";
+import { testWith } from "../../support/features.ts";
 import { COMMAND, ROOT } from "../../support/project.ts";
 import { eventually, Site } from "../site.ts";
 
+const test = testWith("a POSIX shell", "symbolic links");
 const ENTRY_POINT = `${ROOT}/deploy/entrypoint.sh`;
 const modeAt = async (port: number) => modeOf(await fourLetterWord(port, "srvr"));
 
