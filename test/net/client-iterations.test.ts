@@ -11,11 +11,20 @@ import type { RunningServer } from "../../net/server.ts";
 
 const directory = mkdtempSync(path.join(tmpdir(), "vivarium-iterations-"));
 const clients: ZooKeeper[] = [];
+/** On a slow machine a restart can take longer than the usual timeout of these tests. */
+const OUTLASTS_RESTART = { sessionTimeout: 60_000 };
 let server: RunningServer;
 let port = 0;
 
 async function start(): Promise<void> {
-  server = await startServer({ clientPort: port, dataDir: directory, tickTime: 200, forceSync: "no" });
+  server = await startServer({
+    clientPort: port,
+    clientPortAddress: "127.0.0.1",
+    dataDir: directory,
+    tickTime: 200,
+    maxSessionTimeout: OUTLASTS_RESTART.sessionTimeout,
+    forceSync: "no",
+  });
   port = server.clientPort!;
 }
 
@@ -81,7 +90,7 @@ test("an already aborted AbortSignal rejects every call with its reason, and not
 });
 
 test("an aborted call that was not yet sent is cancelled; one that was sent may have taken effect", async () => {
-  const zk = await client();
+  const zk = await client(OUTLASTS_RESTART);
   const sent = new AbortController();
   const gone = zk.create("/sent", "", { mode: "ephemeral", signal: sent.signal });
   sent.abort();
@@ -164,7 +173,7 @@ test("watch iterators yield each change of a node's children and of its existenc
 });
 
 test("a watch iterator survives a server restart, and yields what changed meanwhile", async () => {
-  const zk = await client();
+  const zk = await client(OUTLASTS_RESTART);
   await zk.create("/over", "before");
   const states = zk.watchData("/over");
   expect(text((await states.next()).value)).toBe("before");

@@ -135,7 +135,9 @@ test("a plain password as superDigest admits no client, and gets a warning that 
   expect(warnings(`${digestId("root:secret", "SHA1")}\nDigestAuthenticationProvider.digestAlg=SHA-512`).length).toBe(1);
   const SHA3 = "\nDigestAuthenticationProvider.digestAlg=SHA3-384";
   expect(warnings(digestId("root:secret", "SHA3-384") + SHA3)).toEqual([]);
-  expect(warnings(`root:secret${SHA3}`).join()).toContain("openssl dgst -binary -sha3-384 |");
+  expect(warnings(`root:secret${SHA3}`).join()).toContain(
+    process.platform === "win32" ? "createHash('sha3-384')" : "openssl dgst -binary -sha3-384 |",
+  );
 });
 
 /** The names of each MessageDigest of JDK 25, and how its hash of `u:p` begins in base64. */
