@@ -42,7 +42,11 @@ async function startMembers(...lines: readonly string[]): Promise<Members> {
     const directory = path.join(root, String(id));
     fs.mkdirSync(directory);
     fs.writeFileSync(path.join(directory, "myid"), String(id));
-    const own = [`dataDir=${directory}`, `clientPort=${await freePort()}`, "clientPortAddress=127.0.0.1"];
+    const own = [
+      `dataDir=${directory.replaceAll("\\", "/")}`,
+      `clientPort=${await freePort()}`,
+      "clientPortAddress=127.0.0.1",
+    ];
     const common = [
       "tickTime=200",
       "initLimit=50",

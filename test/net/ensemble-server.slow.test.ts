@@ -15,7 +15,7 @@ import { freePort } from "../../real/servers/free-port.ts";
 import { has } from "../support/features.ts";
 import { until } from "../support/until.ts";
 
-const CERTIFICATES = path.join(import.meta.dirname, "certificates");
+const CERTIFICATES = path.join(import.meta.dirname, "certificates").replaceAll("\\", "/");
 const TLS = [
   `ssl.quorum.keyStore.location=${CERTIFICATES}/server.pem`,
   `ssl.quorum.trustStore.location=${CERTIFICATES}/trust.p12`,
@@ -53,7 +53,13 @@ async function places(more: (id: number) => readonly string[] = () => []): Promi
     const directory = path.join(root!, String(id));
     fs.mkdirSync(path.join(directory, "data"), { recursive: true });
     fs.writeFileSync(path.join(directory, "data/myid"), String(id));
-    const common = [`dataDir=${directory}/data`, "tickTime=200", "initLimit=20", "syncLimit=10", "forceSync=no"];
+    const common = [
+      `dataDir=${directory.replaceAll("\\", "/")}/data`,
+      "tickTime=200",
+      "initLimit=20",
+      "syncLimit=10",
+      "forceSync=no",
+    ];
     const file = path.join(directory, "zoo.cfg");
     fs.writeFileSync(file, [...common, ...members, "electionPortBindRetry=2", ...more(id)].join("\n"));
     return { id, file, clientPort: ports[id - 1]!, quorumPort: ports[id + 2]! };
@@ -152,7 +158,7 @@ test("binding a busy quorum or election port is retried, and then reported", asy
   const facts: Facts = {
     ...NO_FACTS,
     log(level, message) {
-      if (level !== "warn") return;
+      if (level !== "warn" || message.includes("directories cannot be synced")) return;
       warnings.push(message);
       blocker.close();
     },
@@ -258,7 +264,7 @@ test("ports bound to all interfaces stay open when their configuration is activa
   const file = path.join(root, "zoo.cfg");
   const member = `server.1=0.0.0.0:${quorumPort}:${electionPort};0.0.0.0:${clientPort}`;
   const limits = ["initLimit=20", "syncLimit=10", "forceSync=no", "standaloneEnabled=false", "reconfigEnabled=true"];
-  fs.writeFileSync(file, [`dataDir=${root}`, ...limits, member].join("\n"));
+  fs.writeFileSync(file, [`dataDir=${root.replaceAll("\\", "/")}`, ...limits, member].join("\n"));
   const said: string[] = [];
   const place = { id: 1, file, clientPort, quorumPort };
   await start(place, { ...NO_FACTS, log: (_level, message) => void said.push(message) });

@@ -58,11 +58,11 @@ export class Site {
     fs.writeFileSync(this.path(name), content);
     return this.path(name);
   }
-  /** Values that begin with `./` are relative to the site. */
+  /** Values that begin with `./` are relative to the site. Windows' paths are written with slashes. */
   add(...lines: string[]): this {
     fs.appendFileSync(
       this.file,
-      lines.map((line) => `${line.replace("=./", `=${this.root.replaceAll("\\", "/")}/`)}\n`).join(""),
+      lines.map((line) => `${line.replace("=./", `=${this.root}/`).replaceAll(path.sep, "/")}\n`).join(""),
     );
     return this;
   }

@@ -11,6 +11,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { readConfigFile } from "../../../net/config/file.ts";
 import { diagnose } from "../../../net/doctor/doctor.ts";
 import { freePort, isFree } from "../../../real/servers/free-port.ts";
+import { testWith } from "../../support/features.ts";
 import { eventually, leaderFirst, shell, Site, threeSites } from "../site.ts";
 
 afterEach(() => vi.restoreAllMocks());
@@ -34,7 +35,9 @@ async function withData(...lines: string[]) {
   return site;
 }
 
-test.each([
+const shellTest = testWith("a POSIX shell");
+
+shellTest.each([
   ["dataLogDir is added", "true", ["dataLogDir=./log"]],
   ["dataDir is changed", "true", ["dataLogDir=./data", "dataDir=./snapshots"]],
   ["logs lie beside version-2", "mkdir log; mv data/version-2/log.* log", ["dataLogDir=./log"]],
@@ -75,7 +78,7 @@ test("a new dataLogDir with old snapshots fails the start if txns are provably l
   expect((await site.start()).log).toContain("dataLogDir: is new, but dataDir has snapshots");
 });
 
-test("following the error's advice for an incomplete ensemble zoo.cfg gives a running member", async () => {
+shellTest("following the error's advice for an incomplete ensemble zoo.cfg gives a running member", async () => {
   const addresses = [];
   for (let i = 0; i < 2; i++) addresses.push(`127.0.0.1:${await freePort()}:${await freePort()}`);
   const site = new Site("standaloneEnabled=false", `server.1=${addresses.join("|")}`);
@@ -207,7 +210,8 @@ test("vivarium doctor replays the data without changing it, and finds damage", a
   const healthy = await diagnose(site.file, {});
   expect([healthy.ok, listing()]).toEqual([true, before]);
   expect(JSON.stringify(healthy)).toContain("recovers to zxid 0x6");
-  execSync("rm data/version-2/snapshot.*", { cwd: site.root });
+  for (const name of fs.readdirSync(site.path("data/version-2")))
+    if (name.startsWith("snapshot.")) fs.rmSync(site.path(`data/version-2/${name}`));
   expect((await diagnose(site.file, {})).findings).toContainEqual(
     expect.objectContaining({ check: "data", severity: "error" }),
   );
