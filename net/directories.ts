@@ -1,7 +1,7 @@
 /** Creates directories, and locks them so that two processes never write into one. */
 import fs from "node:fs";
 import path from "node:path";
-import { lacksDirectorySync } from "./platform.ts";
+import { flagsForSync, lacksDirectorySync } from "./platform.ts";
 import { ExitCode, StartError } from "./start-error.ts";
 
 export const REASONS: Readonly<Record<string, string>> = {
@@ -43,7 +43,7 @@ export function isSameDirectory(a: string, b: string): boolean {
 export function syncDirectory(directory: string): boolean {
   let fd: number | undefined;
   try {
-    fd = fs.openSync(directory, "r");
+    fd = fs.openSync(directory, flagsForSync());
     fs.fsyncSync(fd);
     return true;
   } catch (error) {

@@ -4,13 +4,18 @@ export function isWindows(): boolean {
   return process.platform === "win32";
 }
 
+/** How to open a file or a directory in order to sync it. Windows syncs only through a descriptor that can write. */
+export function flagsForSync(): "r" | "r+" {
+  return isWindows() ? "r+" : "r";
+}
+
 /**
- * Whether the error of opening or syncing a directory means that there is no such operation: Windows has none, and
- * some network file systems answer EINVAL. Any other error means that a name may not be durable.
+ * Whether the error of opening or syncing a directory means that the operation is not available. Some network file
+ * systems lack it, and Windows may refuse to open a directory for writing. Any other error is a failed sync.
  */
 export function lacksDirectorySync({ code, syscall }: NodeJS.ErrnoException): boolean {
-  if (isWindows()) return code === "EISDIR" || code === "EPERM" || code === "EINVAL";
-  return code === "EINVAL" && syscall === "fsync";
+  if (isWindows()) return ["EISDIR", "EPERM", "EINVAL", "ENOTSUP", "EBUSY"].includes(code ?? "");
+  return (code === "EINVAL" || code === "ENOTSUP") && syscall === "fsync";
 }
 
 /** The command that a user types to end a process at once. */

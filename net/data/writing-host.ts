@@ -9,7 +9,7 @@ import type { DiskIo, DiskJob } from "../../core/storage/disk-runner.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { makeDirectories, syncDirectory } from "../directories.ts";
-import { isWindows } from "../platform.ts";
+import { flagsForSync } from "../platform.ts";
 import type { ReadOnlyOptions } from "./read-only-host.ts";
 import { outcomeOf, pathOf, runJobReadOnly } from "./read-only-host.ts";
 
@@ -49,8 +49,7 @@ export function runJobWriting<Result>(config: ServeConfig, job: (io: DiskIo) => 
 }
 
 function syncFile(file: string): void {
-  // Windows syncs only through a descriptor that can write.
-  const fd = fs.openSync(file, isWindows() ? "r+" : "r");
+  const fd = fs.openSync(file, flagsForSync());
   try {
     fs.fsyncSync(fd);
   } finally {

@@ -1,9 +1,10 @@
 /** Wrappers around node:fs that handle short reads and writes, list files with sizes, and classify errors. */
 import fs from "node:fs";
 import path from "node:path";
+import { promisify } from "node:util";
 import type { DiskError, FileEntry } from "../../core/actor.ts";
 import { makeDirectories, syncDirectory } from "../directories.ts";
-import { isWindows, lacksDirectorySync } from "../platform.ts";
+import { flagsForSync, isWindows, lacksDirectorySync } from "../platform.ts";
 
 type Failure = NodeJS.ErrnoException | undefined;
 
@@ -64,7 +65,7 @@ export function readAll(
 export function syncDirectoryLater(directory: string, then: (error: Failure) => void): void {
   const done = (error: NodeJS.ErrnoException | null): void =>
     then(error === null || lacksDirectorySync(error) ? undefined : error);
-  fs.open(directory, "r", (openError, fd) => {
+  fs.open(directory, flagsForSync(), (openError, fd) => {
     if (openError) return done(openError);
     fs.fsync(fd, (error) => fs.close(fd, () => done(error)));
   });
@@ -95,22 +96,26 @@ function retryWhileInUse(
 
 /** A rename that makes the directory of `to` if it is missing, and that works when version-2 is a mount point. */
 export function moveFile(from: string, to: string, then: (error: Failure) => void): void {
-  if (path.dirname(from) === path.dirname(to)) return retryWhileInUse((done) => fs.rename(from, to, done), then);
+  if (path.dirname(from) === path.dirname(to)) return renameFile(from, to, then);
   moveAcross(from, to).then(() => then(undefined), then);
+}
+
+function renameFile(from: string, to: string, then: (error: Failure) => void): void {
+  retryWhileInUse((done) => fs.rename(from, to, done), then);
 }
 
 async function moveAcross(from: string, to: string): Promise<void> {
   makeDirectories(path.dirname(to));
   try {
-    await fs.promises.rename(from, to);
+    await promisify(renameFile)(from, to);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
     // Copy under a temporary name, so that a crash cannot leave a partial file at `to`.
     await fs.promises.copyFile(from, `${to}.tmp`);
     await fs.promises.appendFile(`${to}.tmp`, "", { flush: true });
-    await fs.promises.rename(`${to}.tmp`, to);
+    await promisify(renameFile)(`${to}.tmp`, to);
     syncDirectory(path.dirname(to));
-    await fs.promises.unlink(from);
+    await promisify(removeFile)(from);
   }
 }
 

@@ -56,7 +56,7 @@ function diskOf(site: Site): { disk: Disk; outcome: (start: (op: DiskOp) => void
   return { disk, outcome };
 }
 
-test("Windows: a server warns that directories are not synced, and keeps its writes across a restart", async () => {
+test("Windows: a server syncs its directories, and keeps its writes across a restart", async () => {
   const site = new Site();
   likeWindows();
   await site.start();
@@ -64,7 +64,7 @@ test("Windows: a server warns that directories are not synced, and keeps its wri
   await zk.create("/kept");
   await zk.close();
   expect((await site.server.stop()).code).toBe(0);
-  expect(site.log).toMatch(/warn .*dataDir: directories cannot be synced/);
+  expect(site.log).not.toContain("directories cannot be synced");
   await site.start();
   expect(await (await site.connect()).getChildren("/")).toContain("kept");
 });
@@ -94,6 +94,30 @@ test("Windows: a rename waits for another program to close the file", async () =
   fs.closeSync(scanner);
   expect(await renamed).toBe("renamed");
   expect(fs.readFileSync(site.path("b"), "utf8")).toBe("new");
+});
+
+test("Windows: a move to another directory also waits for another program to close the file", async () => {
+  const site = new Site();
+  site.write("a", "new");
+  likeWindows();
+  const { disk, outcome } = diskOf(site);
+  const busy = Object.assign(new Error("in use"), { code: "EBUSY" });
+  const spy = vi.spyOn(fs, "rename").mockImplementationOnce((_from, _to, done) => done(busy));
+  const moved = await outcome((op) => disk.rename(op, A, "data/aside/a" as FileName));
+  const attempts = spy.mock.calls.length;
+  spy.mockRestore();
+  expect([moved, attempts, fs.readFileSync(site.path("aside/a"), "utf8")]).toEqual(["renamed", 2, "new"]);
+});
+
+test("Windows: a directory is synced through a descriptor that can write", async () => {
+  const site = new Site();
+  likeWindows();
+  const { disk, outcome } = diskOf(site);
+  const spy = vi.spyOn(fs, "open");
+  const synced = await outcome((op) => disk.syncDirectory(op, "data" as DirectoryName));
+  const flags = spy.mock.calls.map((call) => call[1]);
+  spy.mockRestore();
+  expect([synced, flags]).toEqual(["synced", ["r+"]]);
 });
 
 test("Windows: the tools for data directories can sync a file", () => {
@@ -146,9 +170,9 @@ test("Bun: a server answers on a socket whose handle is not one of libuv's strea
   expect(spy).toHaveBeenCalledWith("connection", expect.any(net.Socket));
 });
 
-test("a file system without syncs of directories: a server starts with a warning", async () => {
+test.each(["EINVAL", "ENOTSUP"])("a file system without syncs of directories (%s): a server warns", async (code) => {
   const site = new Site();
-  failDirectorySyncs("EINVAL");
+  failDirectorySyncs(code);
   await site.start();
   expect(await (await site.connect()).create("/a")).toBe("/a");
   expect(site.log).toContain("directories cannot be synced");

@@ -41,10 +41,15 @@ function imitateWindows() {
     return fd;
   };
   const isOpen = (file) => [...open.values()].some((one) => one.file === path.resolve(String(file)));
-  replace(fs, "openSync", (real) => (file, flags, mode) => opened(real(file, flags, mode), file, flags));
+  const isImitation = process.platform !== "win32";
+  /** Windows also opens a directory for writing. */
+  const native = (file, flags) =>
+    isImitation && flags === "r+" && fs.statSync(file, { throwIfNoEntry: false })?.isDirectory() ? "r" : flags;
+  replace(fs, "openSync", (real) => (file, flags, mode) => opened(real(file, native(file, flags), mode), file, flags));
   replace(fs, "open", (real) => (file, ...rest) => {
     const done = rest.pop();
-    real(file, ...rest, (error, fd) => done(error, error ? fd : opened(fd, file, rest[0])));
+    const [flags = "r", mode] = rest;
+    real(file, native(file, flags), mode, (error, fd) => done(error, error ? fd : opened(fd, file, flags)));
   });
   replace(fs, "closeSync", (real) => (fd) => (open.delete(fd), real(fd)));
   replace(fs, "close", (real) => (fd, done) => {
@@ -55,7 +60,6 @@ function imitateWindows() {
     });
   });
 
-  // A directory is always opened for reading.
   for (const name of ["fsync", "fdatasync"]) refuse(name, (fd) => open.get(fd)?.writes === false && "EPERM");
   refuse("ftruncate", (fd) => open.get(fd)?.appends && "EPERM");
   refuse("rename", (_from, to) => isOpen(to) && "EPERM");
