@@ -6,6 +6,7 @@ import { EXTENDED_SERVER_ID_MAX } from "../core/session/tracker.ts";
 import { purge } from "../core/storage/purge.ts";
 import { FILE_NAMES } from "../core/storage/stray-files.ts";
 import type { ServeConfig } from "./config/file.ts";
+import { decodeText } from "./config/read-file.ts";
 import { runJobWriting } from "./data/writing-host.ts";
 import {
   claimDirectory,
@@ -131,7 +132,7 @@ export function readServerId(dataDir: string): number | undefined {
   const file = path.join(dataDir, "myid");
   let text: string;
   try {
-    text = fs.readFileSync(file, "utf8").split("\n", 1)[0]!.trim();
+    text = decodeText(fs.readFileSync(file)).split("\n", 1)[0]!.trim();
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     return refuse(`${file}: cannot be read: ${(error as Error).message}`);

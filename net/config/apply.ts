@@ -2,6 +2,7 @@
  * Applies the lines of zoo.cfg and the `-D` flags to a draft configuration, with Apache's precedence and tolerance.
  * Each known key has a row in a table (keys.ts). A finding of severity `strict` is a warning that fails `--strict`.
  */
+import path from "node:path";
 import { editDistance } from "../../core/base/edit-distance.ts";
 import type { Findings } from "./findings.ts";
 import { CONFIG_KEYS } from "./keys.ts";
@@ -19,6 +20,7 @@ const UNSAFE = new Map([
 ]);
 /** A fallback for an invalid value of these keys could be weaker than what was meant. */
 const SECURITY = /^(ssl\.|authProvider\.|security\.|admin\.serverAddress|DigestAuthenticationProvider\.digestAlg)/;
+const PATH_KEY = /(Dir|\.dir|File|\.location|Path|\.config)$/;
 const GUESS_LENGTH_MAX = 80;
 
 export function findRow(key: string): KeyRow | undefined {
@@ -58,6 +60,7 @@ export function applyProperty(draft: ConfigDraft, property: Property, place: str
   const { value } = property;
   const row = findRow(key);
   if (row === undefined) return findings.add("strict", `${place}: unknown key${suggestKey(key)}`);
+  if (property.lostBackslash && PATH_KEY.test(key)) findings.add("strict", `${place}: ${misreadPath(value)}`);
   const unsafe = UNSAFE.get(key);
   const fromProgram = property.line === 0 && property.variable === undefined;
   if (unsafe !== undefined && !fromProgram && value !== "yes" && value !== "no") {
@@ -80,6 +83,12 @@ export function applyProperty(draft: ConfigDraft, property: Property, place: str
   const asFalse = row.kind === flag.name && !SECURITY.test(key);
   if (asFalse) row.apply(draft, "false", key);
   findings.add("strict", `${place}: ${problem} (${asFalse ? "read as false" : `default: ${row.byDefault || "none"}`})`);
+}
+
+/** An earlier start may have stored data under the misread name. */
+function misreadPath(value: string): string {
+  const remedy = "write / in place of each backslash, and move any files from there to the path that you meant";
+  return `is read as ${path.resolve(value)}, because a backslash is an escape in this file; ${remedy}`;
 }
 
 /** The value as the AdminServer may show it. An unknown key may be a misspelt password key. */

@@ -11,6 +11,7 @@ import type { ConfigDraft, TlsSettings } from "./rows.ts";
 import { readServerId } from "../data-directory.ts";
 import { addressProblems, misreadLine, mistakeIn } from "./member-lines.ts";
 import { parseProperties } from "./properties.ts";
+import { decodeText } from "./read-file.ts";
 import { ExitCode, StartError } from "../start-error.ts";
 import { isWindowsPath, shellQuote } from "../../core/base/printable.ts";
 import { splitAddress } from "../host/tcp.ts";
@@ -199,7 +200,7 @@ function locate(given: string, configFile: string | undefined): string {
 
 function readText(file: string): string | undefined {
   try {
-    return fs.readFileSync(file, "utf8");
+    return decodeText(fs.readFileSync(file));
   } catch {
     return undefined;
   }
@@ -226,7 +227,6 @@ function ownMember(
   const ids = [...config.members.keys()].join(", ");
   if (serverId === undefined) {
     // A command with an id could be pasted on any server, and give two servers the same id.
-    // The `>` of Windows PowerShell writes UTF-16.
     const create = isWindowsPath(file)
       ? `create that file with the text ${ids}`
       : `write mkdir -p ${shellQuote(dataDir)} && echo ${ids} > ${shellQuote(file)}`;

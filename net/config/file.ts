@@ -13,7 +13,7 @@ import { misreadLine } from "./member-lines.ts";
 import { ADMIN_DEFAULTS, METRICS_DEFAULTS } from "./monitoring-keys.ts";
 import type { AdminSettings, MetricsSettings } from "./monitoring-keys.ts";
 import { readTextFile } from "./read-file.ts";
-import { whyNotRewritable } from "./rewritable.ts";
+import { whyGarbled, whyNotRewritable } from "./rewritable.ts";
 import { configureSasl } from "./sasl.ts";
 import { systemProperties, withoutPrefix } from "./system-properties.ts";
 import type { Environment } from "./system-properties.ts";
@@ -168,6 +168,8 @@ function configure(
     reportUnmetTlsKeys(written, flags, place, findings);
   const unwritable = serving?.configDirectory && whyNotRewritable(file!);
   if (unwritable) findings.add("strict", `${where("reconfigEnabled")}: ${unwritable}`);
+  const garbled = serving?.configDirectory && whyGarbled(file!);
+  if (garbled) report("reconfigEnabled", garbled);
   for (const note of membership?.notes ?? []) findings.add("note", note);
   for (const key of written.keys()) {
     const row = findRow(key);

@@ -7,6 +7,8 @@ export interface Property {
   readonly line: number;
   /** Set for a `-D` flag: the environment variable that holds it. */
   readonly variable?: string;
+  /** Set if a single backslash precedes a letter or digit in the file, as in a Windows path. `value` lacks it. */
+  readonly lostBackslash?: true;
 }
 
 export type Properties =
@@ -14,6 +16,9 @@ export type Properties =
   | { readonly kind: "malformed"; readonly line: number; readonly reason: string };
 
 const BLANK = /^[ \t\f]+/;
+/** For text without escaped backslashes. */
+const SEPARATOR = /\\(?!u[0-9a-fA-F]{4})[\p{L}\p{N}]/u;
+const BAD_ESCAPE = "\\u is not followed by four hexadecimal digits; in a path, write / in place of each backslash";
 const ESCAPES: Readonly<Record<string, string>> = { t: "\t", n: "\n", r: "\r", f: "\f" };
 
 /** In the order of the file; a key may come several times. Keys and values are trimmed, as ZooKeeper does. */
@@ -32,10 +37,9 @@ export function parseProperties(text: string): Properties {
     const [rawKey, rawValue] = split(logical);
     const key = unescape(rawKey);
     const value = unescape(rawValue);
-    if (key === undefined || value === undefined) {
-      return { kind: "malformed", line, reason: "\\u is not followed by four hexadecimal digits" };
-    }
-    properties.push({ key: key.trim(), value: value.trim(), line });
+    if (key === undefined || value === undefined) return { kind: "malformed", line, reason: BAD_ESCAPE };
+    const lostBackslash = SEPARATOR.test(rawValue.replaceAll("\\\\", ""));
+    properties.push({ key: key.trim(), value: value.trim(), line, ...(lostBackslash && { lostBackslash }) });
   }
   return { kind: "read", properties };
 }

@@ -1,4 +1,5 @@
 /** Whether a reconfiguration can store its result: it adds files beside zoo.cfg, and renames one over it. */
+import { isUtf8 } from "node:buffer";
 import fs from "node:fs";
 import path from "node:path";
 import { isWritableDirectory } from "../directories.ts";
@@ -13,6 +14,16 @@ export function whyNotRewritable(file: string, mounts: string = readMounts()): s
   if (mountPointsIn(mounts).includes(path.join(fs.realpathSync(directory), path.basename(file))))
     return `${file} is mounted on its own and cannot be replaced, ${RISK}; ${remedy}, and mount that`;
   return undefined;
+}
+
+/** The server adds a line in UTF-8 that names the directory. Says so if the file's encoding would garble that line. */
+export function whyGarbled(file: string): string | undefined {
+  // Reading a pipe again would block.
+  if (!fs.statSync(file).isFile()) return undefined;
+  const bytes = fs.readFileSync(file);
+  const isUtf16 = ["fffe", "feff"].includes(bytes.toString("hex", 0, 2));
+  if (isUtf8(bytes) || !(isUtf16 || /\P{ASCII}/u.test(file))) return undefined;
+  return `the server rewrites ${file}, and would damage it because it is not in UTF-8; save it as UTF-8`;
 }
 
 function readMounts(): string {

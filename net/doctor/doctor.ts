@@ -48,7 +48,8 @@ async function checkData(config: ServeConfig, findings: Findings): Promise<void>
     [snapshots, "dataDir"],
   ])) {
     let existing = directory;
-    while (!fs.existsSync(existing)) existing = path.dirname(existing);
+    // On Windows the root itself may be missing.
+    while (!fs.existsSync(existing) && existing !== path.dirname(existing)) existing = path.dirname(existing);
     if (existing !== directory)
       findings.add(config.createDirectories ? "warning" : "error", `${config.where(key)}: ${directory} does not exist`);
     // The lock file goes beside version-2.

@@ -1,0 +1,69 @@
+/** Configuration files as people and programs write them on Windows. */
+import fs from "node:fs";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { parseConfig, readConfigFile } from "../../../net/config/file.ts";
+import { diagnose } from "../../../net/doctor/doctor.ts";
+import { Site } from "../site.ts";
+
+const THREE = ["server.1=a:2888:3888", "server.2=b:2888:3888", "server.3=c:2888:3888"];
+const utf16 = (text: string): Buffer => Buffer.from(`\uFEFF${text}`, "utf16le");
+const parse = (line: string): unknown =>
+  parseConfig(`dataDir=d\r\nclientPort=1\r\n${line}\r\n`, "zoo.cfg", undefined, { strict: true });
+
+test.each([
+  String.raw`dataDir=C:\My Data\zk`,
+  String.raw`dataLogDir=C:\temp\new`,
+  String.raw`dataDir=.\data`,
+  String.raw`dataDir=\\nas\Überblick`,
+  String.raw`ssl.keyStore.location=C:\\keys\1.pem`,
+])("backslashes: %s fails a strict check", (line) => {
+  expect(() => parse(line)).toThrow(/zoo\.cfg:3: \S+: is read as .*, because a backslash is an escape .* move any/);
+});
+
+test.each([
+  String.raw`dataDir=C:\\My Data\\zk`,
+  String.raw`dataDir=C\:\\My\ Data\\Zo\u00eb`,
+  String.raw`dataDir=\\\\nas\\zk`,
+  String.raw`ssl.keyStore.password=a\b`,
+])("backslashes: %s passes a strict check", (line) => {
+  expect(() => parse(line)).not.toThrow();
+});
+
+test.each([
+  ["cmd.exe", Buffer.from("2 \r\n")],
+  ["Notepad", Buffer.from("\uFEFF2")],
+  ["Windows PowerShell", utf16("2\r\n")],
+])("encodings: myid from %s is read", (_, bytes) => {
+  const site = new Site(...THREE);
+  site.write("data/myid", bytes);
+  expect(readConfigFile(site.file).server.serverId).toBe(2);
+});
+
+test("encodings: a dynamic configuration file may be in UTF-16", () => {
+  const site = new Site("dynamicConfigFile=zoo.cfg.dynamic");
+  site.write("data/myid", "2");
+  site.write("zoo.cfg.dynamic", utf16(THREE.join("\r\n")));
+  expect(readConfigFile(site.file).server.ensemble?.members).toContain("server.3=c:");
+});
+
+test("encodings: with reconfigEnabled, a zoo.cfg that the rewrite would damage is refused", () => {
+  const site = new Site(...THREE, "reconfigEnabled=true");
+  site.write("data/myid", "2");
+  const text = `# café\n${fs.readFileSync(site.file, "utf8")}`;
+  const read = (name: string, bytes: Buffer) => (): unknown => readConfigFile(site.write(name, bytes));
+  expect(read("zoo.cfg", utf16(text))).toThrow("save it as UTF-8");
+  expect(read("Zoë/zoo.cfg", Buffer.from(text, "latin1"))).toThrow("save it as UTF-8");
+  expect(read("Zoë/zoo.cfg", Buffer.from(`\uFEFF${text}`))).not.toThrow();
+  expect(read("zoo.cfg", utf16(text.replace("reconfigEnabled=true", "")))).not.toThrow();
+});
+
+test("doctor: ends if the drive of dataDir does not exist", async () => {
+  const { file } = new Site();
+  const spy = vi.spyOn(fs, "existsSync").mockImplementation(() => {
+    if (spy.mock.calls.length > 1000) throw new Error("doctor looks for ever");
+    return false;
+  });
+  onTestFinished(() => spy.mockRestore());
+  const { findings } = await diagnose(file, {});
+  expect(findings.map(({ message }) => message)).toContainEqual(expect.stringContaining("version-2 does not exist"));
+});
