@@ -32,20 +32,25 @@ const REAL: Readonly<Record<string, RealKind | undefined>> = {
 
 export function readSettings(env: Readonly<Record<string, string | undefined>>): Settings {
   return {
-    seed: seedOf(env["VIVARIUM_SEED"]),
+    seed: seedOf(valueOf(env, "VIVARIUM_SEED")),
     runs: wholeNumber(env, "VIVARIUM_RUNS", 1),
-    replay: env["VIVARIUM_REPLAY"] || undefined,
+    replay: valueOf(env, "VIVARIUM_REPLAY") || undefined,
     fullTimeline: isSet(env, "VIVARIUM_TIMELINE", "full"),
     breaks: isSet(env, "VIVARIUM_BREAK", "1"),
-    real: realKind(env["VIVARIUM_REAL"] ?? ""),
+    real: realKind(valueOf(env, "VIVARIUM_REAL") ?? ""),
     slower: wholeNumber(env, "VIVARIUM_SLOWER", 1),
-    shard: shardOf(env["VIVARIUM_SHARD"] || "1/1"),
-    startedFile: env["VIVARIUM_STARTED"] || undefined,
+    shard: shardOf(valueOf(env, "VIVARIUM_SHARD") || "1/1"),
+    startedFile: valueOf(env, "VIVARIUM_STARTED") || undefined,
   };
 }
 
+/** In cmd.exe, `set NAME="value" && …` makes the quotes and the blank part of the value. */
+function valueOf(env: Readonly<Record<string, string | undefined>>, name: string): string | undefined {
+  return env[name]?.trim().replace(/^"(.*)"$/, "$1");
+}
+
 function isSet(env: Readonly<Record<string, string | undefined>>, name: string, value: string): boolean {
-  const text = env[name] || "0";
+  const text = valueOf(env, name) || "0";
   if (text === value || text === "0") return text === value;
   throw new RangeError(`${name} is ${text}: expected ${value}`);
 }
@@ -74,7 +79,7 @@ function wholeNumber(
   name: string,
   least: number,
 ): number | undefined {
-  const text = env[name];
+  const text = valueOf(env, name);
   if (text === undefined || text === "") return undefined;
   const value = Number(text);
   if (Number.isSafeInteger(value) && value >= least) return value;

@@ -9,6 +9,7 @@ import { connect as connectOnNode } from "../../net/client.ts";
 import { forAll } from "../../testing/fast-check.ts";
 import type { SimulationError, World } from "../../testing/index.ts";
 import { never, simulate } from "../../testing/index.ts";
+import { readSettings } from "../../testing/settings.ts";
 import { failureOf, ONCE } from "./failure.ts";
 import { ignore, retry } from "./reported-bugs.ts";
 
@@ -45,6 +46,18 @@ test("regressions: a saved run runs first, and fails with its timeline while the
   const error = await simulate({ ...ONCE, servers: 1, regressions: [file] }, buggy).catch((thrown) => thrown);
   expect(error).toMatchObject({ file, violation: { property: "a job twice" } });
   expect(error.message).toMatch(/Found by the saved run.*ann creates \/job.*identical to the recorded one/s);
+});
+
+test("regressions: a saved run may be in UTF-16 with CRLF, as Windows PowerShell copies text", async () => {
+  const copy = path.join(folder, "utf-16.json");
+  writeFileSync(copy, `\uFEFF${readFileSync(file, "utf8").replaceAll("\n", "\r\n")}`, "utf16le");
+  const error = await simulate({ ...ONCE, servers: 1, regressions: [copy] }, buggy).catch((thrown) => thrown);
+  expect(error.message).toContain("identical to the recorded one");
+});
+
+test("variables: the quotes and the blank that `set` keeps in cmd.exe are dropped", () => {
+  const env = { VIVARIUM_REPLAY: '"my runs/a.json" ', VIVARIUM_SHARD: "1/4 ", VIVARIUM_TIMELINE: "full " };
+  expect(readSettings(env)).toMatchObject({ replay: "my runs/a.json", shard: { nth: 1, of: 4 }, fullTimeline: true });
 });
 
 test("regressions: a saved run passes after the fix, and the search follows it", async () => {

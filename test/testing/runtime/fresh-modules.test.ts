@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { simulate } from "../../../testing/index.ts";
+import { resolveEntry } from "../../../testing/runtime/modules/registry.ts";
 import { failureOf, ONCE } from "../failure.ts";
 
 const folder = mkdtempSync(path.join(tmpdir(), "vivarium modules "));
@@ -98,4 +99,10 @@ test.each([
     simulate({ ...ONCE, faultPeriod: 10, doneWithin: 10 }, (world) => world.process("ann", write(name, source))),
   );
   expect(`${message} ${(cause as Error | undefined)?.stack}`).toMatch(expected);
+});
+
+test("a module's path from the working directory needs no leading dot", () => {
+  const relative = path.relative("", import.meta.filename);
+  expect(resolveEntry(relative)).toBe(import.meta.filename);
+  expect(() => resolveEntry(path.join("nowhere", "service.js"))).toThrow("nowhere");
 });

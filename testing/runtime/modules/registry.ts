@@ -2,6 +2,7 @@
  * The modules of one start of a process. Node never frees an ES module, so the test kit evaluates modules itself: compiled code is
  * shared, and module state is garbage once the process has ended.
  */
+import { existsSync } from "node:fs";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
 import * as errors from "../../../core/client/errors.ts";
@@ -52,7 +53,16 @@ export function modulesOf(process: ProcessActor): ModuleRegistry {
 
 /** Resolves a module that the test names: a URL, or a path or package name from the working directory. */
 export function resolveEntry(module: string | URL): string {
-  return outOfSimulation(() => resolveModule(String(module), path.resolve("index.js"), "import"));
+  const resolve = (specifier: string): string => resolveModule(specifier, path.resolve("index.js"), "import");
+  return outOfSimulation(() => {
+    try {
+      return resolve(String(module));
+    } catch (error) {
+      // `path.join` drops a leading `./`, and Node then takes the path for a package name.
+      if (typeof module !== "string" || !existsSync(module)) throw error;
+      return resolve(path.resolve(module));
+    }
+  });
 }
 
 export class ModuleRegistry {
