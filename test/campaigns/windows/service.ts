@@ -13,14 +13,14 @@ test("it's 100% (of <these> & $those)", () =>
 
 export const SERVICE: Readonly<Record<string, string>> = {
   "service.ts": `
-import { isZooKeeperError } from "vivarium/connect";
-let starts: number = 0;
-export default async ({ connect }) => ({
-  isMain: import.meta.main,
-  starts: ++starts,
-  isKnownError: await (await connect()).getData("/missing").catch(isZooKeeperError),
-  spellings: [process.env.PATH, process.env.Path],
-});`,
+    import { isZooKeeperError } from "vivarium/connect";
+    let starts: number = 0;
+    export default async ({ connect }) => ({
+      isMain: import.meta.main,
+      starts: ++starts,
+      isKnownError: await (await connect()).getData("/missing").catch(isZooKeeperError),
+      spellings: [process.env.PATH, process.env.Path],
+    });`,
   "in-vitest.test.js": `import { expect, test } from "vitest";\nimport { simulate } from "vivarium/testing";${TESTS}`,
   "in-jest.test.js": `import { simulate } from "vivarium/testing";${TESTS}`,
 };
