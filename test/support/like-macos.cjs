@@ -65,7 +65,7 @@ for (const key of ["realpath", "realpathSync"]) {
   fs[key].native = (file, ...rest) => native(redirect(file), ...rest);
 }
 
-const { listen } = net.Server.prototype;
+const listen = Reflect.get(net.Server.prototype, "listen");
 net.Server.prototype.listen = function (...args) {
   const file = args[0]?.path ?? args[0];
   if (typeof file !== "string" || Buffer.byteLength(file) < SOCKET_PATH_BYTES) return listen.apply(this, args);
@@ -74,7 +74,7 @@ net.Server.prototype.listen = function (...args) {
 
 /** Node and the installed packages, which load Linux's binaries, still see Linux. */
 function platform() {
-  const { prepareStackTrace, stackTraceLimit } = Error;
+  const [prepareStackTrace, stackTraceLimit] = [Reflect.get(Error, "prepareStackTrace"), Error.stackTraceLimit];
   const trace = {};
   Object.assign(Error, { prepareStackTrace: (_, sites) => sites, stackTraceLimit: 1 });
   Error.captureStackTrace(trace, platform);

@@ -26,7 +26,12 @@ export class Wine {
     this.#prefix = prefix;
     const { PATH, HOME, CI } = process.env;
     this.#env = {
-      ...{ PATH, HOME, CI, LANG: "C.UTF-8", NO_COLOR: "1", npm_config_update_notifier: "false" },
+      PATH,
+      HOME,
+      CI,
+      LANG: "C.UTF-8",
+      NO_COLOR: "1",
+      npm_config_update_notifier: "false",
       WINEPREFIX: prefix,
       WINEPATH: `Z:${NODE}`,
       WINEDEBUG: "-all",
