@@ -14,7 +14,7 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 125
     container:
       # Debian 12 with git, make and a C compiler.
       image: node:20-bookworm
