@@ -55,9 +55,6 @@ export const ANOTHER_DATA_DIR = "DATA_DIR_OF_A_VOTER";
 export const GO_ON_FROM = "To go on from";
 export const MAY_BE_AHEAD = "which may have later writes";
 const START = "vivarium serve zoo.cfg";
-const VERIFY = "vivarium data verify zoo.cfg";
-const KEPT = "vivarium data kept zoo.cfg";
-const ACCEPT = "vivarium data accept-loss";
 const SEED = 'follow "Seed an ensemble" in docs/procedures.md with its files';
 const OF_A_LATER_EPOCH = "of an epoch that the other voters have never had";
 const COMPARE =
@@ -97,11 +94,12 @@ export function describeEnsembles(
       : describeAbsent(absentMembers(view, facts))),
     ...describeChoice(facts, sides),
   ].join(". ");
-  return { kind: "ensemble", reason, command: VERIFY };
+  return { kind: "ensemble", reason, command: dataCommand(facts, "verify") };
 }
 
 function describeChoice(facts: Pick<WaitFacts, "view" | "dataDir" | "dataLogDir">, sides: readonly Copy[]): string[] {
-  const accept = (copy: Copy): string => `run "${acceptCommand(facts, `--copy ${formatCopy(nameOfCopy(copy))}`)}"`;
+  const accept = (copy: Copy): string =>
+    `run "${dataCommand(facts, "accept-loss", `--copy ${formatCopy(nameOfCopy(copy))}`)}"`;
   return [
     "Either side may have the only copy of data that the other has lost: compare them first",
     ...sides.map(
@@ -119,7 +117,7 @@ function describeSeeded(facts: WaitFacts, seeded: Copy): Waiting {
     ...describeAbsent(absentMembers(facts.view, facts)),
     ...describeChoice(facts, [seeded, other]),
   ].join(". ");
-  return { kind: "data", reason, command: VERIFY };
+  return { kind: "data", reason, command: dataCommand(facts, "verify") };
 }
 
 function describeAbsent(absent: readonly number[]): string[] {
@@ -201,7 +199,9 @@ function describeLoss(facts: WaitFacts): Waiting {
   }
   // The member for whose data the others were given up may be among the absent ones.
   if (best?.isOther === true && absent.length > 0) {
-    lines.push(`Only if that data is gone, run "${ACCEPT} zoo.cfg --copy ${formatCopy(nameOfCopy(best))}" on a voter`);
+    lines.push(
+      `Only if that data is gone, run "${voterCommand(facts, `--copy ${formatCopy(nameOfCopy(best))}`)}" on a voter`,
+    );
     return { kind: "data", reason: lines.join(". "), command: START };
   }
   if (best !== undefined && best.zxid > 0) {
@@ -214,22 +214,33 @@ function describeLoss(facts: WaitFacts): Waiting {
   const hasFiles = unreadable.length > 0;
   lines.push(
     hasFiles
-      ? `The data of ${servers(unreadable)} cannot be loaded, but its logs and kept files may hold writes: "vivarium data print" and "${KEPT}" show them there. If you have a backup, ${SEED}`
+      ? `The data of ${servers(unreadable)} cannot be loaded, but its logs and kept files may hold writes: "vivarium data print" and "${dataCommand(facts, "kept")}" show them there. If you have a backup, ${SEED}`
       : "No voter that is present has any data",
   );
   if (absent.length === 0 && !isObserverAhead && !hasFiles)
     return accepting(facts, "data", [...lines, "The command starts an empty ensemble"].join(". "));
-  const target = view.current.isVoter(view.myId) ? "zoo.cfg" : ANOTHER_DATA_DIR;
-  lines.push(`Only if no member's data is wanted, run "${ACCEPT} ${target} --empty" on a voter`);
-  return { kind: "data", reason: lines.join(". "), command: hasFiles && absent.length === 0 ? KEPT : START };
+  lines.push(`Only if no member's data is wanted, run "${voterCommand(facts, "--empty")}" on a voter`);
+  return {
+    kind: "data",
+    reason: lines.join(". "),
+    command: hasFiles && absent.length === 0 ? dataCommand(facts, "kept") : START,
+  };
 }
 
-/** The command reads the logs, to show what it gives up. */
-function acceptCommand(
+/** It names the directories, because the server does not know the path of its zoo.cfg. */
+function dataCommand(
   { dataDir, dataLogDir = dataDir }: Pick<WaitFacts, "dataDir" | "dataLogDir">,
-  flag: string,
+  tool: "verify" | "kept" | "accept-loss",
+  ...flags: string[]
 ): string {
-  return `${ACCEPT} ${shellQuote(dataDir)} ${flag}${dataLogDir === dataDir ? "" : ` --log-dir ${shellQuote(dataLogDir)}`}`;
+  const logs = dataLogDir === dataDir ? [] : ["--log-dir", shellQuote(dataLogDir)];
+  return ["vivarium data", tool, shellQuote(dataDir), ...flags, ...logs].join(" ");
+}
+
+/** `accept-loss` after a lost quorum, which only a voter takes. */
+function voterCommand(facts: WaitFacts, flag: string): string {
+  const { view } = facts;
+  return dataCommand(view.current.isVoter(view.myId) ? facts : { dataDir: ANOTHER_DATA_DIR }, "accept-loss", flag);
 }
 
 /** A wait that the command ends, from the best copy. */
@@ -238,11 +249,11 @@ function accepting(facts: WaitFacts, kind: "config" | "data", reason: string): W
   const best = bestCopy(view, voters);
   const flag = best === undefined || best.zxid === 0 ? "--empty" : `--copy ${formatCopy(nameOfCopy(best))}`;
   // An observer has no part in the decision, and some voters may not know a voter of the proposed configuration.
-  if (view.current.isVoter(view.myId)) return { kind, reason, command: acceptCommand(facts, flag) };
+  if (view.current.isVoter(view.myId)) return { kind, reason, command: voterCommand(facts, flag) };
   return {
     kind,
     reason: `${reason}. Run the command on one of the voters of the active configuration (${servers(view.current.voters)})`,
-    command: `${ACCEPT} ${ANOTHER_DATA_DIR} ${flag}`,
+    command: voterCommand(facts, flag),
   };
 }
 

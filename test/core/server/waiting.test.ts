@@ -56,7 +56,7 @@ test("beside data that cannot be loaded, the advice names the kept files and a b
   const voters = [emptied(1), emptied(2), { ...emptied(3), ensemble: OLD }];
   const { reason, command } = adviceFor({ voters, observers: [emptied(4)] })!;
   expect(reason).toMatch(/server 3 cannot be loaded.*data kept.*backup.*Only if no member's data is wanted.*--empty/);
-  expect([reason.includes("has any data"), command]).toEqual([false, "vivarium data kept zoo.cfg"]);
+  expect([reason.includes("has any data"), command]).toEqual([false, "vivarium data kept /data"]);
 });
 
 test("without a quorum, the advice for a lost member names its myid, and limits how many start", () => {
@@ -75,9 +75,9 @@ test("of two ensembles, no single command chooses one, even if the other has no 
   const [old, others] = [[intact(1, z(1, 7))], [intact(2, z(1, 90), NEW), intact(3, z(1, 90), NEW)]];
   const empty = others.map((copy) => ({ ...copy, ensemble: { ...NEW, hasData: false } }));
   for (const advice of [adviceFor({ voters: old, apart: empty }), adviceFor({ voters: empty, apart: old }, 2)])
-    expect(advice).toMatchObject({ kind: "ensemble", command: "vivarium data verify zoo.cfg" });
+    expect(advice).toMatchObject({ kind: "ensemble", command: "vivarium data verify /data" });
   for (const advice of [adviceFor({ voters: old, apart: others }), adviceFor({ voters: others, apart: old }, 2)]) {
-    expect(advice!.command).toBe("vivarium data verify zoo.cfg");
+    expect(advice!.command).toBe("vivarium data verify /data");
     expect(advice!.reason).toMatch(/no answer from server 4.*--copy a:0x100000007".*--copy b:0x10000005a"/);
   }
   expect(adviceFor({ voters: [{ ...emptied(1), ensemble: OLD }], apart: others })!.reason).not.toContain("--copy a:");
