@@ -23,7 +23,8 @@ async function npmTest(wine: Wine): Promise<void> {
   if (code !== 0 || /^npm error|error TS\d|^Node\.js v/m.test(output) || !/Tests +\d+ passed/.test(output))
     throw new Error(output.replace(/^ *✓.*\n/gm, ""));
   console.log(output.slice(output.lastIndexOf(" Test Files")));
-  await new Project(wine, checkout).servers("npm start --");
+  // In the package's own directory npx needs a junction, which Wine lacks.
+  await new Project(wine, checkout).servers("npm start --", "node dist/cli/main.js");
 }
 
 function installPackage(wine: Wine): Project {

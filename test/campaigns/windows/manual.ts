@@ -41,12 +41,12 @@ export class Project {
   }
 
   /** The README's ensemble, shell and client, and then the command that the ensemble prints for a fail-over. */
-  async servers(start = "npx vivarium ensemble"): Promise<void> {
+  async servers(start = "npx vivarium ensemble", vivarium = "npx vivarium"): Promise<void> {
     const ensemble = this.#wine.start(this.#directory, `${start} --base-port 0`);
     const [, hosts, kill] = await printed(ensemble, /listening on (\S+)[^]*fail-over: +(.*)/);
     const blocks = blocksIn("README.md");
     const shell = blocks.find(({ text }) => text.startsWith("$ npx vivarium shell"))!;
-    const exchanges = exchangesOf(shell.text.replaceAll("vivarium shell", `$& -server "${hosts}"`));
+    const exchanges = exchangesOf(shell.text.replaceAll("npx vivarium shell", `${vivarium} shell -server "${hosts}"`));
     for (const { command, output } of exchanges) await this.#expect(command, output);
     const at = blocks.findIndex(({ text }) => text.includes("import { connect }"));
     writeFileOf(
@@ -58,7 +58,7 @@ export class Project {
     assert.equal((await this.#run(kill!)).code, 0, kill);
     await printed(ensemble, /leads, epoch 2/);
     await this.#expect(exchanges.at(-1)!.command, exchanges.at(-1)!.output);
-    await this.#expect(`npx vivarium shell -server "${hosts}" create /after`, "Created /after");
+    await this.#expect(`${vivarium} shell -server "${hosts}" create /after`, "Created /after");
     await this.#wine.stop();
   }
 
