@@ -66,7 +66,7 @@ test.each([
       const { restarts } = await once(({ run, sleep }) => (run === 1 && Promise.reject(new Error("unhandled")), sleep(100)));
       expect(restarts).toBe(1);
     });
-    test("expect fails the test", () => expect(once(({ run }) => expect(run).toBe(2))).rejects.toThrow("npx jest kit.test"));
+    test("expect fails the test", () => expect(once(({ run }) => expect(run).toBe(2))).rejects.toThrow("npx ${flags && `--node-options=${flags}`}jest kit.test"));
     test("a condition may use expect", async () => {
       const run = (holds) => simulate({ runs: 1, faults: [] }, (world) => always(world, "p", holds));
       await run(() => expect(1).toBe(1));

@@ -13,7 +13,7 @@ type Process = Pick<NodeJS.Process, "argv" | "execArgv" | "platform">;
 export function replayCommand(file: string, test: RunningTest | undefined, process: Process): string {
   const words = test === undefined ? scriptWords(process) : runnerWords(test);
   const command = (quote: (word: string) => string): string =>
-    words.map((word) => (/^[\w./-]+$/.test(word) ? word : quote(word))).join(" ");
+    words.map((word) => (/^[\w./=-]+$/.test(word) ? word : quote(word))).join(" ");
   const saved = slashed(file);
   const posix = `VIVARIUM_REPLAY=${inSh(saved)} ${command(inSh)}`;
   if (process.platform !== "win32") return `To replay:\n  ${posix}`;
