@@ -73,7 +73,7 @@ test("CI refuses a table with a stage in an unknown lane, which would never run"
 
 test("the table has every released stage, each in a part, or the parts would not add up to .ci/full", () => {
   const { stderr } = spawnSync("bash", [".ci/full", "list"], { cwd: ROOT, encoding: "utf8" });
-  const inParts = stderr.match(/(?<=^ {2})[a-z]+(?= +(tests|peers|campaigns|tools) )/gm);
+  const inParts = stderr.match(/(?<=^ {2})[a-z]+(?= +(tests|peers|campaigns|tools|platforms) )/gm);
   const released = `install test packages slow interop package versions bench failover chaos differential fuzz explore
     seeds damage recipes agreement hashes check api workflow`;
   expect(inParts).toEqual(expect.arrayContaining(released.split(/\s+/)));
