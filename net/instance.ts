@@ -16,6 +16,7 @@ import { hostsOf } from "./config/ensemble.ts";
 import type { ServeConfig } from "./config/file.ts";
 import { drawSeed } from "./host/entropy.ts";
 import { refusedForDescriptors } from "./host/file-descriptors.ts";
+import { diskOn } from "./host/disk.ts";
 import { NetHost } from "./host/host.ts";
 import { droppedLines } from "./log-output.ts";
 import { MovingPorts } from "./moving-ports.ts";
@@ -101,14 +102,14 @@ export class Instance {
       });
     const { configDirectory: conf, configMode: confMode } = config.ensemble ?? {};
     const host: NetHost = (this.host = new NetHost(authenticated ?? actor, {
-      volumes: {
+      openDisk: diskOn({
         data: config.dataDir,
         log: config.dataLogDir,
         conf,
         confMode,
         forceSync: config.forceSync,
         directWrites: config.directWrites,
-      },
+      }),
       dialling: { ...this.#ports.dialling, outcomes: "logins" in actor ? actor.logins : undefined },
       bareSockets: config.bareSockets !== false,
       facts: withHooks(facts, onRecovered, onActivated, (role) => moving.setLeading(role === "leading")),

@@ -87,6 +87,13 @@ const OPEN_FILES = 8;
 const TXN_LOG_PREFIX = "log/version-2/log.";
 const SYNCED: DiskOutcome = { kind: "synced" };
 
+export type OpenDisk = (done: (op: DiskOp, outcome: DiskOutcome) => void, wantFlush: () => void) => Disk;
+
+/** For a host whose actor has its files in `volumes`. Their `version-2` directories must exist. */
+export function diskOn(volumes: Volumes): OpenDisk {
+  return (done, wantFlush) => new Disk(volumes, done, wantFlush);
+}
+
 export class Disk {
   readonly #volumes: Volumes;
   readonly #done: (op: DiskOp, outcome: DiskOutcome) => void;

@@ -13,16 +13,15 @@ import type { Actor, ConnId, Context, DiskOp, DiskOutcome, Facts, Millis, Port }
 import { NO_FACTS } from "../../core/actor.ts";
 import { invariant } from "../../core/invariant.ts";
 import { Outbox } from "../../core/outbox.ts";
-import { Disk } from "./disk.ts";
-import type { Volumes } from "./disk.ts";
+import type { Disk, OpenDisk } from "./disk.ts";
 import { Effects } from "./effects.ts";
 import { Tcp } from "./tcp.ts";
 import type { Dialling, Listener, TcpEvents } from "./tcp.ts";
 import { Wake } from "./timer.ts";
 
 export interface NetHostOptions {
-  /** Where the actor's files are; their `version-2` directories exist. Absent: the actor must not use files. */
-  readonly volumes?: Volumes | undefined;
+  /** From `diskOn`, so that a client does not load the code for files. Absent: the actor must not use files. */
+  readonly openDisk?: OpenDisk | undefined;
   readonly listeners?: readonly Listener[] | undefined;
   readonly dialling?: Dialling | undefined;
   /** Uses plain connections below Node's streams where that is possible; see bare-socket.ts. Servers set it. */
@@ -91,10 +90,10 @@ export class NetHost {
     this.#wallClock = options.wallClock ?? true;
     this.#outbox = new Outbox(this.#facts, (conn) => this.#tcp.queued(conn));
     this.#tcp = new Tcp(this.#tcpEvents(), () => this.#outbox.nextConn(), options.dialling, options.bareSockets);
-    if (options.volumes !== undefined) {
-      const done = (op: DiskOp, outcome: DiskOutcome): void => this.#diskDone(op, outcome);
-      this.#disk = new Disk(options.volumes, done, () => this.#wantTurn());
-    }
+    this.#disk = options.openDisk?.(
+      (op, outcome) => this.#diskDone(op, outcome),
+      () => this.#wantTurn(),
+    );
     this.#effects = new Effects(this.#tcp, this.#disk, (code, reason) => this.#stop(code, reason));
     this.#wake = new Wake(monotonicNow, () => this.#wantTurn());
     this.halted = new Promise((resolve) => (this.#resolveHalted = resolve));

@@ -182,7 +182,7 @@ test("the client's entry point loads no server code, and is small", () => {
   const entry = path.join(project, "node_modules/vivarium/dist/net/connect.js");
   const { files, outside } = reachable(entry);
   const server =
-    /\/core\/(server|pipeline|tree|zab|storage|election|session|quorum|watch|auth)\/|\/sim\/|\/net\/server/;
+    /\/core\/(server|pipeline|tree|zab|storage|election|session|quorum|watch|auth)\/|\/sim\/|\/net\/(server|host\/disk)/;
   expect(files.filter((file) => server.test(file))).toEqual([]);
   expect(outside.filter((name) => !name.startsWith("node:"))).toEqual([]);
   const bundle = path.join(checkout, "client.mjs");

@@ -4,6 +4,7 @@ import net from "node:net";
 import os from "node:os";
 import path from "node:path";
 import type { Actor, Address, Context } from "../../../core/actor.ts";
+import { diskOn } from "../../../net/host/disk.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
 import type { QuorumTls } from "../../../net/tls/quorum.ts";
@@ -106,7 +107,7 @@ export class NetWorld implements World {
     // After the event, when its effects have been applied too.
     const probe = new Probe(script, () => setImmediate(() => this.#look()));
     const host = await startNetHost(probe, {
-      volumes: { data: directory, log: directory },
+      openDisk: diskOn({ data: directory, log: directory }),
       listeners: [{ port: "client", host: "127.0.0.1", tcpPort: 0, tls: this.#tls?.listener }],
       dialling: { tls: this.#tls?.dialler },
       bareSockets: this.#bareSockets,

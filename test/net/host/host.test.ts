@@ -4,6 +4,7 @@ import net from "node:net";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
+import { diskOn } from "../../../net/host/disk.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
 import type { Actor, Address, ConnId, FileName } from "../../../core/actor.ts";
@@ -24,7 +25,7 @@ function makeVolumes(): { data: string; log: string } {
 
 async function start(actor: Actor, volumes = makeVolumes()): Promise<NetHost> {
   const host = await startNetHost(actor, {
-    volumes,
+    openDisk: diskOn(volumes),
     bareSockets: true,
     listeners: [{ port: "client", host: "127.0.0.1", tcpPort: 0 }],
   });
