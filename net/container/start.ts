@@ -52,7 +52,7 @@ export function prepareServer(file: string, env: Environment, strict: boolean | 
   }
 }
 
-/** Outside the image, its scripts run the server as whoever calls them. Throws {@link StartError}. */
+/** Outside the image, its scripts run the server as the calling user. Throws {@link StartError}. */
 export function prepareUser(directories: readonly string[], env: Environment, files: readonly string[] = []): void {
   if (env["VIVARIUM_CONTAINER"] !== "image" || process.getuid?.() !== 0) return;
   for (const directory of directories) {

@@ -31,7 +31,7 @@ export function leaveRoot(paths: readonly string[]): void {
   }
 }
 
-/** Whether the path has a symbolic link that root has not made. Whoever writes to a volume can point one anywhere. */
+/** Whether the path has a symbolic link that root has not made. A user who can write to a volume can point one anywhere. */
 export function hasForeignLink(file: string): boolean {
   const parent = path.dirname(file);
   if (parent === file) return false;
@@ -63,7 +63,7 @@ export function checkAccess(directory: string, wasRoot = false): void {
       .find((file) => denies(file, fs.constants.R_OK));
   if (closed === undefined) return;
   const [owner, user] = [fs.statSync(closed).uid, process.getuid?.()];
-  // Nobody should change the owner of a whole file system, or try it where the user is the owner already.
+  // The advice must not change the owner of a whole file system, and would not help a user that is the owner already.
   if (owner === user || closed === "/") return;
   const asOwner = owner === 0 ? "" : `run the container as user ${owner}, or `;
   const asRoot = wasRoot
