@@ -85,6 +85,7 @@ export class Rejoin {
   get awaitsVoters(): boolean {
     return this.hasAdopted ? this.#awaitsChoice : this.#awaitsAll || this.#isDataOnObservers;
   }
+  /** The id of a seeded voter whose data is of a later epoch than a quorum of the others has accepted. */
   get seededAhead(): number | undefined {
     return this.reports.seededAhead((id) => this.joined.has(id));
   }

@@ -43,7 +43,8 @@ function commandIn({ kind, reason, command }: Waiting, run: ProcedureRun, step: 
   // The operator follows the advice to let a server be heard first, if it is one of those that run.
   const unheard = UNHEARD.exec(reason)?.[1]!.split(", ") ?? [];
   if (unheard.some((id) => servers.includes(nameOf(Number(id))))) return undefined;
-  // Beside a seeded member the reason offers its data first, and then the others'.
+  // Beside a seeded member the reason offers its data first, and then the others'. Even seeds take the second offer, so
+  // that both are run. Drawing here would consume randomness at every poll.
   if (isChoice(reason) && keeps === undefined && run.scenario.seed % 2 === 0)
     return COMMAND.exec(reason.split(GO_ON_FROM).at(-1)!)?.[0];
   const offer = (COMMAND.exec(command) ?? COMMAND.exec(reason))?.[0];
