@@ -79,7 +79,7 @@ export class DataReader {
     // A discarded form (`#_`) counts as whitespace.
     while (this.#notation === "edn" && this.#text.startsWith("#_", this.#at)) {
       this.#at += 2;
-      this.value();
+      this.#nested(() => this.value());
       this.#match(GAP.edn);
     }
     return this.#text.charAt(this.#at);
@@ -96,7 +96,8 @@ export class DataReader {
     const next = this.peek();
     if (next === "") throw this.error("the file ends where a value should be");
     if (next === '"') return this.#string();
-    if (next === "[" || next === "{" || (next === "(" && this.#notation === "edn")) return this.#collection(next);
+    if (next === "[" || next === "{" || (next === "(" && this.#notation === "edn"))
+      return this.#nested(() => this.#collection(next));
     if (next === "#" && this.#notation === "edn") return this.#tagged();
     const token = this.#match(TOKEN[this.#notation]);
     if (token === "") throw this.error(`a value should be here, not ${next}`);
@@ -115,9 +116,15 @@ export class DataReader {
     return found;
   }
 
+  #nested(read: () => Value): Value {
+    if (++this.#depth > DEPTH_MAX) throw this.error("this is nested too deeply to be a history");
+    const value = read();
+    this.#depth--;
+    return value;
+  }
+
   #collection(opening: string): Value {
     const began = this.line;
-    if (++this.#depth > DEPTH_MAX) throw this.error("this is nested too deeply to be a history");
     this.#at += opening.length;
     const closing = CLOSING[opening]!;
     const items: Value[] = [];
@@ -136,7 +143,6 @@ export class DataReader {
       this.#expectInJson(":");
       items.push(this.value());
     }
-    this.#depth--;
     if (isMap) return Object.fromEntries(pairsOf(items));
     // A set is written in any order.
     return opening === "#{" ? items.sort((a, b) => byUnit(textOf(a), textOf(b))) : items;
@@ -152,11 +158,11 @@ export class DataReader {
 
   /** `#{a set}`, `#inst "…"`, `#jepsen.history.Op{…}`, `##Inf`. */
   #tagged(): Value {
-    if (this.#text.startsWith("#{", this.#at)) return this.#collection("#{");
+    if (this.#text.startsWith("#{", this.#at)) return this.#nested(() => this.#collection("#{"));
     this.#at++;
     if (this.#text.charAt(this.#at) === "#") this.#at++;
     else this.#match(TOKEN.edn);
-    return this.value();
+    return this.#nested(() => this.value());
   }
 
   #string(): string {

@@ -14,6 +14,7 @@ import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 import { DefaultMap } from "../base/default-map.ts";
+import { TXNS_MAX } from "../spec/histories.ts";
 
 const SUBSCRIBED_EVENTS = ["applied", "recovered", "synced", "established", "adopted"] as const;
 
@@ -59,6 +60,7 @@ export class Agreement implements Checker {
   restored(host: string, zxid: number, last: number): void {
     const other = this.restores.get(zxid);
     if (other !== undefined) this.#report("I4", `${host} and ${other} each restored a tree as ${formatZxid(zxid)}`);
+    if (zxid <= last) this.#report("I6", `${host} noted a restore as ${formatZxid(zxid)} after ${formatZxid(last)}`);
     this.restores.set(zxid, host);
     this.#predecessors.set(zxid, last);
     this.#servers.of(host).last = zxid;
@@ -82,7 +84,7 @@ export class Agreement implements Checker {
   /** Whether the history that ends with `tip` contains `zxid`; undefined if a predecessor in between is unknown. */
   contains(tip: number, zxid: number): boolean | undefined {
     let at: number | undefined = tip;
-    while (at !== undefined && at > zxid) at = this.#predecessor(at);
+    for (let left = TXNS_MAX; at !== undefined && at > zxid;) at = left-- > 0 ? this.#predecessor(at) : undefined;
     return at === undefined ? undefined : at === zxid;
   }
 
@@ -106,11 +108,10 @@ export class Agreement implements Checker {
 
   /** For a txn that servers only recovered and never applied, it follows from the counter or the epoch's history. */
   #predecessor(zxid: number): number | undefined {
-    const seen = this.#predecessors.get(zxid);
-    if (seen !== undefined) return seen;
-    if (!this.isEpochStart(zxid) && !this.isEpochStart(zxid - 1)) return zxid - 1;
-    const tip = this.#tips.get(epochOf(zxid as Zxid));
-    return tip !== undefined && tip < zxid ? tip : undefined;
+    let before = this.#predecessors.get(zxid);
+    before ??= this.isEpochStart(zxid) || this.isEpochStart(zxid - 1) ? this.tipOf(epochOf(zxid as Zxid)) : zxid - 1;
+    // One that is not older could close a cycle. It was reported as I6 when it was recorded.
+    return before !== undefined && before < zxid ? before : undefined;
   }
 
   fact(host: string, name: (typeof SUBSCRIBED_EVENTS)[number], a: number | bigint, b: number): void {

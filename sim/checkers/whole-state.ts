@@ -100,16 +100,16 @@ export class WholeState implements FactListener {
   }
 
   /** Undefined if the history up to `zxid` is unknown or inconsistent, which other checkers report. */
-  modelAt(zxid: number): TreeModel | undefined {
+  modelAt(zxid: number, restoring: readonly number[] = []): TreeModel | undefined {
     const { agreement, truth } = this.#checkers;
     const chain = agreement.historyUpTo(zxid, truth.payloads);
-    if (chain === undefined) return undefined;
+    if (chain === undefined || restoring.some((restore) => chain.includes(restore))) return undefined;
     const continues = chain[this.#latest.length - 1] === this.#latest.model.lastZxid;
     const { model, length } = continues ? this.#latest : { model: new TreeModel(), length: 0 };
     this.#latest = { model: new TreeModel(), length: 0 };
     for (const next of chain.slice(length)) {
       const backup = this.#backups.get(next);
-      const restored = backup === undefined ? undefined : this.modelAt(backup);
+      const restored = backup === undefined ? undefined : this.modelAt(backup, [...restoring, next]);
       if (restored !== undefined) model.restore(restored, next);
       else if (backup !== undefined || model.apply(readTxnEntry(new Reader(truth.payloads.get(next)!))!))
         return undefined;

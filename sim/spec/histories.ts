@@ -5,6 +5,8 @@
 import type { Config, Server, State, Term, Zxid } from "./state.ts";
 
 const COUNTERS = 2 ** 32;
+/** More txns than a run can have. It bounds a walk from a zxid that a server has made up. */
+export const TXNS_MAX = 1_000_000;
 
 export function zxidOf(epoch: number, counter: number): Zxid {
   return epoch * COUNTERS + counter;
@@ -14,10 +16,16 @@ export function epochOf(zxid: Zxid): number {
   return Math.floor(zxid / COUNTERS);
 }
 
+/** The history that `epoch` began with. One that is not older would close a cycle, and counts as empty. */
+function baseOf(state: State, epoch: number): Zxid {
+  const base = state.epochs.get(epoch)?.base ?? 0;
+  return epochOf(base) < epoch ? base : 0;
+}
+
 /** `history` without its txns after `zxid`. */
 export function truncated(state: State, history: Zxid, zxid: Zxid): Zxid {
   let last = history;
-  while (epochOf(last) > epochOf(zxid)) last = state.epochs.get(epochOf(last))?.base ?? 0;
+  while (last > 0 && epochOf(last) > epochOf(zxid)) last = baseOf(state, epochOf(last));
   return Math.min(last, zxid);
 }
 
@@ -31,8 +39,7 @@ export function commonPrefix(state: State, one: Zxid, other: Zxid): Zxid {
 }
 
 export function previous(state: State, zxid: Zxid): Zxid {
-  const term = state.epochs.get(epochOf(zxid));
-  return zxid === term?.first ? term.base : zxid - 1;
+  return zxid === state.epochs.get(epochOf(zxid))?.first ? baseOf(state, epochOf(zxid)) : zxid - 1;
 }
 
 export type Recency = readonly [currentEpoch: number, history: Zxid];

@@ -8,7 +8,7 @@ import type { FactListener } from "../../faults/simulator.ts";
 import { accept, activate, commit, deliver, propose, serve } from "../../spec/broadcast.ts";
 import { lead } from "../../spec/discovery.ts";
 import { elect, look, stop } from "../../spec/election.ts";
-import { configIn, deciding, epochOf, previous, truncated } from "../../spec/histories.ts";
+import { configIn, deciding, epochOf, previous, TXNS_MAX, truncated } from "../../spec/histories.ts";
 import type { Server, State, Term } from "../../spec/state.ts";
 import { loadConfig, persist, restart } from "../../spec/storage.ts";
 import { establish } from "../../spec/synchronization.ts";
@@ -188,9 +188,10 @@ export class ServerSteps implements FactListener {
   /** The durable part ends before the first txn that a power loss could take. */
   #persist(server: Server): void {
     const steps = this.#steps;
-    if (steps.installing.has(server.name)) return;
+    if (steps.isOff || steps.installing.has(server.name)) return;
     let zxid = server.history;
-    for (let at = zxid; at > server.durable;) {
+    for (let at = zxid, left = TXNS_MAX; at > server.durable; left--) {
+      if (left === 0) return steps.fail("D5", `${server.name} has txns that no leader has proposed`);
       const isDurable = steps.setup.disks.holds(server.name, at);
       at = previous(steps.state, at);
       if (!isDurable) zxid = at;

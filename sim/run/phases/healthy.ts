@@ -85,8 +85,8 @@ function expectEnd(run: EnsembleRun, isDead: (session: bigint) => boolean, bound
     if (found !== undefined) left = `session ${formatSession(found)}`;
     return found === undefined;
   };
-  // A new leader gives every session its whole timeout again.
-  for (let epoch = -1; epoch < run.checkers.epochs.newest && !isOver();) {
+  // A new leader gives every session its whole timeout again. Servers that elect without end fail after 100 leaders.
+  for (let epoch = -1, leaders = 0; leaders < 100 && epoch < run.checkers.epochs.newest && !isOver(); leaders++) {
     epoch = run.checkers.epochs.newest;
     run.runUntil(bound, isOver);
   }

@@ -139,6 +139,10 @@ test.each([
   expect(() => readHistory(text)).toThrow(message);
 });
 
+test.each(["#_ ", "#tag "])("refuses a long chain of %j, which would overflow the stack", (prefix) => {
+  expect(() => readHistory(`{:a ${prefix.repeat(100_000)}1}`)).toThrow("this is nested too deeply to be a history");
+});
+
 test("a history with an operation that its model does not support gets an error message", () => {
   const complaint = (name: string, input: unknown, output?: unknown): string | undefined =>
     MODELS[name]!.model.complaint!(input, output);
