@@ -122,13 +122,13 @@ export const ENSEMBLE: readonly KeyRow[] = [
     "leaderConnectDelayDuringRetryMs",
     "leaderConnectRetryDelay",
     milliseconds(100),
-    "between attempts to connect to a leader",
+    "delay between attempts to connect to a leader",
   ),
   ensemble(
     "leader.maxTimeToWaitForEpoch",
     "maxTimeToWaitForEpoch",
     milliseconds(2000, -1),
-    "after this time a leader without a quorum steps down when a voter starts an election; -1 = initLimit",
+    "how long a new leader waits for a quorum before a voter's new election makes it step down; -1 = initLimit",
   ),
   ensemble(
     "autoRepair",
@@ -150,7 +150,7 @@ export const ENSEMBLE: readonly KeyRow[] = [
     "snapshotSizeFactor",
     "snapshotSizeFactor",
     fraction,
-    "learners get the log on disk up to this share of a snapshot's size; negative = never",
+    "a learner catches up from the log on disk if it lacks at most this fraction of a snapshot's size; negative = never",
   ),
   ensemble(
     "leader.maxConcurrentSnapSyncs",

@@ -56,7 +56,7 @@ const PORTS: readonly KeyRow[] = [
     "bareSockets",
     flag,
     true,
-    "use Node's undocumented TCP handles on all plain ports, which is faster; false = its streams; not in Apache",
+    "use Node's undocumented TCP handles on ports without TLS, which is faster; false = use net.Socket; not in Apache",
     (d, v) => (d.bareSockets = v),
   ),
   row("client.portUnification", flag, false, "plain and TLS on clientPort", (d, v) => (d.portUnification = v)),
@@ -87,7 +87,7 @@ const SESSIONS: readonly KeyRow[] = [
     "maxWatchBytesPerConnection",
     integer("bytes", 100_000_000, 0, Number.MAX_SAFE_INTEGER),
     "1 KiB x maxWatchesPerConnection, from 8 MiB to 2 GiB",
-    "the same for their memory: 72 bytes and the path for each; 0 = no limit; not in Apache",
+    "limit on the memory of a connection's watches; each watch counts as 72 bytes plus its path; 0 = no limit; not in Apache",
     (d, v) => (d.server.maxWatchBytesPerConnection = v),
   ),
   server(
@@ -141,7 +141,7 @@ const STORAGE: readonly KeyRow[] = [
     "autopurge.keptSizeLimitInKb",
     integer("KiB", 1_048_576, -1),
     -1,
-    "size of the kept files that a purge leaves; -1 = that of the snapshots, the logs and the newest kept set",
+    "size of the kept files that a purge leaves; -1 = the newest set, plus older sets up to the size of the snapshots and logs",
     (d, v) => {
       d.server.keptSizeLimit = v * 1024;
     },
@@ -233,7 +233,7 @@ const LIMITS: readonly KeyRow[] = [
     "decrease_ratio",
     "decreaseRatio",
     decimal,
-    "refill threshold for that decrease, as a fraction of the bucket",
+    "the drop probability decreases while at most this fraction of the bucket is empty",
   ),
   row(
     "connection_throttle_weight_enabled",
@@ -284,7 +284,7 @@ const MODEL: readonly KeyRow[] = [
     "readonlymode.enabled",
     "readOnlyModeEnabled",
     flag,
-    "without a quorum clients may still read; isro is answered",
+    "clients may still read without a quorum; also enables the four-letter word isro",
   ),
   row(
     "4lw.commands.whitelist",
@@ -325,7 +325,7 @@ const AUTH: readonly KeyRow[] = [
     "ensembleAuthName",
     list("name"),
     "none",
-    "names that the scheme ensemble accepts",
+    "names of this ensemble, which clients can check with the auth scheme ensemble",
     (d, v) => (d.auth.ensembleNames = v),
   ),
   row("enforce.auth.enabled", flag, false, "reject unauthenticated clients", (d, v) => (d.enforceAuth = v)),

@@ -109,7 +109,7 @@ export const MONITORING: readonly KeyRow[] = [
     (d, v) => (d.adminEnabled = v),
   ),
   admin("serverPort", "tcpPort", tcpPort, "port of the AdminServer"),
-  admin("serverAddress", "host", listenHost, "its bind address"),
+  admin("serverAddress", "host", listenHost, "bind address of the AdminServer"),
   row(
     "admin.allowedHosts",
     hostNames,
@@ -121,7 +121,7 @@ export const MONITORING: readonly KeyRow[] = [
     "admin.memberPages",
     pagesById,
     "none",
-    "the members' status pages, which link and stand in for each other (not in Apache)",
+    "addresses of the members' status pages, so that a page can show another member while its own server is down (not in Apache)",
     (d, v) => (d.admin.memberPages = v),
   ),
   admin("commandURL", "commandUrl", urlPath, "prefix of its commands"),
@@ -158,7 +158,13 @@ export const MONITORING: readonly KeyRow[] = [
     ),
   ),
   optional(
-    row("metricsProvider.httpHost", listenHost, "every interface", "its bind address", (d, v) => (d.metrics.host = v)),
+    row(
+      "metricsProvider.httpHost",
+      listenHost,
+      "every interface",
+      "bind address of /metrics",
+      (d, v) => (d.metrics.host = v),
+    ),
   ),
   optional(
     row(

@@ -291,7 +291,13 @@ export function tlsRows(use: TlsUse): KeyRow[] {
       tls(`${key}.location`, field, text(`/etc/zookeeper/${example}`), byDefault, meaning),
       tls(`${key}.password`, `${field}Password`, text("secret"), "none", `password of the ${kind}`),
       tls(`${key}.passwordPath`, `${field}PasswordPath`, secret, "none", "file with that password; takes precedence"),
-      tls(`${key}.type`, `${field}Type`, storeType, "detected", "the content decides; BCFKS is not supported"),
+      tls(
+        `${key}.type`,
+        `${field}Type`,
+        storeType,
+        "detected",
+        "the type is detected from the file's content; BCFKS is not supported",
+      ),
     ];
   };
   const dialler =
@@ -315,7 +321,7 @@ export function tlsRows(use: TlsUse): KeyRow[] {
       "protocol",
       oneOf("TLS", "TLSv1.2", "TLSv1.3", "SSL", "Default"),
       "TLS",
-      "a version allows only that one; the other values allow 1.2 and 1.3",
+      "TLSv1.2 and TLSv1.3 allow only that version; the other values allow both",
     ),
     tls(
       "enabledProtocols",
@@ -342,7 +348,7 @@ export function tlsRows(use: TlsUse): KeyRow[] {
       "clientHostnameVerification",
       flag,
       String(use === QUORUM_TLS),
-      "also for incoming connections",
+      "also verify the host names of incoming connections",
     ),
     tls(
       "allowReverseDnsLookup",

@@ -74,7 +74,7 @@ const PARTS: Readonly<Record<string, () => string>> = {
         ["what", "why"],
         EXPLAINED.map(({ name, reason }) => [name, reason]),
       ),
-      "And these, which a comparison cannot include:",
+      "The comparison cannot send the following requests, for which the servers also differ:",
       table(
         ["what", "why"],
         NOT_SENT.map(({ what, reason }) => [what, reason]),

@@ -91,11 +91,13 @@ export const METRICS: readonly Metric[] = [
   gauge("watch_memory_bytes", "memory of the watch tables (not in Apache)", ({ watches }) => watches.reservedBytes),
   gauge(
     "connection_memory_bytes",
-    "watches, requests and output of all connections, bytes (not in Apache)",
+    "bytes of watches, requests and output of all connections (not in Apache)",
     (_, { port }) => port.memoryByConnection().reduce((sum, bytes) => sum + bytes, 0),
   ),
-  gauge("max_connection_memory_bytes", "the same of the largest connection (not in Apache)", (_, { port }) =>
-    port.memoryByConnection().reduce((most, bytes) => Math.max(most, bytes), 0),
+  gauge(
+    "max_connection_memory_bytes",
+    "bytes of watches, requests and output of the largest connection (not in Apache)",
+    (_, { port }) => port.memoryByConnection().reduce((most, bytes) => Math.max(most, bytes), 0),
   ),
   gauge("ephemerals_count", "ephemeral nodes", ({ tree }) => tree.ephemeralCount),
   gauge("approximate_data_size", "bytes of paths and data", ({ tree }) => tree.approximateDataSize),
@@ -169,7 +171,7 @@ export const METRICS: readonly Metric[] = [
   counter("throttled_ops", "requests answered with THROTTLEDOP"),
   counter(
     "slow_requests_count",
-    "requests that took slowRequestThresholdMs (not in Apache)",
+    "requests that took at least slowRequestThresholdMs (not in Apache)",
     ({ stats }) => stats.slow.count,
   ),
   counter("large_requests_rejected", "requests above largeRequestMaxBytes"),
@@ -204,7 +206,7 @@ export const METRICS: readonly Metric[] = [
   counter("unrecoverable_error_count", "always 0, because such an error ends the process"),
   counter("disk_full_count", "times the log's disk was full (not in Apache)"),
   counter("repairs_started", "repairs of damaged data from the leader (not in Apache)"),
-  counter("repairs_finished", "such repairs completed (not in Apache)"),
+  counter("repairs_finished", "repairs from the leader that have finished (not in Apache)"),
   counter("histories_set_aside", "times this server set the files of another history aside (not in Apache)"),
   counter("snapshot_error_count", "failed snapshots"),
   counter("snapshot_rate_limited_count", "snapshot commands answered with 429"),

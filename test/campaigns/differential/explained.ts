@@ -32,8 +32,8 @@ export const NOT_SENT: readonly { readonly what: string; readonly reason: string
   {
     what: "writes that cannot be decoded",
     reason:
-      "3.9 logs their error under the zxid of the transaction before, and an ensemble of Apache's then commits " +
-      "nothing more; here, as in 3.8, they have a zxid of their own",
+      "Apache 3.9 logs the error under the previous transaction's zxid, after which its ensemble commits nothing. " +
+      "Vivarium gives the error a zxid of its own, as Apache 3.8 does",
   },
   {
     what: "createTTL with a flag that is not a TTL flag and a negative ttl",
@@ -41,25 +41,30 @@ export const NOT_SENT: readonly { readonly what: string; readonly reason: string
   },
   {
     what: "a null path in addWatch, checkWatches and removeWatches",
-    reason: "Apache keeps a watch on no path; -5 here",
+    reason: "Apache keeps a watch without a path; Vivarium answers MARSHALLINGERROR (-5)",
   },
   {
     what: "a null path in setWatches",
-    reason: "both answer -5, but Apache has set the watches that come before it",
+    reason: "both answer MARSHALLINGERROR (-5), but Apache has set the watches before the null path",
   },
   {
     what: "a null path in a multiRead",
-    reason: "both answer -5, but Apache appends the results that come before it, which no client reads",
+    reason: "both answer MARSHALLINGERROR (-5), but Apache appends the earlier results, which no client reads",
   },
-  { what: "deleteContainer as a request", reason: "Apache lets any client send it; -8 here" },
+  {
+    what: "deleteContainer as a request",
+    reason: "Apache lets any client send it; Vivarium answers BADARGUMENTS (-8)",
+  },
   { what: "createSession as a request", reason: "Apache answers it with a packet that no client can read" },
   {
     what: "a multi that creates an ephemeral node on a local session which may not become global",
-    reason: "Apache's leader answers each operation; here the answer is -120 for the whole",
+    reason:
+      "Apache's leader answers each operation; Vivarium answers EPHEMERALONLOCALSESSION (-120) for the whole multi",
   },
   {
     what: "a reconfig with an id that is no number, or a list without participants",
-    reason: "Apache answers -5 for some of them; -8 here, as for every other mistake in it",
+    reason:
+      "Apache answers MARSHALLINGERROR (-5) in some cases; Vivarium answers BADARGUMENTS (-8) for every invalid reconfig",
   },
   { what: "quota nodes whose text is not a quota", reason: "Apache throws while applying them" },
 ];
