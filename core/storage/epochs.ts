@@ -194,29 +194,31 @@ export class Epochs {
   #checkAccepted(found: Found, current: Found, logged: number): number {
     if (typeof found === "object") {
       throw new StorageError(
-        `${this.#name(ACCEPTED)} is unusable (${found.error}), and with it what this server has promised. Put the file ` +
-          `back; or write into it the largest number that is in the acceptedEpoch of any server of the ensemble`,
+        `${this.#name(ACCEPTED)} is unusable (${found.error}). Read the file acceptedEpoch on every other member, ` +
+          `also on those that are stopped. Write the largest of those numbers into this server's file`,
       );
     }
     const accepted = found ?? logged;
     if (typeof current === "number" && current > accepted) {
       throw new StorageError(
         `${this.#name(ACCEPTED)} ${found === undefined ? "is missing" : `holds ${accepted}`}, but the currentEpoch ` +
-          `beside it is ${current}: a promise has been lost. Write into it the largest number that is in the ` +
-          `acceptedEpoch of any server of the ensemble, and at least ${current}`,
+          `beside it is ${current}. Read the file acceptedEpoch on every other member, also on those that are stopped. ` +
+          `Write the largest of those numbers into this server's acceptedEpoch, or ${current} if that is larger`,
       );
     }
     const known = Math.max(logged, typeof current === "number" ? current : 0);
     if (accepted > known + EPOCHS_AHEAD_MAX) {
       throw new StorageError(
-        `${this.#name(ACCEPTED)} holds ${accepted}, but nothing here is of a later epoch than ${known}: no server has ` +
-          `promised so much. Write into it the largest number that is in the acceptedEpoch of any other server of the ensemble`,
+        `${this.#name(ACCEPTED)} holds ${accepted}, which is too high for data that ends in epoch ${known}. ` +
+          `Read the file acceptedEpoch on every other member, also on those that are stopped. ` +
+          `Write the largest of those numbers into this server's file, or ${known} if that is larger`,
       );
     }
     if (accepted >= logged) return accepted;
     throw new StorageError(
-      `${this.#name(ACCEPTED)} holds ${accepted}, but there are transactions of epoch ${logged}: the file does not ` +
-        `belong to this data. Write into it the largest number that is in the acceptedEpoch of any server of the ensemble`,
+      `${this.#name(ACCEPTED)} holds ${accepted}, but there are transactions of epoch ${logged}. ` +
+        `Read the file acceptedEpoch on every other member, also on those that are stopped. ` +
+        `Write the largest of those numbers into this server's file, or ${logged} if that is larger`,
     );
   }
 
@@ -230,8 +232,10 @@ export class Epochs {
     // only if it equals `accepted`, because an interrupted write may have left only the first digits.
     if (logged === accepted || temporary === accepted) return accepted;
     throw new StorageError(
-      `${this.#name(CURRENT)} is unusable (${found.error}). Put the file back; or, if the other servers of the ensemble ` +
-        `serve all of its data, move the data directory's version-2 away, so that this server gets everything from them`,
+      `${this.#name(CURRENT)} is unusable (${found.error}). Do not guess its number. If all other members serve and ` +
+        `have your data, follow "Empty a member" in docs/procedures.md, which moves version-2 aside in both dataDir ` +
+        `and dataLogDir. Then start this server. Otherwise this server may have the only copy of some writes: ` +
+        `follow "Repair an epoch file" in docs/repair.md`,
     );
   }
 

@@ -205,7 +205,7 @@ test.each(sample(EPOCHS))(
       await until("it refuses", () => !member.running, TIMEOUT);
       expect(member.exitCode).not.toBe(0);
       // It says which file, and what to write into it.
-      expect(member.log()).toMatch(/^vivarium: .*\/acceptedEpoch (is unusable|holds \d).*write into it/im);
+      expect(member.log()).toMatch(/^vivarium: .*\/acceptedEpoch (is unusable|holds \d).*Write the largest/m);
       await load!.awaitProgress(TIMEOUT);
       writeFileSync(path, proper);
       member.launch();

@@ -94,25 +94,27 @@ test("epoch files: a crash between writing the log and the epoch file is repaire
 
 test("epoch files: inconsistent files are refused, with advice", () => {
   expect(failure(diskWith("3", "4"), packZxid(3, 1))).toMatch(
-    /acceptedEpoch holds 3, but the currentEpoch beside it is 4/,
+    /acceptedEpoch holds 3, but the currentEpoch beside it is 4\. .*every other member.*or 4 if that is larger/,
   );
   expect(failure(diskWith("3", "2"), packZxid(4, 1))).toMatch(
-    /acceptedEpoch holds 3, but there are transactions of epoch 4/,
+    /acceptedEpoch holds 3, but there are transactions of epoch 4\. .*every other member.*or 4 if that is larger/,
   );
   expect(failure(diskWith(undefined, "4"), packZxid(3, 1))).toMatch(
-    /acceptedEpoch is missing.* a promise has been lost/,
+    /acceptedEpoch is missing, but the currentEpoch beside it is 4\. .*or 4 if that is larger/,
   );
   expect(failure(diskWith("", "4"), packZxid(3, 1))).toMatch(
-    /acceptedEpoch is unusable \(it is empty\).*largest number/,
+    /acceptedEpoch is unusable \(it is empty\).*every other member.*Write the largest/,
   );
   expect(failure(diskWith("4x", "4"), packZxid(3, 1))).toMatch(/does not hold a number/);
   expect(failure(diskWith("9999999", "4"), packZxid(3, 1))).toMatch(/epoch 9999999 is beyond/);
   // One wrong number would use up the epochs of the whole ensemble.
   expect(failure(diskWith("2097150", "4"), packZxid(3, 1))).toMatch(
-    /holds 2097150, but nothing here is of a later epoch than 4.*any other server/,
+    /holds 2097150, which is too high for data that ends in epoch 4\. .*every other member.*or 4 if that is larger/,
   );
   expect(failure(diskWith("7".repeat(300), "4"), packZxid(3, 1))).toMatch(/more than 256 bytes/);
-  expect(failure(diskWith("6", ""), packZxid(3, 1))).toMatch(/currentEpoch is unusable \(it is empty\).*move the data/);
+  expect(failure(diskWith("6", ""), packZxid(3, 1))).toMatch(
+    /currentEpoch is unusable \(it is empty\).*If all other members serve.*both dataDir and dataLogDir/,
+  );
 });
 
 test("epoch files: an unreadable currentEpoch is rewritten if the other files leave only one possible value", () => {
