@@ -128,7 +128,7 @@ export const ENSEMBLE: readonly KeyRow[] = [
     "leader.maxTimeToWaitForEpoch",
     "maxTimeToWaitForEpoch",
     milliseconds(2000, -1),
-    "how long a new leader waits for a quorum before a voter's new election makes it step down; -1 = initLimit",
+    "after this time, a new leader that still lacks a quorum steps down when a voter looks for a leader again; -1 = initLimit",
   ),
   ensemble(
     "autoRepair",

@@ -126,7 +126,7 @@ const STORAGE: readonly KeyRow[] = [
     "serializeLastProcessedZxid.enabled",
     "serializeLastProcessedZxid",
     flag,
-    "snapshots that have a digest end with the last zxid they contain",
+    "write the last zxid at the end of each snapshot that has a digest",
   ),
   row(
     "autopurge.snapRetainCount",

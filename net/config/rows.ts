@@ -303,7 +303,7 @@ export function tlsRows(use: TlsUse): KeyRow[] {
   const dialler =
     use === QUORUM_TLS
       ? "when this server dials another"
-      : "of `status`, for a server that has only a TLS port and needs a certificate; as a flag, also of the shell";
+      : "that `status` presents to a server with only a TLS port; the shell reads this key from a -D flag";
   return [
     ...store("keyStore", "server.pem", "required", "key and certificates"),
     ...store("trustStore", "ca.pem", "none", `certificates trusted for ${use.peers}`),

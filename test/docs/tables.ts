@@ -42,7 +42,9 @@ const PARTS: Readonly<Record<string, () => string>> = {
     ) +
     "\n\nA field with `?` may be left out. Times are in milliseconds, and `down` is the time until a restart. " +
     '`down`, `lasts` and `stale` may be `"forever"`. ' +
-    "`name` is a part of a file's name.\n\nreal: how `vivarium replay --real` does it to real processes.",
+    "`name` is a part of a file's name.\n\n" +
+    'The column "real" says how `vivarium replay --real` injects the fault into real server processes. ' +
+    "A fault without an entry in that column exists only in the simulator.",
   scenario: () =>
     table(
       ["key", "default", "meaning"],
