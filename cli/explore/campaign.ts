@@ -1,6 +1,6 @@
 /**
- * A campaign of `vivarium explore`: runs one simulation for each seed on a pool of worker threads, and counts the
- * outcomes in seed order, so that thread timing changes nothing.
+ * A campaign of `vivarium explore`: runs one simulation for each seed on a pool of processes, and counts the
+ * outcomes in seed order, so that their timing changes nothing.
  */
 import type { Choices, Outcome } from "../../sim/explore/explore-seed.ts";
 import type { Failure, Seeds } from "../../sim/explore/report.ts";
@@ -16,13 +16,13 @@ export interface Plan {
   readonly lasts: number;
   readonly keepGoing: boolean;
   readonly workers: number;
+  /** The CPU time after which one run counts as hung. */
+  readonly hangSeconds: number;
 }
 
-/** `scenario` is the failing run's input; undefined if its worker hung. */
+/** `scenario` is the failing run's input; undefined if it hung or ended its worker. */
 type OnFailure = (failure: Failure, scenario: Outcome["scenario"]) => void;
 
-/** Thousands of times the usual CPU time of a seed. A seed that exceeds it is in an endless loop. */
-const SEED_CPU_MS = 60_000;
 const QUEUED_PER_WORKER = 2;
 /** How many seeds the workers may run ahead of one slow seed. */
 const AHEAD_MAX = 5000;
@@ -50,7 +50,7 @@ export class Campaign {
     this.#choices = choices;
     this.#pool = new WorkerPool(new URL("./worker.js", import.meta.url), {
       workers: plan.workers,
-      cpuLimit: SEED_CPU_MS,
+      hangSeconds: plan.hangSeconds,
     });
   }
 
@@ -88,7 +88,7 @@ export class Campaign {
       this.#running++;
       void this.#pool
         .run([seed, this.#choices])
-        .catch((error: unknown) => abortedOutcome(seed, String(error)))
+        .catch((error: Error) => abortedOutcome(seed, error.message))
         .then((outcome) => this.#onOutcome(outcome));
     }
     if (this.#running === 0) this.#finish();

@@ -12,7 +12,7 @@ import { scenario } from "../../sim/scenario/scenario.ts";
 import { ignoredSettings } from "../../sim/timeline/ineffective.ts";
 import { CampaignDirectory, readReportOf } from "./directory.ts";
 import type { ExploreOptions } from "./options.ts";
-import { addOptions, choicesOf, formatEmptyShard, seedsOf } from "./options.ts";
+import { addOptions, choicesOf, formatEmptyShard, HANG_SECONDS, seedsOf } from "./options.ts";
 import { list } from "../../sim/base/text.ts";
 import { Exploration } from "./run.ts";
 
@@ -75,6 +75,8 @@ async function explore(options: ExploreOptions): Promise<number> {
     throw new StartError("--only: a standalone server gets no fault of these kinds", ExitCode.invocation);
   if (seeds.count === 0 && options.out === undefined)
     throw new StartError(formatEmptyShard(options), ExitCode.invocation);
+  if (options.workers === 0 && options.hangSeconds !== HANG_SECONDS)
+    throw new StartError("--hang-seconds needs a worker: nothing can end a run with --workers 0", ExitCode.invocation);
   for (const note of ignoredSettings(scenario({ config: choices.config ?? {} })))
     process.stderr.write(`vivarium: --set: ${note}\n`);
   const directory = options.out === undefined ? undefined : new CampaignDirectory(options.out);

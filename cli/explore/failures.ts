@@ -8,6 +8,7 @@ import type { Failure } from "../../sim/explore/report.ts";
 import { formatChoices, formatFailure } from "../../sim/explore/format-campaign.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { writeFailure } from "../../sim/explore/failure-file.ts";
+import { sentence } from "../../sim/base/text.ts";
 import { invariantOf } from "../../sim/checkers/invariants.ts";
 import { formatTimeline } from "../../sim/timeline/timeline.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
@@ -15,9 +16,10 @@ import { recordScenario, withCauses } from "../../viewer/record/scenario.ts";
 import { writePage } from "../options/page.ts";
 import { quoted } from "../options/usage.ts";
 import { VERSION } from "../../real/version.ts";
-import { describeShrinking, shrinkInThread } from "../shrink/run.ts";
+import { describeShrinking, shrinkInWorker } from "../shrink/run.ts";
 import { saveScenario } from "./directory.ts";
 import type { ExploreOptions } from "./options.ts";
+import { HANG_SECONDS } from "./options.ts";
 
 const DEFAULT_DIRECTORY = "data/failures";
 
@@ -30,12 +32,14 @@ export function reportFailure(
   choices: Choices,
   options: ExploreOptions,
 ): (mayShrink: boolean) => Promise<void> {
-  const { out = DEFAULT_DIRECTORY, shrinkSeconds: seconds, open } = options;
+  const { out = DEFAULT_DIRECTORY, shrinkSeconds: seconds, hangSeconds, open } = options;
   const { seed, invariant, what, at, hash } = failure;
   const mutants = new Set(choices.mutant && [choices.mutant]);
   if (found === undefined) {
-    const flags = (formatChoices(choices).replace("the defaults", "").match(/\S+/g) ?? []).map(quoted).join(" ");
-    print(`seed ${seed} did not finish: ${what}\n  npx vivarium explore --from ${seed} --seeds 1 ${flags}\n`);
+    const flags: string[] = formatChoices(choices).replace("the defaults", "").match(/\S+/g) ?? [];
+    if (hangSeconds !== HANG_SECONDS) flags.push("--hang-seconds", String(hangSeconds));
+    const command = ["npx vivarium explore --from", seed, "--seeds 1", ...flags.map(quoted)].join(" ");
+    print(`seed ${seed} did not finish: ${what}\n  ${command}\n`);
     return () => Promise.resolve();
   }
   const name = [...mutants, found.name].join("-");
@@ -59,13 +63,17 @@ export function reportFailure(
     const shrinks = options.shrink && mayShrink;
     if (shrinks)
       print(`Shrinking seed ${seed} for up to ${seconds} s of CPU time (Ctrl-C keeps the smallest so far)\n`);
-    const shrunk = shrinks ? await shrinkInThread({ scenario: found, mutants, seconds }) : undefined;
+    const shrunk = shrinks
+      ? await shrinkInWorker({ scenario: found, mutants, seconds }, hangSeconds).catch(
+          (error: Error) => void print(`${sentence(error.message)}\n`),
+        )
+      : undefined;
     const scenario = shrunk?.scenario ?? found;
     const timeline = timelineOf(scenario, { mutants });
     if (options.timeline) print(`${formatTimeline(withCauses(timeline, scenario, mutants))}\n`);
     if (shrunk !== undefined) {
       print(describeShrinking(found, shrunk));
-      if (!shrunk.done) print('"vivarium shrink FILE" continues the search.');
+      if (!shrunk.done && shrunk.error === undefined) print('"vivarium shrink FILE" continues the search.');
       save(`${name}.shrunk`, writeFailure(scenario, mutants, timeline.report, VERSION));
     }
     if (options.html)

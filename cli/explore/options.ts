@@ -27,6 +27,7 @@ export interface ExploreOptions {
   readonly planner?: boolean;
   readonly keepGoing?: true;
   readonly workers: number;
+  readonly hangSeconds: number;
   readonly shrink: boolean;
   readonly shrinkSeconds: number;
   readonly timeline: boolean;
@@ -40,6 +41,8 @@ interface Shard {
 }
 
 const SEEDS = 1000;
+/** Hundreds of times the usual CPU time of a run. */
+export const HANG_SECONDS = 60;
 const VOTERS_MAX = 9;
 /** Half of the safe integers, so that a campaign cannot run past them. */
 const FROM_MAX = 2 ** 52;
@@ -93,10 +96,11 @@ export function addOptions(command: Command): Command {
     .addOption(new Option("--mutant <name>", 'plant a known bug; "help" lists them').argParser(orMutantHelp(mutant)))
     .option("-k, --keep-going", "do not stop at a failure: collect the first of each kind")
     .addOption(
-      new Option("--workers <n>", "threads; 0 runs everything in the main one")
+      new Option("--workers <n>", "processes; 0 runs everything in this one, for a debugger")
         .argParser((text) => (text === "all" ? availableParallelism() : whole(0)(text)))
         .default(availableParallelism(), "all"),
     )
+    .option("--hang-seconds <s>", "CPU time after which one run counts as hung", whole(1), HANG_SECONDS)
     .option("-o, --out <directory>", "write report.json, junit.xml and failures there; resumes an existing campaign")
     .option("--shrink-seconds <s>", "CPU time for shrinking each failure", whole(1), 25)
     .option("--no-shrink", "do not shrink failures")
@@ -109,6 +113,7 @@ export function addOptions(command: Command): Command {
 Each seed generates a scenario and runs it in virtual time: clients send requests while servers crash and links fail.
 Then all faults heal, and the history is checked against ZooKeeper's guarantees. A failure is shrunk, printed as a
 timeline, and saved as a scenario file and a run page, in data/failures or --out.
+A seed that hangs or runs out of memory is a failure too. With --workers 0 nothing detects such a seed.
 Ctrl-C finishes the running seeds; a second Ctrl-C stops at once.
 
 Examples:
@@ -122,7 +127,8 @@ Examples:
   vivarium explore --shard 2/2 --out two            on another, and then
   vivarium explore merge one two
 
-Exit code: 0 all invariants held, 1 one was violated, 2 invalid options, no seed to run or unusable --out.`,
+Exit code: 0 all invariants held, 1 one was violated or a seed did not finish,
+2 invalid options, no seed to run or unusable --out.`,
     );
 }
 

@@ -33,7 +33,7 @@ export class Exploration {
   #stopping = false;
 
   constructor(options: ExploreOptions, seeds: Seeds, before: CampaignReport, directory: CampaignDirectory | undefined) {
-    const { minutes = Infinity, keepGoing = false, workers } = options;
+    const { minutes = Infinity, keepGoing = false, workers, hangSeconds } = options;
     this.#options = options;
     this.#choices = before.choices;
     this.#seeds = seeds;
@@ -41,7 +41,7 @@ export class Exploration {
     this.#secondsBefore = before.seconds;
     this.#tally = new Tally(before);
     const lasts = minutes * 60_000 - before.seconds * 1000;
-    const plan = { seeds, lasts, keepGoing, workers };
+    const plan = { seeds, lasts, keepGoing, workers, hangSeconds };
     this.#campaign = new Campaign(plan, before.choices, this.#tally, (failure, scenario) =>
       this.#onFailure(failure, scenario),
     );

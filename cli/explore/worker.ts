@@ -4,4 +4,6 @@ import { exploreSeed } from "../../sim/explore/explore-seed.ts";
 
 export type SeedTask = readonly [seed: number, choices: Choices];
 
-export const work = (task: SeedTask): Outcome => exploreSeed(...task);
+export function work([seed, choices]: SeedTask, report: () => void): Outcome {
+  return exploreSeed(seed, choices, undefined, report);
+}

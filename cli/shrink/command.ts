@@ -11,14 +11,13 @@ import type { Settings } from "../../sim/explore/settings.ts";
 import { invariantOf } from "../../sim/checkers/invariants.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { writeFailure } from "../../sim/explore/failure-file.ts";
-import type { Shrunk } from "../../sim/shrink/shrink.ts";
 import { writeTest } from "../../sim/shrink/write-test.ts";
 import { formatTimeline } from "../../sim/timeline/timeline.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
 import { prepareDirectory } from "../../net/directories.ts";
 import { StartError } from "../../net/start-error.ts";
 import { replace } from "../explore/directory.ts";
-import { faultKinds, plannerOption, servers, settings, standaloneOption } from "../explore/options.ts";
+import { faultKinds, HANG_SECONDS, plannerOption, servers, settings, standaloneOption } from "../explore/options.ts";
 import type { Terminal } from "../replay/command.ts";
 import { oneMore, TERMINAL } from "../replay/command.ts";
 import { argumentOrSeed, seedOption } from "../options/seed.ts";
@@ -27,7 +26,8 @@ import { orMutantHelp } from "../options/mutants.ts";
 import { mutantsFrom, scenarioFrom } from "../options/scenario-source.ts";
 import { quoted, UsageError } from "../options/usage.ts";
 import { VERSION } from "../../real/version.ts";
-import { describeShrinking, shrinkInThread } from "./run.ts";
+import type { Smallest } from "./run.ts";
+import { describeShrinking, shrinkInWorker } from "./run.ts";
 
 export interface ShrinkCommandOptions {
   readonly servers?: Choices["servers"];
@@ -67,14 +67,15 @@ export function register(command: Command): void {
 Removes faults, requests, clients and servers, and rounds settings and times, as long as the same invariant is
 violated. Prints the timeline, and writes a scenario for "vivarium replay" and a vitest test that fails until the bug
 is fixed. With a planted bug, the test passes and checks that the bug is caught.
-Ctrl-C ends the search and keeps what it has found.
+Ctrl-C ends the search and keeps what it has found. So does a run that exhausts memory, or that takes more CPU time
+than both ${HANG_SECONDS} s and --seconds.
 
 Examples:
   vivarium shrink data/failures/seed-4711.json         what "vivarium explore" has found
   vivarium shrink 4711 --mutant diff-when-absent       a seed, with a planted bug
   vivarium shrink failure.json --seconds 120 --out test/found
 
-Exit code: 0 the failure was shrunk, 2 nothing fails or invalid input.`,
+Exit code: 0 the failure was shrunk, 2 nothing fails, the first runs did not finish, or invalid input.`,
     )
     .action(async (what: string | undefined, options: ShrinkCommandOptions) => {
       process.exitCode = await shrinkFailure(argumentOrSeed(command, what), options, TERMINAL);
@@ -97,7 +98,9 @@ export async function shrinkFailure(what: string, options: ShrinkCommandOptions,
       options.mutant,
     );
     const mutants = mutantsFrom(options.mutant, failure);
-    const shrunk = await shrinkInThread({ scenario, mutants, seconds: within }, () => prepareDirectory(out, "--out"));
+    const shrunk = await shrinkInWorker({ scenario, mutants, seconds: within }, HANG_SECONDS, () =>
+      prepareDirectory(out, "--out"),
+    );
     if (shrunk === undefined) {
       const hint = mutants.size === 0 ? "; was it found with --mutant?" : "";
       throw new UsageError(`all invariants hold in ${scenario.name}: there is no failure to shrink${hint}`);
@@ -113,12 +116,12 @@ export async function shrinkFailure(what: string, options: ShrinkCommandOptions,
 
 function saveAndPrint(
   before: Scenario,
-  shrunk: Shrunk,
+  shrunk: Smallest,
   mutants: ReadonlySet<MutantName>,
   out: string,
   { print }: Terminal,
 ): void {
-  const { scenario, violation, seeds } = shrunk;
+  const { scenario, violation, seeds = 0 } = shrunk;
   const file = path.join(out, `${fileNameOf(scenario.name)}.json`);
   const test = path.join(out, `${fileNameOf(scenario.name)}.test.ts`);
   const run = timelineOf(scenario, { mutants });
@@ -145,7 +148,7 @@ function fileNameOf(name: string): string {
 }
 
 /** Names the scenario after the violated invariant and the original scenario. */
-function renamed(shrunk: Shrunk, from: string): Shrunk {
+function renamed(shrunk: Smallest, from: string): Smallest {
   const { scenario, violation } = shrunk;
   const id = violation.invariant.toLowerCase().replace(/\W+/g, "-");
   const name = from.startsWith(`${id}-`) ? from : `${id}-${from}`;

@@ -1,5 +1,5 @@
 /**
- * The pool of worker threads for commands that run many simulations. Each thread loads one module and calls its
+ * The pool of workers for commands that run many simulations. Each worker loads one module and calls its
  * exported `work` for one task at a time.
  *
  * ```ts
@@ -8,20 +8,18 @@
  * ```
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Worker } from "node:worker_threads";
+import { InterruptedError, startProcess } from "./start-process.ts";
 import { startThread } from "./start-thread.ts";
-
-/** What a worker module exports as `work`. Tasks, results and progress are copied between threads. */
-export type Work<Task, Result, Progress = never> = (
-  task: Task,
-  report: (progress: Progress) => void,
-) => Result | Promise<Result>;
+import type { PoolWorker, Reply, Work } from "./worker.ts";
 
 export interface PoolOptions {
-  /** Threads. With 0, tasks run in the calling thread. */
+  /** With 0, tasks run in the calling thread, where nothing can end one that hangs. */
   readonly workers: number;
-  /** Milliseconds of CPU time after which a task counts as hung. Not wall time, which a busy machine stretches. */
-  readonly cpuLimit?: number;
+  /**
+   * The CPU time without a report after which a task counts as hung. Not wall time, which a busy or suspended machine
+   * stretches. With this limit the workers are processes, so a task may also abort V8. Without it they are threads.
+   */
+  readonly hangSeconds?: number;
 }
 
 interface Job<Task, Result, Progress> {
@@ -31,17 +29,14 @@ interface Job<Task, Result, Progress> {
   readonly reject: (error: unknown) => void;
 }
 
-const CPU_CHECK_MS = 1000;
-/** Large enough for most simulated runs to end before their objects are promoted. */
-const YOUNG_GENERATION_MB = 96;
-
 export class WorkerPool<Task, Result, Progress = never> {
   readonly #module: URL;
   readonly #options: PoolOptions;
   readonly #queue: Job<Task, Result, Progress>[] = [];
-  readonly #threads = new Set<Worker>();
-  readonly #idle: Worker[] = [];
+  /** Each worker, with the receiver of its replies while it has a task. */
+  readonly #workers = new Map<PoolWorker, ((reply: Reply) => void) | undefined>();
   #running = 0;
+  #stopping = false;
   #closed = false;
 
   /** `module` is the URL of the built .js file. If only its TypeScript source exists, tsx loads that. */
@@ -50,7 +45,7 @@ export class WorkerPool<Task, Result, Progress = never> {
     this.#options = options;
   }
 
-  /** Rejects if the task throws, ends its thread or hangs. Other tasks continue in a new thread. */
+  /** Rejects if the task throws, ends its worker or hangs. Other tasks continue in a new worker. */
   run(task: Task, report: (progress: Progress) => void = () => {}): Promise<Result> {
     return new Promise((resolve, reject) => {
       this.#queue.push({ task, report, resolve, reject });
@@ -58,10 +53,16 @@ export class WorkerPool<Task, Result, Progress = never> {
     });
   }
 
-  /** Ends all threads. Unfinished tasks never settle. */
+  /** Asks the tasks to end early, if they can. */
+  stop(): void {
+    this.#stopping = true;
+    for (const worker of this.#workers.keys()) worker.stop();
+  }
+
+  /** Ends all workers. Unfinished tasks never settle. */
   close(): void {
     this.#closed = true;
-    for (const thread of this.#threads) void thread.terminate();
+    for (const worker of this.#workers.keys()) worker.end();
   }
 
   async #drain(): Promise<void> {
@@ -69,10 +70,11 @@ export class WorkerPool<Task, Result, Progress = never> {
     while (!this.#closed && this.#queue.length > 0) {
       const job = this.#queue.shift()!;
       try {
-        const result = await (this.#options.workers === 0 ? this.#runHere(job) : this.#runInThread(job));
+        const result = await (this.#options.workers === 0 ? this.#runHere(job) : this.#runInWorker(job));
         if (!this.#closed) job.resolve(result);
       } catch (error) {
-        if (!this.#closed) job.reject(error);
+        if (error instanceof InterruptedError) this.#queue.unshift(job);
+        else if (!this.#closed) job.reject(error);
       }
     }
     this.#running--;
@@ -83,48 +85,35 @@ export class WorkerPool<Task, Result, Progress = never> {
     // Signals and timers get a turn between tasks.
     await nextTurn();
     if (this.#closed) throw new Error("the worker pool is closed");
-    return work(task, report);
+    return work(
+      task,
+      (progress) => progress !== undefined && report(progress),
+      () => this.#stopping,
+    );
   }
 
-  async #runInThread({ task, report }: Job<Task, Result, Progress>): Promise<Result> {
-    const thread = this.#idle.pop() ?? this.#start();
-    const { workers, cpuLimit = Infinity } = this.#options;
-    const began = process.cpuUsage();
-    let stopListening = (): void => {};
-    try {
-      const result = await new Promise<Result>((resolve, reject) => {
-        const onMessage = (message: { result: Result } | { progress: Progress }): void =>
-          "result" in message ? resolve(message.result) : report(message.progress);
-        const onExit = (code: number): void => reject(new Error(`the worker exited with code ${code}`));
-        const watchdog = setInterval(() => {
-          // Node counts CPU time for the whole process only.
-          const { user, system } = process.cpuUsage(began);
-          if ((user + system) / 1000 > cpuLimit * workers)
-            reject(new Error(`no result after ${cpuLimit / 1000} s of CPU time`));
-        }, CPU_CHECK_MS);
-        stopListening = () => {
-          clearInterval(watchdog);
-          thread.off("message", onMessage).off("error", reject).off("exit", onExit);
-        };
-        thread.on("message", onMessage).on("error", reject).on("exit", onExit).postMessage(task);
+  #runInWorker({ task, report }: Job<Task, Result, Progress>): Promise<Result> {
+    const worker = [...this.#workers].find(([, receiver]) => receiver === undefined)?.[0] ?? this.#start();
+    return new Promise((resolve, reject) => {
+      this.#workers.set(worker, (reply) => {
+        if ("error" in reply) reject(reply.error);
+        else if ("result" in reply) {
+          this.#workers.set(worker, undefined);
+          resolve(reply.result as Result);
+        } else if (reply.progress !== undefined) report(reply.progress as Progress);
       });
-      this.#idle.push(thread);
-      return result;
-    } catch (error) {
-      this.#threads.delete(thread);
-      void thread.terminate();
-      throw error;
-    } finally {
-      stopListening();
-    }
+      worker.run(task);
+    });
   }
 
-  #start(): Worker {
-    const thread = startThread(new URL("./thread.js", import.meta.url), {
-      workerData: this.#module.href,
-      resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
-    });
-    this.#threads.add(thread);
-    return thread;
+  #start(): PoolWorker {
+    const onReply = (reply: Reply): void => {
+      this.#workers.get(worker)?.(reply);
+      if ("error" in reply && this.#workers.delete(worker)) worker.end();
+    };
+    const [{ href }, { hangSeconds }] = [this.#module, this.#options];
+    const worker = hangSeconds === undefined ? startThread(href, onReply) : startProcess(href, hangSeconds, onReply);
+    if (this.#stopping) worker.stop();
+    return worker;
   }
 }

@@ -93,6 +93,6 @@ export function timelineOf(given: Scenario, options: TimelineOptions = {}): Time
  * result violates the same invariant. Returns undefined if the scenario does not fail.
  */
 export function shrink(given: Scenario, options: shrinking.ShrinkOptions = {}): shrinking.Shrunk | undefined {
-  warnOfUnknownOptions("shrink", options, { mutants: true, runs: true, goOn: true, onFound: true });
+  warnOfUnknownOptions("shrink", options, { mutants: true, runs: true, goOn: true, onRun: true, onFound: true });
   return shrinking.shrink(given, options);
 }

@@ -127,12 +127,14 @@ export function scenarioToReplay(seed: number, choices: Choices, mutants: Readon
   );
 }
 
+/** `onRun` is called at the start of each run. */
 export function exploreSeed(
   seed: number,
   choices: Choices,
   mutants: ReadonlySet<MutantName> = new Set(choices.mutant && [choices.mutant]),
+  onRun: () => void = () => {},
 ): Outcome {
-  const options: RunOptions = { mutants };
+  const options = { mutants, attach: () => onRun() };
   let search: SeedSearch | undefined;
   try {
     const { scenario: first, ...limits } = generate(seed, choices);

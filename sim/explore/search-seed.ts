@@ -24,6 +24,7 @@ import { ServerPoints } from "../search/server-points.ts";
 import { crashAt } from "../faults/records.ts";
 
 export interface SearchOptions extends Pick<RunOptions, "mutants"> {
+  readonly attach?: () => void;
   /** Kinds of fault; all if absent. */
   readonly only?: readonly string[] | undefined;
   /** Faults are placed from this time on. The kinds of point that occur before it count as common. */
@@ -170,8 +171,8 @@ export class SeedSearch {
   }
 
   get #runOptions(): RunOptions {
-    const { mutants } = this.#options;
-    return mutants === undefined ? {} : { mutants };
+    const { mutants, attach } = this.#options;
+    return { ...(mutants && { mutants }), ...(attach && { attach }) };
   }
 
   #run(onPoint: (point: ServerPoint, world: Simulator) => void): ServerPoints {
@@ -179,6 +180,7 @@ export class SeedSearch {
     const faults = faultNames(serversOf(scenario).length, this.#options.only);
     let recorder: ServerPoints | undefined;
     const attach = (world: Simulator): void => {
+      this.#options.attach?.();
       recorder = new ServerPoints(world, scenario, faults, (point) => onPoint(point, world));
       if (this.#options.events === 0 && this.reports.length === 0) recorder.stop();
     };

@@ -47,6 +47,7 @@ export interface SearchOptions {
   readonly runs: number;
   /** Called before every run; false stops the search. */
   readonly goOn: () => boolean;
+  readonly onRun?: () => void;
   readonly onFound: (failure: Failure, runs: number) => void;
 }
 
@@ -223,9 +224,10 @@ function procedureSettings({ procedure, ensemble }: Scenario): string {
 
 function fail(
   scenario: Scenario,
-  { mutants }: SearchOptions,
+  { mutants, onRun }: SearchOptions,
   { brief = false, until }: Shortcuts = {},
 ): Failure | undefined {
+  onRun?.();
   const struck = new Map<Fault, Micros>();
   let world: Simulator | undefined;
   const violation = violationOf(scenario, {

@@ -21,6 +21,8 @@ export interface ShrinkOptions {
   readonly runs?: number;
   /** Called before every run; return false to stop, for example at a deadline. */
   readonly goOn?: () => boolean;
+  /** Called before every run, also those after the search has stopped. */
+  readonly onRun?: () => void;
   /** Called with each smaller scenario that still fails. */
   readonly onFound?: (failure: Failure, runs: number) => void;
 }

@@ -1,4 +1,5 @@
 /** What all campaigns share: options, worker threads, progress, failures and the exit code. */
+import { inspect } from "node:util";
 import { availableParallelism } from "node:os";
 import type { Command } from "commander";
 import { InvalidArgumentError, Option } from "commander";
@@ -78,7 +79,10 @@ export class Runner {
     const queue = tasks.values();
     const drain = async (): Promise<void> => {
       for (const task of queue) {
-        onResult(await this.work(module, task), task);
+        const result = await this.work<Result>(module, task).catch((cause: unknown) => {
+          throw new Error(`this task did not finish: ${inspect(task)}`, { cause });
+        });
+        onResult(result, task);
         this.progress(`${++done} of ${tasks.length}`);
       }
     };
