@@ -1,13 +1,14 @@
 import type { MutantName } from "../core/mutants.ts";
 import { waiversOf } from "../sim/faults/waivers.ts";
-import type { FactListener } from "../sim/faults/simulator.ts";
-import type { Fault } from "../sim/faults/table.ts";
+import type { ScheduledFault } from "../sim/faults/table.ts";
 import { formatFault } from "../sim/faults/table.ts";
 import type { Mark } from "../sim/run/marks.ts";
 import type { Report, RunOptions } from "../sim/run/report.ts";
 import { runScenario } from "../sim/replay/run-scenario.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { serversOf } from "../sim/scenario/scenario.ts";
+import { EventLog } from "../sim/timeline/event-log.ts";
+import { missedOf } from "../sim/timeline/timeline.ts";
 import type { ClientHistory } from "../sim/workload/history.ts";
 import { formatResults } from "./client-results.ts";
 import { warnOfUnknownOptions } from "../core/base/warnings.ts";
@@ -38,9 +39,7 @@ export interface NamedScenarioReport extends Report {
 /** Runs the scenario, and also checks the protocol branches and client results that the entry expects. */
 export function runNamedScenario(entry: NamedScenario, options: RunOptions = {}): NamedScenarioReport {
   warnOfUnknownOptions("runNamedScenario", options, RUN_OPTIONS);
-  let history: ClientHistory | undefined;
-  const struck = new Set<Fault>();
-  const counter: FactListener = { fact() {}, struck: (fault) => void struck.add(fault) };
+  const log = new EventLog();
   const { faults, voters } = entry.scenario;
   // An entry must survive its faults, so only one server's exit (`uptime`) or data loss (`memory`) is waived.
   const allWaivers = waiversOf(faults, serversOf({ voters, observers: 0 })).givesUp;
@@ -48,14 +47,14 @@ export function runNamedScenario(entry: NamedScenario, options: RunOptions = {})
   const report = runScenario(entry.scenario, {
     budget: { givesUp },
     ...options,
-    listeners: [...(options.listeners ?? []), counter],
+    listeners: [...(options.listeners ?? []), log],
     attach(world, clients, inside) {
-      history = clients;
+      log.attach(world, clients, inside);
       options.attach?.(world, clients, inside);
     },
   });
-  const missing = missingOf(entry, report, struck);
-  const what = report.violation === undefined ? missingResultOf(entry, history!) : undefined;
+  const missing = missingOf(entry, report, missedOf(faults, log));
+  const what = report.violation === undefined ? missingResultOf(entry, log.history) : undefined;
   if (what === undefined) return { ...report, missing };
   return { ...report, missing, violation: { invariant: "story", what, at: report.lasted } };
 }
@@ -72,13 +71,13 @@ export function missingResultOf(
     : `expected the client result "${missingLine}", got: ${[...lines].join("; ")}`;
 }
 
-/** Why the run missed the intended situation; undefined if it reached it. `struck`: the injected faults. */
+/** Why the run missed the intended situation; undefined if it reached it. `missed`: the faults never injected. */
 export function missingOf(
-  { scenario, shows, never = [] }: NamedScenario,
+  { shows, never = [] }: NamedScenario,
   { marks }: Pick<Report, "marks">,
-  struck: ReadonlySet<Fault>,
+  missed: readonly ScheduledFault[],
 ): string | undefined {
-  const untriggered = scenario.faults.find(({ fault }) => !struck.has(fault));
+  const untriggered = missed[0];
   if (untriggered !== undefined) return `this fault did not trigger: ${formatFault(untriggered)}`;
   const mark = shows.find((name) => !marks.has(name));
   if (mark !== undefined) return `there was no "${mark}"`;

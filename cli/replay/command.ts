@@ -39,6 +39,7 @@ import type { Source } from "../options/scenario-source.ts";
 import type { RealReplay } from "./real.ts";
 import type { Stop } from "./steps.ts";
 import { walk } from "./steps.ts";
+import { formatUntested } from "./untested.ts";
 
 export interface ReplayOptions extends PageOptions {
   readonly servers?: Choices["servers"];
@@ -50,6 +51,7 @@ export interface ReplayOptions extends PageOptions {
   readonly standalone?: true;
   readonly planner?: boolean;
   readonly strict?: true;
+  readonly requireFaults?: true;
   readonly full?: true;
   readonly transcript?: true;
   readonly packets?: true;
@@ -99,6 +101,7 @@ export function register(command: Command): void {
         .conflicts("real"),
     )
     .option("--strict", "waive no invariant: data that the faults lose is a violation")
+    .option("--require-faults", "fail if a fault of the scenario never strikes")
     .option("--html <file>", "draw the run as a self-contained page")
     .option("--open", "open that page in the browser")
     .option("--full", "print the unabridged timeline")
@@ -128,7 +131,8 @@ Examples:
   vivarium replay 4711 --mutant diff-when-absent       with a bug of ZooKeeper's history
   vivarium replay uncommitted-write-truncated --real   with kill -9, SIGSTOP and cut connections
 
-Exit code: 0 all invariants held or were waived, 1 one was violated or a step got an unexpected result, 2 invalid input.`,
+Exit code: 0 all invariants held or were waived, 1 one was violated or a step got an unexpected result, 2 invalid input.
+With --require-faults, a fault that never strikes also gives 1.`,
     )
     .action(async (what: string | undefined, options: ReplayOptions) => {
       process.exitCode = await replay(argumentOrSeed(command, what), options, TERMINAL);
@@ -173,7 +177,7 @@ async function simulate(
   options: ReplayOptions,
   { print }: Terminal,
 ): Promise<number> {
-  const { transcript = false, packets = false, latencies } = options;
+  const { transcript = false, packets = false, requireFaults = false, latencies } = options;
   const { scenario: given, failure } = source;
   const mutants = mutantsFrom(options.mutant, failure ?? source);
   const scenario = latencies === undefined ? given : (findFailingSeed(given, mutants, latencies) ?? given);
@@ -212,10 +216,12 @@ async function simulate(
   else if (passed && latencies !== undefined) notes.push(`The schedule also passes with ${latencies} other seeds.`);
   else if (passed && notes.length + mutants.size > 0)
     notes.push("To try the schedule under other latencies, add --latencies 100.");
+  const isMissed = passed && timeline.missed.length > 0;
+  if (isMissed) notes.push(formatUntested(timeline.missed, requireFaults));
   if (notes.length > 0) print(`\n${notes.join("\n")}`);
   if (options.save !== undefined) save(options.save, writeFailure(scenario, mutants, timeline.report, VERSION));
   await writePage(options, () => recordScenario(scenario, mutants), print);
-  return passed ? 0 : 1;
+  return passed && !(isMissed && requireFaults) ? 0 : 1;
 }
 
 /** Formats the history as EDN or JSON, by the file's extension. Throws a {@link UsageError}. */
@@ -232,7 +238,7 @@ async function replayOnRealServers(
   options: ReplayOptions,
   { print }: Terminal,
 ): Promise<number> {
-  const { transcript = false, packets = false, mutant, slower = 1, keep = false } = options;
+  const { transcript = false, packets = false, mutant, slower = 1, keep = false, requireFaults = false } = options;
   if (transcript) throw new UsageError("--transcript is for the simulator; with --real there are --packets and --keep");
   if (options.history !== undefined) throw new UsageError("--history is for the simulator");
   if (scenario.standalone === true) throw new UsageError("--real runs ensembles, and this scenario is standalone");
@@ -248,8 +254,10 @@ async function replayOnRealServers(
   const attach = (source: TranscriptSource): void => recorded.attach(source);
   const full = options.full ?? options.step ?? false;
   const { replayForReal } = await import("./real.ts");
-  return replayForReal({ scenario, entry, slower, keep, full, attach, page: options }, print, (timeline) =>
-    printRun(timeline, packets ? recorded.lines : undefined, options, print),
+  return replayForReal(
+    { scenario, entry, slower, keep, full, requireFaults, attach, page: options },
+    print,
+    (timeline) => printRun(timeline, packets ? recorded.lines : undefined, options, print),
   );
 }
 

@@ -15,6 +15,7 @@ import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
 import { recordRun } from "../../viewer/record/run.ts";
 import type { PageOptions } from "../options/page.ts";
 import { writePage } from "../options/page.ts";
+import { formatUntested } from "./untested.ts";
 
 export interface RealReplay extends Pick<RealOptions, "attach"> {
   readonly scenario: Scenario;
@@ -23,6 +24,7 @@ export interface RealReplay extends Pick<RealOptions, "attach"> {
   readonly slower: number;
   readonly keep: boolean;
   readonly full: boolean;
+  readonly requireFaults: boolean;
   readonly page: PageOptions;
 }
 
@@ -49,9 +51,12 @@ export async function replayForReal(
     const report = await runOnRealServers(scenario, { ...replay, signal: interrupted.signal });
     await show(report.timeline);
     for (const line of remarksOn(replay, report)) print(line);
+    const missed = scenario.faults.filter((_, i) => !report.struck.has(i));
+    const isMissed = report.violation === undefined && missed.length > 0;
+    if (isMissed) print(formatUntested(missed, replay.requireFaults));
     const hosts = { servers: serversOf(scenario), clients: clientsOf(scenario) };
     await writePage(replay.page, () => ({ recording: recordRun({ ...hosts, ...report }) }), print);
-    return report.violation === undefined ? 0 : 1;
+    return report.violation === undefined && !(isMissed && replay.requireFaults) ? 0 : 1;
   } catch (error) {
     if (!(error instanceof Interrupted)) throw error;
     print("Interrupted; the server processes were stopped.");
@@ -65,10 +70,8 @@ function remarksOn({ scenario, entry }: RealReplay, report: RealReport): string[
   const { violation, struck, history, lateness, directory } = report;
   const remarks: string[] = [];
   if (entry !== undefined && violation === undefined) {
-    const faults = scenario.faults.filter((fault) => whyNotReal(fault) === undefined);
-    const played = { ...entry, scenario: { ...scenario, faults } };
-    const happened = new Set(scenario.faults.filter((_, i) => struck.has(i)).map(({ fault }) => fault));
-    const other = missingOf(played, report, happened) ?? missingResultOf(entry, history);
+    const missed = scenario.faults.filter((fault, i) => whyNotReal(fault) === undefined && !struck.has(i));
+    const other = missingOf(entry, report, missed) ?? missingResultOf(entry, history);
     if (other !== undefined) remarks.push(`The run did not go as the scenario intends: ${other}.`);
   }
   if (lateness > LATENESS_MAX) {

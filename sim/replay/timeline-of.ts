@@ -1,7 +1,7 @@
 import { EventLog } from "../timeline/event-log.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { Scenario } from "../scenario/scenario.ts";
-import type { Timeline, TimelineOptions } from "../timeline/timeline.ts";
+import type { Ending, Timeline, TimelineOptions } from "../timeline/timeline.ts";
 import { buildTimeline, missedOf } from "../timeline/timeline.ts";
 import { runScenario } from "./run-scenario.ts";
 import { seconds } from "../base/text.ts";
@@ -11,7 +11,10 @@ import { formatIneffective } from "../timeline/ineffective.ts";
  * Runs a scenario and returns its timeline: leaders, faults, requests and replies, then the verdict. Unless `full` is
  * set, a long timeline keeps only major events, the operations that the violation names, and its end.
  */
-export function timelineOf(scenario: Scenario, options: TimelineOptions = {}): Timeline {
+export function timelineOf(
+  scenario: Scenario,
+  options: TimelineOptions = {},
+): Timeline & Required<Pick<Ending, "missed">> {
   const log = new EventLog();
   const report = runScenario(scenario, {
     ...options,
@@ -31,5 +34,5 @@ export function timelineOf(scenario: Scenario, options: TimelineOptions = {}): T
     { violation, wrongStep: report.wrongStep, end, missed, conformance, stalled, uncheckedSteps },
     { ...options, ...(report.waived && { budget: scenario.strict === true ? { givesUp: [] } : report.waived }) },
   );
-  return { report, ...timeline, opening: [...timeline.opening, ...formatIneffective(scenario)] };
+  return { report, missed, ...timeline, opening: [...timeline.opening, ...formatIneffective(scenario)] };
 }

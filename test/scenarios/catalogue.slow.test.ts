@@ -1,8 +1,9 @@
 /** Every catalogue scenario reaches its intended situation and passes, and fails with its planted bug. */
 import { expect, test } from "vitest";
+import { replay } from "../../cli/replay/command.ts";
 import type { NamedScenario } from "../../scenarios/catalogue.ts";
 import { runNamedScenario, SCENARIOS } from "../../scenarios/catalogue.ts";
-import { fullOnly } from "../support/size.ts";
+import { fullOnly, fullTest } from "../support/size.ts";
 
 /** The seed changes the latencies, but must not change the result. */
 const SEEDS = [1, ...fullOnly(2, 3)];
@@ -16,6 +17,14 @@ test.each(NAMED)("scenario %s reaches the state it targets, and passes", (_, ent
     const { violation, missing } = runNamedScenario({ ...entry, scenario: { ...scenario, seed } });
     expect([violation, missing], `seed ${seed}`).toEqual([undefined, undefined]);
   }
+});
+
+// The test above makes the same check of the faults, without a second run.
+fullTest.each(NAMED)("scenario %s passes replay --require-faults", async (name) => {
+  const lines: string[] = [];
+  const print = (text: string): void => void lines.push(text);
+  const code = await replay(name, { mutant: [], requireFaults: true }, { print, complain: print });
+  expect(code, lines.join("\n")).toBe(0);
 });
 
 test.each(NAMED.filter(([, { mutant }]) => mutant !== undefined))(

@@ -10,6 +10,7 @@ import type { History, ZooKeeperInput, ZooKeeperOutput } from "../../../check/in
 import { replay } from "../../../cli/replay/command.ts";
 import type { ReplayOptions } from "../../../cli/replay/command.ts";
 import { walk } from "../../../cli/replay/steps.ts";
+import { runNamedScenario } from "../../../scenarios/catalogue.ts";
 import { drawScenario } from "../../../sim/explore/draw-scenario.ts";
 import { readScenario } from "../../../sim/scenario/file.ts";
 
@@ -35,6 +36,22 @@ test("replay: prints the timeline of a built-in scenario, which passes", async (
   expect(await run("uncommitted-write-truncated")).toBe(0);
   expect(out).toMatch(/^uncommitted-write-truncated: 3 servers, 2 clients, 1 fault\.\n/);
   expect(out).toContain("All invariants held");
+});
+
+test("replay: says that a fault never struck, and fails for it with --require-faults", async () => {
+  const fault = { kind: "crash", host: "leader", down: 100 };
+  const faults = [{ at: 500 }, { host: "server1", fact: "adopted", nth: 99 }].map((when) => ({ when, fault }));
+  writeFileSync(file, JSON.stringify({ faults }));
+  expect(await run(file)).toBe(0);
+  expect(out).toMatch(/\nThis run is no test of the whole scenario: 1 fault never struck\. .*\n$/);
+  expect(await run(file, { requireFaults: true })).toBe(1);
+  expect(out).toMatch(
+    /\nFailed, because 1 fault never struck:\n {2}as server1 reports "adopted" for the 99th time.*\n$/,
+  );
+  const named = () => runNamedScenario({ scenario: readScenario(readFileSync(file, "utf8")), shows: [] }).missing;
+  expect(named()).toContain("for the 99th time");
+  writeFileSync(file, JSON.stringify({ faults: faults.slice(0, 1) }));
+  expect([await run(file, { requireFaults: true }), named()]).toEqual([0, undefined]);
 });
 
 test("replay: a planted bug gives exit code 1, and the verdict states the invariant", async () => {
