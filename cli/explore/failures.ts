@@ -64,9 +64,9 @@ export function reportFailure(
     if (shrinks)
       print(`Shrinking seed ${seed} for up to ${seconds} s of CPU time (Ctrl-C keeps the smallest so far)\n`);
     const shrunk = shrinks
-      ? await shrinkInWorker({ scenario: found, mutants, seconds }, hangSeconds).catch(
-          (error: Error) => void print(`${sentence(error.message)}\n`),
-        )
+      ? await shrinkInWorker({ scenario: found, mutants, seconds }, hangSeconds).catch((error: Error): undefined => {
+          print(`${sentence(error.message)}\n`);
+        })
       : undefined;
     const scenario = shrunk?.scenario ?? found;
     const timeline = timelineOf(scenario, { mutants });

@@ -17,8 +17,6 @@ const STATUS_CONTROL_C_EXIT = 0xc000_013a;
 const ABORT = /^(<--- Last few GCs|FATAL ERROR|# Fatal )/;
 const OUT_OF_MEMORY = /out of memory|invalid size error/;
 
-/** A task has used up its CPU time without a sign of progress. */
-export class HangError extends Error {}
 /** One of `PARENT_SIGNALS` ended a process that did not ignore it yet. Its task is not at fault. */
 export class InterruptedError extends Error {}
 
@@ -48,7 +46,7 @@ export function startProcess(module: string, hangSeconds: number, onReply: (repl
     if (!("error" in reply)) return onReply(reply);
     const { cause, message } = reply.error as { readonly cause?: "hang" | "memory"; readonly message?: string };
     if (cause === "memory") outOfMemory();
-    else if (cause === "hang") fail(new HangError(`one run took more than ${hangSeconds} s of CPU time`));
+    else if (cause === "hang") fail(new Error(`one run took more than ${hangSeconds} s of CPU time`));
     else fail(new Error(message));
   });
   child.on("close", (code, signal) => {

@@ -68,12 +68,15 @@ fullTest("explore: after a seed that hangs, --keep-going runs the later seeds", 
   expect(out).toMatch(/\n4 seeds from 1 to 4 in [^]*\nviolated: the simulator in seed 2\n/);
 });
 
-testWith("/proc")("explore: a worker in an endless loop ends when the command is killed", async () => {
-  const { command, isGone } = await looping();
-  command.child.kill("SIGKILL");
-  await command.ended;
-  await until("the end of the worker", isGone);
-});
+testWith("/proc", sized(false, true))(
+  "explore: a worker in an endless loop ends when the command is killed",
+  async () => {
+    const { command, isGone } = await looping();
+    command.child.kill("SIGKILL");
+    await command.ended;
+    await until("the end of the worker", isGone);
+  },
+);
 
 testWith(
   "POSIX signals",
