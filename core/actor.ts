@@ -181,7 +181,42 @@ export interface Facts {
   committed(zxid: number): void;
   /** A configuration took effect here. */
   activated(version: number): void;
+
+  /** A member stops leading, following or observing, and goes on running. `reason` is for people. */
+  leftRole?(role: RoleName, reason: string): void;
+  /** The server has reached a rare branch. `detail` is the session of an expiry, and otherwise for people. */
+  mark?(mark: ServerMark, detail?: string): void;
+  /** The server has refused a file or a message, or a write has failed, and it goes on without. */
+  refused?(what: Refusal, detail: string, zxid?: number): void;
 }
+
+/** The rare branches that a server reports, for the simulator's coverage and timelines. Later releases may add more. */
+export type ServerMark =
+  | "partialEntryIgnored"
+  | "tornTailCut"
+  | "emptyLogRemoved"
+  | "snapshotFailed"
+  | "snapshotSkipped"
+  | "rewriteResumed"
+  | "repairStarted"
+  | "repairOfSeeded"
+  | "repairFinished"
+  | "historySetAside"
+  | "restored"
+  | "diffFromDisk"
+  | "snapshotRequested"
+  | "snapshotForced"
+  | "quorumLost"
+  | "laterEpochAccepted"
+  | "zxidsExhausted"
+  | "syncLimitPassed"
+  | "initLimitPassed"
+  | "newerClientRefused"
+  | "sessionExpired"
+  | "localSessionExpired";
+
+/** `order`: proposals or commits out of order. `digest`: a tree that lacks the digest of its txn. */
+export type Refusal = "file" | "message" | "order" | "digest" | "write";
 
 /** A server's role in its ensemble. */
 export type RoleName = "looking" | "leading" | "following" | "observing" | "readonly";
@@ -189,7 +224,7 @@ export type RoleName = "looking" | "leading" | "following" | "observing" | "read
 export type SyncMode = "diff" | "trunc" | "snap";
 
 /** Discards all facts. */
-export const NO_FACTS: Facts = {
+export const NO_FACTS: Required<Facts> = {
   log() {},
   logged() {},
   durable() {},
@@ -207,4 +242,7 @@ export const NO_FACTS: Facts = {
   acknowledged() {},
   committed() {},
   activated() {},
+  leftRole() {},
+  mark() {},
+  refused() {},
 };

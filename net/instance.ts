@@ -156,7 +156,7 @@ function withHooks(
   roleChanged: (role: RoleName) => void,
 ): Facts {
   const names = Object.keys(NO_FACTS) as (keyof Facts)[];
-  const watched = Object.fromEntries(names.map((name) => [name, facts[name].bind(facts)])) as unknown as Facts;
+  const watched = Object.fromEntries(names.map((name) => [name, facts[name]?.bind(facts)])) as unknown as Facts;
   return {
     ...watched,
     log: limitingRefusals(facts.log.bind(facts)),

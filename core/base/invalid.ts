@@ -1,14 +1,24 @@
 /**
- * A server that cannot read a snapshot takes an older one, and one that cannot understand a peer reconnects. Its log
- * line then has the field `invalid`, by which the simulator notices the fallback, whatever the message says.
+ * A server that cannot read a snapshot takes an older one, and one that cannot understand a peer reconnects. The result
+ * is correct, which would hide a bug in the writer or the reader. So the server reports each such fallback.
  */
-import type { Context } from "../actor.ts";
+import type { Context, Facts, Refusal } from "../actor.ts";
 
-/** `order`: proposals and commits out of order. `digest`: a tree that lacks the digest of its txn. */
-export type Invalid = "file" | "message" | "order" | "digest";
+export type Invalid = Exclude<Refusal, "write">;
 
-/** For a `reason` to close a connection, which is logged later without that field. Returns it. */
+/** `failure`: why a write has failed. */
+type Fields = ({ readonly invalid: Invalid } | { readonly failure: string }) & Readonly<Record<string, unknown>>;
+
+/** Writes a log line, and reports it as a refusal. */
+export function logRefusal(facts: Facts, level: "debug" | "warn" | "error", message: string, fields: Fields): void {
+  facts.log(level, message, fields);
+  const { invalid: what = "write", failure, reason = failure, zxid } = fields;
+  const detail = typeof reason === "string" ? `${message}: ${reason}` : message;
+  facts.refused?.(what as Refusal, detail, typeof zxid === "number" ? zxid : undefined);
+}
+
+/** For a `reason` to close a connection, which is logged later without the field `invalid`. Returns it. */
 export function invalid(cx: Context, what: Invalid, reason: string): string {
-  cx.facts.log("debug", reason, { invalid: what });
+  logRefusal(cx.facts, "debug", reason, { invalid: what });
   return reason;
 }

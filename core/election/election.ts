@@ -2,8 +2,7 @@
  * A server's part in leader election, for as long as it runs: its phase, and what it does with a notification in each
  * (Java: FastLeaderElection.WorkerReceiver). The votes are counted in fast-leader-election.ts. The result only names a
  * prospective leader: Zab's discovery phase establishes it. A server "has a role" when it leads, follows or observes,
- * and "abstains" (casts no vote for a while) after it has failed to lead. `bugs` switches on deliberate bugs, for
- * tests. `cx.facts` takes events for logs and test checkers.
+ * and "abstains" (casts no vote for a while) after it has failed to lead.
  */
 import type { Context, Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";

@@ -408,6 +408,7 @@ export class Links {
   #refuse(cx: Context, link: Link, reason: string, invalid?: Invalid): undefined {
     const server = link.peer?.id ?? "unknown";
     cx.facts.log("warn", "closing an election connection", { server, reason, ...(invalid && { invalid }) });
+    if (invalid !== undefined) cx.facts.refused?.(invalid, `closing an election connection: ${reason}`);
     this.#drop(cx, link);
   }
 

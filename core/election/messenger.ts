@@ -7,6 +7,7 @@ import { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import type { Links } from "./links.ts";
 import type { Vote } from "./vote.ts";
+import { logRefusal } from "../base/invalid.ts";
 
 /**
  * Only a corrupt notification leads to this round, and one beyond it is ignored. The logical clock stops here, and
@@ -52,7 +53,7 @@ export class Messenger {
   read(cx: Context, from: number, bytes: Uint8Array, start: number, end: number): Notification | undefined {
     const n = readNotification(bytes, start, end);
     if (n !== undefined && n.round <= ROUND_MAX) return n;
-    cx.facts.log("warn", "ignoring a malformed election message", {
+    logRefusal(cx.facts, "warn", "ignoring a malformed election message", {
       server: from,
       bytes: end - start,
       invalid: "message",
@@ -68,7 +69,7 @@ export class Messenger {
       this.#text = text;
       this.#config = "error" in config ? undefined : config;
       if ("error" in config)
-        cx.facts.log("warn", "unreadable configuration in an election message", {
+        logRefusal(cx.facts, "warn", "unreadable configuration in an election message", {
           server: from,
           error: config.error,
           invalid: "message",

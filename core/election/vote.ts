@@ -1,7 +1,4 @@
-/**
- * Votes, and the pure predicates on them (Java: Vote, and the predicates of FastLeaderElection). `bugs` switches on
- * deliberate bugs, for tests.
- */
+/** Votes, and the pure predicates on them (Java: Vote, and the predicates of FastLeaderElection). */
 import type { Zxid } from "../base/zxid.ts";
 import type { Bugs } from "../mutants.ts";
 import { NO_BUGS } from "../mutants.ts";

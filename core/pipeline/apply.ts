@@ -1,7 +1,6 @@
 /**
  * Applies committed txns to the tree and writes their replies (Java: FinalRequestProcessor). A txn's watch events are
- * written before its reply, because the tree triggers them while it changes. `cx.facts` takes events for logs and test
- * checkers.
+ * written before its reply, because the tree triggers them while it changes.
  */
 import type { Context } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -21,6 +20,7 @@ import type { Replies } from "./replies.ts";
 import type { Origin, Request } from "./request.ts";
 import type { ServerState } from "./state.ts";
 import { NamespaceCounter } from "./summary.ts";
+import { logRefusal } from "../base/invalid.ts";
 
 export class ApplyStage implements TreeListener {
   readonly #state: ServerState;
@@ -152,7 +152,7 @@ export class ApplyStage implements TreeListener {
 
   #digestMismatch(cx: Context, zxid: Zxid): void {
     this.#state.stats.count("digest_mismatches_count");
-    cx.facts.log("error", "the tree differs from what its leader predicted", { zxid, invalid: "digest" });
+    logRefusal(cx.facts, "error", "the tree differs from what its leader predicted", { zxid, invalid: "digest" });
   }
 
   nodeCreated(path: string, zxid: Zxid, node: NodeRef): void {

@@ -1,7 +1,6 @@
 /**
  * Logs txns, and passes them to the next stage in order once they are durable (Java: SyncRequestProcessor). Group
- * commit: one fsync runs at a time, and the txns that arrive meanwhile share the next. `bugs` switches on deliberate
- * bugs, for tests.
+ * commit: one fsync runs at a time, and the txns that arrive meanwhile share the next.
  */
 import type { Context, DiskOp, DiskOutcome, Millis } from "../actor.ts";
 import { Deque } from "../base/deque.ts";

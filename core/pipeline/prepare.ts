@@ -1,7 +1,7 @@
 /**
  * Turns write requests into txns (Java: PrepRequestProcessor). Each is validated against the tree plus the pending
  * changes, gets a zxid, and is encoded for the log. An invalid write takes a zxid too, and becomes an error txn. The
- * checks run in Java's order, so that the same error is reported. `bugs` switches on deliberate bugs, for tests.
+ * checks run in Java's order, so that the same error is reported.
  */
 import type { Context, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";

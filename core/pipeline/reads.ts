@@ -1,6 +1,6 @@
 /**
  * Answers reads from the tree (Java: FinalRequestProcessor's read cases). The caller orders them behind the session's
- * own writes. `bugs` switches on deliberate bugs, for tests.
+ * own writes.
  */
 import type { Context, Millis } from "../actor.ts";
 import { checkAcl, maskDigestIds } from "../auth/acl.ts";

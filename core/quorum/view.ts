@@ -1,7 +1,6 @@
 /**
  * This server's active configuration and the newest proposed one (Java: QuorumPeer's quorumVerifier and
- * lastSeenQuorumVerifier). While they differ, a decision needs a quorum of each. `bugs` switches on deliberate bugs,
- * for tests.
+ * lastSeenQuorumVerifier). While they differ, a decision needs a quorum of each.
  */
 import type { Address } from "../actor.ts";
 import type { Bugs } from "../mutants.ts";

@@ -1,7 +1,6 @@
 /**
  * The data that a member keeps across roles: tree, sessions, log and the last committed txns (Java: ZKDatabase,
- * ZOOKEEPER-2678). Between roles it equals the log on disk, so a vote never understates the log. `bugs` switches on
- * deliberate bugs, for tests. `cx.facts` takes events for logs and test checkers.
+ * ZOOKEEPER-2678). Between roles it equals the log on disk, so a vote never understates the log.
  */
 import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";

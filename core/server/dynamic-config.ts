@@ -19,6 +19,7 @@ import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
 import { StorageError } from "../storage/disk-runner.ts";
 import { replaceFile } from "../storage/small-file.ts";
 import { editStaticConfig, namesDynamicFile } from "./static-config.ts";
+import { logRefusal } from "../base/invalid.ts";
 
 const DIRECTORY = "conf" as DirectoryName;
 const STATIC_FILE_MAX: number = 1024 * 1024;
@@ -93,7 +94,7 @@ export class DynamicConfigFiles {
       kind === "propose" ? this.#writeProposed(io, config) : this.#writeActive(io, config);
     this.#disk.run(cx, write, (then, error) => {
       if (error instanceof StorageError) {
-        then.facts.log("warn", "the configuration of the ensemble could not be written", {
+        logRefusal(then.facts, "warn", "the configuration of the ensemble could not be written", {
           what: kind === "propose" ? "proposed" : "in force",
           version: zxidHex(config.version),
           reason: error.message,

@@ -1,6 +1,6 @@
 /**
  * Counts how often in a row this server began to lead or follow (a "role") and failed before it served clients, and
- * derives the delay before the next election. `bugs` switches on deliberate bugs, for tests.
+ * derives the delay before the next election.
  */
 import type { Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";

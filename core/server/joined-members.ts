@@ -15,6 +15,7 @@ import { attempt, StorageError } from "../storage/disk-runner.ts";
 import { storedCurrentEpoch } from "../storage/epochs.ts";
 import { fileIn, SNAPSHOT_DIRECTORY } from "../storage/files.ts";
 import { readSmallFile, smallFileText, SmallFileWriter, writeSmallFile } from "../storage/small-file.ts";
+import { logRefusal } from "../base/invalid.ts";
 
 export const JOINED_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "joinedMembers");
 
@@ -121,6 +122,6 @@ export class JoinedMembers {
   /** Not fatal: the set stays in memory until a retry succeeds. */
   #onFailure(cx: Context, error: StorageError): void {
     this.#retryAt = cx.now + DISK_RETRY_INTERVAL;
-    cx.facts.log("warn", "the list of joined members could not be written", { failure: error.message });
+    logRefusal(cx.facts, "warn", "the list of joined members could not be written", { failure: error.message });
   }
 }

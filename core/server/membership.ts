@@ -3,7 +3,6 @@
  * QuorumPeer.setQuorumVerifier, setLastSeenQuorumVerifier, processReconfig). With reconfiguration disabled,
  * configurations from other servers are ignored. Snapshots and logs may be copied from another ensemble, so a
  * configuration found in them is used ("counts") only if this ensemble proposed it (`isOwn`; own-members.ts decides).
- * `bugs` switches on deliberate bugs, for tests. `cx.facts` takes events for logs and test checkers.
  */
 import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";

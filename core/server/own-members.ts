@@ -21,6 +21,7 @@ import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
 import { attempt } from "../storage/disk-runner.ts";
 import { fileIn, SNAPSHOT_DIRECTORY } from "../storage/files.ts";
 import { readSmallFile, smallFileText, SmallFileWriter, writeSmallFile } from "../storage/small-file.ts";
+import { logRefusal } from "../base/invalid.ts";
 
 const OWN_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "ownMembers");
 /** 0.2.0 listed a checksum for each list of members, so it reads the version, which is longer, as one that none has. */
@@ -47,7 +48,7 @@ export class OwnMembers {
       OWN_MEMBERS,
       () => this.#text,
       (cx, error) =>
-        cx.facts.log("warn", "the record of this ensemble's members could not be written", { failure: error.message }),
+        logRefusal(cx.facts, "warn", "the record of this ensemble's members could not be written", { failure: error.message }),
     );
   }
 

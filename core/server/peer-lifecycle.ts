@@ -2,7 +2,6 @@
  * The main loop of an ensemble member (Java: QuorumPeer.run): recover, elect, take a role (lead, follow or observe),
  * serve, settle (finish the role's disk writes), and elect again. No other file changes the phase (peer-phase.ts). A
  * member with lost or damaged data does not vote until it has a leader's snapshot: see `rejoin`, `repair` and `loss`.
- * `bugs` switches on deliberate bugs, for tests. `cx.facts` takes events for logs and test checkers.
  */
 import type { Context, DiskOp, DiskOutcome, Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
@@ -297,7 +296,10 @@ export class PeerLifecycle {
     const { role, roleState } = this.active;
     const hasServed = this.active.kind === "serving";
     if (next.kind === "stop") cx.facts.log("info", "stopping", {});
-    else cx.facts.log("warn", "leaving the role", { role: role.kind, epoch: role.epoch, reason });
+    else {
+      cx.facts.leftRole?.(role.kind, reason);
+      cx.facts.log("warn", "leaving the role", { role: role.kind, epoch: role.epoch, reason });
+    }
     this.backoff.onRoleEnded(role.kind, this.election.vote.leader, hasServed, reason === QUORUM_LOST);
     if (hasServed) {
       this.#unavailableSince = cx.now;

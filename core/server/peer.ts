@@ -2,7 +2,6 @@
  * A member of an ensemble (Java: QuorumPeer). This class is the interface that the host, the roles (leader and learner,
  * in zab/), the election and the client port call. Most methods only delegate, and are documented in those interfaces.
  * peer-events.ts routes events, and peer-lifecycle.ts decides what the member does next.
- * `bugs` switches on deliberate bugs, for tests. `cx.facts` takes events for logs and test checkers.
  */
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, Port } from "../actor.ts";
 import { Prng } from "../base/prng.ts";

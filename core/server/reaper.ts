@@ -1,6 +1,6 @@
 /**
  * Deletes empty containers and expired TTL nodes by submitting txns (Java: ContainerManager). The prepare stage checks
- * each node again, so a node that is back in use stays. `bugs` switches on deliberate bugs, for tests.
+ * each node again, so a node that is back in use stays.
  */
 import type { Context, Millis } from "../actor.ts";
 import { Deque } from "../base/deque.ts";

@@ -4,7 +4,7 @@
  * in the ensemble before. Then it needs a repair (a leader's snapshot; repair.ts), and follows no leader until it has
  * rebuilt its acceptedEpoch (its "promises") from the other voters'. A member that gives its history up for the
  * ensemble's (`isOther`) needs a repair too. One with the data of another ensemble stays out of this one's elections.
- * docs/internals/recovery.md has the rules. `bugs` switches on deliberate bugs, for tests.
+ * docs/internals/recovery.md has the rules.
  */
 import type { Context, Millis } from "../actor.ts";
 import { packZxid } from "../base/zxid.ts";

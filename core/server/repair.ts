@@ -3,7 +3,7 @@
  * whose history is damaged may have lost txns that it acknowledged. It keeps its epochs and reports the zxid -1, which
  * our servers and Apache's count neither in an election nor in the quorum for a new epoch. It gets a snapshot from a
  * leader, and votes again once that leader's history up to NEWLEADER is durable. docs/internals/recovery.md has the
- * safety argument. `bugs` switches on deliberate bugs, for tests.
+ * safety argument.
  */
 import type { Context, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -97,6 +97,7 @@ export class Repair implements RoleRepair {
       result instanceof UnfinishedRepair ? yield* survivingZxid(io, config, onTree) : (result as DamageError).surviving;
     this.remains = yield* readRemains(io, config, readable);
     this.#begin(io.cx, result.message);
+    io.cx.facts.mark?.("repairStarted", result.message);
     io.cx.facts.log("error", REPAIR_STARTED, { damage: result.message });
     const tree = emptyTree(config);
     tree.lastProcessedZxid = ZXID_NONE;
@@ -112,6 +113,7 @@ export class Repair implements RoleRepair {
       ? `server ${witness} knows this server as a member, so ${isSeeded ? "the data that it had has been replaced" : "its data is lost"}`
       : `server ${witness} has a history, and does not record which members have joined`;
     this.#begin(cx, damage);
+    if (isSeeded) cx.facts.mark?.("repairOfSeeded");
     cx.facts.log(isListed ? "error" : "warn", isSeeded ? REPAIR_OF_SEEDED : REPAIR_OF_EMPTY, { damage });
   }
 
@@ -135,6 +137,7 @@ export class Repair implements RoleRepair {
       this.isFinishing = false;
       this.damage = undefined;
       this.#parts.stats.count("repairs_finished");
+      later.facts.mark?.("repairFinished");
       later.facts.log("warn", REPAIR_FINISHED, { milliseconds: later.now - this.#since });
       then(later);
     });

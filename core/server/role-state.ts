@@ -1,7 +1,7 @@
 /**
  * The objects that a server builds on its database for one role (one term as leader, follower or observer): the request
  * pipeline's shared state, reads, snapshots, and the expiry of sessions and nodes. An ensemble member makes a new set
- * for each role and after SNAP or TRUNC; a standalone server has one. `bugs` switches on deliberate bugs, for tests.
+ * for each role and after SNAP or TRUNC; a standalone server has one.
  */
 import type { Context, Millis } from "../actor.ts";
 import { checkAcl, NO_IDS } from "../auth/acl.ts";
@@ -73,6 +73,7 @@ export class RoleState {
     if (sessions.earliest() <= cx.now) {
       for (const session of sessions.takeExpired(cx.now, limits.expiriesPerTurn)) {
         stats.count("stale_sessions_expired");
+        cx.facts.mark?.("sessionExpired", formatSession(session));
         cx.facts.log("info", "session expired", { session: formatSession(session) });
         if (!bugs.expiredNotClosed) this.closeSession(cx, session);
       }

@@ -1,7 +1,4 @@
-/**
- * What a standalone server and a member of an ensemble both keep for the life of their process. `cx.facts` takes events
- * for logs and test checkers.
- */
+/** What a standalone server and a member of an ensemble both keep for the life of their process. */
 import type { Context } from "../actor.ts";
 import { AuthProviders } from "../auth/providers.ts";
 import type { Prng } from "../base/prng.ts";

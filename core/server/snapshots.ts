@@ -1,7 +1,7 @@
 /**
  * Takes snapshots and purges old files while requests are served (Java: SyncRequestProcessor's snapshot thread,
  * DatadirCleanupManager). One snapshot at a time: one that comes due meanwhile is skipped. A failed snapshot is logged,
- * and the next one tries again. `bugs` switches on deliberate bugs, for tests.
+ * and the next one tries again.
  */
 import type { Context, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -14,6 +14,7 @@ import { StorageError } from "../storage/disk-runner.ts";
 import { displayName } from "../storage/files.ts";
 import { autopurge } from "../storage/purge.ts";
 import { SnapshotWriter } from "../storage/snapshot-writer.ts";
+import { logRefusal } from "../base/invalid.ts";
 
 export class Snapshots {
   readonly #state: ServerState;
@@ -84,6 +85,7 @@ export class Snapshots {
   #onFailed(cx: Context, file: string, failure: string): void {
     if (this.#state.bugs.snapshotFailureEnds) return cx.halt(EXIT_UNEXPECTED_ERROR, `no snapshot: ${failure}`);
     this.#state.stats.count("snapshot_error_count");
-    cx.facts.log("error", "could not write a snapshot; the older ones and the log are as they were", { file, failure });
+    cx.facts.mark?.("snapshotFailed");
+    logRefusal(cx.facts, "error", "could not write a snapshot; the older ones and the log are as they were", { file, failure });
   }
 }

@@ -1,6 +1,6 @@
 /**
  * A server without an ensemble (Java: ZooKeeperServerMain, ZooKeeperServer). It recovers, serves clients, and keeps its
- * log and snapshots. This class routes events to the parts. `cx.facts` takes events for logs and test checkers.
+ * log and snapshots. This class routes events to the parts.
  */
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, Port } from "../actor.ts";
 import { KeyedMap } from "../base/keyed-map.ts";

@@ -4,8 +4,7 @@
  * Each is decimal text without a newline in the snapshot directory, as Java writes it.
  *
  * On disk, accepted >= current >= epoch of the last txn, and neither decreases within one history. A value takes effect
- * in memory only once it is durable (ZOOKEEPER-2307). The roles decide when to raise them. `bugs` switches on
- * deliberate bugs, for tests. `cx.facts` takes events for logs and test checkers.
+ * in memory only once it is durable (ZOOKEEPER-2307). The roles decide when to raise them.
  */
 import type { Context, DiskOp, FileName } from "../actor.ts";
 import { epochOf } from "../base/zxid.ts";
@@ -18,6 +17,7 @@ import type { DiskIo, DiskJob, DiskRunner } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
 import { SNAPSHOT_DIRECTORY, displayName, fileIn, temporaryNameOf } from "./files.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
+import { logRefusal } from "../base/invalid.ts";
 
 export type EpochDone = (cx: Context, ok: boolean) => void;
 
@@ -178,7 +178,7 @@ export class Epochs {
     this.#isBusy = false;
     if (error instanceof StorageError) {
       this.writeFailure = error.message;
-      cx.facts.log("error", EPOCH_NOT_WRITTEN, { epoch, failure: error.message });
+      logRefusal(cx.facts, "error", EPOCH_NOT_WRITTEN, { epoch, failure: error.message });
     } else this.#publish(cx, file, epoch);
     done(cx, error === undefined);
     this.#next(cx);

@@ -1,7 +1,6 @@
 /**
  * From snapshots and logs to a tree: the newest snapshot that loads, and every logged txn after it (Java:
- * FileTxnSnapLog.restore). It changes no file. Files are read in chunks, so the tree bounds the memory needed. `bugs`
- * switches on deliberate bugs, for tests.
+ * FileTxnSnapLog.restore). It changes no file. Files are read in chunks, so the tree bounds the memory needed.
  */
 import type { Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
@@ -21,6 +20,7 @@ import type { HistoryFiles } from "./listing.ts";
 import { FUZZY_END_UNKNOWN, LogReplay } from "./log-replay.ts";
 import type { LoadedSnapshot } from "./snapshot-loading.ts";
 import { loadSnapshot } from "./snapshot-loading.ts";
+import { logRefusal } from "../base/invalid.ts";
 
 export interface History extends SnapshotSearch {
   readonly tree: DataTree;
@@ -109,12 +109,13 @@ function* loadNewest(
       return search;
     }
     if (outcome.kind === "incomplete") {
-      facts.log("warn", "ignoring an incomplete snapshot", { file, reason: outcome.reason, invalid: "file" });
+      logRefusal(facts, "warn", "ignoring an incomplete snapshot", { file, reason: outcome.reason, invalid: "file" });
       search.incomplete.push(snapshot);
       continue;
     }
     const { message, code } = outcome.error;
-    facts.log("warn", "a snapshot cannot be loaded, trying the one before", { file, reason: message, invalid: "file" });
+    facts.mark?.("snapshotSkipped");
+    logRefusal(facts, "warn", "a snapshot cannot be loaded, trying the one before", { file, reason: message, invalid: "file" });
     if (!bugs.brokenSnapshotIgnored)
       search.broken.push({ ...snapshot, error: new StorageError(`${file}: ${message}`, code) });
   }

@@ -190,6 +190,7 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   const keeps = kind === "aside" || kind === "replaced";
   if (kind === undefined || (kind === "truncate" ? zxid === undefined : keeps !== (when !== undefined)))
     throw new StorageError("it cannot be understood");
+  io.cx.facts.mark?.("rewriteResumed");
   io.cx.facts.log("warn", "finishing a change to the history that was interrupted", { change: text });
   const snapshot = fileIn(SNAPSHOT_DIRECTORY, subject);
   if (kind === "restore") return yield* keepRestored(io, snapshot);

@@ -1,7 +1,6 @@
 /**
  * Replays the transaction logs onto a tree and the session table (Java: FileTxnSnapLog.fastForwardFromEdits,
- * processTransaction), and detects missing txns. txn-log-reader.ts splits the files into entries. `bugs` switches on
- * deliberate bugs, for tests.
+ * processTransaction), and detects missing txns. txn-log-reader.ts splits the files into entries.
  */
 import type { Context, Millis } from "../actor.ts";
 import { Deque } from "../base/deque.ts";
@@ -31,6 +30,7 @@ import type { TornTail } from "./torn-tail.ts";
 import { findTornTail } from "./torn-tail.ts";
 import type { LogStep } from "./txn-log-reader.ts";
 import { TxnLogReader, zxidIn } from "./txn-log-reader.ts";
+import { logRefusal } from "../base/invalid.ts";
 
 /** A txn as it is in the log and on the quorum's wire: header, record, digest. */
 export interface LoggedTxn {
@@ -219,7 +219,10 @@ export class LogReplay {
       throw this.#damageAt("the file ends inside its header", 0);
     }
     if (reader.entryCount === 0) this.emptyLogs.push(log);
-    if (!reader.endedCleanly) cx.facts.log("info", "a transaction log ends in a partial entry", { file: this.#name() });
+    if (!reader.endedCleanly) {
+      cx.facts.mark?.("partialEntryIgnored");
+      cx.facts.log("info", "a transaction log ends in a partial entry", { file: this.#name() });
+    }
   }
 
   #onEntry(cx: Context, reader: TxnLogReader): void {
@@ -253,7 +256,7 @@ export class LogReplay {
   #skipRepeated(cx: Context, zxid: Zxid): void {
     if (this.#repeats) return;
     this.#repeats = true;
-    cx.facts.log("warn", "a log repeats transactions that an earlier one has: skipping them", {
+    logRefusal(cx.facts, "warn", "a log repeats transactions that an earlier one has: skipping them", {
       file: this.#name(),
       zxid: formatZxid(zxid),
       after: formatZxid(this.#lastZxid),

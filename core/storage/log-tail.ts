@@ -7,8 +7,7 @@
  * (ZOOKEEPER-3231). Inside an epoch the zxids show a gap. Between epochs, a snapshot whose zxid is in no log shows one.
  *
  * A first pass checks all logs before any txn is returned, because txns before a gap may never have been committed, and
- * a DIFF cannot turn into a SNAP. The txns after a SNAP need no such pass: this leader has logged them all. `bugs`
- * switches on deliberate bugs, for tests.
+ * a DIFF cannot turn into a SNAP. The txns after a SNAP need no such pass: this leader has logged them all.
  */
 import { counterOf, epochOf, formatZxid, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";

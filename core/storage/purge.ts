@@ -20,6 +20,7 @@ import type { HistoryFiles } from "./listing.ts";
 import { entriesOf } from "./listing.ts";
 import { hasValidChecksum, whyIncomplete } from "./snapshot-loading.ts";
 import { invariant } from "../invariant.ts";
+import { logRefusal } from "../base/invalid.ts";
 
 /** Java: DatadirCleanupManager and PurgeTxnLog both insist on it. */
 export const RETAINED_MIN = 3;
@@ -70,7 +71,7 @@ export function* autopurge(io: DiskIo, config: ServerConfig, options: PurgeOptio
   });
   const { facts } = io.cx;
   if (failure !== undefined)
-    facts.log("warn", "old snapshots and logs cannot be removed", { removed: removed.length, failure });
+    logRefusal(facts, "warn", "old snapshots and logs cannot be removed", { removed: removed.length, failure });
   else if (removed.length > 0) facts.log("info", "removed old snapshots and logs", { removed: removed.length });
 }
 

@@ -43,6 +43,7 @@ import { checkStrayFiles } from "./stray-files.ts";
 import { cutTornTail } from "./torn-tail.ts";
 import { Lineage } from "./lineage-file.ts";
 import { hasTxnsBetween } from "./lineage.ts";
+import { logRefusal } from "../base/invalid.ts";
 
 export interface Recovered {
   readonly tree: DataTree;
@@ -150,7 +151,7 @@ function recoveredFrom(io: DiskIo, history: History): Recovered {
   const { tree, sessions, loaded, snapshotLoadTime, replay } = history;
   const { txnsReplayed, digestMismatches } = replay;
   if (digestMismatches > 0) {
-    io.cx.facts.log("error", "the tree does not have the digest it had when its transactions were logged", {
+    logRefusal(io.cx.facts, "error", "the tree does not have the digest it had when its transactions were logged", {
       mismatches: digestMismatches,
       firstAt: formatZxid(replay.firstMismatchAt),
       invalid: "digest",
@@ -212,6 +213,7 @@ function* makeDurable(io: DiskIo, config: ServerConfig, logs: readonly LogFile[]
   const ops: DiskOp[] = [];
   // The next log is named after the next txn, so an empty log must not have that name.
   for (const { file } of empty.filter(({ zxid }) => zxid > tree.lastProcessedZxid)) {
+    cx.facts.mark?.("emptyLogRemoved");
     cx.facts.log("warn", "removing a transaction log without a complete entry", {
       file: displayName(file, config.description),
     });

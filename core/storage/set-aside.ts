@@ -43,6 +43,7 @@ export function* setAside(io: DiskIo, time: Millis, files: readonly FileName[] =
 export function* logSetAside(io: DiskIo, { dataDir, dataLogDir }: ServerDescription, time: Millis): DiskJob<boolean> {
   const [inData, inLog] = yield* holdsFiles(io, time);
   if (!inData && !inLog) return false;
+  io.cx.facts.mark?.("historySetAside");
   io.cx.facts.log("warn", HISTORY_SET_ASIDE, {
     ...(inData && { dataDir: `${dataDir}/set-aside.${time}` }),
     ...(inLog && { dataLogDir: `${dataLogDir}/set-aside.${time}` }),

@@ -4,7 +4,7 @@
  * decides when to begin, and how long to pause between slices.
  *
  * The file gets its final name when it is complete and synced, so no crash leaves half a snapshot under that name, even
- * if one of the same zxid is replaced. `bugs` switches on deliberate bugs, for tests.
+ * if one of the same zxid is replaced.
  */
 import { SNAPSHOT_STRETCH_BYTES } from "../limits.ts";
 import type { Context, DiskOp, FileName, Millis } from "../actor.ts";

@@ -93,6 +93,7 @@ export function* cutTornTail(io: DiskIo, description: ServerDescription, { file,
   }
   yield* explain(name, io.must(io.cx.truncate(file, offset)));
   yield* explain(name, io.must(io.cx.sync(file)));
+  io.cx.facts.mark?.("tornTailCut");
   io.cx.facts.log("warn", TORN_TAIL_CUT, { file: name, offset, copy: displayName(copy, description) });
 }
 

@@ -8,8 +8,6 @@
  * - The files that will remain are checked first: a snapshot must load, and the logs must reach the zxid without a gap.
  * - Zxids cannot show a gap at the end of an epoch, but a newer snapshot named after a txn that the logs lack does. A
  *   crash during SNAP leaves such a gap, and so does Java's SNAP.
- *
- * `bugs` switches on deliberate bugs, for tests.
  */
 import type { DiskError, FileName, Millis } from "../actor.ts";
 import { counterOf, epochOf, formatZxid, nextZxid } from "../base/zxid.ts";

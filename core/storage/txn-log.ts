@@ -3,8 +3,7 @@
  * The pipeline decides when to sync and when to roll.
  *
  * A new file receives its first entry only when everything in the one before it is durable. Java writes both at once; a
- * crash between the two can then leave the later txns without the earlier ones. `bugs` switches on deliberate bugs, for
- * tests. `cx.facts` takes events for logs and test checkers.
+ * crash between the two can then leave the later txns without the earlier ones.
  */
 import type { Context, DiskOp, DiskOutcome, FileName, Millis } from "../actor.ts";
 import { copyBytes } from "../base/bytes.ts";

@@ -3,7 +3,7 @@
  * triggerWatch, with the modes of 3.9). It decides the order of events, and that a connection gets one event for one
  * change. A {@link Watcher} sends the events; catch-up.ts restores watches after a reconnect.
  *
- * Without any watches, an event costs two comparisons. `bugs` switches on deliberate bugs, for tests.
+ * Without any watches, an event costs two comparisons.
  */
 import { Deque } from "../base/deque.ts";
 import type { Zxid } from "../base/zxid.ts";

@@ -2,8 +2,7 @@
  * Replaces a server's history on disk: with a tree (SNAP, or a restored backup), or with its own truncated log (TRUNC)
  * (Java: Learner.syncWithLeader). The database in memory is replaced once the new one is durable, and nothing is
  * appended before that. A disk failure halts the server. The `lineage` file, which records the leader of each range
- * ("span") of zxids, is updated too. Files that are "set aside" are moved to a subdirectory for the operator. `bugs`
- * switches on deliberate bugs, for tests.
+ * ("span") of zxids, is updated too. Files that are "set aside" are moved to a subdirectory for the operator.
  */
 import type { Context, Millis, SyncMode } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";

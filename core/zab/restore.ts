@@ -149,6 +149,7 @@ export class Restore {
 }
 
 export function answerRestore(cx: Context, request: RestoreRequest, outcome: RestoreOutcome): void {
+  if (outcome.kind === "restored") cx.facts.mark?.("restored");
   if (outcome.kind === "restored") cx.facts.log("warn", RESTORE_FINISHED, { zxid: formatZxid(outcome.zxid) });
   request.done(outcome);
 }

@@ -5,7 +5,6 @@
 import type { Facts } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
 import { Peer } from "../../core/server/peer.ts";
-import { REPAIR_STARTED } from "../../core/server/repair.ts";
 import { StandaloneServer } from "../../core/server/standalone.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { ServeConfig } from "../config/file.ts";
@@ -22,9 +21,10 @@ export function dryRunRecovery(config: ServeConfig, findings: Findings): DataTre
   };
   const facts: Facts = {
     ...NO_FACTS,
+    mark(mark, damage) {
+      if (mark === "repairStarted") fail(`${damage}. The server would wait for a leader to repair it`);
+    },
     log(level, message, fields = {}) {
-      if (message === REPAIR_STARTED)
-        fail(`${String(fields["damage"])}. The server would wait for a leader to repair it`);
       if (finished || level === "debug" || level === "info") return;
       const details = Object.entries(fields).map(([key, value]) => ` ${key}=${String(value)}`);
       findings.add("warning", `${where}: a start would log: ${message}${details.join("")}`);

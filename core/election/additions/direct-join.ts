@@ -1,8 +1,7 @@
 /**
  * An addition to FastLeaderElection: a LOOKING server joins an existing leader on less evidence. Java requires both the
  * leader's own notification and a quorum of every configuration; each function here accepts less. To keep the evidence
- * fresh, a voter's entry in outofelection is removed when that voter is LOOKING again. `bugs` switches on deliberate
- * bugs, for tests.
+ * fresh, a voter's entry in outofelection is removed when that voter is LOOKING again.
  */
 import type { Context } from "../../actor.ts";
 import { PeerState } from "../../protocol/election-messages.ts";

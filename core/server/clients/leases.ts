@@ -6,8 +6,7 @@
  * session's timeout, because the client may have been silent for the other third.
  * - When the server closes a session's connection, the client gets a short time to read, and then a TCP reset.
  *
- * Apache has neither rule. Its servers serve until `syncLimit`, whatever a session's timeout is. `bugs` switches on
- * deliberate bugs, for tests.
+ * Apache has neither rule. Its servers serve until `syncLimit`, whatever a session's timeout is.
  */
 import type { ConnId, Context, Millis } from "../../actor.ts";
 import type { ServerConfig } from "../../config.ts";

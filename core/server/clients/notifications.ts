@@ -1,4 +1,4 @@
-/** Sends watch events to clients (Java: NIOServerCnxn.process). `bugs` switches on deliberate bugs, for tests. */
+/** Sends watch events to clients (Java: NIOServerCnxn.process). */
 import type { Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO } from "../../base/zxid.ts";

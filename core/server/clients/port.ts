@@ -1,7 +1,7 @@
 /**
  * The client port (Java: NIOServerCnxn): admission of connections, framing, four-letter words and flow control.
  * Sessions are in sessions.ts, requests in requests.ts and watch events in notifications.ts. turns.ts and output.ts
- * bound the work in one turn of the event loop. `bugs` switches on deliberate bugs, for tests.
+ * bound the work in one turn of the event loop.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../actor.ts";
 import { isLoopback } from "../../auth/ip-addresses.ts";

@@ -2,7 +2,7 @@
  * Keeps each connection's requests in order, and applies flow control (Java: ZooKeeperServer.processPacket,
  * CommitProcessor's queues per session). A read is answered at once, unless it must wait ("is parked") behind a write
  * of its connection. Writes go to the pipeline. A `Hold` is a reason to stop parsing a connection's input, and a turn
- * is one iteration of the event loop, whose work is limited. `bugs` switches on deliberate bugs, for tests.
+ * is one iteration of the event loop, whose work is limited.
  */
 import type { Context, Millis } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";

@@ -1,7 +1,6 @@
 /**
  * Creates, resumes and closes sessions, and maps each to its connection. The session tracker and the leader decide
- * whether a session exists. Java: ZooKeeperServer.processConnectRequest, finishSessionInit. `bugs` switches on
- * deliberate bugs, for tests.
+ * whether a session exists. Java: ZooKeeperServer.processConnectRequest, finishSessionInit.
  */
 import type { Context, Millis } from "../../actor.ts";
 import { formatSession, SESSION_NONE } from "../../base/ids.ts";
@@ -123,6 +122,7 @@ export class ClientSessions {
     const { shownZxid } = this.#state!.tree;
     if (request.lastZxidSeen <= shownZxid) return true;
     if (this.#state!.bugs.newerClientsAccepted) return true;
+    cx.facts.mark?.("newerClientRefused");
     cx.facts.log("info", "refused a client that has seen a newer state than this server's", {
       remote: link.remote,
       client: formatZxid(request.lastZxidSeen),
@@ -255,6 +255,7 @@ export class ClientSessions {
     if (this.#state === undefined || this.deadline() > cx.now) return;
     for (const id of this.#state.sessions.local.takeExpired(cx.now, this.#state.limits.expiriesPerTurn)) {
       this.#stats.count("stale_sessions_expired");
+      cx.facts.mark?.("localSessionExpired", formatSession(id));
       cx.facts.log("info", "local session expired", { session: formatSession(id) });
       this.onClosed(cx, id);
     }

@@ -3,10 +3,9 @@
  * acknowledged by a quorum, and committed in zxid order (Java: Leader.propose, processAck, tryToCommit,
  * ProposalRequestProcessor, AckRequestProcessor, CommitProcessor). The txns come from the pipeline's prepare stage.
  *
- * The leader acknowledges a txn like any follower, when it is durable in its own log. `bugs` switches on deliberate
- * bugs, for tests. `cx.facts` takes events for logs and test checkers.
+ * The leader acknowledges a txn like any follower, when it is durable in its own log.
  */
-import type { Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
+import type { Context, DiskOp, DiskOutcome, Millis, ServerMark } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";
 import { Deque } from "../../base/deque.ts";
 import { ZXID_COUNTER_MAX, ZXID_ZERO, counterOf } from "../../base/zxid.ts";
@@ -41,7 +40,7 @@ interface Barrier {
 
 /** Why this server stops leading. After a reconfig or a handover the others also know the next leader. */
 export type Ending =
-  | { readonly kind: "leave"; readonly reason: string }
+  | { readonly kind: "leave"; readonly reason: string; readonly mark?: ServerMark | undefined }
   | { readonly kind: "handover"; readonly designated: number }
   | { readonly kind: "reconfig"; readonly designated: number | undefined };
 
@@ -116,7 +115,7 @@ export class Broadcast implements TxnSink, LogSink {
     invariant(zxid === this.#lastProposed + 1, "a leader skips no zxid");
     if (counterOf(zxid) === ZXID_COUNTER_MAX && !this.#bugs.counterRollsOver) {
       // One more and the epoch's bits would change without an election (ZOOKEEPER-1277).
-      this.#ending = { kind: "leave", reason: "the epoch has run out of zxids" };
+      this.#ending = { kind: "leave", reason: "the epoch has run out of zxids", mark: "zxidsExhausted" };
       return;
     }
     if (request.txn!.type === OpCode.reconfig) this.#proposeConfig(cx, request);

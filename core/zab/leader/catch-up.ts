@@ -5,7 +5,7 @@
  *
  * Each txn is sent as PROPOSAL and COMMIT. In the event in which no committed txn is left to send, the leader also
  * queues NEWLEADER and the outstanding proposals, so none is missed. Sending obeys backpressure, so a learner's queue
- * stays bounded however far behind it is. `bugs` switches on deliberate bugs, for tests.
+ * stays bounded however far behind it is.
  */
 import type { Context, Millis, SyncMode } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
@@ -119,6 +119,7 @@ export class CatchUp {
     const plan = withBugs(sound, peer, last, committedLog, state.bugs);
     switch (plan.kind) {
       case "snap":
+        if (ensemble.forceSnapshotSync) cx.facts.mark?.("snapshotForced");
         return this.#beginSnapshot(cx, plan.why);
       case "disk":
         return this.#beginDisk(cx, peer);
@@ -274,7 +275,10 @@ export class CatchUp {
 
   #onBatch(cx: Context, batch: readonly LoggedTxn[]): void {
     if (batch.length === 0) return this.#onDiskEnd(cx);
-    if (!this.#announced) this.#announce(cx, "diff", this.#host.committedLog.max, "from the log on disk");
+    if (!this.#announced) {
+      cx.facts.mark?.("diffFromDisk");
+      this.#announce(cx, "diff", this.#host.committedLog.max, "from the log on disk");
+    }
     this.#ends = 0;
     this.#writeBatch(batch);
     if (this.#uncommitted.length === 0 || this.#host.committedLog.reaches(this.#sent)) this.#sendNext(cx);

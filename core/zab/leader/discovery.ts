@@ -5,7 +5,7 @@
  *
  * While a reconfiguration is pending, both configurations need a quorum: the new one may be active elsewhere, and a
  * leader that uses only that one must not choose the same epoch. (Java uses only the active one.) The leader itself
- * must vote in one of them, and be part of each quorum (ZOOKEEPER-1270). `bugs` switches on deliberate bugs, for tests.
+ * must vote in one of them, and be part of each quorum (ZOOKEEPER-1270).
  */
 import type { Zxid } from "../../base/zxid.ts";
 import type { Bugs } from "../../mutants.ts";

@@ -4,10 +4,9 @@
  * learner-handler.ts, the synchronization of one learner in catch-up.ts, and proposals and commits in broadcast.ts.
  *
  * To restore a backup, the leader "hands over" to the server that has the backup, which then leads the next epoch. The
- * role ends only at the end of an event, so it never disappears under a caller. `bugs` switches on deliberate bugs, for
- * tests. `cx.facts` takes events for logs and test checkers.
+ * role ends only at the end of an event, so it never disappears under a caller.
  */
-import type { Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
+import type { Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, ServerMark } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO, epochOf, packZxid } from "../../base/zxid.ts";
@@ -195,7 +194,7 @@ export class Leader implements Role, LearnerEvents {
 
   onDeadline(cx: Context): void {
     this.#install?.job.onDeadline(cx);
-    if (cx.now >= this.#phaseEnds) this.#end(WAITED_FOR[this.#phase] ?? "too slow");
+    if (cx.now >= this.#phaseEnds) this.#end(WAITED_FOR[this.#phase] ?? "too slow", this.#phase === "synchronizing" ? "initLimitPassed" : undefined);
     if (this.isEnding) return;
     this.#broadcast?.onDeadline(cx);
     this.#learners.onDeadline(cx);
@@ -212,6 +211,7 @@ export class Leader implements Role, LearnerEvents {
     if (this.#install?.abandon(cx) === false) return;
     // A client that was answered in this event still gets the answer.
     this.#host.replies.flush(cx);
+    if (ending.kind === "leave" && ending.mark !== undefined) cx.facts.mark?.(ending.mark);
     if (ending.kind === "reconfig") this.#host.leaveForConfig(cx, ending.designated);
     else if (ending.kind === "leave") this.#host.leave(cx, ending.reason);
     else {
@@ -254,7 +254,7 @@ export class Leader implements Role, LearnerEvents {
    * down.
    */
   #stepDownFor(cx: Context, id: number, accepted: number): void {
-    this.#host.epochs.setAccepted(cx, accepted, () => this.#end(`server ${id} has promised epoch ${accepted} before`));
+    this.#host.epochs.setAccepted(cx, accepted, () => this.#end(`server ${id} has promised epoch ${accepted} before`, "laterEpochAccepted"));
   }
 
   #considerEpoch(cx: Context): void {
@@ -409,7 +409,7 @@ export class Leader implements Role, LearnerEvents {
     const { view, myId, ensemble, state } = this.#host;
     // Ended sessions are kept for twice syncLimit: a learner's late requests arrive within syncLimit, or it is dropped.
     if (ensemble.localSessionsEnabled && this.#pings % (4 * ensemble.syncLimit) === 0) state.sessions.ended.turn();
-    if (!view.containsQuorum(this.#learners.supporters(cx, myId))) this.#end(QUORUM_LOST);
+    if (!view.containsQuorum(this.#learners.supporters(cx, myId))) this.#end(QUORUM_LOST, "quorumLost");
   }
 
   #beginPhase(cx: Context, phase: "promising" | "restoring" | "synchronizing"): void {
@@ -417,8 +417,8 @@ export class Leader implements Role, LearnerEvents {
     this.#phaseEnds = cx.now + this.#ticks(this.#host.ensemble.initLimit);
   }
 
-  #end(reason: string): void {
-    this.#ending ??= { kind: "leave", reason };
+  #end(reason: string, mark?: ServerMark): void {
+    this.#ending ??= { kind: "leave", reason, mark };
   }
 
   // Requests of local clients

@@ -3,8 +3,7 @@
  * LearnerHandler, Leader.LearnerCnxAcceptor). leader.ts chooses the epoch, and decides when the leader is established.
  * A learner that `takesExtensions` also understands Vivarium's extra packets, which serve the restore of a backup.
  *
- * A malformed, late or unexpected packet only closes that learner's connection, with one line in the log. `bugs`
- * switches on deliberate bugs, for tests.
+ * A malformed, late or unexpected packet only closes that learner's connection, with one line in the log.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../actor.ts";
 import { invalid } from "../../base/invalid.ts";

@@ -1,8 +1,7 @@
 /**
  * Handles the packets that a synced learner sends for its clients: forwarded writes and syncs, session revalidations
  * and touches (Java: LearnerHandler.run, cases REQUEST, REVALIDATE and PING; Leader.revalidateSession,
- * LearnerSyncRequest). Each method returns a reason if the connection must be closed. `bugs` switches on deliberate
- * bugs, for tests.
+ * LearnerSyncRequest). Each method returns a reason if the connection must be closed.
  */
 import type { Context } from "../../actor.ts";
 import { invalid } from "../../base/invalid.ts";

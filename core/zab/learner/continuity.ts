@@ -13,6 +13,7 @@ import type { Spans } from "../../storage/lineage.ts";
 import { spanOf } from "../../storage/lineage.ts";
 import type { RoleHost } from "../role.ts";
 import { trustsZxids } from "./own-history.ts";
+import { logRefusal } from "../../base/invalid.ts";
 
 interface Synchronization {
   readonly how: SyncMode;
@@ -94,6 +95,6 @@ export class Continuity {
 
 function reportGap(cx: Context, last: Zxid, zxid: Zxid): string {
   const expected = formatZxid(nextZxid(last));
-  cx.facts.log("warn", "the leader skipped zxids", { zxid: formatZxid(zxid), expected, invalid: "order" });
+  logRefusal(cx.facts, "warn", "the leader skipped zxids", { zxid: formatZxid(zxid), expected, invalid: "order" });
   return `the leader's txns do not continue ${formatZxid(last)}`;
 }

@@ -1,7 +1,6 @@
 /**
  * A learner's handshake with its leader: FOLLOWERINFO, LEADERINFO and ACKEPOCH (Java: Learner.registerWithLeader).
- * ACKEPOCH is a promise to follow no earlier epoch, so acceptedEpoch is durable before it is sent. `bugs` switches on
- * deliberate bugs, for tests.
+ * ACKEPOCH is a promise to follow no earlier epoch, so acceptedEpoch is durable before it is sent.
  */
 import type { Context } from "../../actor.ts";
 import { ZXID_ZERO, epochOf, packZxid } from "../../base/zxid.ts";

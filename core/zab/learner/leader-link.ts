@@ -2,8 +2,7 @@
  * A learner's connection to its leader: connecting with retries, input and output buffers, the read timeout and
  * backpressure (Java: Learner.connectToLeader, readPacket, writePacket).
  *
- * All packets of one event go to the leader in one send, at the end of that event. `cx.facts` takes events for logs and
- * test checkers.
+ * All packets of one event go to the leader in one send, at the end of that event.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
@@ -124,8 +123,9 @@ export class LeaderLink {
     }
     if (cx.now >= this.#connectBy) return "the leader could not be reached in time";
     if (cx.now >= this.#retryAt) return this.#try(cx);
-    if (cx.now >= this.deadline()) return `the leader was silent for ${cx.now - this.#heardAt} ms`;
-    return undefined;
+    if (cx.now < this.deadline()) return undefined;
+    cx.facts.mark?.("syncLimitPassed");
+    return `the leader was silent for ${cx.now - this.#heardAt} ms`;
   }
 
   pause(cx: Context, reason: number): void {

@@ -4,12 +4,11 @@
  * packet is allowed in each phase. An unexpected packet ends the role, and the next election starts from the log.
  *
  * A leader that "takes extensions" runs Vivarium. It has extra packets for restoring a backup, and sends its lineage
- * (`spans`): a random id for each epoch, by which the learner detects that its own history has diverged. `bugs`
- * switches on deliberate bugs, for tests. `cx.facts` takes events for logs and test checkers.
+ * (`spans`): a random id for each epoch, by which the learner detects that its own history has diverged.
  */
 import type { Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
-import { invalid } from "../../base/invalid.ts";
+import { invalid, logRefusal } from "../../base/invalid.ts";
 import { counterOf, epochOf, formatZxid, packZxid } from "../../base/zxid.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { Reader } from "../../jute/reader.ts";
@@ -360,6 +359,7 @@ export class Learner implements Role {
   }
 
   #requestSnapshot(cx: Context, refusal: string): void {
+    cx.facts.mark?.("snapshotRequested");
     cx.facts.log("warn", "requesting a snapshot from the leader", { reason: refusal });
     if (this.#leaveOnceInstalled !== undefined) return this.#leave(cx, this.#leaveOnceInstalled);
     this.#host.repair.needsSnapshot = true;
@@ -383,8 +383,8 @@ export class Learner implements Role {
       case PacketType.proposal:
       case PacketType.commit:
         if (this.#isObserver && isLive) {
-          const fields = { zxid: formatZxid(zxid), invalid: "message" };
-          return cx.facts.log("warn", `an observer was sent ${packetName(type)}`, fields);
+          const fields = { zxid: formatZxid(zxid), invalid: "message" } as const;
+          return logRefusal(cx.facts, "warn", `an observer was sent ${packetName(type)}`, fields);
         }
         if (type === PacketType.commit) {
           if (this.#bugs.commitsDroppedInSyncWindow && !isLive && this.#phase !== "syncing") return;
@@ -399,7 +399,7 @@ export class Learner implements Role {
         if (this.#phase === "syncing") return this.#onNewLeader(cx, zxid, data);
         return this.#leaveForType(cx, packet);
       case PacketType.upToDate:
-        if (isLive) return cx.facts.log("error", "the leader said UPTODATE again", { invalid: "message" });
+        if (isLive) return logRefusal(cx.facts, "error", "the leader said UPTODATE again", { invalid: "message" });
         return this.#phase === "adopted" ? this.#onUpToDate(cx) : this.#leaveForType(cx, packet);
       case PacketType.sync:
         return isLive ? this.#onSync(cx) : this.#leaveForType(cx, packet);
@@ -427,7 +427,7 @@ export class Learner implements Role {
         return this.#onExtension(cx, packet);
       default:
         void (type satisfies never);
-        return cx.facts.log("warn", "the leader sent a packet of an unknown type", { type, invalid: "message" });
+        return logRefusal(cx.facts, "warn", "the leader sent a packet of an unknown type", { type, invalid: "message" });
     }
   }
 

@@ -3,8 +3,7 @@
  * is committed (Java: FollowerZooKeeperServer.logRequest and commit, pendingTxns, SyncRequestProcessor with
  * SendAckRequestProcessor). Synchronization and broadcast take the same path.
  *
- * For an invalid packet, methods return the reason why the role must end. `bugs` switches on deliberate bugs, for
- * tests. `cx.facts` takes events for logs and test checkers.
+ * For an invalid packet, methods return the reason why the role must end.
  */
 import type { Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";

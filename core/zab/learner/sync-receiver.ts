@@ -3,8 +3,7 @@
  * durable ("installed"), because nothing may be logged before.
  *
  * A large tree is freed before the new one is loaded, so that memory never holds both. Its files stay. If the transfer
- * then fails, the server reloads them before it leaves the role, so it never votes or serves with an empty tree. `bugs`
- * switches on deliberate bugs, for tests.
+ * then fails, the server reloads them before it leaves the role, so it never votes or serves with an empty tree.
  */
 import type { Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
