@@ -28,7 +28,7 @@ import { RealServer } from "./servers/controller.ts";
 import type { Fact, StartOptions, Point } from "./servers/messages.ts";
 import { pointOf, reaches } from "./servers/messages.ts";
 
-export interface WorldEvents extends Pick<ServerEvents, "fact" | "logged"> {
+export interface WorldEvents extends Pick<ServerEvents, "fact" | "reported"> {
   struck(fault: Fault): void;
   /** `unexpected`: no fault had killed or stopped it. */
   ended(server: RealServer, ending: ProcessEnd, unexpected: boolean): void;
@@ -134,7 +134,7 @@ export class RealWorld implements AnyWorld {
     const server = new RealServer(name, local, launch, restarts.length, startOptions, {
       started: () => this.network.setPresent(name, true),
       fact: (_server, fact) => this.#onFact(server, fact),
-      logged: (_server, log) => this.#events.logged(server, log),
+      reported: (_server, log) => this.#events.reported(server, log),
       blocked: (_server, fault) => this.#reached(server, fault),
       ended: (_server, ending, killed) => this.#ended(server, ending, killed),
     });

@@ -5,7 +5,6 @@
  */
 import type { Millis } from "../core/actor.ts";
 import { DELAYS_FAILOVER } from "../core/client/backoff.ts";
-import type { FactListener } from "../sim/faults/simulator.ts";
 import type { ScheduledFault } from "../sim/faults/table.ts";
 import { keepTripwires } from "../sim/world/kernel/tripwires.ts";
 import type { RunCoverage } from "./coverage.ts";
@@ -26,6 +25,7 @@ import type { Violation } from "./violation.ts";
 import { LIVENESS } from "./violation.ts";
 import { Runner } from "./runner.ts";
 import { World } from "./world.ts";
+import type { FactListener, Observer } from "../sim/faults/fact-listener.ts";
 
 export interface RunPlan extends BackendOptions {
   /** An exact schedule, or the kinds or names of the faults to generate one from. Default: `CLIENT_FAULTS`. */
@@ -74,7 +74,7 @@ export interface Outcome {
 
 export type Body = (world: World) => unknown;
 export interface RunObserver {
-  readonly listeners?: readonly FactListener[];
+  readonly listeners?: readonly (Observer | FactListener)[];
   attach?(runner: Runner, backend: SimulatedBackend): void;
   /** Called when the run has ended, whatever its outcome. */
   detach?(): void;

@@ -80,8 +80,8 @@ function attachCheckers(ensemble: Ensemble, seed: number): void {
   };
   const voters = majorityOf(ensemble.voters);
   const filesOf = (host: string) => ensemble.host(host).disk.files();
-  const { listener, truth } = ensembleCheckers(report, filesOf, new Set(ensemble.names), () => voters);
-  ensemble.world.hear(listener);
+  const { observers, truth } = ensembleCheckers(report, filesOf, new Set(ensemble.names), () => voters);
+  for (const observer of observers) ensemble.world.hear(observer);
   StepChecker.attach(ensemble, truth, report);
 }
 

@@ -1,15 +1,13 @@
-/**
- * Collects the events of real servers for the checkers and the timeline, and tracks their current state. Facts are the
- * protocol events that servers report; `a` and `b` are their arguments. `struck` receives each injected fault.
- */
+/** Collects the events of real servers for the checkers and the timeline, and tracks their current state. */
 import { Roles } from "../../sim/ensemble/ensemble.ts";
-import { ROLE_CODES, SYNC_CODES } from "../../sim/world/host/facts.ts";
 import type { Exit } from "../../sim/world/host/types.ts";
 import type { RealServer } from "../servers/controller.ts";
 import type { Fact } from "../servers/messages.ts";
-import { monotonicMicros } from "../servers/messages.ts";
+import { deliverFact, monotonicMicros } from "../servers/messages.ts";
 import { OrderedEvents } from "./ordered-events.ts";
 import type { WorldEvents } from "../world.ts";
+import type { Observer } from "../../sim/faults/fact-listener.ts";
+import { ROLE_CODES } from "../../sim/faults/fact-listener.ts";
 
 export class ServerEvents implements WorldEvents {
   readonly ordered: OrderedEvents = new OrderedEvents();
@@ -33,39 +31,33 @@ export class ServerEvents implements WorldEvents {
     this.#failed = failed;
   }
 
-  fact({ name: host }: RealServer, { at, name, a, b }: Fact): void {
+  fact({ name: host }: RealServer, fact: Fact): void {
     this.factCount++;
-    this.ordered.add(at, (listener) => listener.fact(host, name, a, b));
-    this.#roles.fact(host, name, a, b);
-    switch (name) {
-      case "applied":
-      case "recovered":
-        return void this.#last.set(host, Number(a));
-      case "synced":
-        return void (a === SYNC_CODES.snap && this.#snapshotZxids.set(host, b));
-      case "role":
-        if (b > 0) this.#last.set(host, Math.max(this.#lastOf(host), this.#snapshotZxids.get(host) ?? 0));
-        return void this.#snapshotZxids.delete(host);
-      case "committed":
-        this.committed = Math.max(this.committed, Number(a));
-        return;
-      case "sessionOpened":
-        return void this.#opened.add(a as bigint);
-      case "sessionClosed":
-        return void this.#closed.set(a as bigint, this.#lastOf(host));
-      default:
-    }
+    this.ordered.add(fact.at, (observer) => deliverFact(observer, host, fact));
+    for (const observer of [this.#roles, this.#state]) deliverFact(observer, host, fact);
   }
-  logged({ name }: RealServer, { at, line: [level, message, fields] }: Parameters<WorldEvents["logged"]>[1]): void {
-    this.ordered.add(at, (listener) => listener.log?.(name, level, message, fields));
+  readonly #state: Observer = {
+    onApplied: (host, zxid) => void this.#last.set(host, zxid),
+    onRecovered: (host, zxid) => void this.#last.set(host, zxid),
+    onSynced: (host, how, zxid) => void (how === "snap" && this.#snapshotZxids.set(host, zxid)),
+    onRole: (host, _role, epoch) => {
+      if (epoch > 0) this.#last.set(host, Math.max(this.#lastOf(host), this.#snapshotZxids.get(host) ?? 0));
+      this.#snapshotZxids.delete(host);
+    },
+    onCommitted: (_host, zxid) => void (this.committed = Math.max(this.committed, zxid)),
+    onSessionOpened: (_host, session) => void this.#opened.add(session),
+    onSessionClosed: (host, session) => void this.#closed.set(session, this.#lastOf(host)),
+  };
+  reported({ name }: RealServer, { at, call: [method, ...args] }: Parameters<WorldEvents["reported"]>[1]): void {
+    this.ordered.add(at, (observer) => observer[method]?.(name, ...(args as [never, never])));
   }
   struck(fault: Parameters<WorldEvents["struck"]>[0]): void {
-    this.ordered.add(monotonicMicros(), (listener) => listener.struck?.(fault));
+    this.ordered.add(monotonicMicros(), (observer) => observer.onFault?.(fault, fault));
   }
   ended(...[{ name }, { code, signal, stderr }, unexpected]: Parameters<WorldEvents["ended"]>): void {
     const exit: Exit = code === null ? { kind: "crashed" } : { kind: "halted", code, reason: stderr };
-    this.ordered.add(monotonicMicros(), (listener) => listener.ended?.(name, false, exit));
-    this.#roles.ended(name);
+    this.ordered.add(monotonicMicros(), (observer) => observer.onExit?.(name, false, exit));
+    this.#roles.onExit(name);
     if (unexpected) this.#failed(`${name} ended (${signal ?? `exit code ${code}`}): ${stderr}`, name);
   }
 

@@ -1,8 +1,7 @@
-/** Sorts the protocol events (facts) of all server processes by one clock after a run, for the checkers. */
+/** Sorts the protocol events of all server processes by one clock after a run, for the checkers. */
 import { Reader } from "../../core/jute/reader.ts";
 import type { TxnEntry } from "../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
-import { dispatcherOf } from "../../sim/checkers/all.ts";
 import { Agreement } from "../../sim/checkers/agreement.ts";
 import type { ReportViolation } from "../../sim/base/report-violation.ts";
 import type { Checker } from "../../sim/checkers/checker.ts";
@@ -11,16 +10,16 @@ import { Following } from "../../sim/checkers/following.ts";
 import { OneLeader } from "../../sim/checkers/one-leader.ts";
 import { CrashRecovery } from "../../sim/checkers/recovery.ts";
 import type { Micros } from "../../sim/base/time.ts";
-import type { FactListener } from "../../sim/faults/simulator.ts";
 import { checkHistory, rulesOf } from "../../sim/checkers/history/check-history.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import type { ClientHistory } from "../../sim/workload/history.ts";
 import type { Logs } from "./txn-logs.ts";
 import { monotonicMicros } from "../servers/messages.ts";
+import type { Observer } from "../../sim/faults/fact-listener.ts";
 
 interface Event {
   readonly at: Micros;
-  readonly deliver: (listener: FactListener) => void;
+  readonly deliver: (observer: Observer) => void;
 }
 
 export interface CheckInput {
@@ -56,11 +55,11 @@ export class OrderedEvents {
   }
 
   /** Delivers the events in order. `at` gets each event's time first, counted from `began`; earlier events get 0. */
-  deliver(began: Micros, listeners: readonly FactListener[], at: (instant: Micros) => void): void {
+  deliver(began: Micros, observers: readonly Observer[], at: (instant: Micros) => void): void {
     this.#events.sort((one, other) => one.at - other.at);
     for (const event of this.#events) {
       at(Math.max(0, event.at - began));
-      for (const listener of listeners) event.deliver(listener);
+      for (const observer of observers) event.deliver(observer);
     }
   }
 
@@ -75,15 +74,9 @@ export class OrderedEvents {
       following,
       new CrashRecovery(report, agreement),
     ];
-    const listener: FactListener = {
-      fact: dispatcherOf(checkers),
-      log: (...line) => following.log(...line),
-    };
     let now: Micros = 0;
-    const epochs: FactListener = {
-      fact: (host, name, a) => void (name === "adopted" && this.#adopted.push({ at: now, host, epoch: Number(a) })),
-    };
-    this.deliver(began, [listener, epochs], (instant) => (now = instant));
+    const epochs: Observer = { onAdopted: (host, epoch) => void this.#adopted.push({ at: now, host, epoch }) };
+    this.deliver(began, [...checkers, epochs], (instant) => (now = instant));
     const premises = new Map(checkers.map(({ name, premises: times }) => [name, times]));
     const chain = agreement.historyUpTo(tip, logs.payloads);
     if (chain === undefined) {

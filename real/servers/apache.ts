@@ -9,13 +9,13 @@ import path from "node:path";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import type { Micros } from "../../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
-import type { FactName } from "../../sim/world/host/facts.ts";
-import { ROLE_CODES } from "../../sim/world/host/facts.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import type { LocalServer } from "./layout.ts";
 import type { Launched, ProcessEvents } from "./server-process.ts";
 import { monotonicMicros } from "./messages.ts";
 import { fourLetterWord, modeOf } from "./four-letter-word.ts";
+import type { FactName } from "../../sim/faults/fact-listener.ts";
+import { ROLE_CODES } from "../../sim/faults/fact-listener.ts";
 
 /** The jars of Debian's libzookeeper-java (whose manifest lists the rest), libslf4j-java and liblog4j1.2-java. */
 export const DEBIAN_JARS: readonly string[] = ["zookeeper.jar", "slf4j-log4j12.jar", "log4j-1.2.jar"].map(

@@ -13,7 +13,7 @@ export interface ServerEvents {
   /** Its process was told to start, and will listen shortly. */
   started(server: RealServer): void;
   fact(server: RealServer, fact: Fact): void;
-  logged(server: RealServer, log: Message & { readonly kind: "log" }): void;
+  reported(server: RealServer, report: Message & { readonly kind: "report" }): void;
   /** It has reached a fault's trigger, a protocol event (`fact`), and is blocked until {@link RealServer.release}. */
   blocked(server: RealServer, fault: number): void;
   /** `killed`: by {@link RealServer.crash}. */
@@ -172,7 +172,7 @@ export class RealServer implements AnyHost {
 
   #message(process: Launched, line: Message): void {
     if (line.kind === "fact") return this.#events.fact(this, line);
-    if (line.kind === "log") return this.#events.logged(this, line);
+    if (line.kind === "report") return this.#events.reported(this, line);
     if (line.kind === "ready") return this.#startIfDue();
     if (process === this.#process) this.#events.blocked(this, line.fault);
   }

@@ -1,16 +1,17 @@
 /**
- * The line protocol between a server process and its parent. The server reports each protocol event (a fact, with its
- * arguments `a` and `b`), and blocks at a fault's trigger until the parent has injected the fault. Writes are
- * synchronous, so a report survives an immediate SIGKILL.
+ * The line protocol between a server process and its parent. The server reports each protocol event in the form of a
+ * `FactListener`, and blocks at a fault's trigger until the parent has injected the fault. Writes are synchronous, so a
+ * report survives an immediate SIGKILL.
  */
 import fs from "node:fs";
-import type { FactListener } from "../../sim/faults/simulator.ts";
-import type { FactName } from "../../sim/world/host/facts.ts";
 import type { Micros } from "../../sim/base/time.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { CHANNEL_FD } from "./member.ts";
+import { methodOf } from "../../sim/faults/fact-listener.ts";
+import type { FactListener, FactName, Observer } from "../../sim/faults/fact-listener.ts";
+import { ROLE_CODES, SYNC_CODES } from "../../sim/faults/fact-listener.ts";
 
 /** The settings that the parent sends to start a server. */
 export interface StartOptions {
@@ -38,7 +39,8 @@ export type Message =
   | { readonly kind: "ready" }
   /** The server is blocked until this fault has been injected. */
   | { readonly kind: "waits"; readonly fault: number }
-  | { readonly kind: "log"; readonly at: Micros; readonly line: readonly [string, string, Fields | undefined] }
+  /** A call of an observer's method that no trigger can name. */
+  | { readonly kind: "report"; readonly at: Micros; readonly call: readonly [method: Reported, ...args: never[]] }
   | Fact;
 export interface Fact {
   readonly kind: "fact";
@@ -47,7 +49,17 @@ export interface Fact {
   readonly a: number | bigint;
   readonly b: number;
 }
-type Fields = Readonly<Record<string, unknown>>;
+const REPORTED = ["onLeftRole", "onMark", "onRefused"] as const;
+type Reported = (typeof REPORTED)[number];
+
+/** Calls the observer's method for a protocol event, if it has one. */
+export function deliverFact(observer: Observer, host: string, { name, a, b }: Pick<Fact, "name" | "a" | "b">): void {
+  const keyIn = <Key extends string>(codes: Record<Key, number>): Key =>
+    (Object.keys(codes) as Key[]).find((key) => codes[key] === a)!;
+  if (name === "role") observer.onRole?.(host, keyIn(ROLE_CODES), b);
+  else if (name === "synced") observer.onSynced?.(host, keyIn(SYNC_CODES), b);
+  else observer[methodOf(name)]?.(host, a as never, b);
+}
 
 export function monotonicMicros(): Micros {
   return Number(process.hrtime.bigint() / 1000n);
@@ -70,13 +82,23 @@ export function parseMessage(text: string): Message {
   if (kind === "ready") return { kind };
   if (kind === "waits") return { kind, fault: Number(words[0]) };
   const at = Number(words[0]);
-  if (kind === "log") return { kind, at, line: JSON.parse(words.slice(1).join(" ")) as [string, string, Fields] };
+  if (kind === "report") return { kind, at, call: JSON.parse(words.slice(1).join(" ")) as [Reported] };
   const [, name, a, b] = words as [string, FactName, string, string];
   const isSession = name === "sessionOpened" || name === "sessionClosed";
   return { kind: "fact", at, name, a: isSession ? BigInt(a) : Number(a), b: Number(b) };
 }
 
 export class ParentChannel implements FactListener {
+  /** Register it beside the channel itself. */
+  readonly reports: Observer = Object.fromEntries(
+    REPORTED.map((method) => [
+      method,
+      (_host: string, ...args: readonly unknown[]) => {
+        const call = [method, ...args.filter((one) => one !== undefined)];
+        this.#send(`report ${monotonicMicros()} ${JSON.stringify(call)}`);
+      },
+    ]),
+  );
   #points: readonly Point[] = [];
 
   /** Reports that the modules are loaded, and blocks until the parent starts the server. Exits if the parent is gone. */
@@ -96,10 +118,6 @@ export class ParentChannel implements FactListener {
       // Block only after the host has flushed this event's output, which it does in an immediate.
       else process.nextTick(() => setImmediate(() => this.#ask(`waits ${point.fault}`)));
     }
-  }
-  log(_host: string, ...line: readonly unknown[]): void {
-    const text = JSON.stringify(line, (_key, value: unknown) => (typeof value === "bigint" ? String(value) : value));
-    this.#send(`log ${monotonicMicros()} ${text}`);
   }
 
   /** Blocks for one line. Undefined if the parent has exited; the server then stops (supervision.ts). */

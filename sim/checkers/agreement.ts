@@ -1,22 +1,19 @@
 /**
  * Checks that all servers apply one sequence of txns: a zxid has the same predecessor and yields the same tree
  * everywhere (TLA+: PrefixConsistency, Agreement, TotalOrder and GlobalPrimaryOrder are I3, I5, I6 and I8). This
- * includes the uncommitted txns that a server applies when its role ends. Facts are the protocol events that servers
- * report; `a` and `b` are their arguments. A tip is the last zxid of a history.
+ * includes the uncommitted txns that a server applies when its role ends. A tip is the last zxid of a history.
  *
  * Snapshots are fuzzy: a tree loaded from one may contain changes after its zxid. Its digests are compared again only
  * past the newest change that it can contain.
  */
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import { SYNC_CODES } from "../world/host/facts.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 import { DefaultMap } from "../base/default-map.ts";
 import { TXNS_MAX } from "../spec/histories.ts";
-
-const SUBSCRIBED_EVENTS = ["applied", "recovered", "synced", "established", "adopted"] as const;
+import type { SyncMode } from "../../core/actor.ts";
 
 interface Server {
   /** The last zxid applied; -1 after a SNAP or TRUNC replaced the tree. */
@@ -33,7 +30,6 @@ interface Applied {
 
 export class Agreement implements Checker {
   readonly name = "I3 I5 I6 I8 D6";
-  readonly hears: typeof SUBSCRIBED_EVENTS = SUBSCRIBED_EVENTS;
   readonly #report: ReportViolation;
   readonly #firstCounter: number;
   readonly #servers = new DefaultMap<string, Server>(() => ({ last: -1, newest: 0, fuzzyTo: 0 }));
@@ -114,29 +110,17 @@ export class Agreement implements Checker {
     return before !== undefined && before < zxid ? before : undefined;
   }
 
-  fact(host: string, name: (typeof SUBSCRIBED_EVENTS)[number], a: number | bigint, b: number): void {
-    switch (name) {
-      case "applied":
-        return this.#onApplied(host, Number(a), b);
-      case "recovered":
-        return this.#onRecovered(host, Number(a), b);
-      case "synced":
-        return this.#onSynced(host, Number(a));
-      case "established":
-        this.#tips.set(Number(a), b);
-        return;
-      case "adopted": {
-        const server = this.#servers.of(host);
-        // The snapshot is complete. It contains nothing newer than the newest txn that any server has applied.
-        if (server.fuzzyTo === Infinity) server.fuzzyTo = this.#newest;
-        return;
-      }
-      default:
-        name satisfies never;
-    }
+  onEstablished(_host: string, epoch: number, zxid: number): void {
+    this.#tips.set(epoch, zxid);
   }
 
-  #onApplied(host: string, zxid: number, digest: number): void {
+  onAdopted(host: string): void {
+    const server = this.#servers.of(host);
+    // The snapshot is complete. It contains nothing newer than the newest txn that any server has applied.
+    if (server.fuzzyTo === Infinity) server.fuzzyTo = this.#newest;
+  }
+
+  onApplied(host: string, zxid: number, digest: number): void {
     const server = this.#servers.of(host);
     const { last } = server;
     if (this.restores.has(zxid))
@@ -176,7 +160,7 @@ export class Agreement implements Checker {
     this.#report("D6", `${found}, ${known.by} ${known.digest.toString(16)}${this.explainDigests(host, known.by)}`);
   }
 
-  #onRecovered(host: string, zxid: number, digest: number): void {
+  onRecovered(host: string, zxid: number, digest: number): void {
     const server = this.#servers.of(host);
     server.last = zxid;
     // The recovered snapshot may contain txns that were applied but never reached the log.
@@ -185,10 +169,10 @@ export class Agreement implements Checker {
     if (zxid > server.fuzzyTo && this.#applied.has(zxid)) this.#compare(host, zxid, digest);
   }
 
-  #onSynced(host: string, how: number): void {
-    if (how === SYNC_CODES.diff) return;
+  onSynced(host: string, how: SyncMode): void {
+    if (how === "diff") return;
     const server = this.#servers.of(host);
     server.last = -1;
-    if (how === SYNC_CODES.snap) server.fuzzyTo = Infinity;
+    if (how === "snap") server.fuzzyTo = Infinity;
   }
 }

@@ -1,12 +1,9 @@
-/** A checker receives the protocol events (facts) that servers report, reports violations and counts its checks. */
-import type { FactListener } from "../faults/simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
+import type { Observer } from "../faults/fact-listener.ts";
 
-export interface Checker extends FactListener {
+/** A checker observes a run, reports violations and counts its checks. */
+export interface Checker extends Observer {
   /** The ids of the invariants that it checks. */
   readonly name: string;
-  /** The only facts that it receives. */
-  readonly hears: readonly FactName[];
   /** How many checks it made. If this is 0 after many runs, they never exercised the checker. */
   readonly premises: number;
 }

@@ -1,18 +1,16 @@
 /**
  * Checks that a committed txn is in every later leader's history, is never truncated, and stays durable on a quorum of
- * voters' disks. Facts are the protocol events that servers report; `a` and `b` are their arguments.
+ * voters' disks.
  */
 import { epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import { ROLE_CODES, SYNC_CODES } from "../world/host/facts.ts";
 import type { Agreement } from "./agreement.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import type { Electorate } from "../ensemble/electorate.ts";
 import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
-
-const SUBSCRIBED_EVENTS = ["committed", "established", "synced", "role", "adopted"] as const;
+import type { RoleName, SyncMode } from "../../core/actor.ts";
 
 export const TOO_FEW_COPIES = "was not durable on a quorum";
 
@@ -25,11 +23,11 @@ interface Established {
 
 export class Commits implements Checker {
   readonly name = "D1 D8";
-  readonly hears: typeof SUBSCRIBED_EVENTS = SUBSCRIBED_EVENTS;
   readonly #report: ReportViolation;
   readonly #disks: DiskTruth;
   readonly #agreement: Agreement;
   readonly #electorate: () => Electorate;
+  readonly #servers: ReadonlySet<string>;
   readonly #established: Established[] = [];
   /** The last zxid that each epoch's leader committed. */
   readonly #lastOf: Map<number, number> = new Map();
@@ -38,7 +36,14 @@ export class Commits implements Checker {
   #newest = 0;
   premises = 0; // The number of checks made.
 
-  constructor(report: ReportViolation, disks: DiskTruth, agreement: Agreement, electorate: () => Electorate) {
+  constructor(
+    report: ReportViolation,
+    disks: DiskTruth,
+    agreement: Agreement,
+    electorate: () => Electorate,
+    servers: ReadonlySet<string>,
+  ) {
+    this.#servers = servers;
     this.#report = report;
     this.#disks = disks;
     this.#agreement = agreement;
@@ -50,35 +55,22 @@ export class Commits implements Checker {
     return this.#newest;
   }
 
-  fact(host: string, name: (typeof SUBSCRIBED_EVENTS)[number], a: number | bigint, b: number): void {
-    switch (name) {
-      case "committed":
-        return this.#onCommitted(host, Number(a));
-      case "established":
-        return this.#onEstablished(host, Number(a), b);
-      case "synced":
-        return Number(a) === SYNC_CODES.trunc ? this.#onTruncated(host, b) : undefined;
-      case "role":
-        return this.#onRole(host, Number(a), b);
-      case "adopted":
-        return this.#checkStillDurable(`when ${host} adopted epoch ${Number(a)}`);
-      default:
-        name satisfies never;
-    }
+  onAdopted(host: string, epoch: number): void {
+    this.#checkStillDurable(`when ${host} adopted epoch ${epoch}`);
   }
 
-  ended(host: string): void {
-    this.#onRole(host, ROLE_CODES.looking, 0);
+  onExit(host: string): void {
+    if (!this.#servers.has(host)) return;
+    this.#leads.delete(host);
     this.#checkStillDurable(`when ${host} exited`);
   }
 
-  /** The `role` fact carries an epoch once the server is serving. */
-  #onRole(host: string, role: number, epoch: number): void {
-    if (role !== ROLE_CODES.looking && role !== ROLE_CODES.readonly && epoch > 0) return;
+  onRole(host: string, role: RoleName, epoch: number): void {
+    if (role !== "looking" && role !== "readonly" && epoch > 0) return;
     this.#leads.delete(host);
   }
 
-  #onCommitted(host: string, zxid: number): void {
+  onCommitted(host: string, zxid: number): void {
     const epoch = epochOf(zxid as Zxid);
     if (this.#leads.get(host) !== epoch) return;
     this.premises++;
@@ -95,7 +87,7 @@ export class Commits implements Checker {
     this.#newest = Math.max(this.#newest, zxid);
   }
 
-  #onEstablished(host: string, epoch: number, zxid: number): void {
+  onEstablished(host: string, epoch: number, zxid: number): void {
     this.premises++;
     this.#leads.set(host, epoch);
     const last = this.#agreement.lastOf(host);
@@ -131,7 +123,8 @@ export class Commits implements Checker {
    * A server may truncate a committed txn only if a quorum of the others holds it. The leader may have committed it
    * while the TRUNC was in flight, and then proposes it to this server again.
    */
-  #onTruncated(host: string, zxid: number): void {
+  onSynced(host: string, how: SyncMode, zxid: number): void {
+    if (how !== "trunc") return;
     this.premises++;
     const others = this.#holders(this.#newest);
     others.delete(host);

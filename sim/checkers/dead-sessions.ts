@@ -1,22 +1,19 @@
 /**
  * A client assumes that its session is alive while bytes arrive, so none may arrive long after the session has ended
- * (invariant S1). The client's read timeout then detects the loss. `fact` receives the servers' protocol events, and
- * `struck` each injected fault.
+ * (invariant S1). The client's read timeout then detects the loss.
  *
  * A partitioned server cannot learn of the end. It is allowed two thirds of the session timeout, plus a tick for the
  * packets that its leader had queued. Time does not count while a fault delays a process, a disk or a link, or while a
  * learner is still connected to a deposed leader, or to its leader over a link with limited bandwidth. A slow client
  * does not extend the limit, which holds for read-only servers too.
  */
-import type { Millis } from "../../core/actor.ts";
+import type { Millis, RoleName } from "../../core/actor.ts";
 import type { Fault } from "../faults/table.ts";
 import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
-import type { FactListener, Simulator } from "../faults/simulator.ts";
+import type { Simulator } from "../faults/simulator.ts";
 import { restoreNotedBy } from "../workload/admin.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
-import type { FactName } from "../world/host/facts.ts";
-import { ROLE_CODES } from "../world/host/facts.ts";
 import { addedLatencyOf, slownessOf, tickOf } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
@@ -24,6 +21,7 @@ import type { ClientHistory, InSession } from "../workload/history.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import { formatSession } from "../base/names.ts";
 import { kindOf, traitsOf } from "../faults/table.ts";
+import type { Observer } from "../faults/fact-listener.ts";
 
 /** Allowance for bytes in flight, also on a link with limited bandwidth. */
 const IN_FLIGHT: Millis = 150;
@@ -35,13 +33,12 @@ interface Ended {
   aloneAt?: Micros | undefined;
 }
 
-export class DeadSessions implements FactListener {
-  readonly hears: readonly FactName[] = ["role", "sessionOpened", "sessionClosed"];
+export class DeadSessions implements Observer {
   readonly #scenario: Scenario;
   readonly #servers: readonly string[];
   readonly #world: () => Simulator;
   readonly #report: ReportViolation;
-  readonly #roles = new Map<string, { readonly role: number; readonly epoch: number }>();
+  readonly #roles = new Map<string, { readonly role: RoleName; readonly epoch: number }>();
   readonly #ended = new Map<bigint, Ended>();
   /** Until when faults delay events, and limit the bandwidth towards a server. */
   #delayedUntil: Micros = 0;
@@ -64,22 +61,31 @@ export class DeadSessions implements FactListener {
     history.onHeard = (client) => this.#onClientReceived(client, history);
   }
 
-  /** Only a serving leader or a standalone server is trusted here, because they apply only committed txns. */
-  fact(host: string, name: FactName, roleOrSession: number | bigint, epoch: number): void {
-    if (name === "role") return void this.#roles.set(host, { role: Number(roleOrSession), epoch });
+  onRole(host: string, role: RoleName, epoch: number): void {
+    this.#roles.set(host, { role, epoch });
+  }
+
+  onSessionOpened(host: string, session: bigint): void {
+    if (this.#isTrusted(host)) this.#ended.delete(session);
+  }
+
+  onSessionClosed(host: string, session: bigint): void {
+    if (!this.#isTrusted(host) || this.#ended.has(session)) return;
+    this.#ended.set(session, { at: this.#world().now, epoch: this.#roles.get(host)?.epoch ?? 0 });
+  }
+
+  /** Only a serving leader or a standalone server applies nothing but committed txns. */
+  #isTrusted(host: string): boolean {
     const own = this.#roles.get(host);
-    if (this.#scenario.standalone !== true && (own?.role !== ROLE_CODES.leading || own.epoch === 0)) return;
-    const session = BigInt(roleOrSession);
-    if (name === "sessionOpened") this.#ended.delete(session);
-    else if (!this.#ended.has(session)) this.#ended.set(session, { at: this.#world().now, epoch: own?.epoch ?? 0 });
+    return this.#scenario.standalone === true || (own?.role === "leading" && own.epoch > 0);
   }
 
   /** A restore brings back the sessions of its backup. */
-  did(_host: string, request: DiskRequest): void {
+  onDiskOp(_host: string, request: DiskRequest): void {
     if (restoreNotedBy(request) !== undefined) this.#ended.clear();
   }
 
-  struck(fault: Fault): void {
+  onFault(fault: Fault): void {
     if (!("lasts" in fault)) return;
     const until = this.#world().now + fault.lasts * MICROS_PER_MILLI;
     const { slows } = traitsOf(fault);
@@ -111,7 +117,7 @@ export class DeadSessions implements FactListener {
   /** A congested link or a deposed leader may give a learner pings but no closeSession. Another check bounds that. */
   #mayLag(server: string, ended: Ended): boolean {
     const own = this.#roles.get(server);
-    if (own?.role !== ROLE_CODES.following && own?.role !== ROLE_CODES.observing) return false;
+    if (own?.role !== "following" && own?.role !== "observing") return false;
     return own.epoch > 0 && (own.epoch < ended.epoch || this.#narrowUntil > ended.at);
   }
 

@@ -1,8 +1,7 @@
 /**
- * Tracks what is durable on each server from its disk operations alone (`did`), to catch a server that reports
- * durability too early. A txn is durable when its log entry and the log's directory entry are synced, or a snapshot
- * that contains it is. Also checks that a zxid has the same content on all servers (I4). `struck` receives injected
- * faults.
+ * Tracks what is durable on each server from its disk operations alone, to catch a server that reports durability too
+ * early. A txn is durable when its log entry and the log's directory entry are synced, or a snapshot that contains it
+ * is. Also checks that a zxid has the same content on all servers (I4).
  */
 import type { DiskOutcome } from "../../core/actor.ts";
 import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
@@ -10,7 +9,6 @@ import { LINEAGE_FILE, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../../core/stora
 import { intAt } from "../../core/storage/snapshot-body.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
-import type { FactName } from "../world/host/facts.ts";
 import type { Fault } from "../faults/table.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
@@ -31,7 +29,6 @@ export type FilesOf = (host: string, only?: string) => Iterable<readonly [name: 
 
 export class DiskTruth implements Checker {
   readonly name = "I4 I7";
-  readonly hears: readonly FactName[] = ["recovered"];
   readonly #report: ReportViolation;
   readonly #filesOf: FilesOf;
   readonly #oneVolume: boolean;
@@ -92,7 +89,7 @@ export class DiskTruth implements Checker {
   mayBeDamaged(host: string): boolean {
     return this.#servers.of(host).mayBeDamaged;
   }
-  struck(fault: Fault): void {
+  onFault(fault: Fault): void {
     if (traitsOf(fault).damagesDisk && "host" in fault) this.noteDamage(fault.host);
   }
 
@@ -165,14 +162,14 @@ export class DiskTruth implements Checker {
     return [...this.#filesOf(host)].some(([name, bytes]) => this.#names.of(name).isLog && isTorn(bytes));
   }
 
-  fact(host: string, _name: FactName, zxid: number | bigint): void {
+  onRecovered(host: string, zxid: number): void {
     const server = this.#servers.of(host);
     server.hasRefusedFiles =
       zxid < 0 && (server.currentEpoch > 0 || [...server.files.keys()].some((name) => SHOWS_HISTORY.test(name)));
     server.isInRepair = this.#showsRepair(host);
   }
 
-  did(host: string, request: DiskRequest, outcome: DiskOutcome): void {
+  onDiskOp(host: string, request: DiskRequest, outcome: DiskOutcome): void {
     const { verb } = request;
     if (verb === "readAt" || verb === "list" || verb === "reserve") return;
     const server = this.#servers.of(host);
@@ -222,7 +219,7 @@ export class DiskTruth implements Checker {
     } else if (parsed.snapshot !== undefined) server.snapshot = newestSnapshot(server);
   }
 
-  ended(host: string, power: boolean): void {
+  onExit(host: string, power: boolean): void {
     this.reread(host, power);
   }
 

@@ -1,22 +1,20 @@
 /**
  * A server that cannot read a snapshot takes an older one, and one that cannot understand a peer reconnects. The result
- * is correct, which would hide a bug in the writer or the reader. So each log line with the field `invalid`, or with the
- * `failure` of a write, needs an injected fault (`struck`) or a failed disk operation (`did`) that explains it (L4).
+ * is correct, which would hide a bug in the writer or the reader. So each refusal and each failed write needs an
+ * injected fault or a failed disk operation that explains it (L4).
  */
-import type { DiskOutcome } from "../../core/actor.ts";
+import type { DiskOutcome, Refusal } from "../../core/actor.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
-import type { FactListener } from "../faults/simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
 import type { Fault } from "../faults/table.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
+import type { Observer } from "../faults/fact-listener.ts";
 
 /** A clause with the node in which a server's tree is wrong, or nothing. `isReplay`: it is replaying its log. */
 type ExplainDigest = (host: string, isReplay: boolean) => string;
 
-export class Fallbacks implements FactListener {
-  readonly hears: readonly FactName[] = [];
+export class Fallbacks implements Observer {
   readonly #disks: DiskTruth;
   readonly #report: ReportViolation;
   readonly #explainDigest: ExplainDigest;
@@ -29,24 +27,19 @@ export class Fallbacks implements FactListener {
     this.#report = report;
   }
 
-  fact(): void {}
-
-  struck({ kind }: Fault): void {
+  onFault({ kind }: Fault): void {
     this.#garbled ||= kind === "garble";
   }
 
-  did(host: string, _request: DiskRequest, outcome: DiskOutcome): void {
+  onDiskOp(host: string, _request: DiskRequest, outcome: DiskOutcome): void {
     if (outcome.kind === "failed" && outcome.error !== "missing") this.#diskFailed.add(host);
   }
 
-  log(host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
-    const { invalid, failure, reason = failure } = fields;
-    if ((invalid ?? failure) === undefined || invalid === "order") return;
-    if (this.#garbled || this.#diskFailed.has(host) || this.#disks.mayBeDamaged(host)) return;
-    const text = typeof reason === "string" ? `${message}: ${reason}` : message;
-    const isDigest = invalid === "digest";
-    const where = isDigest && typeof fields["zxid"] === "number" ? ` at ${formatZxid(fields["zxid"])}` : "";
-    const node = isDigest ? this.#explainDigest(host, "firstAt" in fields) : "";
-    this.#report("L4", `${host} reports "${text}"${where}, which no fault explains${node}`);
+  onRefused(host: string, what: Refusal, detail: string, zxid?: number): void {
+    if (what === "order" || this.#garbled || this.#diskFailed.has(host) || this.#disks.mayBeDamaged(host)) return;
+    // A digest that differs during a replay is reported at its end, without a zxid.
+    const node = what === "digest" ? this.#explainDigest(host, zxid === undefined) : "";
+    const where = zxid === undefined ? "" : ` at ${formatZxid(zxid)}`;
+    this.#report("L4", `${host} reports "${detail}"${where}, which no fault explains${node}`);
   }
 }

@@ -1,17 +1,17 @@
 /**
  * Checks that autopurge removes only files that the retained snapshots make obsolete (invariant F1), and all of those
  * (F2). TRUNC, SNAP and repair remove files while the `rewriting` marker file exists; after SNAP only the new snapshot
- * may remain (F4). The newest set of kept files stays (F1). `did` receives each disk operation, and `fact` each role change.
+ * may remain (F4). The newest set of kept files stays (F1).
  */
 import type { DiskOutcome, Millis } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
 import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
-import type { FactListener, Simulator } from "../faults/simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
+import type { Simulator } from "../faults/simulator.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { DiskTruth } from "./disk-truth.ts";
+import type { Observer } from "../faults/fact-listener.ts";
 
 const HISTORY_FILE = /^\w+\/version-2\/(log|snapshot)\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
 const KEPT_FILE = /\/version-2\/((damaged|truncated|replaced)-(\d+)-)/;
@@ -19,8 +19,7 @@ const MARKER = "data/version-2/rewriting";
 const PURGE_TAKES: Millis = 1000;
 
 /** Register it before the `DiskTruth`, which tracks durable files and forgets a removed one. */
-export class Files implements FactListener {
-  readonly hears: readonly FactName[] = ["role"];
+export class Files implements Observer {
   readonly #retain: number;
   readonly #interval: Millis;
   readonly #world: () => Simulator;
@@ -40,11 +39,11 @@ export class Files implements FactListener {
     this.#report = report;
   }
 
-  fact(host: string, name: FactName): void {
-    if (name === "role") this.#changedAt.set(host, this.#world().now);
+  onRole(host: string): void {
+    this.#changedAt.set(host, this.#world().now);
   }
 
-  did(host: string, { verb, name }: DiskRequest, outcome: DiskOutcome): void {
+  onDiskOp(host: string, { verb, name }: DiskRequest, outcome: DiskOutcome): void {
     if (outcome.kind === "removed" && name === MARKER) this.#checkReplaced(host);
     if (outcome.kind === "failed" && outcome.error !== "missing") this.#hadDiskError.add(host);
     if (verb === "rename") this.#changedAt.set(host, this.#world().now);

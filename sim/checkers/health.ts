@@ -1,15 +1,10 @@
-/**
- * Records when each server was serving, and when a fault may have affected each host and link (overestimated). `fact`
- * receives each role change that a server reports, and `struck` each injected fault.
- */
-import type { Millis } from "../../core/actor.ts";
+/** Records when each server was serving, and when a fault may have affected each host and link (overestimated). */
+import type { Millis, RoleName } from "../../core/actor.ts";
 import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
-import type { FactListener } from "../faults/simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
-import { ROLE_CODES } from "../world/host/facts.ts";
 import type { Fault } from "../faults/table.ts";
 import { traitsOf } from "../faults/table.ts";
+import type { Observer } from "../faults/fact-listener.ts";
 
 interface Period {
   readonly from: Micros;
@@ -26,8 +21,7 @@ interface Serving extends Period {
   readonly votes: boolean;
 }
 
-export class Health implements FactListener {
-  readonly hears: readonly FactName[] = ["role"];
+export class Health implements Observer {
   readonly #now: () => Micros;
   readonly #aftermath: Micros;
   readonly #slowUntil: (host: string) => Micros;
@@ -64,25 +58,25 @@ export class Health implements FactListener {
     );
   }
 
-  fact(host: string, _name: FactName, role: number | bigint, epoch: number): void {
-    this.ended(host);
-    if (epoch === 0 || role === ROLE_CODES.readonly) return;
-    this.#serving.push({ host, epoch, votes: role !== ROLE_CODES.observing, from: this.#now(), to: Infinity });
+  onRole(host: string, role: RoleName, epoch: number): void {
+    this.onExit(host);
+    if (epoch === 0 || role === "readonly") return;
+    this.#serving.push({ host, epoch, votes: role !== "observing", from: this.#now(), to: Infinity });
   }
 
   /** A long queue of delayed disk operations can outlast the aftermath of its fault. */
-  did(host: string): void {
+  onDiskOp(host: string): void {
     const [from, to] = [this.#now(), this.#slowUntil(host) - this.#aftermath];
     if (to + this.#aftermath > from)
       this.#affected.push({ from, to, affects: (one, other) => one === host && other === host });
   }
 
-  ended(host: string): void {
+  onExit(host: string): void {
     const last = this.#serving.findLast((one) => one.host === host);
     if (last !== undefined) last.to = Math.min(last.to, this.#now());
   }
 
-  struck(fault: Fault): void {
+  onFault(fault: Fault): void {
     const from = this.#now();
     if (fault.kind === "heal") for (const one of this.#affected) one.to = Math.min(one.to, from);
     else this.#affected.push({ from, to: from + lastsOf(fault) * MICROS_PER_MILLI, affects: affectedBy(fault) });

@@ -1,7 +1,6 @@
 /**
  * A server starts with its whole log, or reports the corruption and does not start (D9, ZOOKEEPER-3231). The violation
- * is unnoticed corruption. A torn tail is not corruption: the last, unacknowledged write may be partial. `fact` is
- * called when a server reports that it has recovered up to a zxid.
+ * is unnoticed corruption. A torn tail is not corruption: the last, unacknowledged write may be partial.
  */
 import { adler32 } from "../../core/base/checksums.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "../../core/storage/formats.ts";
@@ -13,14 +12,12 @@ import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 import type { DiskTruth, FilesOf } from "./disk-truth.ts";
 
-const SUBSCRIBED_EVENTS = ["recovered"] as const;
 /** A txn header: session, cxid, zxid, time, type. */
 const HEADER_BYTES = 32;
 const isZero = (byte: number): boolean => byte === 0;
 
 export class LogCorruption implements Checker {
   readonly name = "D9";
-  readonly hears: typeof SUBSCRIBED_EVENTS = SUBSCRIBED_EVENTS;
   readonly #report: ReportViolation;
   readonly #disks: DiskTruth;
   readonly #filesOf: FilesOf;
@@ -32,9 +29,11 @@ export class LogCorruption implements Checker {
     this.#filesOf = filesOf;
   }
 
-  fact(host: string, _name: "recovered", recoveredZxid: number | bigint): void {
+  onRecovered(host: string, zxid: number): void {
+    // A server that waits for a repair has recovered no history to check.
+    if (zxid < 0 && this.#disks.isInRepair(host)) return;
     // A killed process's writes may be only in the page cache, and the server is about to vote with them.
-    const [disks, zxid] = [this.#disks, Number(recoveredZxid)];
+    const disks = this.#disks;
     if (disks.logged(host, zxid) && !disks.holds(host, zxid) && !disks.mayBeDamaged(host))
       this.#report("D2", `${host} starts from ${formatZxid(zxid)} before it is durable`);
     const log = this.#disks.newestLogOf(host);
@@ -43,8 +42,8 @@ export class LogCorruption implements Checker {
     for (const [name, bytes] of this.#filesOf(host)) {
       if (!name.endsWith(log.file) || bytes.subarray(log.end, log.end + ENTRY_PREFIX_BYTES).every(isZero)) continue;
       const left = firstIntactZxid(bytes, log.end);
-      if (left === undefined || left <= Number(recoveredZxid)) continue;
-      const found = `${host} starts at ${formatZxid(Number(recoveredZxid))} although its log continues`;
+      if (left === undefined || left <= zxid) continue;
+      const found = `${host} starts at ${formatZxid(zxid)} although its log continues`;
       this.#report("D9", `${found}: ${formatZxid(left)} follows a corrupt entry`);
     }
   }

@@ -1,7 +1,6 @@
 /**
- * Checks, from the protocol events that servers report (`fact`), that an epoch has at most one leader, and that only
- * this leader proposes, with consecutive zxids (TLA+: Leadership1, Leadership2 and LocalPrimaryOrder are I1, I2 and
- * I7).
+ * Checks that an epoch has at most one leader, and that only this leader proposes, with consecutive zxids (TLA+:
+ * Leadership1, Leadership2 and LocalPrimaryOrder are I1, I2 and I7).
  */
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -9,11 +8,8 @@ import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 
-const SUBSCRIBED_EVENTS = ["established", "proposed"] as const;
-
 export class OneLeader implements Checker {
   readonly name = "I1 I2 I7 D5";
-  readonly hears: typeof SUBSCRIBED_EVENTS = SUBSCRIBED_EVENTS;
   readonly #report: ReportViolation;
   readonly #leaders: Map<number, string> = new Map();
   readonly #proposed: Map<number, number> = new Map();
@@ -23,19 +19,14 @@ export class OneLeader implements Checker {
     this.#report = report;
   }
 
-  fact(host: string, name: (typeof SUBSCRIBED_EVENTS)[number], epochOrZxid: number | bigint): void {
-    if (name === "established") this.#onEstablished(host, Number(epochOrZxid));
-    else if (name === "proposed") this.#onProposed(host, Number(epochOrZxid));
-  }
-
-  #onEstablished(host: string, epoch: number): void {
+  onEstablished(host: string, epoch: number): void {
     this.premises++;
     const before = this.#leaders.get(epoch);
     if (before !== undefined) this.#report("I2", `${host} leads epoch ${epoch}, which ${before} has led`);
     this.#leaders.set(epoch, host);
   }
 
-  #onProposed(host: string, zxid: number): void {
+  onProposed(host: string, zxid: number): void {
     this.premises++;
     const epoch = epochOf(zxid as Zxid);
     const leader = this.#leaders.get(epoch);

@@ -1,16 +1,13 @@
 /**
  * Checks that after a crash a server recovers every txn that it reported as durable, and none that it never had
- * (invariant D4). Facts are the protocol events that servers report; `a` and `b` are their arguments. "adopted" means
- * that currentEpoch is durable.
+ * (invariant D4).
  */
-import { ROLE_CODES, SYNC_CODES } from "../world/host/facts.ts";
 import type { Agreement } from "./agreement.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 import { DefaultMap } from "../base/default-map.ts";
-
-const SUBSCRIBED_EVENTS = ["logged", "applied", "durable", "synced", "adopted", "recovered", "role"] as const;
+import type { RoleName, SyncMode } from "../../core/actor.ts";
 
 interface Server {
   durable: number;
@@ -23,59 +20,58 @@ interface Server {
 
 export class CrashRecovery implements Checker {
   readonly name = "D4";
-  readonly hears: typeof SUBSCRIBED_EVENTS = SUBSCRIBED_EVENTS;
   readonly #report: ReportViolation;
   readonly #agreement: Agreement;
+  readonly #isInRepair: (host: string) => boolean;
   readonly #servers = new DefaultMap<string, Server>(() => ({ durable: 0, logged: 0, replacing: false, sent: -1 }));
   premises = 0; // The number of checks made.
 
-  constructor(report: ReportViolation, agreement: Agreement) {
+  /** `isInRepair`: the server waits for a repair, and so may have recovered no history to check. */
+  constructor(report: ReportViolation, agreement: Agreement, isInRepair: (host: string) => boolean = () => false) {
+    this.#isInRepair = isInRepair;
     this.#report = report;
     this.#agreement = agreement;
   }
 
-  fact(host: string, name: (typeof SUBSCRIBED_EVENTS)[number], a: number | bigint, b: number): void {
-    const value = Number(a);
+  onLogged(host: string, zxid: number): void {
     const server = this.#servers.of(host);
-    switch (name) {
-      case "logged":
-      // An observer may keep snapshots only.
-      case "applied":
-        server.logged = Math.max(server.logged, value);
-        return;
-      case "durable":
-        server.durable = Math.max(server.durable, value);
-        return;
-      case "synced":
-        return this.#onSynced(host, value, b);
-      case "adopted":
-        // The snapshot is durable before the epoch is adopted.
-        server.durable = Math.max(server.durable, server.sent);
-        server.replacing = false;
-        return;
-      // An incomplete SNAP is discarded.
-      case "role":
-        if (value === ROLE_CODES.looking) server.sent = -1;
-        return;
-      case "recovered":
-        return this.#onRecovered(host, value);
-      default:
-        name satisfies never;
-    }
+    server.logged = Math.max(server.logged, zxid);
   }
 
-  #onSynced(host: string, how: number, zxid: number): void {
+  /** An observer may keep snapshots only. */
+  onApplied(host: string, zxid: number): void {
+    this.onLogged(host, zxid);
+  }
+
+  onDurable(host: string, zxid: number): void {
     const server = this.#servers.of(host);
-    server.sent = how === SYNC_CODES.snap ? zxid : -1;
+    server.durable = Math.max(server.durable, zxid);
+  }
+
+  /** A snapshot is durable before the epoch is adopted. */
+  onAdopted(host: string): void {
+    this.onDurable(host, this.#servers.of(host).sent);
+    this.#servers.of(host).replacing = false;
+  }
+
+  /** An incomplete SNAP is discarded. */
+  onRole(host: string, role: RoleName): void {
+    if (role === "looking") this.#servers.of(host).sent = -1;
+  }
+
+  onSynced(host: string, how: SyncMode, zxid: number): void {
+    const server = this.#servers.of(host);
+    server.sent = how === "snap" ? zxid : -1;
     // After TRUNC or SNAP, recovery may still find the old txns until their removal is durable.
-    if (how === SYNC_CODES.diff) return;
+    if (how === "diff") return;
     // The start of an epoch is never logged. Other checkers cover the txns before it.
     server.durable = this.#agreement.isEpochStart(zxid) ? 0 : Math.min(server.durable, zxid);
     server.replacing = true;
-    if (how === SYNC_CODES.snap) server.logged = Math.max(server.logged, zxid);
+    if (how === "snap") server.logged = Math.max(server.logged, zxid);
   }
 
-  #onRecovered(host: string, zxid: number): void {
+  onRecovered(host: string, zxid: number): void {
+    if (zxid < 0 && this.#isInRepair(host)) return;
     this.premises++;
     const server = this.#servers.of(host);
     if (zxid < server.durable) {

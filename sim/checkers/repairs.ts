@@ -1,30 +1,31 @@
 /**
  * A server with damaged files is repaired from the leader. Until then it must not lead, serve or report a history
  * (invariant R1). It asks for a repair only if its disk was damaged (R2). A voter that returns with an empty disk needs
- * a repair too (R4). Facts are the protocol events that servers report; `a` and `b` are their arguments. `promised` and
- * `adopted` mean that acceptedEpoch and currentEpoch are durable.
+ * a repair too (R4).
  */
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
-import type { FactName } from "../world/host/facts.ts";
-import { ROLE_CODES } from "../world/host/facts.ts";
 import type { Tappable } from "../wire/tap.ts";
 import { PacketLog } from "../wire/packet-log.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
+import type { Fault } from "../faults/table.ts";
+import type { DiskRequest } from "../world/disk/disk.ts";
+import type { Electorate } from "../ensemble/electorate.ts";
+import type { RoleName } from "../../core/actor.ts";
 
 export class Repairs implements Checker {
   readonly name = "R1 R2";
-  readonly hears: readonly FactName[] = ["role", "recovered", "promised", "adopted"];
   premises = 0; // The number of checks made.
   readonly waiting: Set<string> = new Set();
   /** Set it to have packets checked. They are decoded only during a repair. */
   network: Tappable | undefined;
   /** A server has run with another's id. */
-  hasTwin = false;
+  #hasTwin = false;
   /** Servers that get an old copy of their disk, which may be from before they joined. */
-  readonly rolledBack: Set<string> = new Set();
+  readonly #rolledBack = new Set<string>();
+  readonly #electorate: () => Electorate;
   readonly #report: ReportViolation;
   readonly #disks: DiskTruth;
   readonly #known = new Set<string>();
@@ -34,13 +35,14 @@ export class Repairs implements Checker {
   readonly #wiped = new Set<string>();
   #packets: PacketLog | undefined;
 
-  constructor(report: ReportViolation, disks: DiskTruth) {
+  constructor(report: ReportViolation, disks: DiskTruth, electorate: () => Electorate) {
+    this.#electorate = electorate;
     this.#report = report;
     this.#disks = disks;
   }
 
-  /** Call it whenever the record of the server's disk may have begun or ended a repair. `isStart`: it has recovered. */
-  update(host: string, isStart: boolean): void {
+  /** The record of the server's disk may have begun or ended a repair. `isStart`: it has recovered. */
+  #update(host: string, isStart: boolean): void {
     const disks = this.#disks;
     this.#known.add(host);
     if (isStart) this.#running.add(host);
@@ -51,7 +53,7 @@ export class Repairs implements Checker {
     }
     this.premises++;
     // With a duplicate myid, a server with an empty disk has the id of a member that has already joined.
-    if (!isStart && (this.hasTwin || this.rolledBack.has(host))) disks.noteDamage(host);
+    if (!isStart && (this.#hasTwin || this.#rolledBack.has(host))) disks.noteDamage(host);
     // A power loss can tear a log's tail, but cannot lose synced data. A repair that is noted was checked then.
     // Only a loss on some disk can make a second history, for which a server gives up its own.
     const wasNoted =
@@ -69,28 +71,40 @@ export class Repairs implements Checker {
     }).listen(this.network);
   }
 
-  wiped(voter: string): void {
-    this.#wiped.add(voter);
+  onFault(fault: Fault): void {
+    this.#hasTwin ||= fault.kind === "twin";
+    if (fault.kind === "oldDisk") this.#rolledBack.add(fault.host);
+    if (fault.kind === "loseDisk" && this.#electorate().voters.includes(fault.host)) this.#wiped.add(fault.host);
   }
 
-  fact(host: string, name: FactName, a: number | bigint, b: number): void {
-    if (name === "role") return this.#onRole(host, a, b);
-    if (!this.#wiped.has(host)) return name === "recovered" ? this.#disks.forgetLost(host) : undefined;
-    if (name === "recovered" || a === 0) return;
-    if (name === "adopted") this.#wiped.delete(host);
+  onDiskOp(host: string, { verb }: DiskRequest): void {
+    if (verb === "rename" || verb === "syncDirectory") this.#update(host, false);
+  }
+
+  onRecovered(host: string, zxid: number): void {
+    this.#update(host, true);
+    if (!this.#wiped.has(host) && (zxid >= 0 || !this.waiting.has(host))) this.#disks.forgetLost(host);
+  }
+
+  onAdopted(host: string, epoch: number): void {
+    this.onPromised(host, epoch, "adopted");
+    if (epoch !== 0) this.#wiped.delete(host);
+  }
+
+  onPromised(host: string, epoch: number, did: string = "promised"): void {
     // During a start, a server only repeats the epochs that its files have.
-    if (this.waiting.has(host) || !this.#running.has(host)) return;
+    if (!this.#wiped.has(host) || epoch === 0 || this.waiting.has(host) || !this.#running.has(host)) return;
     this.#disks.forgetLost(host);
-    this.#report("R4", `${host} has lost its disk, and ${name} epoch ${a} like a new member`);
+    this.#report("R4", `${host} has lost its disk, and ${did} epoch ${epoch} like a new member`);
   }
 
-  #onRole(host: string, role: number | bigint, epoch: number): void {
-    if (this.waiting.has(host) && (role === ROLE_CODES.leading || role === ROLE_CODES.readonly || epoch > 0)) {
+  onRole(host: string, role: RoleName, epoch: number): void {
+    if (this.waiting.has(host) && (role === "leading" || role === "readonly" || epoch > 0)) {
       this.#report("R1", `${host} leads or serves clients before it is repaired`);
     }
   }
 
-  ended(host: string, power: boolean): void {
+  onExit(host: string, power: boolean): void {
     this.#running.delete(host);
     if (power) this.#lostPower.add(host);
     this.#stopWaiting(host);

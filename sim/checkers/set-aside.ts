@@ -1,29 +1,26 @@
 /**
  * A server moves its data files to a `set-aside` directory when they belong to another history. While there is only one
- * history, it may do so only if its snapshot contains txns that were never committed (H6). `did` receives each disk
- * operation, and `fact` each established epoch.
+ * history, it may do so only if its snapshot contains txns that were never committed (H6).
  */
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
-import type { FactListener } from "../faults/simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import { formatZxid } from "../base/names.ts";
+import type { Observer } from "../faults/fact-listener.ts";
 
 const MOVED_SNAPSHOT = /\/(set-aside\.[^/]+)\/version-2\/snapshot\.([0-9a-f]+)/;
 
-export class SetAside implements FactListener {
-  readonly hears: readonly FactName[] = ["established"];
+export class SetAside implements Observer {
   /** The newest snapshot of each history that a server has moved. */
   readonly #snapshots = new Map<string, { readonly host: string; readonly zxid: number }>();
   readonly #established = new Set<number>([0]);
 
-  fact(_host: string, _name: FactName, epoch: number | bigint): void {
-    this.#established.add(Number(epoch));
+  onEstablished(_host: string, epoch: number): void {
+    this.#established.add(epoch);
   }
 
-  did(host: string, { verb, otherName }: DiskRequest): void {
+  onDiskOp(host: string, { verb, otherName }: DiskRequest): void {
     const moved = verb === "rename" ? MOVED_SNAPSHOT.exec(otherName) : null;
     if (moved === null) return;
     const key = `${host} ${moved[1]}`;

@@ -5,16 +5,14 @@
 import type { DiskOutcome } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
-import type { FactListener } from "../faults/simulator.ts";
 import type { Disk, DiskRequest } from "../world/disk/disk.ts";
-import type { FactName } from "../world/host/facts.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
+import type { Observer } from "../faults/fact-listener.ts";
 
 /** Txns that may be logged while an idle server writes a snapshot. */
 const SLACK = 10;
 
-export class SnapshotPace implements FactListener {
-  readonly hears: readonly FactName[] = ["role", "logged"];
+export class SnapshotPace implements Observer {
   readonly #snapCount: number;
   readonly #report: ReportViolation;
   /** Txns that each serving server has logged since its last snapshot. */
@@ -33,15 +31,18 @@ export class SnapshotPace implements FactListener {
     this.#report = report;
   }
 
-  fact(host: string, name: FactName): void {
-    if (name === "role") this.#since.set(host, 0);
-    if (name !== "logged" || (this.#finishing.has(host) && this.#diskOf(host).namesAwaited > 0)) return;
+  onRole(host: string): void {
+    this.#since.set(host, 0);
+  }
+
+  onLogged(host: string): void {
+    if (this.#finishing.has(host) && this.#diskOf(host).namesAwaited > 0) return;
     this.#finishing.delete(host);
     this.#since.set(host, (this.#since.get(host) ?? 0) + 1);
   }
 
   /** An attempt that the disk fails counts too. */
-  did(host: string, { verb, name }: DiskRequest, outcome: DiskOutcome): void {
+  onDiskOp(host: string, { verb, name }: DiskRequest, outcome: DiskOutcome): void {
     const hasEnded = outcome.kind === "failed" ? verb !== "remove" || outcome.error !== "missing" : verb === "rename";
     if (!hasEnded || !/\/snapshot\..*\.tmp$/.test(name)) return;
     this.#since.set(host, 0);

@@ -1,7 +1,6 @@
 /**
  * Checks a standalone server's recovery against the bytes that it appended to its log: nothing acknowledged is missing,
- * nothing is invented, and the tree equals the model's. It trusts only the log's format. `did` receives each disk
- * operation, and `fact` the server's reports of durable zxids. The ids in violations are those of invariants.ts.
+ * nothing is invented, and the tree equals the model's. It trusts only the log's format.
  */
 import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
 import { Reader } from "../../core/jute/reader.ts";
@@ -11,18 +10,17 @@ import type { TxnEntry } from "../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
 import type { ServerState } from "../../core/pipeline/state.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
-import type { FactListener } from "../faults/simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
 import { TreeModel } from "../model/tree-model.ts";
 import { formatSession, formatZxid } from "../base/names.ts";
 import type { Call } from "../workload/history.ts";
 import { isWrite } from "../workload/history.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import { CONFIG_PATH } from "../../core/tree/paths.ts";
+import type { Observer } from "../faults/fact-listener.ts";
 
 const NOT_TRUNCATING = -1;
 
-export class StandaloneLog implements FactListener {
+export class StandaloneLog implements Observer {
   readonly #server: string;
   readonly #report: ReportViolation;
   /** The log, in order: entry i has the zxid i + 1 after {@link #base}. Entries lost in recovery are removed. */
@@ -55,10 +53,9 @@ export class StandaloneLog implements FactListener {
     this.#report = report;
   }
 
-  fact(host: string, name: FactName, durableZxid: number | bigint): void {
-    if (host !== this.#server || name !== "durable") return;
-    this.#durable = Number(durableZxid);
-    this.#noteAcknowledged(this.#durable);
+  onDurable(_host: string, zxid: number): void {
+    this.#durable = zxid;
+    this.#noteAcknowledged(zxid);
   }
 
   onBackup(zxid: number): void {
@@ -79,7 +76,7 @@ export class StandaloneLog implements FactListener {
     return this.#base.lastZxid + this.#entries.length;
   }
 
-  did(host: string, request: DiskRequest): void {
+  onDiskOp(host: string, request: DiskRequest): void {
     if (host !== this.#server || !/\/log\.[0-9a-f]+$/.test(request.name)) return;
     // After a failed write the server discards the entries that are not durable, and reuses their zxids.
     if (request.verb === "truncate" || request.verb === "remove") this.#onTruncate(request);
@@ -127,7 +124,7 @@ export class StandaloneLog implements FactListener {
   }
 
   /** The server has exited, and will open new log files. */
-  ended(host: string): void {
+  onExit(host: string): void {
     if (host !== this.#server) return;
     this.#opened.clear();
     this.#truncatingAfter = NOT_TRUNCATING;

@@ -1,16 +1,14 @@
 /**
- * Tracks the current voters: the initial ones, until a reconfig txn names others. Servers report to `fact` when they
- * activate a configuration, and the first to do so is the leader that committed it.
+ * Tracks the current voters: the initial ones, until a reconfig txn names others. The first server that activates a
+ * configuration is the leader that committed it.
  */
 import { configInTxn } from "../model/config-model.ts";
-import type { FactListener } from "../faults/simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
 import { nameOf } from "../base/names.ts";
 import type { Electorate, Hierarchy } from "../ensemble/electorate.ts";
 import { majorityOf } from "../ensemble/electorate.ts";
+import type { Observer } from "../faults/fact-listener.ts";
 
-export class Voters implements FactListener {
-  readonly hears: readonly FactName[] = ["activated"];
+export class Voters implements Observer {
   current: Electorate;
   #version = 0;
   readonly #payloadOf: (zxid: number) => Uint8Array | undefined;
@@ -21,9 +19,8 @@ export class Voters implements FactListener {
     this.#payloadOf = payloadOf;
   }
 
-  fact(_host: string, name: FactName, activatedVersion: number | bigint): void {
-    const version = Number(activatedVersion);
-    if (name !== "activated" || version <= this.#version) return;
+  onActivated(_host: string, version: number): void {
+    if (version <= this.#version) return;
     // The initial configuration has a version, but no txn.
     const payload = this.#payloadOf(version);
     const next = payload === undefined ? undefined : votersIn(payload);

@@ -1,7 +1,6 @@
 /**
  * Compares a server's whole state with the model whenever it has recovered, has synchronized, or begins to serve (D6).
- * A digest leaves out ACLs and sessions, and the next SNAP would hide a difference from the check at the end. Facts are
- * the protocol events that servers report; `a` and `b` are their arguments.
+ * A digest leaves out ACLs and sessions, and the next SNAP would hide a difference from the check at the end.
  */
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf } from "../../core/base/zxid.ts";
@@ -10,13 +9,12 @@ import { readTxnEntry } from "../../core/protocol/txns.ts";
 import type { SessionTracker } from "../../core/session/tracker.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../core/tree/paths.ts";
-import type { FactListener } from "../faults/simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
-import { ROLE_CODES } from "../world/host/facts.ts";
 import { TreeModel } from "../model/tree-model.ts";
 import type { EnsembleCheckers } from "./all.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import { formatZxid } from "../base/names.ts";
+import type { Observer } from "../faults/fact-listener.ts";
+import type { RoleName } from "../../core/actor.ts";
 
 export interface ServerDatabase {
   readonly tree: DataTree;
@@ -27,8 +25,7 @@ export interface ServerDatabase {
 const EXPLAINED_MAX = 10;
 
 /** Register it after the checkers, whose record of the history it reads. */
-export class WholeState implements FactListener {
-  readonly hears: readonly FactName[] = ["recovered", "acknowledged", "role"];
+export class WholeState implements Observer {
   premises = 0; // The number of checks made.
   /** Set while scripted protocol tests (probes) run, because they forge histories. */
   isOff = false;
@@ -52,15 +49,19 @@ export class WholeState implements FactListener {
     this.#report = report;
   }
 
-  fact(host: string, name: FactName, a: number | bigint, b: number): void {
-    if (name === "recovered") {
-      // A snapshot may be ahead of the log, until a leader has sent the rest.
-      const { agreement, truth } = this.#checkers;
-      if (!agreement.mayBeFuzzy(host) || !truth.mayBeFuzzy(host, Number(a))) this.compare(host, "recovered");
-    } else if (name === "acknowledged") {
-      if (counterOf(Number(a) as Zxid) === 0 && this.#synchronizing.delete(host)) this.compare(host, "synchronized");
-    } else if (b === 0) this.#synchronizing.add(host);
-    else if (a !== ROLE_CODES.readonly) this.compare(host, "began to serve");
+  onRecovered(host: string, zxid: number): void {
+    // A snapshot may be ahead of the log, until a leader has sent the rest.
+    const { agreement, truth } = this.#checkers;
+    if (!agreement.mayBeFuzzy(host) || !truth.mayBeFuzzy(host, zxid)) this.compare(host, "recovered");
+  }
+
+  onAcknowledged(host: string, zxid: number): void {
+    if (counterOf(zxid as Zxid) === 0 && this.#synchronizing.delete(host)) this.compare(host, "synchronized");
+  }
+
+  onRole(host: string, role: RoleName, epoch: number): void {
+    if (epoch === 0) this.#synchronizing.add(host);
+    else if (role !== "readonly") this.compare(host, "began to serve");
   }
 
   onStored(zxid: number, backup: number): void {

@@ -1,13 +1,11 @@
-import type { Actor, Address, Millis } from "../../core/actor.ts";
+import type { Actor, Address, Millis, RoleName } from "../../core/actor.ts";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import type { ClockProfile } from "../world/host/clock.ts";
 import { configOnDisk } from "./config-files.ts";
 import type { Survival } from "../world/disk/file-image.ts";
 import type { DiskProfile } from "../world/disk/disk.ts";
-import type { FactListener, SimulatorOptions } from "../faults/simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
-import { ROLE_CODES } from "../world/host/facts.ts";
+import type { SimulatorOptions } from "../faults/simulator.ts";
 import { serversInRole } from "../faults/roles.ts";
 import type { Fault } from "../faults/table.ts";
 import type { SimHost } from "../world/host/host.ts";
@@ -24,6 +22,8 @@ import type { OptionNames } from "../../core/base/warnings.ts";
 import { Peer } from "../../core/server/peer.ts";
 import type { PortName } from "./ports.ts";
 import { listenersOf, PORT_NAMES } from "./ports.ts";
+import type { Observer } from "../faults/fact-listener.ts";
+import { ROLE_CODES } from "../faults/fact-listener.ts";
 
 /** Options of an {@link Ensemble}. */
 export interface EnsembleOptions extends SimulatorOptions {
@@ -104,15 +104,11 @@ export class Ensemble {
     ].join("\n");
     this.oneVolume = options.oneVolume ?? false;
     this.configure(options);
-    const powerLosses: FactListener = {
-      hears: ["recovered"],
-      ended: (host, power) => void (power && this.#lostPower.add(host)),
-      fact: (host, name) => void (name === "recovered" && this.#lostPower.delete(host)),
+    const powerLosses: Observer = {
+      onExit: (host, power) => void (power && this.#lostPower.add(host)),
+      onRecovered: (host) => void this.#lostPower.delete(host),
     };
-    const moves: FactListener = {
-      hears: ["activated"],
-      fact: (host) => this.#followPorts(host, this.host(host).actor),
-    };
+    const moves: Observer = { onActivated: (host) => this.#followPorts(host, this.host(host).actor) };
     warnOfUnknownOptions("Ensemble", options, ENSEMBLE_OPTIONS);
     this.world = new Simulator({
       ...knownOptions(options, SIMULATOR_OPTIONS),
@@ -255,19 +251,18 @@ export interface RoleSeen {
 
 const LOOKING: RoleSeen = { code: ROLE_CODES.looking, epoch: 0 };
 
-/** Tracks the role that each server reported last. A fact is a protocol event that a server reports. */
-export class Roles implements FactListener {
-  readonly hears: readonly FactName[] = ["role"];
+/** Tracks the role that each server reported last. */
+export class Roles implements Observer {
   readonly #roles: Map<string, RoleSeen> = new Map();
 
   of(host: string): RoleSeen {
     return this.#roles.get(host) ?? LOOKING;
   }
-  fact(host: string, name: FactName, a: number | bigint, b: number): void {
-    // `a` is the role and `b` the epoch, which is 0 until the server serves clients. Until then it counts as looking.
-    if (name === "role") this.#roles.set(host, b > 0 ? { code: Number(a), epoch: b } : LOOKING);
+  /** A member counts as looking until it serves clients. */
+  onRole(host: string, role: RoleName, epoch: number): void {
+    this.#roles.set(host, epoch > 0 ? { code: ROLE_CODES[role], epoch } : LOOKING);
   }
-  ended(host: string): void {
+  onExit(host: string): void {
     this.#roles.delete(host);
   }
 }

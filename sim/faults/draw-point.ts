@@ -5,10 +5,10 @@
 import type { Prng } from "../../core/base/prng.ts";
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
 import type { DiskVerb } from "../world/disk/disk.ts";
-import type { FactName } from "../world/host/facts.ts";
 import type { Stage } from "./fault-kind.ts";
 import { pick } from "../base/random.ts";
 import type { ProtocolPoint } from "./when.ts";
+import type { FactName } from "./fact-listener.ts";
 
 /** Protocol events that servers report, each with the largest `nth` to choose, which grows with its frequency. */
 const FACTS: readonly (readonly [FactName, nth: number])[] = [

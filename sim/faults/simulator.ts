@@ -9,22 +9,18 @@ import { resolveRoles, SERVER_ROLES } from "./roles.ts";
 import { Triggers } from "./triggers.ts";
 import type { SimHost } from "../world/host/host.ts";
 import type { Traced } from "../world/kernel/trace.ts";
-import type { HostListener } from "../world/host/facts.ts";
+import { OBSERVER_METHODS } from "../world/host/observer.ts";
+import type { FactListener, Observer } from "./fact-listener.ts";
+import { observerOf } from "./fact-listener.ts";
 import { World } from "../world/world.ts";
 import type { WorldOptions } from "../world/world.ts";
 import type { OptionNames } from "../../core/base/warnings.ts";
 import { warnOfUnknownOptions } from "../../core/base/warnings.ts";
 
-/** Observes protocol events and faults as they happen. It runs inside an actor's handler, so it must only read. */
-export interface FactListener extends HostListener {
-  /** A fault is about to be injected. `scheduled`: its record before roles such as `leader` were resolved. */
-  struck?(fault: Fault, scheduled?: Fault): void;
-}
-
 /** Options of a {@link Simulator}. */
 export interface SimulatorOptions extends WorldOptions {
   /** Receive every host's protocol events. */
-  readonly listeners?: readonly FactListener[];
+  readonly listeners?: readonly (Observer | FactListener)[];
   /** Faults to arm at the start. */
   readonly faults?: readonly ScheduledFault[];
   /** The hosts that have a role such as `leader` now. Without it, faults can name only hosts. */
@@ -39,7 +35,7 @@ const ROLE_RETRY: Millis = 5;
  * run, and the same {@link Simulator.hash}, on every JavaScript engine.
  */
 export class Simulator extends World implements FaultWorld {
-  readonly #listeners: FactListener[] = [];
+  readonly #observers: Observer[] = [];
   readonly #triggers: Triggers = new Triggers(this.network);
   readonly #hostsInRole: ResolveName | undefined;
   /** Counts `disarm` calls, so that `after` can tell that its call was cancelled. */
@@ -58,10 +54,13 @@ export class Simulator extends World implements FaultWorld {
     return this.#triggers.waiting;
   }
 
-  /** Adds a listener. */
-  override hear(listener: FactListener): void {
-    super.hear(listener);
-    this.#listeners.push(listener);
+  /** Adds an observer. Throws a TypeError if it has none of an observer's methods. */
+  override hear(listener: Observer | FactListener): void {
+    const observer = observerOf(listener);
+    if (observer.onFault !== undefined) this.#observers.push(observer);
+    else if (!OBSERVER_METHODS.some((method) => method in observer))
+      throw new TypeError(`a listener needs one of the methods onFault, ${OBSERVER_METHODS.join(", ")}`);
+    super.hear(observer);
   }
 
   /** Schedules a fault. Throws a RangeError for a trigger that needs the testing kit. */
@@ -112,7 +111,7 @@ export class Simulator extends World implements FaultWorld {
     this.trace.text(fault.kind);
     if (this.trace.wordy) this.trace.detail(kind.format(fault));
     this.trace.end();
-    for (const listener of this.#listeners) listener.struck?.(fault, scheduled);
+    for (const observer of this.#observers) observer.onFault!(fault, scheduled);
     kind.inject(this, fault);
   }
 

@@ -3,8 +3,6 @@
  * its fault is injected when the handler ends, and a crash then drops the handler's effects. A fault that waits for a
  * host's event, a disk operation or a packet is injected after that has taken effect.
  */
-import type { FactListener } from "./simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
 import type { Network } from "../world/network/network.ts";
 import type { Traced } from "../world/kernel/trace.ts";
@@ -13,6 +11,7 @@ import type { ResolveName } from "./roles.ts";
 import { PacketTriggers } from "./packet-triggers.ts";
 import type { HostPoint, ProtocolPoint } from "./when.ts";
 import { WriteTriggers } from "./write-triggers.ts";
+import type { FactListener, FactName } from "./fact-listener.ts";
 
 interface Trigger {
   readonly when: HostPoint;
@@ -66,7 +65,8 @@ export class Triggers implements FactListener {
   }
 
   fact(host: string, name: FactName, a: number | bigint): void {
-    if (this.#writes.waiting > 0) this.#writes.fact(host, name, a);
+    if (this.#writes.waiting > 0 && name === "committed") this.#writes.onCommitted(host, Number(a));
+    if (this.#writes.waiting > 0 && name === "applied") this.#writes.onApplied(host, Number(a));
     const triggers = this.#waiting.get(host);
     if (triggers === undefined) return;
     for (const trigger of triggers) {
@@ -79,7 +79,7 @@ export class Triggers implements FactListener {
 
   /** Call it after each event or disk operation of a host. Returns the faults to inject now. */
   afterEvent(host: string, event: Traced, request: DiskRequest | undefined): readonly Fault[] {
-    if (request !== undefined && this.#writes.waiting > 0) this.#writes.did(request);
+    if (request !== undefined && this.#writes.waiting > 0) this.#writes.onDiskOp(host, request);
     const triggers = this.#waiting.get(host);
     if (triggers !== undefined) this.#count(host, triggers, event, request);
     if (this.#triggered.length === 0) return NONE;

@@ -3,12 +3,12 @@ import type { Millis } from "../../core/actor.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import { PacketType, packetName } from "../../core/protocol/quorum-packets.ts";
 import type { DiskVerb } from "../world/disk/disk.ts";
-import type { FactName } from "../world/host/facts.ts";
-import { FACT_NAMES } from "../world/host/facts.ts";
 import type { Traced } from "../world/kernel/trace.ts";
 import { TRACED } from "../world/kernel/trace.ts";
 import type { Schema } from "../base/schema.ts";
 import { chosenFrom, count, exactly, millis, oneOf, text, whole } from "../base/schema.ts";
+import type { FactName } from "./fact-listener.ts";
+import { FACT_NAMES } from "./fact-listener.ts";
 
 /** A fault's trigger: a time, or the nth occurrence of an event. `nth` counts from scheduling, across restarts. */
 export type When =

@@ -1,14 +1,12 @@
 /**
  * Triggers that fire when a client's nth write is committed, applied or answered. The request is decoded from the
- * client's connection, and its zxid from the servers' log appends. Servers report commits and applies to `fact`. The
- * network is tapped only while a trigger waits.
+ * client's connection, and its zxid from the servers' log appends. The network is tapped only while a trigger waits.
  */
 import { Reader } from "../../core/jute/reader.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
 import type { Tappable, TappedEnd } from "../wire/tap.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
-import type { FactName } from "../world/host/facts.ts";
 import type { Fault } from "./table.ts";
 import type { WritePoint } from "./when.ts";
 import { ClientDecoder } from "../wire/client-decoder.ts";
@@ -78,17 +76,20 @@ export class WriteTriggers<F = Fault> {
     this.#decoders.clear();
   }
 
-  fact(host: string, name: FactName, reportedZxid: number | bigint): void {
-    if (name !== "committed" && name !== "applied") return;
-    this.#reached(({ when, zxid, request }) => {
-      if (zxid !== reportedZxid) return false;
-      // A standalone server reports no commit.
-      return when.write === "committed" || (when.write === "applied" && name === "applied" && request?.server === host);
-    });
+  onCommitted(_host: string, committed: number): void {
+    this.#reached(({ when, zxid }) => zxid === committed && when.write === "committed");
+  }
+
+  /** A standalone server reports no commit, so an applied txn counts as committed too. */
+  onApplied(host: string, applied: number): void {
+    this.#reached(
+      ({ when, zxid, request }) =>
+        zxid === applied && (when.write === "committed" || (when.write === "applied" && request?.server === host)),
+    );
   }
 
   /** Finds the zxid of a waiting request in a log append, by the session and xid in each txn's header. */
-  did({ verb, name, bytes }: DiskRequest): void {
+  onDiskOp(_host: string, { verb, name, bytes }: DiskRequest): void {
     if (verb !== "append" || bytes === undefined || !LOG_FILE.test(name)) return;
     let at = bytes[0] === 0 ? 0 : FILE_HEADER_BYTES;
     while (at + ENTRY_OVERHEAD_BYTES < bytes.length) {

@@ -4,15 +4,14 @@
  */
 import type { Threshold } from "../../core/limits.ts";
 import { Code } from "../../core/protocol/codes.ts";
-import type { FactListener } from "../faults/simulator.ts";
 import type { LimitName } from "../scenario/limits.ts";
 import { LIMIT_NAMES } from "../scenario/limits.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { Call, ClientHistory } from "../workload/history.ts";
 import { CLIENT_MODES } from "../workload/history.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
-import type { FactName } from "../world/host/facts.ts";
-import { ROLE_CODES } from "../world/host/facts.ts";
+import type { Observer } from "../faults/fact-listener.ts";
+import type { RoleName, ServerMark } from "../../core/actor.ts";
 
 const SETTINGS: Readonly<Record<Exclude<Threshold, LimitName>, true>> = {
   snapCount: true,
@@ -75,11 +74,11 @@ const RECOVERY_MODES: Table<(scenario: Scenario) => boolean> = [
 ];
 
 /** Modes in which a server serves in a role. */
-const ROLE_MODES: Table<(role: number, scenario: Scenario) => boolean> = [
-  ["observer without a log", (role, { ensemble }) => role === ROLE_CODES.observing && ensemble.observerLogs === false],
-  ["weighted quorum", (role, { weights }) => role === ROLE_CODES.leading && weights !== undefined],
-  ["hierarchical quorum", (role, { groups }) => role === ROLE_CODES.leading && groups !== undefined],
-  ["quorum with SASL", (role, { quorumSasl }) => role === ROLE_CODES.following && quorumSasl === true],
+const ROLE_MODES: Table<(role: RoleName, scenario: Scenario) => boolean> = [
+  ["observer without a log", (role, { ensemble }) => role === "observing" && ensemble.observerLogs === false],
+  ["weighted quorum", (role, { weights }) => role === "leading" && weights !== undefined],
+  ["hierarchical quorum", (role, { groups }) => role === "leading" && groups !== undefined],
+  ["quorum with SASL", (role, { quorumSasl }) => role === "following" && quorumSasl === true],
 ];
 
 /** Modes that the end of a file's name shows when it is read. */
@@ -88,24 +87,23 @@ const FILE_MODES: Table<string> = [
   ["snappy snapshot read", ".snappy"],
 ];
 
-/** Modes that a part of a server's log message shows, or of its reason. */
-const LOG_MODES: Table<string> = [
-  ["syncLimit", "the leader was silent for"],
-  ["initLimit", "no quorum acknowledged this leader's history in time"],
-  ["forced SNAP", "forceSnapshotSync is set"],
-  ["local session expired", "local session expired"],
+/** Modes that a server reports as a mark. */
+const MARK_MODES: Table<ServerMark> = [
+  ["syncLimit", "syncLimitPassed"],
+  ["initLimit", "initLimitPassed"],
+  ["forced SNAP", "snapshotForced"],
+  ["local session expired", "localSessionExpired"],
 ];
 
 /** All thresholds and modes, in the order of printing. These are keys in stored reports. */
 export const CROSSINGS: readonly string[] = [
   ...LIMIT_NAMES,
   ...Object.keys(SETTINGS),
-  ...[...LOG_MODES, ...FILE_MODES, ...ROLE_MODES, ...RECOVERY_MODES, ...REPLY_MODES].map(([mode]) => mode),
+  ...[...MARK_MODES, ...FILE_MODES, ...ROLE_MODES, ...RECOVERY_MODES, ...REPLY_MODES].map(([mode]) => mode),
   ...CLIENT_MODES,
 ];
 
-export class Crossings implements FactListener {
-  readonly hears: readonly FactName[] = ["recovered", "role"];
+export class Crossings implements Observer {
   readonly #scenario: Scenario;
   readonly #seen = new Set<string>();
   readonly #times = new Map<Threshold, number>();
@@ -123,18 +121,20 @@ export class Crossings implements FactListener {
     return this.#times.get(threshold) ?? 0;
   }
 
-  fact(_host: string, name: FactName, zxidOrRole: number | bigint, epoch: number): void {
-    if (name === "recovered" && zxidOrRole > 0) this.#add(RECOVERY_MODES, (isOn) => isOn(this.#scenario));
-    if (name === "role" && epoch > 0) this.#add(ROLE_MODES, (isOn) => isOn(Number(zxidOrRole), this.#scenario));
+  onRecovered(_host: string, zxid: number): void {
+    if (zxid > 0) this.#add(RECOVERY_MODES, (isOn) => isOn(this.#scenario));
   }
 
-  did(_host: string, { verb, name }: DiskRequest): void {
+  onRole(_host: string, role: RoleName, epoch: number): void {
+    if (epoch > 0) this.#add(ROLE_MODES, (isOn) => isOn(role, this.#scenario));
+  }
+
+  onDiskOp(_host: string, { verb, name }: DiskRequest): void {
     if (verb === "readAt") this.#add(FILE_MODES, (end) => name.endsWith(end));
   }
 
-  log(_host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
-    const reason = fields?.["why"] ?? fields?.["reason"];
-    this.#add(LOG_MODES, (part) => (typeof reason === "string" ? reason : message).includes(part));
+  onMark(_host: string, mark: ServerMark): void {
+    this.#add(MARK_MODES, (shows) => shows === mark);
   }
 
   /** Everything that the run has crossed. Call it at the end. */

@@ -93,7 +93,7 @@ export class EnsembleRun {
       ...featureSettings(scenario, this.probes.audit, this.crossings.onThreshold),
       servers: scenario.voters,
       listeners: [
-        this.waivers,
+        ...this.waivers.observers,
         ...this.checkers.listeners,
         this.marks,
         this.crossings,
@@ -101,7 +101,7 @@ export class EnsembleRun {
         this.admin,
         ...(options.listeners ?? []),
       ],
-      onExit: (host, exit) => this.operator.onExit(host, exit, this.probes.provoked !== undefined),
+      onExit: (host, exit) => this.operator.restart(host, exit, this.probes.provoked !== undefined),
       boot: (config, seed, _run, host) => {
         this.operator.onBoot(host, config);
         const peer = new Peer(config, seed, mutants === undefined ? {} : { mutants });

@@ -1,7 +1,6 @@
 /**
- * Counts coverage marks: protocol branches that a set of runs must reach to have tested them. They are recognized from
- * log lines, the clients' history and facts, so the server needs no instrumentation for them. Facts are the protocol
- * events that servers report; `a` and `b` are their arguments.
+ * Counts coverage marks: protocol branches that a set of runs must reach to have tested them. Servers report some of
+ * them. The others are recognized from protocol events and the clients' history.
  */
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf } from "../../core/base/zxid.ts";
@@ -9,15 +8,10 @@ import { Reader } from "../../core/jute/reader.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../core/protocol/txns.ts";
-import { REPAIR_FINISHED } from "../../core/server/repair.ts";
-import { HISTORY_SET_ASIDE } from "../../core/storage/set-aside.ts";
-import { TORN_TAIL_CUT } from "../../core/storage/torn-tail.ts";
-import { RESTORE_FINISHED } from "../../core/zab/restore.ts";
-import type { FactListener } from "../faults/simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
-import { ROLE_CODES, SYNC_CODES } from "../world/host/facts.ts";
 import type { ClientHistory } from "../workload/history.ts";
 import { isWrite } from "../workload/history.ts";
+import type { Observer } from "../faults/fact-listener.ts";
+import type { RoleName, SyncMode, ServerMark } from "../../core/actor.ts";
 
 /** All marks, in the order of printing. These are keys in stored reports; {@link formatMark} gives the label. */
 export const MARKS = [
@@ -93,30 +87,30 @@ export const STANDALONE_MARKS: readonly Mark[] = [
   "multi refused",
 ];
 
-/** Marks that are recognized by a part of a server's log message or of its reason. */
-export const LOG_MARKS: readonly (readonly [part: string, mark: Mark])[] = [
-  ["ends in a partial entry", "torn tail recovered"],
-  [TORN_TAIL_CUT, "torn sectors cut"],
-  [REPAIR_FINISHED, "repaired from a leader"],
-  [HISTORY_SET_ASIDE, "history set aside"],
-  [RESTORE_FINISHED, "restored"],
-  ["without a complete entry", "log without a txn removed"],
-  ["could not write a snapshot", "snapshot given up"],
-  ["a snapshot cannot be loaded", "broken snapshot passed over"],
-  ["finishing a change to the history", "interrupted change of history finished"],
-  ["from the log on disk", "history from the log on disk"],
-  ["requesting a snapshot from the leader", "tree asked for"],
-  ["a quorum no longer supports this leader", "leader without a quorum"],
-  ["has promised epoch", "leader gave way to a promise"],
-  ["the epoch has run out of zxids", "epoch ran out of zxids"],
-  ["has seen a newer state", "client of a newer state refused"],
-  ["session expired", "session expired"],
-];
+/** The marks that servers report, by their keys here. */
+const SERVER_MARKS: Readonly<Partial<Record<ServerMark, Mark>>> = {
+  partialEntryIgnored: "torn tail recovered",
+  tornTailCut: "torn sectors cut",
+  repairFinished: "repaired from a leader",
+  historySetAside: "history set aside",
+  restored: "restored",
+  emptyLogRemoved: "log without a txn removed",
+  snapshotFailed: "snapshot given up",
+  snapshotSkipped: "broken snapshot passed over",
+  rewriteResumed: "interrupted change of history finished",
+  diffFromDisk: "history from the log on disk",
+  snapshotRequested: "tree asked for",
+  quorumLost: "leader without a quorum",
+  laterEpochAccepted: "leader gave way to a promise",
+  zxidsExhausted: "epoch ran out of zxids",
+  newerClientRefused: "client of a newer state refused",
+  sessionExpired: "session expired",
+  localSessionExpired: "session expired",
+};
 
 type Sync = "begun" | "acknowledged";
 
-export class Marks implements FactListener {
-  readonly hears: readonly FactName[] = ["synced", "acknowledged", "committed", "established", "activated", "role"];
+export class Marks implements Observer {
   readonly seen: Map<Mark, number> = new Map();
   readonly #syncs: Map<string, Sync> = new Map();
   #epochs = 0;
@@ -125,39 +119,28 @@ export class Marks implements FactListener {
     if (times > 0) this.seen.set(name, (this.seen.get(name) ?? 0) + times);
   }
 
-  fact(host: string, name: FactName, a: number | bigint, b: number): void {
-    switch (name) {
-      case "synced":
-        this.mark(a === SYNC_CODES.diff ? "DIFF" : a === SYNC_CODES.trunc ? "TRUNC" : "SNAP");
-        this.#syncs.set(host, "begun");
-        return;
-      case "acknowledged":
-        if (this.#syncs.has(host) && counterOf(Number(a) as Zxid) === 0) this.#syncs.set(host, "acknowledged");
-        return;
-      case "committed":
-        if (this.#syncs.get(host) === "acknowledged") this.mark("commit between NEWLEADER and UPTODATE");
-        return;
-      case "established":
-        if (++this.#epochs > 1) this.mark("epoch changed");
-        return;
-      case "activated":
-        return this.mark("configuration activated");
-      case "role":
-        return this.#onRole(host, Number(a), b);
-      default:
-    }
+  onSynced(host: string, how: SyncMode): void {
+    this.mark(how.toUpperCase() as Uppercase<SyncMode>);
+    this.#syncs.set(host, "begun");
+  }
+  onAcknowledged(host: string, zxid: number): void {
+    if (counterOf(zxid as Zxid) === 0 && this.#syncs.has(host)) this.#syncs.set(host, "acknowledged");
+  }
+  onCommitted(host: string): void {
+    if (this.#syncs.get(host) === "acknowledged") this.mark("commit between NEWLEADER and UPTODATE");
+  }
+  onEstablished(): void {
+    if (++this.#epochs > 1) this.mark("epoch changed");
+  }
+  onActivated(): void {
+    this.mark("configuration activated");
+  }
+  onMark(_host: string, mark: ServerMark): void {
+    if (mark in SERVER_MARKS) this.mark(SERVER_MARKS[mark]!);
   }
 
-  log(_host: string, level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
-    if (level === "debug") return;
-    const reason = fields?.["why"] ?? fields?.["reason"];
-    for (const [part, mark] of LOG_MARKS) {
-      if (message.includes(part) || (typeof reason === "string" && reason.includes(part))) this.mark(mark);
-    }
-  }
-
-  ended(host: string): void {
-    this.#endSync(host);
+  onExit(host: string): void {
+    if (this.#syncs.delete(host)) this.mark("synchronisation broken off");
   }
 
   countClientMarks({ calls, connections, visits }: Pick<ClientHistory, "calls" | "connections" | "visits">): void {
@@ -191,15 +174,10 @@ export class Marks implements FactListener {
     }
   }
 
-  /** The `role` fact carries an epoch once the server is serving. */
-  #onRole(host: string, role: number, epoch: number): void {
-    if (role === ROLE_CODES.readonly) this.mark("read-only server");
-    if (role === ROLE_CODES.observing && epoch > 0) this.mark("observer");
+  onRole(host: string, role: RoleName, epoch: number): void {
+    if (role === "readonly") this.mark("read-only server");
+    if (role === "observing" && epoch > 0) this.mark("observer");
     if (epoch > 0) this.#syncs.delete(host);
-    else this.#endSync(host);
-  }
-
-  #endSync(host: string): void {
-    if (this.#syncs.delete(host)) this.mark("synchronisation broken off");
+    else this.onExit(host);
   }
 }

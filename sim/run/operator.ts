@@ -1,7 +1,6 @@
 /**
  * Simulates the operator of a run's servers. It restarts servers that exit, performs the manual repairs that a server
  * asks for, and reports exits that no fault explains (invariant L2) or that autoRepair should have avoided (R3).
- * `fact`, `struck` and `did` receive protocol events, injected faults and disk operations.
  */
 import type { DiskOutcome } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
@@ -11,22 +10,20 @@ import { DAMAGED_AT } from "../../core/storage/damage.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
-import type { FactListener } from "../faults/simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
 import type { Waivers } from "../faults/waivers.ts";
 import { isWaived } from "../faults/waivers.ts";
 import type { Fault } from "../faults/table.ts";
 import type { SimHost } from "../world/host/host.ts";
 import type { Exit } from "../world/host/types.ts";
 import type { Marks } from "./marks.ts";
+import type { Observer } from "../faults/fact-listener.ts";
 
 /** The exit reason of a server with a corrupt log: the file and the offset. */
 const DAMAGE = new RegExp(`^(\\S+) ${DAMAGED_AT} (\\d+):`);
 const RESTARTED_AFTER = 150_000;
 const REPLACED_AFTER = 2_000_000;
 
-export class Operator implements FactListener {
-  readonly hears: readonly FactName[] = ["recovered"];
+export class Operator implements Observer {
   /** Servers that rightly refuse to start on corrupt files. */
   readonly refusing: Set<string> = new Set();
   readonly #corrupted: Set<string> = new Set();
@@ -62,23 +59,22 @@ export class Operator implements FactListener {
     else this.#repairable.delete(host);
   }
 
-  fact(host: string, name: FactName): void {
-    if (name !== "recovered") return;
+  onRecovered(host: string): void {
     this.refusing.delete(host);
     this.#started.add(host);
   }
-  struck(fault: Fault): void {
+  onFault(fault: Fault): void {
     if (fault.kind === "stop") this.#asked.add(fault.host);
     if (fault.kind === "rot" || fault.kind === "loseFiles") this.#corrupted.add(fault.host);
   }
-  did(host: string, { verb, name }: DiskRequest, outcome: DiskOutcome): void {
+  onDiskOp(host: string, { verb, name }: DiskRequest, outcome: DiskOutcome): void {
     if (outcome.kind !== "failed" || outcome.error === "missing") return;
     const canWait = verb !== "readAt" && name.includes("/snapshot.");
     this.#failed.set(host, !canWait || this.#failed.get(host) === true);
   }
 
-  /** `isProbed`: a scripted test (probe) starts the servers, and checks their exit codes itself. */
-  onExit(host: SimHost, exit: Exit, isProbed: boolean): void {
+  /** A process has ended. `isProbed`: a scripted test starts the servers, and checks their exit codes itself. */
+  restart(host: SimHost, exit: Exit, isProbed: boolean): void {
     const hadStarted = this.#started.delete(host.name);
     const wasAsked = this.#asked.delete(host.name);
     const failed = this.#failed.get(host.name);

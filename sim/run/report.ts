@@ -2,11 +2,12 @@ import type { Millis } from "../../core/actor.ts";
 import type { MutantName } from "../../core/mutants.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import type { Waivers } from "../faults/waivers.ts";
-import type { FactListener, Simulator } from "../faults/simulator.ts";
+import type { Simulator } from "../faults/simulator.ts";
 import type { ProbeStart } from "./probe-runner.ts";
 import type { ClientHistory } from "../workload/history.ts";
 import type { Mark } from "./marks.ts";
 import type { OptionNames } from "../../core/base/warnings.ts";
+import type { FactListener, Observer } from "../faults/fact-listener.ts";
 
 /** A violated invariant. */
 export interface Violation {
@@ -25,7 +26,7 @@ export interface RunOptions {
   /** Called before the first event, to observe the run. `truth`: what is on the servers' disks. */
   readonly attach?: (world: Simulator, history: ClientHistory, truth: DiskTruth) => void;
   /** Receive every host's protocol events. */
-  readonly listeners?: readonly FactListener[];
+  readonly listeners?: readonly (Observer | FactListener)[];
   /** Skips the final check of an idle ensemble. */
   readonly brief?: boolean;
   /** The guarantees not to check. Default: those that the scenario's faults, such as a lost disk, can break. */

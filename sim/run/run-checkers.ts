@@ -16,8 +16,6 @@ import { SnapshotPace } from "../checkers/snapshot-pace.ts";
 import { Voters } from "../checkers/voters.ts";
 import type { ServerDatabase } from "../checkers/whole-state.ts";
 import { WholeState } from "../checkers/whole-state.ts";
-import type { FactListener } from "../faults/simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
 import { aftereffectsOf, slownessOf } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
@@ -27,6 +25,7 @@ import { clocksOf, StepChecker } from "../checkers/steps/step-checker.ts";
 import { RecoveryCheck } from "../checkers/recovery-check/recovery-check.ts";
 import { memberRecovery } from "../checkers/recovery-check/subjects.ts";
 import type { WrongStep } from "./wrong-step.ts";
+import type { Observer } from "../faults/fact-listener.ts";
 
 /** `ensemble` is read only once the run has begun. */
 interface Run {
@@ -49,7 +48,7 @@ export interface RunCheckers extends EnsembleCheckers {
   readonly epochs: Epochs;
   readonly terms: Terms;
   /** A checker comes after those that it queries. */
-  readonly listeners: readonly FactListener[];
+  readonly listeners: readonly Observer[];
 }
 
 export function runCheckers(
@@ -105,21 +104,19 @@ export function runCheckers(
     epochs: new Epochs(),
     terms: new Terms(clocks.now),
   };
-  const listeners = [...Object.values(first), guarantees.listener, ...steps.listeners, ...Object.values(last)];
+  const listeners = [...Object.values(first), ...guarantees.observers, ...steps.listeners, ...Object.values(last)];
   return { ...guarantees, ...first, steps, ...last, listeners };
 }
 
-/** Each server's currentEpoch, from the "adopted" events that it reports. */
-class Epochs implements FactListener {
-  readonly hears: readonly FactName[] = ["adopted"];
+/** Each server's currentEpoch. */
+class Epochs implements Observer {
   readonly #epochs: Map<string, number> = new Map();
   newest = 0;
   of(server: string): number {
     return this.#epochs.get(server) ?? 0;
   }
-  fact(host: string, name: FactName, epoch: number | bigint): void {
-    if (name !== "adopted") return;
-    this.#epochs.set(host, Number(epoch));
-    this.newest = Math.max(this.newest, Number(epoch));
+  onAdopted(host: string, epoch: number): void {
+    this.#epochs.set(host, epoch);
+    this.newest = Math.max(this.newest, epoch);
   }
 }

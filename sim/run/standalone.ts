@@ -96,7 +96,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     ...featureSettings(scenario, probes.audit),
     servers: 1,
     listeners: [
-      waivers,
+      ...waivers.observers,
       files,
       log,
       disks,
@@ -111,7 +111,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       new FileContents({ ensemble: () => ensemble, disks, states: log, recoveries, report: wrongStep.reportCopy }),
       ...listeners,
     ],
-    onExit: (host, exit) => operator.onExit(host, exit, probes.provoked !== undefined),
+    onExit: (host, exit) => operator.restart(host, exit, probes.provoked !== undefined),
     boot: (config, seed) =>
       admin.register(new StandaloneServer({ ...config, ensemble: undefined }, seed, mutants && { mutants })),
     clockOf: () => scenario.clocks[0] ?? STEADY_CLOCK,

@@ -1,20 +1,19 @@
 /**
- * Reports the points at which faults can be injected into servers: protocol steps (`fact`), disk operations (`did`) and
- * messages (`says`). It stops at `calmAt`, when all faults heal.
+ * Reports the points at which faults can be injected into servers: protocol events, disk operations and messages. It
+ * stops at `calmAt`, when all faults heal.
  */
-import type { Millis } from "../../core/actor.ts";
+import type { Millis, RoleName, SyncMode } from "../../core/actor.ts";
 import type { DiskRequest, DiskVerb } from "../world/disk/disk.ts";
 import type { Fault } from "../faults/table.ts";
 import type { ProtocolPoint } from "../faults/when.ts";
 import { formatDiskOperation } from "../faults/when.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
-import type { FactListener, Simulator } from "../faults/simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
-import { ROLE_CODES, SYNC_CODES } from "../world/host/facts.ts";
+import type { Simulator } from "../faults/simulator.ts";
 import { PacketLog } from "../wire/packet-log.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { FaultPoint } from "./planner.ts";
 import { messageKind } from "./message-kinds.ts";
+import type { FactName, Observer } from "../faults/fact-listener.ts";
 
 type Event =
   | { readonly host: string; readonly fact: FactName }
@@ -55,16 +54,10 @@ const FILES = [
   "set-aside.",
   "zoo.cfg",
 ];
-const ROLES = new Map<number, string>([
-  [ROLE_CODES.following, "follower"],
-  [ROLE_CODES.leading, "leader"],
-  [ROLE_CODES.observing, "observer"],
-  [ROLE_CODES.readonly, "read-only server"],
-]);
-const SYNCS = new Map<number, string>(Object.entries(SYNC_CODES).map(([name, code]) => [code, name.toUpperCase()]));
+const ROLES = { following: "follower", leading: "leader", observing: "observer", readonly: "read-only server" };
 const STARTING = "starting server";
 
-export class ServerPoints implements FactListener {
+export class ServerPoints implements Observer {
   /** All events since the run began, because a trigger's `nth` counts from there. */
   readonly #events: Event[] = [];
   readonly #states = new Map<string, string>();
@@ -85,6 +78,7 @@ export class ServerPoints implements FactListener {
     const ports = ["election", "quorum", "client"] as const;
     this.#packetLog = new PacketLog(ports, (...said) => this.#onPacket(...said)).listen(world.network);
     world.hear(this);
+    world.hear({ fact: (host, fact) => void (this.#isOn && this.#pass({ host, fact }, host, fact)) });
   }
 
   hasStruck(fault: Fault): boolean {
@@ -96,30 +90,35 @@ export class ServerPoints implements FactListener {
     this.#packetLog.stop();
   }
 
-  fact(host: string, name: FactName, value: number | bigint, epoch: number): void {
-    if (!this.#isOn) return;
-    if (name === "recovered") this.#states.set(host, this.#scenario.standalone === true ? "server" : "looking server");
-    else if (name === "synced") this.#states.set(host, `learner after ${SYNCS.get(Number(value))}`);
-    else if (name === "role" && epoch > 0) this.#states.set(host, ROLES.get(Number(value))!);
-    else if (name === "role" && value === ROLE_CODES.looking) this.#states.set(host, "looking server");
-    else if (name === "elected") {
-      this.#leader = `server${value}`;
-      this.#states.set(host, host === this.#leader ? "prospective leader" : "connecting learner");
-    }
-    this.#pass({ host, fact: name }, host, name);
+  onRecovered(host: string): void {
+    this.#states.set(host, this.#scenario.standalone === true ? "server" : "looking server");
   }
 
-  did(host: string, { verb, name }: DiskRequest): void {
+  onSynced(host: string, how: SyncMode): void {
+    this.#states.set(host, `learner after ${how.toUpperCase()}`);
+  }
+
+  onRole(host: string, role: RoleName, epoch: number): void {
+    if (role === "looking") this.#states.set(host, "looking server");
+    else if (epoch > 0) this.#states.set(host, ROLES[role]);
+  }
+
+  onElected(host: string, leader: number): void {
+    this.#leader = `server${leader}`;
+    this.#states.set(host, host === this.#leader ? "prospective leader" : "connecting learner");
+  }
+
+  onDiskOp(host: string, { verb, name }: DiskRequest): void {
     if (!this.#isOn) return;
     const file = FILES.find((part) => name.includes(part)) ?? "";
     this.#pass({ host, disk: verb, name }, host, formatDiskOperation(verb, file), undefined, { verb, name: file });
   }
 
-  struck(fault: Fault, scheduled: Fault = fault): void {
+  onFault(_fault: Fault, scheduled: Fault): void {
     this.#injected.add(scheduled);
   }
 
-  ended(host: string): void {
+  onExit(host: string): void {
     this.#states.delete(host);
   }
 

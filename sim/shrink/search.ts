@@ -240,7 +240,7 @@ function fail(
         throw new Abandoned();
       });
     },
-    listeners: [{ fact() {}, struck: (fault, scheduled = fault) => void struck.set(scheduled, world!.now) }],
+    listeners: [{ onFault: (_fault, scheduled) => void struck.set(scheduled, world!.now) }],
   });
   const lasted = (world?.now ?? 0) / MICROS_PER_MILLI;
   return violation && { scenario, violation, size: sizeOf(scenario), struck, lasted };

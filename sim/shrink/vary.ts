@@ -5,7 +5,6 @@
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
-import type { FactName } from "../world/host/facts.ts";
 import { pick } from "../base/random.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
 import { kindOf } from "../faults/table.ts";
@@ -15,6 +14,7 @@ import type { Step } from "../workload/steps.ts";
 import { DEFAULT_ENVIRONMENT } from "./defaults.ts";
 import type { Failure } from "./search.ts";
 import { isolate } from "../faults/records.ts";
+import type { FactName } from "../faults/fact-listener.ts";
 
 /** The protocol events, as servers report them, at which a fault can interrupt a write. */
 const WRITE_EVENTS: readonly FactName[] = [

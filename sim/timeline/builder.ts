@@ -1,23 +1,21 @@
 /**
  * Turns a run's events into timeline lines. Faults, exits, restarts and new leaders are milestones (weight "turn"):
- * each gets a line and ends the current interval. Facts are the protocol events that servers report; `a` and `b` are
- * their arguments.
+ * each gets a line and ends the current interval.
  */
 import { formatZxid, OPERATOR } from "../base/names.ts";
 import type { Micros } from "../base/time.ts";
-import type { FactName } from "../world/host/facts.ts";
-import { ROLE_CODES, SYNC_CODES } from "../world/host/facts.ts";
 import type { Exit } from "../world/host/types.ts";
-import type { FaultEvent, RunEvent } from "./event-log.ts";
+import type { FaultEvent, RunEvent, TxnStep } from "./event-log.ts";
 import { ERROR_EXITS, formatFaultEvent } from "./event-log.ts";
 import type { Operations } from "./operations.ts";
 import type { Line, Listing, Weight } from "./interval.ts";
 import { Interval, TOGETHER } from "./interval.ts";
 import { byName, list, plural } from "../base/text.ts";
+import type { RoleName, SyncMode } from "../../core/actor.ts";
 
 interface Sync {
   readonly at: Micros;
-  readonly how: number;
+  readonly how: SyncMode;
   readonly zxid: number;
   /** The last zxid that it reported, formatted. */
   readonly reported: string;
@@ -107,8 +105,14 @@ export class TimelineBuilder {
         return;
       case "told":
         return interval.watchFired(event.connection, event.event);
-      case "fact":
-        return this.#onFact(event);
+      case "established":
+        return this.#onEstablished(at, event.host, event.epoch, event.zxid);
+      case "activated":
+        return this.#onActivated(at, event.host, event.zxid);
+      case "role":
+        return event.epoch > 0 ? this.#onServing(at, event.host, event.role) : undefined;
+      default:
+        return this.#onStep(event, this.#server(event.host));
     }
   }
 
@@ -141,42 +145,32 @@ export class TimelineBuilder {
     this.#interval.add(at, `${host} stops following ${leader}: ${reason}`);
   }
 
-  #onFact({ at, host, name, a, b, reported }: RunEvent & { readonly kind: "fact" }): void {
-    const server = this.#server(host);
-    switch (name) {
-      case "recovered":
-        server.last = a;
-        if (a > 0) this.#milestone(at, `${host} restarts with last zxid ${formatZxid(a)}`);
-        return;
-      case "elected":
-        server.chosen = `server${a}`;
-        server.elected = { at, leader: server.chosen };
-        return;
-      case "synced":
-        server.sync = { at, how: a, zxid: b, reported: reported ?? formatZxid(server.last), gained: [] };
-        if (a !== SYNC_CODES.diff) server.last = b;
-        return;
-      case "established":
-        return this.#onEstablished(at, host, a, b);
-      case "activated":
-        return this.#onActivated(at, host, a);
-      case "role":
-        return b > 0 ? this.#onServing(at, host, a) : undefined;
-      case "logged":
-        server.pending.push(a);
-        server.last = a;
-        server.sync?.gained.push(a);
-        return;
-      case "durable":
-        for (const zxid of server.pending) if (zxid <= a) this.#onTxn(at, host, name, zxid);
-        server.pending = server.pending.filter((zxid) => zxid > a);
-        return;
-      default:
-        this.#onTxn(at, host, name, a);
+  #onStep(event: RunEvent & { readonly host: string }, server: Server): void {
+    const { at, host } = event;
+    if (event.kind === "recovered") {
+      server.last = event.zxid;
+      if (event.zxid > 0) this.#milestone(at, `${host} restarts with last zxid ${formatZxid(event.zxid)}`);
+    } else if (event.kind === "elected") {
+      server.chosen = event.leader;
+      server.elected = { at, leader: event.leader };
+    } else if (event.kind === "synced") {
+      const { how, zxid, reported = formatZxid(server.last) } = event;
+      server.sync = { at, how, zxid, reported, gained: [] };
+      if (how !== "diff") server.last = zxid;
     }
+    if (event.kind !== "txn") return;
+    const { step, zxid } = event;
+    if (step === "logged") {
+      server.pending.push(zxid);
+      server.last = zxid;
+      server.sync?.gained.push(zxid);
+    } else if (step === "durable") {
+      for (const one of server.pending) if (one <= zxid) this.#onTxn(at, host, step, one);
+      server.pending = server.pending.filter((one) => one > zxid);
+    } else this.#onTxn(at, host, step, zxid);
   }
 
-  #onTxn(at: Micros, host: string, name: FactName, zxid: number): void {
+  #onTxn(at: Micros, host: string, name: TxnStep, zxid: number): void {
     const operation = this.#operations.ofZxid(zxid, { host, at });
     if (operation === undefined) return;
     const part = this.#interval.part(at, operation);
@@ -206,14 +200,14 @@ export class TimelineBuilder {
     this.#newEpoch = { at, leader, epoch, tip, followers: [], more: [] };
   }
 
-  #onServing(at: Micros, host: string, role: number): void {
-    if (role === ROLE_CODES.leading || role === ROLE_CODES.readonly) return;
+  #onServing(at: Micros, host: string, role: RoleName): void {
+    if (role === "leading" || role === "readonly") return;
     const server = this.#server(host);
     const first = formatSynced(server.sync);
     server.leader = server.elected?.leader ?? this.#newEpoch?.leader ?? server.chosen;
     server.elected = undefined;
     server.sync = undefined;
-    const verb = role === ROLE_CODES.observing ? "observes" : "follows";
+    const verb = role === "observing" ? "observes" : "follows";
     if (this.#newEpoch !== undefined && at - this.#newEpoch.at > TOGETHER) this.#addNewEpoch();
     if (this.#newEpoch === undefined) return this.#interval.add(at, `${host} ${verb} ${server.leader}${first}`);
     if (first === "" && verb === "follows") this.#newEpoch.followers.push(host);
@@ -273,8 +267,8 @@ function newServer(): Server {
 }
 
 function formatSyncing({ how, zxid, reported, gained }: Sync): string {
-  if (how === SYNC_CODES.trunc) return `receives TRUNC to ${formatZxid(zxid)}`;
-  if (how === SYNC_CODES.snap) return `receives SNAP at ${formatZxid(zxid)}`;
+  if (how === "trunc") return `receives TRUNC to ${formatZxid(zxid)}`;
+  if (how === "snap") return `receives SNAP at ${formatZxid(zxid)}`;
   // Later txns are proposals that the leader has not committed yet.
   const txns = gained.filter((one) => one <= zxid);
   const ends = new Set([...txns.slice(0, 1), ...txns.slice(-1)].map(formatZxid));
@@ -287,8 +281,8 @@ function formatSynced(sync: Sync | undefined): string {
   const { how, zxid } = sync;
   const gained = sync.gained.length;
   const txns = gained === 0 ? "" : plural(gained, "transaction");
-  if (how === SYNC_CODES.diff) return gained === 0 ? "" : ` after a DIFF of ${txns}`;
+  if (how === "diff") return gained === 0 ? "" : ` after a DIFF of ${txns}`;
   const and = gained === 0 ? "" : ` and ${txns}`;
-  if (how === SYNC_CODES.trunc) return ` after TRUNC to ${formatZxid(zxid)}${and}`;
+  if (how === "trunc") return ` after TRUNC to ${formatZxid(zxid)}${and}`;
   return ` after SNAP at ${formatZxid(zxid)}${and}`;
 }

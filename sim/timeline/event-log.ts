@@ -1,38 +1,40 @@
 /**
- * Records the events of a run in order of time, for timelines and run pages. Facts are the protocol events that servers
- * report; `a` and `b` are their arguments. `asked`, `answered` and `told` are a request, its reply and a watch event.
- * `visits` are read-only connections, and `struck` receives each injected fault.
+ * Records the events of a run in order of time, for timelines and run pages. `asked`, `answered` and `told` are a
+ * request, its reply and a watch event. `visits` are read-only connections.
  */
-import { REPAIR_FINISHED, REPAIR_STARTED } from "../../core/server/repair.ts";
-import { HISTORY_SET_ASIDE } from "../../core/storage/set-aside.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import type { Micros } from "../base/time.ts";
-import type { FactListener, Simulator } from "../faults/simulator.ts";
-import type { FactName } from "../world/host/facts.ts";
+import type { Simulator } from "../faults/simulator.ts";
 import type { Fault } from "../faults/table.ts";
 import { kindOf } from "../faults/table.ts";
 import type { Exit } from "../world/host/types.ts";
 import type { Call, ClientHistory, Connection, ReceivedEvent } from "../workload/history.ts";
 import { listenForReportedZxids } from "./reported-zxids.ts";
-import { OPERATOR } from "../base/names.ts";
+import { nameOf, OPERATOR } from "../base/names.ts";
+import type { Observer } from "../faults/fact-listener.ts";
+import type { RoleName, SyncMode, ServerMark } from "../../core/actor.ts";
+
+export type TxnStep = "proposed" | "logged" | "durable" | "acknowledged" | "committed";
+
+/** The fields are the arguments of the observer's method of that name. */
+type ServerEvent =
+  | { readonly kind: "txn"; readonly step: TxnStep; readonly zxid: number }
+  | { readonly kind: "recovered" | "activated"; readonly zxid: number }
+  | { readonly kind: "role"; readonly role: RoleName; readonly epoch: number }
+  | { readonly kind: "elected"; readonly leader: string }
+  | { readonly kind: "promised" | "adopted"; readonly epoch: number }
+  | { readonly kind: "established"; readonly epoch: number; readonly zxid: number }
+  /** `reported`: in a simulation, the last zxid that the learner reported, formatted. */
+  | { readonly kind: "synced"; readonly how: SyncMode; readonly zxid: number; readonly reported: string | undefined }
+  | { readonly kind: "ended"; readonly exit: Exit }
+  | { readonly kind: "left"; readonly role: RoleName; readonly reason: string }
+  | { readonly kind: "said"; readonly text: string }
+  | { readonly kind: "repair"; readonly text: string };
 
 export type RunEvent = { readonly at: Micros } & (
-  | {
-      readonly kind: "fact";
-      readonly host: string;
-      readonly name: FactName;
-      readonly a: number;
-      readonly b: number;
-      /** With `synced` in a simulation: the last zxid that the learner reported, formatted. */
-      readonly reported?: string | undefined;
-    }
+  | (ServerEvent & { readonly host: string })
   /** `scheduled`: the same fault before its roles were resolved. */
   | { readonly kind: "fault"; readonly fault: Fault; readonly scheduled: Fault }
-  | { readonly kind: "ended"; readonly host: string; readonly exit: Exit }
-  /** A server stops leading or following. */
-  | { readonly kind: "left"; readonly host: string; readonly role: string; readonly reason: string }
-  | { readonly kind: "said"; readonly host: string; readonly text: string }
-  | { readonly kind: "repair"; readonly host: string; readonly text: string }
   | { readonly kind: "connected"; readonly connection: Connection }
   | { readonly kind: "asked"; readonly call: Call }
   | { readonly kind: "answered"; readonly call: Call }
@@ -61,10 +63,7 @@ export interface ReusedZxid {
   readonly since: Micros;
 }
 
-/** Every server reports these for every txn, so they are left out. A timeline shows the commit instead. */
-const LEFT_OUT: ReadonlySet<FactName> = new Set<FactName>(["applied", "sessionOpened", "sessionClosed"]);
-
-export class EventLog implements FactListener {
+export class EventLog implements Observer {
   readonly #servers: RunEvent[] = [];
   readonly #reported = new Map<string, string>();
   #world: Pick<Simulator, "now"> | undefined;
@@ -116,42 +115,74 @@ export class EventLog implements FactListener {
     const proposed = new Set<number>();
     const again = new Map<number, Micros>();
     for (const event of this.#servers) {
-      if (event.kind !== "fact" || event.name !== "proposed") continue;
-      if (proposed.has(event.a) && !again.has(event.a)) again.set(event.a, event.at);
-      proposed.add(event.a);
+      if (event.kind !== "txn" || event.step !== "proposed") continue;
+      if (proposed.has(event.zxid) && !again.has(event.zxid)) again.set(event.zxid, event.at);
+      proposed.add(event.zxid);
     }
     return conflicts.map((conflict) => ({ ...conflict, since: again.get(conflict.zxid) ?? 0 }));
   }
 
-  fact(host: string, name: FactName, a: number | bigint, b: number): void {
-    if (LEFT_OUT.has(name)) return;
-    const reported = name === "synced" && { reported: this.#reported.get(host) };
-    this.#servers.push({ at: this.#now, kind: "fact", host, name, a: Number(a), b, ...reported });
+  onProposed(host: string, zxid: number): void {
+    this.#add(host, { kind: "txn", step: "proposed", zxid });
+  }
+  onLogged(host: string, zxid: number): void {
+    this.#add(host, { kind: "txn", step: "logged", zxid });
+  }
+  onDurable(host: string, zxid: number): void {
+    this.#add(host, { kind: "txn", step: "durable", zxid });
+  }
+  onAcknowledged(host: string, zxid: number): void {
+    this.#add(host, { kind: "txn", step: "acknowledged", zxid });
+  }
+  onCommitted(host: string, zxid: number): void {
+    this.#add(host, { kind: "txn", step: "committed", zxid });
+  }
+  onRecovered(host: string, zxid: number): void {
+    this.#add(host, { kind: "recovered", zxid });
+  }
+  onActivated(host: string, zxid: number): void {
+    this.#add(host, { kind: "activated", zxid });
+  }
+  onRole(host: string, role: RoleName, epoch: number): void {
+    this.#add(host, { kind: "role", role, epoch });
+  }
+  onElected(host: string, leader: number): void {
+    this.#add(host, { kind: "elected", leader: nameOf(leader) });
+  }
+  onPromised(host: string, epoch: number): void {
+    this.#add(host, { kind: "promised", epoch });
+  }
+  onAdopted(host: string, epoch: number): void {
+    this.#add(host, { kind: "adopted", epoch });
+  }
+  onEstablished(host: string, epoch: number, zxid: number): void {
+    this.#add(host, { kind: "established", epoch, zxid });
+  }
+  onSynced(host: string, how: SyncMode, zxid: number): void {
+    this.#add(host, { kind: "synced", how, zxid, reported: this.#reported.get(host) });
+  }
+  onLeftRole(host: string, role: RoleName, reason: string): void {
+    this.#add(host, { kind: "left", role, reason });
+  }
+  onExit(host: string, _power: boolean, exit: Exit): void {
+    this.#add(host, { kind: "ended", exit });
+  }
+  onFault(fault: Fault, scheduled: Fault): void {
+    this.#servers.push({ at: this.#world!.now, kind: "fault", fault, scheduled });
+  }
+  onMark(host: string, mark: ServerMark, damage?: string): void {
+    if (mark === "historySetAside") this.#add(host, { kind: "repair", text: "sets its history aside" });
+    if (mark === "repairStarted") this.#add(host, { kind: "repair", text: `is damaged and needs repair: ${damage}` });
+    if (mark === "repairFinished") this.#add(host, { kind: "repair", text: "is repaired" });
+  }
+  onLog(host: string, _level: string, message: string): void {
+    if (host === OPERATOR) this.said(host, message);
   }
   said(host: string, text: string): void {
-    this.#servers.push({ at: this.#now, kind: "said", host, text });
-  }
-  struck(fault: Fault, scheduled: Fault = fault): void {
-    this.#servers.push({ at: this.#now, kind: "fault", fault, scheduled });
-  }
-  ended(host: string, _power: boolean, exit: Exit): void {
-    this.#servers.push({ at: this.#now, kind: "ended", host, exit });
-  }
-  log(host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
-    if (host === OPERATOR) return this.said(host, message);
-    if (message === HISTORY_SET_ASIDE)
-      this.#servers.push({ at: this.#now, kind: "repair", host, text: "sets its history aside" });
-    if (message === REPAIR_STARTED || message === REPAIR_FINISHED) {
-      const text =
-        message === REPAIR_FINISHED ? "is repaired" : `is damaged and needs repair: ${String(fields?.["damage"])}`;
-      this.#servers.push({ at: this.#now, kind: "repair", host, text });
-    }
-    if (message !== "leaving the role") return;
-    const { role, reason } = fields as { readonly role: string; readonly reason: string };
-    this.#servers.push({ at: this.#now, kind: "left", host, role, reason });
+    this.#add(host, { kind: "said", text });
   }
 
-  get #now(): Micros {
-    return this.#world!.now;
+  #add(host: string, event: ServerEvent): void {
+    this.#servers.push({ at: this.#world!.now, host, ...event });
   }
 }

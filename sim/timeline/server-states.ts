@@ -1,9 +1,5 @@
-/**
- * Each server's role, epoch and last zxids during a run, computed from the protocol events (facts) that it reported. A
- * fact's arguments `a` and `b` are (role, epoch) for "role", (mode, zxid) for "synced", and otherwise `a` is a zxid.
- */
+/** Each server's role, epoch and last zxids during a run, computed from the events that it reported. */
 import { formatZxid } from "../base/names.ts";
-import { ROLE_CODES } from "../world/host/facts.ts";
 import type { RunEvent } from "./event-log.ts";
 import { list } from "../base/text.ts";
 
@@ -17,14 +13,6 @@ export interface ServerState {
   /** The newest zxid that it knows to be committed. */
   committed: number;
 }
-
-const ROLES: ReadonlyMap<number, ServerState["is"]> = new Map([
-  [ROLE_CODES.looking, "looking"],
-  [ROLE_CODES.following, "following"],
-  [ROLE_CODES.leading, "leading"],
-  [ROLE_CODES.observing, "observing"],
-  [ROLE_CODES.readonly, "read-only"],
-]);
 
 export class ServerStates {
   readonly #servers: Map<string, ServerState> = new Map();
@@ -43,22 +31,21 @@ export class ServerStates {
   }
 
   on(event: RunEvent): void {
-    if (event.kind === "ended") {
-      const server = this.#servers.get(event.host);
-      if (server !== undefined) Object.assign(server, { is: "down", epoch: 0 });
-      return;
-    }
-    if (event.kind !== "fact") return;
-    const { host, name, a, b } = event;
-    const server = this.#servers.get(host);
+    const server = "host" in event ? this.#servers.get(event.host) : undefined;
     if (server === undefined) return;
-    if (name === "role") Object.assign(server, { is: b > 0 ? ROLES.get(a)! : "looking", epoch: b });
-    else if (name === "logged" || name === "recovered") server.last = Math.max(0, a);
-    else if (name === "synced") server.last = b;
-    else if (name === "committed") server.committed = a;
+    if (event.kind === "ended") Object.assign(server, { is: "down", epoch: 0 });
+    if (event.kind === "role") {
+      const { role, epoch } = event;
+      Object.assign(server, { is: epoch === 0 ? "looking" : role === "readonly" ? "read-only" : role, epoch });
+    }
+    if (!("zxid" in event)) return;
+    const [name, { zxid }] = [event.kind === "txn" ? event.step : event.kind, event];
+    if (name === "logged" || name === "recovered") server.last = Math.max(0, zxid);
+    else if (name === "synced") server.last = zxid;
+    else if (name === "committed") server.committed = zxid;
     if (name === "recovered") server.committed = 0;
     if (this.#standalone && (name === "recovered" || name === "durable"))
-      Object.assign(server, { is: "standalone", committed: a });
+      Object.assign(server, { is: "standalone", committed: zxid });
   }
 
   /** One clause: "server2 leads epoch 3, server1 follows, server3 is down". */

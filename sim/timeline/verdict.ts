@@ -1,6 +1,6 @@
 /**
- * Formats the end of a timeline: the violation, and the history of each transaction that it names. A "fact" is a
- * protocol event that a server reported, here with its zxid in `a`. `truth` knows what each disk holds.
+ * Formats the end of a timeline: the violation, and the history of each transaction that it names. `truth` knows what
+ * each disk holds.
  */
 import { formatZxid } from "../base/names.ts";
 import type { Micros } from "../base/time.ts";
@@ -94,14 +94,11 @@ export function formatVerdict(
 }
 
 function historyOf({ zxid, call }: Operation, events: readonly RunEvent[]): string {
-  const find = (name: string, host?: string): (RunEvent & { readonly kind: "fact" }) | undefined =>
-    events.find((event): event is RunEvent & { readonly kind: "fact" } => {
-      return event.kind === "fact" && event.name === name && event.a === zxid && event.host === (host ?? event.host);
-    });
+  const steps = events.flatMap((event) => (event.kind === "txn" && event.zxid === zxid ? event : []));
   const clauses: string[] = [];
-  const proposed = find("proposed");
+  const proposed = steps.find(({ step }) => step === "proposed");
   // Followers only repeat the leader's commit.
-  const committed = find("committed", proposed?.host);
+  const committed = steps.find(({ step, host }) => step === "committed" && host === (proposed?.host ?? host));
   if (proposed !== undefined) clauses.push(`${proposed.host} proposed it at ${seconds(proposed.at)} s`);
   if (committed !== undefined) {
     const who = committed.host === proposed?.host ? "" : `${committed.host} `;

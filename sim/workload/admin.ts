@@ -12,9 +12,9 @@ import { REWRITE_NOTE } from "../../core/storage/files.ts";
 import { SnapshotStreamReader, SnapshotStreamWriter } from "../../core/storage/snapshot-stream.ts";
 import type { RestoreOutcome } from "../../core/zab/restore.ts";
 import type { Micros } from "../base/time.ts";
-import type { FactListener, Simulator } from "../faults/simulator.ts";
+import type { Simulator } from "../faults/simulator.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
-import type { FactName } from "../world/host/facts.ts";
+import type { Observer } from "../faults/fact-listener.ts";
 
 /** One restore, as its caller and its server's disk saw it. */
 export interface RestoreCall {
@@ -35,8 +35,7 @@ export function restoreNotedBy({ name, bytes }: DiskRequest): number | undefined
   return noted === null ? undefined : Number.parseInt(noted[1]!, 16);
 }
 
-export class Admin implements FactListener {
-  readonly hears: readonly FactName[] = [];
+export class Admin implements Observer {
   readonly restores: RestoreCall[] = [];
   onBackup: ((zxid: number) => void) | undefined;
   onStored: ((zxid: number, backup: number) => void) | undefined;
@@ -76,9 +75,7 @@ export class Admin implements FactListener {
     });
   }
 
-  fact(): void {}
-
-  did(host: string, request: DiskRequest): void {
+  onDiskOp(host: string, request: DiskRequest): void {
     const call = this.#open.find(({ server }) => server === host);
     const zxid = call && restoreNotedBy(request);
     if (call === undefined || zxid === undefined) return;
@@ -86,7 +83,7 @@ export class Admin implements FactListener {
     this.onStored?.(zxid, call.backup);
   }
 
-  ended(host: string): void {
+  onExit(host: string): void {
     for (const call of this.#open) if (call.client === host || call.server === host) this.#end(call);
     this.#open = this.#open.filter(({ server }) => server !== host);
   }

@@ -7,8 +7,8 @@ import { Disk, FAST_DISK } from "./disk/disk.ts";
 import type { DiskProfile, DiskRequest } from "./disk/disk.ts";
 import type { Exit, HostWorld, Listening } from "./host/types.ts";
 import { FAST_NETWORK, Network } from "./network/network.ts";
-import type { HostListener } from "./host/facts.ts";
-import { Listeners } from "./host/facts.ts";
+import type { HostObserver, Observers } from "./host/observer.ts";
+import { addObserver, observersOf } from "./host/observer.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { Micros } from "../base/time.ts";
 import type { NetworkProfile } from "./network/network.ts";
@@ -72,7 +72,7 @@ export class World implements Subject {
   readonly network: Network;
   readonly #agenda: Agenda = new Agenda();
   readonly #prng: Prng;
-  readonly #listeners: Listeners = new Listeners();
+  readonly #observers: Observers = observersOf();
   readonly #hosts: Map<string, SimHost> = new Map();
   readonly #world: HostWorld;
 
@@ -87,7 +87,7 @@ export class World implements Subject {
       trace: this.trace,
       afterEvent: (host, event, request, outcome) => {
         if (request !== undefined)
-          for (const listener of this.#listeners.ofDisks) listener.did!(host.name, request, outcome!);
+          for (const one of this.#observers.onDiskOp) one.onDiskOp(host.name, request, outcome!);
         this.afterEvent(host, event, request);
       },
       crashesInEvent: (host) => this.crashesInEvent(host),
@@ -113,9 +113,9 @@ export class World implements Subject {
     return this.#prng.fork(label);
   }
 
-  /** Adds a listener. */
-  hear(listener: HostListener): void {
-    this.#listeners.add(listener);
+  /** Adds an observer. */
+  hear(observer: HostObserver): void {
+    addObserver(this.#observers, observer);
   }
 
   /** Adds a host; call its `start` to boot it. Throws if the name is taken. */
@@ -141,7 +141,7 @@ export class World implements Subject {
       turn: options.turn ?? DEFAULT_TURN,
       listens: options.listens ?? [],
       boot: options.boot,
-      listeners: this.#listeners,
+      observers: this.#observers,
       disk: (user) =>
         new Disk(this.#agenda, options.disk ?? FAST_DISK, prng.fork("disk"), user, options.oneVolume ?? false),
       prng,

@@ -1,5 +1,5 @@
 /** Builds a sequence of facts and disk operations of three servers, and feeds it to the checkers. */
-import type { DiskOp } from "../../core/actor.ts";
+import type { DiskOp, DiskOutcome } from "../../core/actor.ts";
 import { adler32 } from "../../core/base/checksums.ts";
 import { packZxid } from "../../core/base/zxid.ts";
 import { Writer } from "../../core/jute/writer.ts";
@@ -8,10 +8,11 @@ import type { EnsembleCheckers } from "../../sim/checkers/all.ts";
 import { ensembleCheckers } from "../../sim/checkers/all.ts";
 import { majorityOf } from "../../sim/ensemble/electorate.ts";
 import type { DiskRequest, DiskVerb } from "../../sim/world/disk/disk.ts";
-import type { FactName } from "../../sim/world/host/facts.ts";
-import { ROLE_CODES } from "../../sim/world/host/facts.ts";
 import { DefaultMap } from "../../sim/base/default-map.ts";
 import { ascii, joined } from "./bytes.ts";
+import type { FactName } from "../../sim/faults/fact-listener.ts";
+import { ROLE_CODES } from "../../sim/faults/fact-listener.ts";
+import { deliverFact } from "../../real/servers/messages.ts";
 
 export const SERVERS = ["a", "b", "c"] as const;
 export type Name = (typeof SERVERS)[number];
@@ -36,17 +37,14 @@ export class EventScript {
   }
 
   fact(host: Name, name: FactName, a: number, b = 0): this {
-    this.checkers.listener.fact(host, name, a, b);
+    for (const observer of this.checkers.observers) deliverFact(observer, host, { name, a, b });
     return this;
   }
 
   did(host: Name, verb: DiskVerb, name: string, more: Partial<DiskRequest> = {}, ok = true): this {
     const request = { verb, op: 1 as DiskOp, name, otherName: "", offset: 0, length: 0, bytes: undefined, ...more };
-    this.checkers.listener.did!(
-      host,
-      request,
-      ok ? { kind: "synced" } : { kind: "failed", error: "io", detail: "made up" },
-    );
+    const outcome: DiskOutcome = ok ? { kind: "synced" } : { kind: "failed", error: "io", detail: "made up" };
+    for (const observer of this.checkers.observers) observer.onDiskOp?.(host, request, outcome);
     return this;
   }
 
@@ -118,7 +116,7 @@ export class EventScript {
   crash(host: Name, keeps?: number): this {
     const disk = this.#disks.of(host);
     if (keeps !== undefined) disk.set(LOG, disk.get(LOG)!.slice(0, keeps));
-    this.checkers.listener.ended!(host, true, { kind: "crashed" });
+    for (const observer of this.checkers.observers) observer.onExit?.(host, true, { kind: "crashed" });
     return this;
   }
 }

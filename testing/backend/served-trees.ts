@@ -1,14 +1,12 @@
 /**
- * Tracks the committed tree of the simulated ensemble, from the events ("facts") that servers report, such as a change
- * of role. Only serving servers count, because the log of any other may be truncated. While none serves, the last
- * served tree is used.
+ * Tracks the committed tree of the simulated ensemble. Only serving servers count, because the log of any other may be
+ * truncated. While none serves, the last served tree is used.
  */
 import type { DataTree } from "../../core/tree/data-tree.ts";
-import type { FactListener } from "../../sim/faults/simulator.ts";
-import type { FactName } from "../../sim/world/host/facts.ts";
-import { ROLE_CODES } from "../../sim/world/host/facts.ts";
 import type { NodeSeen } from "../tree.ts";
 import { isBelow, subtreeOf } from "../tree.ts";
+import type { Observer } from "../../sim/faults/fact-listener.ts";
+import type { RoleName } from "../../core/actor.ts";
 
 interface TreeCopy {
   readonly zxid: number;
@@ -17,7 +15,7 @@ interface TreeCopy {
 
 const NOTHING: TreeCopy = { zxid: -1, nodes: new Map() };
 
-export class ServedTrees implements FactListener {
+export class ServedTrees implements Observer {
   readonly #treeOf: (server: string) => DataTree | undefined;
   readonly #onChange: () => void;
   /** The tree of each server that is serving. */
@@ -44,25 +42,27 @@ export class ServedTrees implements FactListener {
     return new Map([...this.#kept.nodes].filter(([path]) => isBelow(path, below)));
   }
 
-  fact(host: string, name: FactName, a: number | bigint, epoch: number): void {
-    if (name === "role") this.#changeRole(host, Number(a), epoch);
-    else if (name !== "applied") return;
+  onRole(host: string, role: RoleName, epoch: number): void {
+    this.#changeRole(host, role, epoch);
+    this.onApplied(host);
+  }
+  onApplied(host: string): void {
     const zxid = this.#served.get(host)?.lastProcessedZxid ?? 0;
     if (zxid <= this.#newest) return;
     this.#newest = zxid;
     this.#onChange();
   }
-  ended(host: string): void {
+  onExit(host: string): void {
     this.#stopServing(host);
   }
 
-  #changeRole(host: string, role: number, epoch: number): void {
+  #changeRole(host: string, role: RoleName, epoch: number): void {
     this.#stopServing(host);
     const tree = this.#treeOf(host);
     // A read-only server also serves uncommitted transactions from its log.
-    if (tree === undefined || epoch === 0 || role === ROLE_CODES.readonly) return;
+    if (tree === undefined || epoch === 0 || role === "readonly") return;
     this.#served.set(host, tree);
-    if (role === ROLE_CODES.leading) this.#kept = NOTHING;
+    if (role === "leading") this.#kept = NOTHING;
   }
   /** Copies the tree before the server applies uncommitted transactions to it. */
   #stopServing(host: string): void {

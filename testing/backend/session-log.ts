@@ -1,21 +1,19 @@
-/**
- * Records which sessions the simulated servers have opened, closed and expired, from their log lines and the events
- * ("facts") that they report. Unlike the servers' own tables, this record survives crashes.
- */
-import type { FactListener } from "../../sim/faults/simulator.ts";
-import type { FactName } from "../../sim/world/host/facts.ts";
+/** Records which sessions the simulated servers have opened, closed and expired. The record survives their crashes. */
+import type { ServerMark } from "../../core/actor.ts";
+import type { Observer } from "../../sim/faults/fact-listener.ts";
 
-export class SessionLog implements FactListener {
-  struck: NonNullable<FactListener["struck"]> = () => {};
+export class SessionLog implements Observer {
   /** Local sessions are not here: they have no transactions. */
   readonly isOpen: Map<bigint, boolean> = new Map();
   readonly expired: Set<unknown> = new Set();
 
-  fact(_host: string, name: FactName, id: number | bigint): void {
-    if (name === "sessionClosed") this.isOpen.set(BigInt(id), false);
-    else if (name === "sessionOpened" && !this.isOpen.has(BigInt(id))) this.isOpen.set(BigInt(id), true);
+  onSessionOpened(_host: string, session: bigint): void {
+    if (!this.isOpen.has(session)) this.isOpen.set(session, true);
   }
-  log(_host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
-    if (message.endsWith("session expired")) this.expired.add(fields?.["session"]);
+  onSessionClosed(_host: string, session: bigint): void {
+    this.isOpen.set(session, false);
+  }
+  onMark(_host: string, mark: ServerMark, session?: string): void {
+    if (mark === "sessionExpired" || mark === "localSessionExpired") this.expired.add(session);
   }
 }

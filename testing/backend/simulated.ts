@@ -8,7 +8,7 @@ import type { Tappable } from "../../sim/wire/tap.ts";
 import { Ensemble } from "../../sim/ensemble/ensemble.ts";
 import type { Micros } from "../../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
-import type { FactListener, Simulator } from "../../sim/faults/simulator.ts";
+import type { Simulator } from "../../sim/faults/simulator.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import type { ClockProfile } from "../../sim/world/host/clock.ts";
@@ -29,6 +29,7 @@ import { Addresses } from "../runtime/addresses.ts";
 import { ServedTrees } from "./served-trees.ts";
 import type { NodeSeen } from "../tree.ts";
 import { countFrom } from "../tree.ts";
+import type { FactListener, Observer } from "../../sim/faults/fact-listener.ts";
 
 /** The delay before a server that exited is restarted. */
 const SERVER_DELAY: Micros = 100_000;
@@ -51,7 +52,7 @@ export interface BackendOptions {
   readonly wallOrigin?: Millis | undefined;
   /** A second seed, which changes the network latencies and nothing else. */
   readonly latencies?: number | undefined;
-  readonly listeners?: readonly FactListener[];
+  readonly listeners?: readonly (Observer | FactListener)[];
   /**
    * For saved runs of formats 1 to 3: a SYN is sent once, sockets send no keep-alive probe and no RST of their own, and
    * the first write to a closed peer fails.
@@ -91,7 +92,7 @@ export class SimulatedBackend implements Backend {
       for (const server of this.servers) this.#ensemble.host(server).disk.put(file, bytes);
     this.runtime = new Runtime(new Addresses(this.servers, names));
     this.simulator.hear(this.#trees);
-    this.#sessions.struck = (fault, scheduled) => this.onFault(fault, scheduled);
+    this.simulator.hear({ onFault: (fault, scheduled) => this.onFault(fault, scheduled) });
     this.simulator.hear(this.#sessions);
   }
 

@@ -8,7 +8,7 @@ import { stripVTControlCharacters } from "node:util";
 import { epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { DiskTruth } from "../../sim/checkers/disk-truth.ts";
-import type { FactListener, Simulator } from "../../sim/faults/simulator.ts";
+import type { Simulator } from "../../sim/faults/simulator.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import type { Weight } from "../../sim/timeline/interval.ts";
@@ -32,6 +32,7 @@ import { TEST } from "../supervisor.ts";
 import type { SimulatedBackend } from "../backend/simulated.ts";
 import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
 import type { Runner } from "../runner.ts";
+import type { Observer } from "../../sim/faults/fact-listener.ts";
 
 /** How many client requests a timeline shows in full. */
 const FULL_REQUESTS_MAX = 12;
@@ -44,7 +45,7 @@ export class Recorder implements RunObserver {
     () => {},
     (host, only) => this.#simulator!.host(host).disk.files(only),
   );
-  readonly listeners: readonly FactListener[] = [this.#eventLog, this.#diskContents];
+  readonly listeners: readonly Observer[] = [this.#eventLog, this.#diskContents];
   #probe: Probe | undefined;
   #runner: Runner | undefined;
   #simulator: Simulator | undefined;

@@ -1,23 +1,23 @@
 /**
  * Converts a run's event log to diagram items, one lane for each host: roles, faults (drawn as bands), critical
- * sections and protocol events. In the log, a `fact` is a protocol event with two numbers `a` and `b`, such as a zxid
- * and an epoch, and `said` is a line that a process logged. Open intervals end at Infinity.
+ * sections and protocol events. In the log, `said` is a line that a process logged. Open intervals end at Infinity.
  */
 import { formatSession, formatZxid } from "../../sim/base/names.ts";
-import { ROLE_CODES, SYNC_CODES } from "../../sim/world/host/facts.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import { kindOf } from "../../sim/faults/table.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import { formatFaultEvent } from "../../sim/timeline/event-log.ts";
 import type { Operations } from "../../sim/timeline/operations.ts";
 import type { Item, Tone } from "../recording.ts";
+import type { RoleName } from "../../core/actor.ts";
 
-const ROLES: Readonly<Record<number, readonly [string, Tone]>> = {
-  [ROLE_CODES.leading]: ["leader", "leader"],
-  [ROLE_CODES.following]: ["follower", "follower"],
-  [ROLE_CODES.observing]: ["observer", "other"],
-  [ROLE_CODES.readonly]: ["read-only", "warn"],
+const ROLES: Readonly<Partial<Record<RoleName, readonly [string, Tone]>>> = {
+  leading: ["leader", "leader"],
+  following: ["follower", "follower"],
+  observing: ["observer", "other"],
+  readonly: ["read-only", "warn"],
 };
+const SYNCS = { diff: "DIFF up to", trunc: "TRUNC to", snap: "SNAP at" };
 
 export class HostItems {
   readonly items: Item[] = [];
@@ -41,8 +41,6 @@ export class HostItems {
   on(event: RunEvent): void {
     const { at } = event;
     switch (event.kind) {
-      case "fact":
-        return this.#onFact(event);
       case "fault":
         return this.#onFault(at, event.fault, formatFaultEvent(event));
       case "left":
@@ -72,44 +70,47 @@ export class HostItems {
         return this.#goDown(host, at, `${host} ${why}`);
       }
       default:
+        if ("host" in event) this.#onStep(event);
     }
   }
 
-  #onFact({ at, host, name, a, b }: RunEvent & { kind: "fact" }): void {
+  #onStep(event: RunEvent & { readonly host: string }): void {
+    const { at, host } = event;
     const point = (label: string, zxid?: number): void => this.#point(host, at, label, zxid);
-    switch (name) {
+    switch (event.kind) {
       case "role": {
-        const role = ROLES[a];
-        if (role !== undefined && b > 0) return this.#role(host, at, `${role[0]}, epoch ${b}`, role[1]);
+        const [role, { epoch }] = [ROLES[event.role], event];
+        if (role !== undefined && epoch > 0) return this.#role(host, at, `${role[0]}, epoch ${epoch}`, role[1]);
         return this.#role(host, at, role === undefined ? "looking" : `syncing as ${role[0]}`, "idle");
       }
       case "recovered":
         this.#role(host, at, this.#standalone ? "standalone" : "looking", this.#standalone ? "leader" : "idle");
-        return a < 0 ? undefined : point(`starts with last zxid ${formatZxid(a)}`);
+        return event.zxid < 0 ? undefined : point(`starts with last zxid ${formatZxid(event.zxid)}`);
       case "elected":
-        return point(`elects server${a}`);
+        return point(`elects ${event.leader}`);
       case "promised":
-      case "adopted":
+      case "adopted": {
+        const { kind, epoch } = event;
         // A server also reports the epochs that it reads on starting.
-        if ((this.#epochs.get(host + name) ?? 0) === a) return;
-        this.#epochs.set(host + name, a);
-        return point(`writes ${name === "promised" ? "acceptedEpoch" : "currentEpoch"} ${a}`);
-      case "established":
-        return point(`establishes epoch ${a} with last zxid ${formatZxid(b)}`);
-      case "synced":
-        return point(
-          `receives ${a === SYNC_CODES.diff ? "DIFF up to" : a === SYNC_CODES.trunc ? "TRUNC to" : "SNAP at"} ${formatZxid(b)}`,
-        );
-      case "activated": {
-        const voters = this.#operations.ofZxid(a)?.voters;
-        return voters && point(`activates voters {${voters.join(", ")}}`, a);
+        if ((this.#epochs.get(host + kind) ?? 0) === epoch) return;
+        this.#epochs.set(host + kind, epoch);
+        return point(`writes ${kind === "promised" ? "acceptedEpoch" : "currentEpoch"} ${epoch}`);
       }
-      case "committed": {
-        if (this.#committed.has(a)) return;
-        this.#committed.add(a);
-        const { what = "", ends = "", closes } = this.#operations.ofZxid(a, { host, at }) ?? {};
+      case "established":
+        return point(`establishes epoch ${event.epoch} with last zxid ${formatZxid(event.zxid)}`);
+      case "synced":
+        return point(`receives ${SYNCS[event.how]} ${formatZxid(event.zxid)}`);
+      case "activated": {
+        const voters = this.#operations.ofZxid(event.zxid)?.voters;
+        return voters && point(`activates voters {${voters.join(", ")}}`, event.zxid);
+      }
+      case "txn": {
+        const { step, zxid } = event;
+        if (step !== "committed" || this.#committed.has(zxid)) return;
+        this.#committed.add(zxid);
+        const { what = "", ends = "", closes } = this.#operations.ofZxid(zxid, { host, at }) ?? {};
         for (const [client, session] of this.#sessions) if (session === closes) close(this.#roles.get(client), at);
-        return point(ends === "" ? `commits ${formatZxid(a)}` : `commits ${formatZxid(a)}: ${what}`, a);
+        return point(ends === "" ? `commits ${formatZxid(zxid)}` : `commits ${formatZxid(zxid)}: ${what}`, zxid);
       }
       default:
     }

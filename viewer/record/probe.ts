@@ -1,8 +1,7 @@
 /**
  * Records, for the diagram of a simulated run, what only a simulation can show: packets, and each server's memory and
  * disk. It reads the servers' own trees, so that a bug which makes them diverge is visible, and takes durability from
- * the simulated disks (`DiskTruth`), not from the servers' claims. The simulator calls `fact` for each protocol event,
- * with two numbers such as a zxid and an epoch, and `did` after each disk operation.
+ * the simulated disks (`DiskTruth`), not from the servers' claims.
  */
 import { Reader } from "../../core/jute/reader.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
@@ -13,12 +12,12 @@ import { crc32 } from "../../core/base/checksums.ts";
 import { NO_NODE } from "../../core/tree/node-table.ts";
 import { formatSession, formatZxid } from "../../sim/base/names.ts";
 import type { DiskTruth } from "../../sim/checkers/disk-truth.ts";
-import type { FactListener, Simulator } from "../../sim/faults/simulator.ts";
-import type { FactName } from "../../sim/world/host/facts.ts";
-import { ROLE_CODES, SYNC_CODES } from "../../sim/world/host/facts.ts";
+import type { Simulator } from "../../sim/faults/simulator.ts";
 import { formatData } from "../../sim/timeline/operations.ts";
 import type { Item, StateChange, Table } from "../recording.ts";
 import { recordMessages } from "./messages.ts";
+import type { Observer } from "../../sim/faults/fact-listener.ts";
+import type { RoleName, SyncMode } from "../../core/actor.ts";
 
 interface Memory {
   readonly tree: DataTree;
@@ -37,7 +36,7 @@ interface Server extends Record<Table, Map<string, string>> {
 /** A larger tree is not walked after every txn: only the nodes that the txn names are read. */
 const WALKED_MAX = 100;
 
-export class Probe implements FactListener {
+export class Probe implements Observer {
   readonly items: Item[] = [];
   /** Log entries and sessions are keyed by their decimal zxid and id. */
   readonly states: StateChange[] = [];
@@ -63,38 +62,49 @@ export class Probe implements FactListener {
     return this.#world.now;
   }
 
-  fact(host: string, name: FactName, a: number | bigint, b: number): void {
+  onLogged(host: string, zxid: number): void {
     const server = this.#server(host);
-    const zxid = Number(a);
-    if (name === "role" && a === ROLE_CODES.looking) server.incoming = undefined;
-    if (name === "logged" || name === "adopted") this.#installSnapshot(server);
-    if (name === "logged") {
-      const id = formatZxid(zxid);
-      const item: Item = {
-        kind: "disk",
-        lane: host,
-        at: this.now,
-        end: Infinity,
-        label: `logs ${id}: not durable`,
-        tone: "bad",
-        zxid: id,
-      };
-      this.items.push(item);
-      server.logged.add(zxid);
-      server.pending.set(zxid, item);
-      this.#set(server, "log", String(zxid), "not durable");
-    } else if (name === "recovered") this.#truncate(server, zxid);
-    else if (name === "elected") server.leader = `server${a}`;
-    else if (name === "synced") {
-      server.incoming = a === SYNC_CODES.snap ? b : undefined;
-      if (a === SYNC_CODES.trunc) this.#truncate(server, b);
-    }
-    if (["applied", "recovered", "adopted", "role"].includes(name)) {
-      this.#changed.set(server, [...(this.#changed.get(server) ?? []), name === "applied" ? zxid : 0]);
-    }
+    this.#installSnapshot(server);
+    const id = formatZxid(zxid);
+    const label = `logs ${id}: not durable`;
+    const item: Item = { kind: "disk", lane: host, at: this.now, end: Infinity, label, tone: "bad", zxid: id };
+    this.items.push(item);
+    server.logged.add(zxid);
+    server.pending.set(zxid, item);
+    this.#set(server, "log", String(zxid), "not durable");
   }
 
-  did(host: string): void {
+  onApplied(host: string, zxid: number): void {
+    const server = this.#server(host);
+    this.#changed.set(server, [...(this.#changed.get(server) ?? []), zxid]);
+  }
+
+  onRole(host: string, role: RoleName): void {
+    if (role === "looking") this.#server(host).incoming = undefined;
+    this.onApplied(host, 0);
+  }
+
+  onAdopted(host: string): void {
+    this.#installSnapshot(this.#server(host));
+    this.onApplied(host, 0);
+  }
+
+  onRecovered(host: string, zxid: number): void {
+    this.#truncate(this.#server(host), zxid);
+    this.onApplied(host, 0);
+  }
+
+  onElected(host: string, leader: number): void {
+    this.#server(host).leader = `server${leader}`;
+  }
+
+  onSynced(host: string, how: SyncMode, zxid: number): void {
+    const server = this.#server(host);
+    server.incoming = how === "snap" ? zxid : undefined;
+    if (how === "trunc") this.#truncate(server, zxid);
+  }
+
+  onDiskOp(host: string): void {
     const server = this.#server(host);
     for (const [zxid, item] of server.pending) {
       if (!this.#disks.holds(host, zxid)) break;
@@ -112,12 +122,12 @@ export class Probe implements FactListener {
     this.#set(server, "status", "snapshot", snapshot > 0 ? formatZxid(snapshot) : null);
   }
 
-  ended(host: string): void {
+  onExit(host: string): void {
     const server = this.#servers.get(host);
     if (server === undefined) return;
     for (const item of server.pending.values()) item.end = Math.min(item.end!, this.now);
     server.incoming = undefined;
-    this.did(host);
+    this.onDiskOp(host);
     this.#readMemory(server, [0]);
   }
 

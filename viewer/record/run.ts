@@ -1,6 +1,6 @@
 /**
  * Converts the event log of a simulated or real run to a recording, the data that the HTML page draws: items (events
- * and intervals) in one lane for each host. In the log, a `fact` is a protocol event with two numbers `a` and `b`.
+ * and intervals) in one lane for each host.
  */
 import { EventType } from "../../core/protocol/headers.ts";
 import { formatZxid } from "../../sim/base/names.ts";
@@ -102,9 +102,8 @@ function commitTimes(
 ): Map<number, number> {
   const times = new Map<number, number>();
   for (const event of events) {
-    if (event.kind !== "fact") continue;
-    const tip =
-      event.name === "established" ? event.b : event.name === (standalone ? "durable" : "committed") ? event.a : 0;
+    const commits = event.kind === "txn" && event.step === (standalone ? "durable" : "committed");
+    const tip = commits || event.kind === "established" ? event.zxid : 0;
     for (let zxid = tip; payloads.has(zxid) && !times.has(zxid); zxid--) times.set(zxid, event.at);
   }
   return times;

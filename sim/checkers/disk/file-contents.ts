@@ -2,7 +2,7 @@
  * Checks the bytes of each file as a server writes it (F6), because few files are ever read again. Their values come
  * from the model, the logged txns and the other servers' files. Register it after the `DiskTruth`.
  */
-import type { DiskOutcome } from "../../../core/actor.ts";
+import type { DiskOutcome, RoleName } from "../../../core/actor.ts";
 import { crc32 } from "../../../core/base/checksums.ts";
 import { decodeUtf8 } from "../../../core/jute/utf8.ts";
 import { Reader } from "../../../core/jute/reader.ts";
@@ -17,15 +17,13 @@ import { formatZxid, nameOf } from "../../base/names.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
 import type { Fault } from "../../faults/table.ts";
-import type { FactListener } from "../../faults/simulator.ts";
 import type { TreeModel } from "../../model/tree-model.ts";
 import type { DiskRequest } from "../../world/disk/disk.ts";
-import type { FactName } from "../../world/host/facts.ts";
-import { ROLE_CODES } from "../../world/host/facts.ts";
 import type { DiskTruth } from "../disk-truth.ts";
 import { parseName } from "./file-names.ts";
 import { readEntries } from "./log-entries.ts";
 import { readFrame } from "./snapshot-frame.ts";
+import type { Observer } from "../../faults/fact-listener.ts";
 
 /** "ZKLG", the version, and the database id. */
 const LOG_HEADER: readonly number[] = [0x5a4b4c47, 2, 0, 0];
@@ -41,8 +39,7 @@ interface Run {
   readonly report: ReportViolation;
 }
 
-export class FileContents implements FactListener {
-  readonly hears: readonly FactName[] = ["role"];
+export class FileContents implements Observer {
   readonly #run: Run;
   /** The first lineage that ended with each span. */
   readonly #lineages = new Map<string, string>();
@@ -54,21 +51,21 @@ export class FileContents implements FactListener {
     this.#run = run;
   }
 
-  fact(host: string, _name: FactName, role: number | bigint, epoch: number): void {
+  onRole(host: string, role: RoleName, epoch: number): void {
     const { disks, recoveries, report } = this.#run;
-    if (epoch === 0 || role === ROLE_CODES.readonly || recoveries.isOff || disks.mayBeDamaged(host)) return;
+    if (epoch === 0 || role === "readonly" || recoveries.isOff || disks.mayBeDamaged(host)) return;
     const last = disks.lastOf(host);
-    const isKnown = role === ROLE_CODES.leading && last < epoch * 2 ** 32 && disks.payloads.has(last);
+    const isKnown = role === "leading" && last < epoch * 2 ** 32 && disks.payloads.has(last);
     const span = `span ${epoch.toString(16)}00000000 ${isKnown ? `${last.toString(16)} ` : ""}`;
     if (!disks.textOf(host, LINEAGE_FILE).includes(span)) report("F6", `${host} serves, but its lineage lacks ${span}`);
   }
 
-  struck({ kind }: Fault): void {
+  onFault({ kind }: Fault): void {
     // A twin adopts epochs under another server's id.
     this.#mayPresumeJoined ||= kind === "twin";
   }
 
-  did(host: string, { verb, name, otherName, bytes }: DiskRequest, outcome: DiskOutcome): void {
+  onDiskOp(host: string, { verb, name, otherName, bytes }: DiskRequest, outcome: DiskOutcome): void {
     const { ensemble, disks, recoveries, report } = this.#run;
     const readsList = verb === "readAt" && name.endsWith("/joinedMembers") && this.#adopted.has(host);
     if (outcome.kind === "failed") return void (this.#mayPresumeJoined ||= readsList || outcome.error !== "missing");

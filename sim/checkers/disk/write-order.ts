@@ -6,9 +6,9 @@ import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { FILE_HEADER_BYTES } from "../../../core/storage/formats.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
-import type { FactListener } from "../../faults/simulator.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import type { DiskTruth } from "../disk-truth.ts";
+import type { Observer } from "../../faults/fact-listener.ts";
 
 const CHANGES: ReadonlySet<string> = new Set(["append", "rename", "remove", "truncate"]);
 const LEAVES_HISTORY = /^(remove|rename|truncate) \w+\/version-2\/(log|snapshot)\.\w+(\.gz|\.snappy)?( |$)/;
@@ -36,15 +36,14 @@ const ORDER: readonly { readonly step: RegExp; readonly needs: RegExp; readonly 
   { step: /^start with/, needs: /[/ ]((log|snapshot)\.\w+(\.gz|\.snappy)?|rewriting|initialize)$/ },
 ];
 
-export function writeOrder(ensemble: () => Ensemble, disks: DiskTruth, report: ReportViolation): FactListener {
+export function writeOrder(ensemble: () => Ensemble, disks: DiskTruth, report: ReportViolation): Observer {
   const check = (host: string, step: string, target = ""): void => {
     const missing = missingBefore(step, target, host, ensemble().host(host).disk, disks);
     if (missing !== undefined) report("F5", `${host} does "${step}" before ${missing} is durable`);
   };
   return {
-    hears: ["recovered"],
-    fact: (host, _name, zxid) => check(host, zxid < 0 ? "start" : "start with a history"),
-    did(host, { verb, name, otherName, bytes }, { kind }) {
+    onRecovered: (host, zxid) => check(host, zxid < 0 ? "start" : "start with a history"),
+    onDiskOp(host, { verb, name, otherName, bytes }, { kind }) {
       const isEntry = bytes !== undefined && bytes.length > FILE_HEADER_BYTES && name.startsWith("log/");
       if (kind !== "failed" && !isEntry && CHANGES.has(verb)) check(host, `${verb} ${name}`, otherName);
     },

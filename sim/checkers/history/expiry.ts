@@ -13,18 +13,16 @@ import type { ReportViolation } from "../../base/report-violation.ts";
 import { formatSession, formatZxid } from "../../base/names.ts";
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
-import type { FactListener } from "../../faults/simulator.ts";
-import type { FactName } from "../../world/host/facts.ts";
 import { clockRateOf, sessionTimeoutsOf, touchDelayOf } from "../../scenario/bounds.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import { clientsOf } from "../../scenario/scenario.ts";
 import type { Health } from "../health.ts";
 import type { ClientHistory } from "../../workload/history.ts";
 import { isSessionRefusal } from "./txns.ts";
+import type { Observer } from "../../faults/fact-listener.ts";
 
-/** Records, from the servers' protocol events, each epoch's leader and when each txn was proposed and committed. */
-export class Terms implements FactListener {
-  readonly hears: readonly FactName[] = ["established", "proposed", "committed"];
+/** Records each epoch's leader and when each txn was proposed and committed. */
+export class Terms implements Observer {
   readonly leaders: Map<number, { readonly host: string; readonly since: Micros }> = new Map();
   readonly proposed: Map<number, Micros> = new Map();
   readonly committed: Map<number, Micros> = new Map();
@@ -33,11 +31,14 @@ export class Terms implements FactListener {
   constructor(now: () => Micros) {
     this.#now = now;
   }
-  fact(host: string, name: FactName, epochOrZxid: number | bigint): void {
-    if (name === "established") this.leaders.set(Number(epochOrZxid), { host, since: this.#now() });
-    else if (name === "proposed") this.proposed.set(Number(epochOrZxid), this.#now());
-    else if (name === "committed" && !this.committed.has(Number(epochOrZxid)))
-      this.committed.set(Number(epochOrZxid), this.#now());
+  onEstablished(host: string, epoch: number): void {
+    this.leaders.set(epoch, { host, since: this.#now() });
+  }
+  onProposed(_host: string, zxid: number): void {
+    this.proposed.set(zxid, this.#now());
+  }
+  onCommitted(_host: string, zxid: number): void {
+    if (!this.committed.has(zxid)) this.committed.set(zxid, this.#now());
   }
 }
 

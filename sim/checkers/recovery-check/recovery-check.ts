@@ -3,15 +3,13 @@
  * would leave it. This file decides when a refusal to start is right. What a server must recover is the `Subject`'s
  * business, because it differs between a member and a standalone server.
  */
-import type { Actor, DiskOutcome } from "../../../core/actor.ts";
+import type { Actor, DiskOutcome, SyncMode } from "../../../core/actor.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { DefaultMap } from "../../base/default-map.ts";
 import { formatZxid } from "../../base/names.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
-import type { FactListener } from "../../faults/simulator.ts";
 import type { Disk, DiskRequest } from "../../world/disk/disk.ts";
-import type { FactName } from "../../world/host/facts.ts";
 import { Prng } from "../../../core/base/prng.ts";
 import type { ServerConfig } from "../../../core/config.ts";
 import type { DiskTruth } from "../disk-truth.ts";
@@ -19,7 +17,7 @@ import type { Activity, Crash } from "./sampling.ts";
 import { formatCrash, Sampling } from "./sampling.ts";
 import type { Original, Trial } from "./trial.ts";
 import { tryRecovery } from "./trial.ts";
-import { SYNC_CODES } from "../../world/host/facts.ts";
+import type { Observer } from "../../faults/fact-listener.ts";
 
 export const RECOVERY_PREMISE = "recovery of copies";
 
@@ -49,8 +47,7 @@ class Status {
 }
 
 /** Register it after the other checkers, whose records it reads. */
-export class RecoveryCheck<Server extends Actor> implements FactListener {
-  readonly hears: readonly FactName[] = ["recovered", "durable", "synced"];
+export class RecoveryCheck<Server extends Actor> implements Observer {
   /** How many recoveries were tried. */
   premises = 0;
   isOff = false;
@@ -68,17 +65,23 @@ export class RecoveryCheck<Server extends Actor> implements FactListener {
     this.#report = report;
   }
 
-  fact(host: string, name: FactName, zxid: number | bigint): void {
+  /** TRUNC and SNAP may remove what was reported. */
+  onSynced(host: string, how: SyncMode): void {
+    if (how !== "diff") this.#servers.of(host).reported = 0;
+  }
+
+  onDurable(host: string, zxid: number): void {
+    this.#servers.of(host).reported = Math.max(0, zxid);
+  }
+
+  onRecovered(host: string, zxid: number): void {
+    this.onDurable(host, zxid);
     const status = this.#servers.of(host);
-    // For "synced" the first argument is the mode. TRUNC and SNAP may remove what was reported.
-    if (name === "synced") return void (zxid !== SYNC_CODES.diff && (status.reported = 0));
-    status.reported = Math.max(0, Number(zxid));
-    if (name !== "recovered") return;
     status.hasRecovered = true;
     status.mayBeTorn &&= zxid < 0;
   }
 
-  ended(host: string, power: boolean): void {
+  onExit(host: string, power: boolean): void {
     const status = this.#servers.of(host);
     status.hasRecovered = false;
     status.mayBeTorn ||= power;
@@ -89,7 +92,7 @@ export class RecoveryCheck<Server extends Actor> implements FactListener {
     this.#servers.delete(host);
   }
 
-  did(host: string, request: DiskRequest, outcome: DiskOutcome): void {
+  onDiskOp(host: string, request: DiskRequest, outcome: DiskOutcome): void {
     const ensemble = this.#ensemble();
     if (this.isOff || !ensemble.names.includes(host)) return;
     const status = this.#servers.of(host);

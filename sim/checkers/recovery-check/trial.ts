@@ -48,9 +48,8 @@ export function tryRecovery<Server extends Actor>(original: Original<Server>, cr
   const boot = (): Actor => (server = original.boot(host.disk, lostPower));
   const host: SimHost = world.addHost({ name: "copy", boot, oneVolume: original.oneVolume });
   world.hear({
-    hears: ["recovered"],
-    fact: (_host, _name, last) => void (zxid = Number(last)),
-    log(_host, level, message, fields = {}) {
+    onRecovered: (_host, last) => void (zxid = last),
+    onLog(_host, level, message, fields = {}) {
       if (level === "error") complaint ??= typeof fields["damage"] === "string" ? fields["damage"] : message;
     },
   });

@@ -21,7 +21,6 @@ import type { QuorumConfig } from "../../../core/quorum/config.ts";
 import type { Peer } from "../../../core/server/peer.ts";
 import { CONFIG_PATH } from "../../../core/tree/paths.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
-import type { FactListener } from "../../faults/simulator.ts";
 import type { Action } from "../../spec/action.ts";
 import { activate } from "../../spec/broadcast.ts";
 import { ackE, lead } from "../../spec/discovery.ts";
@@ -29,23 +28,24 @@ import { vote } from "../../spec/election.ts";
 import { epochOf, isCommitted, zxidOf } from "../../spec/histories.ts";
 import type { Config, Link, Server, State, Term } from "../../spec/state.ts";
 import { writeAcceptedEpoch, writeCurrentEpoch } from "../../spec/storage.ts";
-import type { FactName } from "../../world/host/facts.ts";
-import { ROLE_CODES, SYNC_CODES } from "../../world/host/facts.ts";
 import type { Branch } from "./branch.ts";
 import { fork, modelOf } from "./branch.ts";
 import type { Describe, ReportStep } from "./steps.ts";
 import type { ZabSetup } from "./zab-steps.ts";
 import { ZabSteps } from "./zab-steps.ts";
+import type { Observer } from "../../faults/fact-listener.ts";
+import type { RoleName, SyncMode } from "../../../core/actor.ts";
 
 const AFTER_LOSS = "the choice of the best copy after an accepted loss";
 const LOWERING = "the lowering of an observer's epochs";
 
 export interface BranchSetup extends ZabSetup {
   readonly nameOf: (id: number, host: string) => string;
+  readonly isStandalone: (host: string) => boolean;
 }
 
 /** Register it before the `ServerSteps`. */
-export class BranchSteps extends ZabSteps implements FactListener {
+export class BranchSteps extends ZabSteps implements Observer {
   declare state: Branch;
   declare readonly setup: BranchSetup;
   /** How many steps took effect unchecked, by kind. */
@@ -96,7 +96,8 @@ export class BranchSteps extends ZabSteps implements FactListener {
   }
 
   /** A standalone server may use all remaining zxids of the last epoch in its directory. */
-  standAlone(host: string): void {
+  onRecovered(host: string): void {
+    if (!this.setup.isStandalone(host)) return;
     const branch = fork(this.branchOf(host));
     for (const [epoch, term] of branch.epochs)
       branch.epochs.set(epoch, { ...term, first: term.first || zxidOf(epoch, 1), history: zxidOf(epoch + 1, 0) - 1 });
@@ -108,22 +109,24 @@ export class BranchSteps extends ZabSteps implements FactListener {
     return !this.#mixed.has(host);
   }
 
-  fact(host: string, name: FactName, a: number | bigint, b: number): void {
-    const server = this.#enterHost(host);
+  onSynced(host: string, how: SyncMode): void {
+    const server = this.actor(host);
     if (server === undefined) return;
-    if (name === "synced") {
-      const { term, reported } = server.link!;
-      const isEarlier = term.epoch < server.currentEpoch && this.#branches.get(term) !== this.state;
-      if (a === SYNC_CODES.snap && isEarlier) this.#aheadOfLeader.add(host);
-      if (a === SYNC_CODES.diff) this.#join(server, reported);
-    } else if (name === "role" && b > 0 && a !== ROLE_CODES.readonly) {
-      this.#reconfigured.delete(host);
-      this.#aheadOfLeader.delete(host);
-      this.#proxies.delete(host);
-    }
+    const { term, reported } = server.link!;
+    const isEarlier = term.epoch < server.currentEpoch && this.#branches.get(term) !== this.state;
+    if (how === "snap" && isEarlier) this.#aheadOfLeader.add(host);
+    if (how === "diff") this.#join(server, reported);
   }
-  did(host: string): void {
-    this.#enterHost(host);
+
+  onRole(host: string, role: RoleName, epoch: number): void {
+    if (epoch === 0 || role === "readonly") return;
+    for (const servers of [this.#reconfigured, this.#aheadOfLeader, this.#proxies]) servers.delete(host);
+  }
+
+  override actor(host: string): Server | undefined {
+    const server = super.actor(host);
+    if (server !== undefined) this.enter(server);
+    return this.setup.isStandalone(host) ? undefined : server;
   }
 
   override enter(actor: Server | Term): void {
@@ -279,12 +282,6 @@ export class BranchSteps extends ZabSteps implements FactListener {
 
   #isKnown(config: QuorumConfig, host: string, branch: Branch = this.state): boolean {
     return configAt(branch, config.version).voters.toSorted().join() === this.#votersOf(config, host).join();
-  }
-
-  #enterHost(host: string): Server | undefined {
-    const server = this.isOff ? undefined : this.state.servers.get(host);
-    if (server !== undefined) this.enter(server);
-    return server;
   }
 
   #move(server: Server, branch: Branch): void {

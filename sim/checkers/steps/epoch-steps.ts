@@ -26,7 +26,7 @@ export class EpochSteps {
     this.#steps = steps;
   }
 
-  did(server: Server, { verb, otherName }: DiskRequest, { kind }: DiskOutcome): void {
+  onDiskOp(server: Server, { verb, otherName }: DiskRequest, { kind }: DiskOutcome): void {
     if (verb !== "rename" && verb !== "syncDirectory") return;
     for (const file of FILES) {
       const key = `${server.name} ${file}`;
@@ -47,7 +47,7 @@ export class EpochSteps {
     if (this.#renamed.delete(`${server.name} ${file}`)) this.#readDisk(server);
   }
 
-  ended(host: string): void {
+  onExit(host: string): void {
     this.#reportHeld(host);
     for (const file of FILES) this.#renamed.delete(`${host} ${file}`);
   }

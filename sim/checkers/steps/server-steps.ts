@@ -1,10 +1,9 @@
-/** Takes the specification's action for each transition (`fact`) and each durable write (`did`) of a server. */
-import type { DiskOutcome } from "../../../core/actor.ts";
+/** Takes the specification's action for each transition and each durable write of a server. */
+import type { DiskOutcome, RoleName, SyncMode } from "../../../core/actor.ts";
 import { ACCEPT_LOSS_REQUEST } from "../../../core/server/loss-request.ts";
 import { LOSS_EPOCH_JUMP } from "../../../core/storage/epochs.ts";
 import { formatZxid } from "../../base/names.ts";
 import { readConfig } from "../../model/config-model.ts";
-import type { FactListener } from "../../faults/simulator.ts";
 import { accept, activate, commit, deliver, propose, serve } from "../../spec/broadcast.ts";
 import { lead } from "../../spec/discovery.ts";
 import { elect, look, stop } from "../../spec/election.ts";
@@ -14,33 +13,16 @@ import { loadConfig, persist, restart } from "../../spec/storage.ts";
 import { establish } from "../../spec/synchronization.ts";
 import type { DiskRequest } from "../../world/disk/disk.ts";
 import { restoreNotedBy } from "../../workload/admin.ts";
-import type { FactName } from "../../world/host/facts.ts";
-import { ROLE_CODES, SYNC_CODES } from "../../world/host/facts.ts";
 import type { ZabSteps } from "./zab-steps.ts";
 import { formatLink, formatServer } from "./zab-steps.ts";
 import type { Peer } from "../../../core/server/peer.ts";
 import { EpochSteps } from "./epoch-steps.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import { Steps } from "./steps.ts";
-
-const SUBSCRIBED_EVENTS = [
-  "promised",
-  "adopted",
-  "recovered",
-  "role",
-  "elected",
-  "synced",
-  "logged",
-  "durable",
-  "established",
-  "proposed",
-  "committed",
-  "activated",
-] as const;
+import type { Observer } from "../../faults/fact-listener.ts";
 
 /** Register it after the `DiskTruth`. */
-export class ServerSteps implements FactListener {
-  readonly hears: readonly FactName[] = SUBSCRIBED_EVENTS;
+export class ServerSteps implements Observer {
   readonly #steps: ZabSteps;
   /** Servers that have recovered since their last start. */
   readonly #running = new Set<string>();
@@ -53,60 +35,43 @@ export class ServerSteps implements FactListener {
     this.#epochs = new EpochSteps(steps);
   }
 
-  fact(host: string, fact: FactName, a: number | bigint, b: number): void {
-    const server = this.#steps.state.servers.get(host);
-    if (server === undefined || this.#steps.isOff) return;
-    const [name, value] = [fact as (typeof SUBSCRIBED_EVENTS)[number], Number(a)];
-    const term = server.term ?? this.#steps.lastTerms.get(host);
-    switch (name) {
-      case "promised":
-        // A running server's write is taken from its disk.
-        if (this.#running.has(host)) return this.#epochs.relies(server, "acceptedEpoch");
-        return this.#epochs.take(this.#steps, server, value, server.currentEpoch, "restarts with");
-      case "adopted":
-        return this.#epochs.relies(server, "currentEpoch");
-      case "elected":
-        return this.#onElected(server, this.#steps.nameOf(value, host));
-      case "recovered":
-        return this.#onRecovered(server);
-      case "role":
-        return this.#onRole(server, value, b);
-      case "synced":
-        return void (value !== SYNC_CODES.diff && this.#steps.installing.set(host, b));
-      case "logged":
-        return this.#accept(server, value);
-      case "durable":
-        return void this.#steps.notifiedDurable.set(host, value);
-      case "established":
-        return this.#onEstablished(server, term!, value);
-      case "proposed":
-        return this.#onProposed(server, term!, value);
-      case "committed":
-        return server.link === undefined ? this.#commit(server, term!, value) : this.#deliver(server, value);
-      case "activated":
-        return this.#onActivated(server);
-      default:
-        name satisfies never;
-    }
+  onPromised(host: string, epoch: number): void {
+    const server = this.#steps.actor(host);
+    if (server === undefined) return;
+    // A running server's write is taken from its disk.
+    if (this.#running.has(host)) this.#epochs.relies(server, "acceptedEpoch");
+    else this.#epochs.take(this.#steps, server, epoch, server.currentEpoch, "restarts with");
   }
 
-  did(host: string, request: DiskRequest, outcome: DiskOutcome): void {
-    if (!this.#running.has(host) || this.#steps.isOff) return;
-    const [server, { verb, name }] = [this.#steps.server(host), request];
-    this.#epochs.did(server, request, outcome);
+  onAdopted(host: string): void {
+    const server = this.#steps.actor(host);
+    if (server !== undefined) this.#epochs.relies(server, "currentEpoch");
+  }
+
+  onSynced(host: string, how: SyncMode, zxid: number): void {
+    if (how !== "diff" && !this.#steps.isOff) this.#steps.installing.set(host, zxid);
+  }
+
+  onDurable(host: string, zxid: number): void {
+    this.#steps.notifiedDurable.set(host, zxid);
+  }
+
+  onDiskOp(host: string, request: DiskRequest, outcome: DiskOutcome): void {
+    const [server, { verb, name }] = [this.#steps.actor(host), request];
+    if (server === undefined || !this.#running.has(host)) return;
+    this.#epochs.onDiskOp(server, request, outcome);
     const restored = restoreNotedBy(request);
-    if (restored !== undefined)
-      this.#steps.select(server.term ?? this.#steps.lastTerms.get(host)!, epochOf(restored), true);
+    if (restored !== undefined) this.#steps.select(this.#termOf(server), epochOf(restored), true);
     if (outcome.kind === "failed") return;
     this.#isLossAllowed ||= name === ACCEPT_LOSS_REQUEST;
     if (verb === "syncDirectory" || (verb === "sync" && name.includes("/log."))) this.#persist(server);
     this.#noteLoss(server);
   }
 
-  ended(host: string): void {
+  onExit(host: string): void {
     const steps = this.#steps;
     if (!steps.state.servers.has(host)) return;
-    this.#epochs.ended(host);
+    this.#epochs.onExit(host);
     stop.effect!({ server: steps.server(host) }, steps.state);
     for (const table of [this.#running, steps.serving, steps.lastTerms, steps.pastLeaders, steps.lastRounds])
       table.delete(host);
@@ -140,8 +105,10 @@ export class ServerSteps implements FactListener {
     this.#steps.onSeen(host, config.version, config);
   }
 
-  #onElected(server: Server, candidate: string): void {
-    const steps = this.#steps;
+  onElected(host: string, leader: number): void {
+    const [steps, server] = [this.#steps, this.#steps.actor(host)];
+    if (server === undefined) return;
+    const candidate = steps.nameOf(leader, host);
     const peer = steps.setup.peerOf(server.name)!;
     steps.readConfigs(server, peer);
     const newest = steps.configOf(server.name, peer.view.lastSeen);
@@ -150,7 +117,9 @@ export class ServerSteps implements FactListener {
     ]);
   }
 
-  #onRecovered(server: Server): void {
+  onRecovered(host: string): void {
+    const server = this.#steps.actor(host);
+    if (server === undefined) return;
     const peer = this.#steps.setup.peerOf(server.name)!;
     this.#readProposedConfig(server.name, peer);
     this.#steps.unseen.delete(server.name);
@@ -200,13 +169,12 @@ export class ServerSteps implements FactListener {
       steps.take(server.name, persist, { server, zxid }, () => [`has made ${formatZxid(zxid)} durable`]);
   }
 
-  #onRole(server: Server, role: number, epoch: number): void {
-    const steps = this.#steps;
-    const { name } = server;
-    if (role === ROLE_CODES.readonly) return;
+  onRole(name: string, role: RoleName, epoch: number): void {
+    const [steps, server] = [this.#steps, this.#steps.actor(name)];
+    if (server === undefined || role === "readonly") return;
     steps.serving.delete(name);
     steps.changedAt.set(name, steps.setup.now());
-    if (role === ROLE_CODES.looking) {
+    if (role === "looking") {
       // A server that is stopping may still finish an installation, at its next start.
       const peer = steps.setup.peerOf(name)!;
       if (this.#running.has(name) && steps.hasInstalled(server, peer)) steps.endInstall(server, peer);
@@ -223,7 +191,7 @@ export class ServerSteps implements FactListener {
         `serves in epoch ${epoch} with ${formatZxid(history)}`,
         server.link && formatLink(server.link),
       ]);
-    } else if (role === ROLE_CODES.leading) {
+    } else if (role === "leading") {
       steps.installing.delete(name);
       steps.notifiedDurable.delete(name);
       const peer = steps.setup.peerOf(name)!;
@@ -233,7 +201,8 @@ export class ServerSteps implements FactListener {
     }
   }
 
-  #accept({ name, link, history }: Server, zxid: number): void {
+  onLogged(name: string, zxid: number): void {
+    const { link, history = 0 } = this.#steps.actor(name) ?? {};
     if (link === undefined) return;
     const isInstalling = this.#steps.installing.has(name);
     if (isInstalling) this.#steps.finishInstall(link);
@@ -242,13 +211,10 @@ export class ServerSteps implements FactListener {
     this.#steps.take(name, accept, { link, zxid }, () => [`accepts ${formatZxid(zxid)}`, formatServer(link.learner)]);
   }
 
-  #deliver(server: Server, zxid: number): void {
-    this.#accept(server, zxid);
-    const link = server.link!;
-    this.#steps.take(server.name, deliver, { link, zxid }, () => [`applies ${formatZxid(zxid)}`, formatLink(link)]);
-  }
-
-  #onEstablished(server: Server, term: Term, epoch: number): void {
+  onEstablished(host: string, epoch: number): void {
+    const server = this.#steps.actor(host);
+    if (server === undefined) return;
+    const term = this.#termOf(server);
     this.#steps.select(term, epoch);
     this.#steps.take(server.name, establish, { server, term }, () => [
       `establishes epoch ${epoch}`,
@@ -256,22 +222,37 @@ export class ServerSteps implements FactListener {
     ]);
   }
 
-  #onProposed(server: Server, term: Term, zxid: number): void {
+  onProposed(host: string, zxid: number): void {
+    const server = this.#steps.actor(host);
+    if (server === undefined) return;
+    const term = this.#termOf(server);
     this.#steps.unseen.of(server.name).set(zxid, { term, wall: this.#steps.setup.wallOf(server.name) });
     this.#steps.take(server.name, propose, { server, term, zxid }, () => [
       `proposes ${formatZxid(zxid)} after ${formatZxid(term.history)}`,
     ]);
   }
 
-  #commit(server: Server, term: Term, zxid: number): void {
+  onCommitted(host: string, zxid: number): void {
+    const server = this.#steps.actor(host);
+    if (server === undefined) return;
+    const [{ link }, term] = [server, this.#termOf(server)];
+    if (link !== undefined) {
+      this.onLogged(host, zxid);
+      return this.#steps.take(host, deliver, { link, zxid }, () => [`applies ${formatZxid(zxid)}`, formatLink(link)]);
+    }
     this.#steps.take(server.name, commit, { server, term, zxid }, () => [
       `commits ${formatZxid(zxid)}`,
       formatAcks(server, term, zxid) + formatPending(this.#steps.state, term, zxid),
     ]);
   }
 
-  #onActivated(server: Server): void {
-    const steps = this.#steps;
+  #termOf({ name, term }: Server): Term {
+    return term ?? this.#steps.lastTerms.get(name)!;
+  }
+
+  onActivated(host: string): void {
+    const [steps, server] = [this.#steps, this.#steps.actor(host)];
+    if (server === undefined) return;
     const { current } = steps.setup.peerOf(server.name)!.view;
     steps.changedAt.set(server.name, steps.setup.now());
     const applied = steps.serving.has(server.name) ? steps.applied(server.name) : undefined;

@@ -3,7 +3,7 @@
  * expired" needs a closeSession that was logged before it. The answer counts as unchecked if the server's role ends
  * first, or if a standalone server's disk has been full.
  */
-import type { DiskOutcome } from "../../../core/actor.ts";
+import type { DiskOutcome, Millis, RoleName } from "../../../core/actor.ts";
 import type { ServerConfig } from "../../../core/config.ts";
 import type { Reader } from "../../../core/jute/reader.ts";
 import type { ConnectRequest, ConnectResponse } from "../../../core/protocol/headers.ts";
@@ -17,19 +17,17 @@ import { DefaultMap } from "../../base/default-map.ts";
 import { formatSession, formatZxid } from "../../base/names.ts";
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
-import type { FactListener } from "../../faults/simulator.ts";
 import { epochOf } from "../../spec/histories.ts";
 import type { Answering, Hello, Rewatch, Session, Sessions, WatchEvent } from "../../spec/sessions.ts";
 import { grant, refuse, rewatch } from "../../spec/sessions.ts";
 import { ClientDecoder } from "../../wire/client-decoder.ts";
 import { restoreNotedBy } from "../../workload/admin.ts";
 import type { DiskRequest } from "../../world/disk/disk.ts";
-import type { FactName } from "../../world/host/facts.ts";
-import { ROLE_CODES } from "../../world/host/facts.ts";
 import type { Contact } from "./contacts.ts";
 import { Contacts } from "./contacts.ts";
 import type { ReportStep } from "./steps.ts";
 import { Steps } from "./steps.ts";
+import type { Observer } from "../../faults/fact-listener.ts";
 
 /** The events that each kind of watch can get. */
 const EVENTS: Readonly<Record<Rewatch["kind"], Readonly<Record<number, WatchEvent>>>> = {
@@ -60,8 +58,7 @@ interface Serving {
   until: Micros;
 }
 
-export class SessionSteps extends Steps<Sessions> implements FactListener {
-  readonly hears: readonly FactName[] = ["role", "sessionOpened", "sessionClosed", "logged", "applied"];
+export class SessionSteps extends Steps<Sessions> implements Observer {
   readonly contacts: Contacts = new Contacts();
   /** Whether the packets between servers are still being decoded. */
   seesLinks: () => boolean = () => false;
@@ -81,39 +78,46 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
     this.#setup = setup;
   }
 
-  /** Only a server that is serving applies nothing but committed txns. */
-  fact(host: string, name: FactName, a: number | bigint, b: number): void {
-    if (name === "role") {
-      const isReadOnly = a === ROLE_CODES.readonly;
-      if (b > 0 || isReadOnly)
-        this.#serving.set(host, {
-          epoch: isReadOnly ? 0 : b,
-          isReadOnly,
-          leads: a === ROLE_CODES.leading,
-          until: Infinity,
-        });
-      else this.ended(host);
-      return;
-    }
-    const { epoch = 0, until } = this.#servingOf(host) ?? {};
-    if (until !== Infinity || (epoch < this.#restoredIn && !this.#setup.isStandalone(host))) return;
-    if (name === "logged") return void this.#logged.set(epoch, Math.max(Number(a), this.#logged.get(epoch) ?? 0));
-    this.#enter(host);
-    if (name === "applied") {
-      for (const due = this.#refusals.of(host); a >= (due[0]?.after ?? Infinity);) due.shift()!.take();
-      return;
-    }
-    // A local session that becomes global in this millisecond has been renewed in it already.
-    if (name === "sessionOpened")
-      for (const one of this.contacts.of(host)) if (one.session === a) one.reportedAt = this.#setup.now();
-    const session = this.#sessionOf(BigInt(a));
-    if (name === "sessionClosed") session.status = "closed";
-    else [session.openedIn, session.timeout] = [Math.min(session.openedIn, epoch), b];
+  onRole(host: string, role: RoleName, epoch: number): void {
+    const isReadOnly = role === "readonly";
+    if (epoch === 0 && !isReadOnly) return this.onExit(host);
+    this.#serving.set(host, { epoch: isReadOnly ? 0 : epoch, isReadOnly, leads: role === "leading", until: Infinity });
   }
 
-  did(host: string, request: DiskRequest, outcome: DiskOutcome): void {
+  onLogged(host: string, zxid: number): void {
+    const epoch = this.#trustedIn(host);
+    if (epoch !== undefined) this.#logged.set(epoch, Math.max(zxid, this.#logged.get(epoch) ?? 0));
+  }
+
+  onApplied(host: string, zxid: number): void {
+    if (this.#trustedIn(host) === undefined) return;
+    for (const due = this.#refusals.of(host); zxid >= (due[0]?.after ?? Infinity);) due.shift()!.take();
+  }
+
+  onSessionOpened(host: string, id: bigint, timeout: Millis): void {
+    const epoch = this.#trustedIn(host);
+    if (epoch === undefined) return;
+    // A local session that becomes global in this millisecond has been renewed in it already.
+    for (const one of this.contacts.of(host)) if (one.session === id) one.reportedAt = this.#setup.now();
+    const session = this.#sessionOf(id);
+    [session.openedIn, session.timeout] = [Math.min(session.openedIn, epoch), timeout];
+  }
+
+  onSessionClosed(host: string, id: bigint): void {
+    if (this.#trustedIn(host) !== undefined) this.#sessionOf(id).status = "closed";
+  }
+
+  /** The epoch of a server that is serving, and so applies nothing but committed txns. Its sessions become the state. */
+  #trustedIn(host: string): number | undefined {
+    const { epoch = 0, until } = this.#servingOf(host) ?? {};
+    if (until !== Infinity || (epoch < this.#restoredIn && !this.#setup.isStandalone(host))) return undefined;
+    this.#enter(host);
+    return epoch;
+  }
+
+  onDiskOp(host: string, request: DiskRequest, outcome: DiskOutcome): void {
     if (outcome.kind === "failed" && outcome.error === "full" && this.#setup.isStandalone(host)) {
-      this.ended(host);
+      this.onExit(host);
       this.#cannotLog.add(host);
     }
     const zxid = restoreNotedBy(request);
@@ -123,7 +127,7 @@ export class SessionSteps extends Steps<Sessions> implements FactListener {
     this.#refusals.clear();
   }
 
-  ended(host: string): void {
+  onExit(host: string): void {
     if (this.#refusals.of(host).splice(0).length > 0) this.unchecked ??= UNPROVEN_EXPIRY;
     this.#cannotLog.delete(host);
     const serving = this.#serving.get(host);

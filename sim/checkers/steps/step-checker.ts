@@ -1,6 +1,6 @@
 /** Checks that each message, durable write and transition of a server is an enabled action of the specification. */
 import type { ReportStep } from "./steps.ts";
-import type { FactListener, Simulator } from "../../faults/simulator.ts";
+import type { Simulator } from "../../faults/simulator.ts";
 import type { Tappable, TappedEnd } from "../../wire/tap.ts";
 import { isInitiator, serverAt } from "../../wire/tap.ts";
 import { PeerSteps } from "./peer-steps.ts";
@@ -12,6 +12,7 @@ import type { DiskTruth } from "../disk-truth.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
 import type { Peer } from "../../../core/server/peer.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
+import type { Observer } from "../../faults/fact-listener.ts";
 
 /** The invariants that only the steps are checked for. */
 export const STEP_PREMISE = "Z1 D2 D3 Q1 Q2";
@@ -22,7 +23,7 @@ interface Decoder {
 
 export class StepChecker {
   /** Register them after the `DiskTruth`. */
-  readonly listeners: readonly FactListener[];
+  readonly listeners: readonly Observer[];
   readonly zab: ZabSteps;
   readonly servers: ServerSteps;
   readonly #sessions: SessionSteps;
@@ -43,11 +44,7 @@ export class StepChecker {
     const hasClosed = (host: string, session: bigint): boolean =>
       this.zab.hasClosed(host, session, setup.disks.payloads);
     this.#sessions = new SessionSteps({ now, isStandalone: () => false, serverOf, hasClosed }, reportUnlessTwin);
-    const twins: FactListener = {
-      hears: [],
-      fact() {},
-      struck: ({ kind }) => void (this.#hasTwin ||= kind === "twin"),
-    };
+    const twins: Observer = { onFault: ({ kind }) => void (this.#hasTwin ||= kind === "twin") };
     this.listeners = [this.servers, this.#sessions, twins];
   }
 

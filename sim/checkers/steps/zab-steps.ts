@@ -69,6 +69,11 @@ export class ZabSteps extends Steps<State> {
     return this.state.servers.get(host)!;
   }
 
+  /** The member whose step is checked next; undefined if the steps of `host` are not checked. */
+  actor(host: string): Server | undefined {
+    return this.isOff ? undefined : this.state.servers.get(host);
+  }
+
   /** The next steps are this server's, or this term's. A run with one history has one state for all of them. */
   enter(_actor: Server | Term): void {}
 

@@ -1,14 +1,12 @@
 /**
  * Tracks voters that have lost durable data. Such a voter is harmless if it next joins the established leader of the
  * newest epoch, which restores its history. It endangers committed writes only if it takes part in another epoch first.
- * `fact` receives the servers' protocol events with their arguments: "promised" (acceptedEpoch is durable) and
- * "established" have the epoch in `a`, "elected" the leader's id, and "role" the role in `a` and the epoch in `b`.
  */
-import type { FactName } from "../../world/host/facts.ts";
-import { ROLE_CODES } from "../../world/host/facts.ts";
 import { nameOf } from "../../base/names.ts";
+import type { Observer } from "../../faults/fact-listener.ts";
+import type { RoleName } from "../../../core/actor.ts";
 
-export class DataLoss {
+export class DataLoss implements Observer {
   /** Servers that a quorum may have counted while they lacked data that they had acknowledged. */
   readonly counted: Set<string> = new Set();
   /** Servers that have not served since a loss, and whether each is past its start. */
@@ -23,22 +21,35 @@ export class DataLoss {
     this.#behind.set(host, false);
   }
 
-  fact(host: string, name: FactName, a: number, b: number): void {
-    if (name === "established" && a > this.#newestEstablished)
-      [this.#newestEstablished, this.#newestLeader] = [a, host];
-    if (name === "elected") this.#elected.set(host, nameOf(a));
-    if (name === "promised") {
-      this.#promised.set(host, a);
-      this.#newestPromised = Math.max(this.#newestPromised, a);
-    }
-    if (name === "recovered" && this.#behind.has(host)) this.#behind.set(host, true);
+  onEstablished(host: string, epoch: number): void {
+    if (epoch > this.#newestEstablished) [this.#newestEstablished, this.#newestLeader] = [epoch, host];
+  }
+
+  onElected(host: string, leader: number): void {
+    this.#elected.set(host, nameOf(leader));
+  }
+
+  onRecovered(host: string): void {
+    if (this.#behind.has(host)) this.#behind.set(host, true);
+  }
+
+  onRole(host: string, role: RoleName, epoch: number): void {
     if (this.#behind.get(host) !== true) return;
-    if (name === "role" && a === ROLE_CODES.following && b > 0) this.#behind.delete(host);
+    if (role === "following" && epoch > 0) this.#behind.delete(host);
+    if (role === "leading") this.counted.add(host);
+  }
+
+  onPromised(host: string, epoch: number): void {
+    this.#promised.set(host, epoch);
+    this.#newestPromised = Math.max(this.#newestPromised, epoch);
+    this.onSynced(host);
+  }
+
+  onSynced(host: string): void {
     const isCurrent =
       this.#elected.get(host) === this.#newestLeader &&
       this.#promised.get(host) === this.#newestEstablished &&
       this.#newestPromised === this.#newestEstablished;
-    const leads = name === "role" && a === ROLE_CODES.leading;
-    if (leads || ((name === "promised" || name === "synced") && !isCurrent)) this.counted.add(host);
+    if (this.#behind.get(host) === true && !isCurrent) this.counted.add(host);
   }
 }

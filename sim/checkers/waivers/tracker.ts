@@ -4,15 +4,12 @@
  * exit, a skipped sync meets a power loss, or a disk is replaced. Durability is waived later still: when a quorum has
  * counted such a server, and the history has really forked or lost a commit. The kinds are `uptime` (a server may
  * exit), `memory` (it may lose data), `agreement` (its history may have a gap) and `durability` (commits may be lost).
- * A strict run waives nothing. `fact`, `struck` and `did` receive protocol events, injected faults and disk operations.
- * R4 says that wiped voters abstain, and Q2 that epochs need a quorum.
+ * A strict run waives nothing. R4 says that wiped voters abstain, and Q2 that epochs need a quorum.
  */
 import type { Millis } from "../../../core/actor.ts";
 import { waiversFor } from "../../scenario/bounds.ts";
 import type { Disk, DiskRequest } from "../../world/disk/disk.ts";
 import type { DiskFile } from "../../world/disk/file-image.ts";
-import type { FactListener } from "../../faults/simulator.ts";
-import type { FactName } from "../../world/host/facts.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import { serversOf } from "../../scenario/scenario.ts";
 import type { Waivers, WaivedViolation, Waiver } from "../../faults/waivers.ts";
@@ -26,6 +23,7 @@ import { TOO_FEW_COPIES } from "../commits.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
 import { Wipes } from "./wipes.ts";
 import { DataLoss } from "./data-loss.ts";
+import type { Observer } from "../../faults/fact-listener.ts";
 
 /** The ways in which a forked or shortened history first shows. A commit with too few copies is not one yet. */
 function showsLostHistory(invariant: string, violation: string): boolean {
@@ -34,16 +32,7 @@ function showsLostHistory(invariant: string, violation: string): boolean {
   );
 }
 
-export class WaiverTracker implements Waivers, FactListener {
-  readonly hears: readonly FactName[] = [
-    "elected",
-    "promised",
-    "established",
-    "recovered",
-    "synced",
-    "role",
-    "adopted",
-  ];
+export class WaiverTracker implements Waivers, Observer {
   readonly #isStrict: boolean;
   readonly #schedule: readonly ScheduledFault[];
   /** A fault that names a role, such as `leader`, is added here when it is injected, with the actual hosts. */
@@ -56,6 +45,8 @@ export class WaiverTracker implements Waivers, FactListener {
   readonly #corrupt: { readonly fault: Rot | Misdirect; readonly file: DiskFile }[] = [];
   readonly #exposed = new Set<Fault>();
   readonly #loss = new DataLoss();
+  /** Register all of them. */
+  readonly observers: readonly Observer[] = [this, this.#loss];
   readonly #wipes: Wipes;
   readonly #waivedViolations = new Map<string, WaivedViolation>();
   #isHistoryLost = false;
@@ -132,12 +123,11 @@ export class WaiverTracker implements Waivers, FactListener {
     return !mustHold({ givesUp }, invariant);
   }
 
-  fact(host: string, name: FactName, a: number | bigint, b: number): void {
-    this.#loss.fact(host, name, Number(a), b);
-    if (name === "adopted" && a > 0) this.#wipes.adopted(host);
+  onAdopted(host: string, epoch: number): void {
+    if (epoch > 0) this.#wipes.adopted(host);
   }
 
-  struck(fault: Fault, scheduled: Fault = fault): void {
+  onFault(fault: Fault, scheduled: Fault): void {
     const entry = scheduled === fault ? undefined : this.#schedule.find((one) => one.fault === scheduled);
     if (entry !== undefined)
       this.#scenario = { ...this.#scenario, faults: [...this.#scenario.faults, { ...entry, fault }] };
@@ -147,7 +137,7 @@ export class WaiverTracker implements Waivers, FactListener {
     if (fault.kind === "rot") this.#noteCorrupt(fault, this.#diskOf(fault.host).newest(fault.name));
   }
 
-  did(host: string, { verb, name }: DiskRequest): void {
+  onDiskOp(host: string, { verb, name }: DiskRequest): void {
     if (verb === "readAt") this.#expose(host, name);
     if (verb !== "append" || this.#armed.size === 0) return;
     for (const fault of this.#armed) {
@@ -158,7 +148,7 @@ export class WaiverTracker implements Waivers, FactListener {
     }
   }
 
-  ended(host: string): void {
+  onExit(host: string): void {
     if (this.#corrupt.length > 0) for (const name of this.#diskOf(host).names()) this.#expose(host, name);
     this.#wipes.check();
     const { wasReplaced, lostSyncedData } = this.#diskOf(host);

@@ -2,13 +2,11 @@
  * A test that damages a stopped follower's files in known ways. Each has one correct outcome, which docs/repair.md
  * states. `SETTLING` is the time for a few disk writes. A seal is the checksum after a snapshot's section.
  */
-import type { FileName } from "../../../core/actor.ts";
+import type { FileName, ServerMark } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
-import { REPAIR_OF_SEEDED, REPAIR_STARTED } from "../../../core/server/repair.ts";
 import { baseNameOf, REWRITE_NOTE } from "../../../core/storage/files.ts";
-import { TORN_TAIL_CUT } from "../../../core/storage/torn-tail.ts";
 import { pick } from "../../base/random.ts";
 import { expectBytes, expectEqual } from "../expect.ts";
 import { jute } from "../jute.ts";
@@ -33,12 +31,17 @@ interface Target {
 
 /** New contents by name. Undefined removes a file. */
 type Changes = Record<string, Uint8Array | string | undefined>;
-type Case = readonly [name: string, outcome: Outcome, change: (target: Target) => Changes, warning?: string];
+type Case = readonly [
+  name: string,
+  outcome: Outcome,
+  change: (target: Target) => Changes,
+  warning?: ServerMark | "file",
+];
 
 const ACCEPTED = "data/version-2/acceptedEpoch";
 const CURRENT = "data/version-2/currentEpoch";
 const POWER = "after a power loss";
-/** In place of a message: any warning that names the changed file. */
+/** In place of a mark: any warning that names the changed file. */
 const OF_ITS_FILE = "file";
 
 const flipped = ({ prng }: Testbed, bytes: Uint8Array, from: number, to: number): Uint8Array => {
@@ -82,8 +85,8 @@ const CASES: readonly Case[] = [
     "repaired",
     inLog(({ bytes, entry }) => bytes.fill(0, entry(3), entry(5) + 50)),
   ],
-  [`a zeroed entry ${POWER}`, "tolerated", zeroedEntry, TORN_TAIL_CUT],
-  [`a zeroed sector ${POWER}`, "tolerated", zeroedSector, TORN_TAIL_CUT],
+  [`a zeroed entry ${POWER}`, "tolerated", zeroedEntry, "tornTailCut"],
+  [`a zeroed sector ${POWER}`, "tolerated", zeroedSector, "tornTailCut"],
   // A marker file shows that the log's first txn was durable.
   [`a zeroed first sector ${POWER}`, "repaired", inLog(({ bytes }) => bytes.fill(0, 0, 512))],
   [
@@ -121,7 +124,7 @@ const CASES: readonly Case[] = [
   ],
   ["no snapshot", "repaired", inSnapshots(() => undefined)],
   ["an unreadable rewriting marker", "repaired", () => ({ [REWRITE_NOTE]: "truncate all" })],
-  ["no epoch files", "seeded", () => ({ [ACCEPTED]: undefined, [CURRENT]: undefined }), REPAIR_OF_SEEDED],
+  ["no epoch files", "seeded", () => ({ [ACCEPTED]: undefined, [CURRENT]: undefined }), "repairOfSeeded"],
   ["epochs with line ends", "tolerated", ({ epoch }) => ({ [ACCEPTED]: `${epoch}\r\n`, [CURRENT]: `${epoch}\n` })],
   ["an unusable currentEpoch", "tolerated", ({ bed }) => ({ [CURRENT]: pick(bed.prng, ["", "x", "-1"]) })],
   ["an unknown currentEpoch", "refused", ({ epoch }) => ({ [CURRENT]: "x", [ACCEPTED]: `${epoch + 1}` })],
@@ -171,15 +174,13 @@ export function probeDamage(bed: Testbed): void {
     if (outcome === "refused") apply(bed, undo);
     bed.ensemble.start(bed.server);
     bed.awaitServing();
-    const found = bed.warnings.filter(({ message }) => message === REPAIR_STARTED).length;
+    const found = bed.marks.filter((mark) => mark === "repairStarted").length;
     expectEqual(`repairs after ${name}`, found, Number(outcome === "repaired"));
     const repairs = found + Number(outcome === "seeded");
     bed.expectMetrics({ repairs_started: repairs, repairs_finished: repairs });
-    const isSaid = ({ message, fields }: Testbed["warnings"][number]): boolean =>
-      warning === OF_ITS_FILE
-        ? String(fields["file"]).endsWith(baseNameOf(Object.keys(undo)[0] as FileName))
-        : message === warning;
-    if (warning !== undefined) expectEqual(`whether it warns of ${name}`, bed.warnings.some(isSaid), true);
+    const isOfFile = (file: unknown): boolean => String(file).endsWith(baseNameOf(Object.keys(undo)[0] as FileName));
+    const hasWarned = warning === OF_ITS_FILE ? bed.warned("file").some(isOfFile) : bed.marks.includes(warning!);
+    if (warning !== undefined) expectEqual(`whether it warns of ${name}`, hasWarned, true);
     const reader = bed.session();
     expectEqual(`the nodes after ${name}`, childrenAt(reader), childrenAt(writer));
     reader.closeSession();
@@ -192,7 +193,7 @@ export function probeDamage(bed: Testbed): void {
         bed.read(aside.findLast((kept) => kept.replace(prefix, "") === file) ?? `a copy of ${file}`),
         content,
       );
-    if (warning === TORN_TAIL_CUT)
+    if (warning === "tornTailCut")
       expectEqual(
         "whether the cut tail is kept",
         aside.some((kept) => kept.includes("-from-")),

@@ -81,9 +81,7 @@ function rolling(bed: Testbed): void {
   bed.restart({ preAllocSize, txnLogSizeLimit: 2000 });
   const verbs: string[] = [];
   bed.ensemble.world.hear({
-    hears: [],
-    fact() {},
-    did: (host, { verb, name }) => void (host === bed.server && name.startsWith("log/") && verbs.push(verb)),
+    onDiskOp: (host, { verb, name }) => void (host === bed.server && name.startsWith("log/") && verbs.push(verb)),
   });
   const first = writeSlowly(bed, 8, 500);
   const logs = bed.files("log").filter(({ zxid }) => zxid >= first);

@@ -1,5 +1,5 @@
 /** Gives a scripted protocol test (a probe) control of the simulated servers: restarts, metrics, logs and files. */
-import type { Millis } from "../../../core/actor.ts";
+import type { Millis, ServerMark } from "../../../core/actor.ts";
 import type { SessionId } from "../../../core/base/ids.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import type { EnsembleConfig, ServerConfig } from "../../../core/config.ts";
@@ -45,8 +45,9 @@ export class Testbed {
   prng!: Prng;
   /** The server under test. */
   server = "";
-  /** Its warnings and errors since it was started. */
+  /** Its warnings and errors, and its marks, since it was started. */
   warnings: { readonly message: string; readonly fields: Readonly<Record<string, unknown>> }[] = [];
+  marks: ServerMark[] = [];
   readonly #recovered = new Map<string, number>();
   readonly #isStandalone: boolean;
 
@@ -72,10 +73,10 @@ export class Testbed {
       ...(own.sizes && { sizes: own.sizes }),
     };
     ensemble.world.hear({
-      hears: ["recovered"],
-      fact: (name, _fact, zxid) => void this.#recovered.set(name, Number(zxid)),
-      ended: (name) => void this.#recovered.delete(name),
-      log: (name, level, message, fields = {}) => {
+      onRecovered: (name, zxid) => void this.#recovered.set(name, zxid),
+      onMark: (name, mark) => void (name === this.server && this.marks.push(mark)),
+      onExit: (name) => void this.#recovered.delete(name),
+      onLog: (name, level, message, fields = {}) => {
         if (name === this.server && (level === "warn" || level === "error")) this.warnings.push({ message, fields });
       },
     });
@@ -148,7 +149,7 @@ export class Testbed {
     this.expectWithin("a stop on request", 0, 3 * TROUBLE_DELAY, () =>
       running.every(({ exit }) => exit?.kind === "halted" && exit.code === 0),
     );
-    this.warnings = [];
+    [this.warnings, this.marks] = [[], []];
   }
 
   /** Starts only the server under test. Returns the zxid and epoch that it votes with. */

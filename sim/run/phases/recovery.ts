@@ -5,9 +5,9 @@
  */
 import { counterOf } from "../../../core/base/zxid.ts";
 import { mustHold } from "../../checkers/waivers/must-hold.ts";
-import { ROLE_CODES } from "../../world/host/facts.ts";
 import { clientsOf, DONE_WITHIN, serversOf } from "../../scenario/scenario.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
+import { ROLE_CODES } from "../../faults/fact-listener.ts";
 
 /** All faults heal. One server leads, all follow, and the clients finish their steps. */
 export function recover(run: EnsembleRun): void {

@@ -1,10 +1,12 @@
 /**
  * Checks that a clone (an ensemble started from another's backup) sends nothing to its source, whose servers keep their
- * roles unless a fault is injected (`struck`). This is invariant H3. `fact` receives protocol events.
+ * roles unless a fault is injected. This is invariant H3.
  */
 import type { ReportViolation } from "../../base/report-violation.ts";
-import type { FactListener, Simulator } from "../../faults/simulator.ts";
-import type { FactName } from "../../world/host/facts.ts";
+import type { Simulator } from "../../faults/simulator.ts";
+import { idOf, nameOf } from "../../base/names.ts";
+import { OBSERVER_METHODS } from "../../world/host/observer.ts";
+import type { Observer } from "../../faults/fact-listener.ts";
 
 export function checkClones(
   world: Simulator,
@@ -18,25 +20,20 @@ export function checkClones(
   });
   let hasFault = false;
   world.hear({
-    hears: ["role"],
-    struck: () => void (hasFault = true),
-    fact(host, _name, _role, epoch) {
+    onFault: () => void (hasFault = true),
+    onRole(host, _role, epoch) {
       if (epoch > 0 || !isSource(host) || !clones.some((clone) => world.host(clone).running)) return;
       if (!hasFault && !isRestarted()) report("H3", `${host} leaves its role while a clone runs`);
     },
   });
 }
 
-/** Timelines read the id in an "elected" event (argument `a`) as a host number, so this translates the clones' ids. */
-export function withHostNumbers(listener: FactListener, clones: readonly string[]): FactListener {
-  const numberOf = (id: number | bigint): number => Number(/\d+/.exec(clones[Number(id) - 1] ?? `${id}`)![0]);
+/** Timelines read the id of an elected leader as a host number, so this translates the clones' ids. */
+export function withHostNumbers(observer: Observer, clones: readonly string[]): Observer {
+  const numberOf = (id: number): number => idOf(clones[id - 1] ?? nameOf(id));
+  const methods = [...OBSERVER_METHODS, "onFault" as const].map((name) => [name, observer[name]?.bind(observer)]);
   return {
-    ...(listener.hears && { hears: listener.hears }),
-    fact: (host, name: FactName, a, b) =>
-      listener.fact(host, name, name === "elected" && clones.includes(host) ? numberOf(a) : a, b),
-    log: (...line) => listener.log?.(...line),
-    did: (...operation) => listener.did?.(...operation),
-    struck: (...faults) => listener.struck?.(...faults),
-    ended: (...exit) => listener.ended?.(...exit),
+    ...(Object.fromEntries(methods) as Observer),
+    onElected: (host, id, epoch) => observer.onElected?.(host, clones.includes(host) ? numberOf(id) : id, epoch),
   };
 }

@@ -12,12 +12,12 @@ import { STEADY_CLOCK } from "../../world/host/clock.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import type { SimHost } from "../../world/host/host.ts";
 import type { Exit } from "../../world/host/types.ts";
-import type { FactListener } from "../../faults/simulator.ts";
 import { configOnDisk } from "../../ensemble/config-files.ts";
 import { Ensemble, ensembleOptionsIn, memberLine } from "../../ensemble/ensemble.ts";
 import { formatExit } from "../operator.ts";
 import { featureSettings } from "../../scenario/features.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
+import type { Observer } from "../../faults/fact-listener.ts";
 
 const RESTART_MICROS = 20_000;
 
@@ -37,7 +37,7 @@ export class Deployment {
   constructor(
     scenario: Scenario,
     mutants: Mutants | undefined,
-    listeners: readonly FactListener[],
+    listeners: readonly Observer[],
     report: ReportViolation,
   ) {
     this.#clones = scenario.procedure!.clones ?? [];

@@ -16,11 +16,10 @@ import { SessionSteps } from "../../checkers/steps/session-steps.ts";
 import { clocksOf, listen, STEP_PREMISE } from "../../checkers/steps/step-checker.ts";
 import type { ServerDatabase } from "../../checkers/whole-state.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
-import type { FactListener } from "../../faults/simulator.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
-import type { FactName } from "../../world/host/facts.ts";
 import type { WrongStep } from "../wrong-step.ts";
 import type { Deployment } from "./deployment.ts";
+import type { Observer } from "../../faults/fact-listener.ts";
 
 /** The sum of the counts in `uncheckedSteps`. */
 export const UNCHECKED_PREMISE = "unchecked steps";
@@ -37,7 +36,7 @@ export class ProcedureChecks {
   readonly #backups = new Map<string, { readonly branch: Branch; readonly isDamaged: boolean }>();
   /** Servers that were given damaged files, until they serve. */
   readonly #damaged = new Set<string>();
-  /** The last txn that each standalone server has recovered or reported as durable. */
+  /** The last txn that each server has recovered or reported as durable. */
   readonly #durable = new Map<string, number>();
 
   constructor(scenario: Scenario, deployment: Deployment, disks: DiskTruth, wrongStep: WrongStep) {
@@ -54,6 +53,7 @@ export class ProcedureChecks {
         ...clocksOf(() => world),
         peerOf: (host) => processes.get(host) as Peer | undefined,
         nameOf: (id, host) => deployment.nameOf(id, host),
+        isStandalone: this.#isStandalone,
       },
       wrongStep.reportStep,
     ));
@@ -78,17 +78,13 @@ export class ProcedureChecks {
       zab.branchOf(host).txns.set(zxid, txn);
       zab.onTxn(host, zxid, txn);
     };
-    const members: FactListener = {
-      hears: [...servers.hears, "durable"],
-      fact: (host, name, a, b) => this.#onFact(host, name, Number(a), b),
-      did: (host, request, outcome) => {
-        zab.did(host);
-        servers.did(host, request, outcome);
-      },
-      ended: (host) => servers.ended(host),
+    const members: Observer = {
+      onRecovered: (host, zxid) => void this.#durable.set(host, zxid),
+      onDurable: (host, zxid) => void this.#durable.set(host, zxid),
+      onRole: (host, _role, epoch) => void (epoch > 0 && this.#damaged.delete(host)),
     };
     const order = writeOrder(() => ensemble, disks, wrongStep.reportCopy);
-    for (const listener of [members, this.#sessions, this.#recoveries, order]) world.hear(listener);
+    for (const listener of [members, zab, servers, this.#sessions, this.#recoveries, order]) world.hear(listener);
     listen(world.network, this.#sessions, new PeerSteps(zab, this.#sessions));
   }
 
@@ -144,17 +140,6 @@ export class ProcedureChecks {
   }
 
   readonly #isStandalone = (host: string): boolean => this.#deployment.processes.get(host) instanceof StandaloneServer;
-
-  #onFact(host: string, name: FactName, a: number, b: number): void {
-    if (this.#isStandalone(host)) {
-      if (name === "recovered") this.#zab.standAlone(host);
-      if (name === "recovered" || name === "durable") this.#durable.set(host, a);
-    } else if (name !== "durable") {
-      if (name === "role" && b > 0) this.#damaged.delete(host);
-      this.#zab.fact(host, name, a, b);
-      this.#servers.fact(host, name, a, b);
-    }
-  }
 
   #subject(): Subject<Process> {
     const zab = this.#zab;

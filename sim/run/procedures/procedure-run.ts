@@ -9,8 +9,7 @@ import type { Waiting } from "../../../core/server/waiting.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import { DiskTruth } from "../../checkers/disk-truth.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
-import type { FactListener, Simulator } from "../../faults/simulator.ts";
-import { ROLE_CODES } from "../../world/host/facts.ts";
+import type { Simulator } from "../../faults/simulator.ts";
 import { Marks } from "../marks.ts";
 import type { Report, RunOptions, Violation } from "../report.ts";
 import { recoveryLimitOf } from "../../scenario/bounds.ts";
@@ -25,6 +24,8 @@ import { PROCEDURE_PREMISE } from "../../scenario/procedure.ts";
 import { ProcedureChecks } from "./procedure-checks.ts";
 import { WrongStep } from "../wrong-step.ts";
 import { Writers } from "./writers.ts";
+import { observerOf } from "../../faults/fact-listener.ts";
+import type { Observer } from "../../faults/fact-listener.ts";
 
 const EVENTS_MAX = 2_000_000;
 const POLL_MICROS = 1000;
@@ -53,7 +54,7 @@ export class ProcedureRun {
   violation: Violation | undefined;
   /** No fault lasts, and none is still to come. */
   isHealed = false;
-  readonly #listeners: readonly FactListener[];
+  readonly #listeners: readonly Observer[];
   readonly #wrongStep: WrongStep;
   /** The latest epoch of the source, and of its clone. */
   readonly #latestEpochs = [0, 0];
@@ -62,18 +63,17 @@ export class ProcedureRun {
     const { clones = [] } = scenario.procedure!;
     const { report } = this;
     this.scenario = scenario;
-    this.#listeners = listeners.map((listener) => withHostNumbers(listener, clones));
+    this.#listeners = listeners.map((listener) => withHostNumbers(observerOf(listener), clones));
     this.truth = new DiskTruth(
       () => {},
       (host, only) => this.world.host(host).disk.files(only),
       scenario.oneVolume,
     );
-    const origins: FactListener = {
-      hears: ["role", "synced", "established"],
-      fact: (host, name, role, epoch) => {
-        if (name === "established") return this.#onEstablished(clones.includes(host), Number(role));
-        if (name === "synced") return void this.seeded.delete(host);
-        if (role !== ROLE_CODES.leading || epoch > 0) return;
+    const origins: Observer = {
+      onEstablished: (host, epoch) => this.#onEstablished(clones.includes(host), epoch),
+      onSynced: (host) => void this.seeded.delete(host),
+      onRole: (host, role, epoch) => {
+        if (role !== "leading" || epoch > 0) return;
         const isEmpty = (this.world.host(host).actor as Peer).lastZxid() === 0;
         this.hasTwoEnsembles ||= this.seeded.has(host) || (isEmpty && this.histories.acknowledged.size > 0);
       },
@@ -123,7 +123,7 @@ export class ProcedureRun {
 
   logAction(clause: string): void {
     this.world.note(OPERATOR, clause);
-    for (const listener of this.#listeners) listener.log!(OPERATOR, "info", clause, undefined);
+    for (const listener of this.#listeners) listener.onLog?.(OPERATOR, "info", clause, undefined);
   }
 
   /** An operator is slower than the page cache, so all that the server has written is durable by now. */

@@ -10,7 +10,7 @@ import { Effects } from "./effects.ts";
 import type { Micros } from "../../base/time.ts";
 import type { Subject } from "../kernel/agenda.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
-import { HostFacts } from "./facts.ts";
+import { HostFacts } from "./observer.ts";
 import type { Exit, HostParts, HostWorld } from "./types.ts";
 import { drawFrom } from "../../base/random.ts";
 import type { NetworkUser, Side } from "../network/endpoint.ts";
@@ -66,7 +66,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.name = parts.name;
     this.clock = parts.clock;
     this.#listens = parts.listens;
-    this.#facts = new HostFacts(parts.name, parts.listeners);
+    this.#facts = new HostFacts(parts.name, parts.observers);
     this.disk = parts.disk(this);
     this.#effects = new Effects(this, world.network, this.disk, world.trace, (exit) => this.#halted(exit));
     this.#pauseQueue = new PauseQueue(world.agenda, () => this.#resumed());
@@ -158,7 +158,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     // The process is down, but its unsynced writes can still be lost.
     if (survival === undefined) return;
     this.disk.crash(survival, prng);
-    for (const listener of this.#parts.listeners.all) listener.ended?.(this.name, true, { kind: "crashed" });
+    for (const one of this.#parts.observers.onExit) one.onExit(this.name, true, { kind: "crashed" });
   }
 
   /** Freezes the actor for `lasts` microseconds. */
@@ -410,7 +410,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     for (const { address } of this.#listens) if (!power) this.#world.network.unlisten(address);
     this.#world.network.abandon(this, power);
     this.disk.crash(survival, prng);
-    for (const listener of this.#parts.listeners.all) listener.ended?.(this.name, power, exit);
+    for (const one of this.#parts.observers.onExit) one.onExit(this.name, power, exit);
     this.#world.exited(this, exit);
   }
 

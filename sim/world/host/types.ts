@@ -5,7 +5,7 @@ import type { Clock } from "./clock.ts";
 import type { Disk, DiskRequest, DiskUser } from "../disk/disk.ts";
 import type { Agenda } from "../kernel/agenda.ts";
 import type { Micros } from "../../base/time.ts";
-import type { Listeners } from "./facts.ts";
+import type { Observers } from "./observer.ts";
 import type { SimHost } from "./host.ts";
 import type { Network } from "../network/network.ts";
 import type { Range } from "../../base/random.ts";
@@ -47,7 +47,7 @@ export interface HostParts {
   readonly listens: readonly Listening[];
   /** Creates the actor. `run` counts from 1. `alias`: a wrong server id to start with. */
   readonly boot: (seed: number, run: number, alias?: number) => Actor;
-  readonly listeners: Listeners;
+  readonly observers: Observers;
   /** Creates the disk, which reports to the host. */
   readonly disk: (user: DiskUser) => Disk;
   readonly prng: Prng;

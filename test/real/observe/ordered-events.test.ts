@@ -6,9 +6,10 @@ import { afterAll, expect, test } from "vitest";
 import { Logs } from "../../../real/observe/txn-logs.ts";
 import { slowed } from "../../../real/adapt-scenario.ts";
 import { OrderedEvents } from "../../../real/observe/ordered-events.ts";
-import type { FactName } from "../../../sim/world/host/facts.ts";
 import { scenario } from "../../../sim/scenario/scenario.ts";
 import { ClientHistory } from "../../../sim/workload/history.ts";
+import type { FactName } from "../../../sim/faults/fact-listener.ts";
+import { deliverFact } from "../../../real/servers/messages.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-testimony-"));
 afterAll(() => fs.rmSync(root, { recursive: true }));
@@ -18,7 +19,7 @@ function violationsIn(
   ...facts: readonly (readonly [at: number, host: string, name: FactName, a: number, b?: number])[]
 ) {
   const events = new OrderedEvents();
-  for (const [at, host, name, a, b = 0] of facts) events.add(at, (listener) => listener.fact(host, name, a, b));
+  for (const [at, host, name, a, b = 0] of facts) events.add(at, (observer) => deliverFact(observer, host, { name, a, b }));
   const violations: string[] = [];
   const history = new ClientHistory(
     () => 0,

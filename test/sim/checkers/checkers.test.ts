@@ -1,9 +1,9 @@
 /** Feeds hand-written event sequences to the checkers. Each must accept a correct one and report a faulty one. */
 import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
-import { SYNC_CODES } from "../../../sim/world/host/facts.ts";
 import { EventScript } from "../../support/event-script.ts";
 import { HistoryWriter } from "../../support/storage-history.ts";
+import { SYNC_CODES } from "../../../sim/faults/fact-listener.ts";
 
 const z = packZxid;
 

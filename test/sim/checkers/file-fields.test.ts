@@ -2,10 +2,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { FactListener } from "../../../sim/faults/simulator.ts";
 import { runScenario } from "../../../sim/index.ts";
 import { WRITES_ALL_FILES } from "../../support/all-files.ts";
 import { projectFiles, ROOT } from "../../support/project.ts";
+import type { FactListener } from "../../../sim/faults/fact-listener.ts";
 
 type Source = { readonly rule: string; readonly where: string } | { readonly reason: string };
 

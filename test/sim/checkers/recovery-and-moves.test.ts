@@ -6,7 +6,7 @@ import { clientAt } from "../../../scenarios/client-at.ts";
 import type { ClientHistory } from "../../../sim/workload/history.ts";
 import type { RunOptions, Scenario } from "../../../sim/index.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
-import { HostFacts } from "../../../sim/world/host/facts.ts";
+import { HostFacts } from "../../../sim/world/host/observer.ts";
 import { around, violationWith } from "../../support/planted-bugs.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
 

@@ -111,7 +111,7 @@ test("an observer's lost disk relaxes the invariants for that observer only", ()
   const loss = faultAt(0, { kind: "loseDisk", host: "server4", down: 1 });
   const waivers = new WaiverTracker(scenario({ observers: 1, faults: [loss] }), () => expect.unreachable(), undefined);
   expect(waivers.excuses("D4", "server4 recovered less")).toBe(false);
-  waivers.struck(loss.fault);
+  waivers.onFault(loss.fault, loss.fault);
   expect(waivers.excuses("D4", "server4 recovered less")).toBe(true);
   expect(waivers.excuses("D4", "server1 recovered less")).toBe(false);
   expect(waivers.excuses("Q1", "server1 committed alone")).toBe(false);
