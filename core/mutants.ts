@@ -14,7 +14,7 @@ export interface MutantRow {
   /** Apache's issue numbers, if ZooKeeper once had this bug. */
   readonly history?: string;
   /**
-   * The invariants that it violates first, by their ids in sim/checkers/invariants.ts. The letter gives the area: I and
+   * The invariants that it violates first, by their ids in sim/base/invariants.ts. The letter gives the area: I and
    * A the order of Zab's broadcast, Q quorums, D durability and agreement, R repair of damaged servers, H diverged
    * histories, E session expiry, S serving dead sessions, C client consistency, W watches, L liveness.
    */

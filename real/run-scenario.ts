@@ -10,15 +10,12 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Address, Millis } from "../core/actor.ts";
 import { Prng } from "../core/base/prng.ts";
 import { expiryLimitOf, recoveryLimitOf } from "../sim/scenario/bounds.ts";
-import type { ReportViolation } from "../sim/base/report-violation.ts";
 import type { Micros } from "../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../sim/base/time.ts";
-import { mustHold } from "../sim/checkers/waivers/must-hold.ts";
 import { Marks } from "../sim/run/marks.ts";
 import type { Report, Violation } from "../sim/run/report.ts";
 import type { ClientPlan, Scenario } from "../sim/scenario/scenario.ts";
 import { clientsOf, DONE_WITHIN } from "../sim/scenario/scenario.ts";
-import { formatSession } from "../sim/base/names.ts";
 import { EventLog } from "../sim/timeline/event-log.ts";
 import type { ClientEvents } from "../sim/timeline/event-log.ts";
 import type { TranscriptSource } from "../sim/timeline/transcript.ts";
@@ -40,6 +37,10 @@ import { monotonicMicros } from "./servers/messages.ts";
 import type { Checked } from "./observe/ordered-events.ts";
 import { Walk } from "./observe/walk.ts";
 import type { RealWorld } from "./world.ts";
+import type { Finding, ReportViolation } from "../sim/base/finding.ts";
+import { finding } from "../sim/base/finding.ts";
+import type { InvariantId } from "../sim/base/invariants.ts";
+import { Verdict } from "../sim/run/verdict.ts";
 
 export interface RealOptions {
   readonly keep?: boolean;
@@ -103,11 +104,8 @@ class RealRun {
   readonly #logs: Logs;
   readonly #history: ClientHistory;
   readonly #prng: Prng;
-  readonly #report: ReportViolation = (invariant, what, when = this.#elapsed) => {
-    if (!mustHold(this.#world.waivers, invariant)) return;
-    this.#violation ??= { invariant, what, at: Math.floor(when / MICROS_PER_MILLI) };
-  };
-  #violation: Violation | undefined;
+  readonly #verdict: Verdict = new Verdict({ now: () => this.#elapsed, circumstancesAt: () => this.#world.waivers });
+  readonly #report: ReportViolation = this.#verdict.report;
   #lateness: Millis = 0;
 
   constructor(scenario: Scenario, options: RealOptions, directory: string) {
@@ -116,7 +114,7 @@ class RealRun {
     this.#directory = directory;
     this.#prng = new Prng(scenario.seed);
     this.#logs = new Logs(path.join(directory, "logs"));
-    const ensemble = new RealEnsemble(scenario, (what) => this.#report("L2", what));
+    const ensemble = new RealEnsemble(scenario, (what, server) => this.#report("L2", finding`${{ server, as: what }}`));
     this.#ensemble = ensemble;
     const now = (): Micros => (ensemble.serves ? this.#elapsed : 0);
     options.attach?.({
@@ -203,11 +201,11 @@ class RealRun {
   async #endSession(): Promise<void> {
     const { clients } = this.#world;
     const [dying] = clients;
-    if (this.#violation !== undefined || dying === undefined) return;
+    if (this.#verdict.isOver || dying === undefined) return;
     const { session } = dying.client;
     const expired = clients.map(({ client }) => client.expired);
     this.#world.strike({ kind: "crash", host: dying.name, seed: 0, down: Infinity });
-    const message = `session ${formatSession(session)} of a dead client does not expire`;
+    const message = finding`session ${{ session }} of a dead client does not expire`;
     const within = expiryLimitOf(this.#scenario, 0) + SLACK;
     // A local session ends without a txn, so its end cannot be observed.
     const isLocal = this.#scenario.ensemble.localSessionsEnabled === true && !this.#events.isGlobal(session);
@@ -215,7 +213,8 @@ class RealRun {
     // The shortest session is two ticks. If this process was a tick late, a live client may have missed its pings.
     if (this.#lateness >= this.#scenario.config.tickTime!) return;
     clients.forEach(({ client, name }, i) => {
-      if (client.expired > expired[i]!) this.#report("E2", `${name} lost a session that it kept alive`);
+      if (client.expired > expired[i]!)
+        this.#report("E2", finding`${{ host: name }} lost a session that it kept alive`);
     });
   }
 
@@ -238,21 +237,17 @@ class RealRun {
     const lasted = (this.#elapsed / 1_000_000).toFixed(1);
     const { ordered, committed, factCount } = this.#events;
     this.#logs.read(this.#report);
-    const stalled = this.#violation;
     let checked: Checked = { premises: new Map(), txns: [] };
-    if (stalled === undefined || stalled.invariant === "L1") {
-      // Check the committed history even after a liveness violation, since a safety violation may be its cause.
-      this.#violation = undefined;
+    this.#verdict.checkHistory((hasStalled) => {
       checked = ordered.check({
         scenario: this.#scenario,
         history: this.#history,
         logs: this.#logs,
         began: this.#ensemble.began,
-        tip: stalled === undefined ? tip : committed,
+        tip: hasStalled ? committed : tip,
         report: this.#report,
       });
-      this.#violation ??= stalled;
-    }
+    });
     const eventLog = new EventLog();
     const marks = new Marks();
     const clock = { now: 0 };
@@ -262,7 +257,7 @@ class RealRun {
     marks.countTxnMarks(checked.txns);
     ordered.deliver(this.#ensemble.began, [marks, eventLog], (instant) => (clock.now = instant));
     const end = `${factCount} events from ${this.#ensemble.names.length} processes in ${lasted} s`;
-    const violation = this.#violation;
+    const { violation } = this.#verdict.result();
     return {
       violation,
       timeline: buildTimeline(this.#scenario, eventLog, { violation, end }, this.#options),
@@ -298,17 +293,22 @@ class RealRun {
     return Math.floor(this.#elapsed / MICROS_PER_MILLI);
   }
 
-  async #expect(invariant: string, message: string, within: Millis, condition: () => boolean): Promise<void> {
-    if (this.#violation !== undefined) return;
+  async #expect(
+    invariant: InvariantId,
+    message: Finding | string,
+    within: Millis,
+    condition: () => boolean,
+  ): Promise<void> {
+    if (this.#verdict.isOver) return;
     const holds = await this.#until(this.#now + within, condition);
-    if (!holds) this.#report(invariant, `${message} (within ${within} ms)`);
+    if (!holds) this.#report(invariant, finding`${message} (within ${within} ms)`);
   }
 
   /** Waits until `condition` holds (true), or until `instant` has passed (false). */
   async #until(instant: Millis, condition: () => boolean): Promise<boolean> {
     for (;;) {
       this.#options.signal?.throwIfAborted();
-      if (this.#violation !== undefined || condition()) return true;
+      if (this.#verdict.isOver || condition()) return true;
       if (this.#now > instant) return false;
       const before = performance.now();
       await pause(POLL_MS);

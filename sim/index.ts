@@ -38,6 +38,8 @@ export type { SimHost } from "./world/host/host.ts";
 export type { Exit, Listening } from "./world/host/types.ts";
 export { FAST_NETWORK } from "./world/network/network.ts";
 export type { NetworkProfile } from "./world/network/network.ts";
+export type { Subjects } from "./base/finding.ts";
+export type { InvariantId } from "./base/invariants.ts";
 export type { Range } from "./base/random.ts";
 export { readScenario, writeScenario } from "./scenario/file.ts";
 export { ScenarioError } from "./scenario/scenario.ts";

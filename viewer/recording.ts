@@ -14,6 +14,7 @@
  * });
  * ```
  */
+import type { Subjects } from "../sim/base/finding.ts";
 export interface Recording {
   readonly title: string;
   /** Times are microseconds, unless this is set: then they are numbers in an unknown unit. */
@@ -37,6 +38,9 @@ export interface RecordedViolation {
   readonly at: number;
   readonly title: string;
   readonly what: string;
+  /** Absent in the pages of earlier releases, and in those of a history. */
+  readonly invariant?: string;
+  readonly subjects?: Subjects;
 }
 
 export type Kind =

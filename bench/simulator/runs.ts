@@ -9,6 +9,7 @@ import { majorityOf } from "../../sim/ensemble/electorate.ts";
 import { Ensemble, FAST_ENSEMBLE } from "../../sim/ensemble/ensemble.ts";
 import { SteadyClient } from "./steady-client.ts";
 import type { Pace } from "./steady-client.ts";
+import type { Finding } from "../../sim/base/finding.ts";
 
 export interface Ran {
   readonly events: number;
@@ -75,7 +76,7 @@ function begin(seed: number, checked: boolean, { config, session }: Times, pace:
 }
 
 function attachCheckers(ensemble: Ensemble, seed: number): void {
-  const report = (name: string, what: string): never => {
+  const report = (name: string, { text: what }: Finding): never => {
     throw new Error(`seed ${seed}: ${name}: ${what}`);
   };
   const voters = majorityOf(ensemble.voters);

@@ -9,7 +9,7 @@ import { formatChoices, formatFailure } from "../../sim/explore/format-campaign.
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { writeFailure } from "../../sim/explore/failure-file.ts";
 import { sentence } from "../../sim/base/text.ts";
-import { invariantOf } from "../../sim/checkers/invariants.ts";
+import { invariantOf } from "../../sim/base/invariants.ts";
 import { formatTimeline } from "../../sim/timeline/timeline.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
 import { recordScenario, withCauses } from "../../viewer/record/scenario.ts";
@@ -33,7 +33,8 @@ export function reportFailure(
   options: ExploreOptions,
 ): (mayShrink: boolean) => Promise<void> {
   const { out = DEFAULT_DIRECTORY, shrinkSeconds: seconds, hangSeconds, open } = options;
-  const { seed, invariant, what, at, hash } = failure;
+  const { seed, hash, times: _times, also: _also, ...violation } = failure;
+  const { invariant, what } = violation;
   const mutants = new Set(choices.mutant && [choices.mutant]);
   if (found === undefined) {
     const flags: string[] = formatChoices(choices).replace("the defaults", "").match(/\S+/g) ?? [];
@@ -53,7 +54,7 @@ export function reportFailure(
   print(formatFailure(failure, found).join("\n"));
   save(
     name,
-    writeFailure(found, mutants, { violation: { invariant, what, at }, hash: Number.parseInt(hash, 16) }, VERSION),
+    writeFailure(found, mutants, { violation, hash: Number.parseInt(hash, 16) }, VERSION),
   );
   print("");
 

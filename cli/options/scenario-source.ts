@@ -100,9 +100,10 @@ function fromPage(html: string): Source {
   const mutants = mutantsFrom(page.experiment.mutants);
   const { violation: shown, hash = "0" } = page.recording;
   const violation = shown && {
-    invariant: shown.title.replace(/ \(.*/, ""),
+    invariant: shown.invariant ?? shown.title.replace(/ \(.*/, ""),
     what: shown.what,
     at: Math.floor(shown.at / MICROS_PER_MILLI),
+    ...(shown.subjects && { subjects: shown.subjects }),
   };
   const file = writeFailure(scenario, mutants, { violation, hash: Number.parseInt(hash, 16) }, VERSION);
   return { ...readFailure(file), mutants: [...mutants] };

@@ -8,7 +8,7 @@ import type { Command } from "commander";
 import type { MutantName } from "../../core/mutants.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import type { Settings } from "../../sim/explore/settings.ts";
-import { invariantOf } from "../../sim/checkers/invariants.ts";
+import { invariantOf } from "../../sim/base/invariants.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { writeFailure } from "../../sim/explore/failure-file.ts";
 import { writeTest } from "../../sim/shrink/write-test.ts";

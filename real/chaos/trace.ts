@@ -16,6 +16,7 @@ import type { Timeline } from "../../sim/timeline/timeline.ts";
 import { formatTimeline, buildTimeline } from "../../sim/timeline/timeline.ts";
 import { ClientHistory } from "../../sim/workload/history.ts";
 import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
+import { withSubjects } from "../../sim/timeline/subjects-in-text.ts";
 
 export interface Rendered {
   readonly timeline: string;
@@ -82,7 +83,7 @@ export class Trace {
   }
 
   /** Reads the logs of the stopped servers, which show the writes that were committed without a reply. */
-  render(name: string, violation: Violation, directory: string): Rendered {
+  render(name: string, reported: Violation, directory: string): Rendered {
     const { ensemble, hosts, struck } = this.#injector;
     const { servers, clients } = hosts;
     const logs = new Logs(path.join(directory, "logs"));
@@ -106,6 +107,7 @@ export class Trace {
         : []),
     ];
     const described = scenario({ name, voters: servers.length, calmAt: Infinity });
+    const violation = withSubjects(reported, [...servers, ...clients], this.#history);
     const timeline = { ...buildTimeline(described, log, { violation, end: "" }, { full: true }), opening };
     return { timeline: `${formatTimeline(timeline)}\n`, page: { servers, clients, log, timeline, violation } };
   }

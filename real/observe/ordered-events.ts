@@ -3,9 +3,7 @@ import { Reader } from "../../core/jute/reader.ts";
 import type { TxnEntry } from "../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
 import { Agreement } from "../../sim/checkers/agreement.ts";
-import type { ReportViolation } from "../../sim/base/report-violation.ts";
 import type { Checker } from "../../sim/checkers/checker.ts";
-import { formatZxid } from "../../sim/base/names.ts";
 import { Following } from "../../sim/checkers/following.ts";
 import { OneLeader } from "../../sim/checkers/one-leader.ts";
 import { CrashRecovery } from "../../sim/checkers/recovery.ts";
@@ -16,6 +14,8 @@ import type { ClientHistory } from "../../sim/workload/history.ts";
 import type { Logs } from "./txn-logs.ts";
 import { monotonicMicros } from "../servers/messages.ts";
 import type { Observer } from "../../sim/faults/fact-listener.ts";
+import type { ReportViolation } from "../../sim/base/finding.ts";
+import { finding } from "../../sim/base/finding.ts";
 
 interface Event {
   readonly at: Micros;
@@ -80,7 +80,7 @@ export class OrderedEvents {
     const premises = new Map(checkers.map(({ name, premises: times }) => [name, times]));
     const chain = agreement.historyUpTo(tip, logs.payloads);
     if (chain === undefined) {
-      report("I6", `the history up to ${formatZxid(tip)} cannot be reconstructed`);
+      report("I6", finding`the history up to ${{ zxid: tip }} cannot be reconstructed`);
       return { premises, txns: [] };
     }
     this.#assignSyncEpochs(history);

@@ -4,10 +4,10 @@ import path from "node:path";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import { logsIn } from "../../core/storage/files.ts";
 import { TxnLogReader, zxidIn } from "../../core/storage/txn-log-reader.ts";
-import type { ReportViolation } from "../../sim/base/report-violation.ts";
-import { formatZxid } from "../../sim/base/names.ts";
 import type { Disks } from "../../sim/timeline/event-log.ts";
 import type { RealServer } from "../servers/controller.ts";
+import type { ReportViolation } from "../../sim/base/finding.ts";
+import { finding } from "../../sim/base/finding.ts";
 
 interface Log {
   readonly server: string;
@@ -63,7 +63,7 @@ export class Logs implements Disks {
           const known = this.payloads.get(zxid);
           if (known === undefined) this.payloads.set(zxid, payload);
           else if (Buffer.compare(known, payload) !== 0) {
-            report("I4", `${server} logged a second, different txn as ${formatZxid(zxid)}`);
+            report("I4", finding`${{ server }} logged a second, different txn as ${{ zxid }}`);
           }
         }
       }

@@ -8,12 +8,12 @@
  */
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
-import { formatZxid } from "../base/names.ts";
 import { DefaultMap } from "../base/default-map.ts";
 import { TXNS_MAX } from "../spec/histories.ts";
 import type { SyncMode } from "../../core/actor.ts";
+import type { Finding, ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 interface Server {
   /** The last zxid applied; -1 after a SNAP or TRUNC replaced the tree. */
@@ -47,7 +47,7 @@ export class Agreement implements Checker {
   }
 
   /** Says in which node the tree of one of these servers is wrong; empty if that is not known. */
-  explainDigests: (...hosts: string[]) => string = () => "";
+  explainDigests: (...hosts: string[]) => Finding | "" = () => "";
 
   /** The zxids that name a restored tree, and the server that stored each. */
   readonly restores: Map<number, string> = new Map();
@@ -55,8 +55,10 @@ export class Agreement implements Checker {
   /** `host` replaces its history, which ended with `last`, with a restored tree. */
   restored(host: string, zxid: number, last: number): void {
     const other = this.restores.get(zxid);
-    if (other !== undefined) this.#report("I4", `${host} and ${other} each restored a tree as ${formatZxid(zxid)}`);
-    if (zxid <= last) this.#report("I6", `${host} noted a restore as ${formatZxid(zxid)} after ${formatZxid(last)}`);
+    if (other !== undefined)
+      this.#report("I4", finding`${{ server: host }} and ${{ host: other }} each restored a tree as ${{ zxid }}`);
+    if (zxid <= last)
+      this.#report("I6", finding`${{ server: host }} noted a restore as ${{ zxid }} after ${{ zxid: last }}`);
     this.restores.set(zxid, host);
     this.#predecessors.set(zxid, last);
     this.#servers.of(host).last = zxid;
@@ -124,8 +126,8 @@ export class Agreement implements Checker {
     const server = this.#servers.of(host);
     const { last } = server;
     if (this.restores.has(zxid))
-      this.#report("I4", `${host} applied a txn as ${formatZxid(zxid)}, which names a restore`);
-    if (zxid <= last) this.#report("I6", `${host} applied ${formatZxid(zxid)} after ${formatZxid(last)}`);
+      this.#report("I4", finding`${{ server: host }} applied a txn as ${{ zxid }}, which names a restore`);
+    if (zxid <= last) this.#report("I6", finding`${{ server: host }} applied ${{ zxid }} after ${{ zxid: last }}`);
     server.last = zxid;
     server.newest = Math.max(server.newest, zxid);
     this.#newest = Math.max(this.#newest, zxid);
@@ -144,8 +146,8 @@ export class Agreement implements Checker {
     }
     this.premises++;
     if (known === last) return;
-    const found = `${host} applied ${formatZxid(zxid)} after ${formatZxid(last)}`;
-    this.#report("I6", `${found}, others after ${formatZxid(known)}`);
+    const found = finding`${{ server: host }} applied ${{ zxid }} after ${{ zxid: last }}`;
+    this.#report("I6", finding`${found}, others after ${{ zxid: known }}`);
   }
 
   #compare(host: string, zxid: number, digest: number): void {
@@ -156,8 +158,11 @@ export class Agreement implements Checker {
     }
     this.premises++;
     if (known.digest === digest) return;
-    const found = `after ${formatZxid(zxid)} ${host} has the digest ${digest.toString(16)}`;
-    this.#report("D6", `${found}, ${known.by} ${known.digest.toString(16)}${this.explainDigests(host, known.by)}`);
+    const found = finding`after ${{ zxid }} ${{ host }} has the digest ${digest.toString(16)}`;
+    this.#report(
+      "D6",
+      finding`${found}, ${{ host: known.by }} ${known.digest.toString(16)}${this.explainDigests(host, known.by)}`,
+    );
   }
 
   onRecovered(host: string, zxid: number, digest: number): void {

@@ -4,7 +4,7 @@
  */
 import { restoreNotedBy } from "../workload/admin.ts";
 import { Agreement } from "./agreement.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
+import type { ReportViolation } from "../base/finding.ts";
 import type { Checker } from "./checker.ts";
 import type { Electorate } from "../ensemble/electorate.ts";
 import { Commits } from "./commits.ts";

@@ -1,6 +1,7 @@
 /** Detects busy waiting: a server whose deadline stays overdue while it does nothing would use a whole CPU (L6). */
 import type { Ensemble } from "../ensemble/ensemble.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
+import type { ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 /** A compressed snapshot may take a few slices to produce its first bytes. */
 const SPIN_MAX = 10;
@@ -9,6 +10,9 @@ export function checkBusyWaiting(ensemble: Ensemble, report: ReportViolation): v
   for (const name of ensemble.names) {
     const { longestSpin } = ensemble.host(name);
     if (longestSpin > SPIN_MAX)
-      report("L6", `${name} asked ${longestSpin} times in a row to be woken at once, and did nothing`);
+      report(
+        "L6",
+        finding`${{ server: name }} asked ${longestSpin} times in a row to be woken at once, and did nothing`,
+      );
   }
 }

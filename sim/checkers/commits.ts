@@ -5,14 +5,12 @@
 import { epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import type { Agreement } from "./agreement.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import type { Electorate } from "../ensemble/electorate.ts";
-import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 import type { RoleName, SyncMode } from "../../core/actor.ts";
-
-export const TOO_FEW_COPIES = "was not durable on a quorum";
+import type { Finding, ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 interface Established {
   readonly host: string;
@@ -56,13 +54,13 @@ export class Commits implements Checker {
   }
 
   onAdopted(host: string, epoch: number): void {
-    this.#checkStillDurable(`when ${host} adopted epoch ${epoch}`);
+    this.#checkStillDurable(finding`when ${{ host }} adopted epoch ${epoch}`);
   }
 
   onExit(host: string): void {
     if (!this.#servers.has(host)) return;
     this.#leads.delete(host);
-    this.#checkStillDurable(`when ${host} exited`);
+    this.#checkStillDurable(finding`when ${{ host }} exited`);
   }
 
   onRole(host: string, role: RoleName, epoch: number): void {
@@ -80,7 +78,7 @@ export class Commits implements Checker {
       if (later.epoch > epoch && this.#agreement.contains(later.tip, zxid) === false) {
         this.#report(
           "D1",
-          `${host} committed ${formatZxid(zxid)}, but ${later.host} leads epoch ${later.epoch} without it`,
+          finding`${{ server: host }} committed ${{ zxid }}, but ${{ host: later.host }} leads epoch ${later.epoch} without it`,
         );
       }
     }
@@ -95,17 +93,17 @@ export class Commits implements Checker {
     this.#established.push({ host, epoch, tip });
     const required = this.#newestBefore(epoch);
     if (zxid < required) {
-      const found = `${host} leads epoch ${epoch} with a history up to ${formatZxid(zxid)}`;
-      this.#report("D1", `${found}; ${formatZxid(required)} was committed before`);
+      const found = finding`${{ server: host }} leads epoch ${epoch} with a history up to ${{ zxid }}`;
+      this.#report("D1", finding`${found}; ${{ zxid: required }} was committed before`);
     } else if (tip > 0 && !this.#agreement.isEpochStart(tip) && this.#agreement.contains(tip, required) === false) {
-      const found = `the history that ${host} leads epoch ${epoch} with`;
+      const found = finding`the history that ${{ host }} leads epoch ${epoch} with`;
       this.#report(
         "D1",
-        `${found} ends in ${formatZxid(tip)} and has no ${formatZxid(required)}, which was committed before`,
+        finding`${found} ends in ${{ zxid: tip }} and has no ${{ zxid: required }}, which was committed before`,
       );
     }
     if (tip > 0 && !this.#agreement.isEpochStart(tip)) this.#newest = Math.max(this.#newest, tip);
-    this.#checkStillDurable(`when ${host} was established`);
+    this.#checkStillDurable(finding`when ${{ host }} was established`);
   }
 
   /** A paused leader may be established after a later epoch has begun. It need not have that epoch's txns. */
@@ -132,14 +130,18 @@ export class Commits implements Checker {
     if (zxid < this.#newest && this.#disks.logged(host, this.#newest)) {
       this.#report(
         "D8",
-        `${host} truncates its log to ${formatZxid(zxid)}, but ${formatZxid(this.#newest)} is committed`,
+        finding`${{ server: host }} truncates its log to ${{ zxid }}, but ${{ zxid: this.#newest }} is committed`,
       );
     }
   }
 
-  #checkStillDurable(when: string): void {
-    if (this.#newest === 0 || this.#electorate().isQuorum(this.#holders(this.#newest))) return;
-    this.#report("D1", `${when}, committed transaction ${formatZxid(this.#newest)} ${TOO_FEW_COPIES}`);
+  #checkStillDurable(when: Finding): void {
+    const holders = this.#newest === 0 ? undefined : this.#holders(this.#newest);
+    if (holders === undefined || this.#electorate().isQuorum(holders)) return;
+    this.#report(
+      "D1",
+      finding`${when}, committed transaction ${{ zxid: this.#newest, holders: [...holders] }} was not durable on a quorum`,
+    );
   }
 
   #holders(zxid: number): Set<string> {

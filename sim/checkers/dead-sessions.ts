@@ -18,10 +18,10 @@ import { addedLatencyOf, slownessOf, tickOf } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { ClientHistory, InSession } from "../workload/history.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
-import { formatSession } from "../base/names.ts";
 import { kindOf, traitsOf } from "../faults/table.ts";
 import type { Observer } from "../faults/fact-listener.ts";
+import type { ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 /** Allowance for bytes in flight, also on a link with limited bandwidth. */
 const IN_FLIGHT: Millis = 150;
@@ -110,8 +110,8 @@ export class DeadSessions implements Observer {
     const limit = Math.max((2 * timeout) / 3, tick) + tick + IN_FLIGHT + slownessOf(this.#scenario);
     if (now - since <= limit * MICROS_PER_MILLI) return;
     const late = Math.floor((now - ended.at) / MICROS_PER_MILLI);
-    const what = `${client} still hears from ${server} in session ${formatSession(session)}`;
-    this.#report("S1", `${what}, ${late} ms after its end; its timeout is ${timeout} ms`);
+    const what = finding`${{ host: client }} still hears from ${{ host: server }} in session ${{ session }}`;
+    this.#report("S1", finding`${what}, ${late} ms after its end; its timeout is ${timeout} ms`);
   }
 
   /** A congested link or a deposed leader may give a learner pings but no closeSession. Another check bounds that. */

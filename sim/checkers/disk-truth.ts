@@ -10,9 +10,7 @@ import { intAt } from "../../core/storage/snapshot-body.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
 import type { Fault } from "../faults/table.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
-import { formatZxid } from "../base/names.ts";
 import { traitsOf } from "../faults/table.ts";
 import { DefaultMap } from "../base/default-map.ts";
 import type { EpochFile, ParsedName } from "./disk/file-names.ts";
@@ -21,6 +19,8 @@ import type { Entry } from "./disk/log-entries.ts";
 import { find, isTorn, readEntries } from "./disk/log-entries.ts";
 import { FileState, newestSnapshot, recordIfDurable, Server } from "./disk/server-files.ts";
 import { readFrame } from "./disk/snapshot-frame.ts";
+import type { ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 const SHOWS_HISTORY = /^data\/version-2\/((log|snapshot|newestLog|reached)\.|rewriting$)/;
 
@@ -288,10 +288,12 @@ export class DiskTruth implements Checker {
       const length = intAt(bytes, at + 8);
       const start = at + ENTRY_PREFIX_BYTES;
       at += length + ENTRY_OVERHEAD_BYTES;
-      if (length <= 0 || at > bytes.length) return this.#report("D5", `${host} wrote an incomplete entry to ${name}`);
+      if (length <= 0 || at > bytes.length)
+        return this.#report("D5", finding`${{ server: host }} wrote an incomplete entry to ${name}`);
       const zxid = zxidIn(bytes, start);
       const last = state.entries.at(-1)?.zxid ?? -1;
-      if (zxid <= last) this.#report("D5", `${host} logged ${formatZxid(zxid)} after ${formatZxid(last)} in ${name}`);
+      if (zxid <= last)
+        this.#report("D5", finding`${{ server: host }} logged ${{ zxid }} after ${{ zxid: last }} in ${name}`);
       state.entries.push({ zxid, end: state.size + at });
       this.#newestLogged = Math.max(this.#newestLogged, zxid);
       this.onAppended?.(host, zxid, bytes.subarray(start, start + length));
@@ -321,7 +323,7 @@ export class DiskTruth implements Checker {
     // Epoch 0 is a standalone server, which reuses the zxids that a crash lost.
     if (zxid < 2 ** 32) this.#payloads.set(zxid, bytes.subarray(start, end));
     else this.conflicts.push({ host, zxid, payload: bytes.subarray(start, end) });
-    this.#report("I4", `${host} logged a different transaction under the existing zxid ${formatZxid(zxid)}`);
+    this.#report("I4", finding`${{ server: host }} logged a different transaction under the existing zxid ${{ zxid }}`);
   }
 
   #syncDirectory(server: Server, directory: string): void {

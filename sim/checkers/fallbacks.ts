@@ -6,13 +6,13 @@
 import type { DiskOutcome, Refusal } from "../../core/actor.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
 import type { Fault } from "../faults/table.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
-import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 import type { Observer } from "../faults/fact-listener.ts";
+import type { Finding, ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 /** A clause with the node in which a server's tree is wrong, or nothing. `isReplay`: it is replaying its log. */
-type ExplainDigest = (host: string, isReplay: boolean) => string;
+type ExplainDigest = (host: string, isReplay: boolean) => Finding | "";
 
 export class Fallbacks implements Observer {
   readonly #disks: DiskTruth;
@@ -39,7 +39,7 @@ export class Fallbacks implements Observer {
     if (what === "order" || this.#garbled || this.#diskFailed.has(host) || this.#disks.mayBeDamaged(host)) return;
     // A digest that differs during a replay is reported at its end, without a zxid.
     const node = what === "digest" ? this.#explainDigest(host, zxid === undefined) : "";
-    const where = zxid === undefined ? "" : ` at ${formatZxid(zxid)}`;
-    this.#report("L4", `${host} reports "${detail}"${where}, which no fault explains${node}`);
+    const where = zxid === undefined ? "" : finding` at ${{ zxid }}`;
+    this.#report("L4", finding`${{ server: host }} reports "${detail}"${where}, which no fault explains${node}`);
   }
 }

@@ -9,9 +9,10 @@ import type { DiskRequest } from "../world/disk/disk.ts";
 import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { Simulator } from "../faults/simulator.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 import type { Observer } from "../faults/fact-listener.ts";
+import type { ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 const HISTORY_FILE = /^\w+\/version-2\/(log|snapshot)\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
 const KEPT_FILE = /\/version-2\/((damaged|truncated|replaced)-(\d+)-)/;
@@ -53,7 +54,8 @@ export class Files implements Observer {
     if (match === null || this.#world().host(host).disk.file(MARKER) !== undefined) return;
     if (this.#disks.mayBeDamaged(host) || this.#unreadable.has(host)) return;
     if (match[1] === "log" && !this.#disks.hasDurableTxns(host, name)) return;
-    if (this.#interval <= 0) return this.#report("F1", `${host} removed ${name} although autopurge is off`);
+    if (this.#interval <= 0)
+      return this.#report("F1", finding`${{ server: host }} removed ${name} although autopurge is off`);
     const zxid = Number.parseInt(match[2]!, 16);
     const { snapshots, logs, oldestKept } = this.#list(host);
     const isObsolete =
@@ -61,7 +63,10 @@ export class Files implements Observer {
         ? logs.some((next) => zxid < next && next <= oldestKept + 1)
         : snapshots.length >= this.#retain && zxid < oldestKept;
     if (!isObsolete)
-      this.#report("F1", `${host} removed ${name}, which belongs to the ${this.#retain} newest snapshots`);
+      this.#report(
+        "F1",
+        finding`${{ server: host }} removed ${name}, which belongs to the ${this.#retain} newest snapshots`,
+      );
   }
 
   /** A server also removes a copy that it has failed to write. */
@@ -73,8 +78,9 @@ export class Files implements Observer {
       .disk.names()
       .map((other) => KEPT_FILE.exec(other) ?? [])
       .some(([, , , otherTime]) => Number(otherTime) > Number(time));
-    if (this.#interval <= 0) this.#report("F1", `${host} removed ${name} although autopurge is off`);
-    else if (!hasNewer) this.#report("F1", `${host} removed ${name}, which is of its newest kept files`);
+    if (this.#interval <= 0) this.#report("F1", finding`${{ server: host }} removed ${name} although autopurge is off`);
+    else if (!hasNewer)
+      this.#report("F1", finding`${{ server: host }} removed ${name}, which is of its newest kept files`);
   }
 
   #checkReplaced(host: string): void {
@@ -83,7 +89,10 @@ export class Files implements Observer {
     if (this.#world().host(host).disk.file(`data/version-2/${subject}`) === undefined) return;
     const { snapshots, logs } = this.#list(host);
     if (snapshots.length !== 1 || logs.length > 0)
-      this.#report("F4", `${host} has ${snapshots.length} snapshots and ${logs.length} logs after SNAP or a restore`);
+      this.#report(
+        "F4",
+        finding`${{ server: host }} has ${snapshots.length} snapshots and ${logs.length} logs after SNAP or a restore`,
+      );
   }
 
   /** `healthySince`: no fault has affected a disk since then. */
@@ -96,7 +105,7 @@ export class Files implements Observer {
       if (snapshots.length <= this.#retain && logs.filter((zxid) => zxid <= oldestKept).length <= 1) continue;
       this.#report(
         "F2",
-        `${host} still has ${snapshots.length} snapshots and ${logs.length} logs after two purge intervals`,
+        finding`${{ server: host }} still has ${snapshots.length} snapshots and ${logs.length} logs after two purge intervals`,
       );
     }
   }

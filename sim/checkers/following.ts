@@ -4,10 +4,10 @@
  * learner reconnects after an out-of-order packet, which would hide the leader's bug, so that refusal is a violation.
  */
 import type { Agreement } from "./agreement.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
-import { formatZxid } from "../base/names.ts";
 import type { RoleName, Refusal } from "../../core/actor.ts";
+import type { ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 export class Following implements Checker {
   readonly name = "I9 A3";
@@ -22,7 +22,7 @@ export class Following implements Checker {
 
   onRefused(host: string, what: Refusal, detail: string): void {
     // The learner tolerates a gap, because Apache ZooKeeper's leaders skip zxids. Vivarium's must not.
-    if (what === "order") this.#report("A3", `${host} reports "${detail}"`);
+    if (what === "order") this.#report("A3", finding`${{ server: host }} reports "${detail}"`);
   }
 
   /** After SNAP or TRUNC a learner's last txn is unknown (-1). */
@@ -35,7 +35,7 @@ export class Following implements Checker {
     if (last >= initialLastZxid) return;
     this.#report(
       "I9",
-      `${host} serves in epoch ${epoch} with ${formatZxid(last)}; its leader began with ${formatZxid(initialLastZxid)}`,
+      finding`${{ server: host }} serves in epoch ${epoch} with ${{ zxid: last }}; its leader began with ${{ zxid: initialLastZxid }}`,
     );
   }
 }

@@ -7,10 +7,10 @@ import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "../../core/
 import { intAt } from "../../core/storage/snapshot-body.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import { FAKE_SESSION } from "../workload/values.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
-import { formatZxid } from "../base/names.ts";
 import type { DiskTruth, FilesOf } from "./disk-truth.ts";
+import type { ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 /** A txn header: session, cxid, zxid, time, type. */
 const HEADER_BYTES = 32;
@@ -35,7 +35,7 @@ export class LogCorruption implements Checker {
     // A killed process's writes may be only in the page cache, and the server is about to vote with them.
     const disks = this.#disks;
     if (disks.logged(host, zxid) && !disks.holds(host, zxid) && !disks.mayBeDamaged(host))
-      this.#report("D2", `${host} starts from ${formatZxid(zxid)} before it is durable`);
+      this.#report("D2", finding`${{ server: host }} starts from ${{ zxid }} before it is durable`);
     const log = this.#disks.newestLogOf(host);
     if (log === undefined) return;
     this.premises++;
@@ -43,8 +43,8 @@ export class LogCorruption implements Checker {
       if (!name.endsWith(log.file) || bytes.subarray(log.end, log.end + ENTRY_PREFIX_BYTES).every(isZero)) continue;
       const left = firstIntactZxid(bytes, log.end);
       if (left === undefined || left <= zxid) continue;
-      const found = `${host} starts at ${formatZxid(zxid)} although its log continues`;
-      this.#report("D9", `${found}: ${formatZxid(left)} follows a corrupt entry`);
+      const found = finding`${{ server: host }} starts at ${{ zxid }} although its log continues`;
+      this.#report("D9", finding`${found}: ${{ zxid: left }} follows a corrupt entry`);
     }
   }
 }

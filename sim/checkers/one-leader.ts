@@ -4,9 +4,9 @@
  */
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
-import { formatZxid } from "../base/names.ts";
+import type { ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 export class OneLeader implements Checker {
   readonly name = "I1 I2 I7 D5";
@@ -22,7 +22,8 @@ export class OneLeader implements Checker {
   onEstablished(host: string, epoch: number): void {
     this.premises++;
     const before = this.#leaders.get(epoch);
-    if (before !== undefined) this.#report("I2", `${host} leads epoch ${epoch}, which ${before} has led`);
+    if (before !== undefined)
+      this.#report("I2", finding`${{ server: host }} leads epoch ${epoch}, which ${{ host: before }} has led`);
     this.#leaders.set(epoch, host);
   }
 
@@ -31,14 +32,15 @@ export class OneLeader implements Checker {
     const epoch = epochOf(zxid as Zxid);
     const leader = this.#leaders.get(epoch);
     if (leader !== host) {
-      const who = leader === undefined ? "that epoch has no leader yet" : `${leader} leads that epoch`;
-      this.#report("I1", `${host} proposed ${formatZxid(zxid)}, but ${who}`);
+      const who =
+        leader === undefined ? "that epoch has no leader yet" : finding`${{ server: leader }} leads that epoch`;
+      this.#report("I1", finding`${{ server: host }} proposed ${{ zxid }}, but ${who}`);
     }
     const last = this.#proposed.get(epoch);
     this.#proposed.set(epoch, zxid);
     if (last === undefined ? counterOf(zxid as Zxid) === 0 : zxid !== last + 1) {
-      const after = last === undefined ? "first" : `after ${formatZxid(last)}`;
-      this.#report("D5", `${host} proposed ${formatZxid(zxid)} ${after}`);
+      const after = last === undefined ? "first" : finding`after ${{ zxid: last }}`;
+      this.#report("D5", finding`${{ server: host }} proposed ${{ zxid }} ${after}`);
     }
   }
 }

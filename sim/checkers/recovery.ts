@@ -3,11 +3,11 @@
  * (invariant D4).
  */
 import type { Agreement } from "./agreement.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
-import { formatZxid } from "../base/names.ts";
 import { DefaultMap } from "../base/default-map.ts";
 import type { RoleName, SyncMode } from "../../core/actor.ts";
+import type { ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 interface Server {
   durable: number;
@@ -75,13 +75,16 @@ export class CrashRecovery implements Checker {
     this.premises++;
     const server = this.#servers.of(host);
     if (zxid < server.durable) {
-      this.#report("D4", `${host} recovered up to ${formatZxid(zxid)}; it had ${formatZxid(server.durable)} durable`);
+      this.#report(
+        "D4",
+        finding`${{ server: host }} recovered up to ${{ zxid }}; it had ${{ zxid: server.durable }} durable`,
+      );
     }
     // A leader's snapshot may be named after the start of its epoch, which is not a txn.
     if (zxid > server.logged && !this.#agreement.isEpochStart(zxid)) {
       this.#report(
         "D4",
-        `${host} recovered up to ${formatZxid(zxid)}; it never had more than ${formatZxid(server.logged)}`,
+        finding`${{ server: host }} recovered up to ${{ zxid }}; it never had more than ${{ zxid: server.logged }}`,
       );
     }
     server.durable = zxid;

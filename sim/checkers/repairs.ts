@@ -6,7 +6,6 @@
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
 import type { Tappable } from "../wire/tap.ts";
 import { PacketLog } from "../wire/packet-log.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
@@ -14,6 +13,8 @@ import type { Fault } from "../faults/table.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
 import type { Electorate } from "../ensemble/electorate.ts";
 import type { RoleName } from "../../core/actor.ts";
+import type { ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 export class Repairs implements Checker {
   readonly name = "R1 R2";
@@ -61,13 +62,16 @@ export class Repairs implements Checker {
       (isStart && disks.textOf(host, REWRITE_NOTE).includes("repair"));
     const isTorn = isStart && this.#lostPower.has(host) && disks.hasTornLog(host);
     if (!disks.mayBeDamaged(host) && !wasNoted && !isTorn)
-      this.#report("R2", `${host} reports damage, but no fault has touched its disk`);
+      this.#report("R2", finding`${{ server: host }} reports damage, but no fault has touched its disk`);
     this.#disks.rememberHeld(host);
     this.waiting.add(host);
     if (this.network === undefined) return;
     this.#packets ??= new PacketLog(["quorum"], (from, to, packet) => {
       if (!this.waiting.has(from) || !packet.startsWith("ACKEPOCH") || packet.endsWith(formatZxid(-1))) return;
-      this.#report("R1", `${from} is not repaired yet, and sent ${to} an ACKEPOCH that counts towards a quorum`);
+      this.#report(
+        "R1",
+        finding`${{ server: from }} is not repaired yet, and sent ${{ host: to }} an ACKEPOCH that counts towards a quorum`,
+      );
     }).listen(this.network);
   }
 
@@ -95,12 +99,12 @@ export class Repairs implements Checker {
     // During a start, a server only repeats the epochs that its files have.
     if (!this.#wiped.has(host) || epoch === 0 || this.waiting.has(host) || !this.#running.has(host)) return;
     this.#disks.forgetLost(host);
-    this.#report("R4", `${host} has lost its disk, and ${did} epoch ${epoch} like a new member`);
+    this.#report("R4", finding`${{ server: host }} has lost its disk, and ${did} epoch ${epoch} like a new member`);
   }
 
   onRole(host: string, role: RoleName, epoch: number): void {
     if (this.waiting.has(host) && (role === "leading" || role === "readonly" || epoch > 0)) {
-      this.#report("R1", `${host} leads or serves clients before it is repaired`);
+      this.#report("R1", finding`${{ server: host }} leads or serves clients before it is repaired`);
     }
   }
 

@@ -5,9 +5,9 @@
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
-import { formatZxid } from "../base/names.ts";
 import type { Observer } from "../faults/fact-listener.ts";
+import type { ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 const MOVED_SNAPSHOT = /\/(set-aside\.[^/]+)\/version-2\/snapshot\.([0-9a-f]+)/;
 
@@ -33,7 +33,8 @@ export class SetAside implements Observer {
     for (const { host, zxid } of this.#snapshots.values()) {
       const isCommitted =
         counterOf(zxid as Zxid) === 0 ? this.#established.has(epochOf(zxid as Zxid)) : chain.includes(zxid);
-      if (isCommitted) report("H6", `${host} set its history aside, with the committed snapshot ${formatZxid(zxid)}`);
+      if (isCommitted)
+        report("H6", finding`${{ server: host }} set its history aside, with the committed snapshot ${{ zxid }}`);
     }
   }
 }

@@ -6,8 +6,9 @@ import type { DiskOutcome } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import type { Disk, DiskRequest } from "../world/disk/disk.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import type { Observer } from "../faults/fact-listener.ts";
+import type { ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 /** Txns that may be logged while an idle server writes a snapshot. */
 const SLACK = 10;
@@ -57,7 +58,10 @@ export class SnapshotPace implements Observer {
   check(): void {
     for (const [host, txns] of this.#since) {
       if (txns > this.#snapCount + SLACK)
-        this.#report("F3", `${host} logged ${txns} transactions without a snapshot; snapCount is ${this.#snapCount}`);
+        this.#report(
+          "F3",
+          finding`${{ server: host }} logged ${txns} transactions without a snapshot; snapCount is ${this.#snapCount}`,
+        );
     }
   }
 }

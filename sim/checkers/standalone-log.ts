@@ -11,12 +11,12 @@ import { readTxnEntry } from "../../core/protocol/txns.ts";
 import type { ServerState } from "../../core/pipeline/state.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
 import { TreeModel } from "../model/tree-model.ts";
-import { formatSession, formatZxid } from "../base/names.ts";
 import type { Call } from "../workload/history.ts";
 import { isWrite } from "../workload/history.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import { CONFIG_PATH } from "../../core/tree/paths.ts";
 import type { Observer } from "../faults/fact-listener.ts";
+import type { Finding, ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 const NOT_TRUNCATING = -1;
 
@@ -88,7 +88,7 @@ export class StandaloneLog implements Observer {
       const length = new Reader(bytes, at + 8, at + ENTRY_PREFIX_BYTES).int();
       const start = at + ENTRY_PREFIX_BYTES;
       const entry = readTxnEntry(new Reader(bytes, start, start + length));
-      if (entry === undefined) return this.#report("D5", `an entry at ${at} of ${request.name} cannot be read`);
+      if (entry === undefined) return this.#report("D5", finding`an entry at ${at} of ${request.name} cannot be read`);
       this.#logged(entry);
       at += length + ENTRY_OVERHEAD_BYTES;
     }
@@ -104,16 +104,16 @@ export class StandaloneLog implements Observer {
     // The write was in flight during a restore.
     if (reply.zxid <= this.#base.lastZxid && this.#base.lastZxid > 0) return;
     const entry = this.#entries[reply.zxid - this.#base.lastZxid - 1];
-    const what = `the reply to xid ${reply.xid} of session ${formatSession(reply.session)} with zxid ${formatZxid(reply.zxid)}`;
-    if (entry === undefined) return this.#report("D2", `${what} came before its transaction was in the log`);
+    const what = finding`the reply to xid ${{ request: reply }} of session ${{ session: reply.session }} with zxid ${{ zxid: reply.zxid }}`;
+    if (entry === undefined) return this.#report("D2", finding`${what} came before its transaction was in the log`);
     const { header, txn } = entry;
     if (header.clientId !== reply.session || header.cxid !== reply.xid) {
       // A request of an ended session gets no zxid.
-      if (reply.err === 0) this.#report("C7", `${what} names another client's transaction`);
+      if (reply.err === 0) this.#report("C7", finding`${what} names another client's transaction`);
       return;
     }
     if ((txn.type === OpCode.error ? txn.err : 0) !== reply.err && txn.type !== OpCode.multi) {
-      this.#report("C7", `${what} returned ${codeName(reply.err)}, which differs from the log`);
+      this.#report("C7", finding`${what} returned ${codeName(reply.err)}, which differs from the log`);
     }
   }
 
@@ -144,11 +144,14 @@ export class StandaloneLog implements Observer {
     if (recovered < this.#acknowledged) {
       return this.#report(
         "D4",
-        `${this.#server} recovered to ${formatZxid(recovered)}, but ${formatZxid(this.#acknowledged)} was acknowledged or reported durable`,
+        finding`${{ server: this.#server }} recovered to ${{ zxid: recovered }}, but ${{ zxid: this.#acknowledged }} was acknowledged or reported durable`,
       );
     }
     if (recovered > this.#last)
-      return this.#report("D4", `${this.#server} recovered to ${formatZxid(recovered)}, which was never written`);
+      return this.#report(
+        "D4",
+        finding`${{ server: this.#server }} recovered to ${{ zxid: recovered }}, which was never written`,
+      );
     this.lost += this.#last - recovered;
     this.kept += recovered - this.#acknowledged;
     this.#entries.length = recovered - base;
@@ -156,28 +159,28 @@ export class StandaloneLog implements Observer {
     if (this.#model.lastZxid > recovered) this.#model = this.#base.clone();
     for (let zxid = this.#model.lastZxid + 1; zxid <= recovered; zxid++) {
       const wrong = this.#model.apply(this.#entries[zxid - base - 1]!);
-      if (wrong !== undefined) return this.#report("D6", `the log is inconsistent at ${formatZxid(zxid)}: ${wrong}`);
+      if (wrong !== undefined) return this.#report("D6", finding`the log is inconsistent at ${{ zxid }}: ${wrong}`);
     }
     const difference =
       this.#model.difference(tree, base > 0 ? CONFIG_PATH : undefined) ??
       this.#model.sessionDifference(sessions.committed());
     if (difference !== undefined)
-      this.#report("D6", `${this.#server} recovered to ${formatZxid(recovered)}, but ${difference}`);
+      this.#report("D6", finding`${{ server: this.#server }} recovered to ${{ zxid: recovered }}, but ${difference}`);
   }
 
   /** Checks a server that has started on a copy of the disk. With a file lost, `afterLoss` is all that it must find. */
   checkCopy(
     { tree, sessions }: ServerState,
-    did: string,
+    did: Finding,
     afterLoss: number | undefined,
     report: ReportViolation,
   ): void {
     const least = afterLoss ?? this.#acknowledged;
     const recovered = tree.lastProcessedZxid;
-    const found = `${this.#server} ${did} at ${formatZxid(recovered)}`;
+    const found = finding`${{ server: this.#server }} ${did} at ${{ zxid: recovered }}`;
     const isRestored = recovered === this.#stored?.lastZxid;
-    if (!isRestored && recovered < least) return report("D4", `${found}, but ${formatZxid(least)} was durable`);
-    if (!isRestored && recovered > this.#last) return report("D4", `${found}, which was never written`);
+    if (!isRestored && recovered < least) return report("D4", finding`${found}, but ${{ zxid: least }} was durable`);
+    if (!isRestored && recovered > this.#last) return report("D4", finding`${found}, which was never written`);
     const model = this.modelAt(recovered);
     const ignored = isRestored || this.#base.lastZxid > 0 ? CONFIG_PATH : undefined;
     // Apache skips zxids, so a gap is a loss only if the digest shows it, and sessions are not in the digest.
@@ -187,11 +190,11 @@ export class StandaloneLog implements Observer {
     const difference =
       model.difference(tree, ignored) ??
       (afterLoss === undefined ? model.sessionDifference(sessions.committed()) : undefined);
-    if (difference !== undefined) report("D6", `${found}, but ${difference}`);
+    if (difference !== undefined) report("D6", finding`${found}, but ${difference}`);
   }
 
   /** The first node in which the tree of a recovered copy differs from the model, as a clause. */
-  wrongNode(tree: ServerState["tree"]): string | undefined {
+  wrongNode(tree: ServerState["tree"]): Finding | undefined {
     const zxid = tree.lastProcessedZxid;
     return this.modelAt(zxid).difference(tree, CONFIG_PATH);
   }
@@ -215,12 +218,12 @@ export class StandaloneLog implements Observer {
     const { zxid } = entry.header;
     if (zxid === this.#truncatingAfter + 1) {
       if (this.#acknowledged >= zxid)
-        this.#report("D2", `zxid ${formatZxid(zxid)} was acknowledged, discarded and reused`);
+        this.#report("D2", finding`zxid ${{ zxid }} was acknowledged, discarded and reused`);
       this.#entries.length = this.#truncatingAfter - this.#base.lastZxid;
     }
     this.#truncatingAfter = NOT_TRUNCATING;
     if (zxid !== this.#last + 1) {
-      return this.#report("D5", `zxid ${formatZxid(zxid)} was logged after ${formatZxid(this.#last)}`);
+      return this.#report("D5", finding`zxid ${{ zxid }} was logged after ${{ zxid: this.#last }}`);
     }
     this.#entries.push(entry);
   }

@@ -11,10 +11,10 @@ import type { DataTree } from "../../core/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../core/tree/paths.ts";
 import { TreeModel } from "../model/tree-model.ts";
 import type { EnsembleCheckers } from "./all.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
-import { formatZxid } from "../base/names.ts";
 import type { Observer } from "../faults/fact-listener.ts";
 import type { RoleName } from "../../core/actor.ts";
+import type { Finding, ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 export interface ServerDatabase {
   readonly tree: DataTree;
@@ -69,25 +69,25 @@ export class WholeState implements Observer {
   }
 
   /** A clause to append to a digest mismatch, with the first node in which one of `hosts` differs from the model. */
-  readonly explainDigests = (...hosts: string[]): string => {
+  readonly explainDigests = (...hosts: string[]): Finding | "" => {
     if (this.isOff || ++this.#explained > EXPLAINED_MAX) return "";
     for (const host of hosts) {
       const tree = this.#checkers.agreement.mayBeFuzzy(host) ? undefined : this.#databaseOf(host)?.tree;
       const difference = tree && this.wrongNode(tree);
-      if (difference !== undefined) return `: on ${host}, ${difference}`;
+      if (difference !== undefined) return finding`: on ${{ host }}, ${difference}`;
     }
     return "";
   };
 
   /** The first node in which `tree` differs from the model, as a clause. */
-  wrongNode(tree: DataTree): string | undefined {
+  wrongNode(tree: DataTree): Finding | undefined {
     return this.isOff ? undefined : this.modelAt(tree.lastProcessedZxid)?.difference(tree, CONFIG_PATH);
   }
 
   /** `event`: what the server did, as a clause that follows its name. */
   compare(
     host: string,
-    event: string,
+    event: Finding | string,
     database: ServerDatabase | undefined = this.#databaseOf(host),
     report: ReportViolation = this.#report,
   ): void {
@@ -97,7 +97,7 @@ export class WholeState implements Observer {
     this.premises++;
     const difference =
       model.difference(database.tree, CONFIG_PATH) ?? model.sessionDifference(database.sessions.committed());
-    if (difference !== undefined) report("D6", `${host} ${event} at ${formatZxid(zxid)}, but ${difference}`);
+    if (difference !== undefined) report("D6", finding`${{ server: host }} ${event} at ${{ zxid }}, but ${difference}`);
   }
 
   /** Undefined if the history up to `zxid` is unknown or inconsistent, which other checkers report. */

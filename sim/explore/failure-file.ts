@@ -3,7 +3,7 @@ import * as v from "valibot";
 import type { MutantName, Mutants } from "../../core/mutants.ts";
 import { MUTANT_NAMES } from "../../core/mutants.ts";
 import { fingerprint } from "./fingerprint.ts";
-import { labelOf } from "../checkers/invariants.ts";
+import { labelOf } from "../base/invariants.ts";
 import { parseJson } from "../base/json.ts";
 import type { Report, Violation } from "../run/report.ts";
 import { runScenario } from "../replay/run-scenario.ts";
@@ -12,6 +12,7 @@ import { FORMAT_VERSION, readScenario, writeScenario } from "../scenario/file.ts
 import { ScenarioError } from "../scenario/scenario.ts";
 import { exactly, millis, oneOf, read, text } from "../base/schema.ts";
 import { Trace } from "../world/kernel/trace.ts";
+import type { Subjects } from "../base/finding.ts";
 
 export interface RecordedFailure {
   /** The package's version and, after "+", the build's fingerprint as in report.json. */
@@ -23,12 +24,17 @@ export interface RecordedFailure {
   readonly scenarioHash: string;
 }
 
+/** Files carry the subjects for their readers. A replay finds them anew. */
+export const SUBJECTS: v.ExactOptionalSchema<v.GenericSchema<unknown, Subjects>, undefined> = v.exactOptional(
+  v.record(v.string(), v.unknown()),
+);
+
 const FILE = v.object({
   failure: v.optional(
     exactly({
       build: text,
       mutants: v.array(oneOf(MUTANT_NAMES)),
-      violation: exactly({ invariant: text, what: text, at: millis }),
+      violation: exactly({ invariant: text, what: text, at: millis, subjects: SUBJECTS }),
       hash: text,
       scenarioHash: text,
     }),

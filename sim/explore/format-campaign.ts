@@ -4,7 +4,7 @@
  * invariants that a fault beyond Zab's fault model, such as a lost disk, may break.
  */
 import { formatFault } from "../faults/table.ts";
-import { invariantOf, labelOf } from "../checkers/invariants.ts";
+import { invariantOf, labelOf } from "../base/invariants.ts";
 import { PROCEDURE_PREMISE } from "../scenario/procedure.ts";
 import { CROSSINGS } from "../run/crossings.ts";
 import { formatMark, MARKS, STANDALONE_MARKS } from "../run/marks.ts";

@@ -4,7 +4,6 @@
  * a lost disk, may break.
  */
 import * as v from "valibot";
-import type { Millis } from "../../core/actor.ts";
 import type { MutantName } from "../../core/mutants.ts";
 import { MUTANT_NAMES } from "../../core/mutants.ts";
 import { FAULT_KINDS } from "../faults/table.ts";
@@ -16,6 +15,8 @@ import type { Coverage } from "../search/coverage.ts";
 import type { Choices } from "./explore-seed.ts";
 import { exploreSeed } from "./explore-seed.ts";
 import { fingerprint } from "./fingerprint.ts";
+import type { Violation } from "../run/report.ts";
+import { SUBJECTS } from "./failure-file.ts";
 
 /** `count` seeds: `first`, `first + every`, … */
 export interface Seeds {
@@ -27,13 +28,9 @@ export interface Seeds {
 /** Failures that look alike may be different bugs, so a few more seeds are kept. */
 export const ALSO_MAX = 9;
 
-export interface Failure {
+export interface Failure extends Violation {
   /** The first seed that failed like this. */
   readonly seed: number;
-  readonly invariant: string;
-  readonly what: string;
-  /** Milliseconds of virtual time. */
-  readonly at: Millis;
   /** The trace hash of that seed's run, in hexadecimal. */
   readonly hash: string;
   readonly times: number;
@@ -126,6 +123,7 @@ const REPORT = v.strictObject({
       invariant: text,
       what: text,
       at: millis,
+      subjects: SUBJECTS,
       hash: hexadecimal,
       times: count,
       also: v.optional(v.array(whole), []),

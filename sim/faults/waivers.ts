@@ -7,6 +7,7 @@ import type { Millis } from "../../core/actor.ts";
 import type { Waivable } from "./fault-kind.ts";
 import type { ScheduledFault } from "./table.ts";
 import { kindOf } from "./table.ts";
+import type { Subjects } from "../base/finding.ts";
 
 export interface Waiver {
   /** `durability`: committed txns may be lost, which breaks nearly every invariant. */
@@ -20,6 +21,7 @@ export interface Waiver {
 export interface WaivedViolation {
   readonly invariant: string;
   readonly what: string;
+  readonly subjects?: Subjects;
 }
 
 export interface Waivers {

@@ -22,8 +22,10 @@ import { utf8Length } from "../../core/jute/utf8.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../core/tree/paths.ts";
-import { formatSession, formatZxid } from "../base/names.ts";
+import { formatZxid } from "../base/names.ts";
 import { dataOf } from "./quota-model.ts";
+import type { Finding } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 export interface ModelNode {
   data: Uint8Array | null;
@@ -81,14 +83,14 @@ export class TreeModel {
   }
 
   /** Applies the next txn. Returns why it is invalid in this state, or undefined. */
-  apply({ header, txn }: TxnEntry): string | undefined {
+  apply({ header, txn }: TxnEntry): Finding | undefined {
     // Counters are consecutive within an epoch. A later epoch may start at any counter.
     const follows = header.zxid === this.lastZxid + 1 || epochOf(header.zxid) > epochOf(this.lastZxid as Zxid);
-    if (!follows) return `zxid ${header.zxid} follows ${this.lastZxid}`;
+    if (!follows) return finding`zxid ${{ zxid: header.zxid }} follows ${{ zxid: this.lastZxid }}`;
     this.lastZxid = header.zxid;
     switch (txn.type) {
       case OpCode.createSession:
-        if (this.sessions.has(header.clientId)) return "the session already exists";
+        if (this.sessions.has(header.clientId)) return finding`the session already exists`;
         this.sessions.set(header.clientId, txn.timeOut);
         return undefined;
       case OpCode.closeSession:
@@ -150,57 +152,59 @@ export class TreeModel {
   }
 
   /** The first difference to a server's tree, if any. `ignored`: a node that servers write to without a txn. */
-  difference(tree: DataTree, ignored?: string): string | undefined {
+  difference(tree: DataTree, ignored?: string): Finding | undefined {
     for (const [path, node] of this.nodes) {
       if (path === ignored) continue;
       const n = tree.find(path);
-      if (n === NO_NODE) return `${path} is missing${this.#lastChangeOf(path)}`;
+      if (n === NO_NODE) return finding`${{ path }} is missing${this.#lastChangeOf(path)}`;
       const data = dataOf(this, path, node);
       const expected = data === node.data ? node : { ...node, data };
       for (const field of FIELDS) {
         const found = tree[field](n);
         if (isSame(found, expected[field])) continue;
-        const values = `${formatField(field, found)}, not ${formatField(field, expected[field])}`;
-        return `the ${field} of ${path} is ${values}${this.#lastChangeOf(path)}`;
+        const values = finding`${formatField(field, found)}, not ${formatField(field, expected[field])}`;
+        return finding`the ${field} of ${{ path }} is ${values}${this.#lastChangeOf(path)}`;
       }
       const name = tree.childCount(n) > node.children.size && tree.children(n).find((one) => !node.children.has(one));
       const extra = typeof name === "string" ? `${path === "/" ? "" : path}/${name}` : undefined;
-      if (extra !== undefined) return `${extra} should not exist${this.#lastChangeOf(extra)}`;
+      if (extra !== undefined) return finding`${{ path: extra }} should not exist${this.#lastChangeOf(extra)}`;
     }
     const count = tree.descendantCount(tree.find("/"));
-    if (count !== this.nodes.size - 1) return `/ has ${count} descendants, not ${this.nodes.size - 1}`;
+    if (count !== this.nodes.size - 1) return finding`/ has ${count} descendants, not ${this.nodes.size - 1}`;
     return this.#wrongGauge(tree);
   }
 
   /** The first difference to a server's sessions and their timeouts. */
-  sessionDifference(found: Iterable<readonly [bigint, number]>): string | undefined {
+  sessionDifference(found: Iterable<readonly [bigint, number]>): Finding | undefined {
     const sessions = new Map(found);
     for (const id of new Set([...this.sessions.keys(), ...sessions.keys()])) {
       const [timeout, expected] = [sessions.get(id), this.sessions.get(id)];
       if (timeout === expected) continue;
       if (timeout !== undefined && expected !== undefined)
-        return `the timeout of session ${formatSession(id)} is ${timeout}, not ${expected}`;
-      return `session ${formatSession(id)} ${timeout === undefined ? "is missing" : "should not exist"}`;
+        return finding`the timeout of session ${{ session: id }} is ${timeout}, not ${expected}`;
+      return finding`session ${{ session: id }} ${timeout === undefined ? "is missing" : "should not exist"}`;
     }
     return undefined;
   }
 
-  #lastChangeOf(path: string): string {
+  #lastChangeOf(path: string): Finding | "" {
     const zxid = this.#changedBy.get(path);
-    return zxid === undefined ? "" : ` (last changed by ${formatZxid(zxid)})`;
+    return zxid === undefined ? "" : finding` (last changed by ${{ zxid }})`;
   }
 
   /** A server keeps these metrics incrementally, so they are compared with a count from scratch. */
-  #wrongGauge(tree: DataTree): string | undefined {
+  #wrongGauge(tree: DataTree): Finding | undefined {
     const ephemerals = [...this.nodes.values()].filter((node) => this.isEphemeral(node)).length;
-    if (tree.ephemeralCount !== ephemerals) return `ephemerals_count is ${tree.ephemeralCount}, not ${ephemerals}`;
+    if (tree.ephemeralCount !== ephemerals)
+      return finding`ephemerals_count is ${tree.ephemeralCount}, not ${ephemerals}`;
     let bytes = 0;
     for (const path of this.nodes.keys()) bytes += utf8Length(path) + (tree.data(tree.find(path))?.length ?? 0);
-    if (tree.approximateDataSize !== bytes) return `approximate_data_size is ${tree.approximateDataSize}, not ${bytes}`;
+    if (tree.approximateDataSize !== bytes)
+      return finding`approximate_data_size is ${tree.approximateDataSize}, not ${bytes}`;
     return undefined;
   }
 
-  #applySub(header: TxnHeader, txn: SubTxn): string | undefined {
+  #applySub(header: TxnHeader, txn: SubTxn): Finding | undefined {
     if ("path" in txn && txn.type !== OpCode.check) this.#changedBy.set(txn.path, header.zxid);
     switch (txn.type) {
       case OpCode.create:
@@ -216,10 +220,10 @@ export class TreeModel {
       case OpCode.setData:
       case OpCode.reconfig: {
         const node = this.nodes.get(txn.path);
-        if (node === undefined) return `setData of missing node ${txn.path}`;
+        if (node === undefined) return finding`setData of missing node ${{ path: txn.path }}`;
         // A configuration's version is its zxid, so the node's version is -1 (Java: PrepRequestProcessor).
         const expected = txn.type === OpCode.reconfig ? -1 : node.version + 1;
-        if (txn.version !== expected) return `setData of ${txn.path} skips a version`;
+        if (txn.version !== expected) return finding`setData of ${{ path: txn.path }} skips a version`;
         node.data = copyOf(txn.data);
         node.version = txn.version;
         node.mzxid = header.zxid;
@@ -229,8 +233,8 @@ export class TreeModel {
       }
       case OpCode.setACL: {
         const node = this.nodes.get(txn.path);
-        if (node === undefined) return `setACL of missing node ${txn.path}`;
-        if (txn.version !== node.aversion + 1) return `setACL of ${txn.path} skips a version`;
+        if (node === undefined) return finding`setACL of missing node ${{ path: txn.path }}`;
+        if (txn.version !== node.aversion + 1) return finding`setACL of ${{ path: txn.path }} skips a version`;
         node.acl = txn.acl;
         node.aversion = txn.version;
         return undefined;
@@ -243,14 +247,15 @@ export class TreeModel {
     }
   }
 
-  #create(header: TxnHeader, txn: CreateTxn | CreateContainerTxn | CreateTtlTxn, owner: bigint): string | undefined {
+  #create(header: TxnHeader, txn: CreateTxn | CreateContainerTxn | CreateTtlTxn, owner: bigint): Finding | undefined {
     const parent = this.nodes.get(parentOf(txn.path));
-    if (parent === undefined) return `create of ${txn.path} without its parent`;
-    if (this.nodes.has(txn.path)) return `create of existing node ${txn.path}`;
+    if (parent === undefined) return finding`create of ${{ path: txn.path }} without its parent`;
+    if (this.nodes.has(txn.path)) return finding`create of existing node ${{ path: txn.path }}`;
     if (owner !== 0n && owner === header.clientId && !this.sessions.has(owner)) {
-      return `create of ${txn.path} by an unknown session`;
+      return finding`create of ${{ path: txn.path }} by an unknown session`;
     }
-    if (txn.parentCVersion !== parent.cversion + 1) return `create of ${txn.path} skips a cversion of its parent`;
+    if (txn.parentCVersion !== parent.cversion + 1)
+      return finding`create of ${{ path: txn.path }} skips a cversion of its parent`;
     this.#changedBy.set(parentOf(txn.path), header.zxid);
     parent.cversion = txn.parentCVersion;
     parent.pzxid = header.zxid;
@@ -263,10 +268,10 @@ export class TreeModel {
     return undefined;
   }
 
-  #delete(header: TxnHeader, path: string): string | undefined {
+  #delete(header: TxnHeader, path: string): Finding | undefined {
     const node = this.nodes.get(path);
-    if (node === undefined) return `delete of missing node ${path}`;
-    if (node.children.size > 0) return `delete of ${path}, which has children`;
+    if (node === undefined) return finding`delete of missing node ${{ path }}`;
+    if (node.children.size > 0) return finding`delete of ${{ path }}, which has children`;
     this.nodes.delete(path);
     this.#changedBy.set(path, header.zxid).set(parentOf(path), header.zxid);
     const parent = this.nodes.get(parentOf(path))!;
@@ -276,12 +281,12 @@ export class TreeModel {
     return undefined;
   }
 
-  #closeSession(header: TxnHeader, paths: readonly string[] | undefined): string | undefined {
+  #closeSession(header: TxnHeader, paths: readonly string[] | undefined): Finding | undefined {
     // A session may be closed and expire at the same time. The second closeSession has no effect.
     this.sessions.delete(header.clientId);
     const owned = [...this.nodes].filter(([, node]) => node.owner === header.clientId).map(([path]) => path);
     if (paths !== undefined && [...paths].sort(byUnit).join() !== owned.sort(byUnit).join()) {
-      return `closeSession deletes ${paths.join()} and not ${owned.join()}`;
+      return finding`closeSession deletes ${paths.join()} and not ${owned.join()}`;
     }
     for (const path of owned) this.#delete(header, path);
     return undefined;

@@ -12,7 +12,8 @@ import type { Change, TreeModel } from "./tree-model.ts";
 import { parentOf } from "./tree-model.ts";
 import type { Watch as ClientWatch } from "../workload/watches.ts";
 import { eventName } from "../workload/watches.ts";
-import { formatZxid } from "../base/names.ts";
+import type { Finding } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 type Table = "data" | "child";
 type Mode = "standard" | "persistent" | "recursive";
@@ -38,8 +39,8 @@ export function formatEvent({
   type: number;
   path: string;
   zxid: number | undefined;
-}): string {
-  return `${eventName(type)} ${path}${zxid === -1 ? "" : ` (${formatZxid(zxid)})`}`;
+}): Finding {
+  return finding`${eventName(type)} ${{ watch: path }}${zxid === -1 ? "" : finding` (${{ zxid }})`}`;
 }
 
 const REMOVES: Readonly<Record<string, (watch: Watch) => boolean>> = {

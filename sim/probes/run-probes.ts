@@ -3,7 +3,6 @@
  * (invariant P1). Client probes run beside other clients; conformance probes get the servers to themselves.
  */
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import type { Ensemble } from "../ensemble/ensemble.ts";
 import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import { pick } from "../base/random.ts";
@@ -23,6 +22,9 @@ import { ProbeHost } from "./host.ts";
 import { modeOf } from "./probe.ts";
 import type { ClientProbeName, ProbeName } from "../scenario/probe-names.ts";
 import type { ProbeRunner, ProbeStart } from "../run/probe-runner.ts";
+import type { ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
+import type { InvariantId } from "../base/invariants.ts";
 
 const PROBES: Readonly<Record<ClientProbeName, (context: ProbeContext) => void>> = {
   resume,
@@ -36,7 +38,7 @@ const PROBES: Readonly<Record<ClientProbeName, (context: ProbeContext) => void>>
 };
 export class Probes implements ProbeRunner {
   readonly audit: string[] = [];
-  provoked: readonly string[] | undefined;
+  provoked: readonly InvariantId[] | undefined;
   count = 0;
   readonly conformance: ProbeStart[] = [];
   readonly #scenario: Scenario;
@@ -101,7 +103,7 @@ export class Probes implements ProbeRunner {
       return true;
     } catch (error) {
       if (!(error instanceof ProbeFailure)) throw error;
-      this.#report("P1", `${subject.server} fails the probe "${name}": ${error.message}`);
+      this.#report("P1", finding`${{ server: subject.server }} fails the probe "${name}": ${error.message}`);
       return false;
     }
   }

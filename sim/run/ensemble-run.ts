@@ -1,10 +1,9 @@
 /**
- * The state of one simulated run of an ensemble: its servers, clients and checkers, and the first violation. The
+ * The state of one simulated run of an ensemble: its servers, clients and checkers, and its verdict. The
  * functions in phases/ advance it.
  */
 import type { Actor, Millis } from "../../core/actor.ts";
 import { Peer } from "../../core/server/peer.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import { votersIn } from "../checkers/voters.ts";
 import type { ServerDatabase } from "../checkers/whole-state.ts";
 import { WaiverTracker } from "../checkers/waivers/tracker.ts";
@@ -22,13 +21,16 @@ import { Ensemble, ensembleOptionsIn } from "../ensemble/ensemble.ts";
 import { Crossings } from "./crossings.ts";
 import { Marks } from "./marks.ts";
 import { Operator } from "./operator.ts";
-import type { Report, RunOptions, Violation } from "./report.ts";
+import type { Report, RunOptions } from "./report.ts";
 import type { CreateProbes, ProbeRunner } from "./probe-runner.ts";
 import { STEP_PREMISE } from "../checkers/steps/step-checker.ts";
 import { RECOVERY_PREMISE } from "../checkers/recovery-check/recovery-check.ts";
 import type { RunCheckers } from "./run-checkers.ts";
 import { runCheckers } from "./run-checkers.ts";
-import { WrongStep } from "./wrong-step.ts";
+import { Verdict } from "./verdict.ts";
+import type { Finding, ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
+import type { InvariantId } from "../base/invariants.ts";
 
 const EVENTS_MAX = 2_000_000;
 /** Conditions are evaluated at this interval; most events change none of them. */
@@ -60,11 +62,9 @@ export class EnsembleRun {
   readonly recoveryLimit: Millis;
   /** The thresholds that the servers have crossed so far. */
   readonly crossings: Crossings;
-  readonly #wrongStep: WrongStep;
+  readonly verdict: Verdict;
+  readonly report: ReportViolation;
   readonly #phases: readonly PhaseName[];
-  violation: Violation | undefined;
-  /** A stall that is waived because too many servers are damaged. It ends the run; the history is still checked. */
-  waivedStall: Violation | undefined;
   /** Servers that stay faulty in the last phase. */
   faulty: readonly string[] = [];
 
@@ -74,18 +74,22 @@ export class EnsembleRun {
     this.#phases = (scenario.phases ?? DEFAULT_PHASES).filter((name) => !brief || name !== "idle");
     this.recoveryLimit = recoveryLimitOf(scenario);
     this.waivers = new WaiverTracker(scenario, (host) => this.ensemble.host(host).disk, options.budget);
-    const { report } = this;
+    this.verdict = new Verdict({
+      ...scenario,
+      now: () => this.ensemble.world.now,
+      stopChecks: () => this.stopStepChecks(),
+      circumstancesAt: (invariant, subjects) => ({
+        ...this.waivers.circumstancesAt(invariant, subjects),
+        provoked: this.probes.provoked,
+        hasTwin: this.checkers.steps.hasTwin,
+        isBeyondRepair: () => this.#isBeyondRepair(),
+      }),
+    });
+    const report = (this.report = this.verdict.report);
     this.probes = createProbes(scenario, report);
     this.crossings = new Crossings(scenario);
     const peers = new Map<string, Peer>();
-    this.#wrongStep = new WrongStep({
-      failFast: scenario.failFast === true,
-      report,
-      isWaived: (invariant, what) => this.isOver || this.waivers.excuses(invariant, what),
-      now: () => this.now,
-      stopChecks: () => this.stopStepChecks(),
-    });
-    this.checkers = runCheckers(this, (host) => peers.get(host), this.#wrongStep, options);
+    this.checkers = runCheckers(this, (host) => peers.get(host), options);
     this.operator = new Operator(this.waivers, this.checkers.truth, this.marks, report);
     this.admin.onStored = (zxid, backup) => this.checkers.states.onStored(zxid, backup);
     this.ensemble = new Ensemble({
@@ -131,19 +135,18 @@ export class EnsembleRun {
     this.premises.set("whole state", this.checkers.states.premises);
     this.premises.set("S1", this.checkers.deadSessions.premises);
     this.premises.set("P1", this.probes.count);
+    if (this.verdict.hasStalled) this.marks.mark("too many damaged to repair");
     this.marks.countClientMarks(this.history);
     const uncheckedSteps = [...this.checkers.steps.unchecked, ...this.unchecked];
     return {
       hash: world.hash,
-      ...this.#wrongStep.verdict(
-        this.violation === this.waivedStall ? this.waivers.deferredViolation(this.now) : this.violation,
-      ),
+      ...this.verdict.result(),
       events: world.events,
       lasted: this.now,
       premises: this.premises,
       marks: this.marks.seen,
       crossed: this.crossings.list(this.history),
-      waived: { givesUp: this.waivers.givesUp },
+      waived: this.verdict.withExcused(this.waivers),
       ...(uncheckedSteps.length > 0 && { uncheckedSteps }),
       conformance: this.probes.conformance,
     };
@@ -162,7 +165,7 @@ export class EnsembleRun {
     return Math.floor(this.ensemble.world.now / MICROS_PER_MILLI);
   }
   get isOver(): boolean {
-    return this.violation !== undefined;
+    return this.verdict.isOver;
   }
 
   isServed(): boolean {
@@ -175,12 +178,12 @@ export class EnsembleRun {
 
   runTo(until: Millis): void {
     const end = this.ensemble.world.run({ until, events: EVENTS_MAX, when: () => this.isOver });
-    if (end === "events") this.report("L1", "the run exceeds its event limit");
+    if (end === "events") this.report("L1", finding`the run exceeds its event limit`);
   }
 
-  expect(invariant: string, otherwise: string, within: Millis, condition: () => boolean): void {
+  expect(invariant: InvariantId, otherwise: Finding, within: Millis, condition: () => boolean): void {
     const end = this.runUntil(within, condition);
-    if (end !== "when" && !condition()) this.report(invariant, `${otherwise} (${end}, ${within} ms)`);
+    if (end !== "when" && !condition()) this.report(invariant, finding`${otherwise} (${end}, ${within} ms)`);
   }
 
   /** Returns "when" if the condition was met, or else the limit that ended the wait. */
@@ -196,15 +199,6 @@ export class EnsembleRun {
     };
     return world.run({ until: this.now + within, events: EVENTS_MAX, when });
   }
-
-  readonly report: ReportViolation = (invariant, what, when = this.ensemble.world.now) => {
-    if (this.isOver || this.probes.provoked?.includes(invariant) || this.waivers.excuses(invariant, what)) return;
-    this.violation = { invariant, what, at: Math.floor(when / MICROS_PER_MILLI) };
-    if ((invariant !== "L1" && invariant !== "L3") || !this.#isBeyondRepair()) return;
-    if (this.scenario.strict === true) return;
-    this.waivedStall = this.violation;
-    this.marks.mark("too many damaged to repair");
-  };
 
   /** No quorum is left without the servers that wait for a repair. A power loss alone does not count as damage. */
   #isBeyondRepair(): boolean {

@@ -12,7 +12,7 @@ import { converge, recover } from "./phases/recovery.ts";
 import { failLeader } from "./phases/faulty-leader.ts";
 import { isWaived } from "../faults/waivers.ts";
 import { checkFinalHistory } from "./phases/final-history.ts";
-import { mustHold } from "../checkers/waivers/must-hold.ts";
+import { mustHold } from "../checkers/waivers/exceptions.ts";
 import { notifyWatchers, pauseLearner, serveClients } from "./phases/service.ts";
 import { runProcedure } from "./procedures/run-procedure.ts";
 import { runStandalone } from "./standalone.ts";

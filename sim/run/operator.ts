@@ -7,7 +7,6 @@ import type { ServerConfig } from "../../core/config.ts";
 import { EXIT_DATA_DIRECTORY } from "../../core/exit-codes.ts";
 import { QuorumConfig } from "../../core/quorum/config.ts";
 import { DAMAGED_AT } from "../../core/storage/damage.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
 import type { Waivers } from "../faults/waivers.ts";
@@ -17,6 +16,8 @@ import type { SimHost } from "../world/host/host.ts";
 import type { Exit } from "../world/host/types.ts";
 import type { Marks } from "./marks.ts";
 import type { Observer } from "../faults/fact-listener.ts";
+import type { ReportViolation } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 /** The exit reason of a server with a corrupt log: the file and the offset. */
 const DAMAGE = new RegExp(`^(\\S+) ${DAMAGED_AT} (\\d+):`);
@@ -82,12 +83,13 @@ export class Operator implements Observer {
     if (exit.kind === "crashed" || (isProbed && exit.kind === "halted")) return;
     const asked = exit.kind === "halted" && exit.code === 0 && wasAsked;
     if (asked) return host.startLater(RESTARTED_AFTER);
-    if (!host.name.startsWith("server")) return this.#report("L2", `${host.name} ended: ${formatExit(exit)}`);
+    if (!host.name.startsWith("server"))
+      return this.#report("L2", finding`${{ server: host.name }} ended: ${formatExit(exit)}`);
     const isDamaged = exit.kind === "halted" && exit.code === EXIT_DATA_DIRECTORY;
     // The disk holds acknowledged data, so wipe it only if a fault already allows that loss (the "memory" waiver).
     if (isDamaged && isWaived(this.#waivers, "memory", host.name)) return this.#startEmpty(host);
     if (isDamaged && this.#repairable.has(host.name) && !hadStarted && failed === undefined)
-      return this.#report("R3", `${host.name} needs an operator: ${exit.reason}`);
+      return this.#report("R3", finding`${{ server: host.name }} needs an operator: ${exit.reason}`);
     // Corruption is found in the middle of a TRUNC, or at a start where no peer can repair it. No file is touched.
     if (isDamaged && this.#corrupted.has(host.name)) {
       if (!this.#repairable.has(host.name)) this.refusing.add(host.name);
@@ -99,7 +101,7 @@ export class Operator implements Observer {
       failed === true || (failed === false && isDamaged) || isWaived(this.#waivers, "memory", host.name);
     const mayHalt = exit.kind === "halted" && hasReason;
     if (cut || mayHalt) return host.startLater(RESTARTED_AFTER);
-    this.#report("L2", `${host.name} ended: ${formatExit(exit)}`);
+    this.#report("L2", finding`${{ server: host.name }} ended: ${formatExit(exit)}`);
   }
 
   /** Replaces the unreadable disk with an empty one, so that the server gets all data from the others. */

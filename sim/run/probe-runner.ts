@@ -3,9 +3,10 @@ import type { DiskTruth } from "../checkers/disk-truth.ts";
 import type { Ensemble } from "../ensemble/ensemble.ts";
 import type { Micros } from "../base/time.ts";
 import type { ProbeName } from "../scenario/probe-names.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
+import type { ReportViolation } from "../base/finding.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { invariant } from "../../core/invariant.ts";
+import type { InvariantId } from "../base/invariants.ts";
 
 export interface ProbeStart {
   readonly name: ProbeName;
@@ -15,7 +16,7 @@ export interface ProbeStart {
 export interface ProbeRunner {
   readonly audit: string[];
   /** Set once a conformance probe controls the servers: the invariants that its own misbehaviour breaks. */
-  readonly provoked: readonly string[] | undefined;
+  readonly provoked: readonly InvariantId[] | undefined;
   readonly count: number;
   readonly conformance: readonly ProbeStart[];
   /** Runs the client probes beside the scenario's clients, with the scenario's settings. */

@@ -8,15 +8,19 @@ import type { ClientHistory } from "../workload/history.ts";
 import type { Mark } from "./marks.ts";
 import type { OptionNames } from "../../core/base/warnings.ts";
 import type { FactListener, Observer } from "../faults/fact-listener.ts";
+import type { Subjects } from "../base/finding.ts";
+import type { InvariantId } from "../base/invariants.ts";
 
 /** A violated invariant. */
 export interface Violation {
-  /** Its id in docs/invariants.md, such as `I6`. */
-  readonly invariant: string;
-  /** What was observed. */
+  /** Its id in docs/invariants.md, such as `I6`. A failure of another kind has a name instead, such as `determinism`. */
+  readonly invariant: InvariantId | (string & {});
+  /** What was observed, for people. Its wording may change. */
   readonly what: string;
   /** When it happened, in virtual milliseconds. It may have been detected later. */
   readonly at: Millis;
+  /** The hosts, txns, sessions, paths and requests that it is about. Absent in the files of earlier releases. */
+  readonly subjects?: Subjects;
 }
 
 /** Options of {@link runScenario}. */

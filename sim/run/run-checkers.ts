@@ -2,7 +2,6 @@
 import type { Peer } from "../../core/server/peer.ts";
 import type { EnsembleCheckers } from "../checkers/all.ts";
 import { ensembleCheckers } from "../checkers/all.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import { DeadSessions } from "../checkers/dead-sessions.ts";
 import { FileContents } from "../checkers/disk/file-contents.ts";
@@ -24,14 +23,14 @@ import type { RunOptions } from "./report.ts";
 import { clocksOf, StepChecker } from "../checkers/steps/step-checker.ts";
 import { RecoveryCheck } from "../checkers/recovery-check/recovery-check.ts";
 import { memberRecovery } from "../checkers/recovery-check/subjects.ts";
-import type { WrongStep } from "./wrong-step.ts";
+import type { Verdict } from "./verdict.ts";
 import type { Observer } from "../faults/fact-listener.ts";
 
 /** `ensemble` is read only once the run has begun. */
 interface Run {
   readonly scenario: Scenario;
   readonly ensemble: Ensemble;
-  readonly report: ReportViolation;
+  readonly verdict: Verdict;
   databaseOf(name: string): ServerDatabase | undefined;
 }
 
@@ -54,10 +53,10 @@ export interface RunCheckers extends EnsembleCheckers {
 export function runCheckers(
   run: Run,
   peerOf: (host: string) => Peer | undefined,
-  { reportStep, reportCopy }: WrongStep,
   { mutants }: RunOptions,
 ): RunCheckers {
-  const { scenario, report } = run;
+  const { scenario } = run;
+  const { report, reportStep, reportWrongStep } = run.verdict;
   const world = (): Ensemble["world"] => run.ensemble.world;
   const clocks = clocksOf(world);
   const names = serversOf(scenario);
@@ -80,10 +79,10 @@ export function runCheckers(
     reportStep,
   );
   const recoveries = new RecoveryCheck(
-    memberRecovery(steps, states, mutants, reportCopy),
+    memberRecovery(steps, states, mutants, reportWrongStep),
     () => run.ensemble,
     truth,
-    reportCopy,
+    reportWrongStep,
   );
   const first = {
     files: new Files(scenario.config, world, truth, report),
@@ -92,8 +91,14 @@ export function runCheckers(
   const last = {
     states,
     recoveries,
-    order: writeOrder(() => run.ensemble, truth, reportCopy),
-    contents: new FileContents({ ensemble: () => run.ensemble, disks: truth, states, recoveries, report: reportCopy }),
+    order: writeOrder(() => run.ensemble, truth, reportWrongStep),
+    contents: new FileContents({
+      ensemble: () => run.ensemble,
+      disks: truth,
+      states,
+      recoveries,
+      report: reportWrongStep,
+    }),
     health: new Health(clocks.now, aftereffectsOf(scenario), (host) => run.ensemble.host(host).disk.slowUntil),
     deadSessions: new DeadSessions(scenario, world, report),
     fallbacks: new Fallbacks(truth, report, (host, isReplay) =>

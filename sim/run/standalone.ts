@@ -10,7 +10,6 @@ import type { ServerState } from "../../core/pipeline/state.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { StandaloneServer } from "../../core/server/standalone.ts";
-import type { ReportViolation } from "../base/report-violation.ts";
 import { DeadSessions } from "../checkers/dead-sessions.ts";
 import { DiskTruth } from "../checkers/disk-truth.ts";
 import { StandaloneLog } from "../checkers/standalone-log.ts";
@@ -19,7 +18,7 @@ import { MICROS_PER_MILLI } from "../base/time.ts";
 import { STEADY_CLOCK } from "../world/host/clock.ts";
 import { Marks } from "./marks.ts";
 import { Operator } from "./operator.ts";
-import type { Report, RunOptions, Violation } from "./report.ts";
+import type { Report, RunOptions } from "./report.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf, DONE_WITHIN } from "../scenario/scenario.ts";
 import { checkRestores } from "../checkers/history/restores.ts";
@@ -42,7 +41,8 @@ import { RECOVERY_PREMISE, RecoveryCheck } from "../checkers/recovery-check/reco
 import { listen, STEP_PREMISE } from "../checkers/steps/step-checker.ts";
 import { SessionSteps } from "../checkers/steps/session-steps.ts";
 import { standaloneRecovery } from "../checkers/recovery-check/subjects.ts";
-import { WrongStep } from "./wrong-step.ts";
+import { Verdict } from "./verdict.ts";
+import { finding } from "../base/finding.ts";
 
 const SERVER = "server1";
 const WAIT_LIMIT: Millis = 10_000;
@@ -52,13 +52,19 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   const { mutants, listeners = [] } = options;
   const waivers: WaiverTracker = new WaiverTracker(scenario, (host) => world.host(host).disk, options.budget);
 
-  let violation: Violation | undefined;
   const now = (): Millis => Math.floor(world.now / MICROS_PER_MILLI);
-  const report: ReportViolation = (invariant, what) => {
-    if (invariant === "L1" && operator.refusing.size > 0 && scenario.strict !== true) return;
-    if (!probes.provoked?.includes(invariant) && !waivers.excuses(invariant, what))
-      violation ??= { invariant, what, at: now() };
-  };
+  const stopChecks = (): void => void (handshakes.isOff = recoveries.isOff = true);
+  const verdict: Verdict = new Verdict({
+    ...scenario,
+    now: () => world.now,
+    stopChecks,
+    circumstancesAt: (invariant, subjects) => ({
+      ...waivers.circumstancesAt(invariant, subjects),
+      provoked: probes.provoked,
+      refusesFiles: operator.refusing.size > 0,
+    }),
+  });
+  const { report } = verdict;
   const probes: ProbeRunner = createProbes(scenario, report);
   const log = new StandaloneLog(SERVER, report);
   // Only its record of the disk is used: a standalone server rightly reuses the zxids that a crash lost.
@@ -74,22 +80,19 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   const marks = new Marks();
   const operator: Operator = new Operator(waivers, disks, marks, report);
   const deadSessions: DeadSessions = new DeadSessions(scenario, () => world, report);
-  const stopChecks = (): void => void (handshakes.isOff = recoveries.isOff = true);
-  const isWaived = (invariant: string, what: string): boolean => waivers.excuses(invariant, what);
-  const wrongStep = new WrongStep({ failFast: scenario.failFast === true, report, isWaived, now, stopChecks });
-  const subject = standaloneRecovery(log, mutants, wrongStep.reportCopy);
+  const subject = standaloneRecovery(log, mutants, verdict.reportWrongStep);
   const recoveries: RecoveryCheck<StandaloneServer> = new RecoveryCheck(
     subject,
     () => ensemble,
     disks,
-    wrongStep.reportCopy,
+    verdict.reportWrongStep,
   );
   const serverOf = (): ServerState | undefined => (server.actor as StandaloneServer | undefined)?.state;
   const hasClosed = (_host: string, session: bigint): boolean =>
     log.entries.some(({ header }) => header.type === OpCode.closeSession && header.clientId === session);
   const handshakes: SessionSteps = new SessionSteps(
     { now: () => world.now, isStandalone: () => true, serverOf, hasClosed },
-    wrongStep.reportStep,
+    verdict.reportStep,
   );
   const ensemble: Ensemble = new Ensemble({
     ...ensembleOptionsIn(scenario),
@@ -107,8 +110,8 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       deadSessions,
       handshakes,
       recoveries,
-      writeOrder(() => ensemble, disks, wrongStep.reportCopy),
-      new FileContents({ ensemble: () => ensemble, disks, states: log, recoveries, report: wrongStep.reportCopy }),
+      writeOrder(() => ensemble, disks, verdict.reportWrongStep),
+      new FileContents({ ensemble: () => ensemble, disks, states: log, recoveries, report: verdict.reportWrongStep }),
       ...listeners,
     ],
     onExit: (host, exit) => operator.restart(host, exit, probes.provoked !== undefined),
@@ -137,13 +140,13 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
         [checked, checkedRun] = [state, server.runs];
         log.checkRecovery(state);
       }
-      return violation !== undefined || done();
+      return verdict.isOver || done();
     };
     return world.run({ until: now() + lasts, events: EVENTS_MAX, when });
   };
   const expect = (otherwise: string, done: () => boolean, within = WAIT_LIMIT): boolean => {
-    if (run(within, done) !== "when") report("L1", otherwise);
-    return violation === undefined;
+    if (run(within, done) !== "when") report("L1", finding`${otherwise}`);
+    return !verdict.isOver;
   };
   const settled = (): boolean => admin.isIdle && clients.every((client) => client.settled);
   const serveAll = (): boolean =>
@@ -164,25 +167,26 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     ensemble.start(SERVER, ...clientsOf(scenario));
     if (!expect("clients do not finish", settled, DONE_WITHIN + WAIT_LIMIT)) return;
     // The first attempt may only discover a half-open connection.
-    if (!serveAll() && !serveAll()) return report("L1", "a request gets no reply after all faults healed");
+    if (!serveAll() && !serveAll()) return report("L1", finding`a request gets no reply after all faults healed`);
     if (refusedSince(healedAt)) {
       // The server notices free space at its next retry.
       run(2 * DISK_RETRY_INTERVAL, () => false);
       const retriedAt = world.now;
-      if (!serveAll() || refusedSince(retriedAt)) return report("L1", "writes are refused although the disk has room");
+      if (!serveAll() || refusedSince(retriedAt))
+        return report("L1", finding`writes are refused although the disk has room`);
     }
-    if (violation === undefined) probes.runClients(ensemble);
+    if (!verdict.isOver) probes.runClients(ensemble);
     ensemble.stop(SERVER);
     expect("the server does not stop when asked to", () => !server.running);
     expect("the server does not restart", () => server.running && checkedRun === server.runs);
     stopChecks();
-    if (violation === undefined && operator.refusing.size === 0) probes.runConformance(ensemble, disks);
+    if (!verdict.isOver && operator.refusing.size === 0) probes.runConformance(ensemble, disks);
     checkBusyWaiting(ensemble, report);
   };
 
   ensemble.start();
-  if (run(scenario.calmAt, () => false) === "events") report("L1", "the run exceeds its event limit");
-  if (violation === undefined) checkLiveness();
+  if (run(scenario.calmAt, () => false) === "events") report("L1", finding`the run exceeds its event limit`);
+  if (!verdict.isOver) checkLiveness();
   // A zxid is used again if a crash came before the commit point, so only its last use can have taken effect.
   const isLastUse = (zxid: number, restore: RestoreCall): boolean =>
     admin.restores.findLast(({ stored }) => stored.includes(zxid)) === restore;
@@ -201,12 +205,12 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   ].filter((part) => typeof part === "string");
   return {
     hash: world.hash,
-    ...wrongStep.verdict(violation ?? waivers.deferredViolation(now())),
+    ...verdict.result(),
     events: world.events,
     lasted: now(),
     premises,
     marks: marks.seen,
-    waived: { givesUp: waivers.givesUp },
+    waived: verdict.withExcused(waivers),
     ...(uncheckedSteps.length > 0 && { uncheckedSteps }),
     conformance: probes.conformance,
   };

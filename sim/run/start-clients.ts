@@ -1,4 +1,4 @@
-import type { ReportViolation } from "../base/report-violation.ts";
+import type { ReportViolation } from "../base/finding.ts";
 import type { Ensemble } from "../ensemble/ensemble.ts";
 import { clientAddressOf } from "../ensemble/ensemble.ts";
 import { sessionTimeoutsOf } from "../scenario/bounds.ts";

@@ -71,8 +71,8 @@ const CLOCK = exactly({
 
 /** Faults must heal within 30 minutes. A longer run would hit the event limit and be reported as endless. */
 const HEAL_TIME_MAX: Millis = 1_800_000;
-/** Version 2 added `failure` (failure-file.ts). A file without `version` is version 1. */
-export const FORMAT_VERSION = 2;
+/** Version 2 added `failure` (failure-file.ts), and 3 its `subjects`. A file without `version` is version 1. */
+export const FORMAT_VERSION = 3;
 
 /** A scenario before the defaults of its profiles are filled in, and the keys that do not affect the run. */
 type ScenarioFile = Omit<Scenario, "network" | "disk" | "clocks"> & {

@@ -52,7 +52,7 @@ export function* varied({ scenario }: Failure, times: number): Iterable<Scenario
 export function* sketches({ scenario, violation }: Failure, times: number, round: number): Iterable<Scenario> {
   const all = scenario.clients.flatMap(({ steps }) => steps);
   const paths = [...new Set(all.flatMap((step) => ("path" in step ? [step.path] : [])))];
-  const named = paths.filter((path) => violation.what.includes(path));
+  const named = paths.filter((path) => violation.subjects?.paths?.includes(path));
   const nodes = named.length > 0 ? named : paths;
   for (let attempt = round * times + 1; attempt <= (round + 1) * times; attempt++) {
     const prng = new Prng(attempt).fork("sketch");

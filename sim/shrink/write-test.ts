@@ -2,7 +2,7 @@
 import type { MutantName } from "../../core/mutants.ts";
 import { STEADY_CLOCK } from "../world/host/clock.ts";
 import { FAST_DISK } from "../world/disk/disk.ts";
-import { invariantOf } from "../checkers/invariants.ts";
+import { invariantOf } from "../base/invariants.ts";
 import { FAST_NETWORK } from "../world/network/network.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { DEFAULT_CLIENT, DEFAULT_SCENARIO } from "../scenario/scenario.ts";

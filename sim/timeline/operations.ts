@@ -12,6 +12,7 @@ import type { Call } from "../workload/history.ts";
 import { errorOf, firstError, isWrite } from "../workload/history.ts";
 import { formatAct } from "../workload/steps.ts";
 import type { ClientEvents, ReusedZxid } from "./event-log.ts";
+import { sessionText } from "../base/finding.ts";
 
 export interface Operation {
   /** Undefined for a txn that a server made without a request, such as a session expiry. */
@@ -112,10 +113,9 @@ export class Operations {
   get clients(): ReadonlySet<string> {
     return new Set(this.#owners.values());
   }
-  /** The client of a session, by the session's formatted name. */
-  ownerOf(name: string): string | undefined {
-    for (const [id, owner] of this.#owners) if (formatSession(id) === name) return owner;
-    return undefined;
+  /** The client of a session among the subjects of a violation. */
+  ownerOf(session: string): string | undefined {
+    return [...this.#owners].find(([id]) => sessionText(id) === session)?.[1];
   }
 
   #formatServerTxn({ header, txn }: TxnEntry): string {

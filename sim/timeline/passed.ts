@@ -3,9 +3,9 @@
  * invariants that a fault beyond Zab's fault model, such as a lost disk, may break. `excused` holds the violations that
  * it covered.
  */
-import type { Waivers } from "../faults/waivers.ts";
-import { mustHold, PER_SERVER } from "../checkers/waivers/must-hold.ts";
-import { INVARIANTS, labelOf } from "../checkers/invariants.ts";
+import type { WaivedViolation, Waivers } from "../faults/waivers.ts";
+import { mustHold, PER_SERVER } from "../checkers/waivers/exceptions.ts";
+import { INVARIANTS, labelOf } from "../base/invariants.ts";
 import { list, sentence } from "../base/text.ts";
 
 const LISTED_MAX = 3;
@@ -16,8 +16,9 @@ export function formatPassed(end: string, waivers: Waivers, stalled: boolean): s
   const waived = ids.filter((id) => !mustHold(waivers, id));
   if (waived.length === 0 && !stalled) return [`All invariants held: ${end}.`, ...formatWaivers(waivers)];
   const waivedViolations = [...new Set(waivers.givesUp.flatMap(({ excused = [] }) => excused))];
+  const isPerServer = ({ invariant }: WaivedViolation): boolean => PER_SERVER.some((id) => id === invariant);
   // Violations of the whole ensemble come before those of one server's disk.
-  waivedViolations.sort((a, b) => Number(PER_SERVER.has(a.invariant)) - Number(PER_SERVER.has(b.invariant)));
+  waivedViolations.sort((a, b) => Number(isPerServer(a)) - Number(isPerServer(b)));
   const more = waivedViolations.slice(LISTED_MAX).map(({ invariant }) => labelOf(invariant));
   const checked = ids.filter((id) => !waived.includes(id));
   const unchecked = checked.length < waived.length ? `every invariant except ${list(checked)}` : list(waived);

@@ -32,6 +32,9 @@ import { ReadOnlyVisit } from "./read-only-visit.ts";
 import type { ScenarioClient, ScenarioClientOptions } from "./scenario-client.ts";
 import type { Act, Request } from "./steps.ts";
 import { ClientWatches } from "./watches.ts";
+import type { Finding } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
+import type { InvariantId } from "../base/invariants.ts";
 
 export interface SimClientOptions extends ScenarioClientOptions {
   readonly readOnly: boolean;
@@ -290,10 +293,11 @@ export class SimClient implements ScenarioClient {
     }
     // As in Java, an auth packet is answered at once, ahead of pending requests.
     const [call] = this.#sent.splice(xid === Xids.auth ? this.#sent.findIndex((sent) => sent.xid === xid) : 0, 1);
-    if (call?.xid !== xid) return this.#report("C2", `got a reply to xid ${xid} instead of ${call?.xid}`);
+    if (call?.xid !== xid)
+      return this.#report("C2", finding`got a reply to xid ${xid} instead of ${call ? { request: call } : "none"}`);
     // A request that fails before it becomes a txn is answered with the server's last zxid, or with none.
     if (zxid > 0 && zxid < this.#lastZxid)
-      this.#report("C3", `got a reply with zxid ${zxid} after zxid ${this.#lastZxid}`);
+      this.#report("C3", finding`got a reply with zxid ${{ zxid }} after zxid ${{ zxid: this.#lastZxid }}`);
     this.#lastZxid = Math.max(this.#lastZxid, zxid);
     this.answered++;
     history.answer(call, zxid, err, r.bytes.slice(r.offset, r.end));
@@ -426,7 +430,7 @@ export class SimClient implements ScenarioClient {
     if (unmet !== undefined) this.#report(EXPECTED_RESULT, unmet);
   }
 
-  #report(invariant: string, what: string): void {
-    this.#options.report(invariant, `${this.#options.name} ${what}`);
+  #report(invariant: InvariantId, found: Finding | string): void {
+    this.#options.report(invariant, finding`${{ host: this.#options.name }} ${found}`);
   }
 }

@@ -1,10 +1,12 @@
 /** Compares the result of a step with its `expect`. */
 import { Reader } from "../../core/jute/reader.ts";
 import { readStat, readStringVector } from "../../core/protocol/data.ts";
-import { errorOf } from "./history.ts";
+import { errorOf, pathsOf } from "./history.ts";
 import type { Call } from "./history.ts";
 import type { ExpectedReply, Step } from "./steps.ts";
 import { formatAct } from "./steps.ts";
+import type { Finding } from "../base/finding.ts";
+import { finding } from "../base/finding.ts";
 
 export type StepResult = Pick<Call, "request" | "answered" | "err" | "body">;
 
@@ -12,7 +14,7 @@ export type StepResult = Pick<Call, "request" | "answered" | "err" | "body">;
 export const EXPECTED_RESULT = "unexpected result";
 
 /** Undefined if the call went as its step expects. A call without a reply has lost its connection. */
-export function unmetExpectation(call: StepResult): string | undefined {
+export function unmetExpectation(call: StepResult): Finding | undefined {
   const { expect } = call.request as Step;
   if (expect === undefined) return undefined;
   const status = call.answered === Infinity ? "CONNECTIONLOSS" : (errorOf(call)?.split(" ", 1)[0] ?? "OK");
@@ -22,7 +24,7 @@ export function unmetExpectation(call: StepResult): string | undefined {
   const formatValue = (result: string | ExpectedReply): string =>
     typeof result === "string" ? result : JSON.stringify(result);
   const got = reply !== undefined && allowed.some((one) => typeof one !== "string") ? reply : status;
-  return `${formatAct(call.request)} and gets ${formatValue(got)}, but the step expects ${allowed.map(formatValue).join(" or ")}`;
+  return finding`${{ paths: pathsOf(call), as: formatAct(call.request) }} and gets ${formatValue(got)}, but the step expects ${allowed.map(formatValue).join(" or ")}`;
 }
 
 function matches(expected: ExpectedReply, reply: ExpectedReply | undefined): boolean {

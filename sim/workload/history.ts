@@ -205,6 +205,12 @@ export class ClientHistory {
   }
 }
 
+/** The paths that a request reads or writes. */
+export function pathsOf({ request }: Pick<Call, "request">): readonly string[] {
+  if (request.op === "multiRead") return request.paths;
+  return (request.op === "multi" ? request.ops : [request]).flatMap((one) => ("path" in one ? [one.path] : []));
+}
+
 export function isWrite(request: Request): boolean {
   return hasClass(request, "write");
 }

@@ -5,6 +5,7 @@ import type { Prng } from "../../core/base/prng.ts";
 import type { Admin } from "./admin.ts";
 import type { ClientHistory } from "./history.ts";
 import type { Program } from "./program.ts";
+import type { ReportViolation } from "../base/finding.ts";
 
 export interface ScenarioClientOptions {
   readonly name: string;
@@ -17,7 +18,7 @@ export interface ScenarioClientOptions {
   readonly sessionTimeout: Millis;
   /** Absent: `backup` and `restore` steps do nothing. */
   readonly admin?: Admin | undefined;
-  readonly report: (invariant: string, what: string) => void;
+  readonly report: ReportViolation;
 }
 
 export interface ScenarioClient extends Actor {

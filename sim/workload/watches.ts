@@ -3,6 +3,7 @@ import { Code } from "../../core/protocol/codes.ts";
 import { EventType } from "../../core/protocol/headers.ts";
 import type { Call, Rearmed } from "./history.ts";
 import type { WATCHER_TYPES } from "./steps.ts";
+import type { Mention } from "../base/finding.ts";
 
 export interface Watch {
   readonly kind: "data" | "exists" | "child" | "persistent" | "persistent recursive";
@@ -36,6 +37,10 @@ export function isPersistent({ kind }: Watch): boolean {
 
 export function formatWatch({ kind, path }: Watch): string {
   return `${kind} watch on ${path}`;
+}
+
+export function mentionWatch(watch: Watch): Mention {
+  return { watch: watch.path, as: formatWatch(watch) };
 }
 
 export function covers(watch: Watch, path: string): boolean {

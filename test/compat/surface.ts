@@ -20,7 +20,7 @@ import { CATEGORIES } from "../../real/chaos/faults.ts";
 import { findScenario, SCENARIOS } from "../../scenarios/catalogue.ts";
 import { FORMER_NAMES } from "../../scenarios/former-names.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
-import { INVARIANTS } from "../../sim/checkers/invariants.ts";
+import { INVARIANTS } from "../../sim/base/invariants.ts";
 import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../../sim/scenario/settings.ts";
 import { STEP_SCHEMAS } from "../../sim/workload/steps.ts";
 import { MODES } from "../../torture/modes.ts";

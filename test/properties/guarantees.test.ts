@@ -1,5 +1,5 @@
 /**
- * ZooKeeper's guarantees to clients, each in one small situation (ids as in sim/checkers/invariants.ts). Campaigns
+ * ZooKeeper's guarantees to clients, each in one small situation (ids as in sim/base/invariants.ts). Campaigns
  * check the same guarantees in random runs.
  */
 import { expect, test } from "vitest";

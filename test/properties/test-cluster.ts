@@ -52,7 +52,7 @@ export class TestCluster {
     const { servers = 3, observers = 0, seed = 1, faults = [], mutants = NO_MUTANTS } = options;
     const names = Array.from({ length: servers + observers }, (_, i) => `server${i + 1}`);
     const voters = majorityOf(names.slice(0, servers));
-    const report = (invariant: string, what: string): void => void this.violations.push(`${invariant}: ${what}`);
+    const report = (invariant, { text }) => void this.violations.push(`${invariant}: ${text}`);
     this.checkers = ensembleCheckers(
       report,
       (host) => this.ensemble.host(host).disk.files(),
@@ -68,7 +68,7 @@ export class TestCluster {
       config: { preAllocSize: 0, ...options.config },
       ensemble: options.ensemble ?? {},
       listeners: [
-        this.checkers.listener,
+        ...this.checkers.observers,
         { fact() {}, log: (host, _, text) => void this.logLines.push(`${host}: ${text}`) },
         { fact() {}, log: (host, _level, _text, fields = {}) => void this.logFields.push([host, fields]) },
       ],

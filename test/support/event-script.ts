@@ -29,7 +29,7 @@ export class EventScript {
   constructor() {
     const files = (host: string): Iterable<readonly [string, Uint8Array]> => this.#disks.of(host as Name);
     this.checkers = ensembleCheckers(
-      (invariant, what) => void this.violations.push(`${invariant}: ${what}`),
+      (invariant, { text }) => void this.violations.push(`${invariant}: ${text}`),
       files,
       new Set(SERVERS),
       () => majorityOf(SERVERS),

@@ -1,6 +1,6 @@
 /** Chooses the requests that a report lists as the causes of a failed condition, from what the condition read. */
 import type { Micros } from "../../sim/base/time.ts";
-import { pathsOf } from "../../sim/timeline/named-calls.ts";
+import { pathsOf } from "../../sim/workload/history.ts";
 import type { Operation, Operations } from "../../sim/timeline/operations.ts";
 import type { Call } from "../../sim/workload/history.ts";
 import { errorOf, isWrite } from "../../sim/workload/history.ts";

@@ -33,6 +33,7 @@ import type { SimulatedBackend } from "../backend/simulated.ts";
 import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
 import type { Runner } from "../runner.ts";
 import type { Observer } from "../../sim/faults/fact-listener.ts";
+import { withSubjects } from "../../sim/timeline/subjects-in-text.ts";
 
 /** How many client requests a timeline shows in full. */
 const FULL_REQUESTS_MAX = 12;
@@ -182,7 +183,8 @@ function runOf(
     faults: [...faults],
     calmAt: runner.healedAt,
   });
-  const worded = violation && { ...wordingOf(violation), at: violation.at };
+  const hosts = [...runner.servers, ...runner.clients, TEST];
+  const worded = violation && withSubjects({ ...wordingOf(violation), at: violation.at }, hosts, eventLog.history);
   const missed = missedOf(faults, eventLog);
   const { hits, faults: struck } = runner.coverage;
   const firstError = eventLog.events().find((event) => event.kind === "said" && event.text.startsWith("throws "));

@@ -1,5 +1,5 @@
 /** Finds the refused requests that may have led to a violation, so that its timeline lists them. */
-import { pathsOf } from "../../sim/timeline/named-calls.ts";
+import { pathsOf } from "../../sim/workload/history.ts";
 import type { Call } from "../../sim/workload/history.ts";
 import { errorOf } from "../../sim/workload/history.ts";
 

@@ -1,6 +1,6 @@
 /** Records which nodes a test reads with `world.tree`, so that a report can list the writes behind them. */
 import type { Millis } from "../../core/actor.ts";
-import { pathsOf } from "../../sim/timeline/named-calls.ts";
+import { pathsOf } from "../../sim/workload/history.ts";
 import type { Operation } from "../../sim/timeline/operations.ts";
 import type { NodeSeen } from "../tree.ts";
 import { isBelow } from "../tree.ts";

@@ -6,7 +6,8 @@
 import { formatZxid } from "../../sim/base/names.ts";
 import type { Operation } from "../../sim/timeline/operations.ts";
 import type { Call } from "../../sim/workload/history.ts";
-import type { Item, RecordedViolation, Recording } from "../recording.ts";
+import type { Item, Recording } from "../recording.ts";
+import type { Subjects } from "../../sim/base/finding.ts";
 
 /** What a checker knows about the causes of its violation. */
 export interface KnownCauses {
@@ -25,11 +26,6 @@ const TXNS_MAX = 3;
 const EXPIRIES_MAX = 2;
 const STEP_ITEMS_MAX = 2;
 
-/** The lanes whose names occur in a text as whole words. */
-export function lanesIn(text: string, lanes: readonly string[]): string[] {
-  return lanes.filter((lane) => new RegExp(`(?<!\\w)${lane.replace(/\W/g, "\\$&")}(?!\\w)`).test(text));
-}
-
 /** The numbered causes, each as a clause that names its host. */
 export function causesOf({ items }: Recording): { readonly at: number; readonly text: string }[] {
   return items
@@ -43,12 +39,13 @@ export function causesOf({ items }: Recording): { readonly at: number; readonly 
 /** `items` are in order of time. `named` are the violation's lanes. */
 export function markCauses(
   items: readonly Item[],
-  { at, what }: RecordedViolation,
+  at: number,
+  { zxids: txns = [], watches = [] }: Subjects,
   named: readonly string[],
   servers: readonly string[],
 ): void {
   const past = items.filter((item) => item.at <= at);
-  const zxids = [...new Set(what.match(/\b[0-9a-f]+:[0-9a-f]+\b/g))].slice(0, TXNS_MAX);
+  const zxids = txns.slice(0, TXNS_MAX).map(formatZxid);
   const step = (among: readonly Item[], matches: (item: Item) => boolean): Item | undefined => {
     const item = among.findLast(matches);
     if (item !== undefined) item.cause = "step";
@@ -97,7 +94,10 @@ export function markCauses(
     const watch = step(
       own,
       (item) =>
-        item.kind === "watch" && item.end !== undefined && item.at < at && what.includes(item.label.split(": ")[0]!),
+        item.kind === "watch" &&
+        item.end !== undefined &&
+        item.at < at &&
+        watches.some((path) => `${item.label}: `.includes(` on ${path}: `)),
     );
     if (watch !== undefined) step(own, (item) => item.at > watch.at && item.label.startsWith("reconnects"));
     const since = zxids.length === 0 ? 0 : (operation?.at ?? 0);

@@ -4,8 +4,7 @@
  */
 import { EventType } from "../../core/protocol/headers.ts";
 import { formatZxid } from "../../sim/base/names.ts";
-import { labelOf } from "../../sim/checkers/invariants.ts";
-import { copyIn } from "../../sim/checkers/recovery-check/copy-in.ts";
+import { labelOf } from "../../sim/base/invariants.ts";
 import type { Violation } from "../../sim/run/report.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import type { EventLog } from "../../sim/timeline/event-log.ts";
@@ -16,11 +15,12 @@ import { clauseOf } from "../../sim/timeline/timeline.ts";
 import { formatAct } from "../../sim/workload/steps.ts";
 import type { Item, Recording, StateChange } from "../recording.ts";
 import type { KnownCauses } from "./causes.ts";
-import { lanesIn, markCauses, markKnownCauses } from "./causes.ts";
+import { markCauses, markKnownCauses } from "./causes.ts";
 import { HostItems } from "./hosts.ts";
 import type { Probe } from "./probe.ts";
 import type { Change } from "./watches.ts";
 import { changesOf, watchItems } from "./watches.ts";
+import { hostsIn } from "../../sim/timeline/subjects-in-text.ts";
 
 export interface Run {
   readonly servers: readonly string[];
@@ -70,26 +70,32 @@ export function recordRun(run: Run): Recording {
   };
   if (violation === undefined) return recording;
 
-  const { invariant, what } = violation;
-  const owners = (what.match(/(?<=session )\d+\.\d+/g) ?? []).map((session) => operations.ownerOf(session) ?? "");
-  const named = lanesIn([invariant, what, ...owners].join(" "), lanes);
+  const { invariant, what, subjects = {} } = violation;
+  const owners = (subjects.sessions ?? []).map((session) => operations.ownerOf(session));
+  // The name of a user's property may name a process too, as in "ann fails".
+  const involved = [...(subjects.hosts ?? []), ...owners, ...hostsIn(invariant, clients)];
+  const named = lanes.filter((lane) => involved.includes(lane));
   // A violation has a time in milliseconds. Within that one, take the end of the run or else the last reply or event.
   const isInViolationMs = (at: number): boolean => Math.floor(at / 1000) === violation.at;
   const at = isInViolationMs(last)
     ? last
     : (events.findLast((event) => isInViolationMs(event.at))?.at ?? violation.at * 1000);
-  const shown = { at, title: labelOf(invariant), what };
-  const copy = copyIn(what);
-  if (copy !== undefined) {
-    const label = `completes ${copy.operation}, and its disk is copied`;
-    items.splice(items.findLastIndex((item) => item.at <= at) + 1, 0, { kind: "event", lane: copy.host, at, label });
+  const shown = { at, title: labelOf(invariant), what, invariant, subjects };
+  if (subjects.copiedAfter !== undefined) {
+    const label = `completes the ${subjects.copiedAfter}, and its disk is copied`;
+    items.splice(items.findLastIndex((item) => item.at <= at) + 1, 0, {
+      kind: "event",
+      lane: subjects.server!,
+      at,
+      label,
+    });
   }
   const known = run.causes?.(operations);
-  if (known === undefined) markCauses(items, shown, named.length > 0 ? named : clients.slice(0, 3), servers);
+  if (known === undefined) markCauses(items, at, subjects, named.length > 0 ? named : clients.slice(0, 3), servers);
   else {
     const blamed = requests.filter((_, i) => known.calls.has(history.calls[i]!));
     markKnownCauses(items, at, known, blamed, named, open);
-    if (!known.isComplete) markCauses(items, shown, named, servers);
+    if (!known.isComplete) markCauses(items, at, subjects, named, servers);
   }
   return { ...recording, violation: shown };
 }

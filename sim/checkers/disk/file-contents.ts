@@ -13,8 +13,7 @@ import { intAt } from "../../../core/storage/snapshot-body.ts";
 import { SnapshotReader } from "../../../core/storage/snapshot-reader.ts";
 import { NO_NODE } from "../../../core/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../../core/tree/paths.ts";
-import { formatZxid, nameOf } from "../../base/names.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
+import { nameOf } from "../../base/names.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
 import type { Fault } from "../../faults/table.ts";
 import type { TreeModel } from "../../model/tree-model.ts";
@@ -24,6 +23,8 @@ import { parseName } from "./file-names.ts";
 import { readEntries } from "./log-entries.ts";
 import { readFrame } from "./snapshot-frame.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
+import type { Finding, ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 /** "ZKLG", the version, and the database id. */
 const LOG_HEADER: readonly number[] = [0x5a4b4c47, 2, 0, 0];
@@ -57,7 +58,8 @@ export class FileContents implements Observer {
     const last = disks.lastOf(host);
     const isKnown = role === "leading" && last < epoch * 2 ** 32 && disks.payloads.has(last);
     const span = `span ${epoch.toString(16)}00000000 ${isKnown ? `${last.toString(16)} ` : ""}`;
-    if (!disks.textOf(host, LINEAGE_FILE).includes(span)) report("F6", `${host} serves, but its lineage lacks ${span}`);
+    if (!disks.textOf(host, LINEAGE_FILE).includes(span))
+      report("F6", finding`${{ server: host }} serves, but its lineage lacks ${span}`);
   }
 
   onFault({ kind }: Fault): void {
@@ -77,10 +79,11 @@ export class FileContents implements Observer {
     const wrong = isLog
       ? wrongInLog(name, bytes!, file.filled - bytes!.length)
       : this.#wrongIn(host, otherName, file.read(0, file.filled));
-    if (wrong && !disks.mayBeDamaged(host)) report("F6", `${host} wrote ${otherName || name}, but ${wrong}`);
+    if (wrong && !disks.mayBeDamaged(host))
+      report("F6", finding`${{ server: host }} wrote ${otherName || name}, but ${wrong}`);
   }
 
-  #wrongIn(host: string, name: string, bytes: Uint8Array): string | false | undefined {
+  #wrongIn(host: string, name: string, bytes: Uint8Array): Finding | string | false | undefined {
     const { snapshot, epoch } = parseName(name);
     if (snapshot !== undefined) return this.#wrongInSnapshot(host, name, snapshot, bytes);
     const text = decodeUtf8(bytes, 0, bytes.length);
@@ -89,7 +92,7 @@ export class FileContents implements Observer {
     if (name === LINEAGE_FILE) return this.#wrongInLineage(text, bytes);
     if (name.endsWith("/joinedMembers") && !this.#mayPresumeJoined) {
       const stranger = text.match(/\d+/g)?.find((id) => !this.#adopted.has(nameOf(Number(id))));
-      return stranger && `server ${stranger} has never adopted an epoch`;
+      return stranger && finding`server ${stranger} has never adopted an epoch`;
     }
     const version = /\.dynamic\.(\w+)$/.exec(name)?.[1];
     if (version === undefined) return undefined;
@@ -99,7 +102,7 @@ export class FileContents implements Observer {
     return data && decodeUtf8(data, 0, data.length) !== config && "the txn of that version has other members";
   }
 
-  #wrongInLineage(text: string, bytes: Uint8Array): string | false | undefined {
+  #wrongInLineage(text: string, bytes: Uint8Array): Finding | string | false | undefined {
     const [, body = "", crc] = LINEAGE.exec(text) ?? [];
     if ((crc32(bytes, 0, body.length) >>> 0).toString(16) !== crc) return "its format or its checksum is wrong";
     const span = /span .*\n$/.exec(body)?.[0];
@@ -109,14 +112,14 @@ export class FileContents implements Observer {
     return this.#lineages.get(span) !== shared && "another server has a different lineage with that span";
   }
 
-  #wrongInSnapshot(host: string, name: string, zxid: number, stored: Uint8Array): string | false | undefined {
+  #wrongInSnapshot(host: string, name: string, zxid: number, stored: Uint8Array): Finding | string | false | undefined {
     const { ensemble, disks, states } = this.#run;
     const { bytes, until = Infinity, digest } = readFrame(name, stored) ?? {};
     if (bytes === undefined || until < zxid) return "its header, a seal or its last zxid is wrong";
     const txn = disks.payloads.get(until);
     const logged = digest && txn && readTxnEntry(new Reader(txn))?.digest;
     if (logged && [logged.version, logged.high, logged.low].some((word, i) => (word | 0) !== intAt(digest, 4 * i)))
-      return `its digest is not that of ${formatZxid(until)}`;
+      return finding`its digest is not that of ${{ zxid: until }}`;
     const model = zxid > 0 ? states.modelAt(zxid) : undefined;
     if (model === undefined) return undefined;
     const tree = emptyTree({ ...ensemble().configOf(host, ensemble().host(host).disk), digestEnabled: false });
@@ -127,14 +130,14 @@ export class FileContents implements Observer {
     const isLater = (n: ReturnType<typeof tree.find>): boolean =>
       n !== NO_NODE && Math.max(tree.mzxid(n), tree.pzxid(n)) > until;
     const later = [...model.nodes.keys()].find((path) => path !== CONFIG_PATH && isLater(tree.find(path)));
-    return later && `${later} has a change after ${formatZxid(until)}`;
+    return later && finding`${{ path: later }} has a change after ${{ zxid: until }}`;
   }
 }
 
-function wrongInLog(name: string, bytes: Uint8Array, offset: number): string | false {
+function wrongInLog(name: string, bytes: Uint8Array, offset: number): Finding | string | false {
   if (offset === 0) return LOG_HEADER.some((word, i) => intAt(bytes, 4 * i) !== word) && "its header is wrong";
   const entries = readEntries(bytes, 0);
   if (intAt(bytes, 0) !== 0 || entries.at(-1)?.end !== bytes.length) return "an entry's frame is wrong";
   const [{ zxid }, isFirst] = [entries[0]!, offset === 4 * LOG_HEADER.length];
-  return isFirst && !name.endsWith(`.${zxid.toString(16)}`) && `it begins with ${formatZxid(zxid)}`;
+  return isFirst && !name.endsWith(`.${zxid.toString(16)}`) && finding`it begins with ${{ zxid }}`;
 }

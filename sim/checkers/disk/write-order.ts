@@ -4,11 +4,12 @@
  */
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { FILE_HEADER_BYTES } from "../../../core/storage/formats.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import type { DiskTruth } from "../disk-truth.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
+import type { ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 const CHANGES: ReadonlySet<string> = new Set(["append", "rename", "remove", "truncate"]);
 const LEAVES_HISTORY = /^(remove|rename|truncate) \w+\/version-2\/(log|snapshot)\.\w+(\.gz|\.snappy)?( |$)/;
@@ -39,7 +40,7 @@ const ORDER: readonly { readonly step: RegExp; readonly needs: RegExp; readonly 
 export function writeOrder(ensemble: () => Ensemble, disks: DiskTruth, report: ReportViolation): Observer {
   const check = (host: string, step: string, target = ""): void => {
     const missing = missingBefore(step, target, host, ensemble().host(host).disk, disks);
-    if (missing !== undefined) report("F5", `${host} does "${step}" before ${missing} is durable`);
+    if (missing !== undefined) report("F5", finding`${{ server: host }} does "${step}" before ${missing} is durable`);
   };
   return {
     onRecovered: (host, zxid) => check(host, zxid < 0 ? "start" : "start with a history"),

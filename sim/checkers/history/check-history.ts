@@ -1,7 +1,6 @@
 /**
  * Checks the clients' replies and watch events against the final transaction history, in one pass. For each txn it
- * first checks all observations of the preceding state, and then the txn against its request. The ids in violations,
- * such as E1 (closed sessions are cleaned up), are those of ../invariants.ts.
+ * first checks all observations of the preceding state, and then the txn against its request.
  */
 import type { Millis } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
@@ -9,8 +8,6 @@ import { counterOf, epochOf } from "../../../core/base/zxid.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import { CONTAINER_OWNER } from "../../../core/tree/owner.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
-import { formatSession, formatZxid } from "../../base/names.ts";
 import { statOf } from "../../model/reply-model.ts";
 import type { Rules } from "../../model/request-model.ts";
 import { parentOf, TreeModel } from "../../model/tree-model.ts";
@@ -24,6 +21,8 @@ import { checkSyncs } from "./syncs.ts";
 import type { Count } from "./txns.ts";
 import { PREMISES, isRefused } from "./txns.ts";
 import { Writes } from "./writes.ts";
+import type { ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 export interface Checked {
   readonly model: TreeModel;
@@ -111,16 +110,17 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
     ({ zxid } = header);
     if (header.type === OpCode.createSession) globalSessions.add(header.clientId);
     if (isFromClosedSession(entry, model) && !isLocal(header.clientId)) {
-      report("E1", `${formatZxid(zxid)} belongs to closed session ${formatSession(header.clientId)}`);
+      report("E1", finding`${{ zxid }} belongs to closed session ${{ session: header.clientId }}`);
     }
     writes.before(entry);
     if (entry.txn.type === OpCode.deleteContainer) {
       count("removal by servers");
       const early = explainReaping(entry.txn.path, header.time, model, options);
-      if (early !== undefined) report("data model", `${formatZxid(zxid)} removes ${entry.txn.path}, which ${early}`);
+      if (early !== undefined)
+        report("data model", finding`${{ zxid }} removes ${{ path: entry.txn.path }}, which ${early}`);
     }
     const wrong = model.apply(entry);
-    if (wrong !== undefined) report("E1", `the history is inconsistent at ${formatZxid(zxid)}: ${wrong}`);
+    if (wrong !== undefined) report("E1", finding`the history is inconsistent at ${{ zxid }}: ${wrong}`);
     writes.after(entry);
   }
   advanceTo(Infinity);

@@ -9,8 +9,6 @@ import { epochOf } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
-import { formatSession, formatZxid } from "../../base/names.ts";
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import { clockRateOf, sessionTimeoutsOf, touchDelayOf } from "../../scenario/bounds.ts";
@@ -20,6 +18,8 @@ import type { Health } from "../health.ts";
 import type { ClientHistory } from "../../workload/history.ts";
 import { isSessionRefusal } from "./txns.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
+import type { ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 /** Records each epoch's leader and when each txn was proposed and committed. */
 export class Terms implements Observer {
@@ -99,10 +99,10 @@ export function checkExpiry(
     const silentFor = ((at - heard) / MICROS_PER_MILLI) * clockRate;
     const timeout = Math.min(session.timeout, resumedTimeoutOf(clientId, at));
     if (Math.ceil(silentFor) >= timeout) continue;
-    const what = `session ${formatSession(clientId)} with a timeout of ${timeout} ms expired (${formatZxid(zxid)})`;
+    const what = finding`session ${{ session: clientId }} with a timeout of ${timeout} ms expired (${{ zxid }})`;
     report(
       "E2",
-      `${what} only ${Math.floor(silentFor)} ms after ${leader.host} became leader or last heard from it`,
+      finding`${what} only ${Math.floor(silentFor)} ms after ${{ host: leader.host }} became leader or last heard from it`,
       at,
     );
   }

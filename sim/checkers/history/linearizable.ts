@@ -10,11 +10,12 @@ import { readStat } from "../../../core/protocol/data.ts";
 import type { MultiResult } from "../../../core/protocol/multi.ts";
 import { readMultiResponse } from "../../../core/protocol/multi.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Call, ClientHistory } from "../../workload/history.ts";
 import type { MultiStep } from "../../workload/steps.ts";
 import type { Count } from "./txns.ts";
 import { hasClass } from "../../workload/steps.ts";
+import type { ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 type Calls = Pick<ClientHistory, "calls" | "connections">;
 type Write = Operation<ZooKeeperInput, ZooKeeperOutput>;
@@ -27,7 +28,7 @@ export function searchForOrder(history: Calls, report: ReportViolation, count: C
   if (writes === undefined) return;
   const verdict = findOrder(writes, zookeeper, { steps: STEPS_MAX });
   count(verdict.kind === "undecided" ? "order not found in time" : "search for an order");
-  if (verdict.kind === "violation") report("C1", `the writes are not linearizable:\n${verdict.explanation}`);
+  if (verdict.kind === "violation") report("C1", finding`the writes are not linearizable:\n${verdict.explanation}`);
 }
 
 /** A run's writes as a history for check/. Undefined with container or TTL nodes, whose removal no client sees. */

@@ -5,13 +5,13 @@ import { epochOf } from "../../../core/base/zxid.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Electorate } from "../../ensemble/electorate.ts";
-import { formatZxid } from "../../base/names.ts";
 import type { Call, ClientHistory, Timeout } from "../../workload/history.ts";
 import { isWrite } from "../../workload/history.ts";
 import type { Health } from "../health.ts";
 import type { Terms } from "./expiry.ts";
+import type { ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 /** The time allowed for the oldest outstanding proposal. */
 const COMMITS_WITHIN: Millis = 500;
@@ -34,8 +34,8 @@ export function checkProgress(
     if (leader === undefined || (committed.get(zxid) ?? Infinity) <= period.to) continue;
     const healthy = servers.filter((host) => health.isHealthy(host, leader, epoch, period, true));
     if (!healthy.includes(leader) || !electorates.every((voters) => voters.isQuorum(new Set(healthy)))) continue;
-    const quorum = `although no fault affected ${healthy.join(", ")}`;
-    report("L7", `${leader} did not commit ${formatZxid(zxid)} within ${within} ms, ${quorum}`, period.to);
+    const quorum = finding`although no fault affected ${{ hosts: healthy }}`;
+    report("L7", finding`${{ server: leader }} did not commit ${{ zxid }} within ${within} ms, ${quorum}`, period.to);
   }
   return proposed.size;
 }
@@ -72,7 +72,7 @@ export function checkAnswers(
       continue;
     report(
       "L8",
-      `${server} left ${client} without a reply for ${(to - from) / MICROS_PER_MILLI} ms, although nothing failed`,
+      finding`${{ server }} left ${{ host: client }} without a reply for ${(to - from) / MICROS_PER_MILLI} ms, although nothing failed`,
       to,
     );
   }

@@ -8,9 +8,7 @@ import { counterOf } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { Code, codeName } from "../../../core/protocol/codes.ts";
 import type { Acl } from "../../../core/protocol/data.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
 import { DefaultMap } from "../../base/default-map.ts";
-import { formatZxid } from "../../base/names.ts";
 import type { Micros } from "../../base/time.ts";
 import { explainRead } from "../../model/reply-model.ts";
 import type { Change, TreeModel } from "../../model/tree-model.ts";
@@ -22,6 +20,8 @@ import { covers, isPersistent, formatWatch, triggers, watchOf } from "../../work
 import type { HistoryOptions } from "./check-history.ts";
 import type { Count } from "./txns.ts";
 import { hasClass } from "../../workload/steps.ts";
+import type { Finding, ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 /** These errors of a read do not depend on the tree. */
 const REFUSALS: ReadonlySet<number> = new Set([
@@ -97,7 +97,7 @@ export class ReadsAndWatches {
   }
 
   #onReply(cursor: ClientCursor, { call, at }: ReceivedPacket & { readonly kind: "reply" }): void {
-    this.#checkNoneMissed(cursor, call.zxid, `the reply to xid ${call.xid}`, at);
+    this.#checkNoneMissed(cursor, call.zxid, finding`the reply to xid ${{ request: call }}`, at);
     const { watches } = cursor;
     if (call.request.op === "addAuth") watches.onAuthenticated(call.users);
     else watches.onReply(call.users);
@@ -117,10 +117,10 @@ export class ReadsAndWatches {
         this.#count("W7");
         const expected = watches.has(path, type) ? Code.OK : Code.NOWATCHER;
         if (err !== expected) {
-          const found = `${cursor.client}'s ${op} ${path} (${type}) returned ${codeName(err)}`;
+          const found = finding`${{ host: cursor.client }}'s ${{ request: call, as: op }} ${{ watch: path }} (${type}) returned ${codeName(err)}`;
           this.#report(
             "W7",
-            `${found}, expected ${codeName(expected)}${describeWatches(cursor, (watch) => watch.path === path)}`,
+            finding`${found}, expected ${codeName(expected)}${describeWatches(cursor, (watch) => watch.path === path)}`,
             at,
           );
         }
@@ -139,12 +139,12 @@ export class ReadsAndWatches {
     if (request.op === "multiRead" && err === Code.MARSHALLINGERROR && this.#options.limitsMultiRead) return;
     this.#count("C4");
     const path = "path" in request ? request.path : "";
-    const what = `${client}'s ${request.op} ${path} at ${server} as of ${formatZxid(zxid)}`;
+    const what = finding`${{ host: client }}'s ${{ request: call, as: request.op }} ${path && finding`${{ path }}`} at ${{ host: server }} as of ${{ zxid }}`;
     if (zxid !== this.#model.lastZxid && !this.#beginsEpoch(zxid)) {
-      return this.#report("C4", `${what} read a state that is not in the history`, call.answered);
+      return this.#report("C4", finding`${what} read a state that is not in the history`, call.answered);
     }
     const wrong = explainRead(call, this.#model, this.#options);
-    if (wrong !== undefined) this.#report("C4", `${what} ${wrong}`, call.answered);
+    if (wrong !== undefined) this.#report("C4", finding`${what} ${wrong}`, call.answered);
   }
 
   /** Whether `zxid` is the start of an epoch instead of a txn. It names the epoch's initial state. */
@@ -171,7 +171,7 @@ export class ReadsAndWatches {
     const context = describeWatches(cursor, (watch) => !isPersistent(watch) && triggers(watch, missed));
     this.#report(
       "W5",
-      `${cursor.client} never received ${formatEvent(missed)}, which happened while it was disconnected${context}`,
+      finding`${{ host: cursor.client }} never received ${formatEvent(missed)}, which happened while it was disconnected${context}`,
       at,
     );
   }
@@ -186,12 +186,12 @@ export class ReadsAndWatches {
     const why = "but it has no such watch, already received the event, or the change did not happen";
     this.#report(
       "W10",
-      `${client} received ${formatEvent({ type, path, zxid })}, ${why}${describeWatches(cursor, (watch) => covers(watch, path))}`,
+      finding`${{ host: client }} received ${formatEvent({ type, path, zxid })}, ${why}${describeWatches(cursor, (watch) => covers(watch, path))}`,
       when,
     );
   }
 
-  #checkNoneMissed(cursor: ClientCursor, zxid: number, received: string, at: Micros): void {
+  #checkNoneMissed(cursor: ClientCursor, zxid: number, received: Finding | string, at: Micros): void {
     const { pending } = cursor.watches;
     while (pending[0]?.isOptional === true && pending[0].zxid <= zxid) pending.shift();
     const { client, watches } = cursor;
@@ -200,7 +200,7 @@ export class ReadsAndWatches {
     const context = describeWatches(cursor, (watch) => triggers(watch, first));
     this.#report(
       "W2",
-      `${client} received ${received} as of ${formatZxid(zxid)} before the event ${formatEvent(first)}${context}`,
+      finding`${{ host: client }} received ${received} as of ${{ zxid }} before the event ${formatEvent(first)}${context}`,
       at,
     );
     watches.pending.length = 0;

@@ -2,10 +2,10 @@
  * Checks that zxid order respects real time (C1): a write sent after another was acknowledged has a higher zxid.
  * linearizable.ts checks the same writes without using zxids.
  */
-import type { ReportViolation } from "../../base/report-violation.ts";
-import { formatZxid } from "../../base/names.ts";
 import type { Call } from "../../workload/history.ts";
 import type { Count } from "./txns.ts";
+import type { ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 export function checkRealTime(
   calls: readonly Call[],
@@ -24,7 +24,7 @@ export function checkRealTime(
     if (zxid === undefined || newest === 0) continue;
     count("C1");
     if (zxid > newest) continue;
-    const what = `xid ${call.xid} of ${call.client} was sent after ${formatZxid(newest)} was acknowledged`;
-    report("C1", `${what}, but was ordered as ${formatZxid(zxid)}`, call.answered);
+    const what = finding`xid ${{ request: call }} of ${{ host: call.client }} was sent after ${{ zxid: newest }} was acknowledged`;
+    report("C1", finding`${what}, but was ordered as ${{ zxid }}`, call.answered);
   }
 }

@@ -3,10 +3,11 @@ import type { Millis } from "../../../core/actor.ts";
 import type { ServerConfig } from "../../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { CONTAINER_OWNER } from "../../../core/tree/owner.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { ModelNode, TreeModel } from "../../model/tree-model.ts";
+import type { ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 const COMMITTED_WITHIN: Millis = 500;
 
@@ -33,7 +34,8 @@ export function checkReaping(
     ...config,
   };
   if (containerCheckInterval === 0) {
-    if (removed > 0) report("data model", `servers removed ${removed} nodes although container checks are disabled`);
+    if (removed > 0)
+      report("data model", finding`servers removed ${removed} nodes although container checks are disabled`);
     return;
   }
   const expiredFor = ({ owner, cversion, mtime }: ModelNode): Millis => {
@@ -53,6 +55,6 @@ export function checkReaping(
     const emptyFor = Math.floor((now - Math.max(since, committed.get(node.pzxid) ?? now)) / MICROS_PER_MILLI);
     if (Math.min(emptyFor, expiredFor(node)) <= takes) continue;
     const kind = node.owner === CONTAINER_OWNER ? "container" : "expired TTL node";
-    report("data model", `${kind} ${path} has been empty for ${emptyFor} ms and was not removed`);
+    report("data model", finding`${kind} ${{ path }} has been empty for ${emptyFor} ms and was not removed`);
   }
 }

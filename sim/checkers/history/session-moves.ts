@@ -2,12 +2,12 @@
  * A leader refuses a write with SESSIONMOVED only if the session may have left the write's connection. The server then
  * closes that connection instead of replying (E3).
  */
-import { formatSession, formatZxid } from "../../base/names.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import type { Call, ClientHistory } from "../../workload/history.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Terms } from "./expiry.ts";
 import { isEnded, isSessionRefusal } from "./txns.ts";
+import type { ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 export function checkSessionMoves(
   txns: readonly TxnEntry[],
@@ -19,17 +19,25 @@ export function checkSessionMoves(
     const { clientId, cxid, zxid } = entry.header;
     const at = proposed.get(zxid);
     if (!isSessionRefusal(entry) || isEnded(entry) || at === undefined) continue;
-    const refuses = `${formatZxid(zxid)} refuses session ${formatSession(clientId)} as moved`;
+    const refuses = finding`${{ zxid }} refuses session ${{ session: clientId }} as moved`;
     const calls = history.calls.filter(
       ({ session, xid, asked }) => session === clientId && xid === cxid && asked <= at,
     );
     if (at < (history.resumed.get(clientId) ?? Infinity))
-      report("E3", `${refuses}, but it has had only one connection`, at);
+      report("E3", finding`${refuses}, but it has had only one connection`, at);
     else if (calls.length > 0 && !calls.some((call) => mayHaveMoved(call, at, history)))
-      report("E3", `${refuses}, but the request came from its latest connection, at ${calls[0]!.server}`, at);
+      report(
+        "E3",
+        finding`${refuses}, but the request came from its latest connection, at ${{ host: calls[0]!.server }}`,
+        at,
+      );
     const answered = calls.find((call) => call.zxid === zxid);
     if (answered !== undefined)
-      report("E3", `${refuses}, and ${answered.server} replies instead of closing the connection`, answered.answered);
+      report(
+        "E3",
+        finding`${refuses}, and ${{ host: answered.server }} replies instead of closing the connection`,
+        answered.answered,
+      );
   }
 }
 

@@ -5,10 +5,10 @@
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
 import { Code } from "../../../core/protocol/codes.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
-import { formatZxid } from "../../base/names.ts";
 import type { Call } from "../../workload/history.ts";
 import type { Count } from "./txns.ts";
+import type { ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 /** `isNoWrite` holds for the zxid at which an epoch began, with which the close of a local session may be answered. */
 export function checkSyncs(
@@ -22,8 +22,8 @@ export function checkSyncs(
     if (call.known.length > 0) count("C6");
     for (const known of call.known) {
       if (epochOf(known as Zxid) > call.epoch || known <= call.zxid || isNoWrite(known)) continue;
-      const what = `${call.client} was synced by ${call.server} to ${formatZxid(call.zxid)} in epoch ${call.epoch}`;
-      report("C6", `${what}; ${formatZxid(known)} had been acknowledged before`, call.answered);
+      const what = finding`${{ request: call, as: call.client }} was synced by ${{ host: call.server }} to ${{ zxid: call.zxid }} in epoch ${call.epoch}`;
+      report("C6", finding`${what}; ${{ zxid: known }} had been acknowledged before`, call.answered);
     }
   }
 }

@@ -3,12 +3,12 @@
  * notice the partition and stop serving. No other invariant stops it from serving old data forever.
  */
 import type { Millis } from "../../../core/actor.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
-import { formatZxid } from "../../base/names.ts";
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { Call } from "../../workload/history.ts";
 import { hasClass } from "../../workload/steps.ts";
+import type { ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 /** `history`: the zxids of all txns, in order. Returns how many reads were stale. */
 export function checkTimeliness(
@@ -27,8 +27,8 @@ export function checkTimeliness(
     missing++;
     const late = Math.floor((asked - since) / MICROS_PER_MILLI);
     if (late <= within) continue;
-    const what = `${server} served ${client} a stale read without ${formatZxid(missed!)}`;
-    report("C8", `${what}, committed ${late} ms before the request`, answered);
+    const what = finding`${{ server }} served ${{ host: client }} a stale read without ${{ zxid: missed! }}`;
+    report("C8", finding`${what}, committed ${late} ms before the request`, answered);
   }
   return missing;
 }

@@ -6,18 +6,18 @@ import { Code, codeName } from "../../../core/protocol/codes.ts";
 import type { Stat } from "../../../core/protocol/data.ts";
 import { OpCode, opName } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
-import { formatSession, formatZxid } from "../../base/names.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Micros } from "../../base/time.ts";
 import { explainMultiReply, explainWriteReply } from "../../model/reply-model.ts";
 import { explainWrite } from "../../model/request-model.ts";
 import type { TreeModel } from "../../model/tree-model.ts";
 import type { Call } from "../../workload/history.ts";
-import { isWrite } from "../../workload/history.ts";
+import { isWrite, pathsOf } from "../../workload/history.ts";
 import type { HistoryOptions } from "./check-history.ts";
 import type { Count } from "./txns.ts";
 import { isEnded, isRefused, isSessionRefusal } from "./txns.ts";
 import { DefaultMap } from "../../base/default-map.ts";
+import type { Finding, ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 /** A server returns these errors without asking its leader. Any other error is a transaction. */
 export const REFUSALS_WITHOUT_TXN: ReadonlySet<number> = new Set([
@@ -75,18 +75,22 @@ export class Writes {
     const { zxid } = entry.header;
     const found = this.#zxids.get(call);
     if (found !== undefined) {
-      const twice = `${formatCall(call)} happened twice, as ${formatZxid(found)} and ${formatZxid(zxid)}`;
+      const twice = finding`${formatCall(call)} happened twice, as ${{ zxid: found }} and ${{ zxid }}`;
       this.#report("C7", twice, momentOf(call));
     }
     this.#zxids.set(call, zxid);
     this.#inOrder(call, entry);
     if (isEnded(entry) && this.#model.sessions.has(call.session))
-      this.#report("E2", `${formatCall(call)} was refused as expired while its session was open`, momentOf(call));
+      this.#report(
+        "E2",
+        finding`${formatCall(call)} was refused as expired while its session was open`,
+        momentOf(call),
+      );
     if (isSessionRefusal(entry)) return;
     this.#count("data model");
     const wrong = explainWrite(call.request, entry, this.#model, call.users, this.#options);
     if (wrong === undefined) return;
-    this.#report("data model", `${formatCall(call)}, logged as ${formatZxid(zxid)}, ${wrong}`, momentOf(call));
+    this.#report("data model", finding`${formatCall(call)}, logged as ${{ zxid }}, ${wrong}`, momentOf(call));
   }
 
   /** Call it after the txn is applied to the model. */
@@ -98,16 +102,17 @@ export class Writes {
     this.#count("C7");
     if (isEnded(entry)) this.#sessions.of(call.session).refused ??= call;
     const err = txn.type === OpCode.error ? txn.err : Code.OK;
-    const report = (otherwise: string): void => this.#report("C7", `${formatCall(call)}${otherwise}`, call.answered);
-    const reply = ` returned ${codeName(call.err)} as of ${formatZxid(call.zxid)}`;
-    if (call.zxid !== header.zxid) report(`${reply}; in the history it is ${formatZxid(header.zxid)}`);
-    if (call.err !== err && txn.type !== OpCode.multi) report(`${reply}; the history says ${codeName(err)}`);
+    const report = (otherwise: Finding): void =>
+      this.#report("C7", finding`${formatCall(call)}${otherwise}`, call.answered);
+    const reply = finding` returned ${codeName(call.err)} as of ${{ zxid: call.zxid }}`;
+    if (call.zxid !== header.zxid) report(finding`${reply}; in the history it is ${{ zxid: header.zxid }}`);
+    if (call.err !== err && txn.type !== OpCode.multi) report(finding`${reply}; the history says ${codeName(err)}`);
     const path = "path" in txn ? txn.path : undefined;
     const wrong =
       txn.type === OpCode.multi
         ? explainMultiReply(call, txn.txns, this.stats)
         : explainWriteReply(call, path, this.#model);
-    if (wrong !== undefined) report(`, ${formatZxid(header.zxid)}, ${wrong}`);
+    if (wrong !== undefined) report(finding`, ${{ zxid: header.zxid }}, ${wrong}`);
   }
 
   /** Checks that each answered write is in the history unless refused, and that none succeeds after SESSIONEXPIRED. */
@@ -119,17 +124,17 @@ export class Writes {
           if (this.#zxids.has(call) || REFUSALS_WITHOUT_TXN.has(call.err)) continue;
           this.#report(
             "C7",
-            `${formatCall(call)} returned ${codeName(call.err)} and is not in the history`,
+            finding`${formatCall(call)} returned ${codeName(call.err)} and is not in the history`,
             call.answered,
           );
           continue;
         }
         if (refused !== undefined && call.answered > refused.answered) {
-          this.#report("E2", `${formatCall(refused)} returned SESSIONEXPIRED, but the session continued`);
+          this.#report("E2", finding`${formatCall(refused)} returned SESSIONEXPIRED, but the session continued`);
         }
         if (this.#zxids.has(call)) continue;
         if (call.request.op === "closeSession" && this.#isLocal(call.session)) continue;
-        const reply = `${formatCall(call)} was acknowledged as ${formatZxid(call.zxid)} and is not in the history`;
+        const reply = finding`${formatCall(call)} was acknowledged as ${{ zxid: call.zxid }} and is not in the history`;
         this.#report("C7", reply, call.answered);
       }
     }
@@ -142,7 +147,7 @@ export class Writes {
     if (clientId !== 0n && !this.#sessions.has(clientId)) return;
     this.#report(
       "C7",
-      `${formatZxid(zxid)} is a ${opName(type)} with the xid ${cxid}, which session ${formatSession(clientId)} never sent`,
+      finding`${{ zxid }} is a ${opName(type)} with the xid ${cxid}, which session ${{ session: clientId }} never sent`,
     );
   }
 
@@ -152,7 +157,7 @@ export class Writes {
     const session = this.#sessions.of(call.session);
     this.#count("C2");
     if (call.xid < session.last)
-      this.#report("C2", `${formatCall(call)} took effect after xid ${session.last}`, momentOf(call));
+      this.#report("C2", finding`${formatCall(call)} took effect after xid ${session.last}`, momentOf(call));
     session.last = call.xid;
   }
 
@@ -168,6 +173,8 @@ function momentOf({ asked, answered }: Call): Micros {
   return answered === Infinity ? asked : answered;
 }
 
-function formatCall({ client, xid, request, session }: Call): string {
-  return `${client}'s ${request.op}${"path" in request ? ` ${request.path}` : ""} (xid ${xid} of session ${formatSession(session)})`;
+function formatCall(call: Call): Finding {
+  const { client, request, session } = call;
+  const act = { paths: pathsOf(call), as: "path" in request ? `${request.op} ${request.path}` : request.op };
+  return finding`${{ host: client }}'s ${act} (xid ${{ request: call }} of session ${{ session }})`;
 }

@@ -10,10 +10,10 @@ import type { Rules } from "../../model/request-model.ts";
 import { mayDo } from "../../model/request-model.ts";
 import { parentOf, TreeModel } from "../../model/tree-model.ts";
 import type { CallerLog, Listener, Observation } from "../../workload/library/caller-log.ts";
-import { isPersistent, formatWatch, triggers } from "../../workload/watches.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
-import { formatZxid } from "../../base/names.ts";
+import { isPersistent, mentionWatch, triggers } from "../../workload/watches.ts";
 import { formatEvent } from "../../model/watch-model.ts";
+import type { ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 /** An event for the watchers that may read under `acl`. */
 interface Change {
@@ -49,7 +49,8 @@ export function checkListeners(
       changes ??= changesOf(txns.filter(({ header }) => header.zxid < restoredAt));
       checkListener(one.listener, observations.slice(i + 1), changes, {
         ...options,
-        report: (invariant, what, at) => report(invariant, `${client}'s ${formatWatch(one.listener)} ${what}`, at),
+        report: (invariant, what, at) =>
+          report(invariant, finding`${{ host: client }}'s ${mentionWatch(one.listener)} ${what}`, at),
       });
     }
   }
@@ -101,7 +102,11 @@ function checkListener(
       if (!isPersistent(listener) && due[0] !== undefined) mustHold &&= isVisible(due[0]);
       const missed = mustHold ? due.find(isVisible) : undefined;
       if (missed === undefined) continue;
-      return report("K2", `did not get ${formatEvent(missed)} before a result as of ${formatZxid(one.zxid)}`, one.at);
+      return report(
+        "K2",
+        finding`did not get ${formatEvent(missed)} before a result as of ${{ zxid: one.zxid }}`,
+        one.at,
+      );
     } else if (one.listener !== listener) continue;
     else if (one.kind === "gap") hasGap = true;
     else if (one.kind !== "event") return;
@@ -120,7 +125,7 @@ function checkListener(
       if (!isReal)
         return report(
           "K2",
-          `got ${formatEvent(one)}, which is not a new change since ${formatZxid(listener.since)}`,
+          finding`got ${formatEvent(one)}, which is not a new change since ${{ zxid: listener.since }}`,
           one.at,
         );
       if (one.zxid === undefined && isPersistent(listener)) continue;
@@ -129,7 +134,7 @@ function checkListener(
       const isCovered = ({ type }: Change): boolean => isResuming && !isPersistent(listener) && type === one.type;
       const missed = mayMiss ? undefined : skipped.find((change) => isVisible(change) && !isCovered(change));
       if (missed !== undefined)
-        return report("K2", `did not get ${formatEvent(missed)} before ${formatEvent(one)}`, one.at);
+        return report("K2", finding`did not get ${formatEvent(missed)} before ${formatEvent(one)}`, one.at);
       if (!isPersistent(listener)) return;
       undelivered = undelivered.toSpliced(at, 1).slice(skipped.length);
     }

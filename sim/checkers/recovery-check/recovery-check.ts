@@ -6,8 +6,6 @@
 import type { Actor, DiskOutcome, SyncMode } from "../../../core/actor.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { DefaultMap } from "../../base/default-map.ts";
-import { formatZxid } from "../../base/names.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
 import type { Disk, DiskRequest } from "../../world/disk/disk.ts";
 import { Prng } from "../../../core/base/prng.ts";
@@ -18,6 +16,8 @@ import { formatCrash, Sampling } from "./sampling.ts";
 import type { Original, Trial } from "./trial.ts";
 import { tryRecovery } from "./trial.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
+import type { Finding, ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 export const RECOVERY_PREMISE = "recovery of copies";
 
@@ -30,9 +30,9 @@ export interface Subject<Server> {
   mayBeDamaged?(host: string): boolean;
   isReplacingHistory(host: string): boolean;
   /** The first node in which the tree of a recovered copy differs from the model, as a clause. */
-  wrongNode(server: Server): string | undefined;
+  wrongNode(server: Server): Finding | undefined;
   /** `least`: after the loss of a file, the txns up to this one are all that the server has to find. */
-  check(host: string, server: Server, did: string, least: number | undefined): void;
+  check(host: string, server: Server, did: Finding, least: number | undefined): void;
 }
 
 class Status {
@@ -115,8 +115,7 @@ export class RecoveryCheck<Server extends Actor> implements Observer {
     const crash: Crash = mayLoseFile ? sample.crash : { ...sample.crash, losesFile: false };
     const trial = this.#try(host, crash, sample.prng);
     this.premises++;
-    // `copyIn` reads this.
-    const when = `${formatCrash(crash, trial.lostFile)} right after the ${request.verb} of ${request.name}`;
+    const when = finding`${formatCrash(crash, trial.lostFile)} right after the ${{ copiedAfter: `${request.verb} of ${request.name}` }}`;
     this.#judge(host, status, trial, when);
   }
 
@@ -124,10 +123,10 @@ export class RecoveryCheck<Server extends Actor> implements Observer {
    * A clause to append to the digest mismatch of a server that is recovering, with the first wrong node. Its own tree
    * cannot be read yet, so that of a copy is.
    */
-  readonly explainDigest = (host: string): string => {
+  readonly explainDigest = (host: string): Finding | "" => {
     const { server, zxid } = this.#try(host, { power: undefined }, new Prng(0));
     const node = zxid < 0 ? undefined : this.#subject.wrongNode(server);
-    return node === undefined ? "" : `: on ${host}, ${node}`;
+    return node === undefined ? "" : finding`: on ${{ host }}, ${node}`;
   };
 
   #try(host: string, crash: Crash, prng: Prng): Trial<Server> {
@@ -151,36 +150,38 @@ export class RecoveryCheck<Server extends Actor> implements Observer {
     return hasRecovered ? "running" : runs === 1 ? "first start" : "start";
   }
 
-  #judge(host: string, status: Status, trial: Trial<Server>, when: string): void {
+  #judge(host: string, status: Status, trial: Trial<Server>, when: Finding): void {
     const { zxid, before = zxid, lostFile } = trial;
     // The specification lets a server restart without a history, so one that does so silently would pass.
     const isSilentLoss = zxid < 0 && status.reported > 0;
     const complaint =
       trial.complaint ??
-      (isSilentLoss ? `it finds no history, although it had txns up to ${formatZxid(status.reported)}` : undefined);
-    const would = `${host} would, after ${when},`;
-    if (trial.hasThrown) return this.#report("L2", `${would} end with: ${complaint}`);
-    if (trial.isStuck) return this.#report("L2", `${would} never finish its recovery`);
+      (isSilentLoss
+        ? finding`it finds no history, although it had txns up to ${{ zxid: status.reported }}`
+        : undefined);
+    const would = finding`${{ server: host }} would, after ${when},`;
+    if (trial.hasThrown) return this.#report("L2", finding`${would} end with: ${complaint ?? ""}`);
+    if (trial.isStuck) return this.#report("L2", finding`${would} never finish its recovery`);
     if (trial.hasExited || (zxid < 0 && complaint !== undefined)) {
       // A torn write can look like damage. Nothing durable is missing then.
       const mayBeTorn = (status.mayBeTorn && this.#disks.hasTornLog(host)) || trial.looksDamaged;
       const isRight = status.isInRepair || lostFile !== undefined || mayBeTorn;
       return isRight
         ? undefined
-        : this.#report(trial.hasExited ? "L2" : "R2", `${would} refuse its files: ${complaint}`);
+        : this.#report(trial.hasExited ? "L2" : "R2", finding`${would} refuse its files: ${complaint ?? ""}`);
     }
     // A server that has given its history up logs an error at every start.
     const isGivenUp = status.isInRepair && this.#disks.hasGivenUpHistory(host);
     if (complaint !== undefined && lostFile === undefined && !isGivenUp) {
       const node = this.#subject.wrongNode(trial.server);
-      return this.#report("L4", `${would} report "${complaint}"${node === undefined ? "" : `: ${node}`}`);
+      return this.#report("L4", finding`${would} report "${complaint}"${node === undefined ? "" : finding`: ${node}`}`);
     }
     if (zxid < before)
-      return this.#report("D4", `${would} recover ${formatZxid(before)} first, and then only ${formatZxid(zxid)}`);
+      return this.#report("D4", finding`${would} recover ${{ zxid: before }} first, and then only ${{ zxid }}`);
     this.#subject.check(
       host,
       trial.server,
-      `would, after ${when}, restart`,
+      finding`would, after ${when}, restart`,
       lostFile === undefined ? undefined : status.reported,
     );
   }

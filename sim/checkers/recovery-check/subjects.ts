@@ -6,7 +6,7 @@ import type { WholeState } from "../whole-state.ts";
 import type { Subject } from "./recovery-check.ts";
 import type { StandaloneLog } from "../standalone-log.ts";
 import { StandaloneServer } from "../../../core/server/standalone.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
+import type { ReportViolation } from "../../base/finding.ts";
 
 /** What the specification's Restart allows, with the tree and the sessions of the model. */
 export function memberRecovery(

@@ -6,7 +6,6 @@
  */
 import type { Notification } from "../../../core/protocol/election-messages.ts";
 import { PeerState } from "../../../core/protocol/election-messages.ts";
-import { formatZxid } from "../../base/names.ts";
 import type { Micros } from "../../base/time.ts";
 import { announce, vote } from "../../spec/election.ts";
 import { isCommitted } from "../../spec/histories.ts";
@@ -15,6 +14,7 @@ import { formatNotification } from "../../wire/packet-log.ts";
 import { ElectionDecoder } from "../../wire/peer-decoders.ts";
 import type { ZabSteps } from "./zab-steps.ts";
 import { formatServer } from "./zab-steps.ts";
+import { finding } from "../../base/finding.ts";
 
 /** The decoder of what `server` sends `to` on one connection. */
 export function electionSteps(steps: ZabSteps, server: Server, to: Server, hasDialled: boolean): ElectionDecoder {
@@ -24,17 +24,23 @@ export function electionSteps(steps: ZabSteps, server: Server, to: Server, hasDi
     {
       greeting(sent) {
         const isOwn = sent !== "malformed" && sent.id !== "anonymous" && steps.nameOf(sent.id, name) === name;
-        if (!isOwn) steps.wrongField(name, `greets ${to.name}`, "a greeting has its sender's id");
+        if (!isOwn) steps.wrongField(name, finding`greets ${{ host: to.name }}`, "a greeting has its sender's id");
       },
       notification(n) {
-        if (n === undefined) return steps.wrongField(name, `notifies ${to.name}`, "a notification can be read");
+        if (n === undefined)
+          return steps.wrongField(name, finding`notifies ${{ host: to.name }}`, "a notification can be read");
         const now = steps.setup.now();
         // A message waits for its connection, and leaves at the end of an event in which the role may have changed.
         const mayBeOld = now === (firstAt ??= now) || now === steps.changedAt.get(name);
         steps.enter(server);
         if (n.leader >= 0) takeStep(steps, server, to, n, mayBeOld);
         const rule = brokenRule(steps, server, n, mayBeOld);
-        if (rule !== undefined) steps.wrongField(name, `tells ${to.name} that it is ${formatNotification(n)}`, rule);
+        if (rule !== undefined)
+          steps.wrongField(
+            name,
+            finding`tells ${{ host: to.name }} that it is ${{ zxid: n.zxid, as: formatNotification(n) }}`,
+            rule,
+          );
       },
     },
     hasDialled,
@@ -47,14 +53,16 @@ function takeStep(steps: ZabSteps, server: Server, to: Server, n: Notification, 
   if (state !== PeerState.looking) {
     const args = { server, to, candidate };
     if (mayBeOld && steps.pastLeaders.of(server.name).has(candidate)) return announce.effect!(args, steps.state);
-    return steps.take(server.name, announce, args, () => [`names ${candidate} as the leader of round ${round}`]);
+    return steps.take(server.name, announce, args, () => [
+      finding`names ${{ host: candidate }} as the leader of round ${round}`,
+    ]);
   }
   if (zxid < 0) return;
   const args = { server, to, candidate, round, currentEpoch: peerEpoch, history: steps.historyOf(zxid), zxid };
   if (mayBeOld && (!server.isLooking || round < server.round || round < (steps.lastRounds.get(server.name) ?? 0)))
     return vote.effect!({ ...args, server: { ...server } }, steps.state);
   steps.take(server.name, vote, args, () => [
-    `votes in round ${round} for ${candidate} with currentEpoch ${peerEpoch} and ${formatZxid(zxid)}`,
+    finding`votes in round ${round} for ${{ host: candidate }} with currentEpoch ${peerEpoch} and ${{ zxid }}`,
     formatServer(server),
   ]);
   steps.lastRounds.set(server.name, round);

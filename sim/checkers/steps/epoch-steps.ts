@@ -6,6 +6,8 @@ import type { DiskRequest } from "../../world/disk/disk.ts";
 import type { ReportStep, Steps } from "./steps.ts";
 import type { ZabSteps } from "./zab-steps.ts";
 import { formatServer } from "./zab-steps.ts";
+import type { Finding } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 const FILES = ["acceptedEpoch", "currentEpoch"] as const;
 type EpochFile = (typeof FILES)[number];
@@ -52,11 +54,11 @@ export class EpochSteps {
     for (const file of FILES) this.#renamed.delete(`${host} ${file}`);
   }
 
-  take(steps: Steps<State>, server: Server, acceptedEpoch: number, currentEpoch: number, did: string): void {
+  take(steps: Steps<State>, server: Server, acceptedEpoch: number, currentEpoch: number, did: Finding | string): void {
     const { name } = server;
     if (acceptedEpoch !== server.acceptedEpoch) {
       steps.take(name, writeAcceptedEpoch, { server, epoch: acceptedEpoch }, () => [
-        `${did} acceptedEpoch ${acceptedEpoch}`,
+        finding`${did} acceptedEpoch ${acceptedEpoch}`,
         formatServer(server),
       ]);
     }
@@ -64,7 +66,11 @@ export class EpochSteps {
     const args = { server, epoch: currentEpoch };
     const isChecked = currentEpoch > server.currentEpoch && currentEpoch === this.#adopting.get(name);
     if (isChecked) writeCurrentEpoch.effect!(args, steps.state);
-    else steps.take(name, writeCurrentEpoch, args, () => [`${did} currentEpoch ${currentEpoch}`, formatServer(server)]);
+    else
+      steps.take(name, writeCurrentEpoch, args, () => [
+        finding`${did} currentEpoch ${currentEpoch}`,
+        formatServer(server),
+      ]);
   }
 
   #readDisk(server: Server): void {
@@ -87,7 +93,7 @@ export class EpochSteps {
       if (server.link !== undefined) steps.finishInstall(server.link);
       if (term !== undefined) steps.select(term, epoch);
       steps.check(server.name, writeCurrentEpoch, { server, epoch }, () => [
-        `writes currentEpoch ${epoch}`,
+        finding`writes currentEpoch ${epoch}`,
         formatServer(server),
       ]);
     });

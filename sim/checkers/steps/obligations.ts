@@ -3,12 +3,13 @@
  * left out. Time is counted in pings, which makes the rules hold under pauses and any clock.
  */
 import { DefaultMap } from "../../base/default-map.ts";
-import { formatZxid } from "../../base/names.ts";
 import type { Micros } from "../../base/time.ts";
 import { configIn, isQuorum } from "../../spec/histories.ts";
 import type { Link, Term } from "../../spec/state.ts";
 import type { TappedEnd } from "../../wire/tap.ts";
 import type { ZabSteps } from "./zab-steps.ts";
+import { mentionAll } from "./zab-steps.ts";
+import { finding } from "../../base/finding.ts";
 
 /** A leader pings twice a tick, and counts its followers once a tick. */
 const PINGS_MAX = 2;
@@ -66,13 +67,13 @@ export class Obligations {
     if (last.withoutCommit > 1)
       steps.wrongField(
         leader,
-        `pings without a commit of ${formatZxid(next)}, which ${[...acknowledged].join(" and ")} acknowledged`,
+        finding`pings without a commit of ${{ zxid: next }}, which ${mentionAll([...acknowledged])} acknowledged`,
         "a leader commits once it has a quorum's ACKs",
       );
     if (last.withoutQuorum > PINGS_MAX)
       steps.wrongField(
         leader,
-        `pings with connections only among ${[...connected].join(" and ")}`,
+        finding`pings with connections only among ${mentionAll([...connected])}`,
         "a leader steps down within a tick of losing a quorum",
       );
   }

@@ -27,6 +27,8 @@ import { Obligations } from "./obligations.ts";
 import type { SessionSteps } from "./session-steps.ts";
 import type { ZabSteps } from "./zab-steps.ts";
 import { formatLink, formatServer } from "./zab-steps.ts";
+import type { Finding } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 export class PeerSteps {
   readonly #steps: ZabSteps;
@@ -89,7 +91,8 @@ export class PeerSteps {
     const acceptedEpoch = epochOf(zxid);
     steps.enter(server);
     steps.endInstall(server, peer);
-    const did = (): string => `sends ${leader.name} ${packetName(type)} with acceptedEpoch ${acceptedEpoch}`;
+    const did = (): Finding =>
+      finding`sends ${{ host: leader.name }} ${packetName(type)} with acceptedEpoch ${acceptedEpoch}`;
     steps.take(server.name, cepoch, { server, leader, acceptedEpoch, isLogless }, () => [did(), formatServer(server)]);
     return server.link;
   }
@@ -177,6 +180,6 @@ export class PeerSteps {
   }
 }
 
-function formatSend(to: string, { type, zxid, data }: Packet): string {
-  return `sends ${to} ${formatPacket(type, zxid, data).line ?? packetName(type)}`;
+function formatSend(to: string, { type, zxid, data }: Packet): Finding {
+  return finding`sends ${{ host: to }} ${{ zxid, as: formatPacket(type, zxid, data).line ?? packetName(type) }}`;
 }

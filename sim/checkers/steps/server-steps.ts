@@ -2,7 +2,6 @@
 import type { DiskOutcome, RoleName, SyncMode } from "../../../core/actor.ts";
 import { ACCEPT_LOSS_REQUEST } from "../../../core/server/loss-request.ts";
 import { LOSS_EPOCH_JUMP } from "../../../core/storage/epochs.ts";
-import { formatZxid } from "../../base/names.ts";
 import { readConfig } from "../../model/config-model.ts";
 import { accept, activate, commit, deliver, propose, serve } from "../../spec/broadcast.ts";
 import { lead } from "../../spec/discovery.ts";
@@ -14,12 +13,13 @@ import { establish } from "../../spec/synchronization.ts";
 import type { DiskRequest } from "../../world/disk/disk.ts";
 import { restoreNotedBy } from "../../workload/admin.ts";
 import type { ZabSteps } from "./zab-steps.ts";
-import { formatLink, formatServer } from "./zab-steps.ts";
+import { formatLink, formatServer, mentionAll } from "./zab-steps.ts";
 import type { Peer } from "../../../core/server/peer.ts";
 import { EpochSteps } from "./epoch-steps.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
 import { Steps } from "./steps.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
+import type { Finding, ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 /** Register it after the `DiskTruth`. */
 export class ServerSteps implements Observer {
@@ -78,7 +78,7 @@ export class ServerSteps implements Observer {
   }
 
   /** Checks a server that has started on a copy of the disk of `host`. It need not find the txns after `least`. */
-  checkRestart(host: string, copy: Peer, did: string, least: number | undefined, report: ReportViolation): void {
+  checkRestart(host: string, copy: Peer, did: Finding, least: number | undefined, report: ReportViolation): void {
     const steps = this.#steps;
     this.#readProposedConfig(host, copy);
     const server = steps.copyOf(host);
@@ -113,7 +113,7 @@ export class ServerSteps implements Observer {
     steps.readConfigs(server, peer);
     const newest = steps.configOf(server.name, peer.view.lastSeen);
     steps.take(server.name, elect, { server, candidate, newest }, () => [
-      `elects ${candidate} in round ${server.round}`,
+      finding`elects ${{ host: candidate }} in round ${server.round}`,
     ]);
   }
 
@@ -136,20 +136,20 @@ export class ServerSteps implements Observer {
     return zxid < 0 ? undefined : this.#steps.historyOf(zxid);
   }
 
-  #restart(steps: Steps<State>, server: Server, peer: Peer, did: string): void {
+  #restart(steps: Steps<State>, server: Server, peer: Peer, did: Finding | string): void {
     const history = this.#historyOf(peer);
     steps.take(server.name, restart, { server, history }, () => [
-      `${did} with txns up to ${formatZxid(history!)}`,
-      `it had txns up to ${formatZxid(server.history)}, durable up to ${formatZxid(server.durable)}`,
+      finding`${did} with txns up to ${{ zxid: history! }}`,
+      finding`it had txns up to ${{ zxid: server.history }}, durable up to ${{ zxid: server.durable }}`,
     ]);
-    this.#epochs.take(steps, server, peer.epochs.accepted, peer.epochs.current, `${did} with`);
+    this.#epochs.take(steps, server, peer.epochs.accepted, peer.epochs.current, finding`${did} with`);
     const { current, lastSeen } = peer.view;
     const active = this.#steps.configOf(server.name, current, steps);
     const newest = this.#steps.configOf(server.name, lastSeen, steps);
-    const configs = `the active configuration ${formatZxid(current.version)} and the newest ${formatZxid(lastSeen.version)}`;
+    const configs = finding`the active configuration ${{ zxid: current.version }} and the newest ${{ zxid: lastSeen.version }}`;
     const stored = readConfig(peer.ensemble.members).version;
     steps.take(server.name, loadConfig, { server, active, newest, isStored: current.version >= stored }, () => [
-      `${did} with ${configs}`,
+      finding`${did} with ${configs}`,
       formatServer(server),
     ]);
   }
@@ -160,13 +160,13 @@ export class ServerSteps implements Observer {
     if (steps.isOff || steps.installing.has(server.name)) return;
     let zxid = server.history;
     for (let at = zxid, left = TXNS_MAX; at > server.durable; left--) {
-      if (left === 0) return steps.fail("D5", `${server.name} has txns that no leader has proposed`);
+      if (left === 0) return steps.fail("D5", finding`${{ server: server.name }} has txns that no leader has proposed`);
       const isDurable = steps.setup.disks.holds(server.name, at);
       at = previous(steps.state, at);
       if (!isDurable) zxid = at;
     }
     if (zxid > server.durable)
-      steps.take(server.name, persist, { server, zxid }, () => [`has made ${formatZxid(zxid)} durable`]);
+      steps.take(server.name, persist, { server, zxid }, () => [finding`has made ${{ zxid }} durable`]);
   }
 
   onRole(name: string, role: RoleName, epoch: number): void {
@@ -188,7 +188,7 @@ export class ServerSteps implements Observer {
       steps.serving.add(name);
       const history = steps.applied(name);
       steps.take(name, serve, { server, history }, () => [
-        `serves in epoch ${epoch} with ${formatZxid(history)}`,
+        finding`serves in epoch ${epoch} with ${{ zxid: history }}`,
         server.link && formatLink(server.link),
       ]);
     } else if (role === "leading") {
@@ -208,7 +208,7 @@ export class ServerSteps implements Observer {
     if (isInstalling) this.#steps.finishInstall(link);
     // A learner applies a txn before it logs it if it has to check the digest first, and a logless one only applies.
     if (zxid <= (isInstalling ? link.learner.history : history)) return;
-    this.#steps.take(name, accept, { link, zxid }, () => [`accepts ${formatZxid(zxid)}`, formatServer(link.learner)]);
+    this.#steps.take(name, accept, { link, zxid }, () => [finding`accepts ${{ zxid }}`, formatServer(link.learner)]);
   }
 
   onEstablished(host: string, epoch: number): void {
@@ -217,7 +217,7 @@ export class ServerSteps implements Observer {
     const term = this.#termOf(server);
     this.#steps.select(term, epoch);
     this.#steps.take(server.name, establish, { server, term }, () => [
-      `establishes epoch ${epoch}`,
+      finding`establishes epoch ${epoch}`,
       formatAcks(server, term, 0),
     ]);
   }
@@ -228,7 +228,7 @@ export class ServerSteps implements Observer {
     const term = this.#termOf(server);
     this.#steps.unseen.of(server.name).set(zxid, { term, wall: this.#steps.setup.wallOf(server.name) });
     this.#steps.take(server.name, propose, { server, term, zxid }, () => [
-      `proposes ${formatZxid(zxid)} after ${formatZxid(term.history)}`,
+      finding`proposes ${{ zxid }} after ${{ zxid: term.history }}`,
     ]);
   }
 
@@ -238,11 +238,11 @@ export class ServerSteps implements Observer {
     const [{ link }, term] = [server, this.#termOf(server)];
     if (link !== undefined) {
       this.onLogged(host, zxid);
-      return this.#steps.take(host, deliver, { link, zxid }, () => [`applies ${formatZxid(zxid)}`, formatLink(link)]);
+      return this.#steps.take(host, deliver, { link, zxid }, () => [finding`applies ${{ zxid }}`, formatLink(link)]);
     }
     this.#steps.take(server.name, commit, { server, term, zxid }, () => [
-      `commits ${formatZxid(zxid)}`,
-      formatAcks(server, term, zxid) + formatPending(this.#steps.state, term, zxid),
+      finding`commits ${{ zxid }}`,
+      finding`${formatAcks(server, term, zxid)}${formatPending(this.#steps.state, term, zxid)}`,
     ]);
   }
 
@@ -260,7 +260,7 @@ export class ServerSteps implements Observer {
     const mayBeOlder = !this.#running.has(server.name) || !steps.hasOneHistory;
     const args = { server, config: steps.configOf(server.name, current), applied, mayBeOlder };
     steps.take(server.name, activate, args, () => [
-      `activates configuration ${formatZxid(current.version)}`,
+      finding`activates configuration ${{ zxid: current.version }}`,
       formatServer(server),
     ]);
   }
@@ -271,7 +271,7 @@ function formatPending(state: State, { config }: Term, zxid: number): string {
   return voters.length > 1 ? `; a reconfiguration needs quorums of both ${voters.join(" and ")}` : "";
 }
 
-function formatAcks({ name, durable }: Server, { acks }: Term, zxid: number): string {
+function formatAcks({ name, durable }: Server, { acks }: Term, zxid: number): Finding {
   const names = [[name, durable] as const, ...acks].flatMap(([one, last]) => (last >= zxid ? [one] : []));
-  return `acknowledged by ${names.join(" and ") || "no server"}`;
+  return finding`acknowledged by ${mentionAll(names)}`;
 }

@@ -14,7 +14,6 @@ import { readSetWatchesRequest } from "../../../core/protocol/requests.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../../core/tree/node-table.ts";
 import { DefaultMap } from "../../base/default-map.ts";
-import { formatSession, formatZxid } from "../../base/names.ts";
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import { epochOf } from "../../spec/histories.ts";
@@ -28,6 +27,7 @@ import { Contacts } from "./contacts.ts";
 import type { ReportStep } from "./steps.ts";
 import { Steps } from "./steps.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
+import { finding } from "../../base/finding.ts";
 
 /** The events that each kind of watch can get. */
 const EVENTS: Readonly<Record<Rewatch["kind"], Readonly<Record<number, WatchEvent>>>> = {
@@ -138,7 +138,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
   decoderOf(client: string, host: string): ClientDecoder {
     let hello: Hello;
     let contact: Contact;
-    const wrong = (rule: string): void => this.wrongField(host, `answers ${client}`, rule);
+    const wrong = (rule: string): void => this.wrongField(host, finding`answers ${{ host: client }}`, rule);
     let [session, restoredIn] = [0n, 0];
     const requests: (SetWatchesRequest & { readonly xid: number })[] = [];
     let events: { readonly type: number; readonly path: string | null }[] = [];
@@ -236,7 +236,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
       timeouts: [minSessionTimeout, maxSessionTimeout],
     };
     if (timeOut <= 0) {
-      const did = `told ${client} that session ${formatSession(hello.session)} has expired`;
+      const did = finding`told ${{ host: client }} that session ${{ session: hello.session }} has expired`;
       const take = (): void => {
         if (this.#setup.hasClosed(host, hello.session)) this.#onClosing(host, hello.session);
         this.take(host, refuse, { hello, server }, () => [did]);
@@ -248,7 +248,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
       return found.tree.lastProcessedZxid >= after ? take() : void this.#refusals.of(host).push({ after, take });
     }
     const wrong = (rule: string): void =>
-      this.wrongField(host, `grants ${client} session ${formatSession(sessionId)}`, rule);
+      this.wrongField(host, finding`grants ${{ host: client }} session ${{ session: sessionId }}`, rule);
     if (hasReadOnly !== (hello.allowsReadOnly !== undefined) || readOnly !== isReadOnly)
       wrong("a ConnectResponse says whether the server is read-only, if the request has that field");
     if (hello.session === 0n && Number(BigInt.asUintN(8, sessionId >> 56n)) !== found.config.serverId % 256)
@@ -258,8 +258,8 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
     if (!leads && !isValidated && (hello.before?.openedIn ?? Infinity) <= epoch && this.seesLinks())
       wrong("a learner resumes a global session only after its leader has called it valid");
     this.take(host, grant, { hello, server, session: sessionId, password: String(passwd), timeout: timeOut }, () => [
-      `grants ${client} session ${formatSession(sessionId)} for ${timeOut} ms`,
-      `the client has seen ${formatZxid(hello.lastZxidSeen)} and asks for ${hello.timeout} ms; the server has ${formatZxid(server.lastZxid)}`,
+      finding`grants ${{ host: client }} session ${{ session: sessionId }} for ${timeOut} ms`,
+      finding`the client has seen ${{ zxid: hello.lastZxidSeen }} and asks for ${hello.timeout} ms; the server has ${{ zxid: server.lastZxid }}`,
     ]);
   }
 
@@ -276,8 +276,8 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
         const node = n === NO_NODE ? undefined : { mzxid: tree.mzxid(n), pzxid: tree.pzxid(n) };
         const events = sent.flatMap((event) => (event.path === path && EVENTS[kind][event.type]) || []);
         this.take(host, rewatch, { kind, lastZxidSeen, node, events }, () => [
-          `answers the ${kind} watch of ${client} on ${path} with ${events.join(" and ") || "no event"}`,
-          `the client has seen ${formatZxid(lastZxidSeen)}; the node ${node ? `has mzxid ${formatZxid(node.mzxid)} and pzxid ${formatZxid(node.pzxid)}` : "is missing"}`,
+          finding`answers the ${kind} watch of ${{ host: client }} on ${{ watch: path! }} with ${events.join(" and ") || "no event"}`,
+          finding`the client has seen ${{ zxid: lastZxidSeen }}; the node ${node ? finding`has mzxid ${{ zxid: node.mzxid }} and pzxid ${{ zxid: node.pzxid }}` : "is missing"}`,
         ]);
       }
     }

@@ -27,14 +27,12 @@ export class StepChecker {
   readonly zab: ZabSteps;
   readonly servers: ServerSteps;
   readonly #sessions: SessionSteps;
-  #hasTwin = false;
+  /** A server has run with another's id, which excuses violations of Z1. */
+  hasTwin = false;
 
   constructor(setup: ZabSetup, report: ReportStep) {
     const { now } = setup;
-    // Ids in messages no longer identify servers once one runs with another's id. The rules about quorums still hold.
-    const reportUnlessTwin: ReportStep = (id, ...rest) =>
-      this.#hasTwin && id === "Z1" ? undefined : report(id, ...rest);
-    this.zab = new ZabSteps(setup, reportUnlessTwin);
+    this.zab = new ZabSteps(setup, report);
     setup.disks.onAppended = (host, zxid, txn) => this.zab.onTxn(host, zxid, txn);
     this.servers = new ServerSteps(this.zab);
     const serverOf = (host: string) => {
@@ -43,8 +41,8 @@ export class StepChecker {
     };
     const hasClosed = (host: string, session: bigint): boolean =>
       this.zab.hasClosed(host, session, setup.disks.payloads);
-    this.#sessions = new SessionSteps({ now, isStandalone: () => false, serverOf, hasClosed }, reportUnlessTwin);
-    const twins: Observer = { onFault: ({ kind }) => void (this.#hasTwin ||= kind === "twin") };
+    this.#sessions = new SessionSteps({ now, isStandalone: () => false, serverOf, hasClosed }, report);
+    const twins: Observer = { onFault: ({ kind }) => void (this.hasTwin ||= kind === "twin") };
     this.listeners = [this.servers, this.#sessions, twins];
   }
 
@@ -54,7 +52,7 @@ export class StepChecker {
 
   /** The parts of the run that were not checked, because the specification does not describe them. */
   get unchecked(): string[] {
-    const twin = this.#hasTwin ? "the guards of Z1, once a server ran with another's id" : undefined;
+    const twin = this.hasTwin ? "the guards of Z1, once a server ran with another's id" : undefined;
     return [twin, this.zab.unchecked ?? this.#sessions.unchecked].filter((part) => part !== undefined);
   }
 

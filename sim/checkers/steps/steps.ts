@@ -1,10 +1,13 @@
 /** Takes actions of the specification (sim/spec) on behalf of servers, and reports each guard that does not hold. */
 import type { Action } from "../../spec/action.ts";
+import type { Finding } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
+import type { InvariantId } from "../../base/invariants.ts";
 
 /** What a server did, as a clause that follows its name, and the variables that help to understand the violation. */
-export type Describe = () => readonly [did: string, variables?: string | undefined];
+export type Describe = () => readonly [did: Finding | string, variables?: Finding | undefined];
 
-export type ReportStep = (invariant: string, what: string, countsQuorum?: boolean) => void;
+export type ReportStep = (invariant: InvariantId, found: Finding, countsQuorum?: boolean) => void;
 
 /** Violations of these concern one server's disk. After any other, the specification's state has no meaning. */
 const SURVIVED: ReadonlySet<string> = new Set(["D2", "D3", "D4", "Z1"]);
@@ -36,16 +39,20 @@ export class Steps<State> {
     for (const { invariant, rule, holds, countsQuorum } of action.guards) {
       if (holds(args, this.state)) continue;
       const [did, variables] = describe();
-      const context = variables === undefined ? "" : ` (${variables})`;
-      this.fail(invariant, `${host} ${did}${context}, but the action ${action.name} requires: ${rule}`, countsQuorum);
+      const context = variables === undefined ? "" : finding` (${variables})`;
+      this.fail(
+        invariant,
+        finding`${{ server: host }} ${did}${context}, but the action ${action.name} requires: ${rule}`,
+        countsQuorum,
+      );
       // Later guards assume the earlier ones.
       if (invariant !== "Z1") return;
     }
   }
 
   /** Reports a field of a message that no action reads, and that has another value than `rule` gives it. */
-  wrongField(host: string, did: string, rule: string): void {
-    if (!this.isOff) this.fail("Z1", `${host} ${did}, but the protocol requires: ${rule}`);
+  wrongField(host: string, did: Finding, rule: string): void {
+    if (!this.isOff) this.fail("Z1", finding`${{ server: host }} ${did}, but the protocol requires: ${rule}`);
   }
 
   /** Returns the violation instead of reporting it. */
@@ -56,9 +63,9 @@ export class Steps<State> {
     return captured[0];
   }
 
-  fail(invariant: string, what: string, countsQuorum = false): void {
-    if (this.#captured !== undefined) return void this.#captured.push([invariant, what, countsQuorum]);
-    this.#report(invariant, what, countsQuorum);
+  fail(invariant: InvariantId, found: Finding, countsQuorum = false): void {
+    if (this.#captured !== undefined) return void this.#captured.push([invariant, found, countsQuorum]);
+    this.#report(invariant, found, countsQuorum);
     if (!SURVIVED.has(invariant)) this.stopAfter(`a waived violation of ${invariant}`);
   }
 

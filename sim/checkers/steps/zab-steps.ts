@@ -7,7 +7,7 @@ import { readTxnHeader } from "../../../core/protocol/txns.ts";
 import type { QuorumConfig } from "../../../core/quorum/config.ts";
 import type { Peer } from "../../../core/server/peer.ts";
 import { DefaultMap } from "../../base/default-map.ts";
-import { formatZxid, nameOf } from "../../base/names.ts";
+import { nameOf } from "../../base/names.ts";
 import type { Electorate } from "../../ensemble/electorate.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
 import type { Micros } from "../../base/time.ts";
@@ -22,6 +22,8 @@ import { install } from "../../spec/synchronization.ts";
 import type { DiskTruth } from "../disk-truth.ts";
 import type { ReportStep } from "./steps.ts";
 import { Steps } from "./steps.ts";
+import type { Finding, Mention } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 /** In a serialized txn, after session, cxid and zxid. */
 const TIME_AT = 20;
@@ -125,7 +127,7 @@ export class ZabSteps extends Steps<State> {
     if (time !== wall)
       this.wrongField(
         host,
-        `gives ${formatZxid(zxid)} the time ${time} at ${wall}`,
+        finding`gives ${{ zxid }} the time ${time} at ${wall}`,
         "a txn has the time of its leader's clock",
       );
     this.onSeen(host, zxid, configInTxn(payload));
@@ -139,7 +141,7 @@ export class ZabSteps extends Steps<State> {
       config.voters.includes(id) ? [] : this.nameOf(id, host),
     );
     const args = { server, term: term!, zxid, members: { ...voters, observers, lines: formatMembers(config.members) } };
-    const did = `proposes the configuration ${formatZxid(config.version)} as ${formatZxid(zxid)}`;
+    const did = finding`proposes the configuration ${{ zxid: config.version }} as ${{ zxid }}`;
     this.enter(server);
     this.take(host, reconfigure, args, () => [did]);
     if (config.version !== zxid) this.wrongField(host, did, "a configuration's version is its zxid");
@@ -160,7 +162,7 @@ export class ZabSteps extends Steps<State> {
   configOf(host: string, used: QuorumConfig, steps: Steps<State> = this): Config {
     const config = this.configIn(used.text());
     if (config !== undefined) return config;
-    const did = `uses the configuration ${formatZxid(used.version)} with ${formatMembers(readConfig(used.text()).members)}`;
+    const did = finding`uses the configuration ${{ zxid: used.version }} with ${formatMembers(readConfig(used.text()).members)}`;
     steps.wrongField(host, did, "a configuration is the first one, or a leader has proposed it");
     return this.state.configs[0]!;
   }
@@ -178,7 +180,10 @@ export class ZabSteps extends Steps<State> {
   /** A leader's choice of an epoch shows when it first uses one. */
   chooseEpoch(server: Server, term: Term, epoch: number): void {
     if (term.epoch > 0) return;
-    this.take(server.name, chooseEpoch, { server, term, epoch }, () => [`leads epoch ${epoch}`, formatServer(server)]);
+    this.take(server.name, chooseEpoch, { server, term, epoch }, () => [
+      finding`leads epoch ${epoch}`,
+      formatServer(server),
+    ]);
   }
 
   /** The end of discovery shows when the leader first synchronizes a learner or itself. */
@@ -189,8 +194,8 @@ export class ZabSteps extends Steps<State> {
     this.take(server.name, select, { server, term, restores }, () => {
       const promises = Array.from(term.promises, ([name, isAhead]) => (isAhead ? `${name}, which is ahead` : name));
       return [
-        `ends discovery in epoch ${epoch} with the history ${formatZxid(term.base)}`,
-        `promised by ${promises.join(" and ")}`,
+        finding`ends discovery in epoch ${epoch} with the history ${{ zxid: term.base }}`,
+        finding`promised by ${{ hosts: [...term.promises.keys()], as: promises.join(" and ") }}`,
       ];
     });
     // Only a server that has lost data can have txns of its new epoch, and the histories would then form a cycle.
@@ -207,7 +212,7 @@ export class ZabSteps extends Steps<State> {
     const how = link.install?.how;
     const isDurable = how === "SNAP" ? disks.snapshotOf(name) >= zxid : history <= zxid || !disks.logged(name, history);
     this.take(name, install, { link, isDurable }, () => [
-      `goes on after ${how} ${formatZxid(zxid)}`,
+      finding`goes on after ${how ?? "a synchronization to"} ${{ zxid }}`,
       formatServer(link.learner),
     ]);
   }
@@ -230,15 +235,19 @@ export class ZabSteps extends Steps<State> {
   }
 }
 
-export function formatServer({ acceptedEpoch, currentEpoch, history, durable }: Server): string {
-  const epochs = `acceptedEpoch ${acceptedEpoch}, currentEpoch ${currentEpoch}`;
-  return `it has ${epochs} and txns up to ${formatZxid(history)}${durable < history ? ", not all durable" : ""}`;
+export function mentionAll(hosts: readonly string[]): Mention {
+  return { hosts, as: hosts.join(" and ") || "no server" };
 }
 
-export function formatLink(link: Link): string {
+export function formatServer({ acceptedEpoch, currentEpoch, history, durable }: Server): Finding {
+  const epochs = finding`acceptedEpoch ${acceptedEpoch}, currentEpoch ${currentEpoch}`;
+  return finding`it has ${epochs} and txns up to ${{ zxid: history }}${durable < history ? ", not all durable" : ""}`;
+}
+
+export function formatLink(link: Link): Finding {
   const { term, reported, proposed, committed } = link;
   const learner = hasSent(link, "SYNC")
-    ? `was sent proposals up to ${formatZxid(proposed)} and commits up to ${formatZxid(committed)}`
-    : `reported ${reported === undefined ? "no history" : formatZxid(reported)}`;
-  return `the learner ${learner}; the leader has committed ${formatZxid(term.committed)}`;
+    ? finding`was sent proposals up to ${{ zxid: proposed }} and commits up to ${{ zxid: committed }}`
+    : finding`reported ${reported === undefined ? "no history" : { zxid: reported }}`;
+  return finding`the learner ${learner}; the leader has committed ${{ zxid: term.committed }}`;
 }

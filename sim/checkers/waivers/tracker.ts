@@ -1,35 +1,31 @@
 /**
- * Tracks which waivers are in force. A waiver suspends the invariants that a fault beyond Zab's fault model, such as a
- * lost disk, may break. A fault waives nothing until its damage can matter: a corrupt file is read or is there at an
- * exit, a skipped sync meets a power loss, or a disk is replaced. Durability is waived later still: when a quorum has
- * counted such a server, and the history has really forked or lost a commit. The kinds are `uptime` (a server may
- * exit), `memory` (it may lose data), `agreement` (its history may have a gap) and `durability` (commits may be lost).
- * A strict run waives nothing. R4 says that wiped voters abstain, and Q2 that epochs need a quorum.
+ * Tracks which waivers are in force; exceptions.ts says what each of them excuses. A fault waives nothing until its
+ * damage can matter: a corrupt file is read or is there at an exit, a skipped sync meets a power loss, or a disk is
+ * replaced. Lost commits (`durability`) are waived later still: when a quorum has counted such a server, and the
+ * history has really forked or lost a commit.
  */
-import type { Millis } from "../../../core/actor.ts";
 import { waiversFor } from "../../scenario/bounds.ts";
 import type { Disk, DiskRequest } from "../../world/disk/disk.ts";
 import type { DiskFile } from "../../world/disk/file-image.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import { serversOf } from "../../scenario/scenario.ts";
-import type { Waivers, WaivedViolation, Waiver } from "../../faults/waivers.ts";
+import type { Waivers, Waiver } from "../../faults/waivers.ts";
 import { isWaived, losesDurableData } from "../../faults/waivers.ts";
-import { mustHold, PER_SERVER } from "./must-hold.ts";
 import type { Misdirect } from "../../faults/kinds/misdirect.ts";
 import { namesRole } from "../../faults/roles.ts";
 import type { Rot } from "../../faults/kinds/rot.ts";
 import type { Fault, ScheduledFault } from "../../faults/table.ts";
-import { TOO_FEW_COPIES } from "../commits.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
 import { Wipes } from "./wipes.ts";
 import { DataLoss } from "./data-loss.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
+import type { Subjects } from "../../base/finding.ts";
+import type { InvariantId } from "../../base/invariants.ts";
+import type { Circumstances } from "./exceptions.ts";
 
 /** The ways in which a forked or shortened history first shows. A commit with too few copies is not one yet. */
-function showsLostHistory(invariant: string, violation: string): boolean {
-  return (
-    ["I1", "I2", "I4", "I6", "D8"].includes(invariant) || (invariant === "D1" && !violation.endsWith(TOO_FEW_COPIES))
-  );
+function showsLostHistory(invariant: InvariantId, { holders }: Subjects): boolean {
+  return ["I1", "I2", "I4", "I6", "D8"].includes(invariant) || (invariant === "D1" && holders === undefined);
 }
 
 export class WaiverTracker implements Waivers, Observer {
@@ -48,7 +44,6 @@ export class WaiverTracker implements Waivers, Observer {
   /** Register all of them. */
   readonly observers: readonly Observer[] = [this, this.#loss];
   readonly #wipes: Wipes;
-  readonly #waivedViolations = new Map<string, WaivedViolation>();
   #isHistoryLost = false;
 
   /** `fixed`: the caller's own waivers, which apply from the start instead. */
@@ -63,22 +58,7 @@ export class WaiverTracker implements Waivers, Observer {
 
   get givesUp(): readonly Waiver[] {
     // The operator still has to know which servers may exit.
-    if (this.#isStrict) return this.#inForce.filter(({ what }) => what === "uptime" || what === "memory");
-    return this.#inForce.map((one) => {
-      const excused = [...this.#waivedViolations.values()].filter(
-        ({ invariant }) => !mustHold({ givesUp: [one] }, invariant),
-      );
-      return excused.length === 0 ? one : { ...one, excused };
-    });
-  }
-
-  /**
-   * In a strict run, a violation of one server's own disk counts only if nothing else fails: it merely shows the fault, and
-   * would hide what the ensemble loses by it. `at`: the end of the run.
-   */
-  deferredViolation(at: Millis): (WaivedViolation & { readonly at: Millis }) | undefined {
-    const [first] = this.#waivedViolations.values();
-    return this.#isStrict && first !== undefined ? { ...first, at } : undefined;
+    return this.#inForce.filter(({ what }) => !this.#isStrict || what === "uptime" || what === "memory");
   }
 
   get #inForce(): readonly Waiver[] {
@@ -100,27 +80,14 @@ export class WaiverTracker implements Waivers, Observer {
     return !others.some((one) => losesDurableData(one, faults));
   }
 
-  /** Whether a violation is waived. If so, the verdict names it. */
-  excuses(invariant: string, what: string): boolean {
-    if (this.#isStrict && !PER_SERVER.has(invariant)) return invariant === "R4" && !this.#onlyDetectableWipes;
-    const waived = this.#waives(invariant, what);
-    if (waived && !this.#waivedViolations.has(invariant)) this.#waivedViolations.set(invariant, { invariant, what });
-    return waived;
-  }
-
-  /** One server's data loss excuses no other server's disk, and an observer's excuses no quorum. */
-  #waives(invariant: string, violation: string): boolean {
-    if (this.#fixed !== undefined) return !mustHold(this.#fixed, invariant);
+  /** Call it at each violation, because one may show that commits are lost. */
+  circumstancesAt(invariant: InvariantId, subjects: Subjects): Circumstances {
+    if (this.#fixed !== undefined)
+      return { ...this.#fixed, hasHiddenLoss: this.#isStrict && !this.#onlyDetectableWipes };
     const voters = serversOf({ ...this.#scenario, observers: 0 });
-    if (invariant === "R4" && !this.#onlyDetectableWipes) return true;
     this.#isHistoryLost ||=
-      showsLostHistory(invariant, violation) && voters.some((host) => this.#loss.counted.has(host));
-    const isConcerned = (host: string): boolean =>
-      PER_SERVER.has(invariant)
-        ? violation.startsWith(`${host} `)
-        : voters.includes(host) && (invariant === "Q2" || !this.#onlyDetectableWipes);
-    const givesUp = this.#inForce.filter(({ what, hosts }) => what !== "memory" || hosts.some(isConcerned));
-    return !mustHold({ givesUp }, invariant);
+      !this.#isStrict && showsLostHistory(invariant, subjects) && voters.some((host) => this.#loss.counted.has(host));
+    return { givesUp: this.#inForce, voters, hasHiddenLoss: !this.#onlyDetectableWipes };
   }
 
   onAdopted(host: string, epoch: number): void {

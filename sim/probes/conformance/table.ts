@@ -28,6 +28,7 @@ import type { ConformanceName } from "../../scenario/probe-names.ts";
 import { probeAddresses } from "./addresses.ts";
 import { probeBounds } from "./bounds.ts";
 import { probeOpcodes } from "./opcodes.ts";
+import type { InvariantId } from "../../base/invariants.ts";
 
 interface Conformance {
   /** Each begins with an empty tree. */
@@ -35,7 +36,7 @@ interface Conformance {
   /** The scenarios in which it can run. Default: any with a fixed membership. */
   readonly fits?: (scenario: Scenario) => boolean;
   /** The ids of the invariants that it breaks on purpose, by damaging files or acting as a faulty peer. */
-  readonly provokes?: readonly string[];
+  readonly provokes?: readonly InvariantId[];
 }
 
 const isFixed = ({ config }: Scenario): boolean => config.reconfigEnabled !== true;

@@ -6,6 +6,7 @@
  */
 import { chooseFaulty, currentTroubleName, faultsOf, TROUBLE_DELAY } from "../../scenario/troubles.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
+import { finding } from "../../base/finding.ts";
 
 export function failLeader(run: EnsembleRun): void {
   const { recoveryLimit } = run;
@@ -32,19 +33,19 @@ export function failLeader(run: EnsembleRun): void {
   const hasLeader = (): boolean => {
     return isPartial ? electorate.isQuorum(new Set(run.ensemble.led())) : run.ensemble.united(healthy);
   };
-  const who = `${healthy.join(", ")} are healthy, ${faulty.join(", ")} faulty (${trouble})`;
+  const who = finding`${{ hosts: healthy }} are healthy, ${{ hosts: faulty }} faulty (${trouble})`;
   // Each faulty server may be elected first, and may have accepted a later epoch than the healthy ones established.
   // Their leader then steps down, once for each.
   for (let stepDowns = 0; stepDowns <= faulty.length; stepDowns++) {
-    run.expect("L3", `${who}, and there is no leader`, faulty.length * recoveryLimit, hasLeader);
+    run.expect("L3", finding`${who}, and there is no leader`, faulty.length * recoveryLimit, hasLeader);
     if (run.runUntil(recoveryLimit / 2, () => !hasLeader()) !== "when") break;
-    if (stepDowns === faulty.length) run.report("L3", `${who}, and they do not keep their leader`);
+    if (stepDowns === faulty.length) run.report("L3", finding`${who}, and they do not keep their leader`);
   }
   run.faulty = [];
   run.ensemble.heal();
   run.ensemble.start();
   // Requests that a slow disk has queued stay slow.
   const within = faulty.length * recoveryLimit + 3 * TROUBLE_DELAY;
-  const all = `${faulty.join(", ")} healed, but the servers do not all follow one leader`;
+  const all = finding`${{ hosts: faulty }} healed, but the servers do not all follow one leader`;
   run.expect("L1", all, within, () => run.ensemble.united());
 }

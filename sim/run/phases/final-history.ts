@@ -1,12 +1,11 @@
 /**
  * The last phase: checks the clients' results and every server's state against the committed history. `premises` counts
- * the cases that were checked. Ids such as L1 (liveness) are those of checkers/invariants.ts.
+ * the cases that were checked.
  */
 import { Reader } from "../../../core/jute/reader.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../../core/protocol/txns.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
-import { formatZxid } from "../../base/names.ts";
 import { checkHistory, rulesOf } from "../../checkers/history/check-history.ts";
 import { checkExpiry } from "../../checkers/history/expiry.ts";
 import { checkSessionMoves } from "../../checkers/history/session-moves.ts";
@@ -19,19 +18,18 @@ import { votersIn } from "../../checkers/voters.ts";
 import { slownessOf, staleReadLimitOf } from "../../scenario/bounds.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 import { CONFIG_PATH } from "../../../core/tree/paths.ts";
+import { finding } from "../../base/finding.ts";
 
 /** If the ensemble stalled, the history up to its last commit is still checked: it may show why. */
 export function checkFinalHistory(run: EnsembleRun): void {
-  const stalled = run.violation;
-  if (stalled !== undefined && stalled.invariant !== "L1" && stalled !== run.waivedStall) return;
-  run.violation = undefined;
-  const first = run.databaseOf(run.ensemble.names[0]!);
-  const lastZxid = stalled === undefined ? first!.tree.lastProcessedZxid : run.checkers.commits.newest;
-  const chain = run.checkers.agreement.historyUpTo(lastZxid, run.checkers.truth.payloads);
-  if (chain !== undefined) checkChain(run, chain, stalled === undefined);
-  else if (stalled === undefined) run.report("I6", `the history up to ${formatZxid(lastZxid)} cannot be reconstructed`);
-  else run.unchecked.push("the history of an ensemble that has stalled");
-  run.violation ??= stalled;
+  run.verdict.checkHistory((hasStalled) => {
+    const first = run.databaseOf(run.ensemble.names[0]!);
+    const zxid = hasStalled ? run.checkers.commits.newest : first!.tree.lastProcessedZxid;
+    const chain = run.checkers.agreement.historyUpTo(zxid, run.checkers.truth.payloads);
+    if (chain !== undefined) checkChain(run, chain, !hasStalled);
+    else if (hasStalled) run.unchecked.push("the history of an ensemble that has stalled");
+    else run.report("I6", finding`the history up to ${{ zxid }} cannot be reconstructed`);
+  });
 }
 
 function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean): void {
@@ -86,9 +84,10 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   for (const name of run.ensemble.names) {
     const { tree, sessions } = run.databaseOf(name)!;
     const difference = model.difference(tree, CONFIG_PATH) ?? model.sessionDifference(sessions.committed());
-    if (difference !== undefined) run.report("D6", `at the end, on ${name}, ${difference}`);
+    if (difference !== undefined) run.report("D6", finding`at the end, on ${{ host: name }}, ${difference}`);
     for (const owner of tree.sessionsWithEphemerals()) {
-      if (!model.sessions.has(owner)) run.report("E1", `at the end ${name} has ephemeral nodes of a closed session`);
+      if (!model.sessions.has(owner))
+        run.report("E1", finding`at the end ${{ host: name }} has ephemeral nodes of a closed session`);
     }
   }
 }

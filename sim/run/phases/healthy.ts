@@ -8,7 +8,7 @@ import { joinedOn } from "../../checkers/waivers/wipes.ts";
 import { expiryLimitOf, safeSilenceOf, slownessOf } from "../../scenario/bounds.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
-import { formatSession } from "../../base/names.ts";
+import { finding } from "../../base/finding.ts";
 
 const IDLE_UNTIL: Millis = 30_000;
 const SNAPSHOT_WITHIN: Millis = 10_000;
@@ -31,7 +31,7 @@ export function stayHealthy(run: EnsembleRun): void {
   checkJoined(run);
   const moved = names.find((name, i) => roles.of(name) !== before[i]);
   if (moved !== undefined && !run.scenario.ensemble.initialCounter)
-    run.report("L5", `${moved} left its role although nothing failed`);
+    run.report("L5", finding`${{ server: moved }} left its role although nothing failed`);
 }
 
 function checkJoined(run: EnsembleRun): void {
@@ -45,7 +45,8 @@ function checkJoined(run: EnsembleRun): void {
     // A write that failed before the faults healed is retried.
     run.runUntil(2 * DISK_RETRY_INTERVAL + 4 * slownessOf(run.scenario), () => findMissing() === undefined);
     const missing = findMissing();
-    if (missing !== undefined) run.report("R4", `${name} has not recorded that ${missing} has joined`);
+    if (missing !== undefined)
+      run.report("R4", finding`${{ server: name }} has not recorded that ${{ host: missing }} has joined`);
   }
 }
 
@@ -69,20 +70,21 @@ function expireSession(run: EnsembleRun): void {
   const longest = Math.max(...run.clients.map((_, i) => expiryLimitOf(run.scenario, i)));
   expectEnd(run, (one) => others.every((client) => client.session !== one), longest);
   run.clients.forEach((client, i) => {
-    if (client.expired > expired[i]!) run.report("E2", `client${i + 1} lost a session that it kept alive`);
+    if (client.expired > expired[i]!)
+      run.report("E2", finding`${{ host: `client${i + 1}` }} lost a session that it kept alive`);
   });
 }
 
 /** Sessions that no client keeps alive end within `bound`. */
 function expectEnd(run: EnsembleRun, isDead: (session: bigint) => boolean, bound: Millis): void {
   // Only the leader is checked here. The final check compares the other servers with it.
-  let left = "a session";
+  let left = finding`a session`;
   const isOver = (): boolean => {
     const leader = run.ensemble.leader();
     const database = leader === undefined ? undefined : run.databaseOf(leader);
     if (database === undefined) return false;
     const found = Array.from(database.sessions.committed(), ([session]) => session).find(isDead);
-    if (found !== undefined) left = `session ${formatSession(found)}`;
+    if (found !== undefined) left = finding`session ${{ session: found }}`;
     return found === undefined;
   };
   // A new leader gives every session its whole timeout again. Servers that elect without end fail after 100 leaders.
@@ -90,5 +92,5 @@ function expectEnd(run: EnsembleRun, isDead: (session: bigint) => boolean, bound
     epoch = run.checkers.epochs.newest;
     run.runUntil(bound, isOver);
   }
-  run.expect("E2", `${left} of a dead client does not expire in time`, 0, isOver);
+  run.expect("E2", finding`${left} of a dead client does not expire in time`, 0, isOver);
 }

@@ -4,10 +4,11 @@
  * share a leader. `mustHold` is false if a fault such as a lost disk has suspended the invariant.
  */
 import { counterOf } from "../../../core/base/zxid.ts";
-import { mustHold } from "../../checkers/waivers/must-hold.ts";
+import { mustHold } from "../../checkers/waivers/exceptions.ts";
 import { clientsOf, DONE_WITHIN, serversOf } from "../../scenario/scenario.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 import { ROLE_CODES } from "../../faults/fact-listener.ts";
+import { finding } from "../../base/finding.ts";
 
 /** All faults heal. One server leads, all follow, and the clients finish their steps. */
 export function recover(run: EnsembleRun): void {
@@ -15,10 +16,10 @@ export function recover(run: EnsembleRun): void {
   ensemble.heal();
   if (run.has("quorum")) recoverQuorum(run);
   ensemble.start(...serversOf(scenario), ...clientsOf(scenario));
-  run.expect("L1", "no leader that all servers follow", recoveryLimit, () => ensemble.united());
+  run.expect("L1", finding`no leader that all servers follow`, recoveryLimit, () => ensemble.united());
   if (!mustHold(run.waivers, "L1")) return;
   const longest = Math.max(0, ...scenario.clients.map(({ sessionTimeout }) => sessionTimeout));
-  run.expect("L1", "clients do not finish", recoveryLimit + 4 * longest + DONE_WITHIN, () => run.isServed());
+  run.expect("L1", finding`clients do not finish`, recoveryLimit + 4 * longest + DONE_WITHIN, () => run.isServed());
 }
 
 /** One voter stays down until the others have a leader, because its return could hide a livelock among them. */
@@ -31,7 +32,9 @@ function recoverQuorum(run: EnsembleRun): void {
   if (absent === undefined || !isQuorum || scenario.config.reconfigEnabled === true) return;
   ensemble.start(...others, ...clientsOf(scenario));
   run.faulty = [absent];
-  run.expect("L3", `only ${absent} is down, and there is no leader`, run.recoveryLimit, () => ensemble.united(others));
+  run.expect("L3", finding`only ${{ host: absent }} is down, and there is no leader`, run.recoveryLimit, () =>
+    ensemble.united(others),
+  );
   run.faulty = [];
 }
 
@@ -42,8 +45,8 @@ export function converge(run: EnsembleRun): void {
   run.runUntil(run.recoveryLimit, () => findObserving() === undefined);
   const observing = findObserving();
   if (observing !== undefined)
-    run.report("L1", `${observing} is a voter of the committed configuration, but only observes`);
-  run.expect("L1", "servers do not converge", run.recoveryLimit, () => {
+    run.report("L1", finding`${{ server: observing }} is a voter of the committed configuration, but only observes`);
+  run.expect("L1", finding`servers do not converge`, run.recoveryLimit, () => {
     const zxids = run.ensemble.names.map((name) => positionOf(run, name));
     // A learner in the middle of a TRUNC may still show the leader's zxid, with a tree that is not its own.
     return (

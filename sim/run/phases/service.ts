@@ -10,6 +10,7 @@ import { livenessSteps } from "../../workload/liveness-steps.ts";
 import { Script } from "../../workload/program.ts";
 import type { Step } from "../../workload/steps.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
+import { finding } from "../../base/finding.ts";
 
 /** How long other servers may take for a client's requests. A learner is paused for twice as long. */
 const REPLY_WITHIN: Millis = 300;
@@ -20,12 +21,15 @@ const EVENT_WITHIN: Millis = 100;
 export function serveClients(run: EnsembleRun): void {
   const { recoveryLimit } = run;
   run.runTo(run.now + aftereffectsOf(run.scenario));
-  run.expect("L1", "a server with a half-open connection does not rejoin", recoveryLimit, () => run.ensemble.united());
+  run.expect("L1", finding`a server with a half-open connection does not rejoin`, recoveryLimit, () =>
+    run.ensemble.united(),
+  );
   const all = run.clients.map((_, i) => i);
   // The first attempt may only find a connection broken, or a session moved by an earlier connect request.
   const missed = sendRequests(run, all, recoveryLimit) && sendRequests(run, all, recoveryLimit);
-  run.expect("L1", "clients are not served", recoveryLimit, () => run.isServed());
-  if (missed !== undefined) run.report("L1", `a request of ${missed} gets no reply after all faults healed`);
+  run.expect("L1", finding`clients are not served`, recoveryLimit, () => run.isServed());
+  if (missed !== undefined)
+    run.report("L1", finding`a request of ${{ host: missed }} gets no reply after all faults healed`);
 }
 
 /** All clients watch a node that the first one creates. Each gets its event without sending a request. */
@@ -44,7 +48,10 @@ export function notifyWatchers(run: EnsembleRun): void {
   run.runUntil(within, () => all.every(isNotified));
   const late = all.find((i) => !isNotified(i));
   if (late === undefined || hasEnded(run, epoch)) return;
-  run.report("W11", `client${late + 1} watches ${path} (exists watch) and gets no NodeCreated within ${within} ms`);
+  run.report(
+    "W11",
+    finding`${{ host: `client${late + 1}` }} watches ${{ watch: path }} (exists watch) and gets no NodeCreated within ${within} ms`,
+  );
 }
 
 /** A learner pauses during its synchronization. The clients of other servers are still served (ZOOKEEPER-2201). */
@@ -64,8 +71,14 @@ export function pauseLearner(run: EnsembleRun): void {
   run.ensemble.strike({ kind: "cut", from: late, to: leader, how: "reset" });
   run.runUntil(recoveryLimit, () => run.ensemble.host(late).paused);
   const missed = sendRequests(run, asking, within);
-  if (missed !== undefined) run.report("L1", `${missed} is blocked by ${late}, which the quorum does not need`);
-  run.expect("L1", `${late} does not rejoin`, recoveryLimit, () => run.ensemble.united() && run.isServed());
+  if (missed !== undefined)
+    run.report("L1", finding`${{ host: missed }} is blocked by ${{ host: late }}, which the quorum does not need`);
+  run.expect(
+    "L1",
+    finding`${{ host: late }} does not rejoin`,
+    recoveryLimit,
+    () => run.ensemble.united() && run.isServed(),
+  );
 }
 
 /** These clients send requests. Returns one that got no reply in time although the leader did not change. */

@@ -18,6 +18,8 @@ import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { nameOf } from "../../base/names.ts";
 import type { ProcedureRun } from "./procedure-run.ts";
 import type { ProcedureStep } from "../../scenario/procedure.ts";
+import type { Mention } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 type AwaitLeader = ProcedureStep & { readonly op: "awaitLeader" };
 
@@ -109,7 +111,7 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
   const trees = deployment.settledTrees(servers, withLeader);
   if (trees === undefined) {
     const when = commands.last < 0 ? "" : " after the command";
-    return run.report("H5", `no leader results${when}: ${formatStates(run, servers)}`);
+    return run.report("H5", finding`no leader results${when}: ${formatStates(run, servers)}`);
   }
   histories.checkEqual(trees);
   const first = servers[0]!;
@@ -131,7 +133,7 @@ export function awaitReason(run: ProcedureRun, servers: readonly string[], keeps
     waitingOf(run, server)?.kind === "ensemble" ||
     run.world.host(server).disk.file(REWRITE_NOTE) !== undefined;
   if (!run.waitFor(() => servers.every((server) => Boolean(waitingOf(run, server)?.reason) && hasNoted(server))))
-    return run.report("H5", `not every server waits and states a reason: ${formatStates(run, servers)}`);
+    return run.report("H5", finding`not every server waits and states a reason: ${formatStates(run, servers)}`);
   for (const server of servers) {
     run.told.set(server, waitingOf(run, server)!);
     const tree = keepsAll ? run.deployment.statusOf(server)!.state?.tree : undefined;
@@ -143,7 +145,7 @@ function waitingOf(run: ProcedureRun, server: string): ServerStatus["waiting"] {
   return run.deployment.statusOf(server)?.waiting;
 }
 
-function formatStates(run: ProcedureRun, servers: readonly string[]): string {
+function formatStates(run: ProcedureRun, servers: readonly string[]): Mention {
   const stateOf = (server: string): string => {
     const status = run.deployment.statusOf(server);
     if (status === undefined) return "is down";
@@ -151,5 +153,5 @@ function formatStates(run: ProcedureRun, servers: readonly string[]): string {
     const kind = waitingOf(run, server)?.kind;
     return kind === undefined ? "states no reason" : `waits for ${kind}`;
   };
-  return servers.map((server) => `${server} ${stateOf(server)}`).join(", ");
+  return { hosts: servers, as: servers.map((server) => `${server} ${stateOf(server)}`).join(", ") };
 }

@@ -6,7 +6,6 @@ import type { ServerStatus } from "../../../core/server/monitoring/monitor.ts";
 import { Peer } from "../../../core/server/peer.ts";
 import { StandaloneServer } from "../../../core/server/standalone.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
 import { nameOf } from "../../base/names.ts";
 import { STEADY_CLOCK } from "../../world/host/clock.ts";
 import type { Disk } from "../../world/disk/disk.ts";
@@ -18,6 +17,8 @@ import { formatExit } from "../operator.ts";
 import { featureSettings } from "../../scenario/features.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
+import type { ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 const RESTART_MICROS = 20_000;
 
@@ -55,7 +56,8 @@ export class Deployment {
       clockOf: (id) => scenario.clocks[id - 1] ?? STEADY_CLOCK,
       onExit: (host: SimHost, exit: Exit) => {
         if (exit.kind === "crashed") return;
-        if (exit.kind === "threw" || exit.code !== 0) report("L2", `${host.name} ended: ${formatExit(exit)}`);
+        if (exit.kind === "threw" || exit.code !== 0)
+          report("L2", finding`${{ server: host.name }} ended: ${formatExit(exit)}`);
         else if (this.started.has(host.name)) host.startLater(RESTART_MICROS);
       },
     });

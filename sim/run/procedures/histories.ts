@@ -7,10 +7,11 @@
 import { StorageError } from "../../../core/storage/disk-runner.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { readFrame } from "../../checkers/disk/snapshot-frame.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import type { FileReader } from "./files.ts";
 import { createdIn, currentFiles, keptFiles } from "./files.ts";
+import type { ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 interface Copy {
   readonly zxid: number;
@@ -41,13 +42,17 @@ export class Histories {
   }
 
   /** Each write must have the same predecessor in every tree, or two histories have been mixed. */
-  checkTree(tree: DataTree, where: string): string[] {
+  checkTree(tree: DataTree, server: string, place?: string): string[] {
     const writes = writesIn(tree);
     for (const [i, write] of writes.entries()) {
       const previous = writes[i - 1] ?? FIRST;
       const known = this.#previous.get(write) ?? previous;
       this.#previous.set(write, known);
-      if (known !== previous) this.#report("H2", `${where} has ${write} after ${previous}, but it followed ${known}`);
+      if (known !== previous)
+        this.#report(
+          "H2",
+          finding`${place ? `${place} of ` : ""}${{ server }} has ${{ path: write }} after ${previous}, but it followed ${known}`,
+        );
     }
     return writes;
   }
@@ -58,14 +63,16 @@ export class Histories {
     for (const [server, tree] of trees) {
       const writes = this.checkTree(tree, server).join();
       first ??= [server, writes];
-      if (writes !== first[1]) this.#report("H2", `${server} and ${first[0]} serve different trees at the same zxid`);
+      if (writes !== first[1])
+        this.#report("H2", finding`${{ server }} and ${{ host: first[0] }} serve different trees at the same zxid`);
     }
   }
 
   checkServed(tree: DataTree, required: Iterable<string>, server: string): void {
     const served = new Set(writesIn(tree));
     const lost = [...required].find((write) => this.acknowledged.has(write) && !served.has(write));
-    if (lost !== undefined) this.#report("H4", `${server} serves a tree without the acknowledged write ${lost}`);
+    if (lost !== undefined)
+      this.#report("H4", finding`${{ server }} serves a tree without the acknowledged write ${{ path: lost }}`);
   }
 
   /** Records what the server would recover from its disk. */
@@ -108,7 +115,7 @@ export class Histories {
       const recovered = this.#reader.recover(files);
       if (recovered instanceof StorageError) {
         if (!isTail && !place.startsWith("damaged") && !this.#damaged.has(server))
-          this.#report("H2", `${place} of ${server} is not a complete history: ${recovered.message}`);
+          this.#report("H2", finding`${place} of ${{ host: server }} is not a complete history: ${recovered.message}`);
         continue;
       }
       const { snapshot = "" } = recovered;
@@ -116,12 +123,15 @@ export class Histories {
       const isFuzzy =
         (readFrame(snapshot, new Map(files).get(snapshot) ?? new Uint8Array(0))?.until ?? Infinity) >
         recovered.lastZxid;
-      const writes = isFuzzy ? writesIn(recovered.tree) : this.checkTree(recovered.tree, `${place} of ${server}`);
+      const writes = isFuzzy ? writesIn(recovered.tree) : this.checkTree(recovered.tree, server, place);
       for (const write of writes) kept.add(write);
     }
     const lost = [...(this.#held.get(server) ?? [])].find((write) => this.acknowledged.has(write) && !kept.has(write));
     if (lost !== undefined)
-      this.#report("H1", `${server} held the acknowledged write ${lost}, and neither serves it nor has it in a file`);
+      this.#report(
+        "H1",
+        finding`${{ server }} held the acknowledged write ${{ path: lost }}, and neither serves it nor has it in a file`,
+      );
   }
 }
 

@@ -2,7 +2,6 @@
 import { Peer } from "../../../core/server/peer.ts";
 import { StandaloneServer } from "../../../core/server/standalone.ts";
 import { CONFIG_PATH } from "../../../core/tree/paths.ts";
-import { formatZxid } from "../../base/names.ts";
 import type { DiskTruth } from "../../checkers/disk-truth.ts";
 import { writeOrder } from "../../checkers/disk/write-order.ts";
 import type { Subject } from "../../checkers/recovery-check/recovery-check.ts";
@@ -17,9 +16,10 @@ import { clocksOf, listen, STEP_PREMISE } from "../../checkers/steps/step-checke
 import type { ServerDatabase } from "../../checkers/whole-state.ts";
 import { majorityOf } from "../../ensemble/electorate.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
-import type { WrongStep } from "../wrong-step.ts";
+import type { Verdict } from "../verdict.ts";
 import type { Deployment } from "./deployment.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
+import { finding } from "../../base/finding.ts";
 
 /** The sum of the counts in `uncheckedSteps`. */
 export const UNCHECKED_PREMISE = "unchecked steps";
@@ -28,7 +28,7 @@ type Process = Peer | StandaloneServer;
 
 export class ProcedureChecks {
   readonly #deployment: Deployment;
-  readonly #wrongStep: WrongStep;
+  readonly #verdict: Verdict;
   readonly #zab: BranchSteps;
   readonly #servers: ServerSteps;
   readonly #sessions: SessionSteps;
@@ -39,11 +39,11 @@ export class ProcedureChecks {
   /** The last txn that each server has recovered or reported as durable. */
   readonly #durable = new Map<string, number>();
 
-  constructor(scenario: Scenario, deployment: Deployment, disks: DiskTruth, wrongStep: WrongStep) {
+  constructor(scenario: Scenario, deployment: Deployment, disks: DiskTruth, verdict: Verdict) {
     const { ensemble, processes } = deployment;
     const { names, world } = ensemble;
     this.#deployment = deployment;
-    this.#wrongStep = wrongStep;
+    this.#verdict = verdict;
     const zab = (this.#zab = new BranchSteps(
       {
         names,
@@ -55,7 +55,7 @@ export class ProcedureChecks {
         nameOf: (id, host) => deployment.nameOf(id, host),
         isStandalone: this.#isStandalone,
       },
-      wrongStep.reportStep,
+      verdict.reportStep,
     ));
     const servers = (this.#servers = new ServerSteps(zab));
     const serverOf = (host: string) => {
@@ -71,9 +71,9 @@ export class ProcedureChecks {
         hasClosed: (host, session) => zab.hasClosed(host, session, zab.branchOf(host).txns, zab.branchOf(host)),
         sessionsOf: (host) => zab.branchOf(host).sessions,
       },
-      wrongStep.reportStep,
+      verdict.reportStep,
     );
-    this.#recoveries = new RecoveryCheck(this.#subject(), () => ensemble, disks, wrongStep.reportCopy);
+    this.#recoveries = new RecoveryCheck(this.#subject(), () => ensemble, disks, verdict.reportWrongStep);
     disks.onAppended = (host, zxid, txn) => {
       zab.branchOf(host).txns.set(zxid, txn);
       zab.onTxn(host, zxid, txn);
@@ -83,7 +83,7 @@ export class ProcedureChecks {
       onDurable: (host, zxid) => void this.#durable.set(host, zxid),
       onRole: (host, _role, epoch) => void (epoch > 0 && this.#damaged.delete(host)),
     };
-    const order = writeOrder(() => ensemble, disks, wrongStep.reportCopy);
+    const order = writeOrder(() => ensemble, disks, verdict.reportWrongStep);
     for (const listener of [members, zab, servers, this.#sessions, this.#recoveries, order]) world.hear(listener);
     listen(world.network, this.#sessions, new PeerSteps(zab, this.#sessions));
   }
@@ -143,7 +143,7 @@ export class ProcedureChecks {
 
   #subject(): Subject<Process> {
     const zab = this.#zab;
-    const report = this.#wrongStep.reportCopy;
+    const report = this.#verdict.reportWrongStep;
     return {
       // A procedure is short, and consists mostly of starts and synchronizations.
       rarity: 2,
@@ -155,14 +155,14 @@ export class ProcedureChecks {
       check: (host, copy, did, least) => {
         const { tree, sessions } = databaseOf(copy)!;
         const zxid = tree.lastProcessedZxid;
-        const found = `${host} ${did} at ${formatZxid(zxid)}`;
+        const found = finding`${{ server: host }} ${did} at ${{ zxid }}`;
         if (copy instanceof Peer) {
           this.#servers.checkRestart(host, copy, did, least, report);
           // A snapshot may be ahead of the log, until a leader has sent the rest.
           if (zxid < 0 || zab.setup.disks.mayBeFuzzy(host, zxid)) return;
         } else {
           const durable = this.#durable.get(host) ?? 0;
-          if (zxid < durable) return report("D4", `${found}, but ${formatZxid(durable)} was durable`);
+          if (zxid < durable) return report("D4", finding`${found}, but ${{ zxid: durable }} was durable`);
           zab.enter(zab.server(host));
         }
         const model = zab.isPure(host) ? modelOf(zab.state, zab.historyOf(zxid)) : undefined;
@@ -172,7 +172,7 @@ export class ProcedureChecks {
         const difference =
           model.difference(tree, CONFIG_PATH) ??
           (hasSessions ? model.sessionDifference(sessions.committed()) : undefined);
-        if (difference !== undefined) report("D6", `${found}, but ${difference}`);
+        if (difference !== undefined) report("D6", finding`${found}, but ${difference}`);
       },
     };
   }

@@ -1,17 +1,16 @@
 /**
- * The state of one simulated run of an operator's procedure: its servers, clients, checkers and first violation. All
+ * The state of one simulated run of an operator's procedure: its servers, clients, checkers and verdict. All
  * faults heal at `calmAt`. `marks` and `premises` are coverage counters.
  */
 import type { Millis } from "../../../core/actor.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import type { Peer } from "../../../core/server/peer.ts";
 import type { Waiting } from "../../../core/server/waiting.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
 import { DiskTruth } from "../../checkers/disk-truth.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { Simulator } from "../../faults/simulator.ts";
 import { Marks } from "../marks.ts";
-import type { Report, RunOptions, Violation } from "../report.ts";
+import type { Report, RunOptions } from "../report.ts";
 import { recoveryLimitOf } from "../../scenario/bounds.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import { OPERATOR } from "../../base/names.ts";
@@ -22,10 +21,12 @@ import { FileReader } from "./files.ts";
 import { Histories } from "./histories.ts";
 import { PROCEDURE_PREMISE } from "../../scenario/procedure.ts";
 import { ProcedureChecks } from "./procedure-checks.ts";
-import { WrongStep } from "../wrong-step.ts";
+import { Verdict } from "../verdict.ts";
 import { Writers } from "./writers.ts";
 import { observerOf } from "../../faults/fact-listener.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
+import type { ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
 
 const EVENTS_MAX = 2_000_000;
 const POLL_MICROS = 1000;
@@ -51,17 +52,18 @@ export class ProcedureRun {
   readonly told: Map<string, Waiting> = new Map();
   /** The operator has stopped or started a server of the source beside a running clone. */
   isSourceRestarted = false;
-  violation: Violation | undefined;
   /** No fault lasts, and none is still to come. */
   isHealed = false;
   readonly #listeners: readonly Observer[];
-  readonly #wrongStep: WrongStep;
+  readonly verdict: Verdict;
+  readonly report: ReportViolation;
   /** The latest epoch of the source, and of its clone. */
   readonly #latestEpochs = [0, 0];
 
   constructor(scenario: Scenario, { mutants, listeners = [], attach }: RunOptions) {
     const { clones = [] } = scenario.procedure!;
-    const { report } = this;
+    this.verdict = new Verdict({ ...scenario, now: () => this.world.now, stopChecks: () => this.checks.stop() });
+    const report = (this.report = this.verdict.report);
     this.scenario = scenario;
     this.#listeners = listeners.map((listener) => withHostNumbers(observerOf(listener), clones));
     this.truth = new DiskTruth(
@@ -81,14 +83,7 @@ export class ProcedureRun {
     this.deployment = new Deployment(scenario, mutants, [this.truth, this.marks, origins, ...this.#listeners], report);
     const { world, roles } = this.deployment.ensemble;
     this.world = world;
-    this.#wrongStep = new WrongStep({
-      failFast: scenario.failFast === true,
-      report,
-      isWaived: () => this.violation !== undefined,
-      now: () => this.now,
-      stopChecks: () => this.checks.stop(),
-    });
-    this.checks = new ProcedureChecks(scenario, this.deployment, this.truth, this.#wrongStep);
+    this.checks = new ProcedureChecks(scenario, this.deployment, this.truth, this.verdict);
     this.reader = new FileReader(scenario.config, scenario.oneVolume);
     this.histories = new Histories(this.reader, (server) => world.host(server).disk, report);
     const history = new ClientHistory(
@@ -117,10 +112,6 @@ export class ProcedureRun {
     return Math.floor(this.world.now / MICROS_PER_MILLI);
   }
 
-  readonly report: ReportViolation = (invariant, what) => {
-    this.violation ??= { invariant, what, at: this.now };
-  };
-
   logAction(clause: string): void {
     this.world.note(OPERATOR, clause);
     for (const listener of this.#listeners) listener.onLog?.(OPERATOR, "info", clause, undefined);
@@ -144,21 +135,21 @@ export class ProcedureRun {
   runTo(until: Millis, condition: () => boolean = () => false): boolean {
     let nextPoll = 0;
     const when = (): boolean => {
-      if (this.violation !== undefined) return true;
+      if (this.verdict.isOver) return true;
       if (this.world.now < nextPoll) return false;
       nextPoll = this.world.now + POLL_MICROS;
       return condition();
     };
     const end = this.world.run({ until, events: EVENTS_MAX, when });
-    if (end === "events") this.report("L1", "the run exceeds its event limit");
-    return end === "when" && this.violation === undefined;
+    if (end === "events") this.report("L1", finding`the run exceeds its event limit`);
+    return end === "when" && !this.verdict.isOver;
   }
 
   /** Runs until `condition` holds. False after a violation, or if it still does not hold long after all faults healed. */
   waitFor(condition: () => boolean): boolean {
     const recoveryLimit = recoveryLimitOf(this.scenario);
     if (!this.isHealed && this.runTo(this.now + recoveryLimit, condition)) return true;
-    if (this.violation !== undefined) return false;
+    if (this.verdict.isOver) return false;
     this.heal();
     return this.runTo(this.now + recoveryLimit, condition);
   }
@@ -169,7 +160,7 @@ export class ProcedureRun {
     const { unchecked } = this.checks;
     return {
       hash,
-      ...this.#wrongStep.verdict(this.violation),
+      ...this.verdict.result(),
       events,
       lasted: this.now,
       premises,

@@ -10,6 +10,7 @@ import { currentFiles, replaceData, withCorruptSnapshots } from "./files.ts";
 import { ProcedureRun } from "./procedure-run.ts";
 import type { ProcedureStep } from "../../scenario/procedure.ts";
 import { formatStep } from "../../scenario/procedure.ts";
+import { finding } from "../../base/finding.ts";
 
 /** The interval at which the operator repeats a reconfiguration that has not taken effect. */
 const RECONFIG_RETRY = 200;
@@ -20,7 +21,7 @@ export function runProcedure(scenario: Scenario, options: RunOptions): Report {
   for (const step of scenario.procedure!.steps) {
     const { at = 0, after = 0 } = step;
     if (at > run.now || after > 0) run.runTo(Math.max(at, run.now + after));
-    if (run.violation !== undefined) break;
+    if (run.verdict.isOver) break;
     const clause = formatStep(step);
     if (clause !== undefined) run.logAction(clause);
     runStep(run, step, backups);
@@ -92,7 +93,7 @@ function stop(run: ProcedureRun, servers: readonly string[], isGraceful: boolean
     }
     return hosts.every((host) => !host.running);
   };
-  if (isGraceful && !run.waitFor(haveStopped)) run.report("L1", "a server does not stop when asked to");
+  if (isGraceful && !run.waitFor(haveStopped)) run.report("L1", finding`a server does not stop when asked to`);
   // This also cancels the restart after a fault.
   for (const host of hosts) host.crash(undefined, run.world.fork("kill"));
 }
@@ -108,7 +109,7 @@ function replace(run: ProcedureRun, server: string, files: Files): void {
 function write(run: ProcedureRun, servers: readonly string[], count: number, every: number | undefined): void {
   const job = run.writers.run(servers, run.writers.creates(count, every ?? 0));
   if (every !== undefined) return;
-  if (!run.waitFor(job.isDone)) run.report("L1", "a client is not served");
+  if (!run.waitFor(job.isDone)) run.report("L1", finding`a client is not served`);
   job.end();
 }
 
@@ -126,7 +127,7 @@ function reconfigure(run: ProcedureRun, servers: readonly string[]): void {
     servers,
     Array.from({ length: 200 }, (_, i) => ({ ...request, at: i * RECONFIG_RETRY })),
   );
-  if (!run.waitFor(isStored)) run.report("H5", "a reconfiguration does not take effect on all of its voters");
+  if (!run.waitFor(isStored)) run.report("H5", finding`a reconfiguration does not take effect on all of its voters`);
   job.end();
   // Removed servers stay up until these files would survive a power loss.
   for (const server of servers) run.world.host(server).disk.flush();

@@ -1,6 +1,6 @@
 /** The clients of an operator's procedure (client2 uses a cloned ensemble). Each job's process has seen no zxid. */
 import type { Millis } from "../../../core/actor.ts";
-import type { ReportViolation } from "../../base/report-violation.ts";
+import type { ReportViolation } from "../../base/finding.ts";
 import type { Simulator } from "../../faults/simulator.ts";
 import { clientAddressOf } from "../../ensemble/ensemble.ts";
 import type { Scenario } from "../../scenario/scenario.ts";

@@ -17,6 +17,9 @@ import type { Act, Step } from "../steps.ts";
 import { isPossibleUnder } from "./chroot.ts";
 import { credentialsFor, LibrarySession } from "./session.ts";
 import type { Caller, Traffic } from "./traffic.ts";
+import type { Finding } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
+import type { InvariantId } from "../../base/invariants.ts";
 
 export interface LibraryClientOptions extends ScenarioClientOptions {
   readonly chroot?: string | undefined;
@@ -62,7 +65,8 @@ export class LibraryClient implements ScenarioClient {
     const { name, history } = options;
     this.#options = options;
     this.#program = options.program;
-    const report = (invariant: string, what: string): void => options.report(invariant, `${name} ${what}`);
+    const report = (invariant: InvariantId, found: Finding | string): void =>
+      options.report(invariant, finding`${{ host: name }} ${found}`);
     this.#caller = { name, history, users: [], lastZxid: 0, report };
   }
 

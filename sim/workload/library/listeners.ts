@@ -6,10 +6,12 @@ import type { WatchEvent, WatcherType, WatchListener } from "../../../core/clien
 import { isFinal } from "../../../core/client/events.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
 import type { Watch } from "../watches.ts";
-import { formatWatch, isPersistent, REMOVES } from "../watches.ts";
+import { isPersistent, REMOVES } from "../watches.ts";
 import type { Listener, Observation } from "./caller-log.ts";
 import type { ServerWatches } from "./server-watches.ts";
 import type { Caller } from "./traffic.ts";
+import { mentionWatch } from "../watches.ts";
+import { finding } from "../../base/finding.ts";
 
 export class Listeners {
   readonly #caller: Caller;
@@ -34,17 +36,17 @@ export class Listeners {
     const caller = this.#caller;
     if (listener === undefined || !this.#active.has(listener)) {
       const watch =
-        listener === undefined ? "a watch that is not set" : `its ${formatWatch(listener)}, which has ended`;
-      caller.report("K2", `got ${type} for ${watch}`);
+        listener === undefined ? "a watch that is not set" : finding`its ${mentionWatch(listener)}, which has ended`;
+      caller.report("K2", finding`got ${type} for ${watch}`);
       return undefined;
     }
     if (type === "none" && !isFinal(state)) {
-      if (!isPersistent(listener)) caller.report("K2", `was told of a gap in its ${formatWatch(listener)}`);
+      if (!isPersistent(listener)) caller.report("K2", finding`was told of a gap in its ${mentionWatch(listener)}`);
       return void this.#log.push({ kind: "gap", listener });
     }
     const isRemoval = type.endsWith("WatchRemoved");
     if (isRemoval && !this.#leaving.includes(listener))
-      caller.report("K2", `got ${type} for its ${formatWatch(listener)}, which it has not removed`);
+      caller.report("K2", finding`got ${type} for its ${mentionWatch(listener)}, which it has not removed`);
     if (isRemoval || type === "none") {
       this.#active.delete(listener);
       return void this.#log.push({ kind: "ended", listener });
@@ -67,9 +69,9 @@ export class Listeners {
       for (const one of named) this.#leaving.splice(this.#leaving.indexOf(one), 1);
       const left = named.find((one) => this.#active.has(one));
       if (left !== undefined)
-        this.#caller.report("K2", `removed its ${formatWatch(left)}, but the listener was not told`);
+        this.#caller.report("K2", finding`removed its ${mentionWatch(left)}, but the listener was not told`);
       if (isRemoved && named.length === 0)
-        this.#caller.report("K2", `removed a watch on ${path} that it does not have`);
+        this.#caller.report("K2", finding`removed a watch on ${{ watch: path }} that it does not have`);
     };
     return { only: oldest ? named[0] && this.#active.get(named[0]) : undefined, settled };
   }
@@ -77,7 +79,8 @@ export class Listeners {
   /** A watch that the server lacks is wrong at once, although a later call may set it again before any change. */
   checkAllSet(watches: ServerWatches): void {
     const missing = watches.findMissing(this.#active.keys());
-    if (missing !== undefined) this.#caller.report("K2", `has a ${formatWatch(missing)} that its server does not have`);
+    if (missing !== undefined)
+      this.#caller.report("K2", finding`has a ${mentionWatch(missing)} that its server does not have`);
   }
 
   has({ kind, path }: Watch): boolean {
@@ -86,6 +89,7 @@ export class Listeners {
 
   checkAllEnded(): void {
     const [left] = this.#active.keys();
-    if (left !== undefined) this.#caller.report("K2", `ended its session, but its ${formatWatch(left)} was not told`);
+    if (left !== undefined)
+      this.#caller.report("K2", finding`ended its session, but its ${mentionWatch(left)} was not told`);
   }
 }

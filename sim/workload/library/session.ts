@@ -27,6 +27,8 @@ import { operationOf } from "./operations.ts";
 import { SessionFields } from "./session-fields.ts";
 import type { Caller, PendingCall } from "./traffic.ts";
 import { Traffic } from "./traffic.ts";
+import { pathsOf } from "../history.ts";
+import { finding } from "../../base/finding.ts";
 
 /** These are called during an event, so they must not call back into the session. */
 export interface SessionObserver {
@@ -310,7 +312,9 @@ export class LibrarySession {
   }
 
   #reportCall(request: Request, what: string): void {
-    this.#caller.report("K1", `${formatAct(request)}, and ${what}`);
+    const sent = this.#caller.history.calls.findLast((call) => call.request === request);
+    const act = { request: sent, paths: pathsOf({ request }), as: formatAct(request) };
+    this.#caller.report("K1", finding`${act}, and ${what}`);
   }
 
   /** A context that records the library's packets. It has only the members that the library uses. */

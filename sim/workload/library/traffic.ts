@@ -32,6 +32,9 @@ import type {
   RequestHeader,
   WatcherEvent,
 } from "../../../core/protocol/headers.ts";
+import type { Finding } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
+import type { InvariantId } from "../../base/invariants.ts";
 
 export interface PendingCall {
   readonly request: Request;
@@ -46,7 +49,7 @@ export interface Caller {
   users: readonly string[];
   lastZxid: number;
   /** Reports a violation, with the client's name as a prefix. */
-  report(invariant: string, what: string): void;
+  report(invariant: InvariantId, found: Finding | string): void;
 }
 
 const scratch = new Writer();
@@ -163,7 +166,7 @@ export class Traffic implements ClientPackets {
     const due = sent !== undefined && "watches" in sent ? Xids.setWatches : sent?.xid;
     if (sent === undefined || due !== xid) return caller.report("C2", `got a reply to xid ${xid} instead of ${due}`);
     if (zxid > 0 && zxid < caller.lastZxid)
-      caller.report("C3", `got a reply with zxid ${zxid} after zxid ${caller.lastZxid}`);
+      caller.report("C3", finding`got a reply with zxid ${{ zxid }} after zxid ${{ zxid: caller.lastZxid }}`);
     caller.lastZxid = Math.max(caller.lastZxid, zxid);
     this.#fields.received(zxid, xid > 0);
     if ("watches" in sent) {

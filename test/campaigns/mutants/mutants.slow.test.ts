@@ -6,7 +6,7 @@ import type { Mutants } from "../../../core/mutants.ts";
 import { MUTANTS, STORAGE_MUTANTS } from "../../../core/mutants.ts";
 import type { Scenario } from "../../../sim/index.ts";
 import { runScenario } from "../../../sim/index.ts";
-import { invariantOf } from "../../../sim/checkers/invariants.ts";
+import { invariantOf } from "../../../sim/base/invariants.ts";
 import { ROOT } from "../../support/project.ts";
 import { importsOf } from "../../support/tidy.ts";
 import { writtenFor } from "./by-hand.ts";

@@ -31,7 +31,7 @@ function violationsIn(
     logs: new Logs(root),
     began: 100,
     tip: 0,
-    report: (invariant, what) => void violations.push(`${invariant}: ${what}`),
+    report: (invariant, { text }) => void violations.push(`${invariant}: ${text}`),
   });
   return violations;
 }

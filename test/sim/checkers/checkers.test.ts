@@ -173,8 +173,7 @@ test("a snapshot is durable only if it is complete and synced, also when it repl
 
 test("reports a leader that skips a proposal, although its learners tolerate the gap (A3)", () => {
   const script = history();
-  const fields = { zxid: "0x200000003", expected: "0x200000002", invalid: "order" };
-  script.checkers.listener.log!("c", "warn", "any text", fields);
+  for (const observer of script.checkers.observers) observer.onRefused?.("c", "order", "any text");
   expect(script.violations).toEqual(['A3: c reports "any text"']);
 });
 

@@ -4,19 +4,22 @@ import { Fallbacks } from "../../../sim/checkers/fallbacks.ts";
 import { drawConformance } from "../../../sim/explore/draw-conformance.ts";
 import { runScenario } from "../../../sim/index.ts";
 import { EventScript } from "../../support/event-script.ts";
+import { logRefusal } from "../../../core/base/invalid.ts";
+import { HostFacts, observersOf } from "../../../sim/world/host/observer.ts";
 
 test.each([
   [{ invalid: "file", reason: "why" }, ['L4: a reports "any text: why", which no fault explains']],
   [{ invalid: "message" }, ['L4: a reports "any text", which no fault explains']],
   [{ failure: "why" }, ['L4: a reports "any text: why", which no fault explains']],
-  [{ reason: "malformed" }, []],
-])("L4 judges a log line by its fields %j", (fields, expected) => {
+  [{ invalid: "order" }, []],
+])("L4 judges a refusal with the fields %j", (fields, expected) => {
   const violations: string[] = [];
   const { truth } = new EventScript().checkers;
-  const fallbacks = new Fallbacks(truth, (id, what) => void violations.push(`${id}: ${what}`));
-  fallbacks.log("a", "debug", "any text", fields);
+  const fallbacks = new Fallbacks(truth, (id, { text }) => void violations.push(`${id}: ${text}`));
+  const facts = new HostFacts("a", observersOf(fallbacks));
+  logRefusal(facts, "debug", "any text", fields);
   truth.noteDamage("a");
-  fallbacks.log("a", "debug", "a fault explains this", fields);
+  logRefusal(facts, "debug", "a fault explains this", fields);
   expect(violations).toEqual(expected);
 });
 

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { INVARIANTS } from "../../../sim/checkers/invariants.ts";
+import { INVARIANTS } from "../../../sim/base/invariants.ts";
 
 const SIM = fileURLToPath(new URL("../../../sim/", import.meta.url));
 /** The `expect` of the standalone run takes no id. */

@@ -30,7 +30,7 @@ function violations(change: (calls: readonly Call[]) => void): string[] {
   const reported: string[] = [];
   searchForOrder(
     history,
-    (invariant, what) => void reported.push(`${invariant}: ${what}`),
+    (invariant, { text }) => void reported.push(`${invariant}: ${text}`),
     () => {},
   );
   return reported;

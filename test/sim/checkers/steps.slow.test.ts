@@ -32,7 +32,7 @@ test.each([
   ["missed-changes-untold", "W5", "Rewatch"],
 ] as const)("the planted bug %s violates %s at the action %s", (name, invariant, action) => {
   // This checker reports I9 at the same moment.
-  const following = vi.spyOn(Following.prototype, "fact").mockImplementation(() => {});
+  const following = vi.spyOn(Following.prototype, "onRole").mockImplementation(() => {});
   onTestFinished(() => following.mockRestore());
   const run = (seed: number) =>
     runScenario({ ...writtenFor(name)!, seed, failFast: true }, { mutants: new Set([name]), brief: true }).violation;

@@ -26,7 +26,7 @@ test("a restore that is noted after its snapshot has its final name is a violati
 test("a cycle of predecessors is reported, and is no history", () => {
   const { agreement, found } = checking();
   const [first, second] = [zxidOf(1, 1), zxidOf(1, 2)];
-  for (const zxid of [first, second, first]) agreement.fact("server1", "applied", zxid, 0);
+  for (const zxid of [first, second, first]) agreement.onApplied("server1", zxid, 0);
   expect(found).toEqual(["I6"]);
   expect(agreement.historyUpTo(second, new Map([first, second].map((zxid) => [zxid, {}])))).toBeUndefined();
   expect(agreement.contains(second, 0)).toBeUndefined();

@@ -67,8 +67,8 @@ test.each([
   ['F5 .*next" before', unsynced(/^rename .*zoo\.cfg\.tmp/)],
   ['F5 .*"start', changing(/^syncDirectory data/, () => ({ name: "other" }))],
 ])("files: %s", (expected, plant) => {
-  returning(RecoveryCheck, "did")();
-  returning(WholeState, "fact")();
+  returning(RecoveryCheck, "onDiskOp")();
+  returning(WholeState, "compare")();
   plant();
   const { violation } = runScenario(WRITES_ALL_FILES);
   expect(`${violation?.invariant} ${violation?.what}`).toMatch(new RegExp(expected));

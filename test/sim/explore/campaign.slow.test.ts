@@ -18,7 +18,7 @@ import { FOCUSES } from "../../../sim/explore/dense-focuses.ts";
 import { drawDense } from "../../../sim/explore/draw-dense.ts";
 import { SeedSearch } from "../../../sim/explore/search-seed.ts";
 import { CROSSINGS } from "../../../sim/run/crossings.ts";
-import { MARKS, LOG_MARKS } from "../../../sim/run/marks.ts";
+import { MARKS } from "../../../sim/run/marks.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
 import { fullTest, sized } from "../../support/size.ts";
 import { fingerprintRuns } from "../../../sim/explore/fingerprint.ts";
@@ -259,9 +259,3 @@ test("the determinism check reports the first event that differs because of unse
   expect(findNondeterminism(scenario, runScenario(scenario), {})).toBeUndefined();
 });
 
-test("every log message that coverage tracking looks for exists in the server's source", () => {
-  const sources = readdirSync("core", { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".ts"));
-  const core = sources.map((name) => readFileSync(`core/${name}`, "utf8")).join("");
-  expect(LOG_MARKS.filter(([part]) => !core.includes(part))).toEqual([]);
-  expect(LOG_MARKS.filter(([, mark]) => !MARKS.includes(mark))).toEqual([]);
-});

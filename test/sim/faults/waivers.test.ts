@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
 import { waiversFor } from "../../../sim/scenario/bounds.ts";
 import { waiversOf } from "../../../sim/faults/waivers.ts";
-import { mustHold } from "../../../sim/checkers/waivers/must-hold.ts";
+import { mustHold } from "../../../sim/checkers/waivers/exceptions.ts";
 import type { Stage } from "../../../sim/faults/fault-kind.ts";
 import { drawFaults } from "../../../sim/faults/schedule.ts";
 import type { Fault, ScheduledFault } from "../../../sim/index.ts";

@@ -10,6 +10,8 @@ import { Ensemble, readScenario, runScenario, scenario, writeScenario } from "..
 import { WaiverTracker } from "../../../sim/checkers/waivers/tracker.ts";
 import { PROBE_NAMES } from "../../../sim/scenario/probe-names.ts";
 import { crashAt, faultAt } from "../../../sim/faults/records.ts";
+import { Verdict } from "../../../sim/run/verdict.ts";
+import { finding } from "../../../sim/base/finding.ts";
 
 const brief = true;
 const sizes = { bytes: 200, nodes: 1, txns: 2 };
@@ -110,11 +112,16 @@ test.each([
 test("an observer's lost disk relaxes the invariants for that observer only", () => {
   const loss = faultAt(0, { kind: "loseDisk", host: "server4", down: 1 });
   const waivers = new WaiverTracker(scenario({ observers: 1, faults: [loss] }), () => expect.unreachable(), undefined);
-  expect(waivers.excuses("D4", "server4 recovered less")).toBe(false);
+  const excuses = (invariant, server) => {
+    const verdict = new Verdict({ now: () => 0, circumstancesAt: (...found) => waivers.circumstancesAt(...found) });
+    verdict.report(invariant, finding`${{ host: "server4" }} is ahead of ${{ server }}`);
+    return !verdict.isOver;
+  };
+  expect(excuses("D4", "server4")).toBe(false);
   waivers.onFault(loss.fault, loss.fault);
-  expect(waivers.excuses("D4", "server4 recovered less")).toBe(true);
-  expect(waivers.excuses("D4", "server1 recovered less")).toBe(false);
-  expect(waivers.excuses("Q1", "server1 committed alone")).toBe(false);
+  expect(excuses("D4", "server4")).toBe(true);
+  expect(excuses("D4", "server1")).toBe(false);
+  expect(excuses("Q1", "server1")).toBe(false);
 });
 
 test.each([

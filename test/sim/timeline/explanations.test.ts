@@ -24,6 +24,7 @@ import { buildTimeline, formatTimeline } from "../../../sim/timeline/timeline.ts
 import { NO_CONN } from "../../../sim/world/network/endpoint.ts";
 import { countFrom } from "../../../testing/tree.ts";
 import { recordScenario, withCauses } from "../../../viewer/record/scenario.ts";
+import { withSubjects } from "../../../sim/timeline/subjects-in-text.ts";
 
 const POWER_LOSS = findScenario("power-loss-at-current-epoch-write")!.scenario;
 const planted = (name: MutantName) => new Set([name]);
@@ -59,7 +60,7 @@ test.each([
   ["xid 8 of client1 was ordered too early", "reads /n7"],
   ["client1 never heard of its watch on /n3", "/n3 with a watch"],
   ["client1 reads /n9 and gets nothing", "reads /n9"],
-])("timeline: among many requests, lists the one in the violation %s", (what, line) => {
+])("timeline: among many requests, lists the one that a text names: %s", (what, line) => {
   const steps = Array.from(
     { length: 30 },
     (_, i) => ({ at: 100, op: "getData", path: `/n${i}`, watch: i === 3 }) as const,
@@ -67,7 +68,8 @@ test.each([
   const busy = scenario({ clients: [{ steps }], phases: [], calmAt: 300 });
   const log = new EventLog();
   runScenario(busy, { listeners: [log], attach: log.attach });
-  const { lines } = buildTimeline(busy, log, { violation: { invariant: "C1", what, at: 290 }, end: "" }, {});
+  const violation = withSubjects({ invariant: "a user's property", what, at: 290 }, ["client1"], log.history);
+  const { lines } = buildTimeline(busy, log, { violation, end: "" }, {});
   expect(lines.filter(({ text }) => text.includes("/n")).map(({ text }) => text)).toEqual([
     expect.stringContaining(line),
   ]);

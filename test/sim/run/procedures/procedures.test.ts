@@ -55,7 +55,7 @@ test("the checkers report an ensemble that loses its leader, without a fault, wh
     ensemble.world,
     ["clone"],
     () => false,
-    (_, what) => void found.push(what),
+    (_, { text }) => void found.push(text),
   );
   ensemble.host("server3").requestStop();
   ensemble.until(() => found.length > 0, 100);

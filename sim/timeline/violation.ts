@@ -5,42 +5,43 @@
 import { formatZxid } from "../base/names.ts";
 import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
-import { invariantOf, labelOf } from "../checkers/invariants.ts";
-import { copyIn } from "../checkers/recovery-check/copy-in.ts";
+import { invariantOf, labelOf } from "../base/invariants.ts";
 import type { Violation } from "../run/report.ts";
 import type { EventLog, RunEvent } from "./event-log.ts";
 import type { Call } from "../workload/history.ts";
-import { namedCalls } from "./named-calls.ts";
 import type { Operation, Operations } from "./operations.ts";
 import { list, seconds, sentence } from "../base/text.ts";
+import { sessionText } from "../base/finding.ts";
 
-/** A zxid as violations write it. The lookbehind excludes a session with its timeout. */
-const ZXID = /(?<![.\w])([0-9a-f]+):([0-9a-f]+)\b/g;
-const WORD = /\w+/g;
-const SESSION = /\b\d+\.\d+\b/g;
 const TXNS_MAX = 4;
 const EXPIRIES_MAX = 4;
 
 /** The transactions, requests and clients that a violation names. */
-export class Subjects {
+export class NamedOperations {
   readonly operations: readonly Operation[];
   readonly #clients: ReadonlySet<string>;
-  readonly #calls: ReadonlySet<Call>;
+  readonly #calls: ReadonlySet<Call | undefined>;
   readonly #at: number;
   readonly #expiries = new Map<string, Set<Operation>>();
 
-  constructor({ what, at }: Violation, operations: Operations, calls: readonly Call[]) {
+  constructor({ subjects = {}, at }: Violation, operations: Operations, calls: readonly Call[]) {
+    const { zxids = [], hosts = [], sessions = [], watches = [], requests = [] } = subjects;
     this.#at = at;
-    const zxids = Array.from(what.matchAll(ZXID), ([, epoch, counter]) => zxidOf(epoch!, counter!));
-    this.operations = [...new Set(zxids)].flatMap((zxid) => operations.ofZxid(zxid) ?? []);
-    const clients = new Set(what.match(WORD)?.filter((word) => operations.clients.has(word)));
-    for (const session of what.match(SESSION) ?? []) {
-      const owner = operations.ownerOf(session);
-      if (owner !== undefined) clients.add(owner);
-    }
-    this.#clients = clients;
+    this.operations = zxids.flatMap((zxid) => operations.ofZxid(zxid) ?? []);
+    const owners = sessions.flatMap((session) => operations.ownerOf(session) ?? []);
+    const clients = [...hosts.filter((host) => operations.clients.has(host)), ...owners];
+    this.#clients = new Set(clients);
     const sent = calls.filter(({ asked }) => asked < (at + 1) * MICROS_PER_MILLI);
-    this.#calls = namedCalls(what, clients, sent);
+    const lastWatching = (path: string, client?: string): Call | undefined =>
+      sent.findLast((call) => call.client === (client ?? call.client) && setsWatch(call, path));
+    this.#calls = new Set([
+      ...requests.map(({ session, xid }) =>
+        sent.findLast((one) => one.xid === xid && sessionText(one.session) === session),
+      ),
+      ...watches.flatMap((path) =>
+        clients.length > 0 ? clients.map((one) => lastWatching(path, one)) : lastWatching(path),
+      ),
+    ]);
   }
 
   /** Always listed: these transactions and requests, the reply at the time of the violation, and the clients' first session expiries. */
@@ -64,14 +65,14 @@ function isAt(instant: Micros, at: number): boolean {
   return Math.floor(instant / MICROS_PER_MILLI) === at;
 }
 
-function zxidOf(epoch: string, counter: string): number {
-  return Number.parseInt(epoch, 16) * 0x1_0000_0000 + Number.parseInt(counter, 16);
+function setsWatch({ request }: Call, path: string): boolean {
+  return (request.op === "addWatch" || ("watch" in request && request.watch === true)) && request.path === path;
 }
 
 /** The violation and the history of its txns, as paragraphs. */
 export function formatVerdict(
-  { invariant, what }: Violation,
-  subjects: Subjects,
+  { invariant, what, subjects = {} }: Violation,
+  named: NamedOperations,
   events: readonly RunEvent[],
   { truth }: EventLog,
   servers: readonly string[],
@@ -82,10 +83,9 @@ export function formatVerdict(
     holds === undefined
       ? [sentence(`${invariant}: ${what}`, [invariant])]
       : [`${labelOf(invariant)} is violated: ${sentence(what)}`, `Invariant: ${holds}`];
-  const copy = copyIn(what);
-  if (copy !== undefined)
-    lines.push(`The run has no such crash: recovery was tried on a crashed copy of ${copy.host}'s disk.`);
-  for (const operation of subjects.operations.slice(0, TXNS_MAX)) {
+  if (subjects.copiedAfter !== undefined)
+    lines.push(`The run has no such crash: recovery was tried on a crashed copy of ${subjects.server}'s disk.`);
+  for (const operation of named.operations.slice(0, TXNS_MAX)) {
     const holders = servers.filter((server) => truth.holds(server, operation.zxid));
     const disks = holders.length === 0 ? "It is not durable on any server." : `It is now durable on ${list(holders)}.`;
     lines.push(`${formatZxid(operation.zxid)}: ${operation.what}. ${historyOf(operation, events)}${disks}`);

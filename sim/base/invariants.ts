@@ -1,6 +1,6 @@
 /** The invariants that the checkers enforce. Where an id comes from a paper or a specification, its checker cites it. */
 export interface Invariant {
-  readonly id: string;
+  readonly id: InvariantId;
   readonly name: string;
   /** The rule as a sentence. */
   readonly holds: string;
@@ -151,8 +151,11 @@ const TABLE = {
   L2: ["no unexpected exit", "No server exits on its own, whatever it receives."],
 } as const;
 
+/** The id of an invariant. `unexpected result` is a reply that a step of the scenario does not expect. */
+export type InvariantId = keyof typeof TABLE | "unexpected result";
+
 export const INVARIANTS: readonly Invariant[] = Object.entries(TABLE).map(([id, [name, holds]]) => ({
-  id,
+  id: id as InvariantId,
   name,
   holds,
 }));
