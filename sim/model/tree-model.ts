@@ -22,9 +22,8 @@ import { utf8Length } from "../../core/jute/utf8.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../core/tree/paths.ts";
-import { formatZxid } from "../base/names.ts";
 import { dataOf } from "./quota-model.ts";
-import type { Finding } from "../base/finding.ts";
+import type { Finding, Mention } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
 
 export interface ModelNode {
@@ -308,10 +307,10 @@ function isSame(one: Value, other: Value): boolean {
   return formatField("acl", one) === formatField("acl", other);
 }
 
-function formatField(field: Field, value: Value): string {
+function formatField(field: Field, value: Value): Mention | string {
   if (value instanceof Uint8Array) return `${value.length} bytes with the CRC ${crc32(value, 0, value.length)}`;
   if (typeof value === "object" && value !== null) return formatAcl(value);
-  return field.endsWith("zxid") ? formatZxid(Number(value)) : String(value);
+  return field.endsWith("zxid") ? { zxid: Number(value) } : String(value);
 }
 
 export function formatAcl(acl: readonly Acl[]): string {

@@ -251,7 +251,7 @@ export class TimelineBuilder {
       server.sync = undefined;
     }
     for (const [leader, hosts] of voters) {
-      this.#interval.add(when, `${list(hosts)} elect${hosts.length === 1 ? "s" : ""} ${leader}`);
+      this.#interval.add(when, `${list(hosts.toSorted(byName))} elect${hosts.length === 1 ? "s" : ""} ${leader}`);
     }
   }
 

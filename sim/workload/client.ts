@@ -294,7 +294,10 @@ export class SimClient implements ScenarioClient {
     // As in Java, an auth packet is answered at once, ahead of pending requests.
     const [call] = this.#sent.splice(xid === Xids.auth ? this.#sent.findIndex((sent) => sent.xid === xid) : 0, 1);
     if (call?.xid !== xid)
-      return this.#report("C2", finding`got a reply to xid ${xid} instead of ${call ? { request: call } : "none"}`);
+      return this.#report(
+        "C2",
+        finding`got a reply to xid ${{ request: call && { ...call, xid }, as: `${xid}` }} instead of ${call ? { request: call } : "none"}`,
+      );
     // A request that fails before it becomes a txn is answered with the server's last zxid, or with none.
     if (zxid > 0 && zxid < this.#lastZxid)
       this.#report("C3", finding`got a reply with zxid ${{ zxid }} after zxid ${{ zxid: this.#lastZxid }}`);

@@ -20,7 +20,7 @@ import { covers, isPersistent, formatWatch, triggers, watchOf } from "../../work
 import type { HistoryOptions } from "./check-history.ts";
 import type { Count } from "./txns.ts";
 import { hasClass } from "../../workload/steps.ts";
-import type { Finding, ReportViolation } from "../../base/finding.ts";
+import type { Finding, Mention, ReportViolation } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
 
 /** These errors of a read do not depend on the tree. */
@@ -208,12 +208,13 @@ export class ReadsAndWatches {
 }
 
 /** For a violation: the session's matching watches, and its reconnects since it last set one of them. */
-function describeWatches({ connections, at, next }: ClientCursor, matches: (watch: Watch) => boolean): string {
+function describeWatches({ connections, at, next }: ClientCursor, matches: (watch: Watch) => boolean): Mention {
   const watches = new Set<string>();
-  let reconnects: string[] = [];
-  for (const [i, { session, server, began, heard }] of connections.slice(0, at + 1).entries()) {
+  let reconnects: Connection[] = [];
+  for (const [i, connection] of connections.slice(0, at + 1).entries()) {
+    const { session, heard } = connection;
     if (session !== connections[at]!.session) continue;
-    reconnects.push(`to ${server} at ${Math.floor(began / 1000)} ms`);
+    reconnects.push(connection);
     for (const one of i === at ? heard.slice(0, next) : heard) {
       const watch = one.kind === "reply" ? watchOf(one.call) : undefined;
       if (watch === undefined || !matches(watch)) continue;
@@ -221,6 +222,8 @@ function describeWatches({ connections, at, next }: ClientCursor, matches: (watc
       reconnects = [];
     }
   }
-  if (watches.size === 0) return " (the session set no watch there)";
-  return ` (${[...watches].join(", ")}; ${reconnects.length === 0 ? "no reconnect since" : `reconnected ${reconnects.join(", ")}`})`;
+  if (watches.size === 0) return { as: " (the session set no watch there)" };
+  const moves = reconnects.map(({ server, began }) => `to ${server} at ${Math.floor(began / 1000)} ms`).join(", ");
+  const since = moves === "" ? "no reconnect since" : `reconnected ${moves}`;
+  return { hosts: reconnects.map(({ server }) => server), as: ` (${[...watches].join(", ")}; ${since})` };
 }
