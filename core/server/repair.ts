@@ -44,7 +44,7 @@ export const REPAIR_WAITING =
 export const REPAIR_OF_EMPTY =
   "this server has no history, but may have had one: it does not vote until a leader has repaired it";
 
-export const REPAIR_OF_SEEDED =
+const REPAIR_OF_SEEDED =
   "this server was given data, but the others have a history of their own: it does not vote until it has theirs";
 
 const REPAIR_OF_OTHER =

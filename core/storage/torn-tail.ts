@@ -27,7 +27,7 @@ import { intAt } from "./snapshot-body.ts";
 import { zxidIn } from "./txn-log-reader.ts";
 import { filledEnd } from "./zeros.ts";
 
-export const TORN_TAIL_CUT = "cut off the end of a transaction log that a power loss interrupted";
+const TORN_TAIL_CUT = "cut off the end of a transaction log that a power loss interrupted";
 
 const SECTOR_BYTES = 512;
 /** A tail with more bytes, or with txns further apart in time, cannot all have been waiting for one sync. */

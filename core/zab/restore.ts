@@ -33,7 +33,7 @@ export interface RestoreRequest {
   done(outcome: RestoreOutcome): void;
 }
 
-export const RESTORE_FINISHED = "restored a snapshot";
+const RESTORE_FINISHED = "restored a snapshot";
 export const ANOTHER_RESTORE = "another restore is in progress";
 
 type State =

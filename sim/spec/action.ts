@@ -2,10 +2,11 @@
  * The form of the specification: an action is enabled if all its guards hold, and then its effect changes the state.
  * Read state.ts next, then election, discovery, synchronization, broadcast, storage and sessions.
  */
-import type { InvariantId } from "../base/invariants.ts";
+type Invariant = "A3" | "C3" | "D2" | "D3" | "D4" | "D5" | "D8" | "E2" | "I1" | "I2" | "I6" | "I9" | "Q1" | "Q2" | "R1" | "S1" | "W10" | "W5" | "Z1";
+
 export interface Guard<Args, State> {
   /** The id under which a violation is reported (docs/invariants.md). */
-  readonly invariant: InvariantId;
+  readonly invariant: Invariant;
   readonly rule: string;
   /** A guarantee breaks without it, which test/sim/spec shows. */
   readonly isNecessary: boolean;
@@ -21,7 +22,7 @@ export interface Action<Args, State> {
 }
 
 /** A guard that the guarantees depend on. */
-export function needs<A, S>(invariant: InvariantId, rule: string, holds: (args: A, state: S) => boolean): Guard<A, S> {
+export function needs<A, S>(invariant: Invariant, rule: string, holds: (args: A, state: S) => boolean): Guard<A, S> {
   return { invariant, rule, isNecessary: true, holds };
 }
 
@@ -30,6 +31,6 @@ export function needsQuorum<A, S>(rule: string, holds: (args: A, state: S) => bo
 }
 
 /** A guard for the order of messages or for progress, or one that other guards back up. */
-export function expects<A, S>(invariant: InvariantId, rule: string, holds: (args: A, state: S) => boolean): Guard<A, S> {
+export function expects<A, S>(invariant: Invariant, rule: string, holds: (args: A, state: S) => boolean): Guard<A, S> {
   return { invariant, rule, isNecessary: false, holds };
 }

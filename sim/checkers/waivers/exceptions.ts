@@ -26,7 +26,7 @@ export type Reported = Circumstances & { readonly invariant: InvariantId; readon
 
 export interface Exception {
   readonly reason: string;
-  /** A file in test/sim/run/exceptions that passes only because of this row. */
+  /** A file in test/sim/checkers/waivers that passes only because of this row. */
   readonly scenario: string;
   readonly invariants: readonly InvariantId[];
   /** It needs a waiver of this kind, whose hosts `applies` then gets. */

@@ -161,7 +161,7 @@ test("replay of a saved failure says whether it reproduced, and why the run diff
   const stale = saved.replace('"hash": "', '"hash": "0');
   expect(await again(stale)).toContain("code has changed");
   expect(await again(stale.replace(/"build": ".*"/, '"build": "0.0.1+a"'))).toContain("recorded with 0.0.1+a");
-  expect(await again(saved.replace('"version": 2', '"version": 3'))).toMatch(/^2 .*needs a newer Vivarium/);
+  expect(await again(saved.replace('"version": 3', '"version": 4'))).toMatch(/^2 .*needs a newer Vivarium/);
   expect(await again(saved, { html: file })).toMatch(/^2 .*is not an HTML page/s);
   expect(readFileSync(file, "utf8")).toBe(saved);
   expect(await again(saved.replace(/^ {2}"seed".*\n/m, ""), { latencies: 30 })).toMatch(

@@ -1,5 +1,4 @@
 /** Campaigns without their threads: many seeds give one result, however they are divided among workers. */
-import { readdirSync, readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import type { Actor } from "../../../core/actor.ts";
 import { setHashKey } from "../../../core/base/keyed-hash.ts";
@@ -18,7 +17,6 @@ import { FOCUSES } from "../../../sim/explore/dense-focuses.ts";
 import { drawDense } from "../../../sim/explore/draw-dense.ts";
 import { SeedSearch } from "../../../sim/explore/search-seed.ts";
 import { CROSSINGS } from "../../../sim/run/crossings.ts";
-import { MARKS } from "../../../sim/run/marks.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
 import { fullTest, sized } from "../../support/size.ts";
 import { fingerprintRuns } from "../../../sim/explore/fingerprint.ts";

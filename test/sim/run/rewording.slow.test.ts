@@ -42,7 +42,7 @@ function conclusionsOf(scenario, mutants) {
 }
 
 const exceptional = EXCEPTIONS.map(({ scenario: name }) =>
-  readScenario(readFileSync(`test/sim/run/exceptions/${name}.json`, "utf8")),
+  readScenario(readFileSync(`test/sim/checkers/waivers/${name}.json`, "utf8")),
 );
 const planted = SCENARIOS.filter(({ mutant }) => mutant !== undefined);
 const NONE = new Set();

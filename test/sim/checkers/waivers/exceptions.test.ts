@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
-import { EXCEPTIONS } from "../../../sim/checkers/waivers/exceptions.ts";
-import { readScenario, runScenario } from "../../../sim/index.ts";
+import { EXCEPTIONS } from "../../../../sim/checkers/waivers/exceptions.ts";
+import { readScenario, runScenario } from "../../../../sim/index.ts";
 
-const DIRECTORY = "test/sim/run/exceptions";
+const DIRECTORY = "test/sim/checkers/waivers";
 
 test.each(EXCEPTIONS)("exceptions: the scenario $scenario passes only because of its row", (row) => {
   const scenario = readScenario(readFileSync(`${DIRECTORY}/${row.scenario}.json`, "utf8"));
@@ -15,5 +15,9 @@ test.each(EXCEPTIONS)("exceptions: the scenario $scenario passes only because of
 });
 
 test("exceptions: each scenario belongs to one row", () => {
-  expect(readdirSync(DIRECTORY).sort()).toEqual(EXCEPTIONS.map(({ scenario }) => `${scenario}.json`).sort());
+  expect(
+    readdirSync(DIRECTORY)
+      .filter((name) => name.endsWith(".json"))
+      .sort(),
+  ).toEqual(EXCEPTIONS.map(({ scenario }) => `${scenario}.json`).sort());
 });
