@@ -48,7 +48,9 @@ export class OwnMembers {
       OWN_MEMBERS,
       () => this.#text,
       (cx, error) =>
-        logRefusal(cx.facts, "warn", "the record of this ensemble's members could not be written", { failure: error.message }),
+        logRefusal(cx.facts, "warn", "the record of this ensemble's members could not be written", {
+          failure: error.message,
+        }),
     );
   }
 

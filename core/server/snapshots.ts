@@ -86,6 +86,9 @@ export class Snapshots {
     if (this.#state.bugs.snapshotFailureEnds) return cx.halt(EXIT_UNEXPECTED_ERROR, `no snapshot: ${failure}`);
     this.#state.stats.count("snapshot_error_count");
     cx.facts.mark?.("snapshotFailed");
-    logRefusal(cx.facts, "error", "could not write a snapshot; the older ones and the log are as they were", { file, failure });
+    logRefusal(cx.facts, "error", "could not write a snapshot; the older ones and the log are as they were", {
+      file,
+      failure,
+    });
   }
 }

@@ -115,7 +115,11 @@ function* loadNewest(
     }
     const { message, code } = outcome.error;
     facts.mark?.("snapshotSkipped");
-    logRefusal(facts, "warn", "a snapshot cannot be loaded, trying the one before", { file, reason: message, invalid: "file" });
+    logRefusal(facts, "warn", "a snapshot cannot be loaded, trying the one before", {
+      file,
+      reason: message,
+      invalid: "file",
+    });
     if (!bugs.brokenSnapshotIgnored)
       search.broken.push({ ...snapshot, error: new StorageError(`${file}: ${message}`, code) });
   }

@@ -54,7 +54,8 @@ export function observerOf(given: Observer | FactListener): Observer {
   for (const name of listener.hears ?? FACT_NAMES) {
     if (name === "role") observer.onRole = (host, role, epoch) => listener.fact(host, name, ROLE_CODES[role], epoch);
     else if (name === "synced") observer.onSynced = (host, how, at) => listener.fact(host, name, SYNC_CODES[how], at);
-    else observer[methodOf(name)] = (host: string, a: number | bigint, b: number = 0) => listener.fact(host, name, a, b);
+    else
+      observer[methodOf(name)] = (host: string, a: number | bigint, b: number = 0) => listener.fact(host, name, a, b);
   }
   return observer;
 }

@@ -194,7 +194,8 @@ export class Leader implements Role, LearnerEvents {
 
   onDeadline(cx: Context): void {
     this.#install?.job.onDeadline(cx);
-    if (cx.now >= this.#phaseEnds) this.#end(WAITED_FOR[this.#phase] ?? "too slow", this.#phase === "synchronizing" ? "initLimitPassed" : undefined);
+    if (cx.now >= this.#phaseEnds)
+      this.#end(WAITED_FOR[this.#phase] ?? "too slow", this.#phase === "synchronizing" ? "initLimitPassed" : undefined);
     if (this.isEnding) return;
     this.#broadcast?.onDeadline(cx);
     this.#learners.onDeadline(cx);
@@ -254,7 +255,9 @@ export class Leader implements Role, LearnerEvents {
    * down.
    */
   #stepDownFor(cx: Context, id: number, accepted: number): void {
-    this.#host.epochs.setAccepted(cx, accepted, () => this.#end(`server ${id} has promised epoch ${accepted} before`, "laterEpochAccepted"));
+    this.#host.epochs.setAccepted(cx, accepted, () =>
+      this.#end(`server ${id} has promised epoch ${accepted} before`, "laterEpochAccepted"),
+    );
   }
 
   #considerEpoch(cx: Context): void {

@@ -427,7 +427,10 @@ export class Learner implements Role {
         return this.#onExtension(cx, packet);
       default:
         void (type satisfies never);
-        return logRefusal(cx.facts, "warn", "the leader sent a packet of an unknown type", { type, invalid: "message" });
+        return logRefusal(cx.facts, "warn", "the leader sent a packet of an unknown type", {
+          type,
+          invalid: "message",
+        });
     }
   }
 

@@ -19,7 +19,8 @@ function violationsIn(
   ...facts: readonly (readonly [at: number, host: string, name: FactName, a: number, b?: number])[]
 ) {
   const events = new OrderedEvents();
-  for (const [at, host, name, a, b = 0] of facts) events.add(at, (observer) => deliverFact(observer, host, { name, a, b }));
+  for (const [at, host, name, a, b = 0] of facts)
+    events.add(at, (observer) => deliverFact(observer, host, { name, a, b }));
   const violations: string[] = [];
   const history = new ClientHistory(
     () => 0,

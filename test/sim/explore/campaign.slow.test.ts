@@ -256,4 +256,3 @@ test("the determinism check reports the first event that differs because of unse
   expect(lines.slice(-2).some((line) => / gambler +deadline /.test(line))).toBe(true);
   expect(findNondeterminism(scenario, runScenario(scenario), {})).toBeUndefined();
 });
-

@@ -96,7 +96,15 @@ test.each([
 ])("needless archiving of data is reported: moving snapshot.%s away violates %j", (zxid, expected) => {
   const checker = new SetAside();
   const [name, otherName] = [`data/version-2/snapshot.${zxid}`, `data/set-aside.7/version-2/snapshot.${zxid}`];
-  checker.onDiskOp("server1", { verb: "rename", op: 1 as DiskOp, name, otherName, offset: 0, length: 0, bytes: undefined });
+  checker.onDiskOp("server1", {
+    verb: "rename",
+    op: 1 as DiskOp,
+    name,
+    otherName,
+    offset: 0,
+    length: 0,
+    bytes: undefined,
+  });
   const found: string[] = [];
   checker.check([0x1_0000_0001, 0x1_0000_0002], (invariant) => void found.push(invariant));
   expect(found).toEqual(expected);
