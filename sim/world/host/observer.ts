@@ -9,13 +9,13 @@ export interface HostObserver {
   onLogged?(host: string, zxid: number): void;
   /** The server knows that all its txns up to `zxid` are durable. */
   onDurable?(host: string, zxid: number): void;
-  /** `digest` is that of the tree after the txn, modulo 2^53. */
+  /** A learner may apply a txn before it logs it. `digest` is that of the tree after the txn, modulo 2^53. */
   onApplied?(host: string, zxid: number, digest: number): void;
   onSessionOpened?(host: string, session: bigint, timeout: Millis): void;
   onSessionClosed?(host: string, session: bigint): void;
   /** The server has read its disk after a start. `zxid` is -1 if it has found no history that it can use. */
   onRecovered?(host: string, zxid: number, digest: number): void;
-  /** A member reports a role twice: with the epoch 0 when it takes the role, and with its epoch once it serves. */
+  /** A member has taken a role (`epoch` is 0), or begins to serve in it. A standalone server reports no role. */
   onRole?(host: string, role: RoleName, epoch: number): void;
   /** An election has ended on this member. `leader` is the id of the server that it chose. */
   onElected?(host: string, leader: number, epoch: number): void;
@@ -30,7 +30,10 @@ export interface HostObserver {
   onProposed?(host: string, zxid: number): void;
   /** A learner has sent the ACK of a txn. The ACK of NEWLEADER has a zxid with the counter 0. */
   onAcknowledged?(host: string, zxid: number): void;
-  /** A leader has a quorum for a txn, or a learner has received its COMMIT. A standalone server reports no commit. */
+  /**
+   * A leader has a quorum for a txn, or a learner has received its COMMIT. The COMMITs of a DIFF can come before the
+   * leader's `onEstablished`. A standalone server reports no commit.
+   */
   onCommitted?(host: string, zxid: number): void;
   /** The configuration with this version has taken effect on the member. */
   onActivated?(host: string, version: number): void;
