@@ -1,7 +1,6 @@
 /**
  * Runs a scenario on real server processes on loopback, with the simulator's clients and checkers, and the faults that
- * real processes support. Time is real, so runs are not deterministic. Violations name their invariant: L1 is liveness
- * after the faults heal (`calmAt`), L2 no unexpected exit, and E2 timely session expiry.
+ * real processes support. Time is real, so runs are not deterministic.
  */
 import fs from "node:fs";
 import os from "node:os";

@@ -1,8 +1,4 @@
-/**
- * A session expires while its server still has data to send to the client, which must be disconnected. A run must reach
- * the protocol branches in `shows` and give the client results in `told`. `mutant` is a planted bug that fails it.
- * Faults heal at `calmAt`.
- */
+/** A session expires while its server still has data to send to the client, which must be disconnected. */
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { FAST_NETWORK } from "../sim/world/network/network.ts";
 import type { ClientPlan } from "../sim/scenario/scenario.ts";

@@ -1,7 +1,4 @@
-/**
- * Scenarios with slow, full, corrupt or replaced disks. A run must reach the protocol branches in `shows` and give the
- * client results in `told`. `mutant` is a planted bug that fails it. Faults heal at `calmAt`.
- */
+/** Scenarios with slow, full, corrupt or replaced disks. */
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";

@@ -1,7 +1,5 @@
 /**
- * Scenarios in which the leader crashes, pauses or is partitioned, and a server with all committed writes takes over. A
- * run must reach the protocol branches in `shows` and give the client results in `told`. `mutant` is a planted bug that
- * fails it. A `fact` trigger fires when a server reports that protocol event. Faults heal at `calmAt`.
+ * Scenarios in which the leader crashes, pauses or is partitioned, and a server with all committed writes takes over.
  */
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";

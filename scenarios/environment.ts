@@ -1,8 +1,4 @@
-/**
- * Scenarios with observers, clock steps, and network behaviour that TCP allows. A run must reach the protocol branches
- * in `shows` and give the client results in `told`. `mutant` is a planted bug that fails it. A `twin` runs with
- * another's myid.
- */
+/** Scenarios with observers, clock steps, and network behaviour that TCP allows. */
 import { FAST_NETWORK } from "../sim/world/network/network.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";

@@ -1,9 +1,4 @@
-/**
- * Scenarios about accepted epochs, an epoch's initial history, and the ACKs of servers that reconnect. A run must reach
- * the protocol branches in `shows` and give the client results in `told`. `mutant` is a planted bug that fails it. A
- * `fact` trigger fires when a server reports that protocol event, `says` when that packet is sent. Faults heal at
- * `calmAt`.
- */
+/** Scenarios about accepted epochs, an epoch's initial history, and the ACKs of servers that reconnect. */
 import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";

@@ -1,8 +1,4 @@
-/**
- * Scenarios in which an operator changes data directories and configurations (docs/procedures.md). A run must reach the
- * protocol branches in `shows`. `mutant` is a planted bug that fails it. A `fact` trigger fires when a server reports
- * that protocol event. Faults heal at `calmAt`.
- */
+/** Scenarios in which an operator changes data directories and configurations (docs/procedures.md). */
 import type { ProcedureStep } from "../sim/scenario/procedure.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { scenario } from "../sim/scenario/scenario.ts";

@@ -1,7 +1,4 @@
-/**
- * Scenarios about reads, watch events and ordering while some servers lag. A run must reach the protocol branches in
- * `shows` and give the client results in `told`. `mutant` is a planted bug that fails it.
- */
+/** Scenarios about reads, watch events and ordering while some servers lag. */
 import type { ScheduledFault } from "../sim/faults/table.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";

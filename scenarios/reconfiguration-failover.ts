@@ -1,8 +1,4 @@
-/**
- * Scenarios that lose the leader during a reconfiguration, while the set of voters is undecided. A run must reach the
- * protocol branches in `shows` and give the client results in `told`. A `fact` trigger fires when a server reports that
- * protocol event, `says` when that packet is sent. Faults heal at `calmAt`.
- */
+/** Scenarios that lose the leader during a reconfiguration, while the set of voters is undecided. */
 import type { Millis } from "../core/actor.ts";
 import type { ScheduledFault } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";

@@ -1,8 +1,4 @@
-/**
- * Scenarios in which the membership changes under load and faults. A run must reach the protocol branches in `shows`
- * and give the client results in `told`. `mutant` is a planted bug that fails it. A `fact` trigger fires when a server
- * reports that protocol event, `says` when that packet is sent. Faults heal at `calmAt`.
- */
+/** Scenarios in which the membership changes under load and faults. */
 import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";

@@ -1,8 +1,4 @@
-/**
- * Scenarios in which a restore overlaps a crash, a partition or another restore (docs/internals/recovery.md). A run must
- * reach the protocol branches in `shows` and give the client results in `told`. `mutant` is a planted bug that fails
- * it. Faults heal at `calmAt`.
- */
+/** Scenarios in which a restore overlaps a crash, a partition or another restore (docs/internals/recovery.md). */
 import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { Step } from "../sim/workload/steps.ts";

@@ -1,8 +1,4 @@
-/**
- * Scenarios about sessions that move between servers or expire, and about their ephemeral nodes. A run must reach the
- * protocol branches in `shows` and give the client results in `told`. `mutant` is a planted bug that fails it. Faults
- * heal at `calmAt`.
- */
+/** Scenarios about sessions that move between servers or expire, and about their ephemeral nodes. */
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";

@@ -1,8 +1,4 @@
-/**
- * Scenarios with a crash or a power loss during a disk write. Acknowledged writes must survive. A run must reach the
- * protocol branches in `shows` and give the client results in `told`. `mutant` is a planted bug that fails it. A `fact`
- * trigger fires when a server reports that protocol event.
- */
+/** Scenarios with a crash or a power loss during a disk write. Acknowledged writes must survive. */
 import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";

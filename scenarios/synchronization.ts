@@ -1,8 +1,4 @@
-/**
- * Scenarios in which a leader synchronizes a learner by DIFF, TRUNC or SNAP. A run must reach the protocol branches in
- * `shows` and give the client results in `told`. `mutant` is a planted bug that fails it. A `fact` trigger fires when a
- * server reports that protocol event. Faults heal at `calmAt`.
- */
+/** Scenarios in which a leader synchronizes a learner by DIFF, TRUNC or SNAP. */
 import { FAST_NETWORK } from "../sim/world/network/network.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { Step } from "../sim/workload/steps.ts";

@@ -1,6 +1,6 @@
 /**
  * Runs a user's command against real servers: once without faults, then with faults at the replies that the first run
- * recorded (its points), until a run fails. "Copies" are concurrent instances of the command. "Struck" means injected.
+ * recorded (its points), until a run fails. "Copies" are concurrent instances of the command.
  */
 import type { Coverage } from "../../sim/search/coverage.ts";
 import { grouped } from "../../sim/base/text.ts";

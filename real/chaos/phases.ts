@@ -1,6 +1,6 @@
 /**
  * The phases of a chaos run after its commands have started: work under faults, heal, check, stop. Each can end in a
- * failure. "Copies" are the concurrent instances of the command under test. `injector.struck` lists injected faults.
+ * failure. "Copies" are the concurrent instances of the command under test.
  */
 import type { Millis } from "../../core/actor.ts";
 import { list } from "../../sim/base/text.ts";

@@ -1,6 +1,6 @@
 /**
  * Finds the points of a recorded run at which faults can be injected (replies, entries to critical sections, idle
- * times), and triggers that find them again in a run that differs a little. `says` is a reply's text.
+ * times), and triggers that find them again in a run that differs a little.
  */
 import type { Millis } from "../../core/actor.ts";
 import { printable } from "../../core/base/printable.ts";

@@ -1,6 +1,6 @@
 /**
- * Shrinks the fault schedule of a failed run on real servers, towards fewer faults and triggers that recur. `struck`
- * lists the faults that were injected. A `says` trigger fires at the nth reply with that text.
+ * Shrinks the fault schedule of a failed run on real servers, towards fewer faults and triggers that recur. A `says`
+ * trigger fires at the nth reply with that text.
  */
 import { ENTERS } from "../../sim/faults/when.ts";
 import type { Planned } from "../control/records.ts";

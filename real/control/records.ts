@@ -1,6 +1,6 @@
 /**
  * Validates and describes the faults for real processes: the simulator's that they support, and `expire`. A fault may
- * name a role such as `leader` instead of a host. A `twin` runs with another server's myid.
+ * name a role such as `leader` instead of a host.
  */
 import * as v from "valibot";
 import type { Fault } from "../../sim/faults/table.ts";

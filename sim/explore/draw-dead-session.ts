@@ -1,6 +1,6 @@
 /**
  * Generates a random scenario in which a session expires while its server still has data to send to the client. The
- * client must learn of the expiry in time. All faults heal at `calmAt`.
+ * client must learn of the expiry in time.
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";

@@ -1,7 +1,7 @@
 /**
  * Generates a whole scenario from a seed, by swarm testing: most kinds of fault are off and most settings have their
  * defaults, so a failure has few possible causes. Requests and faults cluster around a few times, since idle virtual
- * time is cheap. To draw is to choose at random. All faults heal at `calmAt`.
+ * time is cheap.
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";

@@ -1,8 +1,4 @@
-/**
- * Formats the report of a campaign (a run of many seeds) as text and as JUnit XML. `marks` counts the protocol branches
- * reached, `premises` the cases that each checker checked, and `struck` the injected faults. A waiver suspends the
- * invariants that a fault beyond Zab's fault model, such as a lost disk, may break.
- */
+/** Formats the report of a campaign as text and as JUnit XML. */
 import { formatFault } from "../faults/table.ts";
 import { invariantOf, labelOf } from "../base/invariants.ts";
 import { PROCEDURE_PREMISE } from "../scenario/procedure.ts";

@@ -1,8 +1,4 @@
-/**
- * The `report.json` of a campaign (a run of many seeds). `marks` counts the protocol branches reached, and `premises`
- * the cases that each checker checked. A waiver suspends the invariants that a fault beyond Zab's fault model, such as
- * a lost disk, may break.
- */
+/** The `report.json` of a campaign. */
 import * as v from "valibot";
 import type { MutantName } from "../../core/mutants.ts";
 import { MUTANT_NAMES } from "../../core/mutants.ts";

@@ -1,6 +1,6 @@
 /**
  * Runs one seed: its scenario, variants to which the planner adds faults, and dense runs. They depend on the seed
- * alone. A point is a protocol step, disk operation or message at which a fault can be injected. "Struck" means injected.
+ * alone.
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";

@@ -1,8 +1,6 @@
 /**
  * Accumulates the outcomes of a campaign's seeds. It keeps only sums, so it stays small and shards can be merged. The
- * hash is a sum too, over each seed and the hashes of its runs. `marks` counts the protocol branches reached,
- * `premises` the cases checked, and `struck` the injected faults. `excused` violations are those that a fault such as a
- * lost disk explains.
+ * hash is a sum too, over each seed and the hashes of its runs.
  */
 import { addCoverage } from "../search/coverage.ts";
 import type { Outcome } from "./explore-seed.ts";

@@ -1,8 +1,4 @@
-/**
- * Composite faults for random schedules: sequences that find bugs together, and would rarely occur by chance. A `fact`
- * trigger fires when a server reports that protocol event ("promised": it stored acceptedEpoch), and a `says` trigger
- * when that packet is sent. To draw is to choose at random.
- */
+/** Composite faults for random schedules: sequences that find bugs together, and would rarely occur by chance. */
 import type { Prng } from "../../core/base/prng.ts";
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
 import type { DiskVerb } from "../world/disk/disk.ts";

@@ -1,7 +1,6 @@
 /**
  * Generates random fault schedules by swarm testing: each schedule uses only a few kinds, so that those overlap more
- * often and a failure has few possible causes. A waiver suspends the invariants that a fault beyond Zab's fault model,
- * such as a lost disk, may break.
+ * often and a failure has few possible causes.
  */
 import type { Prng } from "../../core/base/prng.ts";
 import { waiversOf, isWaived } from "./waivers.ts";

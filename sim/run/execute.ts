@@ -1,7 +1,4 @@
-/**
- * Runs a scenario phase by phase. Faults heal at `calmAt`. A waiver suspends the invariants that a fault such as a lost
- * disk ("memory") may break; L1 is liveness. Probes are scripted protocol tests.
- */
+/** Runs a scenario phase by phase. */
 import type { CreateProbes } from "./probe-runner.ts";
 import { DEFAULT_CLIENT } from "../scenario/scenario.ts";
 import { EnsembleRun } from "./ensemble-run.ts";

@@ -1,8 +1,4 @@
-/**
- * The time limits of the checkers, and the waivers, that follow from a scenario's settings and faults. A waiver
- * suspends the invariants that a fault beyond Zab's fault model, such as a lost disk, may break. All faults heal at
- * `calmAt`.
- */
+/** The time limits of the checkers, and the waivers, that follow from a scenario's settings and faults. */
 import type { Millis } from "../../core/actor.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import { isHierarchical } from "../ensemble/electorate.ts";

@@ -1,7 +1,6 @@
 /**
- * Injects faults during a run, at the pairs of fault and kind of point that earlier runs tried least. A point is a
- * protocol step, disk operation or message at which a fault can be injected. Unlike `Planner` it repeats no run, so
- * every run can have its own seed and data. See docs/internals/search.md.
+ * Injects faults during a run, at the pairs of fault and kind of point that earlier runs tried least. Unlike `Planner`
+ * it repeats no run, so every run can have its own seed and data. See docs/internals/search.md.
  */
 import type { Prng } from "../../core/base/prng.ts";
 import type { Coverage } from "./coverage.ts";

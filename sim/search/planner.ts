@@ -1,6 +1,6 @@
 /**
- * Chooses where to place faults, among the points (protocol steps, disk operations, messages) that runs pass. The
- * caller supplies the points, adds the faults to the schedule and runs it. See docs/internals/search.md.
+ * Chooses where to place faults, among the points that runs pass. The caller supplies the points, adds the faults to
+ * the schedule and runs it. See docs/internals/search.md.
  */
 import type { Prng } from "../../core/base/prng.ts";
 import type { Coverage } from "./coverage.ts";

@@ -1,7 +1,4 @@
-/**
- * The faults that the search injects at a point (a server's protocol step, disk operation or message). Zab must
- * tolerate each of them. `draw` generates a fault's records at random.
- */
+/** The faults that the search injects at a point. Zab must tolerate each of them. */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { Survival } from "../world/disk/file-image.ts";

@@ -1,7 +1,7 @@
 /**
  * Shrinking candidates that remove much of a large failing scenario at once. Any removal changes the later latencies,
  * so a race survives the removal of half the requests about as often as that of one. Each round offers the large
- * removals again, with another seed. All faults heal at `calmAt`. `struck` has each fault's injection time.
+ * removals again, with another seed.
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";

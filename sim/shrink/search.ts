@@ -1,7 +1,7 @@
 /**
  * Holds the smallest failing scenario so far, and tries smaller candidates. A candidate is accepted if it violates the
  * same invariant. Any change shifts all later latencies, so a candidate that passes may be retried with other seeds.
- * Trials take shortcuts, so a failure is confirmed by a full run of the saved file. All faults heal at `calmAt`.
+ * Trials take shortcuts, so a failure is confirmed by a full run of the saved file.
  */
 import type { Millis } from "../../core/actor.ts";
 import type { MutantName } from "../../core/mutants.ts";

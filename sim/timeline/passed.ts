@@ -1,8 +1,4 @@
-/**
- * The verdict of a run without a violation. It lists what was waived or left unchecked. A waiver suspends the
- * invariants that a fault beyond Zab's fault model, such as a lost disk, may break. `excused` holds the violations that
- * it covered.
- */
+/** The verdict of a run without a violation. It lists what was waived or left unchecked. */
 import type { WaivedViolation, Waivers } from "../faults/waivers.ts";
 import { mustHold, PER_SERVER } from "../checkers/waivers/exceptions.ts";
 import { INVARIANTS, labelOf } from "../base/invariants.ts";

@@ -1,7 +1,4 @@
-/**
- * Formats the end of a timeline: the violation, and the history of each transaction that it names. `truth` knows what
- * each disk holds.
- */
+/** Formats the end of a timeline: the violation, and the history of each transaction that it names. */
 import { formatZxid } from "../base/names.ts";
 import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";

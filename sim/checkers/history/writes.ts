@@ -1,6 +1,6 @@
 /**
  * Checks that each write got an accurate reply and took effect once (invariant C7), in its client's order (C2), and
- * with the result that ZooKeeper specifies ("data model"). E2 is about sessions that expire too early.
+ * with the result that ZooKeeper specifies ("data model").
  */
 import { Code, codeName } from "../../../core/protocol/codes.ts";
 import type { Stat } from "../../../core/protocol/data.ts";

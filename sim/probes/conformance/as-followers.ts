@@ -1,7 +1,6 @@
 /**
  * A test that elects server1 and acts as its followers, to check which of their packets count towards each of Zab's
- * quorums. `bed.word` sends a four-letter word. `DELIVERY` and `SETTLING` are the times for a round trip and for a few
- * disk writes.
+ * quorums.
  */
 import { packZxid } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";

@@ -1,7 +1,6 @@
 /**
  * A test that acts as the leader of server1: it follows Zab up to each phase, then sends a wrong packet or nothing.
- * `DELIVERY` is the time for a round trip. `VIVARIUM_MARK` and `EXTENSIONS` are this server's additions to
- * FOLLOWERINFO.
+ * `VIVARIUM_MARK` and `EXTENSIONS` are this server's additions to FOLLOWERINFO.
  */
 import { packZxid } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";

@@ -1,7 +1,6 @@
 /**
  * A test that acts as a non-voting learner, and checks how the leader synchronizes it, what it forwards, and when it
- * drops it. `bed.word` sends a four-letter word. `DELIVERY` and `SETTLING` are the times for a round trip and for a few
- * disk writes. `VIVARIUM_MARK` says that the learner accepts TRUNC.
+ * drops it. `VIVARIUM_MARK` says that the learner accepts TRUNC.
  */
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf, packZxid } from "../../../core/base/zxid.ts";

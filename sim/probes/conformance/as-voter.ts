@@ -1,6 +1,6 @@
 /**
  * A test that acts as all other voters towards server1 ("it"), and checks each rule of Fast Leader Election. A greeting
- * is an election connection's initial message. `DELIVERY` is the time for a round trip.
+ * is an election connection's initial message.
  */
 import type { Millis } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";

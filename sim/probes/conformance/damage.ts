@@ -1,6 +1,6 @@
 /**
  * A test that damages a stopped follower's files in known ways. Each has one correct outcome, which docs/repair.md
- * states. `SETTLING` is the time for a few disk writes. A seal is the checksum after a snapshot's section.
+ * states. A seal is the checksum after a snapshot's section.
  */
 import type { FileName, ServerMark } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";

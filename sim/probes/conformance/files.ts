@@ -1,6 +1,5 @@
 /**
  * Tests when a server syncs, rolls its log and takes snapshots, and the file formats that Apache's server relies on.
- * `SETTLING` is the time for a few disk writes, and `bed.truth.payloads` has every logged txn.
  */
 import { Reader } from "../../../core/jute/reader.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";

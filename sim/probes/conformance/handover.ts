@@ -1,7 +1,4 @@
-/**
- * Tests sessions that move between servers, and local sessions, which can move only after an upgrade. `bed` controls
- * the simulated servers, and `bed.word` sends a four-letter word.
- */
+/** Tests sessions that move between servers, and local sessions, which can move only after an upgrade. */
 import { Code } from "../../../core/protocol/codes.ts";
 import { readStat } from "../../../core/protocol/data.ts";
 import { pick } from "../../base/random.ts";

@@ -1,7 +1,4 @@
-/**
- * Tests when a partitioned server leaves its role, what it answers afterwards, and which server leads next. `bed.word`
- * sends a four-letter word. `SETTLING` is the time for a few disk writes. `united` says that servers share a leader.
- */
+/** Tests when a partitioned server leaves its role, what it answers afterwards, and which server leads next. */
 import { Code } from "../../../core/protocol/codes.ts";
 import { expectEqual } from "../expect.ts";
 import type { Testbed } from "./testbed.ts";

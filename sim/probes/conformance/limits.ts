@@ -1,7 +1,4 @@
-/**
- * Tests each configurable limit with the last request that passes and the first that fails. `bed` controls the
- * simulated servers, and `bed.word` sends a four-letter word. `DELIVERY` is the time for a round trip.
- */
+/** Tests each configurable limit with the last request that passes and the first that fails. */
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { SEND_QUEUE_HIGH_BYTES, TURN_WORK } from "../../../core/limits.ts";
 import { Code } from "../../../core/protocol/codes.ts";

@@ -1,8 +1,4 @@
-/**
- * Checks every value of `mntr` after a known workload. A value that the workload does not explain must be zero.
- * `bed.word` sends a four-letter word. `DELIVERY` and `SETTLING` are the times for a round trip and for a few disk
- * writes.
- */
+/** Checks every value of `mntr` after a known workload. A value that the workload does not explain must be zero. */
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { STAT_BYTES, readStat } from "../../../core/protocol/data.ts";

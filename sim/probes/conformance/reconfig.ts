@@ -1,7 +1,4 @@
-/**
- * Tests valid and invalid reconfigurations, and the files in which servers keep the result. `bed.word` sends a
- * four-letter word. `DELIVERY` and `SETTLING` are the times for a round trip and for a few disk writes.
- */
+/** Tests valid and invalid reconfigurations, and the files in which servers keep the result. */
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";

@@ -1,8 +1,7 @@
 /**
  * Checks that a healthy quorum elects and keeps a leader (invariant L3) while the old leader has a permanent fault, the
  * scenario's `trouble`. As many other servers as a quorum can spare have it too, and the healthy ones restart. With
- * faulty links any server may be affected, and any quorum may lead. `strike` injects a fault, `led` lists the leader
- * and its followers, and `united` says that the given servers share a leader.
+ * faulty links any server may be affected, and any quorum may lead.
  */
 import { chooseFaulty, currentTroubleName, faultsOf, TROUBLE_DELAY } from "../../scenario/troubles.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";

@@ -1,7 +1,4 @@
-/**
- * The last phase: checks the clients' results and every server's state against the committed history. `premises` counts
- * the cases that were checked.
- */
+/** The last phase: checks the clients' results and every server's state against the committed history. */
 import { Reader } from "../../../core/jute/reader.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../../core/protocol/txns.ts";

@@ -1,6 +1,6 @@
 /**
  * Phases without faults, in which sessions must expire on time (invariant E2), files are purged, no server leaves its
- * role (L5), and every voter records which voters have joined (R4). `run.has` says whether the scenario has a phase.
+ * role (L5), and every voter records which voters have joined (R4).
  */
 import type { Millis } from "../../../core/actor.ts";
 import { DISK_RETRY_INTERVAL } from "../../../core/limits.ts";

@@ -1,8 +1,4 @@
-/**
- * The liveness checks that every run has after its faults: recovery first, and convergence last. L1 is the invariant
- * that the ensemble recovers once faults heal, and L3 that a healthy quorum has a leader. `united` says that servers
- * share a leader. `mustHold` is false if a fault such as a lost disk has suspended the invariant.
- */
+/** The liveness checks that every run has after its faults: recovery first, and convergence last. */
 import { counterOf } from "../../../core/base/zxid.ts";
 import { mustHold } from "../../checkers/waivers/exceptions.ts";
 import { clientsOf, DONE_WITHIN, serversOf } from "../../scenario/scenario.ts";

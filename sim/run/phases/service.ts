@@ -1,6 +1,5 @@
 /**
  * Phases in which a recovered ensemble must serve its clients (invariant L1) and deliver watch events (W11) promptly.
- * `united` says that all servers share a leader, `strike` injects a fault, and `arm` injects one at a packet (`says`).
  */
 import type { Millis } from "../../../core/actor.ts";
 import { packZxid, ZXID_COUNTER_MAX } from "../../../core/base/zxid.ts";

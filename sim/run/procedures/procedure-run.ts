@@ -1,7 +1,4 @@
-/**
- * The state of one simulated run of an operator's procedure: its servers, clients, checkers and verdict. All
- * faults heal at `calmAt`. `marks` and `premises` are coverage counters.
- */
+/** The state of one simulated run of an operator's procedure: its servers, clients, checkers and verdict. */
 import type { Millis } from "../../../core/actor.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import type { Peer } from "../../../core/server/peer.ts";

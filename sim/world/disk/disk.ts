@@ -2,7 +2,7 @@
  * The simulated disk of one host, which survives the crashes of its process (actor). Every operation is an event, so a
  * crash can fall between any two. Operations on one file keep their order; those on different files do not. As in
  * POSIX, a file's name becomes durable separately from its content. Only latencies are random; faults come from {@link
- * Disk.fail} and {@link Disk.fill}. `happen` receives the events that this object scheduled for itself.
+ * Disk.fail} and {@link Disk.fill}.
  */
 import type { DiskError, DiskOp, DiskOutcome, FileEntry } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";

@@ -1,7 +1,4 @@
-/**
- * Applies the I/O that an actor (a simulated process) requested to the simulated network and disk, in order. A `Side`
- * is one end of a connection. `trace.wordy` is true while a text transcript is recorded.
- */
+/** Applies the I/O that an actor requested to the simulated network and disk, in order. */
 import type { Address, ConnId, DirectoryName, DiskOp, FileName, Millis } from "../../../core/actor.ts";
 import { ByteArena } from "../../../core/base/arena.ts";
 import type { EffectSink } from "../../../core/outbox.ts";

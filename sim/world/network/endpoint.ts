@@ -1,7 +1,6 @@
 /**
  * One side of a TCP connection, with the bytes that it sends. It models each way in which a connection ends: FIN, RST,
- * and half-open, where one side is never told. An actor is a simulated process. `happen` receives the events that this
- * object scheduled for itself.
+ * and half-open, where one side is never told.
  */
 import type { Address, CloseCause, ConnId, Millis, Port } from "../../../core/actor.ts";
 import { invariant } from "../../../core/invariant.ts";
