@@ -1,7 +1,7 @@
 /**
  * Builds the fault schedule of each chaos run. The planner proposes pairs of a fault and a point (a reply to a client,
  * or its entry to a critical section, in a recorded run). A real run takes seconds, so it gets several faults, the
- * least tried first. `says` is a reply's text, and See docs/internals/search.md.
+ * least tried first. See docs/internals/search.md.
  */
 import { Prng } from "../../core/base/prng.ts";
 import { pick } from "../../sim/base/random.ts";

@@ -14,7 +14,7 @@ import type { LocalServer } from "./layout.ts";
 import type { Launched, ProcessEvents } from "./server-process.ts";
 import { monotonicMicros } from "./messages.ts";
 import { fourLetterWord, modeOf } from "./four-letter-word.ts";
-import type { FactName } from "../../sim/faults/fact-listener.ts";
+import type { FactName } from "../../sim/faults/when.ts";
 import { ROLE_CODES } from "../../sim/faults/fact-listener.ts";
 
 /** The jars of Debian's libzookeeper-java (whose manifest lists the rest), libslf4j-java and liblog4j1.2-java. */

@@ -6,11 +6,11 @@
 import fs from "node:fs";
 import type { Micros } from "../../sim/base/time.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
-import type { When } from "../../sim/faults/when.ts";
+import type { FactName, When } from "../../sim/faults/when.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { CHANNEL_FD } from "./member.ts";
 import { methodOf } from "../../sim/faults/fact-listener.ts";
-import type { FactListener, FactName, Observer } from "../../sim/faults/fact-listener.ts";
+import type { FactListener, Observer } from "../../sim/faults/fact-listener.ts";
 import { ROLE_CODES, SYNC_CODES } from "../../sim/faults/fact-listener.ts";
 
 /** The settings that the parent sends to start a server. */

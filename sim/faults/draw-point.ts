@@ -4,11 +4,10 @@
  */
 import type { Prng } from "../../core/base/prng.ts";
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
-import type { DiskVerb } from "../world/disk/disk.ts";
+import type { DiskVerb } from "../world/disk/faults.ts";
 import type { Stage } from "./fault-kind.ts";
 import { pick } from "../base/random.ts";
-import type { ProtocolPoint } from "./when.ts";
-import type { FactName } from "./fact-listener.ts";
+import type { FactName, ProtocolPoint } from "./when.ts";
 
 /** Protocol events that servers report, each with the largest `nth` to choose, which grows with its frequency. */
 const FACTS: readonly (readonly [FactName, nth: number])[] = [

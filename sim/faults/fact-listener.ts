@@ -1,14 +1,8 @@
 /** Protocol events as a name and numbers: the form that the triggers of scenario files and `FactListener` use. */
 import type { HostObserver } from "../world/host/observer.ts";
 import type { Fault } from "./table.ts";
-
-// prettier-ignore
-export const FACT_NAMES = [
-  "logged", "durable", "applied", "sessionOpened", "sessionClosed", "recovered", "role", "elected", "promised",
-  "adopted", "established", "synced", "proposed", "acknowledged", "committed", "activated",
-] as const;
-/** The name of a protocol event. An {@link Observer} receives `committed` in `onCommitted`, and so on. */
-export type FactName = (typeof FACT_NAMES)[number];
+import type { FactName } from "./when.ts";
+import { FACT_NAMES } from "./when.ts";
 
 /** The numbers of the roles: the election's states, and one for a read-only server. */
 export const ROLE_CODES = { looking: 0, following: 1, leading: 2, observing: 3, readonly: 4 } as const;

@@ -7,7 +7,6 @@ import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { SimHost } from "../world/host/host.ts";
 import type { Network } from "../world/network/network.ts";
 import type { Schema } from "../base/schema.ts";
-import type { ScheduledFault } from "./table.ts";
 import type { When } from "./when.ts";
 import { pick } from "../base/random.ts";
 
@@ -19,7 +18,7 @@ export interface AnyWorld {
   /** Calls `end` after `delay`, unless all faults heal first. */
   after(delay: Millis, end: () => void): void;
   /** Schedules another fault. */
-  arm(scheduled: ScheduledFault): void;
+  arm(scheduled: Scheduled): void;
   /** Cancels the faults that wait for a trigger. */
   disarm(): void;
 }
@@ -95,6 +94,9 @@ export interface Drawn<F extends FaultRecord> {
   readonly when?: When;
 }
 
+/** A fault of any kind, with its trigger. */
+type Scheduled = Required<Drawn<FaultRecord>>;
+
 export interface FaultKind<F extends FaultRecord> {
   readonly kind: F["kind"];
   /** One clause for the manual, which names the fields that need an explanation. */
@@ -104,7 +106,7 @@ export interface FaultKind<F extends FaultRecord> {
   readonly example: F;
   readonly traits: FaultTraits<F>;
   /** The guarantees that the fault suspends, given the rest of `schedule`. Undefined if Zab tolerates this kind. */
-  readonly waives: ((fault: F, schedule: readonly ScheduledFault[]) => readonly Waivable[]) | undefined;
+  readonly waives: ((fault: F, schedule: readonly Scheduled[]) => readonly Waivable[]) | undefined;
   /** How it is injected into real processes, such as "SIGKILL"; see {@link RealFaultKind}. */
   readonly real?: string;
   hostsOf(fault: F): readonly string[];

@@ -9,9 +9,9 @@ import type { Traced } from "../world/kernel/trace.ts";
 import type { Fault, ScheduledFault } from "./table.ts";
 import type { ResolveName } from "./roles.ts";
 import { PacketTriggers } from "./packet-triggers.ts";
-import type { HostPoint, ProtocolPoint } from "./when.ts";
+import type { FactName, HostPoint, ProtocolPoint } from "./when.ts";
 import { WriteTriggers } from "./write-triggers.ts";
-import type { FactListener, FactName } from "./fact-listener.ts";
+import type { FactListener } from "./fact-listener.ts";
 
 interface Trigger {
   readonly when: HostPoint;

@@ -2,13 +2,19 @@ import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import { PacketType, packetName } from "../../core/protocol/quorum-packets.ts";
-import type { DiskVerb } from "../world/disk/disk.ts";
+import type { DiskVerb } from "../world/disk/faults.ts";
 import type { Traced } from "../world/kernel/trace.ts";
 import { TRACED } from "../world/kernel/trace.ts";
 import type { Schema } from "../base/schema.ts";
 import { chosenFrom, count, exactly, millis, oneOf, text, whole } from "../base/schema.ts";
-import type { FactName } from "./fact-listener.ts";
-import { FACT_NAMES } from "./fact-listener.ts";
+
+// prettier-ignore
+export const FACT_NAMES = [
+  "logged", "durable", "applied", "sessionOpened", "sessionClosed", "recovered", "role", "elected", "promised",
+  "adopted", "established", "synced", "proposed", "acknowledged", "committed", "activated",
+] as const;
+/** The name of a protocol event. An `Observer` receives `committed` in `onCommitted`, and so on. */
+export type FactName = (typeof FACT_NAMES)[number];
 
 /** A fault's trigger: a time, or the nth occurrence of an event. `nth` counts from scheduling, across restarts. */
 export type When =

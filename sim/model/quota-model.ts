@@ -4,7 +4,9 @@
  */
 import { encodeUtf8 } from "../../core/jute/utf8.ts";
 import { parseQuota } from "../../core/tree/quotas.ts";
-import type { ModelNode, TreeModel } from "./tree-model.ts";
+
+type Node = { readonly data: Uint8Array | null };
+type Tree = { readonly nodes: ReadonlyMap<string, Node> };
 
 const QUOTAS = "/zookeeper/quota";
 const LIMITS = "/zookeeper_limits";
@@ -18,7 +20,7 @@ export interface Usage {
 export type Room = Usage;
 
 /** A node's data as a server returns it. Servers write usage into stats nodes without a txn. */
-export function dataOf(model: TreeModel, path: string, node: ModelNode): Uint8Array | null {
+export function dataOf(model: Tree, path: string, node: Node): Uint8Array | null {
   if (!path.endsWith(STATS) || !path.startsWith(`${QUOTAS}/`)) return node.data;
   const limited = path.slice(QUOTAS.length, -STATS.length);
   if (!model.nodes.has(QUOTAS + limited + LIMITS)) return node.data;
@@ -27,7 +29,7 @@ export function dataOf(model: TreeModel, path: string, node: ModelNode): Uint8Ar
 }
 
 /** The remainder of the deepest quota above `path`, counting applied txns only. */
-export function roomFor(model: TreeModel, path: string): Room | undefined {
+export function roomFor(model: Tree, path: string): Room | undefined {
   for (let end = path.length; end > 0; end = path.lastIndexOf("/", end - 1)) {
     const limited = path.slice(0, end);
     const limits = model.nodes.get(QUOTAS + limited + LIMITS);
@@ -43,7 +45,7 @@ export function roomFor(model: TreeModel, path: string): Room | undefined {
   return undefined;
 }
 
-function usageOf(model: TreeModel, top: string): Usage {
+function usageOf(model: Tree, top: string): Usage {
   let count = 0;
   let bytes = 0;
   for (const [path, { data }] of model.nodes) {

@@ -10,7 +10,7 @@ import type { Rules } from "./request-model.ts";
 import { mayDo } from "./request-model.ts";
 import type { Change, TreeModel } from "./tree-model.ts";
 import { parentOf } from "./tree-model.ts";
-import type { Watch as ClientWatch } from "../workload/watches.ts";
+import type { Watch as ClientWatch } from "../workload/steps.ts";
 import { eventName } from "../workload/watches.ts";
 import type { Finding } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";

@@ -20,14 +20,16 @@ import type { Request } from "../workload/steps.ts";
 import { formatAct } from "../workload/steps.ts";
 import { eventName } from "../workload/watches.ts";
 import { ProbeFailure, expectBytes, expectEqual } from "./expect.ts";
-import type { ProbeHost } from "./host.ts";
 import type { Field } from "./jute.ts";
 import { jute, restOf, formatFields } from "./jute.ts";
+import type { SimHost } from "../world/host/host.ts";
 
 export const REPLY_WITHIN: Millis = 1000;
 /** Long enough for a message and its answer, if no disk is involved. */
 export const DELIVERY: Millis = 10;
 const LONGEST_TIMEOUT: Millis = 0x7fff_ffff;
+
+type Owner = { readonly process: SimHost; wait(within: Millis, when?: () => boolean): void };
 
 export class ProbeConnection {
   state: "connecting" | "open" | "closed" = "connecting";
@@ -37,13 +39,13 @@ export class ProbeConnection {
   bytesSent = 0;
   readonly frameLengths: number[] = [];
   zxid = 0;
-  readonly #host: ProbeHost;
+  readonly #host: Owner;
   readonly #conn: ConnId;
   #consumed = 0;
   #sent = 0;
   #answered = 0;
 
-  constructor(host: ProbeHost, conn: ConnId) {
+  constructor(host: Owner, conn: ConnId) {
     this.#host = host;
     this.#conn = conn;
   }

@@ -1,7 +1,6 @@
 /**
  * Runs a scenario on a standalone server. Every reply and every recovery is checked against the log. After the faults
  * heal (`calmAt`) clients must be served, and the server must stop gracefully and recover once more (invariant L1).
- * Probes are scripted tests, and
  */
 import type { Millis } from "../../core/actor.ts";
 import { DISK_RETRY_INTERVAL } from "../../core/limits.ts";

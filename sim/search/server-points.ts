@@ -3,9 +3,10 @@
  * stops at `calmAt`, when all faults heal.
  */
 import type { Millis, RoleName, SyncMode } from "../../core/actor.ts";
-import type { DiskRequest, DiskVerb } from "../world/disk/disk.ts";
+import type { DiskRequest } from "../world/disk/disk.ts";
+import type { DiskVerb } from "../world/disk/faults.ts";
 import type { Fault } from "../faults/table.ts";
-import type { ProtocolPoint } from "../faults/when.ts";
+import type { FactName, ProtocolPoint } from "../faults/when.ts";
 import { formatDiskOperation } from "../faults/when.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { Simulator } from "../faults/simulator.ts";
@@ -13,7 +14,7 @@ import { PacketLog } from "../wire/packet-log.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { FaultPoint } from "./planner.ts";
 import { messageKind } from "./message-kinds.ts";
-import type { FactName, Observer } from "../faults/fact-listener.ts";
+import type { Observer } from "../faults/fact-listener.ts";
 
 type Event =
   | { readonly host: string; readonly fact: FactName }

@@ -14,7 +14,7 @@ import type { Step } from "../workload/steps.ts";
 import { DEFAULT_ENVIRONMENT } from "./defaults.ts";
 import type { Failure } from "./search.ts";
 import { isolate } from "../faults/records.ts";
-import type { FactName } from "../faults/fact-listener.ts";
+import type { FactName } from "../faults/when.ts";
 
 /** The protocol events, as servers report them, at which a fault can interrupt a write. */
 const WRITE_EVENTS: readonly FactName[] = [

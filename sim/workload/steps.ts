@@ -315,3 +315,8 @@ export function formatAct(act: Act | MultiStep): string {
       return "calls whoAmI";
   }
 }
+
+export interface Watch {
+  readonly kind: "data" | "exists" | "child" | "persistent" | "persistent recursive";
+  readonly path: string;
+}

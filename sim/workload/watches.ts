@@ -2,13 +2,8 @@
 import { Code } from "../../core/protocol/codes.ts";
 import { EventType } from "../../core/protocol/headers.ts";
 import type { Call, Rearmed } from "./history.ts";
-import type { WATCHER_TYPES } from "./steps.ts";
+import type { Watch, WATCHER_TYPES } from "./steps.ts";
 import type { Mention } from "../base/finding.ts";
-
-export interface Watch {
-  readonly kind: "data" | "exists" | "child" | "persistent" | "persistent recursive";
-  readonly path: string;
-}
 
 /** The kinds of watch that each type of removeWatches removes. */
 export const REMOVES: Readonly<Record<(typeof WATCHER_TYPES)[number], readonly Watch["kind"][]>> = {

@@ -7,10 +7,11 @@ import { ENTRY_END, logHeader } from "../../core/storage/formats.ts";
 import type { EnsembleCheckers } from "../../sim/checkers/all.ts";
 import { ensembleCheckers } from "../../sim/checkers/all.ts";
 import { majorityOf } from "../../sim/ensemble/electorate.ts";
-import type { DiskRequest, DiskVerb } from "../../sim/world/disk/disk.ts";
+import type { DiskRequest } from "../../sim/world/disk/disk.ts";
+import type { DiskVerb } from "../../sim/world/disk/faults.ts";
 import { DefaultMap } from "../../sim/base/default-map.ts";
 import { ascii, joined } from "./bytes.ts";
-import type { FactName } from "../../sim/faults/fact-listener.ts";
+import type { FactName } from "../../sim/faults/when.ts";
 import { ROLE_CODES } from "../../sim/faults/fact-listener.ts";
 import { deliverFact } from "../../real/servers/messages.ts";
 

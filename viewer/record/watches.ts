@@ -10,7 +10,7 @@ import { readTxnEntry } from "../../core/protocol/txns.ts";
 import { formatZxid } from "../../sim/base/names.ts";
 import { parentOf, TreeModel } from "../../sim/model/tree-model.ts";
 import type { Connection } from "../../sim/workload/history.ts";
-import type { Watch } from "../../sim/workload/watches.ts";
+import type { Watch } from "../../sim/workload/steps.ts";
 import { eventName, triggers, watchOf } from "../../sim/workload/watches.ts";
 import type { Item } from "../recording.ts";
 import { firstIndex } from "../recording.ts";

@@ -9,41 +9,22 @@ import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import { CONTAINER_OWNER } from "../../../core/tree/owner.ts";
 import { statOf } from "../../model/reply-model.ts";
-import type { Rules } from "../../model/request-model.ts";
 import { parentOf, TreeModel } from "../../model/tree-model.ts";
 import type { ClientPlan, Scenario } from "../../scenario/scenario.ts";
 import type { ClientHistory } from "../../workload/history.ts";
 import { searchForOrder } from "./linearizable.ts";
 import { ReadsAndWatches } from "./reads-and-watches.ts";
 import { checkRealTime } from "./real-time.ts";
-import type { Restored } from "./restores.ts";
 import { checkSyncs } from "./syncs.ts";
-import type { Count } from "./txns.ts";
+import type { Count, HistoryOptions } from "./txns.ts";
 import { PREMISES, isRefused } from "./txns.ts";
 import { Writes } from "./writes.ts";
-import type { ReportViolation } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
 
 export interface Checked {
   readonly model: TreeModel;
   /** How many checks were made, by invariant. */
   readonly premises: ReadonlyMap<string, number>;
-}
-
-export interface HistoryOptions extends Rules {
-  /** A fault stepped a wall clock, so node ages are meaningless. */
-  readonly clocksJump: boolean;
-  /** How long a container may wait for its first child; 0 means forever. */
-  readonly neverUsedMax: Millis;
-  /** A session may be local to its server until it creates an ephemeral node. */
-  readonly localSessions: boolean;
-  /** The counter that the first epoch begins from (testingonly.initialZxid). */
-  readonly firstCounter: number;
-  /** The limit for the reply to a multiRead is low enough to be reached. */
-  readonly limitsMultiRead?: boolean;
-  /** The restores among the txns, in order. */
-  readonly restored?: readonly Restored[];
-  readonly report: ReportViolation;
 }
 
 export function rulesOf({ config, ensemble, clients, faults, limits }: Scenario): Omit<HistoryOptions, "report"> {

@@ -8,11 +8,7 @@ import { isWrite } from "../../workload/history.ts";
 import { REFUSALS_WITHOUT_TXN } from "./writes.ts";
 import type { ReportViolation } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
-
-export interface Restored {
-  readonly zxid: number;
-  readonly backup: number;
-}
+import type { Restored } from "./txns.ts";
 
 export function checkRestores(
   restores: readonly RestoreCall[],

@@ -2,6 +2,9 @@
 import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
+import type { Millis } from "../../../core/actor.ts";
+import type { Rules } from "../../model/request-model.ts";
+import type { ReportViolation } from "../../base/finding.ts";
 
 /** The kinds of check that are counted for coverage. Ids name invariants: C is client consistency, W watches. */
 export const PREMISES = [
@@ -37,4 +40,25 @@ export function isEnded(entry: TxnEntry): boolean {
 function isRefusedWith({ txn }: TxnEntry, code: number): boolean {
   if (txn.type === OpCode.error) return txn.err === code;
   return txn.type === OpCode.multi && txn.txns.some((sub) => sub.type === OpCode.error && sub.err === code);
+}
+
+export interface Restored {
+  readonly zxid: number;
+  readonly backup: number;
+}
+
+export interface HistoryOptions extends Rules {
+  /** A fault stepped a wall clock, so node ages are meaningless. */
+  readonly clocksJump: boolean;
+  /** How long a container may wait for its first child; 0 means forever. */
+  readonly neverUsedMax: Millis;
+  /** A session may be local to its server until it creates an ephemeral node. */
+  readonly localSessions: boolean;
+  /** The counter that the first epoch begins from (testingonly.initialZxid). */
+  readonly firstCounter: number;
+  /** The limit for the reply to a multiRead is low enough to be reached. */
+  readonly limitsMultiRead?: boolean;
+  /** The restores among the txns, in order. */
+  readonly restored?: readonly Restored[];
+  readonly report: ReportViolation;
 }

@@ -1,6 +1,6 @@
 import * as v from "valibot";
 import type { DiskError as ErrorCode } from "../../../core/actor.ts";
-import type { DiskVerb } from "../../world/disk/disk.ts";
+import type { DiskVerb } from "../../world/disk/faults.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { count, exactly, oneOf, text } from "../../base/schema.ts";

@@ -4,6 +4,7 @@ import { exactly, lasting, text } from "../../base/schema.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import { drawDuration, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
+import type { Crash } from "./crash.ts";
 
 /**
  * A disk reports syncs as done, but keeps the data in a volatile cache until the fault ends. If the host also loses
@@ -22,8 +23,8 @@ export const lyingSync: FaultKind<LyingSync> = {
   example: { kind: "lyingSync", host: "server1", lasts: 2000 },
   traits: { targets: "servers", slows: "nothing", damagesDisk: true, restarts: false, isDeferred: false },
   waives({ host }, schedule) {
-    const losesPower = schedule.some(({ fault }) => fault.kind === "crash" && fault.host === host && fault.power);
-    return losesPower ? ["memory"] : [];
+    const crashes = schedule.flatMap(({ fault }) => (fault.kind === "crash" ? (fault as Crash) : []));
+    return crashes.some((crash) => crash.host === host && crash.power) ? ["memory"] : [];
   },
   hostsOf: ({ host }) => [host],
   inject(world, { host, lasts }) {

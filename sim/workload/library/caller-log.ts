@@ -1,6 +1,6 @@
 /** What the caller of one client-library session observed, in order. Its watch events are checked after the run. */
 import type { Micros } from "../../base/time.ts";
-import type { Watch } from "../watches.ts";
+import type { Watch } from "../steps.ts";
 
 /** A watch with a listener of its own. */
 export interface Listener extends Watch {

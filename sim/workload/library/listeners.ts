@@ -5,7 +5,7 @@
 import type { WatchEvent, WatcherType, WatchListener } from "../../../core/client/events.ts";
 import { isFinal } from "../../../core/client/events.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
-import type { Watch } from "../watches.ts";
+import type { Watch } from "../steps.ts";
 import { isPersistent, REMOVES } from "../watches.ts";
 import type { Listener, Observation } from "./caller-log.ts";
 import type { ServerWatches } from "./server-watches.ts";

@@ -1,6 +1,6 @@
 /** The watches that a server has for one connection of the client library, as far as the packets show. */
 import type { Connection } from "../history.ts";
-import type { Watch } from "../watches.ts";
+import type { Watch } from "../steps.ts";
 import { ClientWatches, isPersistent } from "../watches.ts";
 
 export class ServerWatches {

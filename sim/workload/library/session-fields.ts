@@ -7,7 +7,7 @@ import type { ClientConfig } from "../../../core/client/config.ts";
 import type { ConnectRequest, ConnectResponse } from "../../../core/protocol/headers.ts";
 import { formatZxid } from "../../base/names.ts";
 import type { Rearmed } from "../history.ts";
-import type { Watch } from "../watches.ts";
+import type { Watch } from "../steps.ts";
 import { formatWatch } from "../watches.ts";
 
 const LISTS = {

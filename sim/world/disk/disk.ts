@@ -1,8 +1,8 @@
 /**
  * The simulated disk of one host, which survives the crashes of its process (actor). Every operation is an event, so a
  * crash can fall between any two. Operations on one file keep their order; those on different files do not. As in
- * POSIX, a file's name becomes durable separately from its content. Only latencies are random; faults come from {@link
- * Disk.fail} and {@link Disk.fill}.
+ * POSIX, a file's name becomes durable separately from its content. Only latencies are random; faults come from
+ * {@link Disk.fail} and {@link Disk.fill}.
  */
 import type { DiskError, DiskOp, DiskOutcome, FileEntry } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
@@ -10,7 +10,7 @@ import type { Survival } from "./file-image.ts";
 import { DiskFile, drawSurvival } from "./file-image.ts";
 import type { Move } from "./directory.ts";
 import { Directory } from "./directory.ts";
-import type { DiskFault } from "./faults.ts";
+import type { DiskFault, DiskVerb } from "./faults.ts";
 import { DiskFaults } from "./faults.ts";
 import type { Agenda, Subject } from "../kernel/agenda.ts";
 import type { Micros } from "../../base/time.ts";
@@ -43,10 +43,6 @@ export const FAST_DISK: DiskProfile = Object.freeze<DiskProfile>({
   notify: [1, 30],
   capacity: Infinity,
 });
-
-/** A kind of disk operation. */
-export type DiskVerb =
-  "append" | "reserve" | "sync" | "syncDirectory" | "readAt" | "list" | "rename" | "remove" | "truncate";
 
 /** One operation. `op` is 0 for those that report no completion. */
 export interface DiskRequest {

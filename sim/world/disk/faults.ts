@@ -1,7 +1,10 @@
 /** The active faults of a disk: it is full or slow, or operations fail, are lost or are misdirected. */
 import type { DiskError } from "../../../core/actor.ts";
-import type { DiskRequest, DiskVerb } from "./disk.ts";
 import type { Micros } from "../../base/time.ts";
+
+/** A kind of disk operation. */
+export type DiskVerb =
+  "append" | "reserve" | "sync" | "syncDirectory" | "readAt" | "list" | "rename" | "remove" | "truncate";
 
 export interface DiskFault {
   readonly verb: DiskVerb;
@@ -44,7 +47,7 @@ export class DiskFaults {
     return this.#faults.some((fault) => fault.error === error);
   }
 
-  take({ verb, name }: DiskRequest): DiskFault | undefined {
+  take({ verb, name }: Pick<DiskFault, "verb" | "name">): DiskFault | undefined {
     if (this.#faults.length === 0) return undefined;
     const fault = this.#faults.find((one) => one.verb === verb && name.includes(one.name));
     if (fault === undefined) return undefined;

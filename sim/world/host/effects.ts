@@ -2,7 +2,8 @@
 import type { Address, ConnId, DirectoryName, DiskOp, FileName, Millis } from "../../../core/actor.ts";
 import { ByteArena } from "../../../core/base/arena.ts";
 import type { EffectSink } from "../../../core/outbox.ts";
-import type { Disk, DiskRequest, DiskVerb } from "../disk/disk.ts";
+import type { Disk, DiskRequest } from "../disk/disk.ts";
+import type { DiskVerb } from "../disk/faults.ts";
 import { formatDiskRequest } from "../disk/format.ts";
 import type { Network } from "../network/network.ts";
 import type { NetworkUser, Side } from "../network/endpoint.ts";

@@ -8,15 +8,46 @@ import { formatDiskOutcome, formatDiskRequest } from "../disk/format.ts";
 import type { Survival } from "../disk/file-image.ts";
 import { Effects } from "./effects.ts";
 import type { Micros } from "../../base/time.ts";
-import type { Subject } from "../kernel/agenda.ts";
+import type { Agenda, Subject } from "../kernel/agenda.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import { HostFacts } from "./observer.ts";
-import type { Exit, HostParts, HostWorld } from "./types.ts";
+import type { Exit, Listening } from "./types.ts";
 import { drawFrom } from "../../base/random.ts";
 import type { NetworkUser, Side } from "../network/endpoint.ts";
 import { PauseQueue } from "./pause.ts";
-import type { Traced } from "../kernel/trace.ts";
+import type { Trace, Traced } from "../kernel/trace.ts";
 import { enterHandler, leaveHandler, takeTripped } from "../kernel/tripwires.ts";
+import type { Observers } from "./observer.ts";
+import type { Network } from "../network/network.ts";
+import type { Range } from "../../base/random.ts";
+
+/** The parts of the world that a host uses. */
+export interface HostWorld {
+  readonly agenda: Agenda;
+  readonly network: Network;
+  readonly trace: Trace;
+  /** After every event of a host's actor and every operation of its disk; the host may be crashed here. */
+  afterEvent(host: SimHost, event: Traced, request?: DiskRequest, outcome?: DiskOutcome): void;
+  /** Before the effects of an event are applied: true when the host is to crash with them dropped. */
+  crashesInEvent(host: SimHost): boolean;
+  exited(host: SimHost, exit: Exit): void;
+}
+
+export interface HostParts {
+  readonly name: string;
+  readonly number: number;
+  readonly clock: Clock;
+  readonly timerSlack: Micros;
+  /** The time that a handler takes: the delay before a call or an overdue deadline runs. */
+  readonly turn: Range;
+  readonly listens: readonly Listening[];
+  /** Creates the actor. `run` counts from 1. `alias`: a wrong server id to start with. */
+  readonly boot: (seed: number, run: number, alias?: number) => Actor;
+  readonly observers: Observers;
+  /** Creates the disk, which reports to the host. */
+  readonly disk: (user: DiskUser) => Disk;
+  readonly prng: Prng;
+}
 
 const Kind = { start: 0, deadline: 1, lateDeadline: 2, call: 3, stop: 4, restart: 5 } as const;
 interface Call {

@@ -6,9 +6,8 @@ import type { Address, CloseCause, ConnId, Millis, Port } from "../../../core/ac
 import { invariant } from "../../../core/invariant.ts";
 import { QUEUED_HIGH_WATER } from "../../../core/outbox.ts";
 import type { Micros } from "../../base/time.ts";
-import type { Subject } from "../kernel/agenda.ts";
+import type { Agenda, Subject } from "../kernel/agenda.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
-import type { Network } from "./network.ts";
 import { Pipe } from "./pipe.ts";
 
 /** An accepted endpoint whose actor has not been notified yet. */
@@ -30,6 +29,23 @@ export interface NetworkUser {
   received(side: Side, bytes: Uint8Array): void;
   drained(side: Side): void;
   closed(side: Side, cause: CloseCause): void;
+}
+
+/** The network, as one side of a connection uses it. */
+interface Links {
+  readonly agenda: Agenda;
+  readonly profile: { readonly highWater?: number };
+  readonly tap: ((side: Side, to: string, bytes: Uint8Array, start: number, end: number) => void) | undefined;
+  readonly onDelivery: ((pipe: Pipe, bytes: Uint8Array) => void) | undefined;
+  blocked(from: NetworkUser, to: NetworkUser): boolean;
+  reaches(from: NetworkUser, to: NetworkUser): boolean;
+  forget(side: Side): void;
+  portOf(side: Side): Port;
+  arrive(side: Side, retries: number): void;
+  after(from: Side, to: Side, kind: number): void;
+  segment(from: Side, to: Side, length: number): void;
+  windowOf(from: Side, to: Side): number;
+  roundTrip(side: Side, kind: number): void;
 }
 
 export const Kind = {
@@ -54,7 +70,7 @@ const RETRANSMIT_FIRST: Micros = 200_000;
 const RETRANSMIT_TRIES = 12;
 
 export class Side implements Subject {
-  readonly #network: Network;
+  readonly #network: Links;
   readonly host: NetworkUser;
   readonly #out: Pipe = new Pipe();
   /** Names this side for its actor. */
@@ -75,7 +91,7 @@ export class Side implements Subject {
   #cut: { left: number; readonly how: "reset" | "close" } | undefined;
   readonly to: Address;
 
-  constructor(network: Network, host: NetworkUser, conn: ConnId, to: Address) {
+  constructor(network: Links, host: NetworkUser, conn: ConnId, to: Address) {
     this.#network = network;
     this.host = host;
     this.conn = conn;

@@ -8,7 +8,7 @@ import { slowed } from "../../../real/adapt-scenario.ts";
 import { OrderedEvents } from "../../../real/observe/ordered-events.ts";
 import { scenario } from "../../../sim/scenario/scenario.ts";
 import { ClientHistory } from "../../../sim/workload/history.ts";
-import type { FactName } from "../../../sim/faults/fact-listener.ts";
+import type { FactName } from "../../../sim/faults/when.ts";
 import { deliverFact } from "../../../real/servers/messages.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-testimony-"));

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { DiskOp, DiskOutcome } from "../../../../core/actor.ts";
 import { Prng } from "../../../../core/base/prng.ts";
-import type { DiskVerb } from "../../../../sim/world/disk/disk.ts";
+import type { DiskVerb } from "../../../../sim/world/disk/faults.ts";
 import { Disk, FAST_DISK } from "../../../../sim/world/disk/disk.ts";
 import type { Survival } from "../../../../sim/world/disk/file-image.ts";
 import type { Subject } from "../../../../sim/world/kernel/agenda.ts";
