@@ -12,7 +12,7 @@ import { isWaived } from "../sim/faults/waivers.ts";
 import type { AnyHost, AnyWorld, FaultRecord, RealFaultKind } from "../sim/faults/fault-kind.ts";
 import { PacketTriggers } from "../sim/faults/packet-triggers.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
-import { formatFault, kindOf, traitsOf } from "../sim/faults/table.ts";
+import { formatFault, kindOf, targetsOf, traitsOf } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";
 import { WriteTriggers } from "../sim/faults/write-triggers.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
@@ -128,8 +128,7 @@ export class RealWorld implements AnyWorld {
       points: this.#factTriggers.filter(({ when, left }) => when.host === name && left > 0),
     });
     const restarts = this.#scenario.faults.filter(
-      ({ fault }) =>
-        traitsOf(fault).restarts && kindOf(fault).real !== undefined && kindOf(fault).hostsOf(fault).includes(name),
+      ({ fault }) => traitsOf(fault).restarts && kindOf(fault).real !== undefined && targetsOf(fault).includes(name),
     );
     const server = new RealServer(name, local, launch, restarts.length, startOptions, {
       started: () => this.network.setPresent(name, true),

@@ -5,7 +5,7 @@
 import * as v from "valibot";
 import type { Fault } from "../../sim/faults/table.ts";
 import { resolveRoles as resolveFaultRoles, SERVER_ROLES } from "../../sim/faults/roles.ts";
-import { FAULT_KINDS, kindOf, traitsOf } from "../../sim/faults/table.ts";
+import { FAULT_KINDS, kindOf, targetsOf, traitsOf } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import { hostsOfWhen, formatWhen, whenSchema } from "../../sim/faults/when.ts";
 import type { Schema } from "../../sim/base/schema.ts";
@@ -87,7 +87,7 @@ export function resolveRoles(fault: ControlFault, resolve: (name: string) => rea
 }
 
 export function hostsIn(fault: ControlFault): readonly string[] {
-  return fault.kind === "expire" ? [fault.host] : kindOf(fault).hostsOf(fault);
+  return fault.kind === "expire" ? [fault.host] : targetsOf(fault);
 }
 
 function wrongFault(fault: ControlFault, { servers, clients, processes }: Hosts): string | undefined {

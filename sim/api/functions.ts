@@ -1,6 +1,5 @@
 /** The exported forms of the functions that take options. They warn of unknown ones, which the simulator's own calls pass. */
 import { warnOfUnknownOptions } from "../../core/base/warnings.ts";
-import type { OptionNames } from "../../core/base/warnings.ts";
 import * as drawing from "../explore/draw-scenario.ts";
 import * as running from "../replay/run-scenario.ts";
 import * as timelines from "../replay/timeline-of.ts";
@@ -10,50 +9,8 @@ import * as scenarios from "../scenario/scenario.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import * as shrinking from "../shrink/shrink.ts";
 import type { Timeline, TimelineOptions } from "../timeline/timeline.ts";
-
-const SCENARIO_FIELDS: OptionNames<Scenario> = {
-  name: true,
-  about: true,
-  seed: true,
-  voters: true,
-  observers: true,
-  firstId: true,
-  standalone: true,
-  config: true,
-  ensemble: true,
-  oneVolume: true,
-  network: true,
-  disk: true,
-  clocks: true,
-  clients: true,
-  faults: true,
-  calmAt: true,
-  phases: true,
-  trouble: true,
-  sizes: true,
-  limits: true,
-  weights: true,
-  groups: true,
-  turn: true,
-  quorumSasl: true,
-  connectionTokens: true,
-  probes: true,
-  strict: true,
-  failFast: true,
-  procedure: true,
-};
-const CLIENT_FIELDS: OptionNames<ClientPlan> = {
-  sessionTimeout: true,
-  pipeline: true,
-  steps: true,
-  plays: true,
-  readOnly: true,
-  library: true,
-  chroot: true,
-  watchBatch: true,
-  fastFailover: true,
-  dialect: true,
-};
+import { CLIENT_FIELDS, SCENARIO_FIELDS } from "../scenario/file.ts";
+import type { ShrinkOptions } from "../shrink/search.ts";
 
 /** Fills in the defaults of a partial scenario. It does not validate it, but warns of unknown fields. */
 export function scenario(
@@ -92,7 +49,7 @@ export function timelineOf(given: Scenario, options: TimelineOptions = {}): Time
  * Minimizes a failing scenario: fewer faults, requests, clients and servers, default settings, earlier times. The
  * result violates the same invariant. Returns undefined if the scenario does not fail.
  */
-export function shrink(given: Scenario, options: shrinking.ShrinkOptions = {}): shrinking.Shrunk | undefined {
+export function shrink(given: Scenario, options: ShrinkOptions = {}): shrinking.Shrunk | undefined {
   warnOfUnknownOptions("shrink", options, { mutants: true, runs: true, goOn: true, onRun: true, onFound: true });
   return shrinking.shrink(given, options);
 }

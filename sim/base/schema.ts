@@ -25,23 +25,14 @@ export const whole: Schema<number> = v.pipe(
   v.number("expected a whole number"),
   v.safeInteger("expected a whole number"),
 );
-export const natural: Schema<number> = v.pipe(
-  v.number("expected a whole number"),
-  v.safeInteger("expected a whole number"),
-  v.minValue(0, "expected 0 or more"),
-);
-export const count: Schema<number> = v.pipe(
-  v.number("expected a whole number"),
-  v.safeInteger("expected a whole number"),
-  v.minValue(1, "expected 1 or more"),
-);
+export const natural: Schema<number> = atLeast(whole, 0);
+export const count: Schema<number> = atLeast(whole, 1);
+const BITS_32 = "expected a number of 32 bits";
 /** A jute int. */
-export const int32: Schema<number> = v.pipe(
-  v.number("expected a whole number"),
-  v.safeInteger("expected a whole number"),
-  v.minValue(-(2 ** 31), "expected a number of 32 bits"),
-  v.maxValue(2 ** 31 - 1, "expected a number of 32 bits"),
-);
+export const int32: Schema<number> = v.pipe(whole, v.minValue(-(2 ** 31), BITS_32), v.maxValue(2 ** 31 - 1, BITS_32));
+export function atLeast(schema: Schema<number>, least: number): Schema<number> {
+  return v.pipe(schema, v.minValue(least, `expected ${least} or more`));
+}
 export function atMost(schema: Schema<number>, most: number): Schema<number> {
   return v.pipe(schema, v.maxValue(most, `expected ${most} or less`));
 }

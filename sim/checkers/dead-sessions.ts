@@ -18,7 +18,7 @@ import { addedLatencyOf, slownessOf, tickOf } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { ClientHistory, InSession } from "../workload/history.ts";
-import { kindOf, traitsOf } from "../faults/table.ts";
+import { targetsOf, traitsOf } from "../faults/table.ts";
 import type { Observer } from "../faults/fact-listener.ts";
 import type { ReportViolation } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
@@ -93,7 +93,7 @@ export class DeadSessions implements Observer {
       this.#delaying.push({ when: { at: 0 }, fault });
       this.#delayedUntil = Math.max(this.#delayedUntil, until + addedLatencyOf(this.#delaying) * MICROS_PER_MILLI);
     }
-    const receiver = kindOf(fault).hostsOf(fault).at(-1)!;
+    const receiver = targetsOf(fault).at(-1)!;
     if (slows === "bandwidth" && this.#servers.includes(receiver))
       this.#narrowUntil = Math.max(this.#narrowUntil, until);
   }

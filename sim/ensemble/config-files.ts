@@ -20,21 +20,18 @@ export function configOnDisk(disk: Disk, id: number, first: EnsembleConfig): Ens
   const proposedMembers = read(disk, nextFileName(STATIC_FILE));
   const more = { configFile: STATIC_FILE, ...(proposedMembers !== undefined && { proposedMembers }) };
   if (members === undefined) return { ...first, ...more };
-  const config = QuorumConfig.parse(members);
-  if (!("error" in config) && config.has(id))
-    return { ...first, ...more, members, peerType: config.members.get(id)!.role };
+  const config = parseConfig(members);
+  if (config?.has(id) === true) return { ...first, ...more, members, peerType: config.members.get(id)!.role };
   // A removed server cannot start with this file. Its operator restores the initial configuration, and leaves it the
   // newest one as proposed: alone, the initial one would win over all that the server has acknowledged.
-  return {
-    ...first,
-    ...more,
-    proposedMembers: versionOf(proposedMembers) > versionOf(members) ? proposedMembers : members,
-  };
+  const isProposedNewer = (parseConfig(proposedMembers)?.version ?? -1) > (config?.version ?? -1);
+  return { ...first, ...more, proposedMembers: isProposedNewer ? proposedMembers : members };
 }
 
-function versionOf(text: string = ""): number {
+/** Undefined if the text is invalid. */
+export function parseConfig(text: string = ""): QuorumConfig | undefined {
   const config = QuorumConfig.parse(text);
-  return "error" in config ? -1 : config.version;
+  return "error" in config ? undefined : config;
 }
 
 function read(disk: Disk, name: string): string | undefined {

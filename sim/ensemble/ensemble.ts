@@ -4,7 +4,7 @@ import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/confi
 import type { ClockProfile } from "../world/host/clock.ts";
 import { configOnDisk } from "./config-files.ts";
 import type { Survival } from "../world/disk/file-image.ts";
-import type { DiskProfile } from "../world/disk/disk.ts";
+import type { Disk, DiskProfile } from "../world/disk/disk.ts";
 import type { SimulatorOptions } from "../faults/simulator.ts";
 import { serversInRole } from "../faults/roles.ts";
 import type { Fault } from "../faults/table.ts";
@@ -16,7 +16,6 @@ import type { Range } from "../base/random.ts";
 import type { Hierarchy } from "./electorate.ts";
 import { isHierarchical } from "./electorate.ts";
 import { MOVED_PORTS, PORTS } from "../wire/tap.ts";
-import type { Disk } from "../world/disk/disk.ts";
 import { knownOptions, warnOfUnknownOptions } from "../../core/base/warnings.ts";
 import type { OptionNames } from "../../core/base/warnings.ts";
 import { Peer } from "../../core/server/peer.ts";

@@ -124,12 +124,8 @@ export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
     faults: ({ clients, tick, at }) => {
       const lasts = 4 * tick + prng.below(5 * tick);
       const pause = { kind: "pause", host: pick(prng, clients), lasts } as const;
-      return [
-        faultAt(
-          at,
-          prng.chance(1, 2) ? pause : { kind: "slow", from: "follower", to: "leader", by: lasts, lasts: tick },
-        ),
-      ];
+      const slow = { kind: "slow", from: "follower", to: "leader", by: lasts, lasts: tick } as const;
+      return [faultAt(at, prng.chance(1, 2) ? pause : slow)];
     },
   }),
   "SNAP under writes": (prng) => ({
@@ -147,13 +143,8 @@ export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
     faults: ({ servers }) => {
       const host = pick(prng, servers);
       const power = pick(prng, ["prefix", "prefix", "sectors", "mixed"] as const);
-      return [
-        crashAt({ host, disk: "append", name: "/log.", nth: 2 + prng.below(60) }, host, {
-          power,
-          seed: prng.next(),
-          down: 5,
-        }),
-      ];
+      const when = { host, disk: "append", name: "/log.", nth: 2 + prng.below(60) } as const;
+      return [crashAt(when, host, { power, seed: prng.next(), down: 5 })];
     },
   }),
   "local sessions": (prng) => ({

@@ -74,14 +74,8 @@ export function drawDenseClients(
   });
   if (prng.chance(1, 2)) {
     const moments = Array.from({ length: 60 }, () => pick(prng, shared) + prng.below(isSaturated ? 60 : 6));
-    clients.push(
-      drawReader(
-        prng,
-        base,
-        mix,
-        moments.sort((a, b) => a - b),
-      ),
-    );
+    moments.sort((a, b) => a - b);
+    clients.push(drawReader(prng, base, mix, moments));
   }
   return withExtraNodes(prng, clients, focus.extraNodes ?? (isSaturated ? prng.below(16) : 0));
 }

@@ -12,51 +12,49 @@ const CLOSING_LIMITS: readonly LimitName[] = ["backlogMaxBytes", "replyQueueMaxB
 
 /** `fixed`: the settings that the campaign has chosen. */
 export function drawDenseConfig(prng: Prng, fixed: Partial<ServerConfig> = {}): Partial<ServerConfig> {
-  const oneIn = (of: number): boolean => prng.chance(1, of);
   const upTo = (most: number): number => 1 + prng.below(most);
-  const { tickTime = pick(prng, [25, 40, 60]), reconfigEnabled = oneIn(5) } = fixed;
+  const { tickTime = pick(prng, [25, 40, 60]), reconfigEnabled = prng.chance(1, 5) } = fixed;
   return {
     tickTime,
     minSessionTimeout: 4 * tickTime,
     maxSessionTimeout: 20 * tickTime,
     snapCount: 1 + upTo(pick(prng, [8, 30, 100, 1000])),
-    ...(oneIn(6) && { snapSizeLimit: 2048 * upTo(3) }),
-    preAllocSize: oneIn(2) ? 0 : 1024 << prng.below(4),
-    ...(oneIn(3) && { purgeInterval: 20 + upTo(200), snapRetainCount: upTo(4) }),
-    ...(oneIn(4) && { txnLogSizeLimit: 300 + upTo(3000) }),
-    ...(oneIn(4) && { snapshotCompression: pick(prng, ["gz", "snappy", "snappy"] as const) }),
-    ...(oneIn(5) && { flushDelay: upTo(6) }),
-    ...(oneIn(4) && { maxBatchSize: upTo(4) }),
-    ...(oneIn(5) && { globalOutstandingLimit: upTo(6) }),
-    ...(oneIn(6) && {
+    ...(prng.chance(1, 6) && { snapSizeLimit: 2048 * upTo(3) }),
+    preAllocSize: prng.chance(1, 2) ? 0 : 1024 << prng.below(4),
+    ...(prng.chance(1, 3) && { purgeInterval: 20 + upTo(200), snapRetainCount: upTo(4) }),
+    ...(prng.chance(1, 4) && { txnLogSizeLimit: 300 + upTo(3000) }),
+    ...(prng.chance(1, 4) && { snapshotCompression: pick(prng, ["gz", "snappy", "snappy"] as const) }),
+    ...(prng.chance(1, 5) && { flushDelay: upTo(6) }),
+    ...(prng.chance(1, 4) && { maxBatchSize: upTo(4) }),
+    ...(prng.chance(1, 5) && { globalOutstandingLimit: upTo(6) }),
+    ...(prng.chance(1, 6) && {
       requestThrottleLimit: upTo(6),
       requestThrottleStallTime: upTo(10),
-      ...(oneIn(3) && { requestThrottleDropStale: false }),
-      ...(oneIn(3) && { requestStaleConnectionCheck: false }),
-      ...(oneIn(3) && { requestStaleLatencyCheck: true }),
-      ...(oneIn(2) && { throttledOpWaitTime: upTo(10) }),
+      ...(prng.chance(1, 3) && { requestThrottleDropStale: false }),
+      ...(prng.chance(1, 3) && { requestStaleConnectionCheck: false }),
+      ...(prng.chance(1, 3) && { requestStaleLatencyCheck: true }),
+      ...(prng.chance(1, 2) && { throttledOpWaitTime: upTo(10) }),
     }),
-    ...(oneIn(10) && { largeRequestThreshold: 40 + upTo(40), largeRequestMaxBytes: 100 + upTo(600) }),
-    ...(oneIn(8) && { juteMaxBuffer: 1200 + upTo(500) }),
-    ...(oneIn(10) && { maxClientCnxns: 1 }),
-    ...(oneIn(6) && { sessionlessCnxnTimeout: tickTime }),
-    ...(oneIn(4) && { serializeLastProcessedZxid: false }),
-    ...(oneIn(8) && { digestEnabled: false }),
-    ...(oneIn(10) && { closeSessionTxnEnabled: false }),
-    ...(oneIn(2) && { extendedTypesEnabled: true }),
-    ...(oneIn(2) && { enforceQuota: true }),
-    ...(oneIn(40) && { readOnlyModeEnabled: true }),
+    ...(prng.chance(1, 10) && { largeRequestThreshold: 40 + upTo(40), largeRequestMaxBytes: 100 + upTo(600) }),
+    ...(prng.chance(1, 8) && { juteMaxBuffer: 1200 + upTo(500) }),
+    ...(prng.chance(1, 10) && { maxClientCnxns: 1 }),
+    ...(prng.chance(1, 6) && { sessionlessCnxnTimeout: tickTime }),
+    ...(prng.chance(1, 4) && { serializeLastProcessedZxid: false }),
+    ...(prng.chance(1, 8) && { digestEnabled: false }),
+    ...(prng.chance(1, 10) && { closeSessionTxnEnabled: false }),
+    ...(prng.chance(1, 2) && { extendedTypesEnabled: true }),
+    ...(prng.chance(1, 2) && { enforceQuota: true }),
+    ...(prng.chance(1, 40) && { readOnlyModeEnabled: true }),
     // Only a superuser may reconfigure, unless ACLs are skipped.
     ...(reconfigEnabled && { reconfigEnabled, skipAcl: true }),
     containerCheckInterval: 10 + upTo(150),
-    ...(oneIn(3) && { containerMaxPerMinute: 2000 + upTo(4000) }),
-    ...(oneIn(3) && { containerMaxNeverUsedInterval: 10 + upTo(100) }),
+    ...(prng.chance(1, 3) && { containerMaxPerMinute: 2000 + upTo(4000) }),
+    ...(prng.chance(1, 3) && { containerMaxNeverUsedInterval: 10 + upTo(100) }),
     ...fixed,
   };
 }
 
 export function drawDenseEnsemble(prng: Prng, { reconfigEnabled }: Partial<ServerConfig>): Partial<EnsembleConfig> {
-  const oneIn = (of: number): boolean => prng.chance(1, of);
   const upTo = (most: number): number => 1 + prng.below(most);
   return {
     initLimit: 5 + upTo(5),
@@ -65,18 +63,18 @@ export function drawDenseEnsemble(prng: Prng, { reconfigEnabled }: Partial<Serve
     minNotificationInterval: 10 + upTo(40),
     leaderConnectRetryDelay: 2 + upTo(20),
     observerElectionDelay: upTo(20),
-    ...(oneIn(8) && { observerReconnectDelay: upTo(30) }),
-    ...(oneIn(8) && { connectToLearnerMasterLimit: upTo(3) }),
-    ...(oneIn(6) && { maxTimeToWaitForEpoch: 20 + upTo(40) }),
-    ...(oneIn(12) && { forceSnapshotSync: true }),
-    ...(oneIn(4) && { localSessionsEnabled: true, localSessionsUpgradingEnabled: !oneIn(5) }),
+    ...(prng.chance(1, 8) && { observerReconnectDelay: upTo(30) }),
+    ...(prng.chance(1, 8) && { connectToLearnerMasterLimit: upTo(3) }),
+    ...(prng.chance(1, 6) && { maxTimeToWaitForEpoch: 20 + upTo(40) }),
+    ...(prng.chance(1, 12) && { forceSnapshotSync: true }),
+    ...(prng.chance(1, 4) && { localSessionsEnabled: true, localSessionsUpgradingEnabled: !prng.chance(1, 5) }),
     // The zxid counter rolls over, which forces a new epoch (ZOOKEEPER-1277).
-    ...(oneIn(20) && { initialCounter: 0xffff_ffff - 10 - prng.below(60) }),
+    ...(prng.chance(1, 20) && { initialCounter: 0xffff_ffff - 10 - prng.below(60) }),
     snapshotSizeFactor: pick(prng, [-1, 0.33, 100, 100]),
-    ...(oneIn(3) && { observerLogs: false }),
-    ...(oneIn(6) && { maxConcurrentSnapSyncs: 1, maxConcurrentDiffSyncs: 1 }),
-    ...(oneIn(8) && { learnerQueueBytes: 4000 + upTo(4000) }),
-    ...(reconfigEnabled === true && oneIn(2) && { standaloneEnabled: false }),
+    ...(prng.chance(1, 3) && { observerLogs: false }),
+    ...(prng.chance(1, 6) && { maxConcurrentSnapSyncs: 1, maxConcurrentDiffSyncs: 1 }),
+    ...(prng.chance(1, 8) && { learnerQueueBytes: 4000 + upTo(4000) }),
+    ...(reconfigEnabled === true && prng.chance(1, 2) && { standaloneEnabled: false }),
   };
 }
 

@@ -131,11 +131,10 @@ function drawSettings(
   isSaturated: boolean,
   options: DrawOptions,
 ): Partial<Scenario> & Pick<Scenario, "config" | "ensemble"> {
-  const oneIn = (of: number): boolean => prng.chance(1, of);
   const voters = options.servers ?? focus.voters ?? pick(prng, [3, 3, 3, 3, 3, 3, 3, 2, 4, 5]);
-  const observers = focus.observers ?? (oneIn(4) ? 1 : 0);
+  const observers = focus.observers ?? (prng.chance(1, 4) ? 1 : 0);
   // With three voters, the clients find room at other servers.
-  const maxCnxns = voters > 2 && oneIn(10) && { maxCnxns: 2 };
+  const maxCnxns = voters > 2 && prng.chance(1, 10) && { maxCnxns: 2 };
   // A campaign's own settings, such as a low initLimit, may not work with the shortest ticks.
   const tick = (options.config ?? options.ensemble) && { tickTime: FAST_ENSEMBLE.tickTime };
   // Most events would otherwise be those of snapshots.
@@ -148,11 +147,11 @@ function drawSettings(
     ...options.config,
   });
   const isStatic = config.reconfigEnabled !== true;
-  const leaderServes = voters > 2 && !maxCnxns && isStatic && oneIn(10) && { leaderServes: false };
+  const leaderServes = voters > 2 && !maxCnxns && isStatic && prng.chance(1, 10) && { leaderServes: false };
   const drawn = drawDenseEnsemble(prng.fork("ensemble"), config);
   // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
   const mayBeFuzzy = config.closeSessionTxnEnabled !== false;
-  const network = drawNetwork(prng, mayBeFuzzy && (focus.isNarrow ?? oneIn(2)));
+  const network = drawNetwork(prng, mayBeFuzzy && (focus.isNarrow ?? prng.chance(1, 2)));
   const limits = { ...drawLimits(prng.fork("limits"), network, focus.isNarrow === true), ...focus.limits };
   // Recovery reads the preallocated zeros of every log, which in tiny pieces would take seconds.
   if (limits.logChunkBytes !== undefined)
@@ -168,20 +167,20 @@ function drawSettings(
     ...(mayBeFuzzy ? [] : SLICING_LIMITS),
     ...(config.commitLogCount === undefined ? [] : ["committedTxns"]),
   ];
-  const { connectionTokens = oneIn(20) ? 1 + prng.below(3) : undefined } = focus;
+  const { connectionTokens = prng.chance(1, 20) ? 1 + prng.below(3) : undefined } = focus;
   return {
     voters,
     observers,
     config,
     ensemble: { ...ensemble, ...options.ensemble },
     limits: Object.fromEntries(Object.entries(limits).filter(([name]) => !unwanted.includes(name))),
-    oneVolume: oneIn(2),
+    oneVolume: prng.chance(1, 2),
     network,
     disk: isSaturated ? DISKS[1]! : pick(prng, DISKS),
-    ...((isSaturated || oneIn(3)) && { turn: [1, pick(prng, [100, 400, 1000])] as const }),
-    clocks: oneIn(4) ? serversOf({ voters, observers }).map(() => drawClock(prng)) : [],
-    ...(oneIn(6) && isStatic && drawHierarchy(prng, voters)),
-    ...((focus.quorumSasl ?? oneIn(30)) && { quorumSasl: true }),
+    ...((isSaturated || prng.chance(1, 3)) && { turn: [1, pick(prng, [100, 400, 1000])] as const }),
+    clocks: prng.chance(1, 4) ? serversOf({ voters, observers }).map(() => drawClock(prng)) : [],
+    ...(prng.chance(1, 6) && isStatic && drawHierarchy(prng, voters)),
+    ...((focus.quorumSasl ?? prng.chance(1, 30)) && { quorumSasl: true }),
     ...(connectionTokens !== undefined && { connectionTokens }),
   };
 }
@@ -238,9 +237,11 @@ function drawNetwork(prng: Prng, isNarrow: boolean): NetworkProfile {
 /** `until`: when the clients' first busy period ends. */
 function drawFaults(prng: Prng, base: Scenario, until: Millis): ScheduledFault[] {
   const servers = serversOf(base);
-  const some = (most: number, draw: (host: string, at: Millis) => ScheduledFault): ScheduledFault[] =>
-    Array.from({ length: 1 + prng.below(most) }, () => draw(pick(prng, servers), prng.below(until)));
   const faults: ScheduledFault[] = [];
+  const sometimes = (oneIn: number, most: number, draw: (host: string, at: Millis) => ScheduledFault): void => {
+    if (!prng.chance(1, oneIn)) return;
+    for (let left = 1 + prng.below(most); left > 0; left--) faults.push(draw(pick(prng, servers), prng.below(until)));
+  };
   // One link or disk lags throughout, by less than any timeout. That widens every race that it takes part in.
   const [host, lasts, by] = [pick(prng, servers), base.calmAt, 1 + prng.below(Math.ceil(tickOf(base.config) / 4))];
   const lags: Fault[] = [
@@ -251,25 +252,13 @@ function drawFaults(prng: Prng, base: Scenario, until: Millis): ScheduledFault[]
   if (prng.chance(1, 2)) faults.push(faultAt(WARM_UP, pick(prng, lags)));
   // A server joins late, or falls behind while the others commit.
   if (prng.chance(1, 6)) faults.push(crashAt(0, pick(prng, servers), { down: prng.below(until) }));
-  if (prng.chance(1, 4)) faults.push(...some(2, (target, at) => crashAt(at, target, { down: 30 + prng.below(200) })));
-  if (prng.chance(1, 3))
-    faults.push(
-      ...some(4, (target, at) => {
-        const [verb, name] = pick(prng, FAILING_OPERATIONS);
-        return faultAt(at, {
-          kind: "diskError",
-          host: target,
-          verb,
-          name,
-          error: prng.chance(1, 3) ? "full" : "io",
-          times: 1,
-        });
-      }),
-    );
-  if (prng.chance(1, 10))
-    faults.push(
-      ...some(2, (target, at) => faultAt(at, { kind: "stepWall", host: target, by: prng.below(4000) - 2000 })),
-    );
+  sometimes(4, 2, (target, at) => crashAt(at, target, { down: 30 + prng.below(200) }));
+  const failOperation = (target: string, at: Millis): ScheduledFault => {
+    const [[verb, name], isFull] = [pick(prng, FAILING_OPERATIONS), prng.chance(1, 3)];
+    return faultAt(at, { kind: "diskError", host: target, verb, name, error: isFull ? "full" : "io", times: 1 });
+  };
+  sometimes(3, 4, failOperation);
+  sometimes(10, 2, (target, at) => faultAt(at, { kind: "stepWall", host: target, by: prng.below(4000) - 2000 }));
   if (base.config.readOnlyModeEnabled === true && servers.length > 1) {
     const alone = prng.chance(1, 2) ? servers : [pick(prng, servers)];
     for (const one of alone)

@@ -18,19 +18,19 @@ export const LARGE_SLICES = { bytes: 65_536, nodes: 1000 };
 
 export function withFeatures(base: Scenario): Scenario {
   const prng = new Prng(base.seed).fork("features");
-  const rarely = (of: number): boolean => prng.chance(1, of);
   const { faults, network, standalone = false } = base;
   const config: Partial<ServerConfig> = {
-    ...(rarely(6) && { snapshotCompression: pick(prng, ["gz", "snappy", "snappy"] as const) }),
-    ...(rarely(8) && { requestThrottleLimit: 1 + prng.below(6), requestThrottleStallTime: 1 + prng.below(20) }),
-    ...(rarely(8) && { snapRetainCount: 1 + prng.below(5) }),
+    ...(prng.chance(1, 6) && { snapshotCompression: pick(prng, ["gz", "snappy", "snappy"] as const) }),
+    ...(prng.chance(1, 8) && { requestThrottleLimit: 1 + prng.below(6), requestThrottleStallTime: 1 + prng.below(20) }),
+    ...(prng.chance(1, 8) && { snapRetainCount: 1 + prng.below(5) }),
     ...base.config,
   };
   // On a slow network, small windows and extra round trips would exceed the timeouts of a healthy ensemble.
   const isFast = network.latency === FAST_NETWORK.latency && network.segmentation !== "bytes";
   // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
   const maySlice = isFast && config.closeSessionTxnEnabled !== false;
-  const slices = maySlice && !rarely(4) ? { bytes: 128 + prng.below(900), nodes: 1 + prng.below(6) } : LARGE_SLICES;
+  const slices =
+    maySlice && !prng.chance(1, 4) ? { bytes: 128 + prng.below(900), nodes: 1 + prng.below(6) } : LARGE_SLICES;
   const mayWeigh =
     !standalone &&
     config.reconfigEnabled !== true &&
@@ -38,12 +38,12 @@ export function withFeatures(base: Scenario): Scenario {
   const featured: Scenario = {
     ...base,
     config,
-    ...(!rarely(3) &&
+    ...(!prng.chance(1, 3) &&
       config.commitLogCount === undefined && { sizes: { ...slices, txns: 1 + prng.below(pick(prng, [3, 20])) } }),
-    ...(rarely(8) && mayWeigh && { weights: Array.from({ length: base.voters }, () => 1 + prng.below(3)) }),
-    ...(rarely(16) && isFast && !standalone && { quorumSasl: true }),
-    ...(rarely(16) && { connectionTokens: 1 + prng.below(3) }),
-    ...(rarely(6) && { clients: base.clients.map((client) => withOddPaths(prng, client)) }),
+    ...(prng.chance(1, 8) && mayWeigh && { weights: Array.from({ length: base.voters }, () => 1 + prng.below(3)) }),
+    ...(prng.chance(1, 16) && isFast && !standalone && { quorumSasl: true }),
+    ...(prng.chance(1, 16) && { connectionTokens: 1 + prng.below(3) }),
+    ...(prng.chance(1, 6) && { clients: base.clients.map((client) => withOddPaths(prng, client)) }),
   };
   const restored = withRestores(withPhases(featured, prng, "many"), new Prng(base.seed).fork("restores"));
   const libraryPrng = new Prng(base.seed).fork("own client");

@@ -13,16 +13,15 @@ const ONE_IN = { few: 12, many: 2 };
 /** Replaces `phases`, `trouble` (a permanent fault of the leader) and `probes` (scripted test clients). */
 export function withPhases(base: Scenario, prng: Prng, share: keyof typeof ONE_IN): Scenario {
   const { phases: _phases, trouble: _trouble, probes: _probes, ...scenario } = base;
-  const rarely = (of: number): boolean => prng.chance(1, of);
   const { network, standalone = false } = scenario;
-  if (!rarely(ONE_IN[share])) return standalone ? scenario : { ...scenario, phases: ["quorum"] };
+  if (!prng.chance(1, ONE_IN[share])) return standalone ? scenario : { ...scenario, phases: ["quorum"] };
   const isFast = network.latency === FAST_NETWORK.latency && network.segmentation !== "bytes";
-  const probes = rarely(5) &&
+  const probes = prng.chance(1, 5) &&
     isFast &&
-    allowsProbes(scenario) && { probes: CLIENT_PROBE_NAMES.filter(() => rarely(3)) };
+    allowsProbes(scenario) && { probes: CLIENT_PROBE_NAMES.filter(() => prng.chance(1, 3)) };
   if (standalone) return { ...scenario, ...probes };
   const phases: PhaseName[] = ["quorum", "service"];
-  for (const name of ["watches", "pausedLearner", "expiry"] as const) if (rarely(2)) phases.push(name);
-  if (rarely(16)) phases.push("idle");
-  return { ...scenario, ...probes, phases, ...(rarely(2) && { trouble: pick(prng, TROUBLE_NAMES) }) };
+  for (const name of ["watches", "pausedLearner", "expiry"] as const) if (prng.chance(1, 2)) phases.push(name);
+  if (prng.chance(1, 16)) phases.push("idle");
+  return { ...scenario, ...probes, phases, ...(prng.chance(1, 2) && { trouble: pick(prng, TROUBLE_NAMES) }) };
 }

@@ -14,7 +14,6 @@ const CALM_AT: Millis = 60_000;
 
 export function drawProcedure(seed: number, chosen?: string): Scenario {
   const prng = new Prng(seed).fork("procedure");
-  const rarely = (of: number): boolean => prng.chance(1, of);
   // Every seventh seed has a procedure, but some of each 13 have other scenarios. Neither number divides that of the
   // kinds, so these come in turn.
   const kinds = Object.keys(PROCEDURES);
@@ -23,30 +22,30 @@ export function drawProcedure(seed: number, chosen?: string): Scenario {
   const { servers, clones } = PROCEDURES[kind]!(draft);
   draft.finish(servers);
   const { steps } = draft;
-  const isSlow = rarely(4);
+  const isSlow = prng.chance(1, 4);
   return scenario({
     name: `seed-${seed}`,
     about: `The procedure "${kind}".`,
     seed,
     voters: Math.max(...steps.flatMap((step) => step.servers.map((name) => Number(/\d+/.exec(name)![0])))),
     config: {
-      snapCount: rarely(2) ? 2 + prng.below(10) : 1000,
-      ...(rarely(3) && { digestEnabled: false }),
-      ...(rarely(4) && { serializeLastProcessedZxid: false }),
-      ...(rarely(5) && { purgeInterval: 50 + prng.below(500) }),
-      ...((draft.reconfigEnabled ?? rarely(3)) && { reconfigEnabled: true, skipAcl: true }),
+      snapCount: prng.chance(1, 2) ? 2 + prng.below(10) : 1000,
+      ...(prng.chance(1, 3) && { digestEnabled: false }),
+      ...(prng.chance(1, 4) && { serializeLastProcessedZxid: false }),
+      ...(prng.chance(1, 5) && { purgeInterval: 50 + prng.below(500) }),
+      ...((draft.reconfigEnabled ?? prng.chance(1, 3)) && { reconfigEnabled: true, skipAcl: true }),
       ...draft.config,
     },
     ensemble: {
       initLimit: 5,
       syncLimit: 2,
-      ...(rarely(3) && { snapshotSizeFactor: pick(prng, [-1, 100]) }),
+      ...(prng.chance(1, 3) && { snapshotSizeFactor: pick(prng, [-1, 100]) }),
       ...draft.ensemble,
     },
-    oneVolume: rarely(2),
+    oneVolume: prng.chance(1, 2),
     network: { ...FAST_NETWORK, connectTimeout: [100_000, 400_000], ...(isSlow && { latency: [50, 2000] }) },
     disk: drawDisk(prng),
-    ...(rarely(3) && {
+    ...(prng.chance(1, 3) && {
       sizes: { bytes: pick(prng, [200, 4000]), nodes: pick(prng, [2, 1000]), txns: pick(prng, [1, 4]) },
     }),
     calmAt: CALM_AT,

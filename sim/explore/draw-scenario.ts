@@ -40,10 +40,9 @@ const TICKS: readonly Millis[] = [100, 200, 200, 500, 500, 1000];
 /** Generates a random scenario. The same seed and options give the same one. */
 export function drawScenario(seed: number, options: DrawOptions = {}): Scenario {
   const prng = new Prng(seed).fork("scenario");
-  const rarely = (of: number): boolean => prng.chance(1, of);
   const voters = options.servers ?? pick(prng, [3, 3, 3, 3, 5]);
-  const observers = rarely(5) ? 1 : 0;
-  const calmAt = 4000 + prng.below(rarely(3) ? 22_000 : 10_000);
+  const observers = prng.chance(1, 5) ? 1 : 0;
+  const calmAt = 4000 + prng.below(prng.chance(1, 3) ? 22_000 : 10_000);
   const moments = drawMoments(prng, calmAt);
   const moment = (from: Prng): Millis => near(from, moments, calmAt);
   const config = drawConfig(prng.fork("config"), pick(prng, TICKS), options.config);
@@ -75,7 +74,7 @@ export function drawScenario(seed: number, options: DrawOptions = {}): Scenario 
     for (const [i, client] of clients.entries()) if (readers.chance(1, 2)) clients[i] = { ...client, readOnly: true };
   }
   // Two servers with one id issue the same session ids, unless their clocks differ.
-  const clocksDiffer = rarely(3) || faults.some(({ fault }) => fault.kind === "twin");
+  const clocksDiffer = prng.chance(1, 3) || faults.some(({ fault }) => fault.kind === "twin");
   return withFeatures({
     name: `seed-${seed}`,
     about: "",
@@ -83,7 +82,7 @@ export function drawScenario(seed: number, options: DrawOptions = {}): Scenario 
     ...shape,
     config,
     ensemble,
-    oneVolume: rarely(2),
+    oneVolume: prng.chance(1, 2),
     network: drawNetwork(prng.fork("network")),
     disk: drawDisk(prng.fork("disk")),
     clocks: clocksDiffer ? servers.map(() => drawClock(prng)) : [],
@@ -156,48 +155,46 @@ function drawStaleReaders(
 }
 
 export function drawConfig(prng: Prng, drawnTick: Millis, fixed: Partial<ServerConfig> = {}): Partial<ServerConfig> {
-  const rarely = (of: number): boolean => prng.chance(1, of);
   const { tickTime = drawnTick, reconfigEnabled } = fixed;
   return {
     tickTime,
     minSessionTimeout: 2 * tickTime,
     maxSessionTimeout: 20 * tickTime,
-    snapCount: rarely(3) ? 2 + prng.below(20) : 20 + prng.below(200),
-    preAllocSize: rarely(2) ? 0 : 1024 << prng.below(6),
-    purgeInterval: rarely(3) ? 200 + prng.below(5000) : 0,
-    ...(rarely(4) && { txnLogSizeLimit: 500 + prng.below(3000) }),
-    ...(rarely(6) && { flushDelay: 1 + prng.below(4) }),
-    ...(rarely(4) && { maxBatchSize: 1 + prng.below(4) }),
-    ...(rarely(6) && { globalOutstandingLimit: 1 + prng.below(4) }),
-    ...(rarely(4) && { serializeLastProcessedZxid: false }),
-    ...(rarely(8) && { digestEnabled: false }),
-    ...(rarely(8) && { closeSessionTxnEnabled: false }),
-    ...(rarely(6) && { extendedTypesEnabled: true }),
-    ...(rarely(2) && { enforceQuota: true }),
-    ...(rarely(8) && { readOnlyModeEnabled: true }),
+    snapCount: prng.chance(1, 3) ? 2 + prng.below(20) : 20 + prng.below(200),
+    preAllocSize: prng.chance(1, 2) ? 0 : 1024 << prng.below(6),
+    purgeInterval: prng.chance(1, 3) ? 200 + prng.below(5000) : 0,
+    ...(prng.chance(1, 4) && { txnLogSizeLimit: 500 + prng.below(3000) }),
+    ...(prng.chance(1, 6) && { flushDelay: 1 + prng.below(4) }),
+    ...(prng.chance(1, 4) && { maxBatchSize: 1 + prng.below(4) }),
+    ...(prng.chance(1, 6) && { globalOutstandingLimit: 1 + prng.below(4) }),
+    ...(prng.chance(1, 4) && { serializeLastProcessedZxid: false }),
+    ...(prng.chance(1, 8) && { digestEnabled: false }),
+    ...(prng.chance(1, 8) && { closeSessionTxnEnabled: false }),
+    ...(prng.chance(1, 6) && { extendedTypesEnabled: true }),
+    ...(prng.chance(1, 2) && { enforceQuota: true }),
+    ...(prng.chance(1, 8) && { readOnlyModeEnabled: true }),
     // Only a superuser may reconfigure, unless ACLs are skipped.
-    ...((rarely(8) || reconfigEnabled === true) && { reconfigEnabled: true, skipAcl: true }),
+    ...((prng.chance(1, 8) || reconfigEnabled === true) && { reconfigEnabled: true, skipAcl: true }),
     containerCheckInterval: 300 + prng.below(3000),
     // Containers are deleted one by one, so a client's write can come in between.
-    ...(rarely(3) && { containerMaxPerMinute: 60 + prng.below(1000) }),
+    ...(prng.chance(1, 3) && { containerMaxPerMinute: 60 + prng.below(1000) }),
     ...fixed,
   };
 }
 
 export function drawEnsembleConfig(prng: Prng, { reconfigEnabled }: Partial<ServerConfig>): Partial<EnsembleConfig> {
-  const rarely = (of: number): boolean => prng.chance(1, of);
   return {
     initLimit: 4 + prng.below(8),
     syncLimit: 2 + prng.below(4),
-    ...(rarely(2) && { finalizeWait: rarely(4) ? 200 : 5 + prng.below(40) }),
-    ...(rarely(12) && { forceSnapshotSync: true }),
-    ...(rarely(8) && { localSessionsEnabled: true, localSessionsUpgradingEnabled: true }),
+    ...(prng.chance(1, 2) && { finalizeWait: prng.chance(1, 4) ? 200 : 5 + prng.below(40) }),
+    ...(prng.chance(1, 12) && { forceSnapshotSync: true }),
+    ...(prng.chance(1, 8) && { localSessionsEnabled: true, localSessionsUpgradingEnabled: true }),
     // The zxid counter rolls over, which forces a new epoch (ZOOKEEPER-1277).
-    ...(rarely(25) && { initialCounter: 0xffff_ffff - 2 - prng.below(40) }),
-    ...(rarely(2) && { snapshotSizeFactor: rarely(2) ? -1 : 10 }),
-    ...(rarely(4) && { observerLogs: false }),
+    ...(prng.chance(1, 25) && { initialCounter: 0xffff_ffff - 2 - prng.below(40) }),
+    ...(prng.chance(1, 2) && { snapshotSizeFactor: prng.chance(1, 2) ? -1 : 10 }),
+    ...(prng.chance(1, 4) && { observerLogs: false }),
     // Allows a reconfiguration to a single voter.
-    ...(reconfigEnabled === true && rarely(2) && { standaloneEnabled: false }),
+    ...(reconfigEnabled === true && prng.chance(1, 2) && { standaloneEnabled: false }),
   };
 }
 

@@ -26,6 +26,7 @@ import { drawOperations, OPERATIONS } from "./operations.ts";
 const WARM_UP: Millis = 120;
 const OPERATION_AT: Millis = 200;
 const SYNC_LIMIT = 2;
+const WRITES = ["create", "create", "setData", "delete"] as const;
 const DISKS: readonly DiskProfile[] = [
   FAST_DISK,
   { ...FAST_DISK, sync: [50, 4000] },
@@ -35,31 +36,23 @@ const DISKS: readonly DiskProfile[] = [
 /** Undefined if the options rule out the operation: `chosen`, or else the one that this seed selects. */
 export function drawSmall(seed: number, options: DrawOptions = {}, chosen?: string): Scenario | undefined {
   const prng = new Prng(seed).fork("small");
-  const rarely = (of: number): boolean => prng.chance(1, of);
   const name = chosen ?? pick(prng, Object.keys(OPERATIONS));
-  const voters = options.servers ?? (rarely(name === "reconfig" ? 2 : 10) ? 4 + prng.below(2) : 3);
-  const observers = rarely(4) ? 1 : 0;
+  const voters = options.servers ?? (prng.chance(1, name === "reconfig" ? 2 : 10) ? 4 + prng.below(2) : 3);
+  const observers = prng.chance(1, 4) ? 1 : 0;
   const servers = serversOf({ voters, observers });
   const tickTime = options.config?.tickTime ?? FAST_ENSEMBLE.tickTime;
   if (voters < 2) return undefined;
   const leader = servers[voters - 1]!;
-  const learner = observers > 0 && rarely(2) ? servers.at(-1)! : servers[prng.below(voters - 1)]!;
+  const learner = observers > 0 && prng.chance(1, 2) ? servers.at(-1)! : servers[prng.below(voters - 1)]!;
   const timeout = ((options.ensemble?.syncLimit ?? SYNC_LIMIT) + 1) * tickTime;
-  const operation = drawOperations(name, {
-    prng,
-    servers,
-    voters: servers.slice(0, voters),
-    leader,
-    learner,
-    at: OPERATION_AT,
-    timeout,
-  });
+  const setup = { prng, servers, voters: servers.slice(0, voters), leader, learner, at: OPERATION_AT, timeout };
+  const operation = drawOperations(name, setup);
   const { faults = [], weights } = operation;
   if (options.only !== undefined && faults.some(({ fault }) => !options.only!.includes(fault.kind))) return undefined;
 
   const config = drawConfig(prng.fork("config"), tickTime, {
-    snapCount: 2 + prng.below(rarely(2) ? 20 : 200),
-    purgeInterval: rarely(4) ? 20 + prng.below(200) : 0,
+    snapCount: 2 + prng.below(prng.chance(1, 2) ? 20 : 200),
+    purgeInterval: prng.chance(1, 4) ? 20 + prng.below(200) : 0,
     ...operation.config,
     ...options.config,
   });
@@ -73,15 +66,17 @@ export function drawSmall(seed: number, options: DrawOptions = {}, chosen?: stri
   // Random reconfigurations would change the members that the operation's own is about.
   const reconfigures = config.reconfigEnabled === true && !operation.steps?.some(({ op }) => op === "reconfig");
   const mix = drawRequestMix(prng, config.extendedTypesEnabled === true, reconfigures);
-  const isQuiet = rarely(3);
-  const isSlow = rarely(2);
-  const homes = [leader, learner, pick(prng, servers)].slice(0, rarely(3) ? 3 : 2);
+  const isQuiet = prng.chance(1, 3);
+  const isSlow = prng.chance(1, 2);
+  const homes = [leader, learner, pick(prng, servers)].slice(0, prng.chance(1, 3) ? 3 : 2);
   const sizes = {
     bytes: (isSlow ? 2000 : 128) + prng.below(4000),
     nodes: 1 + prng.below(6),
     txns: pick(prng, [1, 4, 20, 500]),
     ...operation.sizes,
   };
+  const drawShare = (): Operation =>
+    isQuiet ? { ...operation, moments: operation.moments.filter(() => prng.chance(1, 3)) } : operation;
   const small = scenario({
     name: `seed-${seed}`,
     about: `A small scenario around the operation "${name}".`,
@@ -91,21 +86,14 @@ export function drawSmall(seed: number, options: DrawOptions = {}, chosen?: stri
     config,
     ensemble,
     ...(weights && config.reconfigEnabled !== true && { weights }),
-    oneVolume: rarely(2),
+    oneVolume: prng.chance(1, 2),
     // Slow links and disks make an operation last longer, so that more requests and faults overlap with it.
     network: isSlow ? { ...FAST_NETWORK, latency: [50, 2000], segmentation: "whole" } : FAST_NETWORK,
     disk: pick(prng, DISKS),
     clients: homes.map((home, i) => ({
-      ...drawClient(
-        prng,
-        mix,
-        isQuiet ? { ...operation, moments: operation.moments.filter(() => rarely(3)) } : operation,
-        home,
-        servers,
-        i === 0,
-      ),
+      ...drawClient(prng, mix, drawShare(), home, servers, i === 0),
       sessionTimeout: ((operation.sessionTimeout ?? 600 + prng.below(1400)) * tickTime) / FAST_ENSEMBLE.tickTime,
-      ...(config.readOnlyModeEnabled === true && rarely(2) && { readOnly: true }),
+      ...(config.readOnlyModeEnabled === true && prng.chance(1, 2) && { readOnly: true }),
     })),
     faults,
     calmAt: Math.max(...operation.moments) + 80,
@@ -114,7 +102,7 @@ export function drawSmall(seed: number, options: DrawOptions = {}, chosen?: stri
       sizes: config.closeSessionTxnEnabled === false ? { ...sizes, ...LARGE_SLICES } : sizes,
     }),
   });
-  return withPhases(rarely(4) ? withLibraryClients(small, prng) : small, prng, "few");
+  return withPhases(prng.chance(1, 4) ? withLibraryClients(small, prng) : small, prng, "few");
 }
 
 function drawClient(
@@ -128,15 +116,7 @@ function drawClient(
   const mix: RequestMix = {
     ...drawn,
     directories: Math.min(drawn.directories, 2),
-    acts: [
-      ...(prng.chance(1, 2) ? drawn.acts : REQUEST_KINDS),
-      "create",
-      "create",
-      "setData",
-      "delete",
-      ...acts,
-      ...acts,
-    ],
+    acts: [...(prng.chance(1, 2) ? drawn.acts : REQUEST_KINDS), ...WRITES, ...acts, ...acts],
     modes: [...drawn.modes, ...modes],
   };
   const burst = (moment: Millis): Millis[] => {

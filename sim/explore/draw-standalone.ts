@@ -2,7 +2,7 @@
 import { Prng } from "../../core/base/prng.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import type { Survival } from "../world/disk/file-image.ts";
-import type { ScheduledFault } from "../faults/table.ts";
+import type { Fault, ScheduledFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { scenario } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
@@ -14,6 +14,7 @@ import { drawSteps, drawRequestMix } from "./draw-steps.ts";
 import { withFeatures } from "./draw-features.ts";
 import { faultAt, reset } from "../faults/records.ts";
 import { faultNames } from "../search/server-faults.ts";
+import { pick } from "../base/random.ts";
 
 const SERVER = "server1";
 const WRITES: RequestMix["acts"] = [
@@ -97,26 +98,24 @@ function largeTree(): Step[] {
 }
 
 function drawConfig(prng: Prng): Partial<ServerConfig> {
-  const rarely = (of: number): boolean => prng.chance(1, of);
-  const compressions = ["none", "gz", "snappy"] as const;
   return {
     tickTime: 20,
     minSessionTimeout: 40,
     maxSessionTimeout: 400,
-    snapCount: 2 + prng.below(rarely(3) ? 200 : 25),
-    ...(rarely(4) && { snapSizeLimit: 4096 }),
-    preAllocSize: rarely(2) ? 0 : 1024 << prng.below(7),
-    txnLogSizeLimit: rarely(4) ? 500 + prng.below(3000) : 0,
-    flushDelay: rarely(4) ? 1 + prng.below(4) : 0,
-    maxBatchSize: rarely(4) ? 1 + prng.below(4) : 1000,
-    globalOutstandingLimit: rarely(6) ? 1 + prng.below(4) : 1000,
-    snapshotCompression: rarely(4) ? compressions[prng.below(3)]! : "none",
-    serializeLastProcessedZxid: !rarely(4),
-    purgeInterval: rarely(2) ? 5 + prng.below(60) : 0,
+    snapCount: 2 + prng.below(prng.chance(1, 3) ? 200 : 25),
+    ...(prng.chance(1, 4) && { snapSizeLimit: 4096 }),
+    preAllocSize: prng.chance(1, 2) ? 0 : 1024 << prng.below(7),
+    txnLogSizeLimit: prng.chance(1, 4) ? 500 + prng.below(3000) : 0,
+    flushDelay: prng.chance(1, 4) ? 1 + prng.below(4) : 0,
+    maxBatchSize: prng.chance(1, 4) ? 1 + prng.below(4) : 1000,
+    globalOutstandingLimit: prng.chance(1, 6) ? 1 + prng.below(4) : 1000,
+    snapshotCompression: prng.chance(1, 4) ? pick(prng, ["none", "gz", "snappy"] as const) : "none",
+    serializeLastProcessedZxid: !prng.chance(1, 4),
+    purgeInterval: prng.chance(1, 2) ? 5 + prng.below(60) : 0,
     snapRetainCount: 3,
-    digestEnabled: !rarely(5),
-    closeSessionTxnEnabled: !rarely(5),
-    extendedTypesEnabled: rarely(2),
+    digestEnabled: !prng.chance(1, 5),
+    closeSessionTxnEnabled: !prng.chance(1, 5),
+    extendedTypesEnabled: prng.chance(1, 2),
     containerCheckInterval: 10 + prng.below(60),
   };
 }
@@ -131,24 +130,18 @@ function drawFaults(prng: Prng): ScheduledFault[] {
   for (let i = 0; i < crashes; i++) {
     nth += 1 + prng.below(GAPS[killed ? prng.below(2) : prng.below(GAPS.length)]!);
     killed = prng.chance(1, 4);
-    const power = killed ? {} : { power: SURVIVALS[prng.below(SURVIVALS.length)]! };
+    const power = killed ? {} : { power: pick(prng, SURVIVALS) };
     const crash = { kind: "crash", host: SERVER, seed: prng.next(), down: 1 + prng.below(20), ...power } as const;
     faults.push({ when: { host: SERVER, nth }, fault: crash });
   }
-  while (prng.chance(1, 4)) {
-    const when = { host: SERVER, nth: 1 + prng.below(nth) };
-    const roll = prng.below(6);
-    if (roll === 5) {
-      const fault = { kind: "diskFull", host: SERVER, room: prng.below(4000), lasts: 1 + prng.below(300) } as const;
-      faults.push({ when, fault });
-    } else if (roll === 4) {
-      const fault = { kind: "diskError", host: SERVER, verb: "append", name: "/log.", error: "io", times: 1 } as const;
-      faults.push({ when, fault });
-    } else if (roll === 0) faults.push(faultAt(when, { kind: "pause", host: SERVER, lasts: 1 + prng.below(100) }));
-    else if (roll === 1)
-      faults.push(faultAt(when, { kind: "stepWall", host: SERVER, by: prng.below(20_000) - 10_000 }));
-    else if (roll === 2) faults.push(faultAt(when, reset("client1", SERVER)));
-    else faults.push(faultAt(when, { kind: "cut", from: SERVER, to: "client1", how: "half" }));
-  }
+  const others: readonly (() => Fault)[] = [
+    () => ({ kind: "pause", host: SERVER, lasts: 1 + prng.below(100) }),
+    () => ({ kind: "stepWall", host: SERVER, by: prng.below(20_000) - 10_000 }),
+    () => reset("client1", SERVER),
+    () => ({ kind: "cut", from: SERVER, to: "client1", how: "half" }),
+    () => ({ kind: "diskError", host: SERVER, verb: "append", name: "/log.", error: "io", times: 1 }),
+    () => ({ kind: "diskFull", host: SERVER, room: prng.below(4000), lasts: 1 + prng.below(300) }),
+  ];
+  while (prng.chance(1, 4)) faults.push(faultAt({ host: SERVER, nth: 1 + prng.below(nth) }, pick(prng, others)()));
   return faults;
 }

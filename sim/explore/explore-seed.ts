@@ -26,7 +26,7 @@ import { SeedSearch } from "./search-seed.ts";
 import { isSurveySeed, PERIOD, surveyOf } from "./survey.ts";
 import { CONFORMANCE_NAMES } from "../scenario/probe-names.ts";
 
-/** The options of a campaign (a run of many seeds), which apply to all its scenarios. */
+/** The options of a campaign, which apply to all its scenarios. */
 export interface Choices extends Omit<DrawOptions, "servers"> {
   /** The range of the number of voters. Absent: the seed decides. */
   readonly servers?: readonly [least: number, most: number];
@@ -150,16 +150,7 @@ export function exploreSeed(
     const violation =
       (seed % REPEAT_EVERY === 0 ? findNondeterminism(scenario, runScenario(scenario, options), options) : undefined) ??
       last.violation;
-    const runs = reports.map(({ hash, events, lasted, premises, marks, crossed, waived, uncheckedSteps }) => ({
-      hash,
-      events,
-      lasted,
-      premises,
-      marks,
-      ...(crossed && { crossed }),
-      ...(waived && { waived }),
-      ...(uncheckedSteps && { uncheckedSteps }),
-    }));
+    const runs = reports.map(({ violation: _violation, wrongStep: _step, conformance: _probes, ...run }) => run);
     return { seed, runs, hash: last.hash, violation, coverage, triggered, ...(violation && { scenario }) };
   } catch (error) {
     // An actor's exception is a violation within the run. This one comes from the simulator itself.
@@ -190,5 +181,5 @@ export function findNondeterminism(scenario: Scenario, first: Report, options: R
     found === undefined
       ? "the same seed gave two different runs, but the difference did not recur"
       : formatDivergence(found);
-  return { invariant: "determinism", what: what, at: lasted };
+  return { invariant: "determinism", what, at: lasted };
 }

@@ -15,6 +15,8 @@ import { writeSettings } from "./settings.ts";
 import { WAIVER_NAMES } from "../faults/waivers.ts";
 import type { Waiver } from "../faults/waivers.ts";
 
+const waiverLabel = (name: string): string => WAIVER_NAMES[name as Waiver["what"]] ?? name;
+
 /** The summary, as lines. Coverage is left out if a failure ended the campaign early. */
 export function formatCampaign(report: CampaignReport): string[] {
   const { seeds, finished, seconds, events, simulatedSeconds, marks, premises, failures, hash } = report;
@@ -32,10 +34,7 @@ export function formatCampaign(report: CampaignReport): string[] {
   const { search } = report;
   const runs = search?.runs ?? done;
   const waivers = Object.entries(report.waivers ?? {})
-    .map(
-      ([name, times]) =>
-        `${WAIVER_NAMES[name as Waiver["what"]] ?? name} ${times} (${((100 * times) / runs).toFixed(1)} %)`,
-    )
+    .map(([name, times]) => `${waiverLabel(name)} ${times} (${((100 * times) / runs).toFixed(1)} %)`)
     .sort();
   return [
     `${plural(done, "seed")}${done > 1 ? ` from ${first} to ${last}` : ""} in ${grouped(seconds)} s: ` +
@@ -78,9 +77,7 @@ function formatPass({ waivers = {}, search }: CampaignReport): string[] {
     .sort();
   const verdict = "No violation of an invariant that was not waived";
   if (excused.length === 0) return [verdict];
-  const faults = Object.keys(waivers)
-    .filter((name) => name !== "uptime")
-    .map((name) => WAIVER_NAMES[name as Waiver["what"]] ?? name);
+  const faults = Object.keys(waivers).flatMap((name) => (name === "uptime" ? [] : waiverLabel(name)));
   return [
     `Injected faults that Zab does not tolerate (${faults.sort(byName).join(", ")}) excuse ${excused.join(", ")}`,
     verdict,

@@ -1,7 +1,7 @@
-/** Merges the reports of a sharded run of many seeds. `marks` and `premises` are coverage counters. */
+/** Merges the reports of a sharded run of many seeds. */
 import type { CampaignReport, Failure, Seeds } from "./report.ts";
 import { ReportError } from "./report.ts";
-import { addHash, addSearch, causeOf, formatHash, mergeFailures } from "./tally.ts";
+import { addCounts, addFailure, addHash, addSearch, formatHash } from "./tally.ts";
 import { formatChoices } from "./format-campaign.ts";
 
 export interface NamedReport {
@@ -41,17 +41,12 @@ function addSeconds(one: number, other: number): number {
 }
 
 function joinTallies(one: Readonly<Record<string, number>>, other: Readonly<Record<string, number>>): typeof one {
-  const sum = new Map(Object.entries(one));
-  for (const [name, times] of Object.entries(other)) sum.set(name, (sum.get(name) ?? 0) + times);
-  return Object.fromEntries(sum);
+  return addCounts({ ...one }, Object.entries(other));
 }
 
 function joinFailures(failures: readonly Failure[]): Failure[] {
   const kinds = new Map<string, Failure>();
-  for (const failure of failures.toSorted((a, b) => a.seed - b.seed)) {
-    const known = kinds.get(causeOf(failure));
-    kinds.set(causeOf(failure), known === undefined ? failure : mergeFailures(known, failure));
-  }
+  for (const failure of failures.toSorted((a, b) => a.seed - b.seed)) addFailure(kinds, failure);
   return [...kinds.values()];
 }
 

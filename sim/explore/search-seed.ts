@@ -163,11 +163,8 @@ export class SeedSearch {
     const again = runScenario(this.scenario, this.#runOptions);
     const isLost = again.violation === undefined && !TIMED.includes(violation.invariant);
     const what = `the saved scenario does not repeat a violation of ${violation.invariant}: ${violation.what}`;
-    this.reports.splice(
-      -1,
-      1,
-      isLost ? { ...again, violation: { ...violation, invariant: "determinism", what } } : again,
-    );
+    const report = isLost ? { ...again, violation: { ...violation, invariant: "determinism", what } } : again;
+    this.reports.splice(-1, 1, report);
   }
 
   get #runOptions(): RunOptions {

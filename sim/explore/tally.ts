@@ -4,42 +4,38 @@
  */
 import { addCoverage } from "../search/coverage.ts";
 import type { Outcome } from "./explore-seed.ts";
-import type { CampaignReport, Failure, SearchSums, Seeds } from "./report.ts";
+import type { CampaignReport, Failure, SearchSums } from "./report.ts";
 import { ALSO_MAX } from "./report.ts";
 
 const FAILURES_MAX = 30;
 
+/** The fields of a report that a campaign adds to. */
+type Counts = Record<"marks" | "premises" | "waivers", Record<string, number>>;
+
 export class Tally {
+  /** The seeds that are done. */
+  count: number;
+  events: number;
+  /** Simulated time in milliseconds. */
+  simulated: number;
   readonly #report: CampaignReport;
-  readonly #premises: Map<string, number>;
-  readonly #marks: Map<string, number>;
+  readonly #counts: Counts;
   readonly #failures: Map<string, Failure> = new Map();
-  readonly #waivers: Record<string, number>;
   readonly #search: SearchSums;
-  readonly #seeds: Seeds;
-  #count: number;
   #hash: bigint;
-  #events: number;
-  #simulated: number;
 
   /** Continues `report`, which must have one range of seeds. */
   constructor(report: CampaignReport) {
     this.#report = report;
-    [this.#seeds] = report.seeds as [Seeds];
-    this.#count = this.#seeds.count;
+    this.count = report.seeds[0]!.count;
     this.#hash = BigInt(`0x${report.hash}`);
-    this.#events = report.events;
-    this.#simulated = Math.round(report.simulatedSeconds * 1000);
-    this.#premises = new Map(Object.entries(report.premises));
-    this.#marks = new Map(Object.entries(report.marks));
-    this.#waivers = { ...report.waivers };
+    this.events = report.events;
+    this.simulated = Math.round(report.simulatedSeconds * 1000);
+    this.#counts = copyOfCounts(report);
     this.#search = addSearch(report.search);
-    for (const failure of report.failures) this.#failures.set(causeOf(failure), failure);
+    for (const failure of report.failures) addFailure(this.#failures, failure);
   }
 
-  get count(): number {
-    return this.#count;
-  }
   get isFull(): boolean {
     return this.#failures.size >= FAILURES_MAX;
   }
@@ -47,20 +43,13 @@ export class Tally {
     return this.#failures.size;
   }
   get marks(): number {
-    return this.#marks.size;
-  }
-  get events(): number {
-    return this.#events;
-  }
-  /** Simulated time in milliseconds. */
-  get simulated(): number {
-    return this.#simulated;
+    return Object.keys(this.#counts.marks).length;
   }
 
   /** Call it in the order of the seeds. Returns the failure, if any; `times` counts the failures of its kind. */
   add(outcome: Outcome): Failure | undefined {
     const { seed, hash, violation, runs, coverage, triggered } = outcome;
-    this.#count++;
+    this.count++;
     for (const run of runs) this.#addRun(seed, run);
     this.#search.runs += runs.length;
     this.#search.triggers += triggered.generated;
@@ -68,43 +57,35 @@ export class Tally {
     addCoverage(this.#search.faultPoints, coverage);
     if (violation === undefined) return undefined;
     const failure: Failure = { seed, ...violation, hash: hash.toString(16), times: 1, also: [] };
-    const cause = causeOf(failure);
-    const known = this.#failures.get(cause);
-    const all = known === undefined ? failure : mergeFailures(known, failure);
-    this.#failures.set(cause, all);
-    return { ...failure, times: all.times };
+    return { ...failure, times: addFailure(this.#failures, failure).times };
   }
 
-  #addRun(
-    seed: number,
-    { hash, events, lasted, premises, marks, crossed = [], waived, uncheckedSteps }: Outcome["runs"][number],
-  ): void {
+  #addRun(seed: number, run: Outcome["runs"][number]): void {
+    const { hash, events, lasted, premises, marks, crossed = [], waived, uncheckedSteps } = run;
+    const once = (names: readonly string[]): [string, number][] => [...new Set(names)].map((name) => [name, 1]);
     this.#hash = addHash(this.#hash, digestOf(seed, hash));
-    this.#events += events;
-    this.#simulated += lasted;
-    for (const [name, times] of premises) this.#premises.set(name, (this.#premises.get(name) ?? 0) + times);
-    for (const [mark, times] of marks) this.#marks.set(mark, (this.#marks.get(mark) ?? 0) + times);
-    for (const name of crossed) countCrossed(this.#search, name, 1);
+    this.events += events;
+    this.simulated += lasted;
+    addCounts(this.#counts.premises, premises);
+    addCounts(this.#counts.marks, marks);
+    for (const name of crossed) addCounts((this.#search.crossed ??= {}), [[name, 1]]);
     if (uncheckedSteps !== undefined) this.#search.partlyChecked = (this.#search.partlyChecked ?? 0) + 1;
     const givesUp = waived?.givesUp ?? [];
-    for (const name of new Set(givesUp.map(({ what }) => what))) this.#waivers[name] = (this.#waivers[name] ?? 0) + 1;
-    for (const id of new Set(givesUp.flatMap(({ excused = [] }) => excused.map(({ invariant }) => invariant))))
-      this.#search.excused[id] = (this.#search.excused[id] ?? 0) + 1;
+    addCounts(this.#counts.waivers, once(givesUp.map(({ what }) => what)));
+    addCounts(this.#search.excused, once(givesUp.flatMap(({ excused = [] }) => excused.map((one) => one.invariant))));
   }
 
   /** `seconds`: the total real time. */
   report(seconds: number, finished: boolean): CampaignReport {
     return {
       ...this.#report,
-      seeds: [{ ...this.#seeds, count: this.#count }],
+      seeds: [{ ...this.#report.seeds[0]!, count: this.count }],
       finished,
       hash: formatHash(this.#hash),
       seconds: Math.round(seconds * 10) / 10,
-      events: this.#events,
-      simulatedSeconds: this.#simulated / 1000,
-      marks: Object.fromEntries(this.#marks),
-      premises: Object.fromEntries(this.#premises),
-      waivers: { ...this.#waivers },
+      events: this.events,
+      simulatedSeconds: this.simulated / 1000,
+      ...copyOfCounts(this.#counts),
       search: addSearch(this.#search),
       failures: [...this.#failures.values()],
     };
@@ -116,17 +97,21 @@ export function addSearch(...parts: readonly (SearchSums | undefined)[]): Search
   for (const part of parts) {
     if (part === undefined) continue;
     for (const key of ["runs", "triggers", "struck"] as const) sum[key] += part[key];
-    for (const [id, runs] of Object.entries(part.excused)) sum.excused[id] = (sum.excused[id] ?? 0) + runs;
+    addCounts(sum.excused, Object.entries(part.excused));
     if (part.partlyChecked !== undefined) sum.partlyChecked = (sum.partlyChecked ?? 0) + part.partlyChecked;
     addCoverage(sum.faultPoints, part.faultPoints);
-    for (const [name, runs] of Object.entries(part.crossed ?? {})) countCrossed(sum, name, runs);
+    for (const entry of Object.entries(part.crossed ?? {})) addCounts((sum.crossed ??= {}), [entry]);
   }
   return sum;
 }
 
-function countCrossed(sums: SearchSums, name: string, runs: number): void {
-  sums.crossed ??= {};
-  sums.crossed[name] = (sums.crossed[name] ?? 0) + runs;
+function copyOfCounts({ marks, premises, waivers }: Partial<Counts>): Counts {
+  return { marks: { ...marks }, premises: { ...premises }, waivers: { ...waivers } };
+}
+
+export function addCounts(sum: Record<string, number>, more: Iterable<readonly [string, number]>): typeof sum {
+  for (const [name, times] of more) sum[name] = (sum[name] ?? 0) + times;
+  return sum;
 }
 
 /** The key by which failures are grouped: the invariant and the message, without numbers. */
@@ -134,9 +119,13 @@ export function causeOf({ invariant, what }: Pick<Failure, "invariant" | "what">
   return `${invariant} ${what.replace(/\b[0-9a-f]+:[0-9a-f]+\b|0x[0-9a-f]+|\d+/g, "#")}`;
 }
 
-export function mergeFailures(known: Failure, failure: Failure): Failure {
-  const also = [...known.also, failure.seed, ...failure.also].sort((a, b) => a - b);
-  return { ...known, times: known.times + failure.times, also: also.slice(0, ALSO_MAX) };
+/** Merges a failure into the entry of its cause, and returns that entry. */
+export function addFailure(kinds: Map<string, Failure>, failure: Failure): Failure {
+  const known = kinds.get(causeOf(failure));
+  const also = [...(known?.also ?? []), failure.seed, ...failure.also].sort((a, b) => a - b).slice(0, ALSO_MAX);
+  const merged = known === undefined ? failure : { ...known, times: known.times + failure.times, also };
+  kinds.set(causeOf(failure), merged);
+  return merged;
 }
 
 export function formatHash(hash: bigint): string {

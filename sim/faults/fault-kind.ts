@@ -109,7 +109,6 @@ export interface FaultKind<F extends FaultRecord> {
   readonly waives: ((fault: F, schedule: readonly Scheduled[]) => readonly Waivable[]) | undefined;
   /** How it is injected into real processes, such as "SIGKILL"; see {@link RealFaultKind}. */
   readonly real?: string;
-  hostsOf(fault: F): readonly string[];
   inject(this: void, world: FaultWorld, fault: F): void;
   /** One clause for a timeline: "server2 loses power". */
   format(this: void, fault: F): string;

@@ -46,20 +46,12 @@ function isolateProposingLeader(prng: Prng, { servers }: Stage): ScheduledFault[
   const host = pick(prng, servers);
   const when = { host, fact: "proposed", nth: 1 + prng.below(60) } as const;
   const fault = drawIsolation(prng, host, servers);
+  const thenCrash = (at: When): ScheduledFault[] => [faultAt(when, fault), faultAt(at, drawCrash(prng, host))];
   // A truncation takes several disk operations, and a crash interrupts them.
-  if (prng.chance(1, 4)) {
-    const truncating: When = { host, disk: "rename", name: REWRITE_NOTE, nth: 1 };
-    return [
-      { when, fault },
-      { when: truncating, fault: drawCrash(prng, host) },
-    ];
-  }
+  if (prng.chance(1, 4)) return thenCrash({ host, disk: "rename", name: REWRITE_NOTE, nth: 1 });
   if (prng.chance(1, 2)) return [{ when, fault }];
   // After a restart, the uncommitted txns are in its tree, and in its next snapshot.
-  return [
-    { when, fault },
-    { when: { ...when, nth: when.nth + prng.below(6) }, fault: drawCrash(prng, host) },
-  ];
+  return thenCrash({ ...when, nth: when.nth + prng.below(6) });
 }
 
 /** The leader is partitioned as it proposes a txn, and one disk operation of its later truncation fails. */

@@ -1,6 +1,6 @@
 /** Roles such as `leader`, which a fault may name instead of a host. They are resolved when it is injected. */
 import type { Fault } from "./table.ts";
-import { kindOf } from "./table.ts";
+import { targetsOf } from "./table.ts";
 
 export const SERVER_ROLES: readonly string[] = ["leader", "follower", "followers", "servers"];
 
@@ -8,9 +8,7 @@ export const SERVER_ROLES: readonly string[] = ["leader", "follower", "followers
 export type ResolveName = (name: string) => readonly string[];
 
 export function namesRole(fault: Fault): boolean {
-  return kindOf(fault)
-    .hostsOf(fault)
-    .some((name) => SERVER_ROLES.includes(name));
+  return targetsOf(fault).some((name) => SERVER_ROLES.includes(name));
 }
 
 /** The servers that have a role. `following`: whether a server follows the leader as a voter. */
@@ -28,7 +26,7 @@ export function serversInRole(
 
 /** One record for each host that a role stands for; none if a role is vacant. */
 export function resolveRoles(fault: Fault, resolve: ResolveName): Fault[] {
-  const names = kindOf(fault).hostsOf(fault);
+  const names = targetsOf(fault);
   if (names.some((name) => resolve(name).length === 0)) return [];
   if ("host" in fault) return resolve(fault.host).map((host) => ({ ...fault, host }));
   if ("groups" in fault)

@@ -3,7 +3,7 @@ import type { DiskRequest } from "../world/disk/disk.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { FaultWorld } from "./fault-kind.ts";
 import type { Fault, ScheduledFault } from "./table.ts";
-import { kindOf } from "./table.ts";
+import { kindOf, targetsOf } from "./table.ts";
 import type { ResolveName } from "./roles.ts";
 import { resolveRoles, SERVER_ROLES } from "./roles.ts";
 import { Triggers } from "./triggers.ts";
@@ -92,7 +92,7 @@ export class Simulator extends World implements FaultWorld {
 
   /** Injects a fault now. One that names a vacant role waits for it, until all faults are healed. */
   strike(fault: Fault): void {
-    const names = kindOf(fault).hostsOf(fault);
+    const names = targetsOf(fault);
     if (!names.some((name) => this.#isRole(name))) return this.#inject(fault, fault);
     const resolved = resolveRoles(fault, this.#resolve);
     if (resolved.length === 0) this.after(ROLE_RETRY, () => this.strike(fault));
@@ -107,7 +107,7 @@ export class Simulator extends World implements FaultWorld {
 
   #inject(fault: Fault, scheduled: Fault): void {
     const kind = kindOf(fault);
-    this.trace.begin(this.now, kind.hostsOf(fault)[0] ?? "network", 0xff, "fault", 0, 0);
+    this.trace.begin(this.now, targetsOf(fault)[0] ?? "network", 0xff, "fault", 0, 0);
     this.trace.text(fault.kind);
     if (this.trace.wordy) this.trace.detail(kind.format(fault));
     this.trace.end();

@@ -82,6 +82,7 @@ const KINDS: { readonly [K in Fault["kind"]]: FaultKind<Extract<Fault, { kind: K
 
 /** A {@link FaultKind}, with the names that its members had in earlier releases. */
 export interface ListedFaultKind extends FaultKind<FaultRecord> {
+  hostsOf(fault: FaultRecord): readonly string[];
   /** @deprecated Use `inject`. */
   strike(this: void, world: FaultWorld, fault: FaultRecord): void;
   /** @deprecated Use `format`. */
@@ -93,7 +94,7 @@ export interface ListedFaultKind extends FaultKind<FaultRecord> {
 /** Every kind of fault, with its schema and an example, in the order of docs/faults.md. */
 export const FAULT_KINDS: readonly ListedFaultKind[] = Object.values(KINDS).map((kind) => {
   const row = kind as FaultKind<FaultRecord>;
-  return { ...row, strike: row.inject, tell: row.format, ...(row.waives && { costs: row.waives }) };
+  return { ...row, hostsOf: targetsOf, strike: row.inject, tell: row.format, ...(row.waives && { costs: row.waives }) };
 });
 const BY_KIND: ReadonlyMap<string, FaultKind<FaultRecord>> = new Map(FAULT_KINDS.map((row) => [row.kind, row]));
 
@@ -133,5 +134,11 @@ function withPluralRoles(clause: string): string {
 
 /** The hosts that the fault and its trigger name. */
 export function hostsOf({ when, fault }: ScheduledFault): readonly string[] {
-  return [...hostsOfWhen(when), ...kindOf(fault).hostsOf(fault)];
+  return [...hostsOfWhen(when), ...targetsOf(fault)];
+}
+
+/** The hosts that a fault names. */
+export function targetsOf(fault: Fault): readonly string[] {
+  if ("host" in fault) return [fault.host];
+  return "from" in fault ? [fault.from, fault.to] : "groups" in fault ? fault.groups.flat() : [];
 }

@@ -12,6 +12,7 @@ import { PacketTriggers } from "./packet-triggers.ts";
 import type { FactName, HostPoint, ProtocolPoint } from "./when.ts";
 import { WriteTriggers } from "./write-triggers.ts";
 import type { FactListener } from "./fact-listener.ts";
+import { DefaultMap } from "../base/default-map.ts";
 
 interface Trigger {
   readonly when: HostPoint;
@@ -22,29 +23,24 @@ interface Trigger {
 const NONE: readonly Fault[] = [];
 
 export class Triggers implements FactListener {
-  readonly #waiting: Map<string, Trigger[]> = new Map();
+  readonly #waiting = new DefaultMap<string, Trigger[]>(() => []);
   /** The faults that were triggered during the current event. */
   #triggered: Fault[] = [];
   readonly #packets: PacketTriggers;
   readonly #writes: WriteTriggers;
 
   constructor(network: Network) {
-    const fire = (fault: Fault): void => void this.#triggered.push(fault);
-    this.#packets = new PacketTriggers(network, fire);
-    this.#writes = new WriteTriggers(network, fire);
+    this.#packets = new PacketTriggers(network, this.fire);
+    this.#writes = new WriteTriggers(network, this.fire);
   }
 
   arm({ when, fault }: ScheduledFault & { readonly when: ProtocolPoint }): void {
     if ("says" in when) return this.#packets.arm(when, fault);
     if ("client" in when) return this.#writes.arm(when, fault);
-    const triggers = this.#waiting.get(when.host) ?? [];
-    triggers.push({ when, fault, left: when.nth });
-    this.#waiting.set(when.host, triggers);
+    this.#waiting.of(when.host).push({ when, fault, left: when.nth });
   }
   /** Injects a fault after the current event. */
-  fire(fault: Fault): void {
-    this.#triggered.push(fault);
-  }
+  readonly fire = (fault: Fault): void => void this.#triggered.push(fault);
   disarm(): void {
     this.#waiting.clear();
     this.#packets.disarm();

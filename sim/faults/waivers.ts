@@ -6,7 +6,7 @@
 import type { Millis } from "../../core/actor.ts";
 import type { Waivable } from "./fault-kind.ts";
 import type { ScheduledFault } from "./table.ts";
-import { kindOf } from "./table.ts";
+import { kindOf, targetsOf } from "./table.ts";
 import type { Subjects } from "../base/finding.ts";
 
 export interface Waiver {
@@ -60,25 +60,15 @@ export function waiversOf(
   for (const one of schedule.filter(tookEffect)) {
     const kind = kindOf(one.fault);
     const text = kind.format(one.fault);
-    const hosts = targetsOf(one);
+    const hosts = targetsOf(one.fault);
     for (const what of kind.waives?.(one.fault, schedule) ?? []) {
       givesUp.push({ what, because: `${BECAUSE[what]}: ${text}`, hosts });
       if (what !== "memory" || !hosts.some((host) => voters.includes(host))) continue;
-      if (!isSafeDataLoss(one, schedule, agreedWithin)) {
-        givesUp.push({
-          what: "durability",
-          because: `a quorum may have depended on a server that loses data: ${text}`,
-          hosts,
-        });
-      }
+      const because = `a quorum may have depended on a server that loses data: ${text}`;
+      if (!isSafeDataLoss(one, schedule, agreedWithin)) givesUp.push({ what: "durability", because, hosts });
     }
   }
   return { givesUp };
-}
-
-/** The hosts that the fault names, without those of its trigger. */
-function targetsOf({ fault }: ScheduledFault): readonly string[] {
-  return kindOf(fault).hostsOf(fault);
 }
 
 /** Whether `what` is waived for the host `of`, or for any host if `of` is absent. */
@@ -97,9 +87,8 @@ export function losesDurableData({ fault }: ScheduledFault, schedule: readonly S
 function isSafeDataLoss(loss: ScheduledFault, schedule: readonly ScheduledFault[], agreedWithin: Millis): boolean {
   const { fault } = loss;
   if (!("down" in fault) || fault.down < agreedWithin) return false;
-  const [host] = targetsOf(loss);
-  return schedule.every((other) => {
-    if (other === loss) return true;
-    return !losesDurableData(other, schedule) && targetsOf(other).every((name) => name === host);
-  });
+  const [host] = targetsOf(loss.fault);
+  const isHarmless = (other: ScheduledFault): boolean =>
+    !losesDurableData(other, schedule) && targetsOf(other.fault).every((name) => name === host);
+  return schedule.every((other) => other === loss || isHarmless(other));
 }

@@ -96,18 +96,9 @@ const AT_INSTANT: Schema<When> = v.strictObject(
   { at: millis },
   'expected a moment, like { "at": 1200 } or { "host": "server1", "fact": "proposed", "nth": 3 }',
 );
-const AT_DISK: Schema<When> = exactly({
-  host: text,
-  nth: count,
-  disk: oneOf(DISK_VERBS),
-  name: v.exactOptional(text),
-});
-const AT_FACT: Schema<When> = exactly({
-  host: text,
-  nth: count,
-  fact: oneOf(FACT_NAMES),
-  value: v.exactOptional(whole),
-});
+const ON_HOST = { host: text, nth: count };
+const AT_DISK: Schema<When> = exactly({ ...ON_HOST, disk: oneOf(DISK_VERBS), name: v.exactOptional(text) });
+const AT_FACT: Schema<When> = exactly({ ...ON_HOST, fact: oneOf(FACT_NAMES), value: v.exactOptional(whole) });
 /** The first words of packet lines, besides packet types and op codes. */
 const OTHER_WORDS = ["LOOKING", "FOLLOWING", "LEADING", "OBSERVING", "greeting", "connect", "session", "event"];
 export const FIRST_WORDS: ReadonlySet<string> = new Set([
@@ -129,11 +120,7 @@ const AT_PACKET: Schema<When> = exactly({
 });
 const AT_WRITE: Schema<When> = exactly({ client: text, nth: count, write: oneOf(WRITE_STAGES) });
 const AT_LOGGING: Schema<When> = exactly({ process: text, nth: count, logs: text });
-const AT_EVENT: Schema<When> = exactly({
-  host: text,
-  nth: count,
-  event: v.exactOptional(oneOf(EVENTS)),
-});
+const AT_EVENT: Schema<When> = exactly({ ...ON_HOST, event: v.exactOptional(oneOf(EVENTS)) });
 
 const FORMS = [AT_INSTANT, AT_EVENT, AT_DISK, AT_FACT, AT_PACKET, AT_WRITE];
 /** The keys of the input choose the form, so that an error names the mistake instead of listing all forms. */

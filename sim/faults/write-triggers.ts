@@ -3,7 +3,7 @@
  * client's connection, and its zxid from the servers' log appends. The network is tapped only while a trigger waits.
  */
 import { Reader } from "../../core/jute/reader.ts";
-import { OpCode } from "../../core/protocol/op-codes.ts";
+import { OpCode, WRITES } from "../../core/protocol/op-codes.ts";
 import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
 import type { Tappable, TappedEnd } from "../wire/tap.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
@@ -23,18 +23,6 @@ interface Waiting<F> {
 }
 
 const LOG_FILE = /\/log\.[0-9a-f]+$/;
-const WRITES: ReadonlySet<number> = new Set([
-  OpCode.create,
-  OpCode.create2,
-  OpCode.createContainer,
-  OpCode.createTTL,
-  OpCode.delete,
-  OpCode.setData,
-  OpCode.setACL,
-  OpCode.multi,
-  OpCode.reconfig,
-  OpCode.closeSession,
-]);
 
 export class WriteTriggers<F = Fault> {
   readonly #network: Tappable;
@@ -115,7 +103,8 @@ export class WriteTriggers<F = Fault> {
   }
 
   #onRequest(client: string, server: string, { xid, type }: RequestHeader): void {
-    if (!WRITES.has(type)) return;
+    // Only servers delete containers, and a session ends with a txn.
+    if (type === OpCode.deleteContainer || !(WRITES.has(type) || type === OpCode.closeSession)) return;
     const nth = (this.#writes.get(client) ?? 0) + 1;
     this.#writes.set(client, nth);
     const session = this.#sessions.get(client);

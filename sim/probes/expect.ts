@@ -9,6 +9,10 @@ export function expectEqual<T>(what: string, found: T, expected: T): void {
     throw new ProbeFailure(`${what}: got ${formatValue(found)}, expected ${formatValue(expected)}`);
 }
 
+export function expectThat(whether: string, holds: boolean): void {
+  expectEqual(`whether ${whether}`, holds, true);
+}
+
 export function expectBetween(what: string, found: number, least: number, most: number): void {
   if (!(least <= found && found <= most)) throw new ProbeFailure(`${what}: got ${found}, expected ${least} to ${most}`);
 }

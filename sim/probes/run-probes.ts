@@ -61,16 +61,8 @@ export class Probes implements ProbeRunner {
       const server = pick(prng, names);
       const resumesAt = scenario.ensemble.localSessionsEnabled === true ? [server] : names;
       const connect = (): ProbeConnection => host.connect(server);
-      const context = {
-        host,
-        prng,
-        config,
-        mode: modeOf(roles.of(server)),
-        resumesAt,
-        audit: this.audit,
-        path: `/probe${i}`,
-        connect,
-      };
+      const [mode, path] = [modeOf(roles.of(server)), `/probe${i}`];
+      const context = { host, prng, config, mode, resumesAt, audit: this.audit, path, connect };
       if (!this.#passes(name, { server }, () => PROBES[name](context))) return;
     }
   }

@@ -15,15 +15,8 @@ export interface Divergence {
   readonly before: readonly string[];
 }
 
-class Stop extends Error {
-  readonly index: number;
-  readonly line: string;
-  constructor(index: number, line: string) {
-    super("the second run diverged from the first");
-    this.index = index;
-    this.line = line;
-  }
-}
+/** Ends the second run. */
+class Diverged extends Error {}
 
 /**
  * Checks determinism: calls `run` twice and returns the first event that differs, if any. `run` must build a simulator,
@@ -33,20 +26,22 @@ export function findDivergence(run: (attach: (trace: Trace) => void) => void): D
   let lines: readonly string[] = [];
   let hashes: readonly number[] = [];
   run((trace) => ({ lines, hashes } = trace.record()));
-  let events = 0;
+  let [events, second] = [0, ""];
   try {
     run((trace) => {
       trace.record();
       trace.listen((index, hash, line) => {
-        if (hash !== hashes[index]) throw new Stop(index, line);
-        events = index + 1;
+        if (hash === hashes[index]) return void (events = index + 1);
+        [events, second] = [index, line];
+        throw new Diverged("the second run diverged from the first");
       });
     });
+    if (events === hashes.length) return undefined;
   } catch (error) {
-    if (!(error instanceof Stop)) throw error;
-    return divergence(lines, error.index, error.line);
+    if (!(error instanceof Diverged)) throw error;
   }
-  return events === hashes.length ? undefined : divergence(lines, events, "");
+  const before = lines.slice(Math.max(0, events - CONTEXT_LINES), events);
+  return { event: events, first: lines[events] ?? "", second, before };
 }
 
 /** Formats a divergence as text, with the lines before it. */
@@ -58,9 +53,4 @@ export function formatDivergence(divergence: Divergence): string {
     `  1 ${first === "" ? "(ended)" : first}`,
     `  2 ${second === "" ? "(ended)" : second}`,
   ].join("\n");
-}
-
-function divergence(lines: readonly string[], event: number, second: string): Divergence {
-  const before = lines.slice(Math.max(0, event - CONTEXT_LINES), event);
-  return { event, first: lines[event] ?? "", second, before };
 }

@@ -7,10 +7,7 @@ import { runScenario } from "./run-scenario.ts";
 import { seconds } from "../base/text.ts";
 import { formatIneffective } from "../timeline/ineffective.ts";
 
-/**
- * Runs a scenario and returns its timeline: leaders, faults, requests and replies, then the verdict. Unless `full` is
- * set, a long timeline keeps only major events, the operations that the violation names, and its end.
- */
+/** api/functions.ts describes it. */
 export function timelineOf(
   scenario: Scenario,
   options: TimelineOptions = {},

@@ -2,22 +2,21 @@
  * The state of one simulated run of an ensemble: its servers, clients and checkers, and its verdict. The
  * functions in phases/ advance it.
  */
-import type { Actor, Millis } from "../../core/actor.ts";
+import type { Millis } from "../../core/actor.ts";
 import { Peer } from "../../core/server/peer.ts";
 import { votersIn } from "../checkers/voters.ts";
 import type { ServerDatabase } from "../checkers/whole-state.ts";
 import { WaiverTracker } from "../checkers/waivers/tracker.ts";
-import { STEADY_CLOCK } from "../world/host/clock.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import { recoveryLimitOf } from "../scenario/bounds.ts";
-import { featureSettings, withQuorumAuth } from "../scenario/features.ts";
+import { withQuorumAuth } from "../scenario/features.ts";
 import type { PhaseName, Scenario } from "../scenario/scenario.ts";
 import { DEFAULT_PHASES } from "../scenario/scenario.ts";
 import { Admin } from "../workload/admin.ts";
 import { ClientHistory } from "../workload/history.ts";
 import type { ScenarioClient } from "../workload/scenario-client.ts";
 import { startClients } from "./start-clients.ts";
-import { Ensemble, ensembleOptionsIn } from "../ensemble/ensemble.ts";
+import { Ensemble } from "../ensemble/ensemble.ts";
 import { Crossings } from "./crossings.ts";
 import { Marks } from "./marks.ts";
 import { Operator } from "./operator.ts";
@@ -31,14 +30,10 @@ import { Verdict } from "./verdict.ts";
 import type { Finding, ReportViolation } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
 import type { InvariantId } from "../base/invariants.ts";
+import { runUntil, serverOptionsOf } from "./shared.ts";
 
-const EVENTS_MAX = 2_000_000;
 /** Conditions are evaluated at this interval; most events change none of them. */
 const POLL_MICROS = 5000;
-
-interface Inspectable extends Actor {
-  readonly database: ServerDatabase | undefined;
-}
 
 export class EnsembleRun {
   readonly scenario: Scenario;
@@ -93,9 +88,7 @@ export class EnsembleRun {
     this.operator = new Operator(this.waivers, this.checkers.truth, this.marks, report);
     this.admin.onStored = (zxid, backup) => this.checkers.states.onStored(zxid, backup);
     this.ensemble = new Ensemble({
-      ...ensembleOptionsIn(scenario),
-      ...featureSettings(scenario, this.probes.audit, this.crossings.onThreshold),
-      servers: scenario.voters,
+      ...serverOptionsOf(scenario, this.probes.audit, this.crossings.onThreshold),
       listeners: [
         ...this.waivers.observers,
         ...this.checkers.listeners,
@@ -112,7 +105,6 @@ export class EnsembleRun {
         peers.set(host, peer);
         return this.admin.register(peer, withQuorumAuth(scenario, peer, seed));
       },
-      clockOf: (id) => scenario.clocks[id - 1] ?? STEADY_CLOCK,
     });
     const { world } = this.ensemble;
     this.history = new ClientHistory(
@@ -173,11 +165,11 @@ export class EnsembleRun {
   }
 
   databaseOf(name: string): ServerDatabase | undefined {
-    return (this.ensemble.host(name).actor as Inspectable | undefined)?.database;
+    return (this.ensemble.host(name).actor as { readonly database?: ServerDatabase } | undefined)?.database;
   }
 
   runTo(until: Millis): void {
-    const end = this.ensemble.world.run({ until, events: EVENTS_MAX, when: () => this.isOver });
+    const end = runUntil(this.ensemble.world, this.verdict, until, () => false, Infinity);
     if (end === "events") this.report("L1", finding`the run exceeds its event limit`);
   }
 
@@ -188,16 +180,9 @@ export class EnsembleRun {
 
   /** Returns "when" if the condition was met, or else the limit that ended the wait. */
   runUntil(within: Millis, condition: () => boolean): string {
-    if (this.isOver) return "when";
-    const { world } = this.ensemble;
-    let nextPoll = 0;
-    const when = (): boolean => {
-      if (this.isOver) return true;
-      if (world.now < nextPoll) return false;
-      nextPoll = world.now + POLL_MICROS;
-      return condition();
-    };
-    return world.run({ until: this.now + within, events: EVENTS_MAX, when });
+    return this.isOver
+      ? "when"
+      : runUntil(this.ensemble.world, this.verdict, this.now + within, condition, POLL_MICROS);
   }
 
   /** No quorum is left without the servers that wait for a repair. A power loss alone does not count as damage. */

@@ -13,100 +13,73 @@ import { isWrite } from "../workload/history.ts";
 import type { Observer } from "../faults/fact-listener.ts";
 import type { RoleName, SyncMode, ServerMark } from "../../core/actor.ts";
 
-/** All marks, in the order of printing. These are keys in stored reports; {@link formatMark} gives the label. */
-export const MARKS = [
-  "epoch changed",
-  "DIFF",
-  "TRUNC",
-  "SNAP",
-  "history from the log on disk",
-  "tree asked for",
-  "synchronisation broken off",
-  "commit between NEWLEADER and UPTODATE",
-  "leader without a quorum",
-  "leader gave way to a promise",
-  "epoch ran out of zxids",
-  "configuration activated",
-  "observer",
-  "read-only server",
-  "client of a read-only server",
-  "torn tail recovered",
-  "log without a txn removed",
-  "torn sectors cut",
-  "repaired from a leader",
-  "restored",
-  "too many damaged to repair",
-  "history set aside",
-  "loss accepted",
-  "interrupted change of history finished",
-  "snapshot given up",
-  "broken snapshot passed over",
-  "session moved",
-  "session expired",
-  "request of a moved session refused",
-  "client of a newer state refused",
-  "write without an answer",
-  "multi",
-  "multi refused",
-  "watch fired",
-  "setWatches2",
-  "missed event told on return",
-  "container reaped",
-  "TTL node reaped",
-] as const;
-/** Runs are not expected to need an operator, so that mark is counted but never reported as missing. */
-export type Mark = (typeof MARKS)[number] | "log cut by its operator";
-
-/** Labels for the keys that do not explain themselves. */
-const LABELS: Readonly<Partial<Record<Mark, string>>> = {
-  "history from the log on disk": "DIFF from the log on disk",
-  "tree asked for": "learner requested a SNAP",
-  "synchronisation broken off": "synchronization interrupted",
-  "leader gave way to a promise": "leader stepped down for a later accepted epoch",
-  "torn sectors cut": "torn sectors truncated",
-  "interrupted change of history finished": "interrupted TRUNC, SNAP or restore completed",
-  "snapshot given up": "snapshot write failed",
-  "broken snapshot passed over": "corrupt snapshot skipped",
-  "client of a newer state refused": "client with a newer zxid refused",
-  "missed event told on return": "missed watch event delivered after a reconnect",
-};
-
-export function formatMark(mark: Mark): string {
-  return LABELS[mark] ?? mark;
+interface Row {
+  /** What people read, if the key does not explain itself. */
+  readonly label?: string;
+  /** The marks of a server that show it. */
+  readonly reportedAs?: readonly ServerMark[];
+  /** A campaign on a standalone server should cover it. */
+  readonly standalone?: true;
 }
 
-/** Those that a campaign on a standalone server should cover. */
-export const STANDALONE_MARKS: readonly Mark[] = [
-  "torn tail recovered",
-  "log without a txn removed",
-  "torn sectors cut",
-  "snapshot given up",
-  "session expired",
-  "write without an answer",
-  "multi",
-  "multi refused",
-];
+/** All marks, in the order of printing. The keys are in stored reports. */
+const TABLE = {
+  "epoch changed": {},
+  DIFF: {},
+  TRUNC: {},
+  SNAP: {},
+  "history from the log on disk": { label: "DIFF from the log on disk", reportedAs: ["diffFromDisk"] },
+  "tree asked for": { label: "learner requested a SNAP", reportedAs: ["snapshotRequested"] },
+  "synchronisation broken off": { label: "synchronization interrupted" },
+  "commit between NEWLEADER and UPTODATE": {},
+  "leader without a quorum": { reportedAs: ["quorumLost"] },
+  "leader gave way to a promise": {
+    label: "leader stepped down for a later accepted epoch",
+    reportedAs: ["laterEpochAccepted"],
+  },
+  "epoch ran out of zxids": { reportedAs: ["zxidsExhausted"] },
+  "configuration activated": {},
+  observer: {},
+  "read-only server": {},
+  "client of a read-only server": {},
+  "torn tail recovered": { reportedAs: ["partialEntryIgnored"], standalone: true },
+  "log without a txn removed": { reportedAs: ["emptyLogRemoved"], standalone: true },
+  "torn sectors cut": { label: "torn sectors truncated", reportedAs: ["tornTailCut"], standalone: true },
+  "repaired from a leader": { reportedAs: ["repairFinished"] },
+  restored: { reportedAs: ["restored"] },
+  "too many damaged to repair": {},
+  "history set aside": { reportedAs: ["historySetAside"] },
+  "loss accepted": {},
+  "interrupted change of history finished": {
+    label: "interrupted TRUNC, SNAP or restore completed",
+    reportedAs: ["rewriteResumed"],
+  },
+  "snapshot given up": { label: "snapshot write failed", reportedAs: ["snapshotFailed"], standalone: true },
+  "broken snapshot passed over": { label: "corrupt snapshot skipped", reportedAs: ["snapshotSkipped"] },
+  "session moved": {},
+  "session expired": { reportedAs: ["sessionExpired", "localSessionExpired"], standalone: true },
+  "request of a moved session refused": {},
+  "client of a newer state refused": { label: "client with a newer zxid refused", reportedAs: ["newerClientRefused"] },
+  "write without an answer": { standalone: true },
+  multi: { standalone: true },
+  "multi refused": { standalone: true },
+  "watch fired": {},
+  setWatches2: {},
+  "missed event told on return": { label: "missed watch event delivered after a reconnect" },
+  "container reaped": {},
+  "TTL node reaped": {},
+} as const;
+/** Runs are not expected to need an operator, so that mark is counted but never reported as missing. */
+export type Mark = keyof typeof TABLE | "log cut by its operator";
 
-/** The marks that servers report, by their keys here. */
-const SERVER_MARKS: Readonly<Partial<Record<ServerMark, Mark>>> = {
-  partialEntryIgnored: "torn tail recovered",
-  tornTailCut: "torn sectors cut",
-  repairFinished: "repaired from a leader",
-  historySetAside: "history set aside",
-  restored: "restored",
-  emptyLogRemoved: "log without a txn removed",
-  snapshotFailed: "snapshot given up",
-  snapshotSkipped: "broken snapshot passed over",
-  rewriteResumed: "interrupted change of history finished",
-  diffFromDisk: "history from the log on disk",
-  snapshotRequested: "tree asked for",
-  quorumLost: "leader without a quorum",
-  laterEpochAccepted: "leader gave way to a promise",
-  zxidsExhausted: "epoch ran out of zxids",
-  newerClientRefused: "client of a newer state refused",
-  sessionExpired: "session expired",
-  localSessionExpired: "session expired",
-};
+const ROWS: Readonly<Partial<Record<Mark, Row>>> = TABLE;
+export const MARKS: readonly Mark[] = Object.keys(TABLE) as Mark[];
+export const STANDALONE_MARKS: readonly Mark[] = MARKS.filter((mark) => ROWS[mark]!.standalone);
+const SERVER_MARKS = new Map(MARKS.flatMap((mark) => ROWS[mark]!.reportedAs?.map((one) => [one, mark]) ?? []));
+
+export function formatMark(mark: Mark): string {
+  return ROWS[mark]?.label ?? mark;
+}
 
 type Sync = "begun" | "acknowledged";
 
@@ -136,7 +109,7 @@ export class Marks implements Observer {
     this.mark("configuration activated");
   }
   onMark(_host: string, mark: ServerMark): void {
-    if (mark in SERVER_MARKS) this.mark(SERVER_MARKS[mark]!);
+    if (SERVER_MARKS.has(mark)) this.mark(SERVER_MARKS.get(mark)!);
   }
 
   onExit(host: string): void {

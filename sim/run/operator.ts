@@ -16,8 +16,9 @@ import type { SimHost } from "../world/host/host.ts";
 import type { Exit } from "../world/host/types.ts";
 import type { Marks } from "./marks.ts";
 import type { Observer } from "../faults/fact-listener.ts";
-import type { ReportViolation } from "../base/finding.ts";
+import type { Finding, ReportViolation } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
+import { parseConfig } from "../ensemble/config-files.ts";
 
 /** The exit reason of a server with a corrupt log: the file and the offset. */
 const DAMAGE = new RegExp(`^(\\S+) ${DAMAGED_AT} (\\d+):`);
@@ -51,10 +52,8 @@ export class Operator implements Observer {
   /** A member of an ensemble starts. A reconfiguration may have left it as the only voter, or given it peers. */
   onBoot(host: string, { serverId, ensemble }: ServerConfig): void {
     const { autoRepair, members, proposedMembers } = ensemble!;
-    const [current, proposed] = [members, proposedMembers].map((text) => {
-      const config = text === undefined ? undefined : QuorumConfig.parse(text);
-      return config === undefined || "error" in config ? QuorumConfig.EMPTY : config;
-    }) as [QuorumConfig, QuorumConfig];
+    const current = parseConfig(members) ?? QuorumConfig.EMPTY;
+    const proposed = parseConfig(proposedMembers) ?? QuorumConfig.EMPTY;
     const voters = [...current.voters, ...(proposed.version > current.version ? proposed.voters : [])];
     if (autoRepair && voters.some((id) => id !== serverId)) this.#repairable.add(host);
     else this.#repairable.delete(host);
@@ -83,8 +82,7 @@ export class Operator implements Observer {
     if (exit.kind === "crashed" || (isProbed && exit.kind === "halted")) return;
     const asked = exit.kind === "halted" && exit.code === 0 && wasAsked;
     if (asked) return host.startLater(RESTARTED_AFTER);
-    if (!host.name.startsWith("server"))
-      return this.#report("L2", finding`${{ server: host.name }} ended: ${formatExit(exit)}`);
+    if (!host.name.startsWith("server")) return this.#report("L2", unexpectedExit(host, exit));
     const isDamaged = exit.kind === "halted" && exit.code === EXIT_DATA_DIRECTORY;
     // The disk holds acknowledged data, so wipe it only if a fault already allows that loss (the "memory" waiver).
     if (isDamaged && isWaived(this.#waivers, "memory", host.name)) return this.#startEmpty(host);
@@ -101,7 +99,7 @@ export class Operator implements Observer {
       failed === true || (failed === false && isDamaged) || isWaived(this.#waivers, "memory", host.name);
     const mayHalt = exit.kind === "halted" && hasReason;
     if (cut || mayHalt) return host.startLater(RESTARTED_AFTER);
-    this.#report("L2", finding`${{ server: host.name }} ended: ${formatExit(exit)}`);
+    this.#report("L2", unexpectedExit(host, exit));
   }
 
   /** Replaces the unreadable disk with an empty one, so that the server gets all data from the others. */
@@ -127,7 +125,11 @@ export class Operator implements Observer {
   }
 }
 
-export function formatExit(exit: Exit): string {
+export function unexpectedExit({ name }: SimHost, exit: Exit): Finding {
+  return finding`${{ server: name }} ended: ${formatExit(exit)}`;
+}
+
+function formatExit(exit: Exit): string {
   if (exit.kind === "halted") return `halted with ${exit.code}, ${exit.reason}`;
   if (exit.kind === "crashed") return "crashed";
   return exit.error instanceof Error ? `${exit.error.name}: ${exit.error.message}` : String(exit.error);

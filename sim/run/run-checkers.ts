@@ -57,6 +57,7 @@ export function runCheckers(
 ): RunCheckers {
   const { scenario } = run;
   const { report, reportStep, reportWrongStep } = run.verdict;
+  const ensemble = (): Ensemble => run.ensemble;
   const world = (): Ensemble["world"] => run.ensemble.world;
   const clocks = clocksOf(world);
   const names = serversOf(scenario);
@@ -80,7 +81,7 @@ export function runCheckers(
   );
   const recoveries = new RecoveryCheck(
     memberRecovery(steps, states, mutants, reportWrongStep),
-    () => run.ensemble,
+    ensemble,
     truth,
     reportWrongStep,
   );
@@ -91,14 +92,8 @@ export function runCheckers(
   const last = {
     states,
     recoveries,
-    order: writeOrder(() => run.ensemble, truth, reportWrongStep),
-    contents: new FileContents({
-      ensemble: () => run.ensemble,
-      disks: truth,
-      states,
-      recoveries,
-      report: reportWrongStep,
-    }),
+    order: writeOrder(ensemble, truth, reportWrongStep),
+    contents: new FileContents({ ensemble, disks: truth, states, recoveries, report: reportWrongStep }),
     health: new Health(clocks.now, aftereffectsOf(scenario), (host) => run.ensemble.host(host).disk.slowUntil),
     deadSessions: new DeadSessions(scenario, world, report),
     fallbacks: new Fallbacks(truth, report, (host, isReplay) =>

@@ -9,11 +9,10 @@ import { Code } from "../../core/protocol/codes.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { StandaloneServer } from "../../core/server/standalone.ts";
 import { DeadSessions } from "../checkers/dead-sessions.ts";
-import { DiskTruth } from "../checkers/disk-truth.ts";
+import type { DiskTruth } from "../checkers/disk-truth.ts";
 import { StandaloneLog } from "../checkers/standalone-log.ts";
-import { Ensemble, ensembleOptionsIn } from "../ensemble/ensemble.ts";
+import { Ensemble } from "../ensemble/ensemble.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
-import { STEADY_CLOCK } from "../world/host/clock.ts";
 import { Marks } from "./marks.ts";
 import { Operator } from "./operator.ts";
 import type { Report, RunOptions } from "./report.ts";
@@ -32,7 +31,6 @@ import { writeOrder } from "../checkers/disk/write-order.ts";
 import { Fallbacks } from "../checkers/fallbacks.ts";
 import { Files } from "../checkers/files.ts";
 import { WaiverTracker } from "../checkers/waivers/tracker.ts";
-import { featureSettings } from "../scenario/features.ts";
 import { checkBusyWaiting } from "../checkers/busy-waiting.ts";
 import type { CreateProbes, ProbeRunner } from "./probe-runner.ts";
 import { RECOVERY_PREMISE, RecoveryCheck } from "../checkers/recovery-check/recovery-check.ts";
@@ -41,10 +39,10 @@ import { SessionSteps } from "../checkers/steps/session-steps.ts";
 import { standaloneRecovery } from "../checkers/recovery-check/subjects.ts";
 import { Verdict } from "./verdict.ts";
 import { finding } from "../base/finding.ts";
+import { diskRecordOf, EVENTS_MAX, serverOptionsOf } from "./shared.ts";
 
 const SERVER = "server1";
 const WAIT_LIMIT: Millis = 10_000;
-const EVENTS_MAX = 2_000_000;
 
 export function runStandalone(scenario: Scenario, options: RunOptions, createProbes: CreateProbes): Report {
   const { mutants, listeners = [] } = options;
@@ -62,15 +60,10 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       refusesFiles: operator.refusing.size > 0,
     }),
   });
-  const { report } = verdict;
+  const { report, reportStep, reportWrongStep } = verdict;
   const probes: ProbeRunner = createProbes(scenario, report);
   const log = new StandaloneLog(SERVER, report);
-  // Only its record of the disk is used: a standalone server rightly reuses the zxids that a crash lost.
-  const disks: DiskTruth = new DiskTruth(
-    () => {},
-    (host, only) => world.host(host).disk.files(only),
-    scenario.oneVolume,
-  );
+  const disks: DiskTruth = diskRecordOf(scenario, () => world);
   const files: Files = new Files(scenario.config, () => world, disks, report);
   const admin = new Admin(() => world);
   admin.onBackup = (zxid) => log.onBackup(zxid);
@@ -78,23 +71,17 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   const marks = new Marks();
   const operator: Operator = new Operator(waivers, disks, marks, report);
   const deadSessions: DeadSessions = new DeadSessions(scenario, () => world, report);
-  const subject = standaloneRecovery(log, mutants, verdict.reportWrongStep);
-  const recoveries: RecoveryCheck<StandaloneServer> = new RecoveryCheck(
-    subject,
-    () => ensemble,
-    disks,
-    verdict.reportWrongStep,
-  );
+  const subject = standaloneRecovery(log, mutants, reportWrongStep);
+  const recoveries = new RecoveryCheck(subject, (): Ensemble => ensemble, disks, reportWrongStep);
   const serverOf = (): ServerState | undefined => (server.actor as StandaloneServer | undefined)?.state;
   const hasClosed = (_host: string, session: bigint): boolean =>
     log.entries.some(({ header }) => header.type === OpCode.closeSession && header.clientId === session);
-  const handshakes: SessionSteps = new SessionSteps(
-    { now: () => world.now, isStandalone: () => true, serverOf, hasClosed },
-    verdict.reportStep,
+  const handshakes = new SessionSteps(
+    { now: (): number => world.now, isStandalone: () => true, serverOf, hasClosed },
+    reportStep,
   );
   const ensemble: Ensemble = new Ensemble({
-    ...ensembleOptionsIn(scenario),
-    ...featureSettings(scenario, probes.audit),
+    ...serverOptionsOf(scenario, probes.audit),
     servers: 1,
     listeners: [
       ...waivers.observers,
@@ -108,14 +95,13 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       deadSessions,
       handshakes,
       recoveries,
-      writeOrder(() => ensemble, disks, verdict.reportWrongStep),
-      new FileContents({ ensemble: () => ensemble, disks, states: log, recoveries, report: verdict.reportWrongStep }),
+      writeOrder(() => ensemble, disks, reportWrongStep),
+      new FileContents({ ensemble: () => ensemble, disks, states: log, recoveries, report: reportWrongStep }),
       ...listeners,
     ],
     onExit: (host, exit) => operator.restart(host, exit, probes.provoked !== undefined),
     boot: (config, seed) =>
       admin.register(new StandaloneServer({ ...config, ensemble: undefined }, seed, mutants && { mutants })),
-    clockOf: () => scenario.clocks[0] ?? STEADY_CLOCK,
   });
   const { world } = ensemble;
   const server = world.host(SERVER);

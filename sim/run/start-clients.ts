@@ -22,21 +22,13 @@ export function startClients(
 ): ScenarioClient[] {
   const { world } = ensemble;
   const servers = new Map(ensemble.names.map((name) => [name, clientAddressOf(name)]));
+  const common = { servers, history, report, admin };
   const names = clientsOf(scenario);
   return scenario.clients.map((plan, i) => {
     const { steps, plays, pipeline, sessionTimeout, readOnly = false, library, chroot, watchBatch, dialect } = plan;
     const name = names[i]!;
-    const options = {
-      name,
-      pipeline,
-      sessionTimeout,
-      servers,
-      prng: world.fork(name),
-      program: plays === undefined ? new Script(steps) : programOf(plays),
-      history,
-      report,
-      admin,
-    };
+    const program = plays === undefined ? new Script(steps) : programOf(plays);
+    const options = { ...common, name, pipeline, sessionTimeout, prng: world.fork(name), program };
     const client =
       library === true
         ? new LibraryClient({ ...options, chroot, watchBatch, fastFailover: plan.fastFailover })

@@ -6,7 +6,7 @@ import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import type { Waivers } from "../faults/waivers.ts";
 import { waiversOf } from "../faults/waivers.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
-import { hostsOf, traitsOf } from "../faults/table.ts";
+import { targetsOf, traitsOf } from "../faults/table.ts";
 import type { Scenario } from "./scenario.ts";
 import { serversOf } from "./scenario.ts";
 
@@ -28,14 +28,12 @@ export function isTooSlowForProbes(scenario: Scenario): boolean {
 
 /** The time limit for electing a leader and synchronizing all servers. */
 export function recoveryLimitOf(scenario: Scenario): Millis {
-  const { initLimit = 10, syncLimit = 5 } = scenario.ensemble;
-  return 6000 + 4 * tickOf(scenario.config) * (initLimit + syncLimit) + 20 * slownessOf(scenario);
+  return 6000 + 4 * timeoutsOf(scenario) + 20 * slownessOf(scenario);
 }
 
-/** The time that the other voters may need to notice that one is down, and to agree on a history. */
-function agreedWithin({ config, ensemble }: Pick<Scenario, "config" | "ensemble">): Millis {
-  const { initLimit = 10, syncLimit = 5 } = ensemble;
-  return 500 + tickOf(config) * (initLimit + syncLimit);
+/** `initLimit` plus `syncLimit`, as a time. */
+function timeoutsOf({ config, ensemble: { initLimit = 10, syncLimit = 5 } }: Scenario): Millis {
+  return tickOf(config) * (initLimit + syncLimit);
 }
 
 /** The waivers that a scenario's faults need. With reconfig any server may become a voter, so no data loss is safe. */
@@ -54,8 +52,8 @@ function waiversOfFaults(scenario: Scenario, tookEffect: (one: ScheduledFault) =
     return { givesUp: (["memory", "durability"] as const).map((what) => ({ what, because, hosts: servers })) };
   }
   if (config.reconfigEnabled === true) return waiversOf(faults, servers, Infinity, tookEffect);
-  // With weights or groups, the other voters may be no quorum.
-  const within = isHierarchical(scenario) ? Infinity : agreedWithin(scenario);
+  // The other voters need time to notice that one is down, and to agree. With weights or groups they may be no quorum.
+  const within = isHierarchical(scenario) ? Infinity : 500 + timeoutsOf(scenario);
   return waiversOf(faults, servers.slice(0, voters), within, tookEffect);
 }
 
@@ -118,10 +116,9 @@ export function aftereffectsOf(scenario: Scenario): Millis {
 /** The longest delay that the faults add to a message or a disk operation. */
 export function addedLatencyOf(faults: Scenario["faults"]): Millis {
   const delayByTarget = new Map<string, Millis>();
-  for (const one of faults) {
-    const { fault } = one;
+  for (const { fault } of faults) {
     if (traitsOf(fault).slows !== "latency" || !("by" in fault)) continue;
-    const target = hostsOf({ ...one, when: { at: 0 } }).join();
+    const target = targetsOf(fault).join();
     const tail = fault.kind === "slow" ? (fault.tail ?? 0) : 0;
     // A disk operation queues behind earlier ones.
     const takes = fault.kind === "slow" ? fault.by + tail : 3 * fault.by;

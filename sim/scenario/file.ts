@@ -9,10 +9,11 @@ import { FAST_NETWORK } from "../world/network/network.ts";
 import type { Millis } from "../../core/actor.ts";
 import { PROBE_NAMES } from "./probe-names.ts";
 import { STEADY_CLOCK } from "../world/host/clock.ts";
-import type { Scenario } from "./scenario.ts";
+import type { ClientPlan, Scenario } from "./scenario.ts";
 import type { Range } from "../base/random.ts";
 import type { Schema } from "../base/schema.ts";
 import {
+  atLeast,
   atMost,
   count,
   exactly,
@@ -34,6 +35,7 @@ import { procedureSchema } from "./procedure.ts";
 import { recipeSchema } from "../workload/recipes.ts";
 import { scheduledFaultSchema } from "../faults/table.ts";
 import { stepSchema } from "../workload/steps.ts";
+import type { OptionNames } from "../../core/base/warnings.ts";
 
 /** One minute, in microseconds. */
 const RANGE_MAX = 60_000_000;
@@ -81,8 +83,19 @@ type ScenarioFile = Omit<Scenario, "network" | "disk" | "clocks"> & {
   readonly clocks: readonly object[];
 } & Partial<Record<"version" | "failure" | "$schema", unknown>>;
 
-/** The schema of a file. The build turns it into dist/scenario.schema.json. The fields are described in `Scenario`. */
-export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
+const CLIENT = {
+  sessionTimeout: v.optional(millis, DEFAULT_CLIENT.sessionTimeout),
+  pipeline: v.optional(count, DEFAULT_CLIENT.pipeline),
+  steps: v.optional(v.array(stepSchema), []),
+  plays: v.exactOptional(recipeSchema),
+  readOnly: v.exactOptional(flag),
+  library: v.exactOptional(flag),
+  chroot: v.exactOptional(v.pipe(text, v.regex(/^(\/[\w-]+)+$/, 'expected a path such as "/app"'))),
+  watchBatch: v.exactOptional(count),
+  fastFailover: v.exactOptional(v.boolean()),
+  dialect: v.exactOptional(dialectSchema),
+};
+const SCENARIO = {
   name: v.optional(text, DEFAULT_SCENARIO.name),
   about: v.optional(text, ""),
   seed: v.optional(whole, DEFAULT_SCENARIO.seed),
@@ -96,23 +109,7 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
   network: v.optional(v.partial(NETWORK), {}),
   disk: v.optional(v.partial(DISK), {}),
   clocks: v.optional(v.array(v.partial(CLOCK)), []),
-  clients: v.optional(
-    v.array(
-      exactly({
-        sessionTimeout: v.optional(millis, DEFAULT_CLIENT.sessionTimeout),
-        pipeline: v.optional(count, DEFAULT_CLIENT.pipeline),
-        steps: v.optional(v.array(stepSchema), []),
-        plays: v.exactOptional(recipeSchema),
-        readOnly: v.exactOptional(flag),
-        library: v.exactOptional(flag),
-        chroot: v.exactOptional(v.pipe(text, v.regex(/^(\/[\w-]+)+$/, 'expected a path such as "/app"'))),
-        watchBatch: v.exactOptional(count),
-        fastFailover: v.exactOptional(v.boolean()),
-        dialect: v.exactOptional(dialectSchema),
-      }),
-    ),
-    [],
-  ),
+  clients: v.optional(v.array(exactly(CLIENT)), []),
   faults: v.optional(v.array(scheduledFaultSchema), []),
   calmAt: v.optional(atMost(millis, HEAL_TIME_MAX), DEFAULT_SCENARIO.calmAt),
   phases: v.exactOptional(v.array(oneOf(PHASE_NAMES))),
@@ -122,9 +119,7 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
       `expected one of ${TROUBLE_NAMES.join(", ")}`,
     ),
   ),
-  sizes: v.exactOptional(
-    exactly({ bytes: v.pipe(count, v.minValue(128, "expected 128 or more")), nodes: count, txns: count }),
-  ),
+  sizes: v.exactOptional(exactly({ bytes: atLeast(count, 128), nodes: count, txns: count })),
   limits: v.exactOptional(limitsSchema),
   weights: v.exactOptional(v.array(atMost(natural, 1000))),
   groups: v.exactOptional(v.array(atMost(count, 1000))),
@@ -135,15 +130,21 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
   strict: v.exactOptional(flag),
   failFast: v.exactOptional(flag),
   procedure: v.exactOptional(procedureSchema),
-  version: v.optional(
-    v.pipe(
-      count,
-      v.maxValue(
-        FORMAT_VERSION,
-        `this release reads versions up to ${FORMAT_VERSION}; the file needs a newer Vivarium`,
-      ),
-    ),
-  ),
+};
+
+/** The fields that `scenario` knows. The compiler checks that a file can have each of them. */
+export const SCENARIO_FIELDS: OptionNames<Scenario> = namesOf(SCENARIO);
+export const CLIENT_FIELDS: OptionNames<ClientPlan> = namesOf(CLIENT);
+
+function namesOf<T extends object>(entries: T): OptionNames<T> {
+  return Object.fromEntries(Object.keys(entries).map((name) => [name, true])) as OptionNames<T>;
+}
+
+const TOO_NEW = `this release reads versions up to ${FORMAT_VERSION}; the file needs a newer Vivarium`;
+/** The schema of a file. The build turns it into dist/scenario.schema.json. The fields are described in `Scenario`. */
+export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
+  ...SCENARIO,
+  version: v.optional(v.pipe(count, v.maxValue(FORMAT_VERSION, TOO_NEW))),
   failure: v.optional(v.unknown()),
   $schema: v.optional(text),
 });
@@ -156,12 +157,8 @@ export function readScenario(json: string): Scenario {
   } catch (error) {
     throw new ScenarioError(`this is not JSON: ${(error as Error).message}`, { cause: error });
   }
-  const {
-    version: _version,
-    failure: _failure,
-    $schema: _schema,
-    ...output
-  } = read(SCENARIO_FILE, input, (problems) => new ScenarioError(problems));
+  const file = read(SCENARIO_FILE, input, (problems) => new ScenarioError(problems));
+  const { version: _version, failure: _failure, $schema: _schema, ...output } = file;
   const scenario = {
     ...output,
     network: { ...FAST_NETWORK, ...output.network },

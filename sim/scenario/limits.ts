@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import type { Limits } from "../../core/limits.ts";
 import type { Schema } from "../base/schema.ts";
-import { count, exactly } from "../base/schema.ts";
+import { atLeast, count, exactly } from "../base/schema.ts";
 
 export type LimitName = Exclude<keyof Limits, "crossed">;
 export type ScenarioLimits = Readonly<Partial<Record<LimitName, number>>>;
@@ -40,10 +40,5 @@ export const LIMIT_NAMES: readonly LimitName[] = Object.keys(LIMIT_MINIMA) as Li
 export const QUEUE_LIMITS: readonly LimitName[] = ["sendQueueHighBytes", "catchUpQueueBytes"];
 
 export const limitsSchema: Schema<ScenarioLimits> = exactly(
-  Object.fromEntries(
-    Object.entries(LIMIT_MINIMA).map(([name, least]) => [
-      name,
-      v.exactOptional(v.pipe(count, v.minValue(least, `expected ${least} or more`))),
-    ]),
-  ),
+  Object.fromEntries(LIMIT_NAMES.map((name) => [name, v.exactOptional(atLeast(count, LIMIT_MINIMA[name]))])),
 );

@@ -11,7 +11,7 @@ import { serverIdMax } from "./server-ids.ts";
 /** Each client is a simulated host; the limit is that of `observers`. */
 const CLIENTS_MAX = 10_000;
 
-/** Problems that the schema cannot find, because they involve several fields. All faults heal at `calmAt`. */
+/** Problems that the schema cannot find, because they involve several fields. */
 export function* problemsOf(scenario: Scenario): Iterable<string> {
   const { clients, faults, calmAt } = scenario;
   if (clients.length > CLIENTS_MAX) yield `clients: expected ${CLIENTS_MAX} clients at most, not ${clients.length}`;
@@ -59,10 +59,8 @@ export function* problemsOf(scenario: Scenario): Iterable<string> {
       yield `faults.${i}.when.logs: clients of scenarios log nothing; processes of vivarium/testing do`;
   }
   const last = calmAt + DONE_WITHIN;
-  for (const [
-    i,
-    { steps, plays, library = false, readOnly = false, chroot, watchBatch, fastFailover, dialect },
-  ] of clients.entries()) {
+  for (const [i, client] of clients.entries()) {
+    const { steps, plays, library = false, readOnly = false, chroot, watchBatch, fastFailover, dialect } = client;
     if (steps.length > 0 && plays !== undefined) yield `clients.${i}: expected either steps or a recipe that it plays`;
     if (library && readOnly) yield `clients.${i}: "library" cannot be combined with "readOnly"`;
     if (library && dialect !== undefined) yield `clients.${i}: "library" cannot be combined with "dialect"`;

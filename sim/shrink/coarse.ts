@@ -12,7 +12,7 @@ import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
 import { stepsOf, writesTxn } from "./drop.ts";
-import { withoutClient } from "./hosts.ts";
+import { withoutClient, withSteps } from "./hosts.ts";
 import type { Failure } from "./search.ts";
 import { movedBy } from "./sooner.ts";
 
@@ -41,7 +41,7 @@ function* removals(scenario: Scenario, round: number): Iterable<Scenario> {
   const later = all.filter(({ at }) => at > 0);
   const without = (steps: readonly Step[]): Scenario => {
     const gone = new Set(steps);
-    return { ...scenario, clients: clients.map((one) => ({ ...one, steps: one.steps.filter((s) => !gone.has(s)) })) };
+    return withSteps(scenario, (own) => own.filter((step) => !gone.has(step)));
   };
   yield without(all);
   for (let last = 4; last < later.length / 2; last *= 3) yield startedEarly(without(later.slice(0, -last)));

@@ -1,19 +1,12 @@
 /** Shrinking candidates that reset settings, network, disks, clocks and client options to their defaults. */
-import type { Scenario } from "../scenario/scenario.ts";
+import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { DEFAULT_CLIENT, DEFAULT_SCENARIO, FEATURES } from "../scenario/scenario.ts";
 import type { Failure } from "./search.ts";
 import { withFirstId } from "../scenario/server-ids.ts";
 
 const ENVIRONMENT = ["network", "disk", "clocks", "config", "ensemble", "oneVolume"] as const;
 
-export const DEFAULT_ENVIRONMENT: Pick<Scenario, (typeof ENVIRONMENT)[number]> = {
-  network: DEFAULT_SCENARIO.network,
-  disk: DEFAULT_SCENARIO.disk,
-  clocks: DEFAULT_SCENARIO.clocks,
-  config: DEFAULT_SCENARIO.config,
-  ensemble: DEFAULT_SCENARIO.ensemble,
-  oneVolume: DEFAULT_SCENARIO.oneVolume,
-};
+export const DEFAULT_ENVIRONMENT: object = Object.fromEntries(ENVIRONMENT.map((key) => [key, DEFAULT_SCENARIO[key]]));
 
 /** Drops the optional checks after the faults heal, which are much of the cost of a run that passes. */
 export function* withoutClosingPhases({ scenario }: Failure): Iterable<Scenario> {
@@ -54,29 +47,24 @@ export function* defaultClients({ scenario }: Failure): Iterable<Scenario> {
   const { clients } = scenario;
   const { pipeline, sessionTimeout } = DEFAULT_CLIENT;
   yield { ...scenario, clients: clients.map((client) => ({ ...client, pipeline, sessionTimeout })) };
-  for (const [i, client] of clients.entries()) {
-    yield { ...scenario, clients: clients.with(i, { ...client, pipeline }) };
-    yield { ...scenario, clients: clients.with(i, { ...client, sessionTimeout }) };
-    const { readOnly, ...writer } = client;
-    if (readOnly !== undefined) yield { ...scenario, clients: clients.with(i, writer) };
-    const { dialect = {}, chroot, watchBatch, ...plain } = client;
-    if ((chroot ?? watchBatch ?? client.dialect) !== undefined) yield { ...scenario, clients: clients.with(i, plain) };
-    for (const fewer of withoutEach(dialect))
-      yield { ...scenario, clients: clients.with(i, { ...plain, dialect: fewer }) };
-    const { library, fastFailover: _fastFailover, ...raw } = plain;
-    if (library !== undefined && !client.steps.some((step) => "oldest" in step))
-      yield { ...scenario, clients: clients.with(i, raw) };
-    for (const rounder of rounderThan(client.sessionTimeout)) {
-      yield { ...scenario, clients: clients.with(i, { ...client, sessionTimeout: rounder }) };
-    }
-    const { plays } = client;
-    if (plays === undefined) continue;
-    for (const [key, value] of Object.entries(plays)) {
-      if (typeof value !== "number") continue;
-      for (const rounder of [1, ...rounderThan(value)]) {
-        yield { ...scenario, clients: clients.with(i, { ...client, plays: { ...plays, [key]: rounder } }) };
-      }
-    }
+  for (const [i, client] of clients.entries())
+    for (const simpler of simplerClients(client)) yield { ...scenario, clients: clients.with(i, simpler) };
+}
+
+function* simplerClients(client: ClientPlan): Iterable<ClientPlan> {
+  yield { ...client, pipeline: DEFAULT_CLIENT.pipeline };
+  yield { ...client, sessionTimeout: DEFAULT_CLIENT.sessionTimeout };
+  const { readOnly, ...writer } = client;
+  if (readOnly !== undefined) yield writer;
+  const { dialect = {}, chroot, watchBatch, ...plain } = client;
+  if ((chroot ?? watchBatch ?? client.dialect) !== undefined) yield plain;
+  for (const fewer of withoutEach(dialect)) yield { ...plain, dialect: fewer };
+  const { library, fastFailover: _fastFailover, ...raw } = plain;
+  if (library !== undefined && !client.steps.some((step) => "oldest" in step)) yield raw;
+  for (const sessionTimeout of rounderThan(client.sessionTimeout)) yield { ...client, sessionTimeout };
+  for (const [key, value] of Object.entries(client.plays ?? {})) {
+    if (typeof value !== "number") continue;
+    for (const rounder of [1, ...rounderThan(value)]) yield { ...client, plays: { ...client.plays!, [key]: rounder } };
   }
 }
 

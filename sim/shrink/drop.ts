@@ -1,10 +1,10 @@
-/** Shrinks a scenario by removing faults, steps and hosts, with delta debugging. "Struck" means injected. */
+/** Shrinks a scenario by removing faults, steps and hosts, with delta debugging. */
 import type { ScheduledFault } from "../faults/table.ts";
-import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
+import type { Scenario } from "../scenario/scenario.ts";
 import { isWrite } from "../workload/history.ts";
 import { isRequest } from "../workload/steps.ts";
 import type { Step } from "../workload/steps.ts";
-import { merged, withoutClient, withoutServer } from "./hosts.ts";
+import { merged, withoutClient, withoutServer, withSteps } from "./hosts.ts";
 import type { Failure, Search } from "./search.ts";
 import { drop } from "../base/delta-debugging.ts";
 
@@ -28,8 +28,9 @@ export function dropSteps(search: Search, extraSeeds: number): void {
   const before = { steps, faults: search.best.scenario.faults };
   let kept: readonly ClientStep[] = steps;
   drop(steps, (fewer) => {
-    const { scenario } = search.best;
-    const smaller = { ...scenario, clients: withSteps(scenario.clients, fewer) };
+    const smaller = withSteps(search.best.scenario, (_, i) =>
+      fewer.flatMap((one) => (one.client === i ? one.step : [])),
+    );
     const found =
       search.try(smaller, extraSeeds) ||
       (before.faults.some(hasCountingTrigger) && tryEarlier(search, smaller, kept, fewer));
@@ -65,13 +66,6 @@ export function writesTxn(step: Step): boolean {
 /** The steps of all clients, in order of time. */
 export function stepsOf({ clients }: Scenario): Step[] {
   return clients.flatMap(({ steps }) => steps).sort((a, b) => a.at - b.at);
-}
-
-function withSteps(clients: readonly ClientPlan[], taken: readonly ClientStep[]): ClientPlan[] {
-  return clients.map((client, i) => ({
-    ...client,
-    steps: taken.filter((one) => one.client === i).map(({ step }) => step),
-  }));
 }
 
 /** Removes clients and servers with their steps and faults, and merges pairs of clients. */

@@ -33,14 +33,13 @@ function rename(scenario: Scenario, kind: string, gone: number): Scenario {
     if (of !== kind || Number(number) < gone) return name;
     return Number(number) === gone ? undefined : `${kind}${Number(number) - 1}`;
   };
-  return {
-    ...scenario,
-    faults: scenario.faults.flatMap((fault) => renameFault(fault, nameOf) ?? []),
-    clients: scenario.clients.map((client) => ({
-      ...client,
-      steps: client.steps.map((step) => renameStep(step, nameOf)),
-    })),
-  };
+  const faults = scenario.faults.flatMap((fault) => renameFault(fault, nameOf) ?? []);
+  return withSteps({ ...scenario, faults }, (steps) => steps.map((step) => renameStep(step, nameOf)));
+}
+
+/** Replaces the steps of each client. */
+export function withSteps(scenario: Scenario, to: (steps: readonly Step[], client: number) => Step[]): Scenario {
+  return { ...scenario, clients: scenario.clients.map((client, i) => ({ ...client, steps: to(client.steps, i) })) };
 }
 
 type NameOf = (name: string) => string | undefined;

@@ -42,14 +42,23 @@ export interface Failure {
   readonly lasted: Millis;
 }
 
-export interface SearchOptions {
+/** Options of {@link shrink}. */
+export interface ShrinkOptions {
+  /** The planted bugs that the scenario fails with. */
   readonly mutants?: ReadonlySet<MutantName>;
-  readonly runs: number;
-  /** Called before every run; false stops the search. */
-  readonly goOn: () => boolean;
+  /**
+   * The maximum number of trial runs, not counting the 20 that measure `seeds`. With only this limit, the result is
+   * deterministic. Default 10000.
+   */
+  readonly runs?: number;
+  /** Called before every run; return false to stop, for example at a deadline. */
+  readonly goOn?: () => boolean;
+  /** Called before every run, also those after the search has stopped. */
   readonly onRun?: () => void;
-  readonly onFound: (failure: Failure, runs: number) => void;
+  /** Called with each smaller scenario that still fails. */
+  readonly onFound?: (failure: Failure, runs: number) => void;
 }
+type SearchOptions = ShrinkOptions & { readonly runs: number };
 
 /** The faults that are easiest to understand. */
 const COMMON: ReadonlySet<string> = new Set<Fault["kind"]>(["crash", "partition"]);
@@ -115,7 +124,7 @@ export class Search {
   }
   /** A limit has ended the search. */
   get over(): boolean {
-    return this.#runs >= this.#options.runs || !this.#options.goOn();
+    return this.#runs >= this.#options.runs || (this.#options.goOn !== undefined && !this.#options.goOn());
   }
 
   /** Accepts `candidate` if it is smaller and fails in the same way. `extraSeeds`: how many other seeds to try. */
@@ -161,7 +170,7 @@ export class Search {
       if (failure === undefined) continue;
       if (!this.#isReliable(failure)) return false;
       this.#best = failure;
-      this.#options.onFound(failure, this.#runs);
+      this.#options.onFound?.(failure, this.#runs);
       return true;
     }
     return false;
@@ -191,12 +200,13 @@ export class Search {
     return failing;
   }
 
-  /** Repeats {@link pass} until it finds nothing smaller. */
+  /** Repeats `pass` until it finds nothing smaller. */
+  repeat(pass: () => void): void {
+    for (let before: Failure | undefined; before !== this.#best && !this.over; pass()) before = this.#best;
+  }
+
   descend(propose: (failure: Failure) => Iterable<Scenario>, extraSeeds = 0): void {
-    for (let before: Failure | undefined; before !== this.#best && !this.over;) {
-      before = this.#best;
-      this.pass(propose, extraSeeds);
-    }
+    this.repeat(() => this.pass(propose, extraSeeds));
   }
 
   /** Tries each candidate once. After a success it continues with the candidates of the smaller scenario. */

@@ -1,31 +1,13 @@
-import type { MutantName } from "../../core/mutants.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { largeRemovals } from "./coarse.ts";
 import { dropFaults, dropSteps, fewerHosts, onlyStruck } from "./drop.ts";
 import { defaultClients, defaultSettings, defaultEnvironment, withoutClosingPhases } from "./defaults.ts";
-import type { Failure } from "./search.ts";
+import type { Failure, ShrinkOptions } from "./search.ts";
 import { isLarge, Search, SEEDS } from "./search.ts";
 import { commonFaults, simplerFaults, simplerSteps } from "./simpler.ts";
 import { sketches, varied } from "./vary.ts";
 import { rounderInstants, sooner, untilFailure } from "./sooner.ts";
-
-/** Options of {@link shrink}. */
-export interface ShrinkOptions {
-  /** The planted bugs that the scenario fails with. */
-  readonly mutants?: ReadonlySet<MutantName>;
-  /**
-   * The maximum number of trial runs, not counting the 20 that measure `seeds`. With only this limit, the result is
-   * deterministic. Default 10000.
-   */
-  readonly runs?: number;
-  /** Called before every run; return false to stop, for example at a deadline. */
-  readonly goOn?: () => boolean;
-  /** Called before every run, also those after the search has stopped. */
-  readonly onRun?: () => void;
-  /** Called with each smaller scenario that still fails. */
-  readonly onFound?: (failure: Failure, runs: number) => void;
-}
 
 /** The result of {@link shrink}. */
 export interface Shrunk extends Failure {
@@ -50,20 +32,16 @@ const SEEDS_TO_SIMPLIFY = 2;
 /** The number of random variations for each remaining step or fault. */
 const VARIATIONS = 20;
 
-/**
- * Minimizes a failing scenario: fewer faults, requests, clients and servers, default settings, earlier times. The
- * result violates the same invariant. Returns undefined if the scenario does not fail.
- */
+/** api/functions.ts describes it. */
 export function shrink(scenario: Scenario, options: ShrinkOptions = {}): Shrunk | undefined {
-  const { runs = RUNS, goOn = () => true, onFound = () => {}, ...rest } = options;
-  const search = Search.from(scenario, { ...rest, runs, goOn, onFound });
+  const search = Search.from(scenario, { ...options, runs: options.runs ?? RUNS });
   if (search === undefined) return undefined;
   const found = search.best;
   removeLargeParts(search);
-  repeatWhileShrinking(search, () => reduce(search, 0));
-  repeatWhileShrinking(search, () => {
-    repeatWhileShrinking(search, () => reduce(search, SEEDS_TO_REMOVE));
-    repeatWhileShrinking(search, () => simplify(search, SEEDS_TO_SIMPLIFY));
+  search.repeat(() => reduce(search, 0));
+  search.repeat(() => {
+    search.repeat(() => reduce(search, SEEDS_TO_REMOVE));
+    search.repeat(() => simplify(search, SEEDS_TO_SIMPLIFY));
     search.descend((failure) => varied(failure, VARIATIONS));
   });
   // The description was that of the larger scenario.
@@ -102,14 +80,6 @@ function inOrder({ scenario, struck }: Failure): Scenario {
   return { ...scenario, faults: scenario.faults.toSorted((a, b) => at(a) - at(b)) };
 }
 
-/** Repeats `pass` until it finds nothing smaller. */
-function repeatWhileShrinking(search: Search, pass: () => void): void {
-  for (let before: Failure | undefined; before !== search.best && !search.over;) {
-    before = search.best;
-    pass();
-  }
-}
-
 /** Removes faults, steps and hosts. */
 function reduce(search: Search, extraSeeds: number): void {
   dropIrrelevant(search);
@@ -120,12 +90,7 @@ function reduce(search: Search, extraSeeds: number): void {
 
 /** Simplifies what remains. */
 function simplify(search: Search, extraSeeds: number): void {
-  search.descend(defaultEnvironment, extraSeeds);
-  search.descend(commonFaults, extraSeeds);
-  search.descend(defaultSettings, extraSeeds);
-  search.descend(defaultClients, extraSeeds);
-  search.descend(simplerFaults, extraSeeds);
-  search.descend(simplerSteps, extraSeeds);
-  search.descend(sooner, extraSeeds);
-  search.descend(rounderInstants, extraSeeds);
+  for (const propose of [defaultEnvironment, commonFaults, defaultSettings, defaultClients])
+    search.descend(propose, extraSeeds);
+  for (const propose of [simplerFaults, simplerSteps, sooner, rounderInstants]) search.descend(propose, extraSeeds);
 }

@@ -1,15 +1,18 @@
-/** Shrinking candidates with simpler faults, triggers, requests and paths. `struck`: each fault's injection time. */
+/** Shrinking candidates with simpler faults, triggers, requests and paths. */
 import type { Millis } from "../../core/actor.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
-import { kindOf } from "../faults/table.ts";
+import { kindOf, targetsOf } from "../faults/table.ts";
 import type { When } from "../faults/when.ts";
-import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
+import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
 import { rounderThan } from "./defaults.ts";
 import type { Failure } from "./search.ts";
 import { isolate } from "../faults/records.ts";
+import { pathsOf } from "../workload/history.ts";
+import { isRequest } from "../workload/steps.ts";
+import { withSteps } from "./hosts.ts";
 
 export function* simplerFaults({ scenario, struck }: Failure): Iterable<Scenario> {
   const { faults } = scenario;
@@ -43,7 +46,7 @@ export function* commonFaults({ scenario, struck }: Failure): Iterable<Scenario>
     const at = struck.get(fault);
     const moments: When[] = [when];
     if (at !== undefined && !("at" in when)) moments.push({ at: Math.floor(at / MICROS_PER_MILLI) });
-    for (const host of kindOf(fault).hostsOf(fault)) {
+    for (const host of targetsOf(fault)) {
       if (!servers.includes(host)) continue;
       for (const moment of moments) {
         for (const lasts of SPANS) {
@@ -63,8 +66,7 @@ const OPTIONAL = ["data", "version", "mode", "ttl", "acl", "stat", "watch", "rec
 
 export function* simplerSteps({ scenario }: Failure): Iterable<Scenario> {
   yield* shorterPaths(scenario);
-  const bare = scenario.clients.map((client) => ({ ...client, steps: client.steps.map(withoutOptions) }));
-  yield { ...scenario, clients: bare };
+  yield withSteps(scenario, (steps) => steps.map(withoutOptions));
   for (const [c, client] of scenario.clients.entries()) {
     for (const [s, step] of client.steps.entries()) {
       for (const simpler of simplerThan(step)) {
@@ -98,14 +100,14 @@ function withoutOptions(step: Step): Step {
 /** Moves nodes up to the root, so that their parents need not be created. Then renames them to /a, /b and so on. */
 function* shorterPaths(scenario: Scenario): Iterable<Scenario> {
   const steps = scenario.clients.flatMap((client) => client.steps);
-  const paths = new Set(steps.flatMap(pathsOf));
-  for (const parent of new Set(Array.from(paths, parentOf))) {
+  const paths = new Set(steps.flatMap((request) => (isRequest(request) ? pathsOf({ request }) : [])));
+  for (const parent of new Set(Array.from(paths, (path) => path.slice(0, path.lastIndexOf("/"))))) {
     if (parent === "") continue;
     const up = (path: string): string => (path.startsWith(`${parent}/`) ? path.slice(parent.length) : path);
     const unneeded = (step: Step): boolean => step.op === "create" && step.path === parent;
-    const clients = withPaths(scenario.clients, up);
-    yield { ...scenario, clients: clients.map((one) => ({ ...one, steps: one.steps.filter((s) => !unneeded(s)) })) };
-    yield { ...scenario, clients };
+    const moved = withPaths(scenario, up);
+    yield withSteps(moved, (own) => own.filter((step) => !unneeded(step)));
+    yield moved;
   }
   const names = new Map<string, string>();
   for (const path of paths) {
@@ -114,26 +116,17 @@ function* shorterPaths(scenario: Scenario): Iterable<Scenario> {
     }
   }
   const renamed = (path: string): string => path.replace(/[^/]+/g, (name) => names.get(name)!);
-  if (names.size <= LETTERS) yield { ...scenario, clients: withPaths(scenario.clients, renamed) };
+  if (names.size <= LETTERS) yield withPaths(scenario, renamed);
 }
 
 const A = 97;
 const LETTERS = 26;
 
-function pathsOf(step: Step): readonly string[] {
-  if (step.op === "multi") return step.ops.map(({ path }) => path);
-  if (step.op === "multiRead") return step.paths;
-  return "path" in step ? [step.path] : [];
-}
-function parentOf(path: string): string {
-  return path.slice(0, path.lastIndexOf("/"));
-}
-
-function withPaths(clients: readonly ClientPlan[], to: (path: string) => string): ClientPlan[] {
+function withPaths(scenario: Scenario, to: (path: string) => string): Scenario {
   const moved = (step: Step): Step => {
     if (step.op === "multi") return { ...step, ops: step.ops.map((op) => ({ ...op, path: to(op.path) })) };
     if (step.op === "multiRead") return { ...step, paths: step.paths.map(to) };
     return "path" in step ? { ...step, path: to(step.path) } : step;
   };
-  return clients.map((client) => ({ ...client, steps: client.steps.map(moved) }));
+  return withSteps(scenario, (steps) => steps.map(moved));
 }

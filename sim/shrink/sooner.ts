@@ -1,18 +1,17 @@
-/** Shrinking candidates with earlier and rounder times, and shorter gaps. All faults heal at `calmAt`. */
+/** Shrinking candidates with earlier and rounder times, and shorter gaps. */
 import type { Millis } from "../../core/actor.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { DEFAULT_SCENARIO } from "../scenario/scenario.ts";
 import type { Failure } from "./search.ts";
+import { withSteps } from "./hosts.ts";
+import type { Step } from "../workload/steps.ts";
 
 const GAPS: readonly Millis[] = [100, 300, 1000];
 const UNITS: readonly Millis[] = [100, 50, 10, 1];
 
 export function* untilFailure({ scenario, violation }: Failure): Iterable<Scenario> {
   const { at } = violation;
-  const clients = scenario.clients.map((client) => ({
-    ...client,
-    steps: client.steps.filter((step) => step.at <= at),
-  }));
+  const { clients } = withSteps(scenario, (steps) => steps.filter((step) => step.at <= at));
   const faults = scenario.faults.filter(({ when }) => !("at" in when) || when.at <= at);
   const calmAt = Math.min(scenario.calmAt, Math.ceil(at) + 1);
   yield { ...scenario, clients, faults, calmAt };
@@ -47,24 +46,20 @@ export function* rounderInstants({ scenario }: Failure): Iterable<Scenario> {
   }
 }
 
-/** The times of all steps and faults, sorted and without duplicates. */
-function instantsOf({ clients, faults }: Scenario): Millis[] {
-  const instants = clients.flatMap(({ steps }) => steps.map(({ at }) => at));
-  for (const { when } of faults) if ("at" in when) instants.push(when.at);
-  return [...new Set(instants)].sort((a, b) => a - b);
+export const byTime = (a: Step, b: Step): number => a.at - b.at;
+
+/** The times of all steps and faults. */
+export function timesOf({ clients, faults }: Scenario): Millis[] {
+  const steps = clients.flatMap((client) => client.steps.map(({ at }) => at));
+  return [...steps, ...faults.flatMap(({ when }) => ("at" in when ? when.at : []))];
+}
+
+function instantsOf(scenario: Scenario): Millis[] {
+  return [...new Set(timesOf(scenario))].sort((a, b) => a - b);
 }
 
 export function movedBy(scenario: Scenario, to: (at: Millis) => Millis): Scenario {
-  return {
-    ...scenario,
-    clients: scenario.clients.map((client) => ({
-      ...client,
-      steps: client.steps.map((step) => ({ ...step, at: to(step.at) })).sort((a, b) => a.at - b.at),
-    })),
-    faults: scenario.faults.map(({ when, fault }) => ({
-      when: "at" in when ? { at: to(when.at) } : when,
-      fault,
-    })),
-    calmAt: to(scenario.calmAt),
-  };
+  const moved = withSteps(scenario, (steps) => steps.map((step) => ({ ...step, at: to(step.at) })).sort(byTime));
+  const faults = scenario.faults.map(({ when, fault }) => ({ when: "at" in when ? { at: to(when.at) } : when, fault }));
+  return { ...moved, faults, calmAt: to(scenario.calmAt) };
 }

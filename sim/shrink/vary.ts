@@ -15,6 +15,8 @@ import { DEFAULT_ENVIRONMENT } from "./defaults.ts";
 import type { Failure } from "./search.ts";
 import { isolate } from "../faults/records.ts";
 import type { FactName } from "../faults/when.ts";
+import { withSteps } from "./hosts.ts";
+import { byTime, timesOf } from "./sooner.ts";
 
 /** The protocol events, as servers report them, at which a fault can interrupt a write. */
 const WRITE_EVENTS: readonly FactName[] = [
@@ -88,18 +90,11 @@ function some<T>(prng: Prng, items: readonly T[]): T[] {
 }
 
 function vary(prng: Prng, scenario: Scenario): Scenario {
-  const { clients, faults, calmAt } = scenario;
-  const instants = clients.flatMap(({ steps }) => steps.map(({ at }) => at));
-  for (const { when } of faults) if ("at" in when) instants.push(when.at);
-  if (instants.length === 0) instants.push(Math.floor(calmAt / 2));
-  return {
-    ...scenario,
-    clients: clients.map((client) => {
-      const steps = client.steps.map((step) => (prng.chance(1, 3) ? varyStep(prng, step, scenario) : step));
-      return { ...client, steps: steps.sort((a, b) => a.at - b.at) };
-    }),
-    faults: faults.map((fault) => varyFault(prng, fault, scenario, instants)),
-  };
+  const instants = timesOf(scenario);
+  if (instants.length === 0) instants.push(Math.floor(scenario.calmAt / 2));
+  const mayVary = (step: Step): Step => (prng.chance(1, 3) ? varyStep(prng, step, scenario) : step);
+  const moved = withSteps(scenario, (steps) => steps.map(mayVary).sort(byTime));
+  return { ...moved, faults: scenario.faults.map((fault) => varyFault(prng, fault, scenario, instants)) };
 }
 
 /** Moves a step, or replaces it with a create of its node or a reconnect. */

@@ -96,18 +96,10 @@ function scenarioLiteral({ clients, faults, ...rest }: Scenario): string {
   if (clients.length > 0) {
     lines.push("  clients: [");
     for (const { steps, ...plan } of clients) {
-      const own = Object.entries(withoutDefaults(plan, DEFAULT_CLIENT)).map(
-        ([key, one]) => `${key}: ${literalOf(one)}, `,
-      );
-      if (steps.length === 0) lines.push(`    { ${own.join("")}steps: [] },`);
-      else {
-        lines.push("    {", ...own.map((one) => `      ${one.trimEnd()}`), "      steps: [");
-        lines.push(
-          ...steps.map(({ at, op, ...more }) => `        ${literalOf({ at, op, ...more })},`),
-          "      ],",
-          "    },",
-        );
-      }
+      const own = fieldsOf(withoutDefaults(plan, DEFAULT_CLIENT));
+      const rows = steps.map(({ at, op, ...more }) => `        ${literalOf({ at, op, ...more })},`);
+      if (steps.length === 0) lines.push(`    { ${[...own, "steps: []"].join(", ")} },`);
+      else lines.push("    {", ...own.map((one) => `      ${one},`), "      steps: [", ...rows, "      ],", "    },");
     }
     lines.push("  ],");
   }
@@ -118,15 +110,18 @@ function scenarioLiteral({ clients, faults, ...rest }: Scenario): string {
 function profileOf(key: string, value: unknown): string {
   const [name, defaults] = PROFILES[key]!;
   if (Array.isArray(value)) return `[${value.map((one) => profileOf(key, one)).join(", ")}]`;
-  const own = Object.entries(withoutDefaults(value as object, defaults));
-  return `{ ${[`...${name}`, ...own.map(([field, one]) => `${field}: ${literalOf(one)}`)].join(", ")} }`;
+  return `{ ${[`...${name}`, ...fieldsOf(withoutDefaults(value as object, defaults))].join(", ")} }`;
+}
+
+function fieldsOf(value: object): string[] {
+  return Object.entries(value).map(([key, one]) => `${key}: ${literalOf(one)}`);
 }
 
 /** On one line. Every key of a scenario is an identifier. */
 function literalOf(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(literalOf).join(", ")}]`;
   if (typeof value === "object" && value !== null) {
-    const fields = Object.entries(value).map(([key, one]) => `${key}: ${literalOf(one)}`);
+    const fields = fieldsOf(value);
     return fields.length === 0 ? "{}" : `{ ${fields.join(", ")} }`;
   }
   return typeof value === "number" ? String(value) : JSON.stringify(value);

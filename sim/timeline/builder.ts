@@ -12,6 +12,7 @@ import type { Line, Listing, Weight } from "./interval.ts";
 import { Interval, TOGETHER } from "./interval.ts";
 import { byName, list, plural } from "../base/text.ts";
 import type { RoleName, SyncMode } from "../../core/actor.ts";
+import { DefaultMap } from "../base/default-map.ts";
 
 interface Sync {
   readonly at: Micros;
@@ -51,7 +52,7 @@ export class TimelineBuilder {
   readonly #operations: Operations;
   readonly #listing: Listing;
   readonly #healAt: Micros;
-  readonly #servers: Map<string, Server> = new Map();
+  readonly #servers = new DefaultMap<string, Server>(newServer);
   readonly #sessions: Set<bigint> = new Set();
   readonly #lines: Line[] = [];
   /** Hosts whose exit was already printed as a fault. */
@@ -61,7 +62,7 @@ export class TimelineBuilder {
   #interval: Interval;
   #newEpoch: NewEpoch | undefined;
 
-  /** All faults heal at `calmAt`. An interval with more than `listedMax` requests only counts them. */
+  /** An interval with more than `listedMax` requests only counts them. */
   constructor(operations: Operations, listing: Listing, calmAt: Micros, listedMax: number) {
     this.#listedMax = listedMax;
     this.#interval = new Interval(listedMax);
@@ -112,24 +113,21 @@ export class TimelineBuilder {
       case "role":
         return event.epoch > 0 ? this.#onServing(at, event.host, event.role) : undefined;
       default:
-        return this.#onStep(event, this.#server(event.host));
+        return this.#onStep(event, this.#servers.of(event.host));
     }
   }
 
   #onFault(event: FaultEvent, weight: Weight): void {
     const { at, fault } = event;
     if (fault.kind === "crash") this.#killed.add(fault.host);
-    if (at < this.#healAt || ERROR_EXITS.has(event.scheduled))
-      return this.#milestone(at, formatFaultEvent(event), weight);
-    if (fault.kind === "heal") return this.#milestone(at, "all faults healed; checking recovery");
-    if (fault.kind === "crash" && fault.down === Infinity) {
-      return this.#milestone(at, `${fault.host} is killed; its session must expire`, weight);
-    }
-    this.#milestone(at, formatFaultEvent(event), weight);
+    const isCheck = at >= this.#healAt && !ERROR_EXITS.has(event.scheduled);
+    if (isCheck && fault.kind === "heal") return this.#milestone(at, "all faults healed; checking recovery");
+    const isKill = isCheck && fault.kind === "crash" && fault.down === Infinity;
+    this.#milestone(at, isKill ? `${fault.host} is killed; its session must expire` : formatFaultEvent(event), weight);
   }
 
   #onEnded(at: Micros, host: string, exit: Exit): void {
-    if (this.#servers.has(host)) Object.assign(this.#server(host), newServer());
+    if (this.#servers.has(host)) Object.assign(this.#servers.of(host), newServer());
     if (this.#killed.delete(host) || exit.kind === "crashed") return;
     if (exit.kind === "threw") return this.#milestone(at, `${host} fails: ${String(exit.error)}`);
     this.#milestone(at, exit.code === 0 ? `${host} stops` : `${host} exits: ${exit.reason}`);
@@ -137,11 +135,11 @@ export class TimelineBuilder {
 
   /** No line is printed for a follower that leaves a leader that has already stopped leading. */
   #onLeft(at: Micros, host: string, reason: string): void {
-    const server = this.#server(host);
+    const server = this.#servers.of(host);
     const { leader } = server;
     server.leader = "";
     if (leader === host) return this.#milestone(at, `${host} stops leading: ${reason}`);
-    if (leader === "" || this.#server(leader).leader !== leader) return;
+    if (leader === "" || this.#servers.of(leader).leader !== leader) return;
     this.#interval.add(at, `${host} stops following ${leader}: ${reason}`);
   }
 
@@ -178,7 +176,7 @@ export class TimelineBuilder {
     else if (name === "durable") part.durable.push(host);
     else if (name === "acknowledged") part.acknowledged.push(host);
     // Followers only repeat the leader's commit.
-    else if (name === "committed" && this.#server(host).leader === host) part.committedBy = host;
+    else if (name === "committed" && this.#servers.of(host).leader === host) part.committedBy = host;
   }
 
   #onActivated(at: Micros, host: string, version: number): void {
@@ -194,7 +192,7 @@ export class TimelineBuilder {
   }
 
   #onEstablished(at: Micros, leader: string, epoch: number, tip: number): void {
-    this.#server(leader).leader = leader;
+    this.#servers.of(leader).leader = leader;
     for (const server of this.#servers.values()) if (server.elected?.leader === leader) server.elected = undefined;
     this.#close();
     this.#newEpoch = { at, leader, epoch, tip, followers: [], more: [] };
@@ -202,7 +200,7 @@ export class TimelineBuilder {
 
   #onServing(at: Micros, host: string, role: RoleName): void {
     if (role === "leading" || role === "readonly") return;
-    const server = this.#server(host);
+    const server = this.#servers.of(host);
     const first = formatSynced(server.sync);
     server.leader = server.elected?.leader ?? this.#newEpoch?.leader ?? server.chosen;
     server.elected = undefined;
@@ -253,12 +251,6 @@ export class TimelineBuilder {
     for (const [leader, hosts] of voters) {
       this.#interval.add(when, `${list(hosts.toSorted(byName))} elect${hosts.length === 1 ? "s" : ""} ${leader}`);
     }
-  }
-
-  #server(host: string): Server {
-    let server = this.#servers.get(host);
-    if (server === undefined) this.#servers.set(host, (server = newServer()));
-    return server;
   }
 }
 

@@ -1,7 +1,7 @@
 /** Describes the values in a scenario that the run changes or ignores. They were always accepted, so are no errors. */
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
-import { FAST_ELECTION, FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
+import { FAST_ELECTION } from "../ensemble/ensemble.ts";
 import { sessionTimeoutsOf, slownessOf, tickOf } from "../scenario/bounds.ts";
 import { namesRole } from "../faults/roles.ts";
 import { featureSettings } from "../scenario/features.ts";
@@ -25,7 +25,7 @@ export function formatIneffective(scenario: Scenario): string[] {
 }
 
 function changedTimeouts(scenario: Scenario): string[] {
-  const { minSessionTimeout: least, maxSessionTimeout: most } = { ...FAST_ENSEMBLE, ...scenario.config };
+  const [least, most] = sessionTimeoutsOf(scenario);
   const asking = (isChanged: (timeout: number) => boolean): string[] =>
     clientsOf({ clients: scenario.clients }).flatMap((name, i) => {
       const { sessionTimeout } = scenario.clients[i]!;
@@ -42,15 +42,9 @@ function shortTimeouts(scenario: Scenario): string[] {
   const { network, disk, config, ensemble, clients, standalone } = scenario;
   const write = slownessOf(scenario);
   if (write === 0) return [];
-  const [trip, sync] = [2 * network.latency[1], disk.sync[1]].map((micros) => micros / MICROS_PER_MILLI) as [
-    number,
-    number,
-  ];
-  const { initLimit, syncLimit, electionConnectTimeout } = {
-    ...DEFAULT_ENSEMBLE_CONFIG,
-    ...FAST_ELECTION,
-    ...ensemble,
-  };
+  const [trip, sync] = [(2 * network.latency[1]) / MICROS_PER_MILLI, disk.sync[1] / MICROS_PER_MILLI];
+  const settings = { ...DEFAULT_ENSEMBLE_CONFIG, ...FAST_ELECTION, ...ensemble };
+  const { initLimit, syncLimit, electionConnectTimeout } = settings;
   const [least, most] = sessionTimeoutsOf(scenario);
   const session = Math.max(least, Math.min(most, ...clients.map(({ sessionTimeout }) => sessionTimeout)));
   const timeouts: (readonly [name: string, is: number, needs: number])[] = [["a session timeout", session, 6 * write]];

@@ -12,6 +12,7 @@ import { eventName } from "../workload/watches.ts";
 import { answerOf } from "./operations.ts";
 import { errorOf } from "../workload/history.ts";
 import { byName, grouped, list, plural } from "../base/text.ts";
+import { DefaultMap } from "../base/default-map.ts";
 
 /** What a shortened timeline keeps: `key` always, `turn` (a milestone) if there is room, `minor` last. */
 export type Weight = "key" | "turn" | "minor";
@@ -82,10 +83,11 @@ export class Interval {
     }
     return part;
   }
-  connected(connection: Connection, resumed: boolean): void {
-    const { began } = connection;
-    if (began - (this.#arrivals.at(-1)?.at ?? -Infinity) > TOGETHER) this.#arrivals.push(new Arrivals(began));
-    this.#arrivals.at(-1)!.add(connection, resumed);
+  connected({ began: at, client, server }: Connection, isResumed: boolean): void {
+    const none = (): Arrivals["began"] => new DefaultMap(() => new Set());
+    if (at - (this.#arrivals.at(-1)?.at ?? -Infinity) > TOGETHER)
+      this.#arrivals.push({ at, began: none(), resumed: none() });
+    this.#arrivals.at(-1)![isResumed ? "resumed" : "began"].of(server).add(client);
   }
   watchFired({ client }: Connection, { at, type, path }: ReceivedEvent): void {
     const text = `${client} receives ${eventName(type)} ${path}`;
@@ -103,7 +105,7 @@ export class Interval {
     const counted = others.filter((part) => !listed.includes(part));
     const lines = [
       ...this.#lines,
-      ...this.#arrivals.flatMap((arrivals) => arrivals.lines()),
+      ...this.#arrivals.map(lineOfArrivals),
       ...keys.map((part) => lineOf(part, "key")),
       ...(isShort ? [...shown, ...this.#events] : [...collapsedLines(listed), ...count(counted, this.#events)]),
     ];
@@ -114,26 +116,14 @@ export class Interval {
   }
 }
 
-class Arrivals {
-  readonly #began: Map<string, Set<string>> = new Map();
-  readonly #reconnected: Map<string, Set<string>> = new Map();
+/** Connections that began at about the same time, as the clients of each server. */
+interface Arrivals extends Record<"began" | "resumed", DefaultMap<string, Set<string>>> {
   readonly at: Micros;
+}
 
-  constructor(at: Micros) {
-    this.at = at;
-  }
-
-  add({ client, server }: Connection, resumed: boolean): void {
-    const to = resumed ? this.#reconnected : this.#began;
-    const clients = to.get(server) ?? new Set<string>();
-    to.set(server, clients.add(client));
-  }
-  lines(): RankedLine[] {
-    const began = formatArrivals(this.#began, CONNECT);
-    const reconnected = formatArrivals(this.#reconnected, RECONNECT);
-    const text = [began, reconnected].filter((part) => part !== "").join("; ");
-    return text === "" ? [] : [{ at: this.at, text, weight: "minor", rank: RANK.received }];
-  }
+function lineOfArrivals({ at, began, resumed }: Arrivals): RankedLine {
+  const text = [formatArrivals(began, CONNECT), formatArrivals(resumed, RECONNECT)].filter(Boolean).join("; ");
+  return { at, text, weight: "minor", rank: RANK.received };
 }
 
 type Verb = readonly [one: string, more: string];
@@ -207,11 +197,8 @@ function collapsedLines(parts: readonly Part[]): RankedLine[] {
     const failure = failureOf(part);
     const [first = part, ...more] = failures.get(failure) ?? [];
     if (part !== first) return [];
-    return [
-      more.length === 0
-        ? lineOf(part)
-        : spanning(part.at, more.at(-1)!.at, `${failure}, ${more.length + 1} times`, "minor", RANK.sent),
-    ];
+    if (more.length === 0) return lineOf(part);
+    return spanning(part.at, more.at(-1)!.at, `${failure}, ${more.length + 1} times`, "minor", RANK.sent);
   });
 }
 

@@ -82,14 +82,8 @@ export class Operations {
     }
     for (const call of history.calls) {
       if (this.#byCall.has(call)) continue;
-      this.#byCall.set(call, {
-        call,
-        what: clauseOf(call),
-        zxid: 0,
-        writes: isWrite(call.request),
-        begins: false,
-        ends: "",
-      });
+      const writes = isWrite(call.request);
+      this.#byCall.set(call, { call, what: clauseOf(call), zxid: 0, writes, begins: false, ends: "" });
     }
   }
 

@@ -35,7 +35,10 @@ export function formatPassed(end: string, waivers: Waivers, stalled: boolean): s
 function formatWaivers({ givesUp }: Waivers): string[] {
   const used = givesUp.filter(({ excused = [] }) => excused.length > 0);
   const reasons = [...new Set([...used, ...givesUp].map(({ because }) => because))];
-  if (reasons.length === 0) return [];
-  const more = reasons.length > LISTED_MAX ? [`${reasons.length - LISTED_MAX} more`] : [];
-  return [`These faults relax some checks: ${[...reasons.slice(0, LISTED_MAX), ...more].join("; ")}.`];
+  return reasons.length === 0 ? [] : [`These faults relax some checks: ${firstFew(reasons)}.`];
+}
+
+export function firstFew(clauses: readonly string[]): string {
+  const more = clauses.length > LISTED_MAX ? [`${clauses.length - LISTED_MAX} more`] : [];
+  return [...clauses.slice(0, LISTED_MAX), ...more].join("; ");
 }

@@ -1,9 +1,8 @@
 import type { MutantName } from "../../core/mutants.ts";
-import { waiversFor } from "../scenario/bounds.ts";
+import { isTooSlowForProbes, waiversFor } from "../scenario/bounds.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import { formatFault } from "../faults/table.ts";
-import { isTooSlowForProbes } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf, serversOf } from "../scenario/scenario.ts";
 import type { Report, RunOptions, Violation } from "../run/report.ts";
@@ -16,7 +15,7 @@ import { Operations } from "./operations.ts";
 import type { Line, Weight } from "./interval.ts";
 import { ServerStates } from "./server-states.ts";
 import { TimelineBuilder } from "./builder.ts";
-import { formatPassed } from "./passed.ts";
+import { firstFew, formatPassed } from "./passed.ts";
 import { formatVerdict, NamedOperations } from "./violation.ts";
 import { plural, seconds, sentence, wrap } from "../base/text.ts";
 import type { Call } from "../workload/history.ts";
@@ -55,7 +54,6 @@ export interface Timeline {
 }
 
 const WIDTH = 110;
-const REASONS_MAX = 3;
 const LISTED_MAX = 5;
 
 export interface Ending {
@@ -148,14 +146,8 @@ export function formatTimeline(
 ): string {
   const shown = lines.map((line) => formatLine(line, width, names));
   const plain = (text: string): string[] => wrap(text, width);
-  return [
-    ...opening.flatMap(plain),
-    "",
-    ...shown,
-    "",
-    ...formatCauses(causes, width, names),
-    ...verdict.flatMap(plain),
-  ].join("\n");
+  const ending = [...formatCauses(causes, width, names), ...verdict.flatMap(plain)];
+  return [...opening.flatMap(plain), "", ...shown, "", ...ending].join("\n");
 }
 
 /** A numbered list and an empty line; nothing without causes. */
@@ -245,9 +237,7 @@ function formatUnsent(steps: ReadonlySet<Act>, { history }: EventLog): string[] 
 
 function formatMissed(missed: readonly ScheduledFault[]): string[] {
   if (missed.length === 0) return [];
-  const more = missed.length > REASONS_MAX ? [`${missed.length - REASONS_MAX} more`] : [];
-  const shown = [...missed.slice(0, REASONS_MAX).map(formatFault), ...more].join("; ");
-  return [`${plural(missed.length, "fault")} never triggered: ${shown}.`];
+  return [`${plural(missed.length, "fault")} never triggered: ${firstFew(missed.map(formatFault))}.`];
 }
 
 function statesOf(scenario: Scenario, events: readonly RunEvent[], at: number): ServerStates {

@@ -89,9 +89,11 @@ function readRequest(type: number, r: Reader): Request | undefined {
     case OpCode.create2:
     case OpCode.createContainer:
     case OpCode.createTTL:
+      return readWrite({ type, request: readCreateRequest(r) } as MultiOp) as Request;
     case OpCode.delete:
+      return readWrite({ type, request: readDeleteRequest(r) }) as Request;
     case OpCode.setData:
-      return readWrite({ type, request: READ_WRITE[type](r) } as MultiOp) as Request;
+      return readWrite({ type, request: readSetDataRequest(r) }) as Request;
     case OpCode.setACL:
       return { op: "setACL", path: readSetAclRequest(r).path ?? "", acl: "open" };
     case OpCode.multi:
@@ -116,15 +118,6 @@ function readRequest(type: number, r: Reader): Request | undefined {
       return undefined;
   }
 }
-
-const READ_WRITE = {
-  [OpCode.create]: readCreateRequest,
-  [OpCode.create2]: readCreateRequest,
-  [OpCode.createContainer]: readCreateRequest,
-  [OpCode.createTTL]: readCreateRequest,
-  [OpCode.delete]: readDeleteRequest,
-  [OpCode.setData]: readSetDataRequest,
-};
 
 function readPath(r: Reader): { path: string; watch?: true } {
   const { path, watch } = readPathWatchRequest(r);

@@ -9,6 +9,7 @@ import type { Call } from "../workload/history.ts";
 import type { Operation, Operations } from "./operations.ts";
 import { list, seconds, sentence } from "../base/text.ts";
 import { sessionText } from "../base/finding.ts";
+import { DefaultMap } from "../base/default-map.ts";
 
 const TXNS_MAX = 4;
 const EXPIRIES_MAX = 4;
@@ -19,7 +20,7 @@ export class NamedOperations {
   readonly #clients: ReadonlySet<string>;
   readonly #calls: ReadonlySet<Call | undefined>;
   readonly #at: number;
-  readonly #expiries = new Map<string, Set<Operation>>();
+  readonly #expiries = new DefaultMap<string, Set<Operation>>(() => new Set());
 
   constructor({ subjects = {}, at }: Violation, operations: Operations, calls: readonly Call[]) {
     const { zxids = [], hosts = [], sessions = [], watches = [], requests = [] } = subjects;
@@ -47,8 +48,8 @@ export class NamedOperations {
     if (operation.ends !== "") {
       if (!this.#clients.has(operation.ends)) return false;
       // A client in a crash loop has an expiry for every start, so the number is limited.
-      const expiries = this.#expiries.get(operation.ends) ?? new Set();
-      if (expiries.size < EXPIRIES_MAX) this.#expiries.set(operation.ends, expiries.add(operation));
+      const expiries = this.#expiries.of(operation.ends);
+      if (expiries.size < EXPIRIES_MAX) expiries.add(operation);
       return expiries.has(operation);
     }
     const { call, zxid } = operation;

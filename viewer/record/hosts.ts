@@ -4,7 +4,7 @@
  */
 import { formatSession, formatZxid } from "../../sim/base/names.ts";
 import type { Fault } from "../../sim/faults/table.ts";
-import { kindOf } from "../../sim/faults/table.ts";
+import { targetsOf } from "../../sim/faults/table.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import { formatFaultEvent } from "../../sim/timeline/event-log.ts";
 import type { Operations } from "../../sim/timeline/operations.ts";
@@ -117,10 +117,9 @@ export class HostItems {
   }
 
   #onFault(at: number, fault: Fault, label: string): void {
-    const kind = kindOf(fault);
     if (fault.kind === "heal") return this.#lasting.splice(0).forEach((band) => close(band, at));
     if ("down" in fault && fault.kind !== "oldDisk") return this.#goDown(fault.host, at, label);
-    for (const lane of new Set(kind.hostsOf(fault))) {
+    for (const lane of new Set(targetsOf(fault))) {
       // The sides of a partition get different colors.
       const side = fault.kind === "partition" ? fault.groups.findIndex((group) => group.includes(lane)) : 0;
       const end = at + ("lasts" in fault ? fault.lasts * 1000 : 0);

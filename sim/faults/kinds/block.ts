@@ -21,7 +21,6 @@ export const block: RealFaultKind<Block> = {
   traits: { targets: "links", slows: "connectivity", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
   real: "proxy",
-  hostsOf: ({ from, to }) => [from, to],
   inject(world, { from, to, lasts }) {
     const { network } = world;
     network.block(from, to);

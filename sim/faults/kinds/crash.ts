@@ -38,7 +38,6 @@ export const crash: RealFaultKind<Crash> = {
   traits: { targets: "processes", slows: "nothing", damagesDisk: false, restarts: true, isDeferred: false },
   waives: undefined,
   real: "SIGKILL",
-  hostsOf: ({ host }) => [host],
   inject(world, fault) {
     const { host, power, down } = fault;
     // A fault that was written in code has not passed the schema, which fills in the seed.

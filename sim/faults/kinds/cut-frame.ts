@@ -21,7 +21,6 @@ export const cutFrame: FaultKind<CutFrame> = {
   example: { kind: "cutFrame", from: "server1", to: "server2", lost: 3, how: "close" },
   traits: { targets: "links", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
-  hostsOf: ({ from, to }) => [from, to],
   inject({ network }, { from, to, lost, how }) {
     for (const side of network.standing())
       if (side.host.name === from && side.peer?.host.name === to) side.cutShort(lost, how);

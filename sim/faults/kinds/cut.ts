@@ -20,7 +20,6 @@ export const cut: RealFaultKind<Cut> = {
   traits: { targets: "links", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
   real: "proxy",
-  hostsOf: ({ from, to }) => [from, to],
   inject: (world, { from, to, how }) => void world.network.cut(from, to, how),
   format: ({ from, to, how }) =>
     how === "reset"

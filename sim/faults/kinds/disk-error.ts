@@ -48,7 +48,6 @@ export const diskError: FaultKind<DiskError> = {
   // The server may exit (`uptime`). After a failed fsync the kernel may also drop the data silently (`memory`).
   waives: ({ verb, name }) =>
     verb === "sync" && "log/version-2/log.".includes(name) ? ["uptime", "memory"] : ["uptime"],
-  hostsOf: ({ host }) => [host],
   inject: (world, { host, verb, name, error, times }) => world.host(host).disk.fail({ verb, name, error, times }),
   format: ({ host, verb, name, error, times }) => {
     const what = formatDiskOperation(verb, name);

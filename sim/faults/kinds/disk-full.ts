@@ -20,7 +20,6 @@ export const diskFull: FaultKind<DiskFull> = {
   example: { kind: "diskFull", host: "server1", room: 2000, lasts: 500 },
   traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },
   waives: () => ["uptime"],
-  hostsOf: ({ host }) => [host],
   inject(world, { host, room, lasts }) {
     world.after(lasts, world.host(host).disk.fill(room));
   },

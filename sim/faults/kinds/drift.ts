@@ -28,7 +28,6 @@ export const drift: FaultKind<Drift> = {
   example: { kind: "drift", host: "client1", permille: 50, lasts: 3000 },
   traits: { targets: "processes", slows: "process", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
-  hostsOf: ({ host }) => [host],
   inject(world, { host: name, permille, lasts }) {
     const host = world.host(name);
     host.drift(permille * MILLIONTHS);

@@ -27,7 +27,6 @@ export const garble: RealFaultKind<Garble> = {
   traits: { targets: "links", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: true },
   real: "proxy",
   waives: () => ["truth"],
-  hostsOf: ({ from, to }) => [from, to],
   inject: (world, { from, to, at }) => world.network.garble(from, to, at),
   format: ({ from, to, at }) => `byte ${at} of the next segment from ${from} to ${to} is corrupted`,
 };

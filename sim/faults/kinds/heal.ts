@@ -15,7 +15,6 @@ export const heal: RealFaultKind<Heal> = {
   traits: { targets: "links", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
   real: "SIGCONT, proxy",
-  hostsOf: () => [],
   inject(world) {
     world.network.heal();
     world.disarm();

@@ -20,7 +20,6 @@ export const loseDisk: RealFaultKind<LoseDisk> = {
   traits: { targets: "servers", slows: "nothing", damagesDisk: true, restarts: true, isDeferred: false },
   waives: () => ["memory"],
   real: "SIGKILL, files",
-  hostsOf: ({ host }) => [host],
   inject(world, { host: name, down }) {
     const host = world.host(name);
     host.disk.replace(new Map());

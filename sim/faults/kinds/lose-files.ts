@@ -35,7 +35,6 @@ export const loseFiles: FaultKind<LoseFiles> = {
   example: { kind: "loseFiles", host: "server1", files: "logs", down: 500 },
   traits: { targets: "servers", slows: "nothing", damagesDisk: true, restarts: true, isDeferred: false },
   waives: undefined,
-  hostsOf: ({ host }) => [host],
   inject(world, { host: name, files, down }) {
     const host = world.host(name);
     const { disk } = host;

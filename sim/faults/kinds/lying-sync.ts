@@ -26,7 +26,6 @@ export const lyingSync: FaultKind<LyingSync> = {
     const crashes = schedule.flatMap(({ fault }) => (fault.kind === "crash" ? (fault as Crash) : []));
     return crashes.some((crash) => crash.host === host && crash.power) ? ["memory"] : [];
   },
-  hostsOf: ({ host }) => [host],
   inject(world, { host, lasts }) {
     const { disk } = world.host(host);
     const ends = (["sync", "syncDirectory"] as const).map((verb) =>

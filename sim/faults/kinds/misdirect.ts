@@ -26,7 +26,6 @@ export const misdirect: FaultKind<Misdirect> = {
   traits: { targets: "servers", slows: "nothing", damagesDisk: true, restarts: false, isDeferred: true },
   // Zeros in the middle of a log look like its end, so the server may exit, lose data or have a gap in its history.
   waives: () => ["uptime", "memory", "agreement"],
-  hostsOf: ({ host }) => [host],
   inject: (world, { host, name, to }) =>
     void world.host(host).disk.fail({ verb: "append", name, error: "astray", to, times: 1 }),
   format: ({ host, name, to }) =>

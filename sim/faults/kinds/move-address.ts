@@ -25,7 +25,6 @@ export const moveAddress: RealFaultKind<MoveAddress> = {
   traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: true, isDeferred: false },
   waives: undefined,
   real: "SIGKILL, proxy",
-  hostsOf: ({ host }) => [host],
   inject(world, { host, down, stale }) {
     restart(world.host(host), "everything", 0, down);
     world.after(down + stale, world.network.refuse({ host, port: undefined, how: "refused" }));

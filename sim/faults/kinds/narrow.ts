@@ -22,7 +22,6 @@ export const narrow: RealFaultKind<Narrow> = {
   traits: { targets: "links", slows: "bandwidth", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
   real: "proxy",
-  hostsOf: ({ from, to }) => [from, to],
   inject: (world, { from, to, bytesPerMilli, lasts }) =>
     world.after(lasts, world.network.impair(from, to, { bytesPerMilli })),
   format: ({ from, to, bytesPerMilli, lasts }) =>

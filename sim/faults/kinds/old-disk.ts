@@ -24,7 +24,6 @@ export const oldDisk: RealFaultKind<OldDisk> = {
   traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: true, isDeferred: false },
   waives: () => ["memory"],
   real: "SIGKILL, files",
-  hostsOf: ({ host }) => [host],
   inject(world, { host: name, age, down }) {
     const host = world.host(name);
     const copy = host.disk.copy();

@@ -30,7 +30,6 @@ export const partition: RealFaultKind<Partition> = {
   traits: { targets: "links", slows: "connectivity", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
   real: "proxy",
-  hostsOf: ({ groups }) => groups.flat(),
   inject(world, fault) {
     const { network } = world;
     const pairs = separatedPairs(fault);

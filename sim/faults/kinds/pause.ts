@@ -21,7 +21,6 @@ export const pause: RealFaultKind<Pause> = {
   traits: { targets: "processes", slows: "process", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
   real: "SIGSTOP",
-  hostsOf: ({ host }) => [host],
   inject: (world, { host, lasts }) => world.host(host).pause(lasts * MICROS_PER_MILLI),
   format: ({ host, lasts }) => `${host} is paused ${formatDuration(lasts)}`,
   draw: (prng, stage) => {

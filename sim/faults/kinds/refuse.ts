@@ -32,7 +32,6 @@ export const refuse: RealFaultKind<Refuse> = {
   traits: { targets: "servers", slows: "connectivity", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
   real: "proxy",
-  hostsOf: ({ host }) => [host],
   inject: (world, { host, port, how, lasts }) => world.after(lasts, world.network.refuse({ host, port, how })),
   format: ({ host, port, how, lasts }) =>
     `new connections to ${host}${port === undefined ? "" : `'s ${port} port`} are ` +

@@ -30,22 +30,11 @@ export const rot: FaultKind<Rot> = {
   traits: { targets: "servers", slows: "nothing", damagesDisk: true, restarts: false, isDeferred: false },
   // Logs and snapshots have checksums, and a leader repairs them. A corrupt epoch file may cause an exit or data loss.
   waives: ({ name }) => (/\b(log|snapshot)\./.test(name) ? [] : ["uptime", "memory"]),
-  hostsOf: ({ host }) => [host],
   inject: (world, { host, name, offset, mask }) => void world.host(host).disk.newest(name)?.rot(offset, mask),
   format: ({ host, name, offset }) =>
     `byte ${offset} of the newest ${formatFileName(name)} on ${host}'s disk is corrupted`,
   draw: (prng, { servers }) => {
-    const mask = 1 << prng.below(8);
-    return [
-      {
-        fault: {
-          kind: "rot",
-          host: pick(prng, servers),
-          name: pick(prng, FILES),
-          offset: prng.below(1 << 20),
-          mask,
-        },
-      },
-    ];
+    const [mask, host, name] = [1 << prng.below(8), pick(prng, servers), pick(prng, FILES)];
+    return [{ fault: { kind: "rot", host, name, offset: prng.below(1 << 20), mask } }];
   },
 };

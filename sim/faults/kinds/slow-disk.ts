@@ -21,7 +21,6 @@ export const slowDisk: FaultKind<SlowDisk> = {
   example: { kind: "slowDisk", host: "server1", by: 80, lasts: 2000 },
   traits: { targets: "servers", slows: "latency", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
-  hostsOf: ({ host }) => [host],
   inject(world, { host, by, lasts }) {
     const { disk } = world.host(host);
     disk.slow(by * MICROS_PER_MILLI);

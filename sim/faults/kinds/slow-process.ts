@@ -21,7 +21,6 @@ export const slowProcess: FaultKind<SlowProcess> = {
   example: { kind: "slowProcess", host: "server1", by: 5, lasts: 1000 },
   traits: { targets: "processes", slows: "process", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
-  hostsOf: ({ host }) => [host],
   inject(world, { host: name, by, lasts }) {
     const host = world.host(name);
     host.slow(by * MICROS_PER_MILLI);

@@ -21,7 +21,6 @@ export const slowReader: RealFaultKind<SlowReader> = {
   traits: { targets: "links", slows: "bandwidth", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
   real: "proxy",
-  hostsOf: ({ host }) => [host],
   inject(world, { host, bytesPerMilli, lasts }) {
     for (const { name } of world.hosts()) {
       if (name !== host) world.after(lasts, world.network.impair(name, host, { bytesPerMilli }));

@@ -32,7 +32,6 @@ export const slow: RealFaultKind<Slow> = {
   traits: { targets: "links", slows: "latency", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
   real: "proxy",
-  hostsOf: ({ from, to }) => [from, to],
   inject(world, { from, to, by, tail = 0, lasts }) {
     const impairment = { by: by * MICROS_PER_MILLI, tail: tail * MICROS_PER_MILLI };
     world.after(lasts, world.network.impair(from, to, impairment));

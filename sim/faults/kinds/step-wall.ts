@@ -19,7 +19,6 @@ export const stepWall: FaultKind<StepWall> = {
   example: { kind: "stepWall", host: "server1", by: -3_600_000 },
   traits: { targets: "processes", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
-  hostsOf: ({ host }) => [host],
   inject: (world, { host, by }) => world.host(host).clock.stepWall(by),
   format: ({ host, by }) => `${host}'s wall clock is set ${by < 0 ? `back by ${-by}` : `forward by ${by}`} ms`,
   draw: (prng, stage) => {

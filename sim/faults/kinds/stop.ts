@@ -17,7 +17,6 @@ export const stop: RealFaultKind<Stop> = {
   traits: { targets: "processes", slows: "nothing", damagesDisk: false, restarts: true, isDeferred: false },
   waives: undefined,
   real: "SIGTERM",
-  hostsOf: ({ host }) => [host],
   inject: (world, { host }) => world.host(host).requestStop(),
   format: ({ host }) => `${host} is asked to stop`,
   draw: (prng, { servers }) => [{ fault: { kind: "stop", host: pick(prng, servers) } }],

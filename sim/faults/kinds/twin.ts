@@ -22,7 +22,6 @@ export const twin: RealFaultKind<Twin> = {
   traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: true, isDeferred: false },
   waives: undefined,
   real: "SIGKILL",
-  hostsOf: ({ host }) => [host],
   inject(world, { host: name, id, lasts }) {
     const host = world.host(name);
     host.pose(id);

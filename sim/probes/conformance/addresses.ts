@@ -2,7 +2,7 @@
 import { idOf } from "../../base/names.ts";
 import { memberLine } from "../../ensemble/ensemble.ts";
 import { PORT_NAMES } from "../../ensemble/ports.ts";
-import { expectEqual } from "../expect.ts";
+import { expectEqual, expectThat } from "../expect.ts";
 import type { Testbed } from "./testbed.ts";
 import { SETTLING } from "./testbed.ts";
 
@@ -18,7 +18,7 @@ export function probeAddresses(bed: Testbed): void {
     bed.admin(bed.leader).send({ op: "reconfig", joining });
     bed.host.wait(SETTLING);
     bed.awaitServing();
-    for (const other of names) expectEqual(`whether ${other} has ${joining}`, config(other).includes(joining), true);
+    for (const other of names) expectThat(`${other} has ${joining}`, config(other).includes(joining));
   }
   for (const name of names) {
     bed.stop(name);

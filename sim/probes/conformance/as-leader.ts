@@ -9,7 +9,7 @@ import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { PacketType } from "../../../core/protocol/quorum-packets.ts";
 import { nameOf } from "../../base/names.ts";
 import { pick } from "../../base/random.ts";
-import { expectEqual } from "../expect.ts";
+import { expectEqual, expectThat } from "../expect.ts";
 import { DELIVERY } from "../connection.ts";
 import type { Field } from "../jute.ts";
 import { OPEN_ACL, jute } from "../jute.ts";
@@ -111,6 +111,6 @@ function lead(bed: Testbed, phase: number, nth: number, refusals: number): boole
     return false;
   }
   learner.sendBytes(mistake).expectClosed(`the packet ${formatSent(mistake)} in phase ${phase}`, DELIVERY);
-  expectEqual("whether it warns that it leaves its role", bed.warned("role").length > 0, true);
+  expectThat("it warns that it leaves its role", bed.warned("role").length > 0);
   return true;
 }

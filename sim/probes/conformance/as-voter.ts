@@ -198,13 +198,10 @@ function greetings(bed: Testbed): void {
     idOnly({ id: ANONYMOUS }),
     greeting({ version: GREETING.addressList, id: 97n, address: "h:1|g:1" }),
     greeting({ id: ANONYMOUS, address: "h" }),
-  ])
-    expectVote(
-      bed,
-      open([valid, sized(notification(own, { version: 1 }))]),
-      `its answer after the greeting ${formatFields(valid)}`,
-      own,
-    );
+  ]) {
+    const voter = open([valid, sized(notification(own, { version: 1 }))]);
+    expectVote(bed, voter, `its answer after the greeting ${formatFields(valid)}`, own);
+  }
   // The higher id connects: a lower one is called back, at the first of its addresses that works.
   listenAs(bed, 0, "election");
   const lower = greeting({ version: GREETING.addressList, id: 0n, address: "0.0.0.0:1|h:1|server0:3888" });

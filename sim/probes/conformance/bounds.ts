@@ -6,7 +6,7 @@ import { readStat } from "../../../core/protocol/data.ts";
 import { readReplyHeader } from "../../../core/protocol/headers.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { Request } from "../../workload/steps.ts";
-import { expectEqual } from "../expect.ts";
+import { expectEqual, expectThat } from "../expect.ts";
 import { jute, sized } from "../jute.ts";
 import type { Testbed } from "./testbed.ts";
 import { SETTLING } from "./testbed.ts";
@@ -92,7 +92,7 @@ function epochs(bed: Testbed): void {
     const client = bed.session();
     path += "/e";
     client.call({ op: "create", path });
-    expectEqual(`whether the epoch is above ${epoch}`, client.zxid > (epoch + 1) * 2 ** 32, true);
+    expectThat(`the epoch is above ${epoch}`, client.zxid > (epoch + 1) * 2 ** 32);
   }
 }
 

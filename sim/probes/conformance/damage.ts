@@ -8,10 +8,10 @@ import { epochOf } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { baseNameOf, REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { pick } from "../../base/random.ts";
-import { expectBytes, expectEqual } from "../expect.ts";
+import { expectBytes, expectEqual, expectThat } from "../expect.ts";
 import { jute } from "../jute.ts";
 import type { Testbed } from "./testbed.ts";
-import { SETTLING } from "./testbed.ts";
+import { exitCodeOf, SETTLING } from "./testbed.ts";
 import type { ProbeConnection } from "../connection.ts";
 
 /**
@@ -53,17 +53,15 @@ const inLog =
   (target: Target): Changes => ({ [target.log]: change(target) });
 const flipIn = (index: number, from: number, to: number) =>
   inLog(({ bed, bytes, entry }) => flipped(bed, bytes, entry(index) + from, entry(index) + to));
-const zeroedEntry = inLog(({ bytes, entry }) => bytes.fill(0, entry(2), entry(3)));
+const zeroedEntries = (from: number, to: number, more = 0) =>
+  inLog(({ bytes, entry }) => bytes.fill(0, entry(from), entry(to) + more));
 const zeroedSector = inLog(({ bytes }) => bytes.fill(0, 512, 1024));
 const inSnapshots =
   (change: (bytes: Uint8Array, bed: Testbed) => Uint8Array | undefined, newest = Infinity) =>
-  ({ bed }: Target): Changes =>
-    Object.fromEntries(
-      bed
-        .files("snapshot")
-        .slice(-newest)
-        .map(({ name }) => [name, change(bed.read(name), bed)]),
-    );
+  ({ bed }: Target): Changes => {
+    const files = bed.files("snapshot").slice(-newest);
+    return Object.fromEntries(files.map(({ name }) => [name, change(bed.read(name), bed)]));
+  };
 const flipInSnapshot = (bytes: Uint8Array, bed: Testbed): Uint8Array =>
   flipped(bed, bytes, 0, bytes[0] === 0x5a ? bytes.length - 60 : 2);
 const logAfter = (log: string, txns: number): string =>
@@ -78,14 +76,10 @@ const CASES: readonly Case[] = [
   ["a flipped bit in the last end byte", "repaired", flipIn(6, -1, 0)],
   [`a flipped bit in the last entry ${POWER}`, "repaired", flipIn(5, 0, 40)],
   ["a zeroed header", "repaired", inLog(({ bytes }) => bytes.fill(0, 0, 16))],
-  ["a zeroed entry", "repaired", zeroedEntry],
+  ["a zeroed entry", "repaired", zeroedEntries(2, 3)],
   ["a zeroed sector", "repaired", zeroedSector],
-  [
-    "zeros that reach into the last entry",
-    "repaired",
-    inLog(({ bytes, entry }) => bytes.fill(0, entry(3), entry(5) + 50)),
-  ],
-  [`a zeroed entry ${POWER}`, "tolerated", zeroedEntry, "tornTailCut"],
+  ["zeros that reach into the last entry", "repaired", zeroedEntries(3, 5, 50)],
+  [`a zeroed entry ${POWER}`, "tolerated", zeroedEntries(2, 3), "tornTailCut"],
   [`a zeroed sector ${POWER}`, "tolerated", zeroedSector, "tornTailCut"],
   // A marker file shows that the log's first txn was durable.
   [`a zeroed first sector ${POWER}`, "repaired", inLog(({ bytes }) => bytes.fill(0, 0, 512))],
@@ -157,19 +151,10 @@ export function probeDamage(bed: Testbed): void {
     if (name.endsWith(POWER)) bed.ensemble.crash(bed.server, "everything");
     const log = bed.files("log").at(-1)!.name;
     const bytes = bed.read(log);
-    const undo = apply(
-      bed,
-      change({
-        bed,
-        log,
-        bytes,
-        entry: (i) => 16 + (i * (bytes.length - 16)) / 6,
-        epoch: epochOf(writer.zxid as Zxid),
-      }),
-    );
-    const damaged = [...bed.files("snapshot"), ...bed.files("log")].map(
-      (file) => [file.name, bed.read(file.name)] as const,
-    );
+    const entry = (i: number): number => 16 + (i * (bytes.length - 16)) / 6;
+    const undo = apply(bed, change({ bed, log, bytes, entry, epoch: epochOf(writer.zxid as Zxid) }));
+    const files = [...bed.files("snapshot"), ...bed.files("log")];
+    const damaged = new Map(files.map((file) => [file.name, bed.read(file.name)]));
     if (outcome === "repaired" || outcome === "refused") expectRefusal(bed, name, outcome === "refused");
     if (outcome === "refused") apply(bed, undo);
     bed.ensemble.start(bed.server);
@@ -179,34 +164,25 @@ export function probeDamage(bed: Testbed): void {
     const repairs = found + Number(outcome === "seeded");
     bed.expectMetrics({ repairs_started: repairs, repairs_finished: repairs });
     const isOfFile = (file: unknown): boolean => String(file).endsWith(baseNameOf(Object.keys(undo)[0] as FileName));
-    const hasWarned = warning === OF_ITS_FILE ? bed.warned("file").some(isOfFile) : bed.marks.includes(warning!);
-    if (warning !== undefined) expectEqual(`whether it warns of ${name}`, hasWarned, true);
+    const hasWarned =
+      warning === OF_ITS_FILE
+        ? bed.warned("file").some(isOfFile)
+        : bed.marks.includes(warning!) && bed.warnings.length > 0;
+    if (warning !== undefined) expectThat(`it warns of ${name}`, hasWarned);
     const reader = bed.session();
     expectEqual(`the nodes after ${name}`, childrenAt(reader), childrenAt(writer));
     reader.closeSession();
     // Files that only lack their epochs are intact.
     const prefix = outcome === "seeded" ? /truncated-\d+-/ : /damaged-\d+-/;
     const aside = bed.disk.names().filter((file) => prefix.test(file));
-    for (const [file, content] of repairs > 0 ? damaged : [])
-      expectBytes(
-        `the kept ${file}`,
-        bed.read(aside.findLast((kept) => kept.replace(prefix, "") === file) ?? `a copy of ${file}`),
-        content,
-      );
-    if (warning === "tornTailCut")
-      expectEqual(
-        "whether the cut tail is kept",
-        aside.some((kept) => kept.includes("-from-")),
-        true,
-      );
-    expectEqual(
-      `unfinished files after ${name}`,
-      bed.disk
-        .names()
-        .filter((file) => /snapshot.1.tmp$|rewriting$/.test(file))
-        .join(),
-      "",
-    );
+    const keptAs = (file: string): string =>
+      aside.findLast((kept) => kept.replace(prefix, "") === file) ?? `a copy of ${file}`;
+    if (repairs > 0)
+      for (const [file, content] of damaged) expectBytes(`the kept ${file}`, bed.read(keptAs(file)), content);
+    const hasTail = aside.some((kept) => kept.includes("-from-"));
+    if (warning === "tornTailCut") expectThat("the cut tail is kept", hasTail);
+    const unfinished = bed.disk.names().filter((file) => /snapshot.1.tmp$|rewriting$/.test(file));
+    expectEqual(`unfinished files after ${name}`, unfinished.join(), "");
     for (const file of [...aside, `${log}.copy`]) bed.disk.put(file, undefined);
   }
 }
@@ -215,12 +191,7 @@ function expectRefusal(bed: Testbed, name: string, autoRepair: boolean): void {
   const server = bed.ensemble.host(bed.server);
   bed.configure({}, { autoRepair });
   server.start();
-  bed.expectWithin(
-    `exit code 3 after ${name}`,
-    0,
-    1000,
-    () => server.exit?.kind === "halted" && server.exit.code === 3,
-  );
+  bed.expectWithin(`exit code 3 after ${name}`, 0, 1000, () => exitCodeOf(server) === 3);
   bed.configure();
 }
 

@@ -7,7 +7,7 @@ import { pick } from "../../base/random.ts";
 import { expectBetween, expectBytes, expectEqual } from "../expect.ts";
 import { jute } from "../jute.ts";
 import type { Testbed } from "./testbed.ts";
-import { SETTLING } from "./testbed.ts";
+import { exitCodeOf, SETTLING } from "./testbed.ts";
 import { DISK_RETRY_INTERVAL } from "../../../core/limits.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { readStat } from "../../../core/protocol/data.ts";
@@ -25,15 +25,8 @@ function digests(bed: Testbed): void {
   client.call({ op: "create", path: "/d" });
   const [before, after] = [bed.prng.below(40), 500 + bed.prng.below(40)].map((data) => {
     const { czxid, mzxid, pzxid, ctime, mtime, version } = readStat(client.call({ op: "setData", path: "/d", data }));
-    const node = jute(
-      encodeUtf8("/d"),
-      bytesOf(data),
-      [czxid, mzxid, pzxid, ctime, mtime].map(BigInt),
-      version,
-      0,
-      0,
-      0n,
-    );
+    const longs = [czxid, mzxid, pzxid, ctime, mtime].map(BigInt);
+    const node = jute(encodeUtf8("/d"), bytesOf(data), longs, version, 0, 0, 0n);
     return new Reader(bed.truth.payloads.get(mzxid)!.subarray(-8)).int64() - plainCrc(node);
   });
   expectEqual("the digest of the other nodes", after, before);
@@ -50,8 +43,7 @@ function fullDisk(bed: Testbed): void {
   bed.expectClosedWithin("the end of a connection whose write was lost", 0, SETTLING, writer);
   if (!isStandalone) {
     free();
-    const { exit } = bed.ensemble.host(bed.server);
-    return expectEqual("the exit code on a full disk", exit?.kind === "halted" && exit.code, 1);
+    return expectEqual("the exit code on a full disk", exitCodeOf(bed.ensemble.host(bed.server)), 1);
   }
   reader.call(create, Code.NOTREADONLY);
   const late = bed.session();
@@ -92,11 +84,8 @@ function rolling(bed: Testbed): void {
     expectBytes("a log's header", bytes.subarray(0, 16), jute(encodeUtf8("ZKLG"), 2, 0n));
     expectEqual("an entry's checksum", new Reader(bytes, 16).int64(), plainAdler(new Reader(bytes, 24).buffer()!));
     // A log grows when less than 4 KiB of it is left.
-    expectEqual(
-      "a log's size",
-      bed.disk.file(name)!.size,
-      preAllocSize === 0 ? bytes.length : 16 + Math.max(preAllocSize, 10_000),
-    );
+    const size = preAllocSize === 0 ? bytes.length : 16 + Math.max(preAllocSize, 10_000);
+    expectEqual("a log's size", bed.disk.file(name)!.size, size);
   }
   expectEqual("warnings of delays", bed.warned("milliseconds").length, 0);
 }
@@ -105,14 +94,9 @@ function snapshots(bed: Testbed): void {
   const serializeLastProcessedZxid = bed.prng.chance(1, 2);
   bed.restart({ serializeLastProcessedZxid, ...(bed.prng.chance(1, 2) ? { snapCount: 8 } : { snapSizeLimit: 4096 }) });
   const first = writeSlowly(bed, 20, 400);
-  const taken = bed.files("snapshot").filter(({ zxid }) => zxid >= first);
-  expectBetween("snapshots in 20 txns", taken.length, 2, 4);
-  expectBetween(
-    "logs in 20 txns",
-    bed.files("log").filter(({ zxid }) => zxid >= first).length,
-    taken.length,
-    taken.length + 1,
-  );
+  const countNew = (kind: "snapshot" | "log"): number => bed.files(kind).filter(({ zxid }) => zxid >= first).length;
+  expectBetween("snapshots in 20 txns", countNew("snapshot"), 2, 4);
+  expectBetween("logs in 20 txns", countNew("log"), countNew("snapshot"), countNew("snapshot") + 1);
   bed.restart({ serializeLastProcessedZxid });
   const { name, zxid } = bed.files("snapshot").at(-1)!;
   expectEqual("the zxid of the snapshot at a start", zxid, first + 20);
@@ -127,10 +111,8 @@ function snapshots(bed: Testbed): void {
   if (compression !== "none") return;
   // Each section ends in the checksum of all before it. These are the lengths of the sections after the nodes, last first.
   let end = bytes.length;
-  for (const length of [
-    ...(bed.baseline.digestEnabled === true ? (serializeLastProcessedZxid ? [8, 20] : [20]) : []),
-    0,
-  ]) {
+  const sections = bed.baseline.digestEnabled === true ? (serializeLastProcessedZxid ? [8, 20] : [20]) : [];
+  for (const length of [...sections, 0]) {
     expectBytes("a snapshot's seal", bytes.subarray(end - 13, end), jute(plainAdler(bytes.subarray(0, end - 13)), "/"));
     end -= 13 + length;
   }

@@ -4,7 +4,7 @@ import { readStat } from "../../../core/protocol/data.ts";
 import { pick } from "../../base/random.ts";
 import { pickOther } from "../../faults/fault-kind.ts";
 import type { ProbeConnection } from "../connection.ts";
-import { expectEqual } from "../expect.ts";
+import { expectEqual, expectThat } from "../expect.ts";
 import type { Testbed } from "./testbed.ts";
 import { TICK } from "./testbed.ts";
 
@@ -35,10 +35,9 @@ function moveSessions(bed: Testbed, upgrades: boolean): void {
   client.call({ op: "create", path: "/p" });
   client.call({ op: "multi", ops: [WRITE, { op: "create", path: "/q" }] });
   bed.expectMetrics({ local_sessions: 1, global_sessions: 0 });
-  expectEqual(
-    "whether dump has the local session",
+  expectThat(
+    "dump has the local session",
     bed.word("dump").startsWith("SessionTracker dump:\nLocal Session Sets (1)/(1):\n1 expire"),
-    true,
   );
   expectResumes(client, other, false);
   client = bed.connect().resume(client);

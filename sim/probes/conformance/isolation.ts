@@ -39,12 +39,8 @@ function withoutQuorum(bed: Testbed, readOnlyModeEnabled: boolean): void {
   bed.host.wait(SETTLING);
   ensemble.isolate(server);
   // Pings come twice a tick, and a leader counts its followers once a tick.
-  bed.expectClosedWithin(
-    "the end of the role",
-    SYNC_TIME - TICK / 2,
-    SYNC_TIME + (server === bed.leader ? 2 * TICK : 0),
-    client,
-  );
+  const latest = SYNC_TIME + (server === bed.leader ? 2 * TICK : 0);
+  bed.expectClosedWithin("the end of the role", SYNC_TIME - TICK / 2, latest, client);
   const since = bed.host.now;
   for (const [word, text] of Object.entries({ ruok: "imok", isro: "null", gtmk: "306", envi: "Environment:\n" }))
     expectEqual(word, bed.word(word), text);

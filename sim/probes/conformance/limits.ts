@@ -5,7 +5,7 @@ import { Code } from "../../../core/protocol/codes.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
 import type { Request } from "../../workload/steps.ts";
 import { DELIVERY } from "../connection.ts";
-import { expectEqual } from "../expect.ts";
+import { expectEqual, expectThat } from "../expect.ts";
 import type { Testbed } from "./testbed.ts";
 import { TICK } from "./testbed.ts";
 
@@ -22,7 +22,7 @@ function connections(bed: Testbed): void {
   bed.restart({ maxClientCnxns: 2, maxCnxns: 3, sessionlessCnxnTimeout: 500, fourLetterWords: ["mntr"] });
   for (const word of ["ruok", "isro", "stmk"])
     expectEqual(word, bed.word(word), `${word} is not executed because it is not in the whitelist.\n`);
-  expectEqual("whether srvr is answered", bed.word("srvr").includes("Mode"), true);
+  expectThat("srvr is answered", bed.word("srvr").includes("Mode"));
   const [first, second] = [bed.session(), bed.session()];
   bed.connect().expectClosed("maxClientCnxns", DELIVERY);
   first.close();

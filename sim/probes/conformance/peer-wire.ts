@@ -1,4 +1,4 @@
-/** Builds and checks election and quorum packets, for tests that act as a server. `bed` controls the other servers. */
+/** Builds and checks election and quorum packets, for tests that act as a server. */
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { Reader } from "../../../core/jute/reader.ts";
 import { PeerState, readNotification } from "../../../core/protocol/election-messages.ts";

@@ -1,4 +1,4 @@
-/** Tests a quota on an existing subtree: its usage, limits, metrics and warnings. `bed` controls the servers. */
+/** Tests a quota on an existing subtree: its usage, limits, metrics and warnings. */
 import { Code } from "../../../core/protocol/codes.ts";
 import { expectEqual } from "../expect.ts";
 import type { Testbed } from "./testbed.ts";
@@ -15,11 +15,8 @@ export function probeQuota(bed: Testbed, isHard: boolean, enforceQuota: boolean)
   const create = (path: string, data: string | number, code?: number): unknown =>
     client.call({ op: "create", path, data }, code);
   const expectUsage = (count: number, bytes: number): void => {
-    expectEqual(
-      "the quota's usage",
-      client.call({ op: "getData", path: `${QUOTA}/zookeeper_stats` }).string(),
-      `count=${count},bytes=${bytes}`,
-    );
+    const usage = client.call({ op: "getData", path: `${QUOTA}/zookeeper_stats` }).string();
+    expectEqual("the quota's usage", usage, `count=${count},bytes=${bytes}`);
   };
   for (const path of ["/q", "/q/a", "/qq", QUOTA]) create(path, 4);
   create(`${QUOTA}/zookeeper_limits`, limits);

@@ -4,7 +4,7 @@ import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { memberLine } from "../../ensemble/ensemble.ts";
 import { pick } from "../../base/random.ts";
-import { expectBytes, expectEqual } from "../expect.ts";
+import { expectBytes, expectEqual, expectThat } from "../expect.ts";
 import type { Field } from "../jute.ts";
 import { jute } from "../jute.ts";
 import type { Testbed } from "./testbed.ts";
@@ -97,19 +97,17 @@ export function probeReconfig(bed: Testbed): void {
 
   let client = bed.admin();
   const refuse = (code: number, ...body: Field[]): unknown => client.callRaw(OpCode.reconfig, [body, -1n], code);
+  const expectFile = (what: string, suffix: string, text: string): void =>
+    expectBytes(what, bed.read(`conf/zoo.cfg${suffix}`), encodeUtf8(text));
   const accept = (body: Field, expected: string): void => {
     const text = client.callRaw(OpCode.reconfig, body).string();
     const version = client.zxid.toString(16);
     expectEqual("the new configuration", text, `${expected}\nversion=${version}`);
     bed.host.wait(2 * SETTLING);
     for (const name of names) expectEqual(`the configuration of ${name}`, configOn(name), text);
-    expectBytes("the dynamic file", bed.read(`conf/zoo.cfg.dynamic.${version}`), encodeUtf8(`${expected}\n`));
+    expectFile("the dynamic file", `.dynamic.${version}`, `${expected}\n`);
     expectEqual("the proposed configuration's file", bed.disk.file("conf/zoo.cfg.dynamic.next"), undefined);
-    expectBytes(
-      "the static file",
-      bed.read("conf/zoo.cfg"),
-      encodeUtf8(`${KEPT.join("")}\ndynamicConfigFile=zoo.cfg.dynamic.${version}\n`),
-    );
+    expectFile("the static file", "", `${KEPT.join("")}\ndynamicConfigFile=zoo.cfg.dynamic.${version}\n`);
   };
   bed.session().callRaw(OpCode.reconfig, [null, null, commas, -1n], Code.NOAUTH);
   client.callRaw(OpCode.reconfig, [null, null, commas, 1n], Code.BADVERSION);
@@ -142,12 +140,8 @@ export function probeReconfig(bed: Testbed): void {
   client = bed.admin(leader);
   client.send({ op: "reconfig", leaving: "99" }).send({ op: "reconfig", leaving: "99" });
   bed.host.wait(SETTLING - 2 * DELIVERY);
-  for (const name of ensemble.voters)
-    expectEqual(
-      `whether ${name} has stored the proposal`,
-      ensemble.host(name).disk.names().includes("conf/zoo.cfg.dynamic.next"),
-      true,
-    );
+  const isStored = (name: string): boolean => ensemble.host(name).disk.names().includes("conf/zoo.cfg.dynamic.next");
+  for (const name of ensemble.voters) expectThat(`${name} has stored the proposal`, isStored(name));
   client.expectReply("a reconfig");
   client.expectReply("a second reconfig", Code.RECONFIGINPROGRESS);
   bed.word("srst", leader);

@@ -66,16 +66,14 @@ export function probeReports(bed: Testbed): void {
       "cons",
       ` /probe:0[1](queued=0,recved=${packets},sent=${packets},sid=${session},lop=${name},est=#,to=10000,${rest})\n${asker}\n`,
     );
+  const lastReply = (xid: number, latency: string | undefined): string =>
+    `lcxid=0x${xid.toString(16)},lzxid=0x${client.zxid.toString(16)},lresp=#,llat=${latency},minlat=${latency},avglat=${latency},maxlat=${latency}`;
   const audited = (): string => bed.audit.splice(0).join("; ").replaceAll("\t", " ");
   const who = `session=${session} user=probe ip=probe operation=`;
   audited();
   for (const [i, [request, name, event]] of OPERATIONS.entries()) {
     client.call(request);
-    expectCons(
-      i + 2,
-      name,
-      `lcxid=0x${(i + 1).toString(16)},lzxid=0x${client.zxid.toString(16)},lresp=#,llat=#,minlat=#,avglat=#,maxlat=#`,
-    );
+    expectCons(i + 2, name, lastReply(i + 1, "#"));
     expectEqual("the audit log", audited(), event === undefined ? "" : `${who}${event} result=success`);
   }
   expectWord("crst", "Connection stats reset.\n");
@@ -88,12 +86,7 @@ export function probeReports(bed: Testbed): void {
   );
   client.call({ op: "multi", ops: [{ op: "delete", path }] });
   expectEqual("the audit log", audited(), `${who}multiOperation result=failure`);
-  const latency = bed.metrics().get("max_latency");
-  expectCons(
-    1,
-    "MULT",
-    `lcxid=0x${(OPERATIONS.length + 1).toString(16)},lzxid=0x${client.zxid.toString(16)},lresp=#,llat=${latency},minlat=${latency},avglat=${latency},maxlat=${latency}`,
-  );
+  expectCons(1, "MULT", lastReply(OPERATIONS.length + 1, bed.metrics().get("max_latency")));
   client.callRaw(OpCode.setACL, [path, 1, 31, "auth", "user:password", -1], Code.INVALIDACL);
   expectEqual("the audit log", audited(), `${who}setAcl znode=/r acl=auth::cdrwa result=failure`);
   expectWord("envi", "Environment:\na=1\nb=2\n");
@@ -162,21 +155,8 @@ function javaDate(wall: Millis): string {
   const time = [(wall / 3_600_000) % 24, (wall / 60_000) % 60, (wall / 1000) % 60].map(two).join(":");
   for (let year = 1970; ; year++) {
     const Feb = year % (year % 100 === 0 ? 400 : 4) === 0 ? 29 : 28;
-    const months = {
-      Jan: 31,
-      Feb,
-      Mar: 31,
-      Apr: 30,
-      May: 31,
-      Jun: 30,
-      Jul: 31,
-      Aug: 31,
-      Sep: 30,
-      Oct: 31,
-      Nov: 30,
-      Dec: 31,
-    };
-    for (const [month, days] of Object.entries(months)) {
+    for (const [i, days] of [31, Feb, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31].entries()) {
+      const month = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ")[i]!;
       if (day < days) return `${weekday} ${month} ${two(day + 1)} ${time} UTC ${year}`;
       day -= days;
     }

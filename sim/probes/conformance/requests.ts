@@ -10,6 +10,8 @@ import type { Testbed } from "./testbed.ts";
 
 const { OK, BADARGUMENTS, MARSHALLINGERROR, NONODE, INVALIDACL, BADVERSION, NOAUTH } = Code;
 const node = (path: Field, flags = 0, acl: Field = OPEN_ACL): Field => [path, "data", acl, flags];
+const withAcls = (...acls: Field[]): Field[] => acls.map((acl) => node("/b", 0, acl));
+const writesTo = (...paths: string[]): Field[] => paths.map((path) => [path, null, -1]);
 
 /** Valid requests: the type, what follows the path, and the code for a null path (null: see OWN_CASES). */
 const WITH_PATH: readonly (readonly [number, Field, (number | null)?])[] = [
@@ -35,33 +37,16 @@ type Case = readonly [code: number, type: number, ...bodies: Field[]];
 const CASES: readonly Case[] = [
   [BADARGUMENTS, OpCode.create, ...[-1, 5, 6, 7].map((flags) => node("/b", flags)), node("b"), node("/x/\0"), node("")],
   [BADARGUMENTS, OpCode.createTTL, [node("/b", 5), 0n], [node("/b", 5), 2n ** 40n], [node("/b"), 0n]],
-  [
-    INVALIDACL,
-    OpCode.create,
-    ...[null, 0, -2, [1, 31, null, "a"], [1, 31, "a", null]].map((acl) => node("/b", 0, acl)),
-  ],
-  [
-    MARSHALLINGERROR,
-    OpCode.create,
-    ...[[1, 31, "world", null], [1, 31, "ip", null], 2 ** 30].map((acl) => node("/b", 0, acl)),
-    node(-2),
-  ],
+  [INVALIDACL, OpCode.create, ...withAcls(null, 0, -2, [1, 31, null, "a"], [1, 31, "a", null])],
+  [MARSHALLINGERROR, OpCode.create, ...withAcls([1, 31, "world", null], [1, 31, "ip", null], 2 ** 30), node(-2)],
   [Code.NODEEXISTS, OpCode.create, node("/")],
   [
     BADARGUMENTS,
     OpCode.delete,
     ...["a", "/\0", "/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"].map((path) => [path, -1]),
   ],
-  [
-    BADARGUMENTS,
-    OpCode.setData,
-    ...["", "a", "//a", "/a/../a", "/\x1f", "/\x9f", "/\ue000", "/\ufff0", "/😀"].map((path) => [path, null, -1]),
-  ],
-  [
-    NONODE,
-    OpCode.setData,
-    ...["/ ", "/~", "/\xa0", "/\ud7ff", "/\uf900", "/\uffef", "/a."].map((path) => [path, null, -1]),
-  ],
+  [BADARGUMENTS, OpCode.setData, ...writesTo("", "a", "//a", "/a/../a", "/\x1f", "/\x9f", "/\ue000", "/\ufff0", "/😀")],
+  [NONODE, OpCode.setData, ...writesTo("/ ", "/~", "/\xa0", "/\ud7ff", "/\uf900", "/\uffef", "/a.")],
   [NOAUTH, OpCode.setData, ["/zookeeper/config", null, -1]],
   [BADVERSION, OpCode.setACL, ["/a", OPEN_ACL, 1], ["/a", OPEN_ACL, -2]],
   [OK, OpCode.setACL, ["/a", OPEN_ACL, 0]],
@@ -133,12 +118,10 @@ export function probeRequests(bed: Testbed): void {
 /** The part that Apache's server passes too. */
 export function probeApacheRequests(bed: Testbed): void {
   const client = bed.session();
-  const expectBody = (type: number, body: Field, expected: Field): void =>
-    expectBytes(
-      `the reply to ${opName(type)} ${formatFields(body)}`,
-      restOf(client.callRaw(type, body)),
-      jute(expected),
-    );
+  const expectBody = (type: number, body: Field, expected: Field): void => {
+    const found = restOf(client.callRaw(type, body));
+    expectBytes(`the reply to ${opName(type)} ${formatFields(body)}`, found, jute(expected));
+  };
   expectBody(OpCode.create, node("/a", 1), "/a");
   expectBody(OpCode.getAllChildrenNumber, "/", 4);
   expectBody(OpCode.getAllChildrenNumber, "", 5);

@@ -22,7 +22,7 @@ const MISTAKES = [
   { qop: "auth-conf" },
   { "digest-uri": "zookeeper/other" },
 ];
-const hex = (...parts: Uint8Array[]): string => bytesToHex(md5(jute(parts)));
+const hex = (text: string, prefix: Field = []): string => bytesToHex(md5(jute(prefix, encodeUtf8(text))));
 
 /** The part that Apache's server passes too. */
 export function probeSaslLogins(bed: Testbed): void {
@@ -42,14 +42,10 @@ export function probeSasl(bed: Testbed): void {
   bed.server = bed.leader;
   const open = (port: "quorum" | "election", bytes: Field): ProbeConnection =>
     bed.host.connect(bed.server, port).sendBytes(jute(bytes));
-  open("quorum", packet(PacketType.observerInfo, 0, [77n, 0x10000, 0n])).expectClosed(
-    "a learner without a login",
-    DELIVERY,
-  );
-  open("election", [99n, sized(ballot({ leader: 99, zxid: 0, epoch: 0, round: 1 }), 1)]).expectClosed(
-    "a voter without a login",
-    DELIVERY,
-  );
+  const observerInfo = packet(PacketType.observerInfo, 0, [77n, 0x10000, 0n]);
+  open("quorum", observerInfo).expectClosed("a learner without a login", DELIVERY);
+  const vote = sized(ballot({ leader: 99, zxid: 0, epoch: 0, round: 1 }), 1);
+  open("election", [99n, vote]).expectClosed("a voter without a login", DELIVERY);
   open("election", -5n).expectClosed("a malformed greeting", DELIVERY);
   const silent = Array.from({ length: 65 }, () => open("quorum", 0));
   silent[0]!.expectClosed("64 more unauthenticated connections", DELIVERY);
@@ -74,21 +70,12 @@ function login(bed: Testbed, mistake: object, suffix: string, isValid: boolean, 
     ...mistake,
   };
   const { username, realm, nonce, cnonce } = fields;
-  const secret = hex(
-    md5(encodeUtf8(`${username}:${realm}:${username === SASL_USER ? "secret" : ""}`)),
-    encodeUtf8(`:${nonce}:${cnonce}`),
-  );
+  const password = md5(encodeUtf8(`${username}:${realm}:${username === SASL_USER ? "secret" : ""}`));
+  const secret = hex(`:${nonce}:${cnonce}`, password);
   const proof = (method: string): string =>
-    hex(
-      encodeUtf8(`${secret}:${nonce}:00000001:${cnonce}:auth:${hex(encodeUtf8(`${method}:${fields["digest-uri"]}`))}`),
-    );
-  const text = Object.entries(fields)
-    .map(([key, value]) => `${key}=${JSON.stringify(value)}`)
-    .join(", ");
-  const reply = client.callRaw(
-    OpCode.sasl,
-    `${text},response=${proof("AUTHENTICATE")}${suffix}`,
-    isValid ? Code.OK : Code.AUTHFAILED,
-  );
+    hex(`${secret}:${nonce}:00000001:${cnonce}:auth:${hex(`${method}:${fields["digest-uri"]}`)}`);
+  const pairs = Object.entries(fields).map(([key, value]) => `${key}=${JSON.stringify(value)}`);
+  const response = `${pairs.join(", ")},response=${proof("AUTHENTICATE")}${suffix}`;
+  const reply = client.callRaw(OpCode.sasl, response, isValid ? Code.OK : Code.AUTHFAILED);
   expectEqual("the server's proof", reply.string(), isValid ? `rspauth=${proof("")}` : null);
 }

@@ -15,17 +15,18 @@ import type { Scenario } from "../../scenario/scenario.ts";
 import type { ProbeConnection } from "../connection.ts";
 import { DELIVERY } from "../connection.ts";
 import { SUPER_USER } from "../../scenario/credentials.ts";
-import { ProbeFailure, expectBetween, expectEqual } from "../expect.ts";
+import { expectBetween, expectEqual, expectThat, ProbeFailure } from "../expect.ts";
 import type { ProbeHost } from "../host.ts";
 import { modeOf } from "../probe.ts";
 import { TROUBLE_DELAY } from "../../scenario/troubles.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { sized } from "../jute.ts";
+import type { SimHost } from "../../world/host/host.ts";
 
 export const TICK: Millis = 200;
 export const SYNC_TIME: Millis = 3 * TICK;
 export const INIT_TIME: Millis = 7 * TICK;
-/** The time for the disk writes of a few txns, or of a small snapshot. `DELIVERY` is the time for a round trip. */
+/** The time for the disk writes of a few txns, or of a small snapshot. */
 export const SETTLING: Millis = 100;
 const START_WITHIN: Millis = 10_000;
 
@@ -146,9 +147,7 @@ export class Testbed {
     const running = names.map((name) => this.ensemble.host(name)).filter((one) => one.running);
     for (const one of running) one.requestStop();
     // A disk may still be working on requests that a slowDisk fault delayed.
-    this.expectWithin("a stop on request", 0, 3 * TROUBLE_DELAY, () =>
-      running.every(({ exit }) => exit?.kind === "halted" && exit.code === 0),
-    );
+    this.expectWithin("a stop on request", 0, 3 * TROUBLE_DELAY, () => running.every((one) => exitCodeOf(one) === 0));
     [this.warnings, this.marks] = [[], []];
   }
 
@@ -165,7 +164,7 @@ export class Testbed {
     const serves = (): boolean => (this.#isStandalone ? this.#recovered.size > 0 : this.ensemble.united(names));
     for (let waited = 0; waited < START_WITHIN && !serves(); waited += DELIVERY) this.host.wait(DELIVERY);
     this.host.wait(SETTLING);
-    expectEqual("whether all servers serve", serves(), true);
+    expectThat("all servers serve", serves());
   }
 
   /** `happened` must become true between `least` and `most` ms from now. */
@@ -242,4 +241,8 @@ export class Testbed {
   shuffled<T>(items: readonly T[]): T[] {
     return shuffled(this.prng, items);
   }
+}
+
+export function exitCodeOf({ exit }: SimHost): number | false {
+  return exit?.kind === "halted" && exit.code;
 }

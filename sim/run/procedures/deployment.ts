@@ -1,24 +1,21 @@
 /** The machines of an operator's procedure: their zoo.cfg files, and the supervisor that restarts their servers. */
 import type { EnsembleConfig, ServerConfig } from "../../../core/config.ts";
 import type { Mutants } from "../../../core/mutants.ts";
-import { QuorumConfig } from "../../../core/quorum/config.ts";
 import type { ServerStatus } from "../../../core/server/monitoring/monitor.ts";
 import { Peer } from "../../../core/server/peer.ts";
 import { StandaloneServer } from "../../../core/server/standalone.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { nameOf } from "../../base/names.ts";
-import { STEADY_CLOCK } from "../../world/host/clock.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import type { SimHost } from "../../world/host/host.ts";
 import type { Exit } from "../../world/host/types.ts";
-import { configOnDisk } from "../../ensemble/config-files.ts";
-import { Ensemble, ensembleOptionsIn, memberLine } from "../../ensemble/ensemble.ts";
-import { formatExit } from "../operator.ts";
-import { featureSettings } from "../../scenario/features.ts";
+import { configOnDisk, parseConfig } from "../../ensemble/config-files.ts";
+import { Ensemble, memberLine } from "../../ensemble/ensemble.ts";
+import { unexpectedExit } from "../operator.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
 import type { ReportViolation } from "../../base/finding.ts";
-import { finding } from "../../base/finding.ts";
+import { serverOptionsOf } from "../shared.ts";
 
 const RESTART_MICROS = 20_000;
 
@@ -44,20 +41,16 @@ export class Deployment {
     this.#clones = scenario.procedure!.clones ?? [];
     this.#mutants = mutants;
     this.ensemble = new Ensemble({
-      ...ensembleOptionsIn(scenario),
-      ...featureSettings(scenario, []),
-      servers: scenario.voters,
+      ...serverOptionsOf(scenario, []),
       listeners,
       boot: (config, seed, _run, host) => {
         const server = this.boot(config, seed, host, this.ensemble.host(host).disk);
         this.processes.set(host, server);
         return server;
       },
-      clockOf: (id) => scenario.clocks[id - 1] ?? STEADY_CLOCK,
       onExit: (host: SimHost, exit: Exit) => {
         if (exit.kind === "crashed") return;
-        if (exit.kind === "threw" || exit.code !== 0)
-          report("L2", finding`${{ server: host.name }} ended: ${formatExit(exit)}`);
+        if (exit.kind === "threw" || exit.code !== 0) report("L2", unexpectedExit(host, exit));
         else if (this.started.has(host.name)) host.startLater(RESTART_MICROS);
       },
     });
@@ -89,8 +82,7 @@ export class Deployment {
   /** The voters' ids in the configuration files of a member that has been started. */
   votersOnDisk(server: string): readonly number[] {
     const { members } = configOnDisk(this.ensemble.host(server).disk, this.idOf(server), this.#written.get(server)!);
-    const config = QuorumConfig.parse(members);
-    return "error" in config ? [] : config.voters;
+    return parseConfig(members)?.voters ?? [];
   }
 
   statusOf(server: string): ServerStatus | undefined {

@@ -3,7 +3,7 @@ import type { Millis } from "../../../core/actor.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import type { Peer } from "../../../core/server/peer.ts";
 import type { Waiting } from "../../../core/server/waiting.ts";
-import { DiskTruth } from "../../checkers/disk-truth.ts";
+import type { DiskTruth } from "../../checkers/disk-truth.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { Simulator } from "../../faults/simulator.ts";
 import { Marks } from "../marks.ts";
@@ -24,8 +24,8 @@ import { observerOf } from "../../faults/fact-listener.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
 import type { ReportViolation } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
+import { diskRecordOf, runUntil } from "../shared.ts";
 
-const EVENTS_MAX = 2_000_000;
 const POLL_MICROS = 1000;
 
 export class ProcedureRun {
@@ -63,11 +63,7 @@ export class ProcedureRun {
     const report = (this.report = this.verdict.report);
     this.scenario = scenario;
     this.#listeners = listeners.map((listener) => withHostNumbers(observerOf(listener), clones));
-    this.truth = new DiskTruth(
-      () => {},
-      (host, only) => this.world.host(host).disk.files(only),
-      scenario.oneVolume,
-    );
+    this.truth = diskRecordOf(scenario, () => this.world);
     const origins: Observer = {
       onEstablished: (host, epoch) => this.#onEstablished(clones.includes(host), epoch),
       onSynced: (host) => void this.seeded.delete(host),
@@ -130,14 +126,7 @@ export class ProcedureRun {
   }
 
   runTo(until: Millis, condition: () => boolean = () => false): boolean {
-    let nextPoll = 0;
-    const when = (): boolean => {
-      if (this.verdict.isOver) return true;
-      if (this.world.now < nextPoll) return false;
-      nextPoll = this.world.now + POLL_MICROS;
-      return condition();
-    };
-    const end = this.world.run({ until, events: EVENTS_MAX, when });
+    const end = runUntil(this.world, this.verdict, until, condition, POLL_MICROS);
     if (end === "events") this.report("L1", finding`the run exceeds its event limit`);
     return end === "when" && !this.verdict.isOver;
   }

@@ -6,11 +6,10 @@ import type { WatchEvent, WatcherType, WatchListener } from "../../../core/clien
 import { isFinal } from "../../../core/client/events.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
 import type { Watch } from "../steps.ts";
-import { isPersistent, REMOVES } from "../watches.ts";
+import { isPersistent, mentionWatch, REMOVES } from "../watches.ts";
 import type { Listener, Observation } from "./caller-log.ts";
 import type { ServerWatches } from "./server-watches.ts";
 import type { Caller } from "./traffic.ts";
-import { mentionWatch } from "../watches.ts";
 import { finding } from "../../base/finding.ts";
 
 export class Listeners {

@@ -1,0 +1,51 @@
+/** What the runs of an ensemble, a standalone server and a procedure have in common. */
+import type { Millis } from "../../core/actor.ts";
+import type { Limits } from "../../core/limits.ts";
+import type { Micros } from "../base/time.ts";
+import { DiskTruth } from "../checkers/disk-truth.ts";
+import type { EnsembleOptions } from "../ensemble/ensemble.ts";
+import { ensembleOptionsIn } from "../ensemble/ensemble.ts";
+import type { Simulator } from "../faults/simulator.ts";
+import { featureSettings } from "../scenario/features.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { STEADY_CLOCK } from "../world/host/clock.ts";
+import type { Verdict } from "./verdict.ts";
+
+export const EVENTS_MAX = 2_000_000;
+
+export function serverOptionsOf(
+  scenario: Scenario,
+  audit: string[],
+  crossed?: Limits["crossed"],
+): Omit<EnsembleOptions, "boot"> {
+  return {
+    ...ensembleOptionsIn(scenario),
+    ...featureSettings(scenario, audit, crossed),
+    servers: scenario.voters,
+    clockOf: (id) => scenario.clocks[id - 1] ?? STEADY_CLOCK,
+  };
+}
+
+/** Tracks what is on the disks and reports nothing, for the runs in which servers rightly reuse zxids. */
+export function diskRecordOf({ oneVolume }: Scenario, world: () => Simulator): DiskTruth {
+  const ignore = (): void => {};
+  return new DiskTruth(ignore, (host, only) => world().host(host).disk.files(only), oneVolume);
+}
+
+/** Runs until a violation, or until `condition` holds at one of its polls. Returns "when" then, or else the limit. */
+export function runUntil(
+  world: Simulator,
+  verdict: Verdict,
+  until: Millis,
+  condition: () => boolean,
+  poll: Micros = 0,
+): string {
+  let nextPoll = 0;
+  const when = (): boolean => {
+    if (verdict.isOver) return true;
+    if (world.now < nextPoll) return false;
+    nextPoll = world.now + poll;
+    return condition();
+  };
+  return world.run({ until, events: EVENTS_MAX, when });
+}
