@@ -37,7 +37,7 @@ export type { RegisterInput, RegisterOutput } from "./models/register.ts";
 export { findInvalidOperation, guessModel, MODELS } from "./models/table.ts";
 export type { AnyModel } from "./models/table.ts";
 export { zookeeper } from "./models/zookeeper.ts";
-export type { NodeWrite, ZooKeeperInput, ZooKeeperOutput } from "./models/zookeeper.ts";
+export type { NodeWrite, ZooKeeperInput, ZooKeeperOutput } from "./models/zookeeper-operations.ts";
 export type { Value } from "./values.ts";
 export type { Linearizable, Undecided, Verdict, Violation } from "./verdict.ts";
 export { verifyOrder } from "./verify-order.ts";

@@ -5,7 +5,6 @@ import { Option } from "commander";
 import type { Command } from "commander";
 import { claimDirectory, prepareDirectory, releaseDirectory } from "../net/directories.ts";
 import { standardOutput } from "../net/logger.ts";
-import type { LogLevel } from "../net/logger.ts";
 import { killCommand } from "../net/platform.ts";
 import { ExitCode, StartError } from "../net/start-error.ts";
 import { connectString, layOut } from "../real/servers/layout.ts";
@@ -17,17 +16,7 @@ import { LOG_LEVELS } from "./options/log-levels.ts";
 import { HAS_TERMINAL, isEcho } from "../real/servers/signals.ts";
 import type { Report } from "../real/servers/supervision.ts";
 import { whole } from "./options/integer.ts";
-
-export interface EnsembleOptions {
-  readonly servers: number;
-  readonly observers: number;
-  readonly basePort?: number;
-  readonly dataDir: string;
-  readonly restart?: true;
-  readonly control?: true | number;
-  readonly set: readonly string[];
-  readonly logLevel: LogLevel;
-}
+import type { EnsembleOptions } from "./ensemble-options.ts";
 
 const SERVERS_MAX = 9;
 const RESTART_MS = 1000;

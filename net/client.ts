@@ -21,7 +21,7 @@ import { logTo } from "./plain-logger.ts";
 import type { PlainLogger } from "./plain-logger.ts";
 import { DIGEST_TOOLS } from "./sasl/digest-tools.ts";
 import { kerberosInitiator } from "./sasl/kerberos.ts";
-import type { KerberosLogin } from "./sasl/kerberos.ts";
+import type { KerberosLogin } from "./sasl/gssapi-exchanges.ts";
 
 /** Options of {@link connect} and {@link open}. */
 export interface ConnectOptions extends ClientOptions, ClientDiallingOptions {

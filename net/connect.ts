@@ -15,4 +15,4 @@ export type { RequestMessage, StateMessage } from "./client-hooks.ts";
 export type { PlainLogger } from "./plain-logger.ts";
 export * from "../core/client/index.ts";
 export type { SaslExchange, SaslInitiator, SaslResult } from "../core/protocol/sasl.ts";
-export type { KerberosLogin } from "./sasl/kerberos.ts";
+export type { KerberosLogin } from "./sasl/gssapi-exchanges.ts";

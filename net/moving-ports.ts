@@ -7,7 +7,7 @@ import net from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Address, Facts, Millis, Port } from "../core/actor.ts";
 import { clientAddressesOf } from "../core/quorum/config.ts";
-import type { Member } from "../core/quorum/config.ts";
+import type { Member } from "../core/quorum/config-text.ts";
 import type { ServeConfig } from "./config/file.ts";
 import { addressesToBind } from "./host/bind-address.ts";
 import type { NetHost } from "./host/host.ts";

@@ -5,7 +5,7 @@
 import os from "node:os";
 import type { Address } from "../core/actor.ts";
 import { portOf, QuorumConfig, rivalAddresses } from "../core/quorum/config.ts";
-import type { Member } from "../core/quorum/config.ts";
+import type { Member } from "../core/quorum/config-text.ts";
 import type { ServeConfig } from "./config/file.ts";
 import { bindAddress } from "./host/bind-address.ts";
 import { splitAddress } from "./host/tcp.ts";

@@ -1,6 +1,6 @@
 import type { Acl, ZooKeeper } from "../core/client/index.ts";
 import { AtomicValue } from "./atomic-value.ts";
-import type { AcquireOptions } from "./lock.ts";
+import type { AcquireOptions } from "./require.ts";
 import { lenientSignalOf, requireClient } from "./require.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
 

@@ -1,7 +1,7 @@
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, Stat, ZooKeeper } from "../core/client/index.ts";
 import { isRetryable, retry } from "./retry.ts";
-import type { AcquireOptions } from "./lock.ts";
+import type { AcquireOptions } from "./require.ts";
 import { createOwnNode, removeOwnNode } from "./own-node.ts";
 import type { OwnNode } from "./own-node.ts";
 import { childPath, nodeName } from "./paths.ts";

@@ -1,6 +1,6 @@
 import * as operations from "../core/client/operations.ts";
 import type { Data } from "../core/client/index.ts";
-import type { AcquireOptions } from "./lock.ts";
+import type { AcquireOptions } from "./require.ts";
 import { childPath, nodeName, parentPath } from "./paths.ts";
 import { PersistentNode } from "./persistent-node.ts";
 import type { PersistentNodeOptions } from "./persistent-node.ts";

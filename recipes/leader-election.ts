@@ -1,6 +1,7 @@
 import { candidatesAt } from "./candidates.ts";
 import { acquire } from "./lock.ts";
-import type { AcquireOptions, Lock } from "./lock.ts";
+import type { Lock } from "./lock.ts";
+import type { AcquireOptions } from "./require.ts";
 import type { NodeOptions } from "./own-node.ts";
 import { lenientSignalOf, signalOf } from "./require.ts";
 import { acrossSessions, requireSessions } from "./sessions.ts";

@@ -1,6 +1,7 @@
 import { CANDIDATE_OPTIONS, LeaderElection } from "./leader-election.ts";
 import type { CandidateOptions } from "./leader-election.ts";
-import type { AcquireOptions, Lock } from "./lock.ts";
+import type { Lock } from "./lock.ts";
+import type { AcquireOptions } from "./require.ts";
 import { lenientSignalOf, signalOf } from "./require.ts";
 import type { Sessions } from "./sessions.ts";
 import { Signal, unlessAborted } from "./waiting.ts";

@@ -8,12 +8,7 @@ import { lenientSignalOf, signalOf } from "./require.ts";
 import { SessionLease } from "./session-lease.ts";
 import type { LostError } from "./session-lease.ts";
 import { Signal, unlessAborted } from "./waiting.ts";
-
-/** Options of a recipe's calls that wait. An aborted `close` stops waiting, and the recipe still closes. */
-export interface AcquireOptions {
-  /** Aborts the wait, and removes any node made for it. Use `AbortSignal.timeout(ms)` for a time limit. */
-  readonly signal?: AbortSignal | undefined;
-}
+import type { AcquireOptions } from "./require.ts";
 
 /**
  * A held lock. Release it in a `finally` or with `await using`, even after it is lost: while its session lives, its

@@ -2,7 +2,7 @@ import type { AbortSignalLike } from "../core/client/aborting.ts";
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, Data, WriteOperation, ZooKeeper } from "../core/client/index.ts";
 import { retry, isRetryable } from "./retry.ts";
-import type { AcquireOptions } from "./lock.ts";
+import type { AcquireOptions } from "./require.ts";
 import { withParents } from "./parents.ts";
 import { copyOf, existsCurrent } from "./plain-node.ts";
 import { lenientSignalOf, signalOf } from "./require.ts";

@@ -3,7 +3,7 @@ import { decoderOf } from "../core/client/decoding.ts";
 import { isZooKeeperError, requireOptions } from "../core/client/errors.ts";
 import type { Acl, AsText, Data, EncodingOption, WriteOperation, ZooKeeper } from "../core/client/index.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
-import type { AcquireOptions } from "./lock.ts";
+import type { AcquireOptions } from "./require.ts";
 import { childPath } from "./paths.ts";
 import { shared } from "./per-client.ts";
 import { copyOf, createIfMissing } from "./plain-node.ts";

@@ -1,6 +1,7 @@
 import type { ZooKeeper } from "../core/client/index.ts";
 import { acquire, tryAcquire } from "./lock.ts";
-import type { AcquireOptions, LockQueue, Lock } from "./lock.ts";
+import type { LockQueue, Lock } from "./lock.ts";
+import type { AcquireOptions } from "./require.ts";
 import type { NodeOptions } from "./own-node.ts";
 import { requireClient, trySignalOf } from "./require.ts";
 import { runWith } from "./run-with.ts";

@@ -2,8 +2,13 @@
 import { usableSignal } from "../core/client/aborting.ts";
 import { requireOptions } from "../core/client/errors.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
-import type { AcquireOptions } from "./lock.ts";
 import { warnOfUnknownOptions, warnOnce } from "../core/client/options.ts";
+
+/** Options of a recipe's calls that wait. An aborted `close` stops waiting, and the recipe still closes. */
+export interface AcquireOptions {
+  /** Aborts the wait, and removes any node made for it. Use `AbortSignal.timeout(ms)` for a time limit. */
+  readonly signal?: AbortSignal | undefined;
+}
 
 /** Throws a RangeError unless `value` is a positive integer. */
 export function requireCount(name: string, value: number): void {

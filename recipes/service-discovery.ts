@@ -1,6 +1,6 @@
 /** Service discovery, compatible with Curator's x-discovery. */
 import type { Acl, NodeData } from "../core/client/index.ts";
-import type { AcquireOptions } from "./lock.ts";
+import type { AcquireOptions } from "./require.ts";
 import { childPath, parentPath } from "./paths.ts";
 import { PersistentNode } from "./persistent-node.ts";
 import { Reporter } from "./reporter.ts";

@@ -6,7 +6,7 @@ import { OPENER, withOpener } from "../core/client/opener.ts";
 import { warnOfUnknownOptions, warnOnce } from "../core/client/options.ts";
 import { Outages } from "./outages.ts";
 import { lenientSignalOf } from "./require.ts";
-import type { AcquireOptions } from "./lock.ts";
+import type { AcquireOptions } from "./require.ts";
 import { throwIfAborted, unlessAborted } from "./waiting.ts";
 
 /** Client options that {@link Sessions} carries from one session to the next. Pass on all of them, as `...carried`. */

@@ -2,7 +2,7 @@ import type { AbortSignalLike } from "../core/client/aborting.ts";
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, Data, NodeData, ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
-import type { AcquireOptions } from "./lock.ts";
+import type { AcquireOptions } from "./require.ts";
 import { copyOf, createIfMissing } from "./plain-node.ts";
 import { AtomicValue } from "./atomic-value.ts";
 import { lenientSignalOf, signalOf } from "./require.ts";

@@ -3,7 +3,7 @@ import { Deque } from "../core/client/calls.ts";
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { NodeData, WatchEvent, ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
-import type { AcquireOptions } from "./lock.ts";
+import type { AcquireOptions } from "./require.ts";
 import { childPath, nodeName, parentPath } from "./paths.ts";
 import { perClient } from "./per-client.ts";
 import { lenientSignalOf, signalOf } from "./require.ts";

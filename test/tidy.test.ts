@@ -134,16 +134,13 @@ test("importing the testing kit or torture loads no module of sim/probes", () =>
   expect([...loaded].filter((file) => file.startsWith("sim/probes/"))).toEqual([]);
 });
 
+/** Their parts still import each other's types. */
+const TYPE_CYCLES = /^(core\/(pipeline|zab\/leader|server)|net\/config|bench|test)\//;
+const hasNoTypeCycle = (file: string): boolean => !TYPE_CYCLES.test(file);
+
 test.each([
   ["at run time", SOURCES, eagerImports],
-  ...["core/client/", "core/election/"].map((folder) => {
-    const isInside = (file: string) => file.startsWith(folder);
-    return [
-      `in ${folder}, even for a type`,
-      SOURCES.filter(isInside),
-      (file) => resolvedImports(file).filter(isInside),
-    ];
-  }),
+  ["even for a type", SOURCES.filter(hasNoTypeCycle), (file: string) => resolvedImports(file).filter(hasNoTypeCycle)],
 ])("no module imports itself through others %s", (_, files, targetsOf) => {
   const cycles: string[] = [];
   const done = new Set<string>();

@@ -10,9 +10,8 @@ import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { formatFault } from "../sim/faults/table.ts";
 import type { Tappable } from "../sim/wire/tap.ts";
 import type { Coverage as PointCoverage } from "../sim/search/coverage.ts";
-import type { RunPlan } from "./run.ts";
+import type { RunPlan } from "./plan.ts";
 import type { KnownFinding } from "./known.ts";
-import type { Search } from "./search/search.ts";
 import { DEFAULT_SESSION } from "./faults.ts";
 import { Timing } from "./timing.ts";
 import { Contacts } from "./unconnected.ts";
@@ -48,6 +47,13 @@ export interface Summary {
   readonly warnings: readonly string[];
   /** A hash of every event and byte of all runs. Equal hashes mean identical runs. */
   readonly hash: number;
+}
+
+interface SearchResult {
+  readonly coverage: PointCoverage;
+  readonly warnings: Iterable<string>;
+  readonly advisories: Iterable<string>;
+  readonly late: readonly string[];
 }
 
 /** Something that should happen in at least one run. */
@@ -198,7 +204,7 @@ export class Coverage {
   }
 
   /** Adds the fault-point coverage and the warnings of the search over all runs. */
-  addSearch({ coverage, warnings, advisories, late }: Search): void {
+  addSearch({ coverage, warnings, advisories, late }: SearchResult): void {
     this.#late = late;
     this.#points = coverage;
     for (const warning of warnings) this.#notes.add(warning);

@@ -2,8 +2,8 @@
 import type { Millis } from "../core/actor.ts";
 import { MICROS_PER_MILLI } from "../sim/base/time.ts";
 import type { ProcessActor } from "./runtime/process-actor.ts";
-import { running } from "./runtime/runtime.ts";
-import { TEST } from "./supervisor.ts";
+import { running } from "./runtime/process-actor.ts";
+import { TEST } from "./simulated-process.ts";
 import { ENTERS } from "../sim/faults/when.ts";
 import { overlapOf } from "../sim/checkers/mutual-exclusion.ts";
 import { ask, ONE_AT_A_TIME } from "./violation.ts";

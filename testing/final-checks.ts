@@ -6,18 +6,7 @@ import { types } from "node:util";
 import type { Millis } from "../core/actor.ts";
 import { describeError } from "./violation.ts";
 import type { Evidence } from "./report/evidence.ts";
-import type { Runner } from "./runner.ts";
-
-export interface FinalCheck {
-  readonly property: string;
-  /** Returns what is wrong, or undefined if the check holds. */
-  readonly missing: () => string | undefined | Promise<string | undefined>;
-  readonly within: Millis;
-  /** How long it must hold without a break. Default 0. */
-  readonly staysFor?: Millis;
-  /** The check covers everything that has happened so far, not the current state. */
-  readonly isHistory?: boolean;
-}
+import type { FinalCheck, Runner } from "./runner.ts";
 
 const QUORUM_WITHIN: Millis = 30_000;
 const POLL: Millis = 10;

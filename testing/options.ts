@@ -12,7 +12,52 @@ import type { PlannedFault } from "./faults.ts";
 import { scaled } from "./faults.ts";
 import type { ProcessOptions } from "./simulated-process.ts";
 import { findFakeTimers } from "./runtime/real-work.ts";
-import type { SimulateOptions } from "./simulate.ts";
+import type { RunPlan } from "./plan.ts";
+import type { RealKind } from "./settings.ts";
+
+/** Options of `simulate`. Durations are in virtual milliseconds, except `runFor` and `shrinkFor`. */
+export interface SimulateOptions<Values = unknown> extends Omit<
+  RunPlan,
+  | "seed"
+  | "latencies"
+  | "listeners"
+  | "drawn"
+  | "jobsOnly"
+  | "keepsContainers"
+  | "earlierTcp"
+  | "prolongsOnce"
+  | "delaysFailover"
+  | "learnedPeriod"
+  | "search"
+  | "around"
+  | "serverFiles"
+  | "wallOrigin"
+> {
+  /** Default: the test's name in vitest or jest. */
+  readonly name?: string;
+  /** The number of seeds. Default 100. `VIVARIUM_RUNS` overrides any value but 1. */
+  readonly runs?: number;
+  /** Real milliseconds after which the search starts no more runs. `runs` is then unlimited by default. */
+  readonly runFor?: Millis;
+  /** A snapshot file, by path from the working directory or URL. Each run starts with its nodes, except the ephemeral ones, and with clocks later than the newest. */
+  readonly backup?: string | URL;
+  /** The first seed, a number or text. Default 1. `VIVARIUM_SEED` overrides it. */
+  readonly seed?: number | string;
+  /** Use real server processes and real time. `VIVARIUM_REAL` overrides it. */
+  readonly real?: RealKind;
+  /** Real milliseconds to spend on shrinking the faults of a failure, and as long again on generated values. Default 1500. */
+  readonly shrinkFor?: Millis;
+  /** Saved runs to run first, by path from the working directory or URL. Each must pass, and its faults must strike. */
+  readonly regressions?: readonly (string | URL)[];
+  /** The number of further runs for each regression, with variations of its faults. Default 0. */
+  readonly nearRegressions?: number;
+  /** Fails a test that tested nothing, or has warnings other than those that a sound test may get too. */
+  readonly strict?: boolean;
+  /** Tries every single fault at every point of one seed, in at most `runs` runs (then by default 10000). */
+  readonly exhaustive?: boolean;
+  /** Generated data. It is passed to the body, saved with a failure, and restored on replay. */
+  readonly values?: Values;
+}
 
 const kinds = v.array(oneOf([...new Set([...FAULT_KINDS.map(({ kind }) => kind), ...KINDS_BY_NAME.keys()])]));
 const FAULT_AT_CALL: Schema<ScheduledFault> = exactly({

@@ -6,10 +6,10 @@ import type { Operation } from "../check/history.ts";
 import type { Model } from "../check/model.ts";
 import type { Micros } from "../sim/base/time.ts";
 import { Condition, lacksResult } from "./assertions.ts";
-import type { FinalCheck } from "./final-checks.ts";
-import { running } from "./runtime/runtime.ts";
+import type { FinalCheck } from "./runner.ts";
+import { running } from "./runtime/process-actor.ts";
 import { ask, describeValue, isThenable, valueOf } from "./violation.ts";
-import { TEST } from "./supervisor.ts";
+import { TEST } from "./simulated-process.ts";
 import type { World } from "./world.ts";
 
 const WITHIN: Millis = 10_000;

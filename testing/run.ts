@@ -9,55 +9,20 @@ import type { ScheduledFault } from "../sim/faults/table.ts";
 import { keepTripwires } from "../sim/world/kernel/tripwires.ts";
 import type { RunCoverage } from "./coverage.ts";
 import type { Supervisor } from "./supervisor.ts";
-import { TEST } from "./supervisor.ts";
-import type { PlannedFault } from "./faults.ts";
+import { TEST } from "./simulated-process.ts";
 import { scaled } from "./faults.ts";
 import { checkHistories, outlastAbandonedSessions, runFinalChecks } from "./final-checks.ts";
-import type { KnownFinding } from "./known.ts";
 import { matchKnown } from "./known.ts";
 import { Contacts } from "./unconnected.ts";
-import type { RunSearch } from "./search/schedule.ts";
 import { armSchedule, isDrawn } from "./search/schedule.ts";
 import { catchUncaught } from "./runtime/uncaught.ts";
-import type { BackendOptions } from "./backend/simulated.ts";
 import { SimulatedBackend } from "./backend/simulated.ts";
 import type { Violation } from "./violation.ts";
 import { LIVENESS } from "./violation.ts";
 import { Runner } from "./runner.ts";
 import { World } from "./world.ts";
 import type { FactListener, Observer } from "../sim/faults/fact-listener.ts";
-
-export interface RunPlan extends BackendOptions {
-  /** An exact schedule, or the kinds or names of the faults to generate one from. Default: `CLIENT_FAULTS`. */
-  readonly faults?: readonly PlannedFault[] | readonly string[] | undefined;
-  /** The schedule in `faults` was generated in an earlier run, and becomes active at the same moment as in that run. */
-  readonly drawn?: boolean;
-  /** How long faults are injected before they heal. Default: as long as the code under test works, from 3000 on. */
-  readonly faultPeriod?: Millis;
-  /** The period that the search has chosen in place of the default. */
-  readonly learnedPeriod?: Millis | undefined;
-  /** @deprecated Use `faultPeriod`. */
-  readonly troubleFor?: Millis;
-  /** How long after the fault period all processes must have finished. Default 30000. */
-  readonly doneWithin?: Millis;
-  /** The longest session that the servers grant. Generated faults and default time limits scale with it. Default 2000. */
-  readonly sessionTimeout?: Millis;
-  /** Findings that end their run without failing the test: text in the first line of the report, or a pattern for it. */
-  readonly known?: readonly KnownFinding[];
-  /** Native addons that processes may call although they can open sockets, by package name. */
-  readonly allowAddons?: readonly string[];
-  /** Daemons do not prolong the run. Used by `vivarium torture` and by saved runs of format 1. */
-  readonly jobsOnly?: boolean;
-  /** Keeps the servers' default, long interval for removing empty containers. For saved runs of formats 1 and 2. */
-  readonly keepsContainers?: boolean;
-  /** Faults that strike after the fault period do not prolong it again. For saved runs of formats 1 to 3. */
-  readonly prolongsOnce?: boolean;
-  /** Vivarium's client waits for a random delay before it fails over. For saved runs of formats 1 to 4. */
-  readonly delaysFailover?: boolean;
-  readonly search?: RunSearch | undefined;
-  /** Surrounds every run, also those that shrink or repeat a failure. */
-  readonly around?: (<Result>(run: () => Promise<Result>) => Promise<Result>) | undefined;
-}
+import type { RunPlan } from "./plan.ts";
 
 export interface Outcome {
   readonly coverage: RunCoverage;

@@ -15,29 +15,39 @@ import type { ConnectOptions, Environment } from "./environment.ts";
 import { RunCoverage } from "./coverage.ts";
 import type { PlannedFault } from "./faults.ts";
 import { GENERATED, scaled } from "./faults.ts";
-import type { FinalCheck } from "./final-checks.ts";
 import { validateFault, validateProcess } from "./options.ts";
 import type { Evidence } from "./report/evidence.ts";
 import { TreeReads } from "./report/tree-reads.ts";
 import { SERVER_ROLES } from "../sim/faults/roles.ts";
 import { hostsOfWhen } from "../sim/faults/when.ts";
 import { describeHang } from "./report/hang.ts";
-import type { RunPlan } from "./run.ts";
-import { outOfSimulation, running } from "./runtime/runtime.ts";
+import type { RunPlan } from "./plan.ts";
+import { outOfSimulation } from "./runtime/runtime.ts";
+import { running } from "./runtime/process-actor.ts";
 import { CallTriggers } from "./search/triggers.ts";
 import { isTimerPoint, Timeouts } from "./search/timeouts.ts";
 import { WrittenFaults } from "./written-faults.ts";
 import { Directories } from "./directories.ts";
-import { Supervisor, TEST } from "./supervisor.ts";
-import type { Backend } from "./backend/backend.ts";
+import { Supervisor } from "./supervisor.ts";
+import type { ActiveWatch, Backend, OpenSession } from "./backend/backend.ts";
 import { LogPoints } from "./log-points.ts";
 import type { ProcessActor } from "./runtime/process-actor.ts";
 import type { Main, ProcessControl, ProcessOptions } from "./simulated-process.ts";
-import { SimulatedProcess } from "./simulated-process.ts";
+import { SimulatedProcess, TEST } from "./simulated-process.ts";
 import type { NodeSeen } from "./tree.ts";
 import type { ReportViolation, Violation } from "./violation.ts";
 import { describeError, LIVENESS, TreeUnavailable } from "./violation.ts";
-import type { ActiveWatch, OpenSession } from "./world.ts";
+
+export interface FinalCheck {
+  readonly property: string;
+  /** Returns what is wrong, or undefined if the check holds. */
+  readonly missing: () => string | undefined | Promise<string | undefined>;
+  readonly within: Millis;
+  /** How long it must hold without a break. Default 0. */
+  readonly staysFor?: Millis;
+  /** The check covers everything that has happened so far, not the current state. */
+  readonly isHistory?: boolean;
+}
 
 interface PropertyCheck {
   readonly property: string;

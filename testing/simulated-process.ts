@@ -2,7 +2,8 @@
 import type { Millis } from "../core/actor.ts";
 import type { Environment } from "./environment.ts";
 import type { ProcessActor } from "./runtime/process-actor.ts";
-import { outOfSimulation, running } from "./runtime/runtime.ts";
+import { outOfSimulation } from "./runtime/runtime.ts";
+import { running } from "./runtime/process-actor.ts";
 
 /** A process's main function, called at each start. Its result resolves {@link SimulatedProcess.done}. */
 export type Main<T = unknown> = (environment: Environment) => T | Promise<T>;
@@ -106,3 +107,6 @@ export class SimulatedProcess<T = unknown> {
     else this.#settle!.reject(result.error);
   }
 }
+
+/** The process that runs the test body. Generated faults spare it. */
+export const TEST = "test";

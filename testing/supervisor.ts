@@ -17,15 +17,27 @@ import { ProcessActor } from "./runtime/process-actor.ts";
 import { variablesOf } from "./runtime/process.ts";
 import type { Main, SimulatedProcess } from "./simulated-process.ts";
 import { describeError, isBug, isError, ProcessExit } from "./violation.ts";
-import type { Runner } from "./runner.ts";
+import { TEST } from "./simulated-process.ts";
+import type { RunView } from "./run-view.ts";
+import type { RunCoverage } from "./coverage.ts";
+import type { RunPlan } from "./plan.ts";
+import type { Fault } from "../sim/faults/table.ts";
 
-/** The process that runs the test body. Generated faults spare it. */
-export const TEST = "test";
 const IGNORED_SIGNALS = ["SIGCHLD", "SIGCONT", "SIGPIPE", "SIGURG", "SIGWINCH"];
 
 /** After a generated SIGTERM: the time until SIGKILL, and from the exit until the restart. */
 const SHUTDOWN_MAX: Millis = 5000;
 const REDEPLOY_DOWN: Millis = 100;
+
+interface Run extends RunView {
+  readonly plan: RunPlan;
+  readonly coverage: RunCoverage;
+  readonly connectString: string;
+  readonly supervisors: readonly Supervisor[];
+  readonly exits: WeakSet<Fault>;
+  log(process: string, text: string): void;
+  fail(property: string, error: unknown): void;
+}
 
 export class Supervisor {
   readonly process: SimulatedProcess;
@@ -42,7 +54,7 @@ export class Supervisor {
   lastFailedAt: Millis = 0;
   /** How long it stays down after the next SIGTERM. */
   downAfterStop: Millis = Infinity;
-  readonly #runner: Runner;
+  readonly #runner: Run;
   /** A function, or a module's file. */
   readonly #main: Main | string;
   /**
@@ -60,7 +72,7 @@ export class Supervisor {
   #startedAt: Millis = 0;
   #shortestFailedStart: Millis = Infinity;
 
-  constructor(runner: Runner, process: SimulatedProcess, main: Main | string | URL) {
+  constructor(runner: Run, process: SimulatedProcess, main: Main | string | URL) {
     this.#runner = runner;
     this.process = process;
     this.#main = typeof main === "function" ? main : resolveEntry(main);

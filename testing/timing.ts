@@ -2,10 +2,26 @@
 import type { Millis } from "../core/actor.ts";
 import type { CallPoint } from "../sim/faults/when.ts";
 import { POLL_MAX } from "./runtime/process-actor.ts";
-import type { Timeout } from "./search/timeouts.ts";
-import { TEST } from "./supervisor.ts";
-import type { Runner } from "./runner.ts";
+import { TEST } from "./simulated-process.ts";
 import { durationOf } from "./written-faults.ts";
+import type { RunView } from "./run-view.ts";
+import type { Fault } from "../sim/faults/table.ts";
+
+/** The faults that have struck, and those that the test has not written. */
+type Faults = { readonly hits: Iterable<Fault>; readonly generated: { has(fault: Fault): boolean } };
+
+export interface Timeout {
+  readonly when: CallPoint;
+  readonly role: string;
+  readonly delay: Millis;
+  /** The world's time when it was set. */
+  readonly at: Millis;
+  readonly isAfterFault: boolean;
+  /** The call that it limits; empty if it was only cancelled. */
+  readonly call: string;
+  /** The hosts that its process waits for. */
+  readonly peers: readonly string[];
+}
 
 export interface PendingTimer {
   /** The role of the process that set it. */
@@ -45,12 +61,12 @@ export class Timing {
   }
 
   /** The body sleeps or has set a time limit, so it may expect the faults to have healed. */
-  isBodyTimed({ now, testActor }: Runner): boolean {
+  isBodyTimed({ now, testActor }: RunView): boolean {
     const sleeps = [...testActor.timers].some(({ ref, delay }) => ref && delay > POLL_MAX);
     return sleeps || this.#lastDeadline > now;
   }
 
-  noteTimers(runner: Runner): void {
+  noteTimers(runner: RunView): void {
     for (const { process, role, isService } of runner.supervisors) {
       if (role === TEST || !process.actor!.alive || (process.ended && !isService)) continue;
       for (const { delay, ref, every, isBackground } of process.actor!.timers) {
@@ -61,7 +77,7 @@ export class Timing {
   }
 
   /** Called when the body and all jobs have finished. */
-  noteEnd(runner: Runner, defaultPeriod: Millis): void {
+  noteEnd(runner: RunView & { readonly coverage: Faults }, defaultPeriod: Millis): void {
     this.workedFor = runner.now - this.from;
     this.hasServices = runner.supervisors.some(({ isService }) => isService);
     const { wokeAt, now } = runner.testActor;

@@ -1,7 +1,7 @@
 /** Notices a test in which no process ever gets a ZooKeeper session, and says what they tried. */
 import { clientAddressOf } from "../sim/ensemble/ensemble.ts";
-import { TEST } from "./supervisor.ts";
-import type { Runner } from "./runner.ts";
+import { TEST } from "./simulated-process.ts";
+import type { RunView } from "./run-view.ts";
 
 const LISTED_MAX = 3;
 
@@ -18,7 +18,7 @@ export class Contacts {
   readonly #unknownNames = new Set<string>();
   readonly #dialed = new Set<string>();
 
-  static of(runner: Runner): Contacts {
+  static of(runner: RunView): Contacts {
     const contacts = new Contacts();
     const { names } = runner.backend.runtime;
     const { unknownNames, dialed } = names;

@@ -10,37 +10,21 @@ import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";
 import type { ConnectOptions } from "./environment.ts";
 import type { PlannedFault } from "./faults.ts";
-import type { FinalCheck } from "./final-checks.ts";
 import { callers } from "./runtime/platform.ts";
-import { running } from "./runtime/runtime.ts";
+import { running } from "./runtime/process-actor.ts";
 import { randomStream } from "./seeds.ts";
-import type { Backend, ServerWatch } from "./backend/backend.ts";
+import type { ActiveWatch, Backend, OpenSession } from "./backend/backend.ts";
 import type { Main, ProcessOptions, SimulatedProcess } from "./simulated-process.ts";
 import type { NodeSeen } from "./tree.ts";
 import type { ReportViolation, Violation } from "./violation.ts";
 import { describeValue, TreeUnavailable, valueOf } from "./violation.ts";
 import { warnOfUnknownOptions } from "../core/base/warnings.ts";
-import type { Runner } from "./runner.ts";
+import type { FinalCheck, Runner } from "./runner.ts";
 
 /** Options of {@link World.arm} and {@link World.loseReply}. */
 export interface ArmOptions {
   /** The test passes even if the fault strikes in no run. */
   readonly optional?: boolean;
-}
-
-/** A session that the servers hold open. */
-export interface OpenSession {
-  /** The name of the process that opened it. */
-  readonly process: string;
-  /** The session id. */
-  readonly id: bigint;
-  /** The negotiated timeout. */
-  readonly timeout: Millis;
-}
-/** A watch that is set on a server. */
-export interface ActiveWatch extends ServerWatch {
-  /** The name of the process that set it. */
-  readonly process: string;
 }
 
 /**

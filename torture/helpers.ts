@@ -1,7 +1,7 @@
 /** Session options and faults that several failure modes (tests of known client bugs) use. */
 import type { Millis } from "../core/actor.ts";
 import type { Environment, Exclusive, World } from "../testing/index.ts";
-import type { SessionOptions } from "./adapter.ts";
+import type { SessionOptions } from "./session.ts";
 import type { Cache, Held, Latch, Lock, Recipe } from "./recipes.ts";
 import { CACHE_CONVERGES } from "./properties.ts";
 import { converges } from "../testing/properties.ts";

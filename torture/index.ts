@@ -8,7 +8,8 @@
  * }
  * ```
  */
-export type { Adapter, SessionOptions, NodeRead, NodeStat, Session, SessionState, Watch } from "./adapter.ts";
+export type { Adapter } from "./adapter.ts";
+export type { SessionOptions, NodeRead, NodeStat, Session, SessionState, Watch } from "./session.ts";
 export type { Mode, ModeTest, ModePlan } from "./mode.ts";
 export { MODES } from "./modes.ts";
 export type { Barrier, Cache, Closable, Counter, Held, Latch, Lock, Queue, Recipe, Recipes } from "./recipes.ts";
@@ -18,7 +19,7 @@ export { VIVARIUM } from "./vivarium-client.ts";
 
 // Names of earlier releases.
 export { /** @deprecated Use `timelineOfSeed`. */ timelineOfSeed as tell } from "./torture.ts";
-export type { /** @deprecated Use `SessionOptions`. */ SessionOptions as Asked } from "./adapter.ts";
+export type { /** @deprecated Use `SessionOptions`. */ SessionOptions as Asked } from "./session.ts";
 export type { /** @deprecated Use `Lock`. */ Lock as Locksmith } from "./recipes.ts";
 export type { /** @deprecated Use `ModeTest`. */ ModeTest as Scene } from "./mode.ts";
 export type { /** @deprecated Use `ModePlan`. */ ModePlan as ScenePlan } from "./mode.ts";

@@ -11,7 +11,7 @@ import { Reader } from "../core/jute/reader.ts";
 import { Code } from "../core/protocol/codes.ts";
 import { readConnectResponse, readReplyHeader, readWatcherEvent, Xids } from "../core/protocol/headers.ts";
 import type { Environment } from "../testing/index.ts";
-import type { SessionOptions, Session, Watch } from "./adapter.ts";
+import type { SessionOptions, Session, Watch } from "./session.ts";
 
 /** The calls of a read-only client. */
 export type ReadOnlySession = Pick<Session, "exists" | "children" | "close">;

@@ -1,5 +1,6 @@
 /** A naive lock: it retries any call after a connection loss, ignores session expiry, and tries a release once. */
-import type { Adapter, Session, Watch } from "./adapter.ts";
+import type { Adapter } from "./adapter.ts";
+import type { Session, Watch } from "./session.ts";
 import { isCode } from "./adapter.ts";
 import type { Closable, Held, Lock, Recipe } from "./recipes.ts";
 

@@ -1,5 +1,6 @@
 /** Wrappers that give a correct client library a known bug. */
-import type { Adapter, SessionOptions, Session, Watch } from "./adapter.ts";
+import type { Adapter } from "./adapter.ts";
+import type { SessionOptions, Session, Watch } from "./session.ts";
 
 export function withConnect(client: Adapter, connect: Adapter["connect"]): Adapter {
   return { name: `a naive ${client.name}`, connect, recipes: client.recipes };

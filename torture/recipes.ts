@@ -1,6 +1,6 @@
 import type { Millis } from "../core/actor.ts";
 import type { Environment } from "../testing/index.ts";
-import type { SessionOptions } from "./adapter.ts";
+import type { SessionOptions } from "./session.ts";
 
 /** Starts a recipe inside a simulated process, with its own connection. By default `path` exists and is empty. */
 export type Recipe<Part, More extends readonly unknown[] = []> = (

@@ -13,7 +13,8 @@ import {
 } from "../recipes/index.ts";
 import type { Carried, Lock } from "../recipes/index.ts";
 import type { Environment } from "../testing/index.ts";
-import type { Adapter, SessionOptions, Session, SessionState } from "./adapter.ts";
+import type { Adapter } from "./adapter.ts";
+import type { SessionOptions, Session, SessionState } from "./session.ts";
 import type { Closable, Held, Lock as LockRecipe } from "./recipes.ts";
 
 const TEXT = new TextDecoder();

@@ -7,7 +7,7 @@
  */
 import type { Operation } from "../history.ts";
 import type { Part } from "../model.ts";
-import type { ZooKeeperInput, ZooKeeperOutput } from "./zookeeper.ts";
+import type { ZooKeeperInput, ZooKeeperOutput } from "./zookeeper-operations.ts";
 
 type NodeOperation = Operation<ZooKeeperInput, ZooKeeperOutput>;
 

@@ -15,7 +15,7 @@ import type { Launch } from "../../real/servers/server-process.ts";
 import { ServerProcess } from "../../real/servers/server-process.ts";
 import { HAS_TERMINAL, isEcho } from "../../real/servers/signals.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
-import type { EnsembleOptions } from "../ensemble.ts";
+import type { EnsembleOptions } from "../ensemble-options.ts";
 import { controlRoutes } from "../../real/chaos/control-routes.ts";
 import { serveControl } from "../../real/chaos/control-server.ts";
 import { Sections } from "../../real/chaos/sections.ts";

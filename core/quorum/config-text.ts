@@ -8,7 +8,19 @@ import type { Address } from "../actor.ts";
 import { hostAddress } from "../auth/ip-addresses.ts";
 import { ZXID_ZERO, parseZxidHex } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
-import type { Member } from "./config.ts";
+
+export interface Member {
+  readonly id: number;
+  /** One or more addresses, sorted by host name as Java prints them. */
+  readonly quorumAddresses: readonly Address[];
+  /** One for each quorum address, on the same host. */
+  readonly electionAddresses: readonly Address[];
+  readonly role: "participant" | "observer";
+  /** Undefined if the client port is in the static file. */
+  readonly clientAddress: Address | undefined;
+  /** The client port for TLS, after a second semicolon. Apache 3.9 and Vivarium 0.2.0 refuse such a line. */
+  readonly secureClientAddress?: Address;
+}
 
 export interface ConfigError {
   /** {@link key} and {@link reason} as one message. */

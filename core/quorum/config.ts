@@ -5,21 +5,8 @@
 import type { Address } from "../actor.ts";
 import { ZXID_ZERO, zxidHex } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
-import type { ConfigError } from "./config-text.ts";
+import type { ConfigError, Member } from "./config-text.ts";
 import { readConfigText } from "./config-text.ts";
-
-export interface Member {
-  readonly id: number;
-  /** One or more addresses, sorted by host name as Java prints them. */
-  readonly quorumAddresses: readonly Address[];
-  /** One for each quorum address, on the same host. */
-  readonly electionAddresses: readonly Address[];
-  readonly role: "participant" | "observer";
-  /** Undefined if the client port is in the static file. */
-  readonly clientAddress: Address | undefined;
-  /** The client port for TLS, after a second semicolon. Apache 3.9 and Vivarium 0.2.0 refuse such a line. */
-  readonly secureClientAddress?: Address;
-}
 
 const NO_GROUPS: ReadonlyMap<number, readonly number[]> = new Map();
 const NO_WEIGHTS: ReadonlyMap<number, number> = new Map();

@@ -3,7 +3,7 @@
  * whose login or TLS handshake fails from one that does not answer.
  */
 import type { Address } from "../actor.ts";
-import type { Member } from "../quorum/config.ts";
+import type { Member } from "../quorum/config-text.ts";
 import type { Waiting } from "./waiting.ts";
 
 /** Greetings name further addresses to dial, so the record needs a limit. */

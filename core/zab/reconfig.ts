@@ -16,7 +16,7 @@ import type { ReconfigRequest } from "../protocol/requests.ts";
 import type { Txn } from "../protocol/txns.ts";
 import type { AckSet } from "../quorum/ack-set.ts";
 import { clientAddressesOf, QuorumConfig } from "../quorum/config.ts";
-import type { Member } from "../quorum/config.ts";
+import type { Member } from "../quorum/config-text.ts";
 import { readMember } from "../quorum/config-text.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import { CONFIG_PATH } from "../tree/paths.ts";

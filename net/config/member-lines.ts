@@ -1,6 +1,7 @@
 /** Finds member lines that are read as something else than their author probably meant. */
 import { usableAddresses } from "../../core/election/addresses.ts";
-import type { Member, QuorumConfig } from "../../core/quorum/config.ts";
+import type { QuorumConfig } from "../../core/quorum/config.ts";
+import type { Member } from "../../core/quorum/config-text.ts";
 import { findRow } from "./apply.ts";
 import type { Property } from "./properties.ts";
 import { withoutPrefix } from "./system-properties.ts";

@@ -2,7 +2,16 @@
 import { EMPTY_TOKEN } from "../../core/protocol/sasl.ts";
 import type { SaslResult } from "../../core/protocol/sasl.ts";
 import { defaultRealm, GssContext } from "./gssapi.ts";
-import type { KerberosLogin } from "./kerberos.ts";
+
+/** Options of Java's Krb5LoginModule. Without any, the ticket of `kinit` is used. */
+export interface KerberosLogin {
+  /** The principal to log in as. */
+  readonly principal?: string | undefined;
+  /** The path of a keytab with its key. */
+  readonly keyTab?: string | undefined;
+  /** The path of a credentials cache. */
+  readonly ticketCache?: string | undefined;
+}
 
 /** One side of an exchange. */
 export interface GssRole {

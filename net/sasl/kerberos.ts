@@ -5,16 +5,7 @@ import { splitAddress } from "../host/tcp.ts";
 import { runInHelper } from "./helper.ts";
 import { idOf, parsePrincipal } from "./principals.ts";
 import type { Naming } from "./principals.ts";
-
-/** Options of Java's Krb5LoginModule. Without any, the ticket of `kinit` is used. */
-export interface KerberosLogin {
-  /** The principal to log in as. */
-  readonly principal?: string | undefined;
-  /** The path of a keytab with its key. */
-  readonly keyTab?: string | undefined;
-  /** The path of a credentials cache. */
-  readonly ticketCache?: string | undefined;
-}
+import type { KerberosLogin } from "./gssapi-exchanges.ts";
 
 export function kerberosAcceptor(login: KerberosLogin, naming: Naming): SaslAcceptor {
   return function* (first) {

@@ -10,7 +10,7 @@ import { checkKeyTab } from "./gssapi-exchanges.ts";
 import { parseJaas } from "./jaas.ts";
 import type { Jaas } from "./jaas.ts";
 import { kerberosAcceptor, kerberosInitiator } from "./kerberos.ts";
-import type { KerberosLogin } from "./kerberos.ts";
+import type { KerberosLogin } from "./gssapi-exchanges.ts";
 import type { Naming } from "./principals.ts";
 
 export const JAAS_KEY = "java.security.auth.login.config";

@@ -1,5 +1,5 @@
 /** Where a simulated server listens. As on a real host, its ports follow its line in the active configuration. */
-import type { Member } from "../../core/quorum/config.ts";
+import type { Member } from "../../core/quorum/config-text.ts";
 import { PORTS } from "../wire/tap.ts";
 import type { Listening } from "../world/host/types.ts";
 import { address } from "../world/world.ts";

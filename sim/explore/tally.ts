@@ -115,7 +115,7 @@ export function addCounts(sum: Record<string, number>, more: Iterable<readonly [
 }
 
 /** The key by which failures are grouped: the invariant and the message, without numbers. */
-export function causeOf({ invariant, what }: Pick<Failure, "invariant" | "what">): string {
+function causeOf({ invariant, what }: Pick<Failure, "invariant" | "what">): string {
   return `${invariant} ${what.replace(/\b[0-9a-f]+:[0-9a-f]+\b|0x[0-9a-f]+|\d+/g, "#")}`;
 }
 

@@ -42,7 +42,7 @@ export interface Failure {
   readonly lasted: Millis;
 }
 
-/** Options of {@link shrink}. */
+/** Options of `shrink`. */
 export interface ShrinkOptions {
   /** The planted bugs that the scenario fails with. */
   readonly mutants?: ReadonlySet<MutantName>;

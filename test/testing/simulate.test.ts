@@ -17,7 +17,7 @@ import {
   simulate,
 } from "../../testing/index.ts";
 import { failureOf } from "./failure.ts";
-import { running } from "../../testing/runtime/runtime.ts";
+import { running } from "../../testing/runtime/process-actor.ts";
 import { saveRun } from "../../testing/report/saved-run.ts";
 import { register } from "../../check/index.ts";
 

@@ -1,41 +1,28 @@
 /** The servers, hosts, network and clock that a test runs on: either simulated (simulated.ts) or real (real.ts). */
-import type { Actor, Address, Context, Millis } from "../../core/actor.ts";
+import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { Tappable } from "../../sim/wire/tap.ts";
 import type { Micros } from "../../sim/base/time.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
-import type { Link, LinkEvents } from "../runtime/link.ts";
-import type { ProcessActor } from "../runtime/process-actor.ts";
+import type { ProcessActor, ProcessHost } from "../runtime/process-actor.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import type { NodeSeen } from "../tree.ts";
 
-/** The host that runs one process of the code under test. It survives the process's restarts. */
-export interface ProcessHost {
-  readonly name: string;
-  /** Milliseconds on a clock that never jumps. */
-  readonly now: Millis;
-  /** Its wall clock, in milliseconds since 1970. */
-  readonly wall: Millis;
-  /** The host is paused or slowed, so its events are delayed. */
-  readonly paused: boolean;
-  /** The host is paused, and not only slowed. */
-  readonly stopped: boolean;
-  /** When its last pause ended, on the backend's clock; -Infinity if it was never paused. */
-  readonly resumedAt: Micros;
-  /** See `BackendOptions.earlierTcp`. */
-  readonly earlierTcp?: boolean;
-  /** Translates `host:port` of the test's network to the address that this host dials. */
-  addressOf(address: Address): Address;
-  /** Whether packets currently get to the address and back. */
-  answers(address: Address): boolean;
-  /** Passes connections for `address` to the process's acceptor, until the returned function is called. */
-  listen(process: ProcessActor, address: Address): () => void;
-  dial(process: ProcessActor, address: Address, events: LinkEvents): Link;
-  /** Whether `actor` is the one currently running on it. */
-  runs(actor: Actor): boolean;
-  /** Runs `event` as an event of the host's actor. */
-  run(event: (cx: Context) => void): void;
+/** A session that the servers hold open. */
+export interface OpenSession {
+  /** The name of the process that opened it. */
+  readonly process: string;
+  /** The session id. */
+  readonly id: bigint;
+  /** The negotiated timeout. */
+  readonly timeout: Millis;
+}
+
+/** A watch that is set on a server. */
+export interface ActiveWatch extends ServerWatch {
+  /** The name of the process that set it. */
+  readonly process: string;
 }
 
 /** Makes the actor of a new process. `run` counts them from 1. */
@@ -61,7 +48,7 @@ export interface Backend {
   /** As `hasSession`, but true where the servers do not say. */
   mayHaveSession(id: bigint): boolean;
   watches(): ServerWatch[];
-  readonly runtime: Runtime;
+  readonly runtime: Runtime<ProcessActor>;
   /** Called after each change of the tree. Real servers are polled instead. */
   onChange: () => void;
   /** The network, for code that listens to its packets. */

@@ -22,10 +22,11 @@ import { namesRole, resolveRoles } from "../../sim/faults/roles.ts";
 import type { When } from "../../sim/faults/when.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import { ClientHistory } from "../../sim/workload/history.ts";
-import type { Boot, Backend, ProcessHost } from "./backend.ts";
-import { Runtime, outOfSimulation, running } from "../runtime/runtime.ts";
+import type { Boot, Backend } from "./backend.ts";
+import { Runtime, outOfSimulation } from "../runtime/runtime.ts";
+import { running } from "../runtime/process-actor.ts";
 import { Addresses } from "../runtime/addresses.ts";
-import type { ProcessActor } from "../runtime/process-actor.ts";
+import type { ProcessActor, ProcessHost } from "../runtime/process-actor.ts";
 import type { ServerFiles } from "../backup.ts";
 import { RealServices } from "./real-services.ts";
 import { makeRunDirectory } from "../../real/servers/run-directory.ts";
@@ -56,7 +57,7 @@ export interface RealOptions {
 }
 
 export class RealBackend implements Backend {
-  readonly runtime: Runtime;
+  readonly runtime: Runtime<ProcessActor>;
   onChange: () => void = () => {};
   readonly history: ClientHistory = new ClientHistory(
     () => this.now,
@@ -121,7 +122,7 @@ export class RealBackend implements Backend {
     this.#kind = kind;
     this.#seed = seed;
     this.#directory = makeRunDirectory();
-    this.runtime = new Runtime(new Addresses(this.servers, names));
+    this.runtime = new Runtime<ProcessActor>(new Addresses(this.servers, names));
     this.runtime.traffic = this.#traffic;
     this.runtime.onBusy = () => this.#wake();
     process.on("exit", this.#exited);

@@ -15,13 +15,13 @@ import type { ClockProfile } from "../../sim/world/host/clock.ts";
 import { STEADY_CLOCK } from "../../sim/world/host/clock.ts";
 import type { Exit } from "../../sim/world/host/types.ts";
 import type { SimHost } from "../../sim/world/host/host.ts";
-import type { Boot, Backend, ProcessHost, ServerWatch } from "./backend.ts";
+import type { Boot, Backend, ServerWatch } from "./backend.ts";
 import type { SessionId } from "../../core/base/ids.ts";
 import type { Origin } from "../../core/pipeline/request.ts";
 import { NO_CONN } from "../../sim/world/network/endpoint.ts";
 import { FAST_NETWORK, LINUX_NETWORK } from "../../sim/world/network/network.ts";
 import { hostLink } from "../runtime/link.ts";
-import type { ProcessActor } from "../runtime/process-actor.ts";
+import type { ProcessActor, ProcessHost } from "../runtime/process-actor.ts";
 import type { ServerFiles } from "../backup.ts";
 import { SessionLog } from "./session-log.ts";
 import { Runtime } from "../runtime/runtime.ts";
@@ -61,7 +61,7 @@ export interface BackendOptions {
 }
 
 export class SimulatedBackend implements Backend {
-  readonly runtime: Runtime;
+  readonly runtime: Runtime<ProcessActor>;
   onChange: () => void = () => {};
   onFault: Backend["onFault"] = () => {};
   readonly #sessions = new SessionLog();
@@ -90,7 +90,7 @@ export class SimulatedBackend implements Backend {
     });
     for (const [file, bytes] of options.serverFiles ?? [])
       for (const server of this.servers) this.#ensemble.host(server).disk.put(file, bytes);
-    this.runtime = new Runtime(new Addresses(this.servers, names));
+    this.runtime = new Runtime<ProcessActor>(new Addresses(this.servers, names));
     this.simulator.hear(this.#trees);
     this.simulator.hear({ onFault: (fault, scheduled) => this.onFault(fault, scheduled) });
     this.simulator.hear(this.#sessions);

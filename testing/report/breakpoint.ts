@@ -3,7 +3,8 @@
  * code under test, and the checks of `world.watch` follow each such step.
  */
 import inspector from "node:inspector";
-import type { Body, RunObserver, RunPlan } from "../run.ts";
+import type { Body, RunObserver } from "../run.ts";
+import type { RunPlan } from "../plan.ts";
 import { runOnce } from "../run.ts";
 import type { Violation } from "../violation.ts";
 import { muted } from "./console-output.ts";

@@ -2,7 +2,7 @@
 import { format } from "node:util";
 import type { RunObserver } from "../run.ts";
 import type { Callback } from "../runtime/patch.ts";
-import { running } from "../runtime/runtime.ts";
+import { running } from "../runtime/process-actor.ts";
 
 const METHODS = ["log", "info", "debug", "warn", "error", "trace"];
 let activeRuns = 0;

@@ -3,7 +3,8 @@
  * a saved run. `latencies` is a second seed, which changes only the network latencies.
  */
 import type { RunCoverage } from "../coverage.ts";
-import type { Body, Outcome, RunObserver, RunPlan } from "../run.ts";
+import type { Body, Outcome, RunObserver } from "../run.ts";
+import type { RunPlan } from "../plan.ts";
 import { runOnce } from "../run.ts";
 import { findFakeTimers } from "../runtime/real-work.ts";
 import type { RunningTest } from "../settings.ts";

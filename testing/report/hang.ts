@@ -1,12 +1,12 @@
 /** Describes what an unfinished process waits for, for the report of a test that hangs. */
 import { SimulatedBackend } from "../backend/simulated.ts";
 import type { SimulatedProcess } from "../simulated-process.ts";
-import { TEST } from "../supervisor.ts";
-import type { Runner } from "../runner.ts";
+import { TEST } from "../simulated-process.ts";
+import type { RunView } from "../run-view.ts";
 
 const LISTED_MAX = 5;
 
-export function describeHang(runner: Runner, { name, actor, failure }: SimulatedProcess): string {
+export function describeHang(runner: RunView, { name, actor, failure }: SimulatedProcess): string {
   const watches = runner.backend instanceof SimulatedBackend ? runner.watches(name) : [];
   const waits = [...new Set([...watches.map(({ kind, path }) => `a ${kind} watch on ${path}`), ...actor!.waitsFor])];
   if (waits.length > LISTED_MAX) waits.splice(LISTED_MAX, Infinity, `${waits.length - LISTED_MAX} more`);

@@ -28,7 +28,7 @@ import { captureOutput } from "./console-output.ts";
 import { causesIn } from "./evidence.ts";
 import { refusedAmong } from "./refused-calls.ts";
 import { readSettings } from "../settings.ts";
-import { TEST } from "../supervisor.ts";
+import { TEST } from "../simulated-process.ts";
 import type { SimulatedBackend } from "../backend/simulated.ts";
 import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
 import type { Runner } from "../runner.ts";

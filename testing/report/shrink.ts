@@ -1,7 +1,8 @@
 /** Shrinks a fault schedule while the same property keeps failing. */
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { kindOf } from "../../sim/faults/table.ts";
-import type { Body, Outcome, RunPlan } from "../run.ts";
+import type { Body, Outcome } from "../run.ts";
+import type { RunPlan } from "../plan.ts";
 import { isPrecondition } from "../violation.ts";
 import { muted } from "./console-output.ts";
 import { dropFaults } from "../../real/drop-faults.ts";

@@ -7,7 +7,8 @@ import { closeSync, openSync, readSync } from "node:fs";
 import path from "node:path";
 import { refuse } from "./escapes.ts";
 import { RealModule, realProcess } from "./platform.ts";
-import { outOfSimulation, running } from "./runtime.ts";
+import { outOfSimulation } from "./runtime.ts";
+import { running } from "./process-actor.ts";
 
 /** Functions of libc, libuv and ZooKeeper's C library that open a connection. */
 const CONNECTS = /^(connect|uv_tcp_connect|zookeeper_init\w*)$/;

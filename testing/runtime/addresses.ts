@@ -4,7 +4,7 @@
  */
 import { isIP } from "node:net";
 import type { Address } from "../../core/actor.ts";
-import { running } from "./runtime.ts";
+import { RUNNING } from "./context.ts";
 
 export const LOOPBACK = "127.0.0.1";
 const HOSTS_PER_SUBNET = 254;
@@ -15,7 +15,7 @@ export function isLoopback(host: string): boolean {
 
 /** The running code is that of a process, and not the test's body. */
 function isUnderTest(): boolean {
-  return running()?.variables !== undefined;
+  return RUNNING.getStore()?.variables !== undefined;
 }
 
 export class Addresses {

@@ -9,7 +9,7 @@ import tls from "node:tls";
 import { delayOf, randomOf, uuidOf } from "./globals.ts";
 import type { AnyFunction, Simulated } from "./patch.ts";
 import { patch, put } from "./patch.ts";
-import { running } from "./runtime.ts";
+import { running } from "./process-actor.ts";
 import { LOOPBACK } from "./addresses.ts";
 import { installAddonGuard } from "./addons.ts";
 import { installEscapes } from "./escapes.ts";

@@ -3,13 +3,15 @@
  * its I/O calls to the process's own `Context`, and records which connections it owns.
  */
 import type { Actor, Address, ConnId, Context, Facts, Millis } from "../../core/actor.ts";
-import type { ProcessHost } from "../backend/backend.ts";
 import type { Addresses } from "./addresses.ts";
-import { running } from "./runtime.ts";
+import { RUNNING } from "./context.ts";
+
+/** The host of the process, which knows the address to dial. */
+type Dialer = { addressOf(address: Address): Address };
 
 export class ChildActor implements Context {
   readonly actor: Actor;
-  readonly #host: ProcessHost;
+  readonly #host: Dialer;
   readonly #owners: Map<ConnId, ChildActor>;
   readonly #names: Addresses;
   readonly #sent: (conn: ConnId, to: Address, bytes: Uint8Array) => void;
@@ -19,7 +21,7 @@ export class ChildActor implements Context {
 
   constructor(
     actor: Actor,
-    host: ProcessHost,
+    host: Dialer,
     owners: Map<ConnId, ChildActor>,
     names: Addresses,
     sent: (conn: ConnId, to: Address, bytes: Uint8Array) => void,
@@ -51,7 +53,7 @@ export class ChildActor implements Context {
     const to = this.#names.addressOf(address);
     // A socket's address of a process has a suffix after the port.
     if (this.#names.isProcess(to.replace(/:\d+$/, "")))
-      running()?.warn(
+      RUNNING.getStore()?.warn(
         `The kit's connect cannot reach ${to}: it reaches a process only if hosts names one that has started. Use connect from "vivarium".`,
       );
     const conn = this.#outer.connect(this.#host.addressOf(to));

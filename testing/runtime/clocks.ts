@@ -1,7 +1,7 @@
 /** The less common ways to read a clock: `Intl`, `Temporal`, performance marks and the machine's uptime. */
 import os from "node:os";
 import { patch, wrap } from "./patch.ts";
-import { running } from "./runtime.ts";
+import { running } from "./process-actor.ts";
 
 interface Temporal {
   readonly Now: { timeZoneId(): string };

@@ -8,7 +8,8 @@ import { NotSimulatedError } from "../violation.ts";
 import { put, wrap } from "./patch.ts";
 import { callers } from "./platform.ts";
 import type { ProcessActor } from "./process-actor.ts";
-import { outOfSimulation, running } from "./runtime.ts";
+import { outOfSimulation } from "./runtime.ts";
+import { running } from "./process-actor.ts";
 
 const STUB = "replace it with a stub in the test";
 

@@ -8,7 +8,7 @@ import { pipeline } from "node:stream";
 import { SHARED_MODULE } from "../violation.ts";
 import { wrapIfPresent } from "./patch.ts";
 import type { ProcessActor } from "./process-actor.ts";
-import { running } from "./runtime.ts";
+import { running } from "./process-actor.ts";
 
 interface DispatchOptions {
   readonly origin: string;

@@ -10,8 +10,9 @@ import { fileURLToPath } from "node:url";
 import { closerOf, currentDescriptor } from "./descriptors.ts";
 import type { FileUse } from "./file-history.ts";
 import { callers, isOwnFile } from "./platform.ts";
-import type { ProcessActor } from "./process-actor.ts";
 import { bound, outOfSimulation } from "./runtime.ts";
+import type { RunningProcess } from "./context.ts";
+import type { Passed } from "./points.ts";
 
 const words = (list: string): ReadonlySet<string> => new Set(list.split(" "));
 /** Calls whose first argument is the file that they use. */
@@ -32,15 +33,25 @@ const INTERRUPTS_MAX = 100;
 /** What a file call throws in a process that is dead, so that the code after it does not run. */
 class ProcessKilled extends Error {}
 
+/** The process that makes the calls. */
+interface Owner extends RunningProcess {
+  readonly runId: object;
+  readonly isOver: boolean;
+  isInterrupted: boolean;
+  log(text: string): void;
+  passes(passed: Passed): boolean;
+  usesFile(file: string, use: FileUse, isListing: boolean): void;
+}
+
 export class Files {
-  readonly #process: ProcessActor;
+  readonly #process: Owner;
   readonly #open = new Map<number | FileHandle, { readonly file: string; readonly close: () => void }>();
   /** The number of calls on Node's thread pool. Their descriptors must stay open. */
   #running = 0;
   #hasEnded = false;
   #interrupts = 0;
 
-  constructor(process: ProcessActor) {
+  constructor(process: Owner) {
     this.#process = process;
   }
 

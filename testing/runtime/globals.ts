@@ -3,9 +3,9 @@ import timersPromises from "node:timers/promises";
 import { promisify } from "node:util";
 import { SHARED_MODULE } from "../violation.ts";
 import { callers, isUserSite, userLine } from "./platform.ts";
-import { bound, running } from "./runtime.ts";
+import { bound } from "./runtime.ts";
 import type { ProcessActor } from "./process-actor.ts";
-import { TIMEOUT_MIN } from "./process-actor.ts";
+import { running, TIMEOUT_MIN } from "./process-actor.ts";
 
 type Callback = (...args: unknown[]) => void;
 type AnyFunction = (...args: never[]) => unknown;

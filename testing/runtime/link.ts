@@ -4,7 +4,7 @@
  */
 import type { Actor, Address, CloseCause, ConnId, Context } from "../../core/actor.ts";
 import { QUEUED_HIGH_WATER } from "../../core/outbox.ts";
-import type { ProcessActor } from "./process-actor.ts";
+import type { ClientHost } from "../../core/client/zookeeper.ts";
 
 export interface Link {
   /** Calls `flushed` once the network has room for more. */
@@ -29,8 +29,14 @@ export function serviceAddress(host: string, port: number, via: "network" | "loo
   return `${host}:${port}/${via}` as Address;
 }
 
+/** The process that a link belongs to. */
+interface Owner {
+  later(callback: () => void): void;
+  launch(actor: Actor, accepted?: ConnId): ClientHost;
+}
+
 /** Dials an address, or adopts a connection that the host has accepted. */
-export function hostLink(process: ProcessActor, target: Address | ConnId, events: LinkEvents): Link {
+export function hostLink(process: Owner, target: Address | ConnId, events: LinkEvents): Link {
   let conn = typeof target === "string" ? undefined : target;
   let flushed: (() => void) | undefined;
   const drained = (): void => {

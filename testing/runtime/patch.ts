@@ -1,5 +1,5 @@
 /** Replaces functions of the platform for simulated processes only. */
-import { running } from "./runtime.ts";
+import { running } from "./process-actor.ts";
 import type { ProcessActor } from "./process-actor.ts";
 
 export type AnyFunction = (...args: never[]) => unknown;

@@ -10,21 +10,50 @@ import type { Millis, Port } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { ClientHost } from "../../core/client/zookeeper.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
-import type { ProcessHost } from "../backend/backend.ts";
 import { isFinal } from "../../core/client/events.ts";
 import { ChildActor } from "./child-actor.ts";
-import type { Acceptor } from "./link.ts";
+import type { Acceptor, Link, LinkEvents } from "./link.ts";
 import { hostLink } from "./link.ts";
 import type { FileUse } from "./file-history.ts";
 import { Files } from "./files.ts";
 import { userLine } from "./platform.ts";
 import type { Passed } from "./points.ts";
 import { ZooKeeperCalls } from "./zookeeper-calls.ts";
-import { outOfSimulation, running } from "./runtime.ts";
+import { outOfSimulation } from "./runtime.ts";
 import type { Addresses } from "./addresses.ts";
 import { Sessions } from "../sessions.ts";
 import { describeError, isAssertion, isBug, NotSimulatedError, ProcessExit, SHARED_CLIENT } from "../violation.ts";
 import type { Runtime } from "./runtime.ts";
+import { RUNNING } from "./context.ts";
+import type { Micros } from "../../sim/base/time.ts";
+
+/** The host that runs one process of the code under test. It survives the process's restarts. */
+export interface ProcessHost {
+  readonly name: string;
+  /** Milliseconds on a clock that never jumps. */
+  readonly now: Millis;
+  /** Its wall clock, in milliseconds since 1970. */
+  readonly wall: Millis;
+  /** The host is paused or slowed, so its events are delayed. */
+  readonly paused: boolean;
+  /** The host is paused, and not only slowed. */
+  readonly stopped: boolean;
+  /** When its last pause ended, on the backend's clock; -Infinity if it was never paused. */
+  readonly resumedAt: Micros;
+  /** See `BackendOptions.earlierTcp`. */
+  readonly earlierTcp?: boolean;
+  /** Translates `host:port` of the test's network to the address that this host dials. */
+  addressOf(address: Address): Address;
+  /** Whether packets currently get to the address and back. */
+  answers(address: Address): boolean;
+  /** Passes connections for `address` to the process's acceptor, until the returned function is called. */
+  listen(process: ProcessActor, address: Address): () => void;
+  dial(process: ProcessActor, address: Address, events: LinkEvents): Link;
+  /** Whether `actor` is the one currently running on it. */
+  runs(actor: Actor): boolean;
+  /** Runs `event` as an event of the host's actor. */
+  run(event: (cx: Context) => void): void;
+}
 
 /** More clock readings than this at one instant mean a busy-wait loop. */
 const READINGS_MAX = 3_000_000;
@@ -100,7 +129,7 @@ export class ProcessActor implements Actor {
   #lastIo: Millis = 0;
   /** The listeners on its `process` object. */
   readonly events: EventEmitter = new EventEmitter();
-  readonly #runtime: Runtime;
+  readonly #runtime: Runtime<ProcessActor>;
   readonly #onStarted: () => void;
   readonly #children: Set<ChildActor> = new Set();
   readonly #owners: Map<ConnId, ChildActor> = new Map();
@@ -110,7 +139,7 @@ export class ProcessActor implements Actor {
   #readings = 0;
   #lastReading: Millis = -1;
 
-  constructor(host: ProcessHost, prng: Prng, runtime: Runtime, onStarted: () => void) {
+  constructor(host: ProcessHost, prng: Prng, runtime: Runtime<ProcessActor>, onStarted: () => void) {
     this.name = host.name;
     this.host = host;
     this.pid = runtime.nextPid();
@@ -140,7 +169,7 @@ export class ProcessActor implements Actor {
   get isFrozen(): boolean {
     return !this.isOver && (!this.alive || this.isPaused) && this.now > this.#frozenAt;
   }
-  belongsTo(runtime: Runtime): boolean {
+  belongsTo(runtime: Runtime<ProcessActor>): boolean {
     return runtime === this.#runtime;
   }
   notePause(): void {
@@ -427,4 +456,9 @@ export class ProcessActor implements Actor {
     this.#runtime.touched(this);
     this.#runtime.as(this, () => f(child.with(cx)));
   }
+}
+
+/** The process whose code is running; undefined outside of simulations. */
+export function running(): ProcessActor | undefined {
+  return RUNNING.getStore() as ProcessActor | undefined;
 }

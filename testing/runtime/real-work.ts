@@ -5,7 +5,8 @@
 import { createHook } from "node:async_hooks";
 import { callers, isOwnFile, userCaller, userLine } from "./platform.ts";
 import type { ProcessActor } from "./process-actor.ts";
-import { isDateForeign, running } from "./runtime.ts";
+import { isDateForeign } from "./runtime.ts";
+import { running } from "./process-actor.ts";
 
 /** Node's async resource types, in words. */
 const KINDS: Readonly<Record<string, string>> = {

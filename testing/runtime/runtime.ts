@@ -1,18 +1,17 @@
 /**
  * Runs the code of simulated processes between the events of the simulator, one task at a time, each followed by its
- * microtasks. Node's async context tells which simulated process is running.
+ * microtasks.
  */
-import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
+import { AsyncResource } from "node:async_hooks";
 import { NotSimulatedError } from "../violation.ts";
 import type { Addresses } from "./addresses.ts";
 import { PendingImports } from "./pending-imports.ts";
-import type { ProcessActor } from "./process-actor.ts";
 import type { FileHistory } from "./file-history.ts";
 import type { Passed } from "./points.ts";
 import type { TrafficListener } from "../../sim/timeline/traffic-log.ts";
+import type { RunningProcess } from "./context.ts";
+import { RUNNING } from "./context.ts";
 
-/** The process whose code is running; undefined outside of simulations. */
-const RUNNING: AsyncLocalStorage<ProcessActor | undefined> = new AsyncLocalStorage();
 /** Above Linux's highest pid, so that a simulated pid never names a real process. */
 const PID_MAX = 2 ** 22;
 const realImmediate: typeof setImmediate = setImmediate;
@@ -23,14 +22,10 @@ const IO_TIMEOUT = 30_000;
 const NATIVE_TURNS = 3;
 const realNextTick: typeof process.nextTick = process.nextTick.bind(process);
 
-export function running(): ProcessActor | undefined {
-  return RUNNING.getStore();
-}
-
 /** Whether something, such as fake timers, has replaced the test kit's `Date`. */
 export function isDateForeign(): boolean {
   const wall = -1;
-  return RUNNING.run({ readClock: () => wall } as unknown as ProcessActor, () => Date.now() !== wall);
+  return RUNNING.run({ readClock: () => wall } as unknown as RunningProcess, () => Date.now() !== wall);
 }
 
 /** Runs `body` with the real timers, sockets and randomness. */
@@ -58,31 +53,31 @@ export function leaveSimulation(): void {
 }
 
 interface Task {
-  readonly process: ProcessActor;
+  readonly process: RunningProcess;
   readonly run: () => void;
 }
 
 interface Io {
-  readonly process: ProcessActor;
+  readonly process: RunningProcess;
   readonly name: string;
   /** Resolves with the callback that delivers the result. */
   readonly start: () => Promise<() => void>;
 }
 
-export class Runtime {
+export class Runtime<Process extends RunningProcess> {
   /** Identifies the run without keeping it in memory. */
   readonly id: object = {};
   readonly #io: Io[] = [];
   readonly #imports = new PendingImports();
-  onListen: (process: ProcessActor) => void = () => {};
+  onListen: (process: Process) => void = () => {};
   onWarning: (text: string) => void = () => {};
   onLog: (process: string, text: string) => void = () => {};
-  onStop: (process: ProcessActor) => void = () => {};
+  onStop: (process: Process) => void = () => {};
   onSignal: (pid: number, signal: string | number) => boolean = () => false;
   /** Called where a fault can be injected, such as at a reply. True if the data that has just arrived is lost. */
-  onPoint: (process: ProcessActor, passed: Passed) => boolean = () => false;
-  /** See {@link ProcessActor.noteTimer}. */
-  onTimer: (process: ProcessActor, delay: number) => (() => void) | undefined = () => undefined;
+  onPoint: (process: Process, passed: Passed) => boolean = () => false;
+  /** See `Process.noteTimer`. */
+  onTimer: (process: Process, delay: number) => (() => void) | undefined = () => undefined;
   /** Console output. Returns true if it must not be printed. */
   onOutput: (process: string, text: string) => boolean = () => false;
   /** The files that the test's earlier runs wrote. */
@@ -104,7 +99,7 @@ export class Runtime {
   /** The run has ended; late callbacks have no effect. */
   over = false;
   readonly names: Addresses;
-  onError: (process: ProcessActor, error: unknown) => void = () => {};
+  onError: (process: Process, error: unknown) => void = () => {};
 
   constructor(names: Addresses) {
     this.names = names;
@@ -118,12 +113,12 @@ export class Runtime {
     return this.#hasHandledEvent || this.#tasks.length > 0 || this.#io.length > 0;
   }
 
-  touched(process: ProcessActor): void {
+  touched(process: Process): void {
     this.ran.add(process.name);
     this.#hasHandledEvent = true;
     this.onBusy();
   }
-  later(process: ProcessActor, run: () => void): void {
+  later(process: Process, run: () => void): void {
     this.#tasks.push({ process, run });
     this.onBusy();
   }
@@ -134,11 +129,11 @@ export class Runtime {
   nextPid(): number {
     return ++this.#pid;
   }
-  as<T>(process: ProcessActor, body: () => T): T {
+  as<T>(process: RunningProcess, body: () => T): T {
     return RUNNING.run(process, body);
   }
 
-  observe<T>(process: ProcessActor, callback: () => T): T {
+  observe<T>(process: Process, callback: () => T): T {
     const { isObserving } = this;
     this.isObserving = true;
     try {

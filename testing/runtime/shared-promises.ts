@@ -5,7 +5,7 @@
 import { promiseHooks } from "node:v8";
 import { userLine } from "./platform.ts";
 import type { ProcessActor } from "./process-actor.ts";
-import { running } from "./runtime.ts";
+import { running } from "./process-actor.ts";
 
 const ADVICE = "Let processes communicate through ZooKeeper, the network or files, and share only plain data";
 

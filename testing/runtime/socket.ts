@@ -4,7 +4,7 @@ import type { LookupAddress, LookupOptions } from "node:dns";
 import { isIP } from "node:net";
 import { Duplex } from "node:stream";
 import type { Address, CloseCause, Millis } from "../../core/actor.ts";
-import { running } from "./runtime.ts";
+import { running } from "./process-actor.ts";
 import { isLoopback, LOOPBACK } from "./addresses.ts";
 import { refuse } from "./escapes.ts";
 import { Exchanges } from "./exchanges.ts";

@@ -1,7 +1,8 @@
 /** Routes uncaught exceptions and unhandled rejections to the simulated process that caused them. */
 import type { EventEmitter } from "node:events";
 import { realProcess } from "./platform.ts";
-import { leaveSimulation, running } from "./runtime.ts";
+import { leaveSimulation } from "./runtime.ts";
+import { running } from "./process-actor.ts";
 
 type Listener = (error: unknown, ...rest: unknown[]) => void;
 

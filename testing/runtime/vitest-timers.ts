@@ -1,5 +1,5 @@
 /** vitest keeps the real timers for `vi.waitFor`, `vi.waitUntil` and `expect.poll`. In a process they become the simulated ones. */
-import { running } from "./runtime.ts";
+import { running } from "./process-actor.ts";
 
 type Timers = Record<string, (...args: unknown[]) => unknown>;
 

@@ -9,7 +9,7 @@
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { PendingTimer, Timing } from "../timing.ts";
-import type { ProcessPoint, Span } from "./schedule.ts";
+import type { ProcessPoint, Span } from "./run-search.ts";
 
 /** The most that is added to the default period. */
 export const GROWTH_MAX: Millis = 65_000;

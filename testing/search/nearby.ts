@@ -7,8 +7,9 @@ import { pick } from "../../sim/base/random.ts";
 import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
 import { CLIENT_FAULTS } from "../faults.ts";
 import type { SavedRun } from "../report/saved-run.ts";
-import type { Outcome, RunPlan } from "../run.ts";
-import type { ProcessPoint, RunSearch } from "./schedule.ts";
+import type { Outcome } from "../run.ts";
+import type { RunPlan } from "../plan.ts";
+import type { ProcessPoint, RunSearch } from "./run-search.ts";
 import { isDrawn } from "./schedule.ts";
 
 type Schedule = readonly ScheduledFault[];

@@ -6,9 +6,10 @@
 import type { Millis } from "../../core/actor.ts";
 import { isolate } from "../../sim/faults/records.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
-import type { Outcome, RunPlan } from "../run.ts";
+import type { Outcome } from "../run.ts";
+import type { RunPlan } from "../plan.ts";
 import { GROWTH_MAX, KEEP_ALIVE } from "./horizon.ts";
-import type { Timeout } from "./timeouts.ts";
+import type { Timeout } from "../timing.ts";
 
 interface Outage {
   readonly timeout: Timeout;

@@ -6,7 +6,7 @@ import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { longestDelayAt } from "./point-faults.ts";
-import type { ProcessPoint } from "./schedule.ts";
+import type { ProcessPoint } from "./run-search.ts";
 
 export interface Race {
   /** The reply or event after which the process is delayed. */

@@ -10,7 +10,8 @@ import type { CallPoint } from "../../sim/faults/when.ts";
 import type { Coverage } from "../../sim/search/coverage.ts";
 import type { RunState } from "../../sim/search/online-planner.ts";
 import { OnlinePlanner } from "../../sim/search/online-planner.ts";
-import type { Outcome, RunPlan } from "../run.ts";
+import type { Outcome } from "../run.ts";
+import type { RunPlan } from "../plan.ts";
 import type { Delayer } from "./delays.ts";
 import { Delays } from "./delays.ts";
 import type { Placement } from "./exhaustive.ts";
@@ -20,7 +21,7 @@ import { Outages } from "./outages.ts";
 import { keepsSession } from "./point-faults.ts";
 import type { Race } from "./races.ts";
 import { findRaces, RaceQueue } from "./races.ts";
-import type { ProcessPoint, RunSearch } from "./schedule.ts";
+import type { ProcessPoint, RunSearch } from "./run-search.ts";
 
 /** What distinguishes a run from the others of its test. */
 export type NextRun = Pick<RunPlan, "seed" | "search" | "faults" | "drawn" | "learnedPeriod">;

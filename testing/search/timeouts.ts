@@ -8,20 +8,10 @@ import type { Fault } from "../../sim/faults/table.ts";
 import type { CallPoint } from "../../sim/faults/when.ts";
 import type { Passed } from "../runtime/points.ts";
 import { kindOfText } from "../runtime/points.ts";
-import type { Runner } from "../runner.ts";
+import type { Timeout } from "../timing.ts";
+import type { RunView } from "../run-view.ts";
+import type { RunCoverage } from "../coverage.ts";
 
-export interface Timeout {
-  readonly when: CallPoint;
-  readonly role: string;
-  readonly delay: Millis;
-  /** The world's time when it was set. */
-  readonly at: Millis;
-  readonly isAfterFault: boolean;
-  /** The call that it limits; empty if it was only cancelled. */
-  readonly call: string;
-  /** The hosts that its process waits for. */
-  readonly peers: readonly string[];
-}
 type NewTimer = Omit<Timeout, "call" | "peers">;
 
 const TIMER = /^timer of \d+ ms$/;
@@ -35,15 +25,17 @@ export function isTimerPoint({ passes }: CallPoint): boolean {
   return TIMER.test(passes);
 }
 
+type Run = RunView & { readonly coverage: RunCoverage };
+
 export class Timeouts {
-  readonly #runner: Runner;
+  readonly #runner: Run;
   readonly #counts = new Map<string, number>();
   /** By process, the timers that it has set since its last call. */
   readonly #unmatched = new Map<string, Set<NewTimer>>();
   #waiting: { readonly when: CallPoint; readonly fault: Fault }[] = [];
   #outageUntil: Millis = 0;
 
-  constructor(runner: Runner) {
+  constructor(runner: Run) {
     this.#runner = runner;
   }
 

@@ -9,7 +9,8 @@ import { SERVER_ROLES, serversInRole } from "../../sim/faults/roles.ts";
 import type { CallPoint } from "../../sim/faults/when.ts";
 import type { Passed } from "../runtime/points.ts";
 import { kindOfText } from "../runtime/points.ts";
-import type { Runner } from "../runner.ts";
+import type { RunView } from "../run-view.ts";
+import type { RunCoverage } from "../coverage.ts";
 
 /** Chooses the faults to inject at a point. `when` is the trigger that identifies the point in a replay. */
 export type Placer = (when: CallPoint, passed: Passed) => readonly Fault[];
@@ -20,14 +21,16 @@ const RECOVERY: Millis = 300;
 /** Bounds the suggestions for a trigger that never fires. */
 const KINDS_MAX = 500;
 
+type Run = RunView & { readonly coverage: RunCoverage };
+
 export class CallTriggers {
-  readonly #runner: Runner;
+  readonly #runner: Run;
   #placedUntil: Millis = 0;
   #placer: Placer | undefined;
   #waiting: { readonly when: CallPoint; readonly fault: Fault; left: number }[] = [];
   readonly #counts = new Map<string, number>();
 
-  constructor(runner: Runner) {
+  constructor(runner: Run) {
     this.#runner = runner;
   }
 

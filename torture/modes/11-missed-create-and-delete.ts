@@ -1,4 +1,5 @@
-import type { Adapter, Session } from "../adapter.ts";
+import type { Adapter } from "../adapter.ts";
+import type { Session } from "../session.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { anyServer, isolate } from "../helpers.ts";

@@ -1,5 +1,6 @@
 import { always } from "../../testing/index.ts";
-import type { Adapter, Session } from "../adapter.ts";
+import type { Adapter } from "../adapter.ts";
+import type { Session } from "../session.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { sessionWith, withConnect } from "../naive-session.ts";

@@ -1,0 +1,13 @@
+/** The options of `vivarium ensemble`. */
+import type { LogLevel } from "../net/logger.ts";
+
+export interface EnsembleOptions {
+  readonly servers: number;
+  readonly observers: number;
+  readonly basePort?: number;
+  readonly dataDir: string;
+  readonly restart?: true;
+  readonly control?: true | number;
+  readonly set: readonly string[];
+  readonly logLevel: LogLevel;
+}
