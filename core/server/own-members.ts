@@ -8,7 +8,8 @@
  *
  * Once an operator has changed the files, no configuration in the data counts that is older than the first epoch in
  * which the server then serves. But the record may lag behind a dynamic file or `.dynamic.next`, and 0.1.0 kept none.
- * In those cases a configuration also counts if it has a member at the same address as the files do.
+ * In those cases a configuration also counts if it has a member at the same address as the files do. Data without a
+ * configuration, such as a member's first snapshot and its logs, gives no reason to doubt a record that lags.
  */
 import type { Context, FileName } from "../actor.ts";
 import { crc32 } from "../base/checksums.ts";
@@ -70,7 +71,8 @@ export class OwnMembers {
     // The ownMembers file may lag behind the dynamic configuration file, and earlier releases did not write it.
     const isServers = own.version > version || (proposed.version > own.version && proposed.version >= version);
     const mayLackRecord = isServers || (since === undefined && wasMember);
-    const isNearby = logged !== undefined && sharesAddress(own, logged);
+    const hasMembers = logged !== undefined && logged.members.size > 0;
+    const isNearby = hasMembers ? sharesAddress(own, logged) : since !== undefined;
     const isUnchanged = checksum === checksumOf(own) && own.version >= version;
     if (!isUnchanged && !(mayLackRecord && isNearby)) this.#since = isEmpty ? 0 : Infinity;
     this.#last = own;

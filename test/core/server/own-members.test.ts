@@ -52,6 +52,16 @@ test.each([
   expect(start(disk, own).counts).toBe(counts);
 });
 
+test.each([undefined, QuorumConfig.EMPTY])(
+  "beside data without a configuration, a record that lags stays valid, and edited files or a first start end it (%#)",
+  (logged) => {
+    const dynamic = members("a b c d", z(1, 4));
+    expect(start(founded(), dynamic, { logged }).counts).toBe(true);
+    expect(start(founded(), members("a b"), { logged }).counts).toBe(false);
+    expect(start(new MemoryDisk(), dynamic, { logged }).counts).toBe(false);
+  },
+);
+
 test("a reconfig in data copied from another ensemble is ignored, and this ensemble's later ones apply", () => {
   const disk = new MemoryDisk();
   expect(start(disk, members("x y z")).counts).toBe(false);

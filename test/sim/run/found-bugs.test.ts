@@ -128,3 +128,8 @@ test("F6: an observer without a log that becomes a voter in the middle of a SNAP
   const { violation, marks } = run("fuzzy-observer-without-log-becomes-a-voter");
   expect([violation, marks.has("SNAP")]).toEqual([undefined, true]);
 });
+
+test("Q2: a member whose record of the members lags behind its files keeps the configuration in a SNAP", () => {
+  const { violation, marks } = run("record-of-members-lags-behind-a-first-snapshot");
+  expect([violation, marks.has("SNAP")]).toEqual([undefined, true]);
+});
