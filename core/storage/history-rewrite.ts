@@ -16,7 +16,6 @@ import { NO_BUGS } from "../mutants.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError } from "./disk-runner.ts";
 import {
-  LINEAGE_FILE,
   LOG_DIRECTORY,
   REWRITE_NOTE,
   SNAPSHOT_DIRECTORY,
@@ -29,7 +28,10 @@ import {
 } from "./files.ts";
 import { logHeader } from "./formats.ts";
 import { markReached, removeMarks } from "./history-marks.ts";
+import type { Identity } from "./identity.ts";
+import { formatIdentity, parseIdentity } from "./identity.ts";
 import { copyLog, FILES_KEPT, keptName, listKept, renameKept, timeForKept } from "./kept-files.ts";
+import { Lineage } from "./lineage-file.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { entriesOf, listHistory } from "./listing.ts";
 import { REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
@@ -44,6 +46,13 @@ export function hasRewriteNote(snapshotDirectory: readonly FileEntry[]): boolean
 
 /** Where all the old files go: among the kept files of this ensemble, or in a `set-aside` directory. */
 type Keeping = "replaced" | "aside";
+
+interface Replacement {
+  readonly how: Keeping;
+  readonly time: Millis;
+  readonly isRepair: boolean;
+  readonly identity: Identity | undefined;
+}
 
 /**
  * Takes everything after `zxid` out of the history, and keeps it as `truncated-*`. Logging must have stopped. A refusal
@@ -109,7 +118,8 @@ export function* resetHistory(io: DiskIo, snapshot: FileName): DiskJob {
 /**
  * Like {@link resetHistory}, but the other files are kept. `snapshot` is complete under its temporary name, because the
  * old history may have a snapshot of the same zxid. `isRepair`: the note is replaced by one that keeps the server from
- * voting until it has caught up.
+ * voting until it has caught up. `identity` is that of the snapshot's ensemble, and replaces the lineage of files that are
+ * set aside. The note has it, because a member that restarts without it may lead, and would then draw another.
  */
 export function* replaceKeeping(
   io: DiskIo,
@@ -117,12 +127,14 @@ export function* replaceKeeping(
   snapshot: FileName,
   how: Keeping,
   isRepair: boolean,
+  identity?: Identity,
 ): DiskJob {
   const time = yield* how === "aside" ? timeForAside(io) : timeForKept(io);
   // The temporary file must be durable first: recovery takes a note without it to mean that the rename is done.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
-  yield* writeNote(io, `${how} ${baseNameOf(snapshot)} ${time}${isRepair ? " repair" : ""}`);
-  yield* finishReplacing(io, config, snapshot, { how, time, isRepair });
+  const ensemble = how === "aside" && identity !== undefined ? `\n${formatIdentity(identity)}` : "";
+  yield* writeNote(io, `${how} ${baseNameOf(snapshot)} ${time}${isRepair ? " repair" : ""}${ensemble}`);
+  yield* finishReplacing(io, config, snapshot, { how, time, isRepair, identity });
 }
 
 /** The snapshot gets its name before the other files move, so that the directory always holds a history. */
@@ -130,7 +142,7 @@ function* finishReplacing(
   io: DiskIo,
   { description }: ServerConfig,
   snapshot: FileName,
-  { how, time, isRepair }: { readonly how: Keeping; readonly time: Millis; readonly isRepair: boolean },
+  { how, time, isRepair, identity }: Replacement,
 ): DiskJob {
   // 0.3.0 may have begun the set under another name.
   const kind = (yield* listKept(io)).find((set) => set.time === time)?.kind ?? "truncated";
@@ -147,7 +159,7 @@ function* finishReplacing(
   }
   yield* removeMarks(io);
   const others = namesOf(yield* allBut(io, snapshot));
-  if (how === "aside") yield* io.remove([LINEAGE_FILE]);
+  if (how === "aside") yield* Lineage.replace(io, identity);
   yield* keep(others);
   if (how === "aside") yield* logSetAside(io, description, time);
   else io.cx.facts.log("warn", FILES_KEPT, { names: `${kind}-${time}-*` });
@@ -184,18 +196,22 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   if (typeof text === "object") throw new StorageError(text.error, "io");
   // Releases before 0.4.0 also wrote "repair receiving".
   if (text === REPAIR_REQUESTED || text === "repair receiving") throw new UnfinishedRepair();
+  const identity = parseIdentity(text ?? "");
+  const change = identity === undefined ? text : text!.replace(`\n${formatIdentity(identity)}`, "");
   const [, kind, subject = "", when, repair] =
-    /^(keep|restore|truncate|aside|replaced) ([^ ]*)(?: (-?\d+)( repair)?)?$/.exec(text ?? "") ?? [];
+    /^(keep|restore|truncate|aside|replaced) ([^ ]*)(?: (-?\d+)( repair)?)?$/.exec(change ?? "") ?? [];
   const zxid = kind === "truncate" ? parseZxidHex(subject) : undefined;
   const keeps = kind === "aside" || kind === "replaced";
   if (kind === undefined || (kind === "truncate" ? zxid === undefined : keeps !== (when !== undefined)))
     throw new StorageError("it cannot be understood");
   io.cx.facts.mark?.("rewriteResumed");
-  io.cx.facts.log("warn", "finishing a change to the history that was interrupted", { change: text });
+  io.cx.facts.log("warn", "finishing a change to the history that was interrupted", { change });
   const snapshot = fileIn(SNAPSHOT_DIRECTORY, subject);
   if (kind === "restore") return yield* keepRestored(io, snapshot);
-  if (keeps)
-    return yield* finishReplacing(io, config, snapshot, { how: kind, time: Number(when), isRepair: Boolean(repair) });
+  if (keeps) {
+    const replacement = { how: kind, time: Number(when), isRepair: Boolean(repair), identity } as const;
+    return yield* finishReplacing(io, config, snapshot, replacement);
+  }
   // After a kill, the note may not be durable yet.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   if (zxid === undefined) return yield* carryOut(io, { ...(yield* allBut(io, snapshot)), cuts: [] }, undefined);

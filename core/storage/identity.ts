@@ -39,7 +39,7 @@ export function identityOf(tree: DataTree): Identity {
   return { id: 0, beganEmpty: false, since: Math.max(0, Math.min(oldest ?? NEVER, rootTime)) };
 }
 
-/** For a leader without one. A crash in the SNAP after a restore loses it, and even an empty backup counts as data. */
+/** For a leader without one. A member may lose it after a restore, and even an empty backup counts as data. */
 export function drawIdentity(prng: Prng, wall: Millis, tree: DataTree): Identity {
   const since = Math.min(identityOf(tree).since, Math.max(0, wall));
   return { id: 1 + prng.below(0xffff_ffff), beganEmpty: !hasData(tree) && tree.restoredAt === 0, since };

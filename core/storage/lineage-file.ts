@@ -83,6 +83,13 @@ export class Lineage implements SharedLineage {
     if ((yield* attempt(lineage.write(io))) instanceof StorageError) yield* io.remove([LINEAGE_FILE]);
   }
 
+  /** Drops the stored lineage of a history that is set aside. The new history is of the ensemble with `identity`. */
+  static *replace(io: DiskIo, identity: Identity | undefined): DiskJob {
+    const lineage = new Lineage();
+    lineage.identity = identity;
+    yield* identity === undefined ? io.remove([LINEAGE_FILE]) : lineage.write(io);
+  }
+
   /** Begins a span: this server writes the txns from `from` on. */
   begin(last: Zxid, from: Zxid, prng: Prng): void {
     invariant(from > last, "a span begins after the history that it continues");

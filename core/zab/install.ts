@@ -96,7 +96,8 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
   }
   function* replaceAndKeep(io: DiskIo, how: "aside" | "replaced"): DiskJob {
     yield* explain("the leader's snapshot", writer.writeTemporary(io, 0));
-    yield* explain("the history cannot be kept", replaceKeeping(io, config, writer.file, how, repair.isNeeded));
+    const replacing = replaceKeeping(io, config, writer.file, how, repair.isNeeded, theirs?.identity);
+    yield* explain("the history cannot be kept", replacing);
     if (how === "aside") stats.count("histories_set_aside");
     // A diverged server with a higher epoch than the leader's (an observer: no leader steps down for it) resets its
     // epochs. If it later became a voter, it would otherwise win elections with any data.

@@ -133,3 +133,8 @@ test("Q2: a member whose record of the members lags behind its files keeps the c
   const { violation, marks } = run("record-of-members-lags-behind-a-first-snapshot");
   expect([violation, marks.has("SNAP")]).toEqual([undefined, true]);
 });
+
+test("H5: a member that loses power while it sets its history aside keeps the identity of its leader's ensemble", () => {
+  const { violation, marks } = run("power-loss-while-a-history-is-set-aside");
+  expect([violation, marks.has("interrupted change of history finished")]).toEqual([undefined, true]);
+});

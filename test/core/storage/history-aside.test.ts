@@ -1,0 +1,39 @@
+import { expect, test } from "vitest";
+import { packZxid } from "../../../core/base/zxid.ts";
+import { LINEAGE_FILE, REWRITE_NOTE, snapshotFileName, temporaryNameOf } from "../../../core/storage/files.ts";
+import { finishRewrite, replaceKeeping } from "../../../core/storage/history-rewrite.ts";
+import { parseLineage } from "../../../core/storage/lineage-file.ts";
+import { ascii } from "../../support/bytes.ts";
+import { runJob } from "../../support/disk-jobs.ts";
+import { SimStorage } from "../../support/sim-storage.ts";
+import { configWith } from "../../support/storage-history.ts";
+
+const SNAPSHOT = snapshotFileName(packZxid(2, 0), "none");
+const IDENTITY = { id: 0xbeef, beganEmpty: true, since: 0x1234 };
+const OLD: readonly [string, Uint8Array][] = [
+  ["data/version-2/snapshot.5", ascii("old")],
+  [LINEAGE_FILE, ascii("version 1\nensemble 1 empty 1\nspan 100000000 0 7\n")],
+  [temporaryNameOf(SNAPSHOT), ascii("new")],
+];
+
+function lineageOn(disk: SimStorage) {
+  const bytes = disk.files().get(LINEAGE_FILE);
+  return bytes && parseLineage(new TextDecoder().decode(bytes));
+}
+
+test.each([IDENTITY, undefined])("set aside: the leader's identity %j replaces the old lineage", (identity) => {
+  const disk = new SimStorage(new Map(OLD));
+  runJob(disk, (io) => replaceKeeping(io, configWith(), SNAPSHOT, "aside", false, identity));
+  expect(lineageOn(disk)).toEqual(identity && { identity, spans: [] });
+});
+
+test.each([
+  ["\nensemble beef empty 1234\n", { identity: IDENTITY, spans: [] }],
+  [" repair\nensemble beef empty 1234\n", { identity: IDENTITY, spans: [] }],
+  ["", undefined],
+])("set aside: a start takes the identity from a note that ends in %j", (end, lineage) => {
+  const disk = new SimStorage(new Map(OLD).set(REWRITE_NOTE, ascii(`aside snapshot.200000000 9${end}`)));
+  runJob(disk, (io) => finishRewrite(io, configWith()));
+  expect(lineageOn(disk)).toEqual(lineage);
+  expect([disk.files().has(SNAPSHOT), disk.files().has(REWRITE_NOTE)]).toEqual([true, end.includes("repair")]);
+});
