@@ -2,6 +2,7 @@
  * The steps of an operator's procedure that wait for the servers. They check that acknowledged writes are kept
  * (`keeps`), and that the procedure does not get stuck (invariant H5). "The command" is `vivarium data accept-loss`.
  */
+import { Prng } from "../../../core/base/prng.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import {
   ACCEPT_LOSS_ANSWER,
@@ -45,12 +46,18 @@ function commandIn({ kind, reason, command }: Waiting, run: ProcedureRun, step: 
   // The operator follows the advice to let a server be heard first, if it is one of those that run.
   const unheard = UNHEARD.exec(reason)?.[1]!.split(", ") ?? [];
   if (unheard.some((id) => servers.includes(nameOf(Number(id))))) return undefined;
-  // Beside a seeded member the reason offers its data first, and then the others'. Even seeds take the second offer, so
-  // that both are run. Drawing here would consume randomness at every poll.
-  if (isChoice(reason) && keeps === undefined && run.scenario.seed % 2 === 0)
+  // Beside a seeded member the reason offers its data first, and then the others'. Half of the seeds take the second
+  // offer. The run's generator would give another answer at every poll.
+  if (isChoice(reason) && keeps === undefined && new Prng(run.scenario.seed).fork("side").chance(1, 2))
     return COMMAND.exec(reason.split(GO_ON_FROM).at(-1)!)?.[0];
   const offer = (COMMAND.exec(command) ?? COMMAND.exec(reason))?.[0];
   return offer?.includes(ANOTHER_DATA_DIR) === true ? undefined : offer;
+}
+
+/** The server whose data `reason` offers to go on from with `command`. */
+function offeredBy(run: ProcedureRun, server: string, reason: string, command: string): string {
+  const offer = reason.split(GO_ON_FROM).find((one) => COMMAND.exec(one)?.[0] === command)!;
+  return run.deployment.nameOf(Number(/\d+/.exec(offer)![0]), server);
 }
 
 function runCommand(run: ProcedureRun, server: string, command: string, reason: string): void {
@@ -78,11 +85,12 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
   const { deployment, histories } = run;
   const { servers, keeps } = step;
   let best = keeps === "best" || keeps === "oldest" ? histories.bestCopy(servers, keeps === "oldest") : [];
+  let chosen: readonly string[] | undefined;
   const withLeader = servers.length > 1 || keeps !== undefined;
   const isSettled = (): boolean => deployment.settledTrees(servers, withLeader) !== undefined;
   // A fault may undo a command, so the operator repeats it once when all faults have healed. A member that had not
   // joined the others when two ensembles were chosen between needs a command of its own.
-  const commands = { loss: 0, ensemble: 0, duringFaults: false, hasChosen: false, last: -Infinity };
+  const commands = { loss: 0, ensemble: 0, duringFaults: false, last: -Infinity };
   // A command that its server refuses was out of date, and has changed nothing.
   const refusals = (): number => Math.min(1, servers.filter((server) => hasRefused(run, server)).length);
   const mayRun = (kind: Waiting["kind"]): boolean =>
@@ -101,8 +109,8 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
     const candidates = asking();
     const [server, { kind, reason }, command] = candidates[run.world.fork("accept-loss").below(candidates.length)]!;
     for (const each of servers) run.readDisk(each);
-    commands.hasChosen ||= kind === "ensemble" || isChoice(reason);
-    if (keeps !== "oldest" && !commands.hasChosen) best = histories.bestCopy(servers);
+    if (isChoice(reason)) chosen = histories.bestCopy([offeredBy(run, server, reason, command)]);
+    if (keeps !== "oldest" && chosen === undefined) best = histories.bestCopy(servers);
     if (run.isHealed || run.scenario.faults.length === 0) commands[kind === "ensemble" ? kind : "loss"]++;
     else commands.duringFaults = true;
     commands.last = run.now;
@@ -118,7 +126,7 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
   const all = [...histories.acknowledged].flatMap(([write, server]) =>
     keeps === "all" && deployment.isClone(server) === deployment.isClone(first) ? [write] : [],
   );
-  histories.checkServed(trees.get(first)!, [...best, ...all], first);
+  histories.checkServed(trees.get(first)!, [...best, ...(chosen ?? []), ...all], first);
   for (const [server, tree] of trees) histories.checkKept(server, tree);
 }
 

@@ -263,9 +263,24 @@ test("old volumes without an identity can be chosen beside a backup of a later e
     return { ...rest, standing: { ...standing, ensemble: { ...standing.ensemble, id: 0, beganEmpty: false } } };
   })();
   const steps: ProcedureStep[] = [...SEEDED_WAITS, { op: "awaitLeader", servers: ALL, acceptLoss: true }];
-  // With an even seed, the operator chooses the old volumes.
-  const lines = logOf(scenario({ seed: 2, procedure: { kind: "test", steps } }));
+  // With this seed, the operator chooses the old volumes.
+  const lines = logOf(scenario({ seed: 0, procedure: { kind: "test", steps } }));
   expect(hostsThat(lines, "set aside transactions")).toEqual(OLD);
+});
+
+test("H4: an ensemble that goes on from the old volumes although the operator has named the backup is reported", () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  const steps: ProcedureStep[] = [...SEEDED_WAITS, { op: "awaitLeader", servers: ALL, acceptLoss: true }];
+  const given = scenario({ seed: 1, procedure: { kind: "test", steps } });
+  expect(hostsThat(logOf(given), "set aside transactions")).toEqual(OTHERS);
+  let acceptedId = 0;
+  around(Peer, "report", (report) => {
+    const { standing, ...rest } = report();
+    acceptedId = standing.ensemble.id || acceptedId;
+    const misread = { acceptsLossAfter: 1, ensemble: { ...standing.ensemble, acceptedId } };
+    return { ...rest, standing: { ...standing, ...(standing.acceptsLossAfter >= 0 && misread) } };
+  })();
+  expect(runScenario(given).violation?.invariant).toBe("H4");
 });
 
 test("a backup of a later epoch on one member does not stop voters that have served", () => {
