@@ -157,20 +157,34 @@ function readReport(r: Reader): MemberReport | undefined {
   if (r.remaining < REPORT_BYTES_MIN || r.int() !== REPORT_MARK) return undefined;
   const [acceptedEpoch, currentEpoch, count] = [r.int(), r.int(), r.int()];
   if (acceptedEpoch < 0 || currentEpoch < 0 || count < 0 || count * 8 > r.remaining) return undefined;
-  const report = { acceptedEpoch, currentEpoch, joined: Array.from({ length: count }, () => r.long()) };
+  // Objects are completed in place, because V8 makes a slow object of each spread here.
+  const report: Writable<MemberReport> = { acceptedEpoch, currentEpoch, joined: readEach(count, () => r.long()) };
   if (r.remaining < STANDING_BYTES) return report;
-  const flags = { lacksHistory: r.boolean(), isOther: r.boolean(), recoversUnattended: r.boolean() };
-  const standing = { ...flags, lastZxid: r.zxid(), acceptsLossAfter: r.zxid(), servedSpanId: r.int() >>> 0 };
+  const standing: Writable<Standing> = {
+    lacksHistory: r.boolean(),
+    isOther: r.boolean(),
+    recoversUnattended: r.boolean(),
+    lastZxid: r.zxid(),
+    acceptsLossAfter: r.zxid(),
+    servedSpanId: r.int() >>> 0,
+  };
   if (standing.lastZxid < 0 || !Number.isSafeInteger(standing.lastZxid)) return report;
-  if (r.remaining < ENSEMBLE_BYTES) return { ...report, standing };
+  report.standing = standing;
+  if (r.remaining < ENSEMBLE_BYTES) return report;
   const [id, acceptedId, since] = [r.int() >>> 0, r.int() >>> 0, r.zxid()];
   const [beganEmpty, hasData, spans] = [r.boolean(), r.boolean(), r.int()];
-  if (!(since >= 0 && since < 2 ** 52) || spans < 0 || spans > Math.min(SPAN_IDS_MAX, r.remaining / 4))
-    return { ...report, standing };
-  const spanIds = Array.from({ length: spans }, () => r.int() >>> 0);
-  const fork = r.remaining > 0 && r.boolean() && { isFork: true };
-  const ensemble = { id, acceptedId, since, beganEmpty, hasData, spanIds, ...fork };
-  return { ...report, standing: { ...standing, ensemble } };
+  if (!(since >= 0 && since < 2 ** 52) || spans < 0 || spans > Math.min(SPAN_IDS_MAX, r.remaining / 4)) return report;
+  const ensemble = { id, acceptedId, since, beganEmpty, hasData, spanIds: readEach(spans, () => r.int() >>> 0) };
+  standing.ensemble = r.remaining > 0 && r.boolean() ? { ...ensemble, isFork: true } : ensemble;
+  return report;
+}
+
+type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
+
+function readEach(count: number, read: () => number): number[] {
+  const values: number[] = [];
+  while (values.length < count) values.push(read());
+  return values;
 }
 
 const V0_BYTES = 28;

@@ -26,9 +26,10 @@ export function ownOrigin(host: Host, life: PeerLifecycle, bugs: Bugs): OwnOrigi
     (host.epochs.current > 0 || host.repair.remains !== undefined) && (identity !== undefined || spans.length > 0);
   const isDamaged = tree.lastProcessedZxid < 0 && (hasJoined || since !== undefined);
   const origin = originOf(identity ?? { ...identityOf(tree), ...(since !== undefined && { since }) }, spans);
-  return { ...origin, ...life.rejoin.fork, hasData: (isDamaged || hasData(tree)) && !bugs.otherHistoryMixed };
+  return Object.assign(origin, life.rejoin.fork, { hasData: (isDamaged || hasData(tree)) && !bugs.otherHistoryMixed });
 }
 
+/** `origin` becomes a part of the report: every election message needs one, and a spread would be slow. */
 export function ownReport(host: Host, life: PeerLifecycle, origin: OwnOrigin): MemberReport {
   const { epochs, lineage, repair } = host;
   const { rejoin, loss, recovered, active } = life;
@@ -41,11 +42,10 @@ export function ownReport(host: Host, life: PeerLifecycle, origin: OwnOrigin): M
     recoversUnattended: host.ensemble.recoverFromBestCopy === true,
     acceptsLossAfter: loss.accepted?.zxid ?? ZXID_NONE,
     servedSpanId: (servesTxns && spanOf(lineage.spans, packZxid(epochs.current, 0))?.id) || 0,
-    ensemble: {
-      ...origin,
+    ensemble: Object.assign(origin, {
       hasData: origin.hasData && !repair.countsAsEmpty,
       acceptedId: loss.accepted?.ensemble ?? 0,
-    },
+    }),
   };
   // A server that has had data and reports epoch 0 has lost its disk, so the others do not count its vote.
   const currentEpoch = Math.max(rejoin.hasAdopted ? epochs.current : 0, repair.countsAsEmpty ? 1 : 0);

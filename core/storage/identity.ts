@@ -50,8 +50,8 @@ export function restoredIdentity({ id, since }: Identity, tree: DataTree): Ident
   return { id, beganEmpty: false, since: Math.min(identityOf(tree).since, since) };
 }
 
-export function originOf(identity: Identity, spans: Spans): Origin {
-  return { ...identity, spanIds: spans.map(({ id }) => id) };
+export function originOf({ id, beganEmpty, since }: Identity, spans: Spans): Origin {
+  return { id, beganEmpty, since, spanIds: spans.map((span) => span.id) };
 }
 
 /**
