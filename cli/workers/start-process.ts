@@ -17,6 +17,13 @@ const STATUS_CONTROL_C_EXIT = 0xc000_013a;
 const ABORT = /^(<--- Last few GCs|FATAL ERROR|# Fatal )/;
 const OUT_OF_MEMORY = /out of memory|invalid size error/;
 
+/**
+ * Most simulated runs end before their objects leave a young generation of this size. The other cores have workers of
+ * their own, so the collector uses no helper threads. A run's time is spread over thousands of functions, and deep
+ * inlining costs the compiler more time than it saves.
+ */
+const V8_FLAGS = ["--max-semi-space-size=32", "--no-parallel-scavenge", "--max-inlined-bytecode-size-cumulative=300"];
+
 /** One of `PARENT_SIGNALS` ended a process that did not ignore it yet. Its task is not at fault. */
 export class InterruptedError extends Error {}
 
@@ -27,7 +34,7 @@ export function startProcess(module: string, hangSeconds: number, onReply: (repl
   // The parent has the debugger's port.
   const flags = process.execArgv.filter((flag) => !flag.startsWith("--inspect"));
   const child = fork(isBuilt ? built : new URL("./process-main.ts", import.meta.url), [module, String(hangSeconds)], {
-    execArgv: isBuilt ? flags : ["--import", import.meta.resolve("tsx")],
+    execArgv: isBuilt ? [...V8_FLAGS, ...flags] : ["--import", import.meta.resolve("tsx")],
     serialization: "advanced",
     stdio: ["ignore", "inherit", "pipe", "ipc"],
   });

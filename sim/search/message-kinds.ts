@@ -8,13 +8,13 @@ const WRITE = /^(create|delete|set)/;
 
 /** `says` is the packet as a line of text. Undefined if no fault trigger can match that line. */
 export function messageKind(says: string, isBetweenServers: boolean): string | undefined {
-  const words = says.split(/[ :,]/, 4);
-  const first = words[0]!;
+  const end = says.search(/[ :,]/);
+  const first = end < 0 ? says : says.slice(0, end);
   if (!FIRST_WORDS.has(first)) return undefined;
   if (isBetweenServers) {
     if (!PACKETS_WITH_OP.includes(first)) return first;
     // A zxid is two words.
-    const op = words[first === "REQUEST" ? 1 : 3]!;
+    const op = says.split(/[ :,]/, 4)[first === "REQUEST" ? 1 : 3]!;
     return SPECIAL.includes(op) ? `${first} ${op}` : first;
   }
   if (SESSION_WORDS.includes(first) || SPECIAL.includes(first)) return first;

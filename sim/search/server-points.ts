@@ -15,6 +15,7 @@ import type { Scenario } from "../scenario/scenario.ts";
 import type { FaultPoint } from "./planner.ts";
 import { messageKind } from "./message-kinds.ts";
 import type { Observer } from "../faults/fact-listener.ts";
+import { DefaultMap } from "../base/default-map.ts";
 
 type Event =
   | { readonly host: string; readonly fact: FactName }
@@ -57,11 +58,19 @@ const FILES = [
 ];
 const ROLES = { following: "follower", leading: "leader", observing: "observer", readonly: "read-only server" };
 const STARTING = "starting server";
+// There are few kinds of point. Each is built once, because a new string would be hashed again at every point.
+const PHRASES = new DefaultMap((state: string) => new DefaultMap((step: string) => `${state}, ${step}`));
+const DISK_STEPS = new DefaultMap(
+  (verb: DiskVerb) => new DefaultMap((file: string) => formatDiskOperation(verb, file)),
+);
+const SENDS = new DefaultMap((message: string) => `sends ${message}`);
+const IS_SENT = new DefaultMap((message: string) => `is sent ${message}`);
 
 export class ServerPoints implements Observer {
   /** All events since the run began, because a trigger's `nth` counts from there. */
   readonly #events: Event[] = [];
   readonly #states = new Map<string, string>();
+  readonly #files = new DefaultMap((name: string) => FILES.find((part) => name.includes(part)) ?? "");
   readonly #scenario: Scenario;
   readonly #world: Simulator;
   readonly #faults: FaultNames;
@@ -111,8 +120,8 @@ export class ServerPoints implements Observer {
 
   onDiskOp(host: string, { verb, name }: DiskRequest): void {
     if (!this.#isOn) return;
-    const file = FILES.find((part) => name.includes(part)) ?? "";
-    this.#pass({ host, disk: verb, name }, host, formatDiskOperation(verb, file), undefined, { verb, name: file });
+    const file = this.#files.of(name);
+    this.#pass({ host, disk: verb, name }, host, DISK_STEPS.of(verb).of(file), undefined, { verb, name: file });
   }
 
   onFault(_fault: Fault, scheduled: Fault): void {
@@ -128,8 +137,8 @@ export class ServerPoints implements Observer {
     const isSent = from.startsWith("server");
     const step = messageKind(says, isSent && to.startsWith("server"));
     if (step === undefined) this.#events.push({ from, to, says });
-    else if (isSent) this.#pass({ from, to, says }, from, `sends ${step}`, to);
-    else this.#pass({ from, to, says }, to, `is sent ${step}`, from);
+    else if (isSent) this.#pass({ from, to, says }, from, SENDS.of(step), to);
+    else this.#pass({ from, to, says }, to, IS_SENT.of(step), from);
   }
 
   #pass(event: Event, server: string, step: string, peer?: string, disk?: ServerPoint["disk"]): void {
@@ -138,7 +147,7 @@ export class ServerPoints implements Observer {
     const index = this.#events.push(event) - 1;
     if (!server.startsWith("server")) return;
     this.#onPoint({
-      kind: `${this.#states.get(server) ?? STARTING}, ${step}`,
+      kind: PHRASES.of(this.#states.get(server) ?? STARTING).of(step),
       faults: disk === undefined || !mayFail(disk) ? this.#faults.elsewhere : this.#faults.atDisk,
       at,
       server,
