@@ -3,6 +3,7 @@ import type { HostObserver } from "../world/host/observer.ts";
 import type { Fault } from "./table.ts";
 import type { FactName } from "./when.ts";
 import { FACT_NAMES } from "./when.ts";
+import { OBSERVER_METHODS } from "../world/host/observer.ts";
 
 /** The numbers of the roles: the election's states, and one for a read-only server. */
 export const ROLE_CODES = { looking: 0, following: 1, leading: 2, observing: 3, readonly: 4 } as const;
@@ -35,9 +36,12 @@ export function methodOf<Name extends FactName>(name: Name): `on${Capitalize<Nam
   return `on${name[0]!.toUpperCase()}${name.slice(1)}` as `on${Capitalize<Name>}`;
 }
 
-/** Adapts a `FactListener`, and returns an observer as it is. */
+/** Adapts a `FactListener`, and returns an observer as it is. Throws a TypeError for anything else. */
 export function observerOf(given: Observer | FactListener): Observer {
-  if (!("fact" in given || "hears" in given)) return given;
+  const has = (names: readonly string[]): boolean => names.some((name) => name in given);
+  if (!has(["fact", "hears"]) && has(["onFault", ...OBSERVER_METHODS])) return given as Observer;
+  if (!has(["fact", "hears", "log", "did", "ended", "struck"]))
+    throw new TypeError(`a listener needs one of the methods onFault, ${OBSERVER_METHODS.join(", ")}`);
   const listener = given as FactListener;
   const observer: Observer = {
     ...(listener.log && { onLog: (host, level, message, fields) => listener.log!(host, level, message, fields) }),
@@ -45,7 +49,7 @@ export function observerOf(given: Observer | FactListener): Observer {
     onExit: (host, power, exit) => listener.ended?.(host, power, exit),
     onFault: (fault, scheduled) => listener.struck?.(fault, scheduled),
   };
-  for (const name of listener.hears ?? FACT_NAMES) {
+  for (const name of "fact" in given ? (listener.hears ?? FACT_NAMES) : []) {
     if (name === "role") observer.onRole = (host, role, epoch) => listener.fact(host, name, ROLE_CODES[role], epoch);
     else if (name === "synced") observer.onSynced = (host, how, at) => listener.fact(host, name, SYNC_CODES[how], at);
     else

@@ -9,7 +9,6 @@ import { resolveRoles, SERVER_ROLES } from "./roles.ts";
 import { Triggers } from "./triggers.ts";
 import type { SimHost } from "../world/host/host.ts";
 import type { Traced } from "../world/kernel/trace.ts";
-import { OBSERVER_METHODS } from "../world/host/observer.ts";
 import type { FactListener, Observer } from "./fact-listener.ts";
 import { observerOf } from "./fact-listener.ts";
 import { World } from "../world/world.ts";
@@ -58,8 +57,6 @@ export class Simulator extends World implements FaultWorld {
   override hear(listener: Observer | FactListener): void {
     const observer = observerOf(listener);
     if (observer.onFault !== undefined) this.#observers.push(observer);
-    else if (!OBSERVER_METHODS.some((method) => method in observer))
-      throw new TypeError(`a listener needs one of the methods onFault, ${OBSERVER_METHODS.join(", ")}`);
     super.hear(observer);
   }
 

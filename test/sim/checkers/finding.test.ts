@@ -41,6 +41,12 @@ test("observers: a FactListener gets the same events as an observer, in numbers"
   expect(facts).toContainEqual(["server3", "committed", 2 ** 32 + 2, 0]);
 });
 
+test("observers: a listener of an earlier release needs no method fact", () => {
+  const lines: string[] = [];
+  runScenario(WRITES, { listeners: [{ log: (_host, _level, message) => void lines.push(message) } as never] });
+  expect(lines).toContain("leading");
+});
+
 test("observers: one without a known method is refused", () => {
   expect(() => new Simulator({ seed: 1, listeners: [{ onComitted() {} } as never] })).toThrow(/onCommitted/);
 });
