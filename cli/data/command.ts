@@ -181,7 +181,10 @@ function configOf(server: string, { logDir }: LogDirOption): ServeConfig {
   const config = requireDataDirectories(configFromSettings(settings));
   // Without its logs a healthy history can look damaged, and a damaged one healthy.
   if (logDir === undefined && historyOf(config).logs.length === 0) {
-    refuse(`${server} holds no transaction log; name the server's zoo.cfg, or give its dataLogDir as --log-dir`);
+    refuse(
+      `${server} holds no transaction log. If the logs are elsewhere, name the server's zoo.cfg, or give its dataLogDir ` +
+        "as --log-dir. If there are no logs, as in a backup of only a snapshot, give the same directory again as --log-dir.",
+    );
   }
   return hasEpochs(config) ? { ...config, server: { ...config.server, ensemble: DEFAULT_ENSEMBLE_CONFIG } } : config;
 }

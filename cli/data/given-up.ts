@@ -56,11 +56,13 @@ export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined
       "The copy is not shown to have this member's history, so all of that may be given up. If the two sides were " +
       "once one ensemble, the writes from before they parted stay."
     );
-  else
+  else {
+    yield `The chosen copy ends at ${hex(copy.zxid)}. This member gives up its later writes, unless the copy has received them since.`;
     yield (
-      `The copy ends at ${hex(copy.zxid)}. This member's later writes are given up, unless that copy has them by now. ` +
-      'If "vivarium status" reports data that has diverged, earlier ones are too: --empty --dry-run lists them all.'
+      'If "vivarium status" says that the data has diverged, this member gives up earlier writes too. ' +
+      "To list all its writes, pass --empty --dry-run in place of --copy."
     );
+  }
   if (logs.length > 0) yield* lines;
   else
     yield `${config.dataLogDir} holds no log. If this member's dataLogDir is another directory, name it with --log-dir.`;

@@ -121,6 +121,17 @@ test("vivarium data with wrong arguments fails, and says what is wrong", () => {
   }
 });
 
+test("verify: a directory without logs is refused, and the advice for a lone snapshot works", () => {
+  const { dataDir, file } = directory();
+  for (const name of fs.readdirSync(path.dirname(file("snapshot.7")))) if (name !== "snapshot.7") fs.rmSync(file(name));
+  const advice = expect.stringContaining("give the same directory again as --log-dir");
+  expect(data(["verify", dataDir])).toEqual({ status: 2, text: advice });
+  expect(data(["verify", dataDir, "--log-dir", dataDir])).toEqual({
+    status: 0,
+    text: expect.stringContaining("Recovery succeeds"),
+  });
+});
+
 test("a zeroed sector in the log is truncated as a torn write only if the machine has rebooted", async () => {
   const { dataDir, overwrite, serve, file } = directory();
   const marker = path.join(dataDir, BOOT_FILE);

@@ -30,6 +30,7 @@ test("an intact member: the writes after the copy, or all if the copy may be ano
   const { site, copyAt } = await stoppedMember();
   expect(shown(site)).toContain("Readable writes after 0x100000015: 0.");
   expect(shown(site, copyAt("0x100000015"))).toContain("Readable writes after 0x100000015: 0.");
+  expect(shown(site, copyAt("0x100000015"))).toMatch(/^The chosen copy ends at .*\nIf "vivarium status" says/);
   const behind = shown(site, copyAt("0x100000003"));
   expect(behind).toMatch(/after 0x100000003: 17, from 0x100000004 \(20.*Z\) to 0x100000014 \(20.*Z\)\./);
   expect(behind.match(/path=\S+/g)).toHaveLength(10);
