@@ -83,6 +83,9 @@ export function listUnstruck(faults: readonly PlannedFault[], coverage: RunCover
   return missed.length === 0 ? undefined : missed.map((fault) => `"${formatFault(fault)}"`).join(" and ");
 }
 
+const POINTS_SHOWN = 12;
+const isReply = (kind: string): boolean => kind.startsWith("reply to ");
+
 /** Describes the saved faults that did not strike in a replay. Undefined if there are none. */
 export function describeUnstruck({ file, saved }: Regression, coverage: RunCoverage): string | undefined {
   const names = listUnstruck(saved.faults, coverage);
@@ -91,8 +94,12 @@ export function describeUnstruck({ file, saved }: Regression, coverage: RunCover
     if (!("passes" in when) || optional === true || coverage.hasStruck(fault)) return [];
     const kinds = coverage.passed.of(when.process);
     if (kinds.has(when.passes)) return [];
-    const near = nearest(when.passes, [...kinds]).map((kind) => JSON.stringify(kind));
-    return near.length === 0 ? [] : [` ${when.process} now passes ${near.join(", ")}.`];
+    const near = nearest(when.passes, [...kinds]);
+    // A fix often replaces the call with one of another name, such as a create with a multi.
+    const shown = near.length > 0 ? near : [...kinds].filter((kind) => isReply(kind) === isReply(when.passes));
+    const names = shown.slice(0, POINTS_SHOWN).map((kind) => JSON.stringify(kind));
+    if (shown.length > POINTS_SHOWN) names.push(`and ${shown.length - POINTS_SHOWN} more`);
+    return names.length === 0 ? [] : [` ${when.process} now passes ${names.join(", ")}.`];
   });
   return `${file} no longer tests what it found: ${names} did not strike.${[...new Set(hints)].join("")} In the file, name the call and the server that the code uses now, or add "optional": true to the fault`;
 }

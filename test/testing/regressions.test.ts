@@ -74,6 +74,18 @@ test("regressions: a fault that no longer strikes fails the test, unless the fil
   expect(await run(marked)).toMatchObject({ runs: 2, faults: 0 });
 });
 
+test("regressions: if no call resembles the saved one, the error lists the calls that the process makes", async () => {
+  const fixed = (world: World) => {
+    world.process("ann", async ({ connect }) => {
+      const zk = await connect();
+      await zk.transaction().create("/queued-exactly-once").commit();
+    });
+  };
+  await expect(simulate({ ...ONCE, servers: 1, regressions: [file] }, fixed)).rejects.toThrow(
+    /ann now passes .*"reply to multi create \/queued-exactly-once"/,
+  );
+});
+
 test("regressions: a missing file and a wrong type are refused", async () => {
   await expect(simulate({ regressions: ["gone.json"] }, buggy)).rejects.toThrow(/cannot read the saved run.*gone.json/);
   await expect(simulate({ regressions: file as never }, buggy)).rejects.toThrow("expected a list of saved runs");
