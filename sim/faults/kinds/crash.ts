@@ -25,7 +25,7 @@ export interface Crash {
 
 export const crash: RealFaultKind<Crash> = {
   kind: "crash",
-  about: "a process is killed or loses `power`; `again`: it crashes once more after so many events",
+  about: "a process is killed; with `power`, its machine loses power too",
   schema: exactly({
     kind: v.literal("crash"),
     host: text,

@@ -16,7 +16,7 @@ export interface CutFrame {
 
 export const cutFrame: FaultKind<CutFrame> = {
   kind: "cutFrame",
-  about: "a connection breaks `lost` bytes before the end of those in flight",
+  about: "a connection breaks, and its last bytes in flight are lost",
   schema: exactly({ kind: v.literal("cutFrame"), from: text, to: text, lost: count, how: oneOf(["reset", "close"]) }),
   example: { kind: "cutFrame", from: "server1", to: "server2", lost: 3, how: "close" },
   traits: { targets: "links", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },

@@ -19,7 +19,7 @@ export interface Partition {
 
 export const partition: RealFaultKind<Partition> = {
   kind: "partition",
-  about: "`groups`, lists of hosts that may overlap, are cut apart; `oneWay`: only from earlier to later ones",
+  about: "hosts in different `groups` cannot reach each other",
   schema: exactly({
     kind: v.literal("partition"),
     groups: v.pipe(v.array(v.array(text)), v.minLength(2, "expected two groups of hosts or more")),
