@@ -37,6 +37,9 @@ test.each([
   ["mutation --only=nowhere", "No file of the server matches"],
   ["mutation --only=^client/", "No file of the server matches"],
   ["mutation --only=(", "Invalid regular expression"],
+  ["mutation --sweep=zab,nowhere", "core has no nowhere"],
+  ["mutation --sweep=zab --size=3", "cannot be used with"],
+  ["mutation --minutes=3", "--minutes needs --sweep or --changed"],
   ["seeds --transcript", "--transcript needs --seed"],
   ["seeds --seed=7 --seeds=100", "cannot be used with"],
 ])("campaign options: refuses %s", async (line, reason) => {
@@ -51,6 +54,7 @@ test.each([
   "differential --without=create,raw check,null paths --subject-config=skipACL=yes",
   "fuzz --frames=20001 --episode=1",
   "mutation --only=storage|zab",
+  "mutation --sweep=zab,core/client/ --minutes=3",
   "seeds --seed=7 --transcript",
 ])("campaign options: accepts %s", async (line) => {
   await expect(parse(line)).resolves.toBeUndefined();

@@ -1,5 +1,6 @@
 /**
- * Mutation testing of the server by the simulator. A first campaign records which seeds reach each mutation, and only
+ * With `--sweep` or `--changed`, see sweep/. Otherwise this is
+ * mutation testing of the server by the simulator. A first campaign records which seeds reach each mutation, and only
  * those are rerun with it. A mutation gets one of these verdicts:
  *
  * - `found`: a seed violates an invariant, or hangs.
@@ -20,24 +21,37 @@ import type { Campaign, Checked } from "../runner.ts";
 import { range, workersOption } from "../runner.ts";
 import { Child } from "./child.ts";
 import { buildSample, serverFiles } from "./sample.ts";
-import type { Result } from "./worker.ts";
+import type { SweepOptions } from "./sweep/command.ts";
+import { runSweep, sweepOptions } from "./sweep/command.ts";
+import type { Result, Task } from "./worker.ts";
 
-type Options = { sample: number; size: number; seeds: number; tries: number; only?: RegExp; workers: number };
+type Options = SweepOptions & { sample: number; size: number; only?: RegExp };
+type Worker = Child<Task, Result>;
+
+/** A seed that hangs or ends its process counts as a violation, as it does for `explore`. */
+const newWorker = (): Worker =>
+  new Child<Task, Result>(new URL("./worker.ts", import.meta.url), (violated) => ({
+    hash: 0,
+    violated,
+    reached: [],
+    reachedAtLoad: [],
+  }));
 
 const VERDICTS = ["found", "missed", "same trace", "not reached"] as const;
 type Verdict = readonly [(typeof VERDICTS)[number], detail: string];
 
 export const campaign: Campaign<Options> = {
-  about: "applies a seeded sample of Stryker's mutations to the server, and runs explore on each",
+  about:
+    "applies a seeded sample of Stryker's mutations to the server, and runs explore on each; or sweeps the guards of core",
   options: (command) =>
-    command
+    sweepOptions(command)
       .option("--sample <seed>", "which sample", whole(0), 1)
       .option("--size <n>", "mutations in it", whole(1), 100)
       .option("--seeds <n>", "seeds of the campaign", whole(1), 600)
       .option("--tries <n>", "run at most so many of the seeds that reach a mutation", whole(1), 600)
       .option("--only <pattern>", "only files of core that match, such as storage|zab", filePattern)
       .addOption(workersOption()),
-  run,
+  run: (options, runner) => (options.sweep || options.changed ? runSweep(options, runner) : run(options)),
 };
 
 function filePattern(text: string): RegExp {
@@ -57,8 +71,8 @@ async function run(options: Options): Promise<Checked> {
   console.log(`sample ${options.sample}: ${mutations.length} of ${population} mutations`);
   if (mutations.length === 0) return { mutations: 0 };
 
-  const children = Array.from({ length: options.workers }, () => new Child());
-  async function forEach<T>(items: readonly T[], work: (item: T, child: Child) => Promise<unknown>): Promise<void> {
+  const children = Array.from({ length: options.workers }, newWorker);
+  async function forEach<T>(items: readonly T[], work: (item: T, child: Worker) => Promise<unknown>): Promise<void> {
     const queue = items.values();
     await Promise.all(
       children.map(async (child) => {
@@ -85,13 +99,13 @@ async function run(options: Options): Promise<Checked> {
     return seed;
   });
 
-  async function judge(mutation: string, shared: Child): Promise<Verdict> {
+  async function judge(mutation: string, shared: Worker): Promise<Verdict> {
     // Code that runs when a module is loaded needs a process of its own, and may matter in any seed.
     const atLoad = baseline.get(1)!.reachedAtLoad.includes(mutation);
     const reaching = ordered
       .filter((seed) => atLoad || baseline.get(seed)!.reached.includes(mutation))
       .slice(0, options.tries);
-    const child = atLoad ? new Child() : shared;
+    const child = atLoad ? newWorker() : shared;
     let differing = 0;
     try {
       for (const seed of reaching) {

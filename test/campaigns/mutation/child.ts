@@ -1,19 +1,28 @@
 /** Runs one task at a time in a process, not a thread: a mutation can abort V8. */
-import type { ChildProcess } from "node:child_process";
+import type { ChildProcess, ForkOptions } from "node:child_process";
 import { fork } from "node:child_process";
-import type { Result, Task } from "./worker.ts";
 
-/** About twenty times what the slowest seed takes. */
-const HUNG_AFTER = 20_000;
-
-export class Child {
+export class Child<Task extends object, Result> {
+  readonly #start: () => ChildProcess;
+  readonly #failed: (how: "hung" | "crashed") => Result;
   #child: ChildProcess | undefined;
 
-  /** A task that hangs or ends its process counts as a violation, as it does for `explore`. */
-  run(task: Task): Promise<Result> {
-    const child = (this.#child ??= fork(new URL("./worker.ts", import.meta.url), { stdio: "ignore" }));
+  /** `failed` makes the result of a task that hangs or ends its process. */
+  constructor(module: URL | string, failed: (how: "hung" | "crashed") => Result, options: ForkOptions = {}) {
+    this.#start = () => fork(module, { stdio: "ignore", ...options });
+    this.#failed = failed;
+  }
+
+  get isRunning(): boolean {
+    return this.#child?.connected === true;
+  }
+
+  /** The default limit is about twenty times what the slowest seed takes. */
+  run(task: Task, hungAfter = 20_000): Promise<Result> {
+    if (!this.isRunning) this.#child = this.#start();
+    const child = this.#child!;
     return new Promise((resolve) => {
-      const timer = setTimeout(() => child.kill("SIGKILL"), HUNG_AFTER);
+      const timer = setTimeout(() => child.kill("SIGKILL"), hungAfter);
       const finish = (result: Result): void => {
         clearTimeout(timer);
         child.removeAllListeners("message").removeAllListeners("exit");
@@ -21,14 +30,15 @@ export class Child {
       };
       child.on("message", finish).on("exit", () => {
         this.#child = undefined;
-        finish({ hash: 0, violated: child.killed ? "hung" : "crashed", reached: [], reachedAtLoad: [] });
+        finish(this.#failed(child.killed ? "hung" : "crashed"));
       });
-      child.send(task);
+      // If the process has just ended, "exit" reports that.
+      child.send(task, () => {});
     });
   }
 
   close(): void {
-    this.#child?.kill();
+    this.#child?.kill("SIGKILL");
     this.#child = undefined;
   }
 }

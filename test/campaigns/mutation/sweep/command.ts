@@ -1,0 +1,107 @@
+/** `npm run mutation -- --sweep` and `--changed`: the options, and the mutations that they select. */
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import type { Command } from "commander";
+import { InvalidArgumentError, Option } from "commander";
+import { whole } from "../../../../cli/options/integer.ts";
+import { ROOT } from "../../../support/project.ts";
+import type { Checked, Runner } from "../../runner.ts";
+import type { Mutation } from "./guards.ts";
+import { formatVerdict, report } from "./report.ts";
+import { isIn, sweep } from "./sweep.ts";
+
+export interface SweepOptions {
+  readonly sweep?: readonly string[];
+  readonly changed?: Selection;
+  readonly minutes?: number;
+  readonly moreTests?: readonly string[];
+  readonly seeds: number;
+  readonly tries: number;
+  readonly workers: number;
+}
+type Selection = (mutation: Pick<Mutation, "file" | "line" | "lastLine">) => boolean;
+
+const LIST = "test/campaigns/mutation/without-effect.json";
+const VERDICTS = ".vivarium/mutation/verdicts.txt";
+const [MINUTES, SEEDS, TRIES] = [25, 200, 20];
+
+export function sweepOptions(command: Command): Command {
+  const mode = (flags: string, about: string): Option =>
+    new Option(flags, about).conflicts(["sample", "size", "only"]).implies({ seeds: SEEDS, tries: TRIES });
+  const sweepAbout = `remove each guard in these folders or files of core, comma-separated, with ${SEEDS} seeds and ${TRIES} tries`;
+  return command
+    .addOption(mode("--sweep [paths]", sweepAbout).preset(".").argParser(pathsIn("core")))
+    .addOption(
+      mode("--changed [commit]", "sweep the lines that have changed since the branch left this commit")
+        .preset("main")
+        .argParser((commit) => changedSince(ROOT, commit)),
+    )
+    .option("--minutes <n>", `stop a sweep after this time (default: ${MINUTES})`, whole(1))
+    .option("--more-tests <paths>", "sweep with these folders or files of test too, comma-separated", pathsIn("test"))
+    .action(({ minutes, moreTests, sweep: paths, changed }: SweepOptions) => {
+      if ((minutes ?? moreTests) !== undefined && !paths && !changed)
+        command.error(`error: ${minutes ? "--minutes" : "--more-tests"} needs --sweep or --changed`);
+    });
+}
+
+const pathsIn =
+  (top: string) =>
+  (text: string): string[] =>
+    text.split(",").map((name) => {
+      const full = path.posix.join(isIn([top], name) ? "" : top, name).replace(/\/$/, "");
+      if (isIn([top], full) && fs.existsSync(path.join(ROOT, full))) return full;
+      throw new InvalidArgumentError(`${top} has no ${name}.`);
+    });
+
+/** Selects what differs in the work tree, committed or not. */
+export function changedSince(root: string, commit: string): Selection {
+  const git = (...args: string[]): string =>
+    execFileSync("git", args, { cwd: root, encoding: "utf8", stdio: "pipe", maxBuffer: Infinity });
+  let diff: string;
+  try {
+    const base = git("merge-base", "--end-of-options", commit, "HEAD").trim();
+    diff = git("diff", "--unified=0", "--no-prefix", "--no-color", "--no-ext-diff", base, "--", "core");
+  } catch (error) {
+    throw new InvalidArgumentError(`git cannot compare with it: ${(error as Error).message.trim()}`);
+  }
+  const added = git("ls-files", "--others", "--exclude-standard", "core").split("\n");
+  const hunks = diff.split(/^\+\+\+ /m).flatMap((part) =>
+    [...part.matchAll(/^@@ \S+ \+(\d+)(?:,(\d+))?/gm)].map(([, from, count = "1"]) => ({
+      name: part.split("\n", 1)[0],
+      from: Number(from),
+      count: Number(count),
+    })),
+  );
+  return ({ file, line, lastLine }) =>
+    added.includes(file) ||
+    hunks.some(
+      ({ name, from, count }) => name === file && line < from + (count || 1) && lastLine >= from + (count ? 0 : 1),
+    );
+}
+
+export async function runSweep(options: SweepOptions, runner: Runner): Promise<Checked> {
+  const { sweep: paths = ["core"], changed = () => true, minutes = MINUTES, workers } = options;
+  const reasons = JSON.parse(fs.readFileSync(path.join(ROOT, LIST), "utf8")) as Record<string, string>;
+  const { all, verdicts, unused, runs } = await sweep({
+    root: ROOT,
+    tests: ["test/core", "test/properties", ...(options.moreTests ?? [])],
+    simulator: options,
+    workers,
+    select: (mutation) => isIn(paths, mutation.file) && changed(mutation),
+    isTimeUp: () => runner.seconds > minutes * 60,
+    progress: (text) => runner.progress(text),
+  });
+  for (const text of unused) console.error(`not used: ${text.split("\n")[0]}`);
+  const { table, left, open, stale } = report(all, verdicts, reasons);
+  fs.writeFileSync(path.join(ROOT, VERDICTS), verdicts.map((one) => `${one.state} ${formatVerdict(one)}\n`).join(""));
+  for (const verdict of left) console.log(formatVerdict(verdict));
+  console.table(table);
+  console.log(`${runs} runs; core has ${all.length} mutations; ${VERDICTS} has the verdicts of this sweep`);
+  if (verdicts.length === 0) runner.fail("There is no guard in the selected code.", 2);
+  if (open > 0)
+    runner.fail(`The time is up, and ${open} mutations are open. Run the same command again to continue.`, 3);
+  for (const text of stale) runner.fail(`${LIST}: ${text}`);
+  if (left.length > 0) runner.fail(`${left.length} mutations survive, and are not in ${LIST}.`);
+  return { mutations: verdicts.length };
+}

@@ -1,0 +1,234 @@
+/**
+ * Runs each check (a test, a named scenario or a seed) once to record which mutations would change a value in it. Then runs
+ * each mutation against those checks, until one fails.
+ */
+import path from "node:path";
+import { Child } from "../child.ts";
+import { buildAll, filesIn } from "./build.ts";
+import type { Mutation } from "./guards.ts";
+import { digest } from "./guards.ts";
+import { Store } from "./store.ts";
+import type { Result, Task } from "./worker.ts";
+
+export interface Plan {
+  readonly root: string;
+  /** The folders or files of the unit tests. */
+  readonly tests: readonly string[];
+  /** The number of seeds, and how many of them one mutation gets. Absent: the project has no simulator. */
+  readonly simulator?: { readonly seeds: number; readonly tries: number };
+  readonly workers: number;
+  readonly select: (mutation: Mutation) => boolean;
+  readonly isTimeUp: () => boolean;
+  readonly progress: (text: string) => void;
+}
+
+export interface Verdict extends Mutation {
+  readonly state: "caught" | "survived" | "open";
+  readonly detail: string;
+}
+
+type Target = Pick<Task, "kind" | "file" | "index">;
+/** `key` changes with the code that the check runs. `clean` is its result without a mutation. */
+type Check = Target & { name: string; key: string; clean: Result; bits: Buffer };
+/** The keys of the checks that a mutation has passed, and the check that caught it. */
+type Tried = { passed: string[]; by?: { name: string; key: string; failure: string } | undefined };
+type Worker = Child<Task, Result>;
+
+const [SCENARIOS, EXPLORE] = ["scenarios/catalogue.ts", "sim/explore/explore-seed.ts"];
+const LOAD: Target = { kind: "load", file: "all.ts" };
+/** All mutations get the checks up to each of these milliseconds in turn, so that a short sweep decides the most. */
+const ROUNDS = [30, 300, Infinity];
+const COMPARE_EVERY = 10;
+const MEMORY_MAX = 2 ** 31;
+const changes = ({ bits }: Pick<Check, "bits">, { slot }: Mutation): boolean =>
+  ((bits[slot >> 3] ?? 0) & (1 << (slot & 7))) !== 0;
+
+export const isIn = (paths: readonly string[], file: string): boolean =>
+  paths.some((one) => `${file}/`.startsWith(`${one}/`));
+
+export async function sweep({ root, tests, simulator, select, isTimeUp, progress, ...plan }: Plan) {
+  const directory = path.join(root, ".vivarium/mutation");
+  const build = path.join(directory, "build");
+  const files = filesIn(root, "test", /\.test\.ts$/).filter((file) => isIn(tests, file));
+  const entries = simulator ? [...files, SCENARIOS, EXPLORE] : files;
+  const built = await buildAll(root, build, entries, ["package-lock.json", ...filesIn(root, "test", /\.txt$/)]);
+  const selected = built.mutations.filter(select);
+  const recorded = new Store<{ key: string; result: Result }>(path.join(directory, "checks.jsonl"));
+  const tried = new Store<Tried>(path.join(directory, "mutations.jsonl"));
+  const unreliable = new Store<string>(path.join(directory, "unreliable.jsonl"));
+  const failed = (failure: string): Result => ({ failure, ms: 0, steps: 0, differs: "", memory: 0 });
+  const forking = { execArgv: ["--max-old-space-size=2048"], cwd: root, env: { ...process.env, CI_FULL: "0" } };
+  const workers = Array.from({ length: plan.workers }, (): Worker => new Child(built.worker, failed, forking));
+  const checks: Check[] = [];
+  let runs = 0;
+
+  /** `loadSlot` is the mutation with which a new process loads core. */
+  async function run(worker: Worker, target: Target & Partial<Check>, slot = -1, loadSlot = -1, from = build) {
+    const { kind, file, index, clean } = target;
+    const timeout = clean ? 2000 + 10 * clean.ms : 60_000;
+    const stepsMax = clean && slot >= 0 ? 2e6 + 30 * clean.steps : Number.MAX_SAFE_INTEGER;
+    const task = { root, build: from, kind, file, ...(index !== undefined && { index }), slot, stepsMax, timeout };
+    if (!worker.isRunning && kind !== "load") {
+      const loaded = await worker.run({ ...task, ...LOAD, build, slot: loadSlot });
+      if (loaded.failure !== undefined) return loaded;
+    }
+    const result = await worker.run(task, timeout + 3000);
+    runs++;
+    if (result.memory > MEMORY_MAX) worker.close();
+    return result;
+  }
+
+  /** Whether there was time for all items. */
+  async function forEach<T>(items: readonly T[], what: string, work: (item: T, worker: Worker) => Promise<void>) {
+    let next = 0;
+    const drain = async (worker: Worker): Promise<void> => {
+      while (next < items.length && !isTimeUp()) {
+        progress(`${what}: ${next} of ${items.length}`);
+        await work(items[next++]!, worker);
+      }
+    };
+    await Promise.all(workers.map(drain));
+    return next === items.length;
+  }
+
+  const versions = new Map(entries.map((file) => [file, built.versionOf(file)]));
+  async function record(worker: Worker, target: Target, name: string): Promise<Check> {
+    const place = `${target.file} ${target.index}`;
+    const key = digest(versions.get(target.file)!, place);
+    let result = recorded.get(place)?.key === key ? recorded.get(place)!.result : undefined;
+    if (result === undefined) {
+      result = await run(worker, target);
+      if (result.hash !== undefined && target.index! % COMPARE_EVERY === 1) {
+        const plain = await run(worker, target, -1, -1, path.join(root, "dist"));
+        if (plain.hash !== result.hash)
+          throw new Error(`${name} has another trace in the instrumented build than in dist`);
+      }
+      recorded.set(place, { key, result });
+    }
+    if (result.failure !== undefined) unreliable.set(key, `fails without a mutation: ${result.failure}`);
+    const check = { ...target, name, key, clean: result, bits: Buffer.from(result.differs, "base64") };
+    checks.push(check);
+    return check;
+  }
+
+  async function recordAll(): Promise<boolean> {
+    const all: [Target, name: string][] = [];
+    const lists = entries.filter((file) => file !== EXPLORE);
+    const isListed = await forEach(lists, "listing tests", async (file, worker) => {
+      const kind = file === SCENARIOS ? "scenario" : "test";
+      const { names = [] } = (await record(worker, { kind, file }, file)).clean;
+      for (const [index, name] of names.entries())
+        all.push([{ kind, file, index }, kind === "test" ? `${file}: ${name}` : `scenario ${name}`]);
+    });
+    for (let index = 1; index <= (simulator?.seeds ?? 0); index++)
+      all.push([{ kind: "seed", file: EXPLORE, index }, `seed ${index}`]);
+    return isListed && forEach(all, "recording", async (one, worker) => void (await record(worker, ...one)));
+  }
+
+  const isReliable = ({ key }: Pick<Check, "key">): boolean => unreliable.get(key) === undefined;
+  let atLoad = { bits: Buffer.alloc(0) };
+  let keys = new Set<string>();
+
+  /** The checks that a mutation must pass to survive. What runs as a module loads can matter to any user of that file. */
+  function checksOf(mutation: Mutation): Check[] {
+    const near = changes(atLoad, mutation) ? built.mutations.filter(({ file }) => file === mutation.file) : [mutation];
+    let seeds = 0;
+    return checks
+      .filter((check) => check.index !== undefined && near.some((one) => changes(check, one)) && isReliable(check))
+      .filter(({ kind }) => kind !== "seed" || seeds++ < simulator!.tries);
+  }
+
+  function catcherOf({ id }: Mutation): Tried["by"] {
+    const by = tried.get(id)?.by;
+    return by && keys.has(by.key) && isReliable(by) ? by : undefined;
+  }
+
+  const trusted = new Set<string>();
+  /** Why the check fails with the mutation. It must pass without it, and a failure that could be chance must recur. */
+  async function attempt(
+    worker: Worker,
+    check: Check,
+    mutation: Mutation,
+    isRetry = false,
+  ): Promise<string | undefined> {
+    const isAtLoad = changes(atLoad, mutation);
+    const mutated = async () => (await run(worker, check, mutation.slot, isAtLoad ? mutation.slot : -1)).failure;
+    const passes = async (): Promise<boolean> => {
+      if (isAtLoad) worker.close();
+      const { failure, hash } = await run(worker, check);
+      if (isAtLoad) worker.close();
+      return failure === undefined && hash === check.clean.hash;
+    };
+    const failure = await mutated();
+    if (failure === undefined && !isRetry) return undefined;
+    // A mutation can damage the state of a module. So a second attempt has a new process for each side.
+    if (isRetry) worker.close();
+    const isExact = check.kind !== "test" && failure !== "hung" && failure !== "crashed";
+    // Before its first catch, a quick test must pass many times.
+    const isKnown = trusted.has(check.key) && !isRetry;
+    let passesDue = isExact ? 1 : isKnown ? 2 : Math.max(2, Math.min(20, 500 / check.clean.ms));
+    while (passesDue > 0 && (await passes())) passesDue--;
+    const isConfirmed = passesDue <= 0 && (isExact || failure === undefined || (await mutated()) !== undefined);
+    if (isConfirmed) trusted.add(check.key);
+    if (isRetry || !isConfirmed) worker.close();
+    if (isConfirmed) return failure;
+    if (!isRetry) return attempt(worker, check, mutation, true);
+    unreliable.set(check.key, "is flaky");
+    return undefined;
+  }
+
+  /** How many mutations of a file each check has caught. Such a check counts as cheaper. */
+  const catches = new Map<string, number>();
+  async function judge(mutation: Mutation, worker: Worker, msMax: number): Promise<void> {
+    if (catcherOf(mutation)) return;
+    const before = tried.get(mutation.id);
+    const passed = new Set(before?.passed.filter((key) => keys.has(key)));
+    const cost = ({ name, key, clean }: Check): number =>
+      name === before?.by?.name ? 0 : clean.ms / (1 + (catches.get(mutation.file + key) ?? 0));
+    const due = checksOf(mutation).filter((check) => !passed.has(check.key) && cost(check) <= msMax);
+    if (due.length === 0) return;
+    let by = before?.by;
+    if (changes(atLoad, mutation)) worker.close();
+    for (const check of due.toSorted((a, b) => cost(a) - cost(b))) {
+      if (isTimeUp()) break;
+      const failure = await attempt(worker, check, mutation);
+      if (failure === undefined) passed.add(check.key);
+      else {
+        by = { name: check.name, key: check.key, failure };
+        catches.set(mutation.file + check.key, (catches.get(mutation.file + check.key) ?? 0) + 1);
+        break;
+      }
+    }
+    if (changes(atLoad, mutation)) worker.close();
+    tried.set(mutation.id, { passed: [...passed], by });
+  }
+
+  let isRecorded = false;
+  try {
+    const loaded = await run(workers[0]!, LOAD);
+    if (loaded.failure !== undefined) throw new Error(`the instrumented build does not load: ${loaded.failure}`);
+    atLoad = { bits: Buffer.from(loaded.differs, "base64") };
+    isRecorded = selected.length > 0 && (await recordAll());
+    // A mutation gets the lowest seeds, in whichever order the workers have recorded them.
+    checks.sort((a, b) => (a.index ?? 0) - (b.index ?? 0));
+    keys = new Set(checks.map(({ key }) => key));
+    for (const ms of isRecorded ? ROUNDS : [])
+      await forEach(selected, `checks up to ${ms} ms`, (mutation, worker) => judge(mutation, worker, ms));
+  } finally {
+    for (const worker of workers) worker.close();
+  }
+
+  const verdicts = selected.map((mutation): Verdict => {
+    const by = catcherOf(mutation);
+    if (by) return { ...mutation, state: "caught", detail: `${by.name}: ${by.failure}` };
+    const [due, passed] = [checksOf(mutation), new Set(tried.get(mutation.id)?.passed)];
+    const state = isRecorded && due.every(({ key }) => passed.has(key)) ? "survived" : "open";
+    return {
+      ...mutation,
+      state,
+      detail: due.length === 0 ? "no run differs" : `passes ${due.length} runs that differ`,
+    };
+  });
+  const unused = checks.filter((check) => !isReliable(check)).map(({ name, key }) => `${name} ${unreliable.get(key)}`);
+  return { all: built.mutations, verdicts, unused, runs };
+}
