@@ -159,8 +159,11 @@ export function exploreSeed(
   }
 }
 
+/** In place of an invariant, for a seed that did not finish. */
+export const ABORTED = "the simulator";
+
 export function abortedOutcome(seed: number, what: string): Outcome {
-  const violation = { invariant: "the simulator", what, at: 0 };
+  const violation = { invariant: ABORTED, what, at: 0 };
   return { seed, runs: [], hash: 0, violation, coverage: {}, triggered: { generated: 0, struck: 0 } };
 }
 

@@ -8,7 +8,7 @@ import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf } from "../scenario/scenario.ts";
 import { formatCoverage } from "../search/coverage.ts";
 import { byName, grouped, plural } from "../base/text.ts";
-import type { Choices } from "./explore-seed.ts";
+import { ABORTED, type Choices } from "./explore-seed.ts";
 import { formatJunit } from "./junit.ts";
 import type { CampaignReport, Failure } from "./report.ts";
 import { writeSettings } from "./settings.ts";
@@ -36,6 +36,7 @@ export function formatCampaign(report: CampaignReport): string[] {
   const waivers = Object.entries(report.waivers ?? {})
     .map(([name, times]) => `${waiverLabel(name)} ${times} (${((100 * times) / runs).toFixed(1)} %)`)
     .sort();
+  const violations = failures.filter(({ invariant }) => invariant !== ABORTED).map(formatViolated);
   return [
     `${plural(done, "seed")}${done > 1 ? ` from ${first} to ${last}` : ""} in ${grouped(seconds)} s: ` +
       `${plural(runs, "run")}, ${plural(Math.round(simulatedSeconds), "simulated second")}, ${plural(events, "event")}`,
@@ -54,7 +55,9 @@ export function formatCampaign(report: CampaignReport): string[] {
           ...idle.map((name) => `never exercised: ${[name, meaningOf(name)].filter(Boolean).join(": ")}`),
         ]
       : []),
-    ...(failures.length === 0 ? formatPass(report) : [`violated: ${failures.map(formatFailureCount).join("; ")}`]),
+    ...(failures.length === 0 ? formatPass(report) : []),
+    ...(violations.length === 0 ? [] : [`violated: ${violations.join("; ")}`]),
+    ...failures.flatMap((one) => (one.invariant === ABORTED ? `did not finish: ${formatSeeds(one)}` : [])),
     `hash ${hash}`,
   ];
 }
@@ -92,9 +95,11 @@ function meaningOf(name: string): string {
   return ids.flatMap((id) => invariantOf(id)?.holds ?? []).join(" ");
 }
 
-function formatFailureCount({ invariant, seed, times, also }: Failure): string {
+const formatViolated = (failure: Failure): string => `${labelOf(failure.invariant)} in ${formatSeeds(failure)}`;
+
+function formatSeeds({ seed, times, also }: Failure): string {
   const more = times > 1 + also.length ? ", …" : "";
-  return `${labelOf(invariant)} in ${times === 1 ? "seed" : `${plural(times, "seed")}:`} ${[seed, ...also].join(", ")}${more}`;
+  return `${times === 1 ? "seed" : `${plural(times, "seed")}:`} ${[seed, ...also].join(", ")}${more}`;
 }
 
 /** A failure and its complete fault schedule, as lines. */

@@ -115,7 +115,8 @@ export class RecoveryCheck<Server extends Actor> implements Observer {
     const crash: Crash = mayLoseFile ? sample.crash : { ...sample.crash, losesFile: false };
     const trial = this.#try(host, crash, sample.prng);
     this.premises++;
-    const when = finding`${formatCrash(crash, trial.lostFile)} right after the ${{ copiedAfter: `${request.verb} of ${request.name}` }}`;
+    const [first, later] = formatCrash(crash, trial.lostFile);
+    const when = finding`${first} right after the ${{ copiedAfter: `${request.verb} of ${request.name}` }}${later}`;
     this.#judge(host, status, trial, when);
   }
 

@@ -82,8 +82,9 @@ export class Sampling {
   }
 }
 
-export function formatCrash({ power, again }: Crash, lostFile: string | undefined): string {
+/** The crash, and what follows it. */
+export function formatCrash({ power, again }: Crash, lostFile: string | undefined): [string, string] {
   const first = power === undefined ? "a kill" : "a power loss";
-  if (lostFile !== undefined) return `${first} and the loss of ${lostFile}`;
-  return again === undefined ? first : `${first} and a power loss ${again} its recovery`;
+  if (lostFile !== undefined) return [first, ` and the loss of ${lostFile}`];
+  return [first, again === undefined ? "" : ` and then a power loss ${again} its recovery`];
 }

@@ -65,7 +65,7 @@ test("explore: a seed that hangs is named, with a command that repeats it", asyn
 
 fullTest("explore: after a seed that hangs, --keep-going runs the later seeds", async () => {
   const { out } = await run("seed loop", `explore ${QUICK} --seeds 4 --workers 1 --keep-going --hang-seconds 20`);
-  expect(out).toMatch(/\n4 seeds from 1 to 4 in [^]*\nviolated: the simulator in seed 2\n/);
+  expect(out).toMatch(/\n4 seeds from 1 to 4 in [^]*\ndid not finish: seed 2\n/);
 });
 
 testWith("/proc", sized(false, true))(

@@ -14,6 +14,7 @@ import { formatTimeline, runScenario, scenario, timelineOf } from "../../../sim/
 import { crashAt } from "../../../sim/faults/records.ts";
 import { writtenFor } from "../../campaigns/mutants/by-hand.ts";
 import { around, returning, violationWith } from "../../support/planted-bugs.ts";
+import { fullTest } from "../../support/size.ts";
 
 const SEEDS = Array.from({ length: 40 }, (_, i) => i + 1);
 
@@ -104,6 +105,14 @@ test("recovery check: a recovery that hangs is reported as such, and not taken f
     invariant: "L2",
     what: expect.stringMatching(/would, after .* never finish its recovery/),
   });
+});
+
+fullTest("recovery check: a violation names two crashes in the order in which they happen", () => {
+  const given = findScenario("uncommitted-write-truncated")!.scenario;
+  const mutants = new Set(["truncate-cuts-too-much"] as const);
+  const run = (seed: number) => runScenario({ ...given, seed, failFast: true }, { mutants }).violation?.what ?? "";
+  const seed = Array.from({ length: 100 }, (_, index) => index + 1).find((one) => run(one).includes("its recovery"));
+  expect(run(seed!)).toMatch(/right after the \w+ of \S+ and then a power loss \w+ its recovery, /);
 });
 
 test("recovery check: a recovery that finds no history and logs no error is reported", () => {

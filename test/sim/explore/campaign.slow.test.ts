@@ -4,7 +4,7 @@ import type { Actor } from "../../../core/actor.ts";
 import { setHashKey } from "../../../core/base/keyed-hash.ts";
 import { formatSpans, withSpan } from "../../../core/storage/lineage.ts";
 import type { Choices, Outcome } from "../../../sim/explore/explore-seed.ts";
-import { exploreSeed, findNondeterminism, scenarioOf } from "../../../sim/explore/explore-seed.ts";
+import { abortedOutcome, exploreSeed, findNondeterminism, scenarioOf } from "../../../sim/explore/explore-seed.ts";
 import { joinReports } from "../../../sim/explore/join-reports.ts";
 import type { CampaignReport } from "../../../sim/explore/report.ts";
 import { changeSince, newReport, readReport } from "../../../sim/explore/report.ts";
@@ -169,6 +169,16 @@ test("merge: refuses reports of different campaigns, with the reason", () => {
     "one was explored with the defaults, the other with --servers 3..7 --only crash",
   );
   expect(refusal({ ...shard(2, 2), build: "0" })).toThrow("different versions of the code");
+});
+
+test("the summary lists a seed that did not finish apart from the violations", () => {
+  const tally = new Tally(newReport({}, 1, 1));
+  const verdict = (): string[] => formatCampaign(tally.report(1, false)).slice(1, -1);
+  tally.add(abortedOutcome(1, "it ran out of memory"));
+  expect(verdict()).toEqual(["did not finish: seed 1"]);
+  tally.add({ ...OUTCOMES[0]!, seed: 2, violation: { invariant: "C7", what: "a wrong reply", at: 5 } });
+  expect(verdict()).toEqual(["violated: C7 (write replies are accurate) in seed 2", "did not finish: seed 1"]);
+  expect(tally.report(1, false).failures[0]).toMatchObject({ seed: 1, invariant: "the simulator" });
 });
 
 test("failures that differ only in host numbers and zxids are grouped as one kind", () => {
