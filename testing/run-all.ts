@@ -80,7 +80,10 @@ async function report<Values>(
     const withCopy = await runOnce(shrunk, bodyWith(subject, decodeValues(encoded) as Values), muted());
     if (!isSameFailure(withCopy, small)) encoded = undefined;
   }
-  const shrunkFrom = `${plural(small.tries, "more run")} shrank ${plural(outcome.faults.length, "scheduled fault")} to ${small.faults.length}`;
+  const scheduled = plural(outcome.faults.length, "scheduled fault");
+  const isSmaller = small.faults.length < outcome.faults.length;
+  const change = isSmaller ? `shrank ${scheduled} to ${small.faults.length}` : `kept ${scheduled}`;
+  const shrunkFrom = `${plural(small.tries, "more run")} ${change}`;
   // Commands, `fc.gen()` and `fc.context()` print what a run did with them, which should be the reported run.
   const shown = source === undefined ? values : source.copy(values);
   if (!Object.is(shown, values)) await runOnce(shrunk, (world) => subject.body(world, shown), muted());

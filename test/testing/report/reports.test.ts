@@ -23,6 +23,18 @@ test("the report of a long crash loop still shows the fault behind it and the fi
   expect(message).not.toMatch(/IPhone|Liveness/);
 });
 
+test("a report does not say that it shrank the faults if it removed none", async () => {
+  const faults = [{ when: { at: 500 }, fault: { kind: "crash", host: "ann", down: 100 } }] as const;
+  const main = async ({ run, sleep }: Environment) => {
+    if (run > 1) throw new TypeError("broken");
+    await sleep(1000);
+  };
+  const { message } = await failureOf(
+    simulate({ runs: 1, faults, shrinkFor: Infinity }, (world) => void world.process("ann", main)),
+  );
+  expect(message).toMatch(/; \d+ more runs? kept 1 scheduled fault\./);
+});
+
 test("a process's console output is in the timeline, and is not printed again by shrinking or replays", async () => {
   const printed: unknown[] = [];
   const { log } = console;
