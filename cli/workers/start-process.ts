@@ -22,7 +22,11 @@ const OUT_OF_MEMORY = /out of memory|invalid size error/;
  * their own, so the collector uses no helper threads. A run's time is spread over thousands of functions, and deep
  * inlining costs the compiler more time than it saves.
  */
-const V8_FLAGS = ["--max-semi-space-size=32", "--no-parallel-scavenge", "--max-inlined-bytecode-size-cumulative=300"];
+export const V8_FLAGS: readonly string[] = [
+  "--max-semi-space-size=32",
+  "--no-parallel-scavenge",
+  "--max-inlined-bytecode-size-cumulative=300",
+];
 
 /** One of `PARENT_SIGNALS` ended a process that did not ignore it yet. Its task is not at fault. */
 export class InterruptedError extends Error {}

@@ -3,6 +3,7 @@
  * each mutation against those checks, until one fails.
  */
 import path from "node:path";
+import { V8_FLAGS } from "../../../../cli/workers/start-process.ts";
 import { Child } from "../child.ts";
 import { buildAll, filesIn } from "./build.ts";
 import type { Mutation } from "./guards.ts";
@@ -57,7 +58,11 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
   const tried = new Store<Tried>(path.join(directory, "mutations.jsonl"));
   const unreliable = new Store<string>(path.join(directory, "unreliable.jsonl"));
   const failed = (failure: string): Result => ({ failure, ms: 0, steps: 0, differs: "", memory: 0 });
-  const forking = { execArgv: ["--max-old-space-size=2048"], cwd: root, env: { ...process.env, CI_FULL: "0" } };
+  const forking = {
+    execArgv: [...V8_FLAGS, "--max-old-space-size=2048"],
+    cwd: root,
+    env: { ...process.env, CI_FULL: "0" },
+  };
   const workers = Array.from({ length: plan.workers }, (): Worker => new Child(built.worker, failed, forking));
   const checks: Check[] = [];
   let runs = 0;
@@ -209,8 +214,8 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
     if (loaded.failure !== undefined) throw new Error(`the instrumented build does not load: ${loaded.failure}`);
     atLoad = { bits: Buffer.from(loaded.differs, "base64") };
     isRecorded = selected.length > 0 && (await recordAll());
-    // A mutation gets the lowest seeds, in whichever order the workers have recorded them.
-    checks.sort((a, b) => (a.index ?? 0) - (b.index ?? 0));
+    // A mutation gets the shortest seeds. Steps, unlike times, do not depend on the machine.
+    checks.sort((a, b) => a.clean.steps - b.clean.steps);
     keys = new Set(checks.map(({ key }) => key));
     for (const ms of isRecorded ? ROUNDS : [])
       await forEach(selected, `checks up to ${ms} ms`, (mutation, worker) => judge(mutation, worker, ms));
