@@ -29,6 +29,8 @@ const OWN_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "ownMembers");
 const VERSION_DIGITS = 16;
 
 export interface FoundData {
+  /** The data cannot be loaded, so it may have a configuration although `logged` has none. */
+  readonly isDamaged?: boolean;
   /** The directory holds no txn, and has lost none. */
   readonly isEmpty: boolean;
   /** The configuration in its tree. */
@@ -61,7 +63,7 @@ export class OwnMembers {
 
   /** `own` is the configuration in the files, and `proposed` the one in `.dynamic.next`, which only a server writes. */
   *load(io: DiskIo, own: QuorumConfig, found: FoundData, proposed: QuorumConfig = own): DiskJob {
-    const { isEmpty, logged, wasMember } = found;
+    const { isEmpty, isDamaged, logged, wasMember } = found;
     const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, OWN_MEMBERS)));
     const [, since, lists = ""] =
       /^since (\S+)\nlists ([0-9a-f ]+)\n$/.exec(typeof text === "string" ? text : "") ?? [];
@@ -72,7 +74,7 @@ export class OwnMembers {
     const isServers = own.version > version || (proposed.version > own.version && proposed.version >= version);
     const mayLackRecord = isServers || (since === undefined && wasMember);
     const hasMembers = logged !== undefined && logged.members.size > 0;
-    const isNearby = hasMembers ? sharesAddress(own, logged) : since !== undefined;
+    const isNearby = hasMembers ? sharesAddress(own, logged) : since !== undefined && isDamaged !== true;
     const isUnchanged = checksum === checksumOf(own) && own.version >= version;
     if (!isUnchanged && !(mayLackRecord && isNearby)) this.#since = isEmpty ? 0 : Infinity;
     this.#last = own;

@@ -136,7 +136,12 @@ export class PeerLifecycle {
     const last = repair.isNeeded ? view.current : logged;
     const wasMember = yield* this.rejoin.joined.load(io, (this.rejoin.hasAdopted && last?.voters) || [], isClone);
     const isEmpty = recovered.lastZxid <= 0 && epochs.current === 0;
-    yield* this.#membership.load(io, { isEmpty, logged, wasMember: wasMember && this.rejoin.hasAdopted });
+    yield* this.#membership.load(io, {
+      isEmpty,
+      isDamaged: repair.isNeeded,
+      logged,
+      wasMember: wasMember && this.rejoin.hasAdopted,
+    });
     return recovered;
   }
 

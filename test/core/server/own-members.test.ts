@@ -57,6 +57,7 @@ test.each([undefined, QuorumConfig.EMPTY])(
   (logged) => {
     const dynamic = members("a b c d", z(1, 4));
     expect(start(founded(), dynamic, { logged }).counts).toBe(true);
+    expect(start(founded(), dynamic, { logged, isDamaged: true }).counts).toBe(false);
     expect(start(founded(), members("a b"), { logged }).counts).toBe(false);
     expect(start(new MemoryDisk(), dynamic, { logged }).counts).toBe(false);
   },
