@@ -47,6 +47,9 @@ export function hasRewriteNote(snapshotDirectory: readonly FileEntry[]): boolean
 /** Where all the old files go: among the kept files of this ensemble, or in a `set-aside` directory. */
 type Keeping = "replaced" | "aside";
 
+/** The leader's identity while files are set aside. The note does not have it, so that 0.3.0 can finish the change too. */
+const NEXT_IDENTITY = fileIn(SNAPSHOT_DIRECTORY, "nextIdentity");
+
 interface Replacement {
   readonly how: Keeping;
   readonly time: Millis;
@@ -119,7 +122,8 @@ export function* resetHistory(io: DiskIo, snapshot: FileName): DiskJob {
  * Like {@link resetHistory}, but the other files are kept. `snapshot` is complete under its temporary name, because the
  * old history may have a snapshot of the same zxid. `isRepair`: the note is replaced by one that keeps the server from
  * voting until it has caught up. `identity` is that of the snapshot's ensemble, and replaces the lineage of files that are
- * set aside. The note has it, because a member that restarts without it may lead, and would then draw another.
+ * set aside. It is durable before the note, because a member that restarts without it may lead, and would then draw
+ * another.
  */
 export function* replaceKeeping(
   io: DiskIo,
@@ -130,10 +134,11 @@ export function* replaceKeeping(
   identity?: Identity,
 ): DiskJob {
   const time = yield* how === "aside" ? timeForAside(io) : timeForKept(io);
+  if (how === "aside" && identity !== undefined)
+    yield* writeSmallFile(io, NEXT_IDENTITY, `${time}\n${formatIdentity(identity)}`);
   // The temporary file must be durable first: recovery takes a note without it to mean that the rename is done.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
-  const ensemble = how === "aside" && identity !== undefined ? `\n${formatIdentity(identity)}` : "";
-  yield* writeNote(io, `${how} ${baseNameOf(snapshot)} ${time}${isRepair ? " repair" : ""}${ensemble}`);
+  yield* writeNote(io, `${how} ${baseNameOf(snapshot)} ${time}${isRepair ? " repair" : ""}`);
   yield* finishReplacing(io, config, snapshot, { how, time, isRepair, identity });
 }
 
@@ -164,6 +169,13 @@ function* finishReplacing(
   if (how === "aside") yield* logSetAside(io, description, time);
   else io.cx.facts.log("warn", FILES_KEPT, { names: `${kind}-${time}-*` });
   yield* isRepair ? writeNote(io, REPAIR_REQUESTED) : removeNote(io);
+  if (how === "aside" && identity !== undefined) yield* io.remove([NEXT_IDENTITY]);
+}
+
+/** The identity that was stored for the change of this `time`. A crash may have left that of another change. */
+function* readNextIdentity(io: DiskIo, time: Millis): DiskJob<Identity | undefined> {
+  const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, NEXT_IDENTITY)));
+  return typeof text === "string" && text.startsWith(`${time}\n`) ? parseIdentity(text) : undefined;
 }
 
 /** Writes the note for a restore. From then on a start makes `snapshot` the whole history, if it exists. */
@@ -196,19 +208,18 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   if (typeof text === "object") throw new StorageError(text.error, "io");
   // Releases before 0.4.0 also wrote "repair receiving".
   if (text === REPAIR_REQUESTED || text === "repair receiving") throw new UnfinishedRepair();
-  const identity = parseIdentity(text ?? "");
-  const change = identity === undefined ? text : text!.replace(`\n${formatIdentity(identity)}`, "");
   const [, kind, subject = "", when, repair] =
-    /^(keep|restore|truncate|aside|replaced) ([^ ]*)(?: (-?\d+)( repair)?)?$/.exec(change ?? "") ?? [];
+    /^(keep|restore|truncate|aside|replaced) ([^ ]*)(?: (-?\d+)( repair)?)?$/.exec(text ?? "") ?? [];
   const zxid = kind === "truncate" ? parseZxidHex(subject) : undefined;
   const keeps = kind === "aside" || kind === "replaced";
   if (kind === undefined || (kind === "truncate" ? zxid === undefined : keeps !== (when !== undefined)))
     throw new StorageError("it cannot be understood");
   io.cx.facts.mark?.("rewriteResumed");
-  io.cx.facts.log("warn", "finishing a change to the history that was interrupted", { change });
+  io.cx.facts.log("warn", "finishing a change to the history that was interrupted", { change: text });
   const snapshot = fileIn(SNAPSHOT_DIRECTORY, subject);
   if (kind === "restore") return yield* keepRestored(io, snapshot);
   if (keeps) {
+    const identity = kind === "aside" ? yield* readNextIdentity(io, Number(when)) : undefined;
     const replacement = { how: kind, time: Number(when), isRepair: Boolean(repair), identity } as const;
     return yield* finishReplacing(io, config, snapshot, replacement);
   }

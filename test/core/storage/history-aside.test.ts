@@ -9,6 +9,7 @@ import { SimStorage } from "../../support/sim-storage.ts";
 import { configWith } from "../../support/storage-history.ts";
 
 const SNAPSHOT = snapshotFileName(packZxid(2, 0), "none");
+const NEXT = "data/version-2/nextIdentity";
 const IDENTITY = { id: 0xbeef, beganEmpty: true, since: 0x1234 };
 const OLD: readonly [string, Uint8Array][] = [
   ["data/version-2/snapshot.5", ascii("old")],
@@ -25,15 +26,18 @@ test.each([IDENTITY, undefined])("set aside: the leader's identity %j replaces t
   const disk = new SimStorage(new Map(OLD));
   runJob(disk, (io) => replaceKeeping(io, configWith(), SNAPSHOT, "aside", false, identity));
   expect(lineageOn(disk)).toEqual(identity && { identity, spans: [] });
+  expect(disk.files().has(NEXT)).toBe(false);
 });
 
 test.each([
-  ["\nensemble beef empty 1234\n", { identity: IDENTITY, spans: [] }],
-  [" repair\nensemble beef empty 1234\n", { identity: IDENTITY, spans: [] }],
-  ["", undefined],
-])("set aside: a start takes the identity from a note that ends in %j", (end, lineage) => {
-  const disk = new SimStorage(new Map(OLD).set(REWRITE_NOTE, ascii(`aside snapshot.200000000 9${end}`)));
+  ["", "9\nensemble beef empty 1234\n", { identity: IDENTITY, spans: [] }],
+  [" repair", "9\nensemble beef empty 1234\n", { identity: IDENTITY, spans: [] }],
+  ["", "8\nensemble beef empty 1234\n", undefined],
+  ["", undefined, undefined],
+])("set aside: a start finishes a note that ends in %j with the identity in %j", (end, next, lineage) => {
+  const files = new Map(OLD).set(REWRITE_NOTE, ascii(`aside snapshot.200000000 9${end}`));
+  const disk = new SimStorage(next === undefined ? files : files.set(NEXT, ascii(next)));
   runJob(disk, (io) => finishRewrite(io, configWith()));
   expect(lineageOn(disk)).toEqual(lineage);
-  expect([disk.files().has(SNAPSHOT), disk.files().has(REWRITE_NOTE)]).toEqual([true, end.includes("repair")]);
+  expect([disk.files().has(SNAPSHOT), disk.files().has(REWRITE_NOTE)]).toEqual([true, end !== ""]);
 });

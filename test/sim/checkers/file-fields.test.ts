@@ -51,9 +51,9 @@ const FILES: Record<string, Record<string, Source>> = {
     "kind subject": by("Restart", "spec/storage"),
     repair: by("R2", "checkers/repairs"),
     time: KEPT,
-    identity: { reason: "It matters only between two histories, where H1 to H6 check the outcome." },
     order: ORDER,
   },
+  nextIdentity: { content: { reason: "It matters only between two histories, where H1 to H6 check the outcome." } },
   "zoo.cfg.dynamic.N zoo.cfg.dynamic.next": {
     "version members": CONTENTS,
     presence: by("LoadConfig", "spec/storage"),
