@@ -52,10 +52,7 @@ export function reportFailure(
     }
   };
   print(formatFailure(failure, found).join("\n"));
-  save(
-    name,
-    writeFailure(found, mutants, { violation, hash: Number.parseInt(hash, 16) }, VERSION),
-  );
+  save(name, writeFailure(found, mutants, { violation, hash: Number.parseInt(hash, 16) }, VERSION));
   print("");
 
   return async (mayShrink) => {

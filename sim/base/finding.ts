@@ -3,17 +3,21 @@ import type { InvariantId } from "./invariants.ts";
 import { formatSession, formatZxid } from "./names.ts";
 import type { Micros } from "./time.ts";
 
-/** What a violation is about. A field is absent if it would be empty. Sessions are hexadecimal, with `0x`. */
+/** What a violation is about. A field is absent if it would be empty. */
 export interface Subjects {
   /** The server whose own step or disk is wrong. It is among `hosts` too. */
   readonly server?: string;
   /** Servers and clients. */
   readonly hosts?: readonly string[];
+  /** Transactions. */
   readonly zxids?: readonly number[];
+  /** Session ids in hexadecimal, with `0x`. */
   readonly sessions?: readonly string[];
+  /** The paths of nodes. */
   readonly paths?: readonly string[];
   /** The paths of the watches that it is about. */
   readonly watches?: readonly string[];
+  /** Clients' requests. */
   readonly requests?: readonly { readonly client: string; readonly session: string; readonly xid: number }[];
   /** Recovery was tried on a crashed copy of the disk of `server`, which was made after this disk operation. */
   readonly copiedAfter?: string;

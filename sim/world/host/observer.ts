@@ -11,7 +11,9 @@ export interface HostObserver {
   onDurable?(host: string, zxid: number): void;
   /** A learner may apply a txn before it logs it. `digest` is that of the tree after the txn, modulo 2^53. */
   onApplied?(host: string, zxid: number, digest: number): void;
+  /** The server has applied the txn that creates a global session. */
   onSessionOpened?(host: string, session: bigint, timeout: Millis): void;
+  /** The server has applied the txn that closes a session, also after an expiry. */
   onSessionClosed?(host: string, session: bigint): void;
   /** The server has read its disk after a start. `zxid` is -1 if it has found no history that it can use. */
   onRecovered?(host: string, zxid: number, digest: number): void;
@@ -27,6 +29,7 @@ export interface HostObserver {
   onEstablished?(host: string, epoch: number, zxid: number): void;
   /** A learner has received DIFF, TRUNC or SNAP with this zxid. */
   onSynced?(host: string, how: SyncMode, zxid: number): void;
+  /** A leader has proposed a txn. */
   onProposed?(host: string, zxid: number): void;
   /** A learner has sent the ACK of a txn. The ACK of NEWLEADER has a zxid with the counter 0. */
   onAcknowledged?(host: string, zxid: number): void;
