@@ -15,6 +15,7 @@ export interface SweepOptions {
   readonly sweep?: readonly string[];
   readonly changed?: Selection;
   readonly minutes?: number;
+  readonly longest?: number;
   readonly moreTests?: readonly string[];
   readonly seeds: number;
   readonly tries: number;
@@ -24,6 +25,13 @@ type Selection = (mutation: Pick<Mutation, "file" | "line" | "lastLine">) => boo
 
 const LIST = "test/campaigns/mutation/without-effect.json";
 const VERDICTS = ".vivarium/mutation/verdicts.txt";
+/** The tests that run core in their own process, on no real socket or clock. */
+const TESTS = [
+  ...["core", "properties"],
+  ...["config-file", "ensemble-config"].map((name) => `net/config/${name}.test.ts`),
+  ...["recovery", "regressions", "replaced-leader"].map((name) => `sim/${name}.test.ts`),
+  ...["purge", "repair", "restore", "sync", "unsynced-logs"].map((name) => `sim/${name}.slow.test.ts`),
+].map((name) => `test/${name}`);
 const [MINUTES, SEEDS, TRIES] = [25, 200, 20];
 
 export function sweepOptions(command: Command): Command {
@@ -38,10 +46,11 @@ export function sweepOptions(command: Command): Command {
         .argParser((commit) => changedSince(ROOT, commit)),
     )
     .option("--minutes <n>", `stop a sweep after this time (default: ${MINUTES})`, whole(1))
+    .option("--longest <ms>", "leave out the runs that take longer than this", whole(1))
     .option("--more-tests <paths>", "sweep with these folders or files of test too, comma-separated", pathsIn("test"))
-    .action(({ minutes, moreTests, sweep: paths, changed }: SweepOptions) => {
-      if ((minutes ?? moreTests) !== undefined && !paths && !changed)
-        command.error(`error: ${minutes ? "--minutes" : "--more-tests"} needs --sweep or --changed`);
+    .action(({ minutes, longest, moreTests, sweep: paths, changed }: SweepOptions) => {
+      const flag = (minutes && "--minutes") ?? (longest && "--longest") ?? (moreTests && "--more-tests");
+      if (flag && !paths && !changed) command.error(`error: ${flag} needs --sweep or --changed`);
     });
 }
 
@@ -81,13 +90,14 @@ export function changedSince(root: string, commit: string): Selection {
 }
 
 export async function runSweep(options: SweepOptions, runner: Runner): Promise<Checked> {
-  const { sweep: paths = ["core"], changed = () => true, minutes = MINUTES, workers } = options;
+  const { sweep: paths = ["core"], changed = () => true, minutes = MINUTES, longest = Infinity, workers } = options;
   const reasons = JSON.parse(fs.readFileSync(path.join(ROOT, LIST), "utf8")) as Record<string, string>;
   const { all, verdicts, unused, runs } = await sweep({
     root: ROOT,
-    tests: ["test/core", "test/properties", ...(options.moreTests ?? [])],
+    tests: [...TESTS, ...(options.moreTests ?? [])],
     simulator: options,
     workers,
+    longest,
     select: (mutation) => isIn(paths, mutation.file) && changed(mutation),
     isTimeUp: () => runner.seconds > minutes * 60,
     progress: (text) => runner.progress(text),
@@ -99,8 +109,8 @@ export async function runSweep(options: SweepOptions, runner: Runner): Promise<C
   console.table(table);
   console.log(`${runs} runs; core has ${all.length} mutations; ${VERDICTS} has the verdicts of this sweep`);
   if (verdicts.length === 0) runner.fail("There is no guard in the selected code.", 2);
-  if (open > 0)
-    runner.fail(`The time is up, and ${open} mutations are open. Run the same command again to continue.`, 3);
+  const next = runner.seconds > minutes * 60 ? "The time is up; run the same command again" : "Run without --longest";
+  if (open > 0) runner.fail(`${open} mutations are open. ${next} to continue.`, 3);
   for (const text of stale) runner.fail(`${LIST}: ${text}`);
   if (left.length > 0) runner.fail(`${left.length} mutations survive, and are not in ${LIST}.`);
   return { mutations: verdicts.length };

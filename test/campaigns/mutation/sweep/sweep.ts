@@ -18,6 +18,8 @@ export interface Plan {
   /** The number of seeds, and how many of them one mutation gets. Absent: the project has no simulator. */
   readonly simulator?: { readonly seeds: number; readonly tries: number };
   readonly workers: number;
+  /** The milliseconds of the longest check that is run with a mutation. */
+  readonly longest?: number;
   readonly select: (mutation: Mutation) => boolean;
   readonly isTimeUp: () => boolean;
   readonly progress: (text: string) => void;
@@ -38,7 +40,7 @@ type Worker = Child<Task, Result>;
 const [SCENARIOS, EXPLORE] = ["scenarios/catalogue.ts", "sim/explore/explore-seed.ts"];
 const LOAD: Target = { kind: "load", file: "all.ts" };
 /** All mutations get the checks up to each of these milliseconds in turn, so that a short sweep decides the most. */
-const ROUNDS = [30, 300, Infinity];
+const ROUNDS = [30, 100, 300, 1000];
 const COMPARE_EVERY = 10;
 const MEMORY_MAX = 2 ** 31;
 const changes = ({ bits }: Pick<Check, "bits">, { slot }: Mutation): boolean =>
@@ -47,7 +49,7 @@ const changes = ({ bits }: Pick<Check, "bits">, { slot }: Mutation): boolean =>
 export const isIn = (paths: readonly string[], file: string): boolean =>
   paths.some((one) => `${file}/`.startsWith(`${one}/`));
 
-export async function sweep({ root, tests, simulator, select, isTimeUp, progress, ...plan }: Plan) {
+export async function sweep({ root, tests, simulator, select, isTimeUp, progress, longest = Infinity, ...plan }: Plan) {
   const directory = path.join(root, ".vivarium/mutation");
   const build = path.join(directory, "build");
   const files = filesIn(root, "test", /\.test\.ts$/).filter((file) => isIn(tests, file));
@@ -217,7 +219,7 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
     // A mutation gets the shortest seeds. Steps, unlike times, do not depend on the machine.
     checks.sort((a, b) => a.clean.steps - b.clean.steps);
     keys = new Set(checks.map(({ key }) => key));
-    for (const ms of isRecorded ? ROUNDS : [])
+    for (const ms of isRecorded ? [...ROUNDS.filter((limit) => limit < longest), longest] : [])
       await forEach(selected, `checks up to ${ms} ms`, (mutation, worker) => judge(mutation, worker, ms));
   } finally {
     for (const worker of workers) worker.close();
