@@ -99,3 +99,20 @@ test("a loseDisk fault relaxes invariants only for the wiped server, not for the
   expect(violation).toBeUndefined();
   expect(new Set(waived!.givesUp.flatMap(({ hosts }) => hosts))).toEqual(new Set(["server1"]));
 });
+
+test("a learner need not report a request in the millisecond in which its session became global (Z1)", () => {
+  const steps = [400, 450, 500, 550, 600, 650].flatMap((at): Step[] => [
+    { at, op: "reconnect", to: "server1" },
+    { at: at + 10, op: "sync", path: "/" },
+    { at: at + 10, op: "create", path: "/e", mode: "ephemeral" },
+    { at: at + 10, op: "closeSession" },
+  ]);
+  const ensemble = { localSessionsEnabled: true, localSessionsUpgradingEnabled: true };
+  const given = scenario({
+    calmAt: 1200,
+    phases: [],
+    ensemble,
+    clients: [clientAt("server1", steps, { pipeline: 2 })],
+  });
+  expect(violations(given, 7)).toEqual([]);
+});

@@ -97,9 +97,11 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
   onSessionOpened(host: string, id: bigint, timeout: Millis): void {
     const epoch = this.#trustedIn(host);
     if (epoch === undefined) return;
-    // A local session that becomes global in this millisecond has been renewed in it already.
-    for (const one of this.contacts.of(host)) if (one.session === id) one.reportedAt = this.#setup.now();
     const session = this.#sessionOf(id);
+    // A local session that becomes global in this millisecond has been renewed in it already. It counts as global
+    // from the first server that applies its createSession, which may be another server than its own.
+    for (const contacts of session.openedIn === Infinity ? this.contacts.values() : [this.contacts.of(host)])
+      for (const one of contacts) if (one.session === id) one.reportedAt = this.#setup.now();
     [session.openedIn, session.timeout] = [Math.min(session.openedIn, epoch), timeout];
   }
 
