@@ -283,6 +283,19 @@ test("H4: an ensemble that goes on from the old volumes although the operator ha
   expect(runScenario(given).violation?.invariant).toBe("H4");
 });
 
+test("a choice whose command gets no answer before a power loss may be lost, and the chosen side keeps its files", () => {
+  const fork = PROCEDURES.find((each) => each.scenario.name === "current-member-meets-old-volumes")!.scenario;
+  const steps: ProcedureStep[] = [...fork.procedure!.steps.slice(0, -4), { op: "awaitLeader", servers: ALL }];
+  const faults = ALL.flatMap((asked) =>
+    ALL.map((host) => {
+      const when = { host: asked, disk: "remove", name: "accept-loss", nth: 1 } as const;
+      return crashAt(when, host, { power: "everything", down: host === "server2" ? 2000 : 50 });
+    }),
+  );
+  const lines = logOf({ ...fork, procedure: { kind: "test", steps }, faults, calmAt: 20_000 });
+  expect(hostsThat(lines, "set aside transactions")).toEqual(OTHERS);
+});
+
 test("a backup of a later epoch on one member does not stop voters that have served", () => {
   const steps: ProcedureStep[] = [
     ...NEWER_BACKUP,
