@@ -15,7 +15,7 @@ export interface SweepOptions {
   readonly sweep?: readonly string[];
   readonly changed?: Selection;
   readonly minutes?: number;
-  readonly longest?: number;
+  readonly budget?: number;
   readonly moreTests?: readonly string[];
   readonly seeds: number;
   readonly tries: number;
@@ -32,6 +32,7 @@ const TESTS = [
   ...["recovery", "regressions", "replaced-leader"].map((name) => `sim/${name}.test.ts`),
   ...["purge", "repair", "restore", "sync", "unsynced-logs"].map((name) => `sim/${name}.slow.test.ts`),
 ].map((name) => `test/${name}`);
+const OF_A_SWEEP = ["--minutes", "--budget", "--more-tests"];
 const [MINUTES, SEEDS, TRIES] = [25, 200, 20];
 
 export function sweepOptions(command: Command): Command {
@@ -46,11 +47,13 @@ export function sweepOptions(command: Command): Command {
         .argParser((commit) => changedSince(ROOT, commit)),
     )
     .option("--minutes <n>", `stop a sweep after this time (default: ${MINUTES})`, whole(1))
-    .option("--longest <ms>", "leave out the runs that take longer than this", whole(1))
+    .option("--budget <ms>", "the time that one mutation gets of tests, of scenarios, and of seeds", whole(0))
     .option("--more-tests <paths>", "sweep with these folders or files of test too, comma-separated", pathsIn("test"))
-    .action(({ minutes, longest, moreTests, sweep: paths, changed }: SweepOptions) => {
-      const flag = (minutes && "--minutes") ?? (longest && "--longest") ?? (moreTests && "--more-tests");
-      if (flag && !paths && !changed) command.error(`error: ${flag} needs --sweep or --changed`);
+    .action(({ sweep: paths, changed }: SweepOptions) => {
+      const given = command.options.find(
+        (one) => OF_A_SWEEP.includes(one.long!) && one.attributeName() in command.opts(),
+      );
+      if (given && !paths && !changed) command.error(`error: ${given.long} needs --sweep or --changed`);
     });
 }
 
@@ -90,14 +93,21 @@ export function changedSince(root: string, commit: string): Selection {
 }
 
 export async function runSweep(options: SweepOptions, runner: Runner): Promise<Checked> {
-  const { sweep: paths = ["core"], changed = () => true, minutes = MINUTES, longest = Infinity, workers } = options;
+  const {
+    sweep: paths = ["core"],
+    changed = () => true,
+    minutes = MINUTES,
+    budget = Infinity,
+    moreTests = [],
+    workers,
+  } = options;
   const reasons = JSON.parse(fs.readFileSync(path.join(ROOT, LIST), "utf8")) as Record<string, string>;
   const { all, verdicts, unused, runs } = await sweep({
     root: ROOT,
-    tests: [...TESTS, ...(options.moreTests ?? [])],
+    tests: [...TESTS, ...moreTests],
     simulator: options,
     workers,
-    longest,
+    budget: { ms: budget, exempt: moreTests },
     select: (mutation) => isIn(paths, mutation.file) && changed(mutation),
     isTimeUp: () => runner.seconds > minutes * 60,
     progress: (text) => runner.progress(text),
@@ -109,7 +119,7 @@ export async function runSweep(options: SweepOptions, runner: Runner): Promise<C
   console.table(table);
   console.log(`${runs} runs; core has ${all.length} mutations; ${VERDICTS} has the verdicts of this sweep`);
   if (verdicts.length === 0) runner.fail("There is no guard in the selected code.", 2);
-  const next = runner.seconds > minutes * 60 ? "The time is up; run the same command again" : "Run without --longest";
+  const next = runner.seconds > minutes * 60 ? "The time is up; run the same command again" : "Raise --budget";
   if (open > 0) runner.fail(`${open} mutations are open. ${next} to continue.`, 3);
   for (const text of stale) runner.fail(`${LIST}: ${text}`);
   if (left.length > 0) runner.fail(`${left.length} mutations survive, and are not in ${LIST}.`);

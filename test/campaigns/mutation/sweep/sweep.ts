@@ -18,8 +18,8 @@ export interface Plan {
   /** The number of seeds, and how many of them one mutation gets. Absent: the project has no simulator. */
   readonly simulator?: { readonly seeds: number; readonly tries: number };
   readonly workers: number;
-  /** The milliseconds of the longest check that is run with a mutation. */
-  readonly longest?: number;
+  /** The milliseconds that one mutation gets of each kind of check, and the tests that it gets beyond them. */
+  readonly budget?: { readonly ms: number; readonly exempt: readonly string[] };
   readonly select: (mutation: Mutation) => boolean;
   readonly isTimeUp: () => boolean;
   readonly progress: (text: string) => void;
@@ -39,8 +39,8 @@ type Worker = Child<Task, Result>;
 
 const [SCENARIOS, EXPLORE] = ["scenarios/catalogue.ts", "sim/explore/explore-seed.ts"];
 const LOAD: Target = { kind: "load", file: "all.ts" };
-/** All mutations get the checks up to each of these milliseconds in turn, so that a short sweep decides the most. */
-const ROUNDS = [30, 100, 300, 1000];
+/** All mutations get each of these budgets in turn, so that a short sweep decides the most. */
+const ROUNDS = [100, 1000, 10_000];
 const COMPARE_EVERY = 10;
 const MEMORY_MAX = 2 ** 31;
 const changes = ({ bits }: Pick<Check, "bits">, { slot }: Mutation): boolean =>
@@ -49,7 +49,8 @@ const changes = ({ bits }: Pick<Check, "bits">, { slot }: Mutation): boolean =>
 export const isIn = (paths: readonly string[], file: string): boolean =>
   paths.some((one) => `${file}/`.startsWith(`${one}/`));
 
-export async function sweep({ root, tests, simulator, select, isTimeUp, progress, longest = Infinity, ...plan }: Plan) {
+export async function sweep({ root, tests, simulator, select, isTimeUp, progress, ...plan }: Plan) {
+  const { ms: budget, exempt } = plan.budget ?? { ms: Infinity, exempt: [] };
   const directory = path.join(root, ".vivarium/mutation");
   const build = path.join(directory, "build");
   const files = filesIn(root, "test", /\.test\.ts$/).filter((file) => isIn(tests, file));
@@ -184,19 +185,28 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
     return undefined;
   }
 
-  /** How many mutations of a file each check has caught. Such a check counts as cheaper. */
+  /** How many mutations of a file each check has caught. Such a check counts as cheaper, as does a test of its folder. */
   const catches = new Map<string, number>();
   async function judge(mutation: Mutation, worker: Worker, msMax: number): Promise<void> {
     if (catcherOf(mutation)) return;
     const before = tried.get(mutation.id);
     const passed = new Set(before?.passed.filter((key) => keys.has(key)));
-    const cost = ({ name, key, clean }: Check): number =>
-      name === before?.by?.name ? 0 : clean.ms / (1 + (catches.get(mutation.file + key) ?? 0));
-    const due = checksOf(mutation).filter((check) => !passed.has(check.key) && cost(check) <= msMax);
+    const folder = [`test/${mutation.file.split("/", 2).join("/")}`];
+    const isFree = ({ name, file }: Check): boolean => name === before?.by?.name || isIn(exempt, file);
+    const cost = (check: Check): number =>
+      isFree(check)
+        ? 0
+        : check.clean.ms / (isIn(folder, check.file) ? 10 : 1) / (1 + (catches.get(mutation.file + check.key) ?? 0));
+    const spent = { load: 0, test: 0, scenario: 0, seed: 0 };
+    const due = checksOf(mutation)
+      .map((check) => ({ check, cost: cost(check) }))
+      .toSorted((a, b) => a.cost - b.cost)
+      .map(({ check }) => check)
+      .filter((check) => (isFree(check) || (spent[check.kind] += check.clean.ms) <= msMax) && !passed.has(check.key));
     if (due.length === 0) return;
     let by = before?.by;
     if (changes(atLoad, mutation)) worker.close();
-    for (const check of due.toSorted((a, b) => cost(a) - cost(b))) {
+    for (const check of due) {
       if (isTimeUp()) break;
       const failure = await attempt(worker, check, mutation);
       if (failure === undefined) passed.add(check.key);
@@ -219,8 +229,8 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
     // A mutation gets the shortest seeds. Steps, unlike times, do not depend on the machine.
     checks.sort((a, b) => a.clean.steps - b.clean.steps);
     keys = new Set(checks.map(({ key }) => key));
-    for (const ms of isRecorded ? [...ROUNDS.filter((limit) => limit < longest), longest] : [])
-      await forEach(selected, `checks up to ${ms} ms`, (mutation, worker) => judge(mutation, worker, ms));
+    for (const ms of isRecorded ? [...ROUNDS.filter((limit) => limit < budget), budget] : [])
+      await forEach(selected, `a budget of ${ms} ms`, (mutation, worker) => judge(mutation, worker, ms));
   } finally {
     for (const worker of workers) worker.close();
   }
