@@ -67,6 +67,10 @@ test("named stages and parts run once, after what they need", () => {
   expect(ci(".ci/run two", { failing: "build" })).toMatchObject({ status: 1, stages: ["install", "build"] });
 });
 
+test("CI runs and counts a stage in the second lane of low priority", () => {
+  expect(ci(".ci/run", { lane: "spare2", failing: "chaos" }).last).toBe("14 passed, 1 failed");
+});
+
 test("CI refuses a table with a stage in an unknown lane, which would never run", () => {
   expect(ci(".ci/run", { lane: "raal" })).toMatchObject({ status: 2, stderr: ".ci/stages: unknown lane of chaos\n" });
 });
