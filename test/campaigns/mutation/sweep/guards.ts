@@ -21,6 +21,8 @@ export const digest = (...parts: string[]): string =>
 const PLANTED_BUG = /^([\w.#!]*\bbugs\.\w+|\w+\([\w.#]*\bbugs\))$/;
 const NOT_BEHAVIOUR =
   /^(invariant|InvariantViolation|(.*\bfacts\??\.\w+)|(.*\blog(ger)?\??\.(debug|info|warn|error)))$/;
+/** In `found && { found }`, the last operand is a result and no condition. */
+const ALWAYS_TRUE = ["ObjectExpression", "ArrayExpression", "TemplateLiteral", "NewExpression"];
 const NAMED = ["FunctionDeclaration", "MethodDefinition", "PropertyDefinition"];
 
 /** `firstSlot` is even. Each switch has two slots, of which it may use one. */
@@ -106,8 +108,10 @@ export function instrument(file: string, source: string, firstSlot: number) {
         part.type === node.type && part.operator === node.operator ? [part.left, part.right].flatMap(flatten) : [part];
       const operands = flatten(node).filter((operand) => fixed(operand) === undefined);
       if (isForced && operands.length === 1) return visit(operands[0], owner, true);
-      for (const one of operands)
-        force(one, owner, [node.operator === "&&"], () => `remove ${textOf(one)} from ${textOf(node)}`);
+      for (const one of operands) {
+        const values = node.operator === "||" ? [false] : ALWAYS_TRUE.includes(one.type) ? [] : [true];
+        force(one, owner, values, () => `remove ${textOf(one)} from ${textOf(node)}`);
+      }
     } else {
       if (node.type === "CallExpression") visitCall(node, owner);
       const fields = node as unknown as Record<string, Node | undefined>;
