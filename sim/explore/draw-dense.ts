@@ -102,7 +102,7 @@ export function drawDense(seed: number, nth: number, options: DrawOptions = {}):
       scenario: withIds({ ...busy, faults: [] }, prng),
       pace: { faults: 0, from: base.calmAt, until: base.calmAt },
     };
-  const faults = [...busy.faults, ...drawFaults(prng.fork("faults"), base, until)].filter(
+  const faults = [...busy.faults, ...drawFaults(prng.fork("faults"), busy, until)].filter(
     ({ when, fault }) => (options.only?.includes(fault.kind) ?? true) && (!("at" in when) || when.at < base.calmAt),
   );
   return {
@@ -250,6 +250,10 @@ function drawFaults(prng: Prng, base: Scenario, until: Millis): ScheduledFault[]
     { kind: "slowDisk", host, by: Math.ceil(by / 4), lasts },
   ];
   if (prng.chance(1, 2)) faults.push(faultAt(WARM_UP, pick(prng, lags)));
+  // One host gets each close so late that it may have the next connection by then.
+  const lateClose = { kind: "late", event: "close", by: 5 + prng.below(3 * tickOf(base.config)), lasts } as const;
+  if (prng.chance(1, 3))
+    faults.push(faultAt(WARM_UP, { ...lateClose, host: pick(prng, [...servers, ...clientsOf(base)]) }));
   // A server joins late, or falls behind while the others commit.
   if (prng.chance(1, 6)) faults.push(crashAt(0, pick(prng, servers), { down: prng.below(until) }));
   sometimes(4, 2, (target, at) => crashAt(at, target, { down: 30 + prng.below(200) }));

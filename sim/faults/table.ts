@@ -10,6 +10,7 @@ import { type Drift, drift } from "./kinds/drift.ts";
 import type { FaultKind, FaultRecord, FaultTraits, FaultWorld, Waivable } from "./fault-kind.ts";
 import { type Garble, garble } from "./kinds/garble.ts";
 import { type Heal, heal } from "./kinds/heal.ts";
+import { type Late, late } from "./kinds/late.ts";
 import { type LoseDisk, loseDisk } from "./kinds/lose-disk.ts";
 import { type LyingSync, lyingSync } from "./kinds/lying-sync.ts";
 import { type Misdirect, misdirect } from "./kinds/misdirect.ts";
@@ -44,6 +45,7 @@ export type Fault =
   | Drift
   | Garble
   | Heal
+  | Late
   | LoseDisk
   | LyingSync
   | Misdirect
@@ -77,7 +79,7 @@ const KINDS: { readonly [K in Fault["kind"]]: FaultKind<Extract<Fault, { kind: K
   crash, stop, pause, slowProcess, moveAddress, twin,
   partition, block, cut, refuse, slow, narrow, slowReader, garble,
   slowDisk, diskError, diskFull, rot, misdirect, lyingSync, loseFiles, loseDisk, oldDisk,
-  stepWall, drift, heal, cutFrame,
+  stepWall, drift, heal, cutFrame, late,
 };
 
 /** A {@link FaultKind}, with the names that its members had in earlier releases. */

@@ -19,8 +19,9 @@ interface Site extends ServerPoint {
 }
 
 interface PlacedFault {
-  /** The kind of its records, for `--only`. */
+  /** The kind of its records, and a second kind if it has one, for `--only`. */
   readonly kind: Fault["kind"];
+  readonly also?: Fault["kind"];
   readonly needs?: "peers" | "disk";
   /** How much likelier than others it is; 1 if absent. */
   readonly weight?: number;
@@ -84,6 +85,20 @@ const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
         lasts,
       })),
   },
+  "late close or dial": { kind: "late", draw: (site) => [late(site)] },
+  "connection reset with late events": {
+    kind: "late",
+    also: "cut",
+    weight: 2,
+    draw: (site) => [late(site), { kind: "cut", ...linkOf(site), how: "reset" }],
+  },
+  // Only the operations of the next moment are late, so later ones overtake them.
+  "late disk outcome": {
+    kind: "late",
+    draw: ({ server, lasts, prng }) => [
+      { kind: "late", host: server, event: "disk", by: lasts, lasts: 1 + prng.below(3) },
+    ],
+  },
   [DISK_ERROR]: {
     weight: 8,
     kind: "diskError",
@@ -139,7 +154,8 @@ export function denseFaultNames(servers: number, only?: readonly string[]): read
 /** `only`: kinds of fault records; all if absent. */
 export function faultNames(servers: number, only?: readonly string[]): FaultNames {
   const allowed = Object.entries(SERVER_FAULTS).filter(
-    ([, { kind, needs }]) => (only?.includes(kind) ?? true) && (needs !== "peers" || servers > 1),
+    ([, { kind, also = kind, needs }]) =>
+      [kind, also].every((one) => only?.includes(one) ?? true) && (needs !== "peers" || servers > 1),
   );
   const atDisk = allowed.flatMap(([name, { weight = 1 }]) => Array<string>(weight).fill(name));
   return {
@@ -172,6 +188,13 @@ function crash({ prng, lasts }: Site, host: string): Fault {
 
 function powerLoss({ prng, lasts }: Site, host: string): Fault {
   return { kind: "crash", host, power: pick(prng, SURVIVALS), seed: prng.next(), down: lasts };
+}
+
+/** At either end of the point's connection. It lasts, so that other faults and clients' steps end connections meanwhile. */
+function late(site: Site): Fault {
+  const { prng, server, lasts } = site;
+  const [host, event] = [prng.chance(1, 2) ? server : peerOf(site), prng.chance(1, 3) ? "dial" : "close"] as const;
+  return { kind: "late", host, event, by: lasts, lasts: 1 + prng.below(400) };
 }
 
 /** The other end of the message, or else the leader, or else any other server. */

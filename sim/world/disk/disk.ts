@@ -60,6 +60,8 @@ export type DiskCopy = ReadonlyMap<string, Directory>;
 export interface DiskUser {
   /** It cannot receive completions now. */
   readonly paused: boolean;
+  /** By how much faults delay completions. */
+  readonly lateness?: { readonly disk: Micros };
   /** Holds an event until the process resumes. */
   defer(subject: Subject, kind: number, n: number, what: object): void;
   /** `diskDid`: an operation took effect or failed, and the host may crash here. `diskDone`: the actor is notified. */
@@ -93,6 +95,8 @@ interface PathEntry {
   busyUntil: Micros;
   /** For a directory: the latest `busyUntil` of the operations inside it. */
   busyWithin: Micros;
+  /** When the last completion that a fault has delayed is delivered. For a directory, those inside it count too. */
+  lateUntil: Micros;
 }
 
 export class Disk implements Subject {
@@ -105,7 +109,7 @@ export class Disk implements Subject {
   readonly #directories: Map<string, Directory> = new Map();
   readonly #entries: Map<string, PathEntry> = new Map();
   #notifyUntil: Micros = 0;
-  /** @internal When the last operation that a fault has delayed takes effect. */
+  /** @internal When the last operation that a fault has delayed takes effect or completes. */
   slowUntil: Micros = 0;
   /** @internal How many renames, removals and directory syncs the actor still waits for. */
   namesAwaited = 0;
@@ -217,7 +221,7 @@ export class Disk implements Subject {
   crash(survival: Survival | undefined, prng: Prng): void {
     this.#run++;
     this.lostSyncedData ||= survival !== undefined && this.#skippedSyncs.size > 0;
-    for (const place of this.#entries.values()) place.busyUntil = place.busyWithin = 0;
+    for (const place of this.#entries.values()) place.busyUntil = place.busyWithin = place.lateUntil = 0;
     this.#notifyUntil = this.namesAwaited = 0;
     const files = new Set<DiskFile>();
     for (const directory of this.#directories.values()) {
@@ -289,9 +293,22 @@ export class Disk implements Subject {
       this.#notifyUntil = at;
       pending.outcome = outcome;
       if (request.verb === "sync" && outcome.kind === "failed") pending.failed = this.file(request.name);
-      this.#agenda.schedule(at, this, NOTIFY, run, pending);
+      this.#agenda.schedule(this.#delayed(request, at), this, NOTIFY, run, pending);
     }
     this.#user.diskDid(request, outcome);
+  }
+
+  /** When a completion is delivered. A late one holds back the later ones of its file and its directory, and no others. */
+  #delayed({ verb, name, otherName }: DiskRequest, due: Micros): Micros {
+    const lateness = this.#user.lateness?.disk ?? 0;
+    if (lateness === 0 && due > this.slowUntil) return due;
+    const places = [this.#entryOf(name), this.#entryOf(otherName || name)];
+    const at = Math.max(due + lateness, ...places.map(({ lateUntil }) => lateUntil));
+    if (at === due) return due;
+    if (!isDirectoryVerb(verb)) places.push(...places.map(({ parent }) => parent!));
+    for (const place of places) place.lateUntil = Math.max(place.lateUntil, at);
+    this.slowUntil = Math.max(this.slowUntil, at);
+    return at;
   }
 
   #execute(request: DiskRequest, number: number): DiskOutcome {
@@ -447,7 +464,7 @@ export class Disk implements Subject {
     const slash = path.lastIndexOf("/");
     const directory = path.slice(0, Math.max(slash, 0));
     const parent = slash < 0 ? undefined : this.#entryOf(directory);
-    return { directory, name: path.slice(slash + 1), parent, busyUntil: 0, busyWithin: 0 };
+    return { directory, name: path.slice(slash + 1), parent, busyUntil: 0, busyWithin: 0, lateUntil: 0 };
   }
   #pathOf(name: string): string {
     return this.#oneVolume && name.startsWith("log/") ? `data/${name.slice(4)}` : name;

@@ -68,6 +68,8 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   identity: NetworkUser["identity"] = undefined;
   /** The longest series of deadline events that neither moved the deadline nor had an effect. */
   longestSpin = 0;
+  /** @internal By how much faults delay the close of a connection, the end of a dial and the outcome of a disk operation. */
+  readonly lateness: Record<"close" | "dial" | "disk", Micros> = { close: 0, dial: 0, disk: 0 };
   #spin = 0;
   readonly #world: HostWorld;
   readonly #parts: HostParts;
@@ -219,6 +221,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   heal(): void {
     this.disk.heal();
     this.#pauseQueue.heal();
+    this.lateness.close = this.lateness.dial = this.lateness.disk = 0;
     if (this.clock.driftAdded !== 0) this.drift(-this.clock.driftAdded);
     if (this.#myidOverride !== undefined) this.pose(undefined);
   }

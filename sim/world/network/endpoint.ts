@@ -22,6 +22,8 @@ export interface NetworkUser {
   readonly reachable: boolean;
   /** The process is paused: its kernel receives bytes, but they are not read. */
   readonly paused: boolean;
+  /** By how much faults delay the close of a connection, and the end of a dial. */
+  readonly lateness: Readonly<Record<"close" | "dial", Micros>>;
   /** Holds an event until the process resumes. */
   defer(subject: Subject, kind: number, n: number): void;
   accepted(side: Side, port: Port, from: Address, subject?: string): ConnId;
@@ -68,6 +70,8 @@ const POISON = 0xa5;
 /** Unacknowledged data is retransmitted with exponential backoff until the connection times out. */
 const RETRANSMIT_FIRST: Micros = 200_000;
 const RETRANSMIT_TRIES = 12;
+/** The argument of a `connected` event that is not to be delayed again. */
+const WAS_DELAYED = 1;
 
 export class Side implements Subject {
   readonly #network: Links;
@@ -81,6 +85,8 @@ export class Side implements Subject {
   received = 0;
   #in: Pipe | undefined;
   #state: "connecting" | "open" | "closed" = "connecting";
+  /** The connection has ended, and a fault keeps that from its actor. */
+  #isEndHeld = false;
   #paused = false;
   #deliveryDue = false;
   #needsDrained = false;
@@ -104,7 +110,14 @@ export class Side implements Subject {
 
   /** Not yet closed as its actor sees it. */
   get open(): boolean {
+    return this.#isLive || this.#isEndHeld;
+  }
+  get #isLive(): boolean {
     return this.#state !== "closed";
+  }
+  /** The delay of the event that ends its present state. */
+  get #lateness(): Micros {
+    return this.host.lateness[this.#state === "connecting" ? "dial" : "close"];
   }
   /** Bytes sent by the actor and not yet given to the network. */
   get queued(): number {
@@ -113,7 +126,7 @@ export class Side implements Subject {
 
   /** Takes bytes; {@link pump} moves them. */
   send(bytes: Uint8Array, start: number, end: number): void {
-    if (!this.open) return;
+    if (!this.#isLive) return;
     this.#network.tap?.(this, this.#other?.name ?? "", bytes, start, end);
     this.#out.push(bytes, start, end);
   }
@@ -144,18 +157,19 @@ export class Side implements Subject {
     }
   }
 
+  /** As on a real host, a connection that has ended already keeps its cause. */
   close(within?: Millis): void {
-    if (!this.open) return;
+    this.#isEndHeld = false;
+    if (!this.#isLive) return;
+    this.#schedule(Kind.closed, CAUSES.indexOf("local"), this.#lateness);
     this.#state = "closed";
-    this.#schedule(Kind.closed, CAUSES.indexOf("local"));
     this.#out.finishing = true;
     if (this.#in === undefined) this.#network.forget(this);
     else {
       this.#discardInput();
       this.pump();
       if (within === undefined || this.#out.finSent) return;
-      const { agenda } = this.#network;
-      agenda.schedule(agenda.now + within * MICROS_PER_MILLI, this, Kind.abort, 0);
+      this.#schedule(Kind.abort, 0, within * MICROS_PER_MILLI);
     }
   }
 
@@ -176,13 +190,13 @@ export class Side implements Subject {
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;
-    if (this.open) this.#deliverSoon();
+    if (this.#isLive) this.#deliverSoon();
   }
 
   /** The process exited. With `power` its kernel is gone too, so the peer is not notified. */
   abandon(power: boolean): void {
     const peer = this.peer;
-    const wasOpen = this.open;
+    const wasOpen = this.#isLive;
     this.#state = "closed";
     this.#network.forget(this);
     this.peer = undefined;
@@ -234,7 +248,7 @@ export class Side implements Subject {
       case Kind.arrive:
         return this.#network.arrive(this, n);
       case Kind.connected:
-        return this.#onConnected();
+        return this.#onConnected(n === WAS_DELAYED);
       case Kind.failed:
         return this.#end(CAUSES[n]!);
       case Kind.closed:
@@ -267,16 +281,17 @@ export class Side implements Subject {
   }
 
   #onAccepted(): void {
-    if (!this.open) return;
+    if (!this.#isLive) return;
     if (this.host.paused) return this.host.defer(this, Kind.accepted, 0);
     this.conn = this.host.accepted(this, this.port, addressOf(this.#other!), this.#other!.identity?.subject);
     this.#deliverSoon();
     this.pump();
   }
 
-  #onConnected(): void {
+  #onConnected(wasDelayed: boolean): void {
     if (this.#state !== "connecting") return;
-    if (this.host.paused) return this.host.defer(this, Kind.connected, 0);
+    if (!wasDelayed && this.#lateness > 0) return this.#schedule(Kind.connected, WAS_DELAYED, this.#lateness);
+    if (this.host.paused) return this.host.defer(this, Kind.connected, WAS_DELAYED);
     this.#state = "open";
     this.host.connected(this);
     this.pump();
@@ -293,7 +308,7 @@ export class Side implements Subject {
       this.#schedule(cut.how === "close" ? Kind.fin : Kind.reset);
       if (this.peer !== undefined) this.peer.#schedule(Kind.reset);
     }
-    if (this.open) this.#onDeliver();
+    if (this.#isLive) this.#onDeliver();
     else this.#discardInput();
   }
 
@@ -315,20 +330,21 @@ export class Side implements Subject {
       this.peer?.pump();
     }
     // If the handler paused the connection, the FIN waits too.
-    if (input.finArrived && this.open && !this.#paused && input.arrived === input.head) this.#end("peer");
+    if (input.finArrived && this.#isLive && !this.#paused && input.arrived === input.head) this.#end("peer");
   }
 
   #onFin(): void {
     const input = this.#in;
     if (input === undefined) return this.#end("peer");
     input.finArrived = true;
-    if (this.open) this.#onDeliver();
+    if (this.#isLive) this.#onDeliver();
   }
 
   /** The connection has ended and the actor has not been notified. */
   #end(cause: CloseCause): void {
-    if (!this.open) return;
+    if (!this.#isLive) return;
     if (this.host.paused) return this.host.defer(this, Kind.failed, CAUSES.indexOf(cause));
+    const lateness = this.#lateness;
     this.#state = "closed";
     this.#discardInput();
     this.#network.forget(this);
@@ -336,16 +352,19 @@ export class Side implements Subject {
       this.#out.finishing = true;
       this.pump();
     }
-    this.#onClosed(cause);
+    if (lateness === 0) return this.#onClosed(cause);
+    this.#isEndHeld = true;
+    this.#schedule(Kind.closed, CAUSES.indexOf(cause), lateness);
   }
 
   #onClosed(cause: CloseCause): void {
     if (this.host.paused) return this.host.defer(this, Kind.closed, CAUSES.indexOf(cause));
+    this.#isEndHeld = false;
     if (this.conn !== NO_CONN) this.host.closed(this, cause);
   }
 
   #onDrained(): void {
-    if (!this.open) return;
+    if (!this.#isLive) return;
     if (this.host.paused) return this.host.defer(this, Kind.drained, 0);
     this.host.drained(this);
   }
@@ -361,13 +380,13 @@ export class Side implements Subject {
   /** The other kernel has dropped the connection. It answers with RST, or retransmission times out. */
   #sendHalfOpen(): void {
     this.#noteBacklog();
-    if (this.#out.arrived === this.#out.tail || this.#retransmitting || !this.open) return;
+    if (this.#out.arrived === this.#out.tail || this.#retransmitting || !this.#isLive) return;
     this.#retransmitting = true;
     this.#onRetransmit(0);
   }
 
   #onRetransmit(tries: number): void {
-    if (!this.open) return;
+    if (!this.#isLive) return;
     const { agenda } = this.#network;
     const answered = this.#network.reaches(this.host, this.#other!) && this.#network.reaches(this.#other!, this.host);
     if (answered || tries === RETRANSMIT_TRIES) return this.#network.roundTrip(this, Kind.reset);
@@ -388,8 +407,8 @@ export class Side implements Subject {
     this.#deliveryDue = true;
     this.host.defer(this, Kind.deliver, 0);
   }
-  #schedule(kind: number, n = 0): void {
-    this.#network.agenda.schedule(this.#network.agenda.now, this, kind, n);
+  #schedule(kind: number, n = 0, delay: Micros = 0): void {
+    this.#network.agenda.schedule(this.#network.agenda.now + delay, this, kind, n);
   }
   get outgoing(): Pipe {
     return this.#out;
