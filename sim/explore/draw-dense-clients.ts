@@ -70,7 +70,7 @@ export function drawDenseClients(
       pipeline: pick(prng, [isSaturated ? 5 : 1, 3, 8, 20]),
       steps,
     };
-    return prng.chance(1, 3) ? asLibraryClient(prng, plan) : asRawClient(prng, plan, base);
+    return prng.chance(1, 3) ? asLibraryClient(prng, plan, base) : asRawClient(prng, plan, base);
   });
   if (prng.chance(1, 2)) {
     const moments = Array.from({ length: 60 }, () => pick(prng, shared) + prng.below(isSaturated ? 60 : 6));
@@ -85,7 +85,7 @@ function drawReader(prng: Prng, base: Scenario, mix: RequestMix, moments: readon
   const acts = READER_KINDS.flatMap((kind) => Array<Kind>(pick(prng, [1, 1, 4])).fill(kind));
   const steps = drawSteps(prng, { ...mix, acts }, moments, serversOf(base)).filter((step) => !hasClass(step, "write"));
   const plan = { sessionTimeout: drawTimeout(prng, base), pipeline: pick(prng, [1, 8]), steps };
-  return prng.chance(1, 2) ? asLibraryClient(prng, plan) : asRawClient(prng, plan, base);
+  return prng.chance(1, 2) ? asLibraryClient(prng, plan, base) : asRawClient(prng, plan, base);
 }
 
 /** A snapshot visits newer siblings first. So these nodes delay it both before and after the shared directory. */
@@ -149,11 +149,19 @@ function drawTimeout(prng: Prng, base: Scenario): Millis {
   return least + prng.below(pick(prng, [2, 6, 12]) * tickOf(base.config));
 }
 
-function asLibraryClient(prng: Prng, raw: ClientPlan): ClientPlan {
+function asLibraryClient(prng: Prng, raw: ClientPlan, base: Scenario): ClientPlan {
   const steps = raw.steps.map((step) =>
     step.op === "removeWatches" && prng.chance(1, 2) ? { ...step, oldest: true } : step,
   );
-  const plan = { ...onLibrary({ ...raw, steps }), ...(prng.chance(1, 3) && { watchBatch: 1 + prng.below(30) }) };
+  const plan = {
+    ...onLibrary({ ...raw, steps }, base, prng),
+    ...(prng.chance(1, 3) && { watchBatch: 1 + prng.below(30) }),
+  };
+  if (base.config.readOnlyModeEnabled === true && prng.chance(2, 3)) {
+    // A read-only server takes only new sessions.
+    const renew = (step: Step): Step => (step.at > 0 && prng.chance(1, 8) ? { at: step.at, op: "abandon" } : step);
+    return { ...plan, readOnly: true, steps: plan.steps.map(renew) };
+  }
   if (prng.chance(1, 2)) return plan;
   return { ...plan, chroot: CHROOT, steps: plan.steps.filter((step) => isPossibleUnder(CHROOT, step)) };
 }

@@ -1,20 +1,24 @@
 /** Makes some clients of a generated scenario use the client library (core/client) instead of the raw protocol. */
 import type { Prng } from "../../core/base/prng.ts";
+import { pick } from "../base/random.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { whyNotInLibrary } from "../workload/library/operations.ts";
 import type { MultiStep, Step } from "../workload/steps.ts";
 
-/** Converts one client, and each other one with probability 1/2. Read-only clients stay as they are. */
+/** Converts one client, and each other one with probability 1/2. */
 export function withLibraryClients(scenario: Scenario, prng: Prng): Scenario {
-  const candidates = scenario.clients.flatMap(({ readOnly }, i) => (readOnly === true ? [] : [i]));
-  if (candidates.length === 0) return scenario;
-  const first = candidates[prng.below(candidates.length)];
-  const chosen = candidates.filter((i) => i === first || prng.chance(1, 2));
-  return { ...scenario, clients: scenario.clients.map((plan, i) => (chosen.includes(i) ? onLibrary(plan) : plan)) };
+  if (scenario.clients.length === 0) return scenario;
+  const first = prng.below(scenario.clients.length);
+  const clients = scenario.clients.map((plan, i) =>
+    i === first || prng.chance(1, 2) ? onLibrary(plan, scenario, prng.fork(`options ${i}`)) : plan,
+  );
+  return { ...scenario, clients };
 }
 
-/** Drops the steps that the library cannot take. A multi only loses the `stat` of its creates. */
-export function onLibrary(plan: ClientPlan): ClientPlan {
+/** Draws the library's options, and drops the steps that it cannot take. A multi only loses the `stat` of its creates. */
+export function onLibrary(plan: ClientPlan, { config, phases }: Scenario, prng: Prng): ClientPlan {
+  // The phase `service` expects a reply to every request, so there the timeout is above what a healthy ensemble needs.
+  const [least, spread] = phases?.includes("service") === false ? [10, pick(prng, [10, 60])] : [400, 400];
   const steps = plan.steps.map((step): Step =>
     step.op === "multi" ? { ...step, ops: step.ops.map(withoutStat) } : step,
   );
@@ -22,6 +26,10 @@ export function onLibrary(plan: ClientPlan): ClientPlan {
     ...plan,
     library: true,
     fastFailover: true,
+    ...(prng.chance(1, 2) && plan.plays === undefined && { retry: true }),
+    ...(prng.chance(1, 3) && { requestTimeout: least + prng.below(spread) }),
+    // A server would refuse the login as a large request every time.
+    ...(prng.chance(1, 3) && config.largeRequestMaxBytes === undefined && { sasl: true }),
     steps: steps.filter((step) => whyNotInLibrary(step) === undefined),
   };
 }

@@ -9,6 +9,7 @@ import { OpCode } from "../../core/protocol/op-codes.ts";
 import { readWhoAmIResponse } from "../../core/protocol/responses.ts";
 import type { SessionId } from "../../core/base/ids.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
+import { idOf } from "../workload/encode.ts";
 import type { Call } from "../workload/history.ts";
 import { dataOf } from "./quota-model.ts";
 import type { Rules } from "./request-model.ts";
@@ -29,8 +30,8 @@ export function explainRead(call: Call, model: TreeModel, rules: Pick<Rules, "sk
   if (request.op === "whoAmI") {
     const ids = readWhoAmIResponse(new Reader(call.body)).clientInfo ?? [];
     return compareNames(
-      ids.flatMap(({ authScheme, user }) => (authScheme === "digest" ? [user] : [])),
-      users.map((user) => user.split(":")[0]!),
+      ids.flatMap(({ authScheme, user }) => (authScheme === "digest" || authScheme === "sasl" ? [user] : [])),
+      users.map((user) => idOf(user).id.split(":")[0]!),
     );
   }
   if (request.op === "sync") return compareNames([new Reader(call.body).string()], [request.path]);

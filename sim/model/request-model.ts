@@ -9,7 +9,7 @@ import { Perms } from "../../core/protocol/data.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import { TTL_MAX } from "../../core/protocol/txns.ts";
 import type { SubTxn, TxnEntry } from "../../core/protocol/txns.ts";
-import { ACLS, bytesOf, digestIdOf } from "../workload/encode.ts";
+import { ACLS, bytesOf, idOf } from "../workload/encode.ts";
 import type { CreateStep, MultiStep, Request, SetDataStep } from "../workload/steps.ts";
 import { explainReconfig } from "./config-model.ts";
 import { roomFor } from "./quota-model.ts";
@@ -27,7 +27,7 @@ export function mayDo(
   for (const entry of acl) {
     if ((entry.perms & perm) === 0) continue;
     if (entry.scheme === "world") return true;
-    if (entry.scheme === "digest" && users.some((user) => digestIdOf(user) === entry.id)) return true;
+    if (users.map(idOf).some(({ scheme, id }) => scheme === entry.scheme && id === entry.id)) return true;
   }
   return acl.length === 0;
 }
@@ -191,7 +191,7 @@ class RequestModel {
 /** The ACL that is stored: `creator` expands to the connection's authenticated users. */
 function aclOf({ acl = "open" }: { readonly acl?: CreateStep["acl"] }, users: readonly string[]): readonly Acl[] {
   if (acl !== "creator") return ACLS[acl];
-  return users.map((user) => ({ perms: Perms.ALL, scheme: "digest", id: digestIdOf(user) }));
+  return users.map((user) => ({ perms: Perms.ALL, ...idOf(user) }));
 }
 
 /**

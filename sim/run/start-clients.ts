@@ -2,6 +2,7 @@ import type { ReportViolation } from "../base/finding.ts";
 import type { Ensemble } from "../ensemble/ensemble.ts";
 import { clientAddressOf } from "../ensemble/ensemble.ts";
 import { sessionTimeoutsOf } from "../scenario/bounds.ts";
+import { clientLogin } from "../scenario/credentials.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf } from "../scenario/scenario.ts";
 import type { Admin } from "../workload/admin.ts";
@@ -25,13 +26,17 @@ export function startClients(
   const common = { servers, history, report, admin };
   const names = clientsOf(scenario);
   return scenario.clients.map((plan, i) => {
-    const { steps, plays, pipeline, sessionTimeout, readOnly = false, library, chroot, watchBatch, dialect } = plan;
+    const { steps, plays, pipeline, sessionTimeout, readOnly = false, library, dialect } = plan;
     const name = names[i]!;
     const program = plays === undefined ? new Script(steps) : programOf(plays);
     const options = { ...common, name, pipeline, sessionTimeout, prng: world.fork(name), program };
     const client =
       library === true
-        ? new LibraryClient({ ...options, chroot, watchBatch, fastFailover: plan.fastFailover })
+        ? new LibraryClient({
+            ...plan,
+            ...options,
+            login: plan.sasl === true ? () => clientLogin(options.prng) : undefined,
+          })
         : new SimClient({ ...options, readOnly, dialect, timeouts: sessionTimeoutsOf(scenario) });
     world.addHost({ name, boot: () => client }).start();
     return client;

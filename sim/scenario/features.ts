@@ -6,7 +6,7 @@ import type { Limits } from "../../core/limits.ts";
 import { DigestService } from "../../core/protocol/digest-md5.ts";
 import type { Peer } from "../../core/server/peer.ts";
 import { AuthenticatedPeer } from "../../core/server/quorum-auth/authenticated-peer.ts";
-import { probeAuth, seededSasl } from "./credentials.ts";
+import { probeAuth, saslAuth, seededSasl } from "./credentials.ts";
 import { QUEUE_LIMITS } from "./limits.ts";
 import type { Scenario } from "./scenario.ts";
 
@@ -40,6 +40,7 @@ export function featureSettings(
         weightEnabled: tokens > 1,
       },
     }),
+    ...(scenario.clients.some(({ sasl }) => sasl === true) && { auth: saslAuth(seed) }),
     ...(probes && {
       auth: probeAuth(seed),
       fourLetterWords: ["*"],

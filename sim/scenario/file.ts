@@ -93,6 +93,9 @@ const CLIENT = {
   chroot: v.exactOptional(v.pipe(text, v.regex(/^(\/[\w-]+)+$/, 'expected a path such as "/app"'))),
   watchBatch: v.exactOptional(count),
   fastFailover: v.exactOptional(v.boolean()),
+  retry: v.exactOptional(flag),
+  requestTimeout: v.exactOptional(count),
+  sasl: v.exactOptional(flag),
   dialect: v.exactOptional(dialectSchema),
 };
 const SCENARIO = {

@@ -36,9 +36,18 @@ export interface ClientPlan {
   readonly watchBatch?: number;
   /** With `library`: it fails over without delay, as real clients do. Default: false, as stored scenarios expect. */
   readonly fastFailover?: boolean;
+  /** With `library`: it retries its calls after a lost connection. Default: false. */
+  readonly retry?: boolean;
+  /** With `library`: how long a request may go unanswered before the client reconnects. Default: no limit. */
+  readonly requestTimeout?: Millis;
+  /** With `library`: it logs in with SASL on each connection. Default: false. */
+  readonly sasl?: boolean;
   /** Without `library`: how its handshake and its re-registration of watches differ from the usual ones. */
   readonly dialect?: Dialect;
 }
+
+/** The fields of a client that need `library`. */
+export const LIBRARY_OPTIONS = ["chroot", "watchBatch", "fastFailover", "retry", "requestTimeout", "sasl"] as const;
 
 /** The checks after the faults heal, if `phases` is absent. Saved scenarios rely on this list: do not change it. */
 export const DEFAULT_PHASES = ["service", "watches", "pausedLearner", "expiry", "idle"] as const;

@@ -1,4 +1,4 @@
-import { allowsProbes, clientsOf, DONE_WITHIN, serversOf } from "./scenario.ts";
+import { allowsProbes, clientsOf, DONE_WITHIN, LIBRARY_OPTIONS, serversOf } from "./scenario.ts";
 import { problemsOfSteps, PROCEDURE_FAULTS } from "./procedure.ts";
 import type { Procedure } from "./procedure.ts";
 import { SERVER_ROLES } from "../faults/roles.ts";
@@ -60,13 +60,14 @@ export function* problemsOf(scenario: Scenario): Iterable<string> {
   }
   const last = calmAt + DONE_WITHIN;
   for (const [i, client] of clients.entries()) {
-    const { steps, plays, library = false, readOnly = false, chroot, watchBatch, fastFailover, dialect } = client;
+    const { steps, plays, library = false, readOnly = false, chroot, retry = false, dialect } = client;
     if (steps.length > 0 && plays !== undefined) yield `clients.${i}: expected either steps or a recipe that it plays`;
-    if (library && readOnly) yield `clients.${i}: "library" cannot be combined with "readOnly"`;
+    if (readOnly && chroot !== undefined) yield `clients.${i}: "readOnly" cannot be combined with "chroot"`;
+    if (retry && plays !== undefined)
+      yield `clients.${i}: "retry" cannot be combined with "plays"; a recipe retries by itself`;
     if (library && dialect !== undefined) yield `clients.${i}: "library" cannot be combined with "dialect"`;
-    if (!library && (chroot ?? watchBatch) !== undefined)
-      yield `clients.${i}: "chroot" and "watchBatch" need "library"`;
-    if (!library && fastFailover !== undefined) yield `clients.${i}: "fastFailover" needs "library"`;
+    for (const key of LIBRARY_OPTIONS)
+      if (!library && client[key] !== undefined) yield `clients.${i}: "${key}" needs "library"`;
     if (readOnly && dialect?.omitsReadOnly === true)
       yield `clients.${i}: "readOnly" cannot be combined with "omitsReadOnly"`;
     for (const [k, step] of steps.entries()) {

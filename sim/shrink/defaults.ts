@@ -1,6 +1,6 @@
 /** Shrinking candidates that reset settings, network, disks, clocks and client options to their defaults. */
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
-import { DEFAULT_CLIENT, DEFAULT_SCENARIO, FEATURES } from "../scenario/scenario.ts";
+import { DEFAULT_CLIENT, DEFAULT_SCENARIO, FEATURES, LIBRARY_OPTIONS } from "../scenario/scenario.ts";
 import type { Failure } from "./search.ts";
 import { withFirstId } from "../scenario/server-ids.ts";
 
@@ -56,8 +56,12 @@ function* simplerClients(client: ClientPlan): Iterable<ClientPlan> {
   yield { ...client, sessionTimeout: DEFAULT_CLIENT.sessionTimeout };
   const { readOnly, ...writer } = client;
   if (readOnly !== undefined) yield writer;
-  const { dialect = {}, chroot, watchBatch, ...plain } = client;
-  if ((chroot ?? watchBatch ?? client.dialect) !== undefined) yield plain;
+  const { dialect = {}, chroot, watchBatch, retry, requestTimeout, sasl, ...plain } = client;
+  if ((chroot ?? watchBatch ?? retry ?? requestTimeout ?? sasl ?? client.dialect) !== undefined) yield plain;
+  for (const key of LIBRARY_OPTIONS) {
+    const { [key]: dropped, ...rest } = client;
+    if (dropped !== undefined && key !== "fastFailover") yield rest;
+  }
   for (const fewer of withoutEach(dialect)) yield { ...plain, dialect: fewer };
   const { library, fastFailover: _fastFailover, ...raw } = plain;
   if (library !== undefined && !client.steps.some((step) => "oldest" in step)) yield raw;

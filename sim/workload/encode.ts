@@ -34,6 +34,15 @@ export function credentialsOf(user: string): string {
   return `${user}:${user}`;
 }
 const DIGESTS = new DefaultMap((user: string) => digestId(credentialsOf(user), "SHA1"));
+/** Among the users of a connection, this stands for its SASL login. */
+export const SASL_LOGIN = "the SASL login";
+export const SASL_USER = "carol";
+
+/** The identity that a user has in ACLs. */
+export function idOf(user: string): Pick<Acl, "scheme" | "id"> {
+  return user === SASL_LOGIN ? { scheme: "sasl", id: SASL_USER } : { scheme: "digest", id: digestIdOf(user) };
+}
+
 export function digestIdOf(user: string): string {
   return DIGESTS.of(user);
 }

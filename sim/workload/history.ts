@@ -108,6 +108,12 @@ export const CLIENT_MODES = [
   "watches since zxid 0",
   "watches since an event",
   "event under a chroot",
+  "library retries a read",
+  "library retries a write",
+  "library's request times out",
+  "library logs in with SASL",
+  "library at a read-only server",
+  "library finds a quorum from a read-only server",
 ] as const;
 export type ClientMode = (typeof CLIENT_MODES)[number];
 
@@ -124,6 +130,8 @@ export class ClientHistory {
   readonly modes: Set<ClientMode> = new Set();
   /** One log for each session of a client that uses the client library. */
   readonly callers: CallerLog[] = [];
+  /** The writes without a reply that the client library has sent again. */
+  readonly retried: Set<Call> = new Set();
   /** When a client first tried to resume each session, successfully or not. */
   readonly resumed: Map<bigint, Micros> = new Map();
   /** The newest zxid of an acknowledged write per epoch, for checking the syncs of a deposed leader. */
@@ -159,6 +167,11 @@ export class ClientHistory {
 
   timedOut({ client, server, session }: Connection, after: Millis): void {
     this.timeouts.push({ client, server, session, from: this.#now() - after * MICROS_PER_MILLI, to: this.#now() });
+  }
+
+  retry(lost: Call): void {
+    if (mayChangeTree(lost.request)) this.retried.add(lost);
+    this.modes.add(this.retried.has(lost) ? "library retries a write" : "library retries a read");
   }
 
   /** The client sets `answered` when the server accepts the packet. */
@@ -213,6 +226,11 @@ export function pathsOf({ request }: Pick<Call, "request">): readonly string[] {
 
 export function isWrite(request: Request): boolean {
   return hasClass(request, "write");
+}
+
+/** A multi of checks is a txn, but it changes nothing. */
+export function mayChangeTree(request: Request): boolean {
+  return request.op === "multi" ? request.ops.some(({ op }) => op !== "check") : isWrite(request);
 }
 
 /** Why a request failed. A failed multi has OK in its header and the error in its body. */

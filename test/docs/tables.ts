@@ -101,7 +101,7 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   disk: "operation times in microseconds, and capacity in bytes",
   clocks: "per server: `drift` (parts per million), `monotonicOrigin`, `wallOrigin`, `timerSlack`",
   clients:
-    "`client1`, …, 10000 at most: each with `sessionTimeout`, `pipeline` (most requests in flight), `steps` or `plays` (a recipe), `readOnly` (accepts read-only servers), a [`dialect`](#dialects), or `library` ([uses the client library](#library-clients)) with `chroot`, `watchBatch` and `fastFailover`",
+    "`client1`, …, 10000 at most: each with `sessionTimeout`, `pipeline` (most requests in flight), `steps` or `plays` (a recipe), `readOnly` (accepts read-only servers), a [`dialect`](#dialects), or `library` ([uses the client library](#library-clients)) with `chroot`, `watchBatch`, `fastFailover`, `retry`, `requestTimeout` and `sasl`",
   faults: "the schedule: each entry has `when` and `fault`",
   calmAt: "the time in milliseconds at which all faults heal",
   sizes:

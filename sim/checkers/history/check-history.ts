@@ -93,7 +93,8 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
     if (isFromClosedSession(entry, model) && !isLocal(header.clientId)) {
       report("E1", finding`${{ zxid }} belongs to closed session ${{ session: header.clientId }}`);
     }
-    writes.before(entry);
+    // A restore can undo a write, which the library then rightly sends again.
+    writes.before(entry, restored.every((restore) => restore.zxid < zxid) ? history.retried : undefined);
     if (entry.txn.type === OpCode.deleteContainer) {
       count("removal by servers");
       const early = explainReaping(entry.txn.path, header.time, model, options);

@@ -66,8 +66,8 @@ export class Writes {
   /** The zxid of a write; undefined if it is not in the history. */
   readonly zxidOf = (call: Call): number | undefined => this.#zxids.get(call);
 
-  /** Call it before the txn is applied to the model. */
-  before(entry: TxnEntry): void {
+  /** Call it before the txn is applied to the model. `retried`: the writes that the client library has sent again. */
+  before(entry: TxnEntry, retried?: ReadonlySet<Call>): void {
     const call = this.#callOf(entry);
     this.stats = [];
     if (call === undefined) return this.#checkUnrequested(entry);
@@ -77,6 +77,12 @@ export class Writes {
       const twice = finding`${formatCall(call)} happened twice, as ${{ zxid: found }} and ${{ zxid }}`;
       this.#report("C7", twice, momentOf(call));
     }
+    if (retried?.has(call) === true && !isRefused(entry))
+      this.#report(
+        "K1",
+        finding`${formatCall(call)} took effect as ${{ zxid }}, but the library sent it again`,
+        momentOf(call),
+      );
     this.#zxids.set(call, zxid);
     this.#inOrder(call, entry);
     if (isEnded(entry) && this.#model.sessions.has(call.session))

@@ -1,6 +1,7 @@
 /**
  * A client that takes its steps through core/client, as an application would. It waits for a session's first connection,
- * and opens a new session when one ends, with the credentials and the last zxid of the old one.
+ * and opens a new session when one ends, with the credentials and the last zxid of the old one. Its steps wait while its
+ * server is read-only.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../../core/actor.ts";
 import type { SessionId } from "../../../core/base/ids.ts";
@@ -25,6 +26,10 @@ export interface LibraryClientOptions extends ScenarioClientOptions {
   readonly chroot?: string | undefined;
   readonly watchBatch?: number | undefined;
   readonly fastFailover?: boolean | undefined;
+  readonly readOnly?: boolean | undefined;
+  readonly retry?: boolean | undefined;
+  readonly requestTimeout?: Millis | undefined;
+  readonly login?: ClientConfig["saslMechanism"];
 }
 
 const REOPEN_DELAY_MAX: Millis = 30;
@@ -173,7 +178,7 @@ export class LibraryClient implements ScenarioClient {
       case "restore":
         return this.#options.admin?.ask(act.op, this.#options.name, this.#server);
       default:
-        return session.call(cx, act);
+        return session.call(cx, act, this.#options.retry === true);
     }
   }
 
@@ -190,7 +195,7 @@ export class LibraryClient implements ScenarioClient {
   }
 
   #open(cx: Context): void {
-    const { servers, sessionTimeout, prng } = this.#options;
+    const { servers, sessionTimeout, prng, readOnly = false, requestTimeout = Infinity, login } = this.#options;
     const config: ClientConfig = {
       ...DEFAULT_CLIENT_CONFIG,
       servers: [...servers.values()],
@@ -198,6 +203,9 @@ export class LibraryClient implements ScenarioClient {
       delaysFailover: this.#options.fastFailover !== true,
       chroot: this.#chroot || "/",
       sessionTimeout,
+      readOnly,
+      requestTimeout,
+      saslMechanism: login,
       connectTimeout: Infinity,
       reconnectDelayMax: Math.ceil(sessionTimeout / RECONNECT_DELAYS_PER_TIMEOUT),
       // The server's limit decides, as for other clients.

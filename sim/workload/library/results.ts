@@ -18,12 +18,21 @@ import type { Call } from "../history.ts";
 
 /**
  * `outcome`: the call's value, or its error. `sent`: its request, if that went out. `root`: the caller's chroot.
- * Undefined if the outcome is right.
+ * `isOverdue`: it has waited for its request timeout. Undefined if the outcome is right.
  */
-export function explainOutcome(outcome: unknown, sent: Call | undefined, root = ""): string | undefined {
+export function explainOutcome(
+  outcome: unknown,
+  sent: Call | undefined,
+  root = "",
+  isOverdue = false,
+): string | undefined {
   const error = outcome instanceof ZooKeeperError ? outcome : undefined;
   if (sent === undefined || sent.answered === Infinity) {
-    if (error?.errno !== Code.CONNECTIONLOSS && error?.errno !== Code.SESSIONEXPIRED)
+    if (
+      error?.errno !== Code.CONNECTIONLOSS &&
+      error?.errno !== Code.SESSIONEXPIRED &&
+      !(error?.errno === Code.REQUESTTIMEOUT && isOverdue)
+    )
       return `gets ${error?.code ?? "a result"} without a reply`;
     if (error.outcomeUnknown === (sent !== undefined)) return undefined;
     return `gets ${error.code} with outcomeUnknown ${error.outcomeUnknown}, but the request was ${sent ? "" : "not "}sent`;

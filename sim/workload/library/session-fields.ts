@@ -23,6 +23,10 @@ const BATCH_CHARACTERS = 128 * 1024;
 export class SessionFields {
   /** The requested timeout, until a server has granted one. */
   timeout: Millis;
+  /** The time of the current event, on the client's clock. */
+  now: Millis = 0;
+  /** The users whose credentials a server has answered. */
+  readonly accepted: Set<string> = new Set();
   readonly #config: ClientConfig;
   readonly #isWatched: (watch: Watch) => boolean;
   readonly #wrong: (what: string) => void;
@@ -41,6 +45,15 @@ export class SessionFields {
     this.#wrong = report;
     this.timeout = config.sessionTimeout;
     this.#answered = this.#seen = config.lastZxidSeen;
+  }
+
+  get hasLogin(): boolean {
+    return this.#config.saslMechanism !== undefined;
+  }
+
+  /** When the oldest of the requests that were sent at these times has waited too long. */
+  overdueAt(sentAt: readonly Millis[]): Millis {
+    return (sentAt[0] ?? Infinity) + this.#config.requestTimeout;
   }
 
   connects({ protocolVersion, lastZxidSeen, timeOut, sessionId, passwd, readOnly }: ConnectRequest): void {

@@ -9,6 +9,7 @@ import { Client } from "../../../core/client/client.ts";
 import type { ClientConfig, Credentials } from "../../../core/client/config.ts";
 import { ZooKeeperError } from "../../../core/client/errors.ts";
 import type { ClientState, WatchListener } from "../../../core/client/events.ts";
+import type { Operation } from "../../../core/client/operations.ts";
 import { isFinal } from "../../../core/client/events.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { Code } from "../../../core/protocol/codes.ts";
@@ -24,6 +25,10 @@ import { watchOf } from "../watches.ts";
 import type { Listener, Observation } from "./caller-log.ts";
 import { Listeners } from "./listeners.ts";
 import { operationOf } from "./operations.ts";
+import { ReadOnlyVisit } from "../read-only-visit.ts";
+import type { Settled } from "./retries.ts";
+import { Retries } from "./retries.ts";
+import { Sockets } from "./sockets.ts";
 import { SessionFields } from "./session-fields.ts";
 import type { Caller, PendingCall } from "./traffic.ts";
 import { Traffic } from "./traffic.ts";
@@ -39,6 +44,7 @@ export interface SessionObserver {
 }
 
 const NO_REPLY = { answered: Infinity, err: Code.OK, body: new Uint8Array(0) };
+const LOSSES: ReadonlySet<number> = new Set([Code.CONNECTIONLOSS, Code.SESSIONEXPIRED, Code.REQUESTTIMEOUT]);
 
 export function credentialsFor(user: string): Credentials {
   return { scheme: "digest", auth: encodeUtf8(credentialsOf(user)) };
@@ -48,7 +54,7 @@ export class LibrarySession {
   readonly client: Client;
   /** The packets of the latest connection attempt. */
   traffic: Traffic | undefined;
-  /** The session's id, from the first connection on. */
+  /** The session's id, from the first connection to a server with a quorum on. */
   id: bigint | undefined;
   readonly #caller: Caller;
   /** The chroot; empty for none. */
@@ -58,6 +64,8 @@ export class LibrarySession {
   readonly #log: Observation[] = [];
   readonly #listeners: Listeners;
   readonly #fields: SessionFields;
+  readonly #retries: Retries;
+  readonly #sockets = new Sockets();
   /** The connect string. */
   #hosts: readonly Address[];
   /** Unsettled calls that are one request each, in order. */
@@ -68,7 +76,6 @@ export class LibrarySession {
   #isClosing = false;
   /** A call was rejected with SESSIONEXPIRED that no server sent. */
   #rejectedAsExpired = false;
-  #now: Millis = 0;
   #sentAt: Millis = 0;
   #dialledAt: Millis | undefined;
   #receivedAt: Millis = Infinity;
@@ -96,6 +103,15 @@ export class LibrarySession {
       stateChanged: (state) => this.#onState(state),
       watchFired: (listener, event) => listener(event),
     });
+    this.#retries = new Retries({
+      client: this.client,
+      root: this.#root,
+      submit: (cx, call, operation, each) =>
+        this.#send(cx, call, operation, (outcome) =>
+          outcome instanceof ZooKeeperError ? each.reject(outcome) : each.resolve(outcome),
+        ),
+      report: (request, what) => this.#reportCall(request, what),
+    });
   }
 
   get state(): ClientState {
@@ -108,14 +124,28 @@ export class LibrarySession {
     return this.#pending.length + this.#local.length;
   }
 
+  get #now(): Millis {
+    return this.#fields.now;
+  }
+  get #isConnected(): boolean {
+    return this.#state === "connected" || this.#state === "connectedReadOnly";
+  }
+  /** When the oldest request in flight reaches its timeout. */
+  get #overdueAt(): Millis {
+    return this.#isConnected ? this.#fields.overdueAt(this.traffic!.sentAt) : Infinity;
+  }
+
   /** Passes one event or call to the library, records its packets, and checks that no call is left hanging. */
   run(cx: Context, action: (tapped: Context) => void): void {
-    this.#now = cx.now;
+    this.#fields.now = cx.now;
     this.#dialledAt = undefined;
-    action(this.#tap(cx));
+    const [tapped, before] = [this.#tap(cx), this.#state];
+    action(tapped);
+    if (this.#state === "connectedReadOnly" && before !== this.#state) this.#visit(tapped);
+    this.#retries.resume(tapped);
     this.#checkDeadline();
     const isOver = isFinal(this.#state);
-    const isConnected = this.#state === "connected";
+    const isConnected = this.#isConnected;
     const stuck = this.#pending.find(({ sent }) =>
       sent === undefined ? isConnected : !isConnected || sent.answered !== Infinity,
     );
@@ -124,36 +154,65 @@ export class LibrarySession {
     if (isOver) this.#listeners.checkAllEnded();
     else if (this.#rejectedAsExpired) this.#caller.report("K3", `got SESSIONEXPIRED in the state ${this.#state}`);
     else if (this.traffic?.isExpired === true) this.#caller.report("K3", "was not told that its session has expired");
+    const leak = this.#sockets.explainLeak(this.#state);
+    if (leak !== undefined) this.#caller.report("K3", leak);
   }
 
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void {
     const { traffic } = this;
-    if (traffic?.conn === conn) {
-      traffic.decoder.received(bytes);
-      if (traffic.connection !== undefined) this.#receivedAt = cx.now;
-    }
-    this.run(cx, (tapped) => this.client.onReceived(tapped, conn, bytes));
-    if (traffic?.conn === conn && traffic.connection !== undefined && !traffic.isOver && this.#state === "connecting")
+    const deliver = (): void => this.run(cx, (tapped) => this.client.onReceived(tapped, conn, bytes));
+    if (traffic?.conn !== conn) return this.#onOtherConnection(deliver, this.#sockets.findsQuorum(conn, bytes));
+    // A server does not renew the session for the packets of a login.
+    const isLogin = traffic.connection !== undefined && !this.#isConnected;
+    traffic.decoder.received(bytes);
+    if (traffic.connection !== undefined && !isLogin) this.#receivedAt = cx.now;
+    deliver();
+    const logsIn = this.#fields.hasLogin && this.#sockets.open.has(conn);
+    if (traffic.connection !== undefined && !traffic.isOver && this.#state === "connecting" && !logsIn)
       this.#caller.report("K3", "leaves its server after a valid packet");
-    if (traffic?.conn !== conn || this.#state !== "connected") return;
+    if (!this.#isConnected) return;
     const watches = traffic.settledWatches;
     if (watches !== undefined) this.#listeners.checkAllSet(watches);
     const { history, name: client } = this.#caller;
-    history.onHeard?.({ client, session: this.id!, server: traffic.server, timeout: this.#fields.timeout });
+    history.onHeard?.({
+      client,
+      session: this.client.session.id,
+      server: traffic.server,
+      timeout: this.#fields.timeout,
+    });
   }
 
   onClosed(cx: Context, conn: ConnId, cause: CloseCause): void {
-    this.run(cx, (tapped) => this.client.onClosed(tapped, conn, cause));
+    const isOwn = this.#sockets.open.delete(conn) && conn === this.traffic?.conn;
+    const deliver = (): void => this.run(cx, (tapped) => this.client.onClosed(tapped, conn, cause));
+    if (isOwn) deliver();
+    else this.#onOtherConnection(deliver, false);
+  }
+
+  /** The event of an earlier connection, or of one that asks for a quorum, ends the present one only if it finds a quorum. */
+  #onOtherConnection(deliver: () => void, findsQuorum: boolean): void {
+    const before = this.#state;
+    deliver();
+    if (findsQuorum) this.#caller.history.modes.add("library finds a quorum from a read-only server");
+    if (findsQuorum && this.#state === before)
+      this.#caller.report("K3", "stays at a read-only server, but has found a quorum");
+    if (!findsQuorum && this.#state !== before)
+      this.#caller.report("K3", `went from ${before} to ${this.#state} at an event of another connection`);
   }
 
   onDeadline(cx: Context): void {
-    const [before, connection] = [this.#state, this.traffic?.connection];
+    const [before, wasConnected, { traffic }] = [this.#state, this.#isConnected, this];
+    const isOverdue = cx.now >= this.#overdueAt;
     this.run(cx, (tapped) => this.client.onDeadline(tapped));
-    if (before === "connected" && this.#state !== before && this.#isSilentFor(2))
-      this.#caller.history.timedOut(connection!, cx.now - this.#receivedAt);
-    else if (before === "connected" && this.#state === "connecting")
+    if (wasConnected && this.#state !== before && this.#isSilentFor(2)) {
+      if (!traffic!.isReadOnly) this.#caller.history.timedOut(traffic!.connection!, cx.now - this.#receivedAt);
+    } else if (isOverdue) this.#caller.history.modes.add("library's request times out");
+    else if (wasConnected && this.#state === "connecting")
       this.#caller.report("K3", `leaves its server only ${cx.now - this.#receivedAt} ms after a packet`);
-    if (this.#state === before && this.#isSilentFor(before === "connected" ? 2 : 4))
+    if (this.#state === before && isOverdue)
+      this.#caller.report("K3", "keeps a connection on which a request has timed out");
+    // Only a session that has been connected to a server with a quorum expires by itself.
+    if (this.#state === before && (wasConnected ? this.#isSilentFor(2) : this.id !== undefined && this.#isSilentFor(4)))
       this.#caller.report("K3", `is still ${before} after ${cx.now - this.#receivedAt} ms without a packet`);
   }
 
@@ -162,14 +221,17 @@ export class LibrarySession {
     this.run(cx, (tapped) => this.client.updateServers(tapped, servers, { resolve() {}, reject() {} }));
   }
 
-  call(cx: Context, request: Request): void {
+  call(cx: Context, request: Request, retry: boolean): void {
     this.run(cx, (tapped) => {
       switch (request.op) {
         case "addAuth":
           return this.#addAuth(tapped, request);
         case "removeWatches": {
           const { only, settled } = this.#listeners.remove(request.path, request.type, request.oldest === true);
-          const completion = this.#track(this.#local, request, (outcome) => settled(outcome === undefined));
+          const completion = this.#track(this.#local, { request }, (outcome, sent) => {
+            settled(outcome === undefined);
+            this.#onResult(request, sent, outcome);
+          });
           return this.client.removeWatches(
             tapped,
             callerPath(this.#root, request.path),
@@ -183,33 +245,34 @@ export class LibrarySession {
           // `close` resolves even if its request fails.
           return this.client.close(
             tapped,
-            this.#track(this.#pending, request, () => {}),
+            this.#track(this.#pending, { request }, (_, sent) => this.#onResult(request, sent)),
           );
         default:
-          return this.#submit(tapped, request);
+          return this.#submit(tapped, request, retry);
       }
     });
   }
 
   /** The caller drops the session without closing it, so its unsettled calls get no result. */
   abandon(): void {
-    for (const { request } of [...this.#pending, ...this.#local]) this.#checkExpected({ ...NO_REPLY, request });
+    const requests = [...this.#pending, ...this.#local].map(({ request }) => request);
+    for (const request of new Set([...requests, ...this.#retries.unsettled]))
+      this.#checkExpected({ ...NO_REPLY, request });
   }
 
   #addAuth(cx: Context, request: Request & { readonly op: "addAuth" }): void {
     const caller = this.#caller;
     const { user } = request;
     if (!caller.users.includes(user)) caller.users = [...caller.users, user];
-    const isAccepted = ({ session, request: sent, answered }: Call): boolean =>
-      session === this.id && sent.op === "addAuth" && sent.user === user && answered !== Infinity;
-    const completion = this.#track(this.#local, request, (outcome) => {
-      if (outcome === undefined && !caller.history.calls.some(isAccepted))
+    const completion = this.#track(this.#local, { request }, (outcome, sent) => {
+      if (outcome === undefined && !this.#fields.accepted.has(user))
         this.#reportCall(request, "succeeds before a server has accepted it");
+      this.#onResult(request, sent, outcome);
     });
     this.client.addCredentials(cx, credentialsFor(user), completion);
   }
 
-  #submit(cx: Context, request: Request): void {
+  #submit(cx: Context, request: Request, retry: boolean): void {
     let listener: Listener | undefined;
     const onEvent: WatchListener = (given) => {
       const event = typeof given.path === "string" ? { ...given, path: fullPath(this.#root, given.path) } : given;
@@ -218,28 +281,50 @@ export class LibrarySession {
       if (type !== undefined) this.#observer.onEvent(type, event.path!);
     };
     const operation = operationOf(callerRequest(this.#root, request), onEvent);
-    const completion = this.#track(this.#pending, request, (outcome, sent) => {
-      const wrong = explainOutcome(outcome, sent, this.#root);
-      if (wrong !== undefined) this.#reportCall(request, wrong);
-      if (sent === undefined || sent.answered === Infinity) {
-        this.#rejectedAsExpired ||= outcome instanceof ZooKeeperError && outcome.errno === Code.SESSIONEXPIRED;
-        return;
-      }
-      if (sent.zxid > 0) this.#log.push({ kind: "result", at: sent.answered, zxid: sent.zxid });
-      const watch = watchOf({ ...sent, request });
+    const settled: Settled = (_outcome, sent) => {
+      const watch = sent === undefined || sent.answered === Infinity ? undefined : watchOf({ ...sent, request });
       if (watch !== undefined)
-        this.#listeners.add((listener = { ...watch, since: sent.zxid, users: sent.users }), onEvent);
+        this.#listeners.add((listener = { ...watch, since: sent!.zxid, users: sent!.users }), onEvent);
+      this.#onResult(request, sent);
+    };
+    if (retry) this.#retries.call(request, operation, settled);
+    else this.#send(cx, { request }, operation, settled);
+  }
+
+  /** The requests of a visit to a read-only server have known results. */
+  #visit(cx: Context): void {
+    this.#caller.history.modes.add("library at a read-only server");
+    const visit: ReadOnlyVisit = new ReadOnlyVisit((nth, request) =>
+      this.#send(
+        cx,
+        { request },
+        operationOf(request, () => {}),
+        (_outcome, sent) => {
+          const wrong =
+            sent === undefined || sent.answered === Infinity ? undefined : visit.onReply(nth, sent.zxid, sent.err);
+          if (wrong !== undefined) this.#caller.report("C2", `${wrong} at a read-only server`);
+        },
+      ),
+    );
+    this.#caller.history.visited(this.#caller.name, this.traffic!.server);
+  }
+
+  /** Submits one request, and checks its outcome. */
+  #send(cx: Context, call: PendingCall, operation: Operation<unknown>, settled: Settled): void {
+    const completion = this.#track(this.#pending, call, (outcome, sent) => {
+      const wrong = explainOutcome(outcome, sent, this.#root, this.#now >= this.#overdueAt);
+      if (wrong !== undefined) this.#reportCall(call.request, wrong);
+      if (sent === undefined || sent.answered === Infinity)
+        this.#rejectedAsExpired ||= outcome instanceof ZooKeeperError && outcome.errno === Code.SESSIONEXPIRED;
+      else if (sent.zxid > 0) this.#log.push({ kind: "result", at: sent.answered, zxid: sent.zxid });
+      settled(outcome, sent);
     });
     this.client.submit(cx, operation, completion);
   }
 
   /** Keeps the call in `calls` until it settles. `check` gets its value or its error. */
-  #track(
-    calls: PendingCall[],
-    request: Request,
-    check: (outcome: unknown, sent: Call | undefined) => void,
-  ): Completion<unknown> {
-    const call: PendingCall = { request };
+  #track(calls: PendingCall[], call: PendingCall, check: Settled): Completion<unknown> {
+    const { request } = call;
     calls.push(call);
     const settle = (outcome: unknown): void => {
       const { sent } = call;
@@ -248,13 +333,17 @@ export class LibrarySession {
       if (at > 0 && sent !== undefined) this.#reportCall(request, "the call settles before an earlier one");
       calls.splice(at, 1);
       check(outcome, sent);
-      const err = outcome instanceof ZooKeeperError ? outcome.errno : Code.OK;
-      const isLost = calls === this.#pending || err === Code.CONNECTIONLOSS || err === Code.SESSIONEXPIRED;
-      const result = sent ?? { ...NO_REPLY, request, ...(!isLost && { answered: this.#caller.history.now, err }) };
-      this.#checkExpected(result);
-      if (result.answered !== Infinity) this.#observer.onResult(sent);
     };
     return { resolve: settle, reject: settle };
+  }
+
+  /** A step has ended. `outcome` is read for those that have no request of their own. */
+  #onResult(request: Request, sent: Call | undefined, outcome?: unknown): void {
+    const err = outcome instanceof ZooKeeperError ? outcome.errno : Code.OK;
+    const isAnswered = (request.op === "addAuth" || request.op === "removeWatches") && !LOSSES.has(err);
+    const result = sent ?? { ...NO_REPLY, request, ...(isAnswered && { answered: this.#caller.history.now, err }) };
+    this.#checkExpected(result);
+    if (result.answered !== Infinity) this.#observer.onResult(sent);
   }
 
   #onState(state: ClientState): void {
@@ -262,7 +351,9 @@ export class LibrarySession {
     this.#state = state;
     const wrong = this.#explainState(state, previous);
     if (wrong !== undefined) this.#caller.report("K3", `went from ${previous} to ${state}${wrong}`);
-    if (state === "connected") [this.id, this.#sentAt] = [this.client.session.id, this.#now];
+    if (this.#isConnected) this.#sentAt = this.#now;
+    if (this.#isConnected && this.#fields.hasLogin) this.#caller.history.modes.add("library logs in with SASL");
+    if (state === "connected") this.id = this.client.session.id;
     else this.#log.push({ kind: "disconnected" });
     this.#observer.onState(state);
   }
@@ -272,9 +363,14 @@ export class LibrarySession {
     switch (state) {
       case "connecting":
         return undefined;
-      case "connected": {
-        const session = this.traffic?.connection?.session;
+      case "connected":
+      case "connectedReadOnly": {
+        const { connection, isReadOnly, loginReplies = 0 } = this.traffic ?? {};
+        const session = connection?.session;
         if (session !== this.client.session.id) return ", but no server has accepted its session";
+        if (loginReplies > 0) return " before the end of its login";
+        if (isReadOnly !== (state === "connectedReadOnly"))
+          return `, but its server is ${isReadOnly ? "" : "not "}read-only`;
         return session === (this.id ?? session) ? undefined : " with another session";
       }
       case "expired":
@@ -290,10 +386,9 @@ export class LibrarySession {
   /** A ping is due after a third of the session timeout, and an attempt has its server's share of it. */
   #checkDeadline(): void {
     const { timeout } = this.#fields;
-    const due =
-      this.#state === "connected"
-        ? Math.min(this.#sentAt + timeout / 3, this.#receivedAt + (2 * timeout) / 3)
-        : (this.#dialledAt ?? Infinity) + timeout / this.#hosts.length;
+    const due = this.#isConnected
+      ? Math.min(this.#sentAt + timeout / 3, this.#receivedAt + (2 * timeout) / 3, this.#overdueAt)
+      : (this.#dialledAt ?? Infinity) + timeout / this.#hosts.length;
     if (!isFinal(this.#state) && this.client.deadline() > Math.floor(due) + 1)
       this.#caller.report(
         "K3",
@@ -324,17 +419,22 @@ export class LibrarySession {
       facts: NO_FACTS,
       connect: (to) => {
         const [server] = [...this.#servers].find(([, address]) => address === to)!;
-        this.traffic = new Traffic(cx.connect(to), server, this.#caller, this.#pending, this.#fields);
+        const [conn, isProbe] = [cx.connect(to), this.#state === "connectedReadOnly"];
+        this.#sockets.onDialled(conn, isProbe);
+        if (!isProbe) this.traffic = new Traffic(conn, server, this.#caller, this.#pending, this.#fields);
         this.#dialledAt = cx.now;
         if (!this.#hosts.includes(to)) this.#caller.report("K3", `dials ${server}, which is not in its list`);
-        return this.traffic.conn;
+        return conn;
       },
       send: (conn, bytes, start, end) => {
         if (this.traffic?.conn === conn) this.traffic.decoder.sent(bytes.subarray(start, end));
-        this.#sentAt = cx.now;
+        if (this.traffic?.conn === conn) this.#sentAt = cx.now;
         cx.send(conn, bytes, start, end);
       },
-      close: (conn) => cx.close(conn),
+      close: (conn) => {
+        this.#sockets.open.delete(conn);
+        cx.close(conn);
+      },
     };
     return tapped as Context;
   }

@@ -3,7 +3,7 @@
  * sees no xids and no zxids, and the history checkers need them. It reports requests that the caller did not make
  * (invariant K1), replies out of order (C2) and a decreasing zxid (C3).
  */
-import type { ConnId } from "../../../core/actor.ts";
+import type { ConnId, Millis } from "../../../core/actor.ts";
 import { SESSION_NONE } from "../../../core/base/ids.ts";
 import type { Reader } from "../../../core/jute/reader.ts";
 import { decodeUtf8 } from "../../../core/jute/utf8.ts";
@@ -17,8 +17,9 @@ import {
   readWatchTypeRequest,
   WatcherType,
 } from "../../../core/protocol/requests.ts";
-import { typeOf, writeBody } from "../encode.ts";
-import type { Call, ClientHistory, Connection, KeepAlive, Rearmed } from "../history.ts";
+import { SASL_LOGIN, typeOf, writeBody } from "../encode.ts";
+import type { Call, Connection, KeepAlive, Rearmed } from "../history.ts";
+import { ClientHistory } from "../history.ts";
 import type { Request } from "../steps.ts";
 import { formatAct, WATCHER_TYPES } from "../steps.ts";
 import { ServerWatches } from "./server-watches.ts";
@@ -38,6 +39,8 @@ import type { InvariantId } from "../../base/invariants.ts";
 
 export interface PendingCall {
   readonly request: Request;
+  /** The lost request of which it is a retry. */
+  readonly repeats?: Call | undefined;
   sent?: Call;
 }
 
@@ -53,6 +56,8 @@ export interface Caller {
 }
 
 const scratch = new Writer();
+/** A login with DIGEST-MD5 has two requests. */
+const LOGIN_REPLIES = 2;
 
 export class Traffic implements ClientPackets {
   readonly conn: ConnId;
@@ -64,6 +69,13 @@ export class Traffic implements ClientPackets {
   isExpired = false;
   /** The library must end the connection, and reads no further. */
   isOver = false;
+  /** The server may lack committed txns or have uncommitted ones, so the run's history does not get its replies. */
+  isReadOnly = false;
+  /** The replies that the SASL login still needs. */
+  loginReplies: number;
+  /** When each unanswered request was sent, on the client's clock. Pings and credentials do not count. */
+  readonly sentAt: Millis[] = [];
+  #history: ClientHistory;
   #resume: KeepAlive | undefined;
   readonly #pings: KeepAlive[] = [];
   readonly #auths: Call[] = [];
@@ -79,6 +91,8 @@ export class Traffic implements ClientPackets {
     this.server = server;
     this.#caller = caller;
     this.#pending = pending;
+    this.#history = caller.history;
+    this.loginReplies = fields.hasLogin ? LOGIN_REPLIES : 0;
   }
 
   /** The server's watches, unless a request is in flight that may change them. */
@@ -90,9 +104,19 @@ export class Traffic implements ClientPackets {
   request({ xid, type }: RequestHeader, r: Reader): void {
     const { connection, server } = this;
     if (connection === undefined) return this.#caller.report("K1", "sent a request before its session was established");
-    const { history, users } = this.#caller;
-    const ask = (request: Request): Call => history.ask(connection, xid, type, request, users);
-    if (type !== OpCode.ping && type !== OpCode.auth) this.#fields.sends(xid, users);
+    if ((type === OpCode.sasl) !== this.loginReplies > 0)
+      return this.#caller.report(
+        "K1",
+        `sent a request of type ${type} ${type === OpCode.sasl ? "after" : "before"} its login`,
+      );
+    if (type === OpCode.sasl) return;
+    const [history, { users }] = [this.#history, this.#caller];
+    const identities = this.#fields.hasLogin ? [SASL_LOGIN, ...users] : users;
+    const ask = (request: Request): Call => history.ask(connection, xid, type, request, identities);
+    if (type !== OpCode.ping && type !== OpCode.auth) {
+      this.#fields.sends(xid, users);
+      this.sentAt.push(this.#fields.now);
+    }
     switch (type) {
       case OpCode.ping:
         return void this.#pings.push(history.keepAlive("ping", connection.session, server));
@@ -119,7 +143,10 @@ export class Traffic implements ClientPackets {
       default: {
         const next = this.#pending.find(({ sent }) => sent === undefined);
         const request = next && asSent(next.request, type, r.bytes.subarray(r.offset, r.end));
-        if (request !== undefined) return void this.#inFlight.push((next!.sent = ask(request)));
+        if (request !== undefined) {
+          if (next!.repeats !== undefined) history.retry(next!.repeats);
+          return void this.#inFlight.push((next!.sent = ask(request)));
+        }
         const due = next === undefined ? "no call is waiting" : `its next call ${formatAct(next.request)}`;
         this.#caller.report("K1", `sent another request (type ${type}, xid ${xid}) although ${due}`);
       }
@@ -142,7 +169,13 @@ export class Traffic implements ClientPackets {
     if (this.isExpired) return;
     this.#fields.granted(response);
     if (this.#resume !== undefined) this.#resume.answered = history.now;
-    this.connection = history.connected(name, sessionId, this.server);
+    this.isReadOnly = response.readOnly;
+    if (this.isReadOnly)
+      this.#history = new ClientHistory(
+        () => history.now,
+        () => 0,
+      );
+    this.connection = this.#history.connected(name, sessionId, this.server);
     this.#watches = new ServerWatches(this.connection);
   }
 
@@ -157,12 +190,17 @@ export class Traffic implements ClientPackets {
     const { heard } = this.connection!;
     const caller = this.#caller;
     const at = caller.history.now;
+    if (this.loginReplies > 0) {
+      if (err !== Code.OK) caller.report("K1", `has its valid login refused with the code ${err}`);
+      return void this.loginReplies--;
+    }
     if (xid === Xids.ping) {
       const ping = this.#pings.shift();
       if (ping !== undefined) ping.answered = at;
       return;
     }
     const sent = (xid === Xids.auth ? this.#auths : this.#inFlight).shift();
+    if (xid !== Xids.auth) this.sentAt.shift();
     const due = sent !== undefined && "watches" in sent ? Xids.setWatches : sent?.xid;
     if (sent === undefined || due !== xid) return caller.report("C2", `got a reply to xid ${xid} instead of ${due}`);
     if (zxid > 0 && zxid < caller.lastZxid)
@@ -175,7 +213,8 @@ export class Traffic implements ClientPackets {
       else this.isOver = true;
       return;
     }
-    caller.history.answer(sent, zxid, err, r.bytes.slice(r.offset, r.end));
+    if (sent.request.op === "addAuth") this.#fields.accepted.add(sent.request.user);
+    this.#history.answer(sent, zxid, err, r.bytes.slice(r.offset, r.end));
     heard.push({ kind: "reply", at, zxid, call: sent });
     this.isOver = sent.request.op === "closeSession";
   }

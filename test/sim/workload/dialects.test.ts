@@ -62,7 +62,7 @@ test("chroot: a step outside it runs in a new session", () => {
 });
 
 test.each([
-  [{ clients: [{ chroot: "/app" }] }, 'need "library"'],
+  [{ clients: [{ chroot: "/app" }] }, 'needs "library"'],
   [{ clients: [{ library: true, dialect: {} }] }, 'cannot be combined with "dialect"'],
   [{ clients: [{ readOnly: true, dialect: { omitsReadOnly: true } }] }, 'cannot be combined with "omitsReadOnly"'],
   [{ limits: { turnWork: 1 } }, "expected 128 or more"],

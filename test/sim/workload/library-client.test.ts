@@ -174,14 +174,10 @@ test.each(INEXPRESSIBLE)("a scenario is refused if it gives the client library t
   expect(() => readScenario(file)).toThrow(`clients.0.steps.0: the client library ${why}`);
 });
 
-test("a scenario is refused if a client that uses the library accepts read-only servers", () => {
-  expect(() => readScenario('{ "clients": [{ "library": true, "readOnly": true }] }')).toThrow("cannot be combined");
-});
-
 test("withLibraryClients() keeps only the steps that the client library supports, and can be saved", () => {
   const steps = INEXPRESSIBLE.flatMap(([act]) => at(0, act));
-  const converted = withLibraryClients(scenario({ clients: [{ readOnly: true, steps }, { steps }] }), new Prng(1));
-  expect(converted.clients).toMatchObject([{ steps }, { library: true }]);
-  expect(converted.clients[1]!.steps).toEqual(at(0, { op: "multi", ops: [{ op: "create", path }] }));
+  const converted = withLibraryClients(scenario({ clients: [{ readOnly: true, steps }] }), new Prng(1));
+  expect(converted.clients).toMatchObject([{ readOnly: true, library: true }]);
+  expect(converted.clients[0]!.steps).toEqual(at(0, { op: "multi", ops: [{ op: "create", path }] }));
   expect(readScenario(writeScenario(converted))).toEqual(converted);
 });
