@@ -51,7 +51,7 @@ const TABLE = {
   R3: ["repair needs no operator", "A member with a damaged log or snapshot starts, unless autoRepair is off."],
   R4: [
     "wiped members abstain",
-    "Every voter records which voters have joined, and one that returns with an empty disk accepts no epoch as a new member.",
+    "Every voter records which voters have joined. A voter that returns with an empty disk does not act as a new member.",
   ],
   B1: [
     "restores take effect once",
@@ -91,7 +91,7 @@ const TABLE = {
   E2: ["sessions expire on time", "A session expires when its client has been silent for the timeout, and not before."],
   E3: [
     "only moved sessions are refused",
-    "SESSIONMOVED refuses only a connection that its session may have left, and that connection is closed.",
+    "A request gets SESSIONMOVED only if its session may have moved to another connection. The old connection is then closed.",
   ],
   S1: [
     "dead sessions are not served",
@@ -126,7 +126,7 @@ const TABLE = {
   ],
   K2: [
     "library listeners miss nothing",
-    "A listener gets its watch's changes before any later result, and no others, or is notified of a gap, a removal or the session's end.",
+    "A listener gets exactly the changes of its watch, each before any later result. Otherwise it is told of a gap, a removal or the session's end.",
   ],
   K3: [
     "library states are accurate",

@@ -93,7 +93,7 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   firstId:
     "the id of the first server, from 0 to 255: with 127, they are `server127`, `server128`, …; not with `standalone`, `procedure` or `probes`",
   standalone: "true: a standalone server instead of an ensemble; needs one voter",
-  config: "server settings; an unknown name lists them",
+  config: "[server settings](#server-settings)",
   ensemble: "ensemble settings, such as `syncLimit`",
   oneVolume: "false: the log has its own disk",
   network:
@@ -105,11 +105,11 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   faults: "the schedule: each entry has `when` and `fault`",
   calmAt: "the time in milliseconds at which all faults heal",
   sizes:
-    "small internal sizes: `bytes` of turns, batches, file reads and the TCP window, `nodes` per slice, committed `txns` in memory",
+    "lowers the servers' internal sizes, so that a short run reaches them: `bytes` for buffers and batches, `nodes` for one step of a snapshot, and `txns` for the transactions that stay in memory",
   limits: "single internal limits of the servers, which prevail over `sizes`; an unknown name lists them",
   weights: "the weight of each voter, from 0 on; like `groups`, not with `reconfigEnabled`",
   groups: "the group of each voter; a quorum has most of the weight in most of the groups",
-  turn: "`[least, most]`: the microseconds that a server's overdue timer waits, and so each slice of a snapshot",
+  turn: "`[least, most]`: the delay of a timer that is already due, in microseconds. A long delay slows work that a server does in steps, such as a snapshot",
   quorumSasl: "true: servers authenticate each other with DIGEST-MD5",
   connectionTokens: "turns the connection throttle on, with this many tokens",
   phases: "the optional [phases](simulator.md#phases) after `calmAt`; without this key, all but `quorum` and `answers`",
