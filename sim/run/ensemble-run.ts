@@ -30,7 +30,7 @@ import { Verdict } from "./verdict.ts";
 import type { Finding, ReportViolation } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
 import type { InvariantId } from "../base/invariants.ts";
-import { runUntil, serverOptionsOf } from "./shared.ts";
+import { afterDelays, runUntil, serverOptionsOf } from "./shared.ts";
 
 /** Conditions are evaluated at this interval; most events change none of them. */
 const POLL_MICROS = 5000;
@@ -155,6 +155,10 @@ export class EnsembleRun {
 
   get now(): Millis {
     return Math.floor(this.ensemble.world.now / MICROS_PER_MILLI);
+  }
+  /** `recoveryLimit`, for a wait that a fault's delay may outlast. */
+  get limitAfterDelays(): Millis {
+    return afterDelays(this.ensemble.world, this.recoveryLimit);
   }
   get isOver(): boolean {
     return this.verdict.isOver;

@@ -32,6 +32,11 @@ export function diskRecordOf({ oneVolume }: Scenario, world: () => Simulator): D
   return new DiskTruth(ignore, (host, only) => world().host(host).disk.files(only), oneVolume);
 }
 
+/** A time limit after a heal. It has room for short delays that outlast the heal, and starts after long ones. */
+export function afterDelays({ delayLeft }: Simulator, limit: Millis): Millis {
+  return delayLeft > limit / 2 ? delayLeft + limit : limit;
+}
+
 /** Runs until a violation, or until `condition` holds at one of its polls. Returns "when" then, or else the limit. */
 export function runUntil(
   world: Simulator,

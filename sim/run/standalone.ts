@@ -39,7 +39,7 @@ import { SessionSteps } from "../checkers/steps/session-steps.ts";
 import { standaloneRecovery } from "../checkers/recovery-check/subjects.ts";
 import { Verdict } from "./verdict.ts";
 import { finding } from "../base/finding.ts";
-import { diskRecordOf, EVENTS_MAX, serverOptionsOf } from "./shared.ts";
+import { afterDelays, diskRecordOf, EVENTS_MAX, serverOptionsOf } from "./shared.ts";
 
 const SERVER = "server1";
 const WAIT_LIMIT: Millis = 10_000;
@@ -129,7 +129,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     return world.run({ until: now() + lasts, events: EVENTS_MAX, when });
   };
   const expect = (otherwise: string, done: () => boolean, within = WAIT_LIMIT): boolean => {
-    if (run(within, done) !== "when") report("L1", finding`${otherwise}`);
+    if (run(afterDelays(world, within), done) !== "when") report("L1", finding`${otherwise}`);
     return !verdict.isOver;
   };
   const settled = (): boolean => admin.isIdle && clients.every((client) => client.settled);
@@ -151,7 +151,9 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     ensemble.start(SERVER, ...clientsOf(scenario));
     if (!expect("clients do not finish", settled, DONE_WITHIN + WAIT_LIMIT)) return;
     // The first attempt may only discover a half-open connection.
-    if (!serveAll() && !serveAll()) return report("L1", finding`a request gets no reply after all faults healed`);
+    const [isDelayed, serve] = [world.delayLeft > 0, (): boolean => serveAll() || serveAll()];
+    const serveAfterDelays = (): boolean => isDelayed && (run(world.delayLeft, () => false), serve());
+    if (!serve() && !serveAfterDelays()) return report("L1", finding`a request gets no reply after all faults healed`);
     if (refusedSince(healedAt)) {
       // The server notices free space at its next retry.
       run(2 * DISK_RETRY_INTERVAL, () => false);

@@ -104,6 +104,10 @@ export class World implements Subject {
   get events(): number {
     return this.#agenda.happened;
   }
+  /** @internal The time until the last event that a fault has delayed. */
+  get delayLeft(): Millis {
+    return Math.max(0, Math.ceil((this.#agenda.delayedUntil - this.now) / MICROS_PER_MILLI));
+  }
   /** A 53-bit hash of everything that has happened. */
   get hash(): number {
     return this.trace.hash;

@@ -8,14 +8,16 @@ import { finding } from "../../base/finding.ts";
 
 /** All faults heal. One server leads, all follow, and the clients finish their steps. */
 export function recover(run: EnsembleRun): void {
-  const { ensemble, scenario, recoveryLimit } = run;
+  const { ensemble, scenario } = run;
   ensemble.heal();
   if (run.has("quorum")) recoverQuorum(run);
   ensemble.start(...serversOf(scenario), ...clientsOf(scenario));
-  run.expect("L1", finding`no leader that all servers follow`, recoveryLimit, () => ensemble.united());
+  run.expect("L1", finding`no leader that all servers follow`, run.limitAfterDelays, () => ensemble.united());
   if (!mustHold(run.waivers, "L1")) return;
   const longest = Math.max(0, ...scenario.clients.map(({ sessionTimeout }) => sessionTimeout));
-  run.expect("L1", finding`clients do not finish`, recoveryLimit + 4 * longest + DONE_WITHIN, () => run.isServed());
+  run.expect("L1", finding`clients do not finish`, run.limitAfterDelays + 4 * longest + DONE_WITHIN, () =>
+    run.isServed(),
+  );
 }
 
 /** One voter stays down until the others have a leader, because its return could hide a livelock among them. */
@@ -28,7 +30,7 @@ function recoverQuorum(run: EnsembleRun): void {
   if (absent === undefined || !isQuorum || scenario.config.reconfigEnabled === true) return;
   ensemble.start(...others, ...clientsOf(scenario));
   run.faulty = [absent];
-  run.expect("L3", finding`only ${{ host: absent }} is down, and there is no leader`, run.recoveryLimit, () =>
+  run.expect("L3", finding`only ${{ host: absent }} is down, and there is no leader`, run.limitAfterDelays, () =>
     ensemble.united(others),
   );
   run.faulty = [];
@@ -42,7 +44,7 @@ export function converge(run: EnsembleRun): void {
   const observing = findObserving();
   if (observing !== undefined)
     run.report("L1", finding`${{ server: observing }} is a voter of the committed configuration, but only observes`);
-  run.expect("L1", finding`servers do not converge`, run.recoveryLimit, () => {
+  run.expect("L1", finding`servers do not converge`, run.limitAfterDelays, () => {
     const zxids = run.ensemble.names.map((name) => positionOf(run, name));
     // A learner in the middle of a TRUNC may still show the leader's zxid, with a tree that is not its own.
     return (

@@ -18,8 +18,8 @@ const EVENT_WITHIN: Millis = 100;
 
 /** Once half-open connections have timed out, every client writes and reads. */
 export function serveClients(run: EnsembleRun): void {
-  const { recoveryLimit } = run;
   run.runTo(run.now + aftereffectsOf(run.scenario));
+  const recoveryLimit = run.limitAfterDelays;
   run.expect("L1", finding`a server with a half-open connection does not rejoin`, recoveryLimit, () =>
     run.ensemble.united(),
   );

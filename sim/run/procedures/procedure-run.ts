@@ -24,7 +24,7 @@ import { observerOf } from "../../faults/fact-listener.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
 import type { ReportViolation } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
-import { diskRecordOf, runUntil } from "../shared.ts";
+import { afterDelays, diskRecordOf, runUntil } from "../shared.ts";
 
 const POLL_MICROS = 1000;
 
@@ -137,7 +137,7 @@ export class ProcedureRun {
     if (!this.isHealed && this.runTo(this.now + recoveryLimit, condition)) return true;
     if (this.verdict.isOver) return false;
     this.heal();
-    return this.runTo(this.now + recoveryLimit, condition);
+    return this.runTo(this.now + afterDelays(this.world, recoveryLimit), condition);
   }
 
   toReport(): Report {

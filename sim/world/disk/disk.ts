@@ -143,7 +143,7 @@ export class Disk implements Subject {
     const ofDirectory = isDirectoryVerb(request.verb);
     const earliest = ofDirectory ? place.busyWithin : Math.max(place.busyUntil, other.busyUntil);
     const at = Math.max(this.#agenda.now, earliest) + latency;
-    if (slowness > 0) this.slowUntil = Math.max(this.slowUntil, at);
+    if (slowness > 0) this.#agenda.noteDelay((this.slowUntil = Math.max(this.slowUntil, at)));
     place.busyUntil = at;
     other.busyUntil = at;
     // Any operation may create a name, which a later directory operation must see.
@@ -307,7 +307,7 @@ export class Disk implements Subject {
     if (at === due) return due;
     if (!isDirectoryVerb(verb)) places.push(...places.map(({ parent }) => parent!));
     for (const place of places) place.lateUntil = Math.max(place.lateUntil, at);
-    this.slowUntil = Math.max(this.slowUntil, at);
+    this.#agenda.noteDelay((this.slowUntil = Math.max(this.slowUntil, at)));
     return at;
   }
 

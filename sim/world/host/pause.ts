@@ -57,6 +57,7 @@ export class PauseQueue implements Subject {
   passed(): void {
     if (this.#perEvent <= 0) return;
     this.#busy = true;
+    this.#agenda.noteDelay(this.#agenda.now + this.#perEvent);
     this.#schedule(this.#perEvent, Kind.free);
   }
 

@@ -33,6 +33,8 @@ export class Agenda {
   #now: Micros = 0;
   #scheduled = 0;
   #happened = 0;
+  /** When the last event is due that a fault has delayed. A heal does not bring it forward. */
+  delayedUntil: Micros = 0;
 
   /** The time of the current event, or of the last one. */
   get now(): Micros {
@@ -43,6 +45,9 @@ export class Agenda {
   }
   get happened(): number {
     return this.#happened;
+  }
+  noteDelay(until: Micros): void {
+    this.delayedUntil = Math.max(this.delayedUntil, until);
   }
   /** The time of the next event; Infinity if there is none. */
   get next(): Micros {

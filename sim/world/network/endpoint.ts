@@ -408,6 +408,7 @@ export class Side implements Subject {
     this.host.defer(this, Kind.deliver, 0);
   }
   #schedule(kind: number, n = 0, delay: Micros = 0): void {
+    if (delay > 0 && kind !== Kind.abort) this.#network.agenda.noteDelay(this.#network.agenda.now + delay);
     this.#network.agenda.schedule(this.#network.agenda.now + delay, this, kind, n);
   }
   get outgoing(): Pipe {

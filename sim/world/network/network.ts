@@ -260,6 +260,7 @@ export class Network {
     const { now } = this.agenda;
     const later = this.#impairments.any ? this.#impairments.delay(from.host.name, to.host.name, length, now) : 0;
     const at = Math.max(out.lastArrival, now + this.#latency() + later);
+    if (later > 0) this.agenda.noteDelay(at);
     out.lastArrival = at;
     return at;
   }
