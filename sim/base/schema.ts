@@ -2,16 +2,16 @@
 import * as v from "valibot";
 import type { GenericSchema } from "valibot";
 import type { Millis } from "../../core/actor.ts";
+import { plural } from "./text.ts";
 
 export type Schema<T> = GenericSchema<unknown, T>;
 
 const FOREVER = "forever";
 
-export const millis: Schema<Millis> = v.pipe(
-  v.number("expected a number of milliseconds"),
-  v.minValue(0, "expected a time that is not before 0"),
-  v.finite("expected a finite number of milliseconds"),
-);
+const number = v.number("expected a number of milliseconds");
+const bounded = v.finite<number, string>("expected a finite number of milliseconds");
+export const millis: Schema<Millis> = v.pipe(number, v.minValue(0, "expected a duration of 0 ms or more"), bounded);
+export const instant: Schema<Millis> = v.pipe(number, v.minValue(0, "expected a time that is not before 0"), bounded);
 /** A number of `unit`, or "forever", since JSON has no Infinity. */
 export function orForever(finite: Schema<number>, unit: string): Schema<number> {
   const forever = v.pipe(
@@ -70,11 +70,17 @@ export function chosenFrom<T>(forms: readonly Schema<unknown>[], choose: (input:
 export function read<T>(schema: Schema<T>, input: unknown, refuse: (problems: string) => Error): T {
   const result = v.safeParse(schema, input, { abortPipeEarly: true });
   if (result.success) return result.output;
-  const lines = result.issues.slice(0, PROBLEMS_MAX).map((issue) => {
+  const lines = result.issues.map((issue) => {
     const where = v.getDotPath(issue);
     return where === null ? issue.message : `${where}: ${issue.message}`;
   });
-  throw refuse(lines.join("\n"));
+  throw refuse(formatProblems(lines));
+}
+
+/** The first few problems, one a line, and the number of the others. */
+export function formatProblems(problems: readonly string[]): string {
+  const more = problems.length - PROBLEMS_MAX;
+  return [...problems.slice(0, PROBLEMS_MAX), ...(more > 0 ? [`and ${plural(more, "more problem")}`] : [])].join("\n");
 }
 const PROBLEMS_MAX = 5;
 

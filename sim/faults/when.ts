@@ -6,7 +6,7 @@ import type { DiskVerb } from "../world/disk/faults.ts";
 import type { Traced } from "../world/kernel/trace.ts";
 import { TRACED } from "../world/kernel/trace.ts";
 import type { Schema } from "../base/schema.ts";
-import { chosenFrom, count, exactly, millis, oneOf, text, whole } from "../base/schema.ts";
+import { chosenFrom, count, exactly, instant, oneOf, text, whole } from "../base/schema.ts";
 
 // prettier-ignore
 export const FACT_NAMES = [
@@ -93,7 +93,7 @@ const WRITE_STAGES = ["committed", "applied", "answered"] as const;
 const EVENTS = Object.keys(TRACED) as Traced[];
 
 const AT_INSTANT: Schema<When> = v.strictObject(
-  { at: millis },
+  { at: instant },
   'expected a moment, like { "at": 1200 } or { "host": "server1", "fact": "proposed", "nth": 3 }',
 );
 const ON_HOST = { host: text, nth: count };

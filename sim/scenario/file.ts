@@ -18,6 +18,8 @@ import {
   count,
   exactly,
   flag,
+  formatProblems,
+  instant,
   millis,
   natural,
   oneOf,
@@ -66,7 +68,7 @@ const DISK = exactly({
 const CLOCK = exactly({
   drift: atMost(whole, 1_000_000),
   // Thirty years, which is still exact in microseconds.
-  monotonicOrigin: atMost(millis, 1e12),
+  monotonicOrigin: atMost(instant, 1e12),
   wallOrigin: whole,
   timerSlack: atMost(natural, RANGE_MAX),
 });
@@ -114,7 +116,7 @@ const SCENARIO = {
   clocks: v.optional(v.array(v.partial(CLOCK)), []),
   clients: v.optional(v.array(exactly(CLIENT)), []),
   faults: v.optional(v.array(scheduledFaultSchema), []),
-  calmAt: v.optional(atMost(millis, HEAL_TIME_MAX), DEFAULT_SCENARIO.calmAt),
+  calmAt: v.optional(atMost(instant, HEAL_TIME_MAX), DEFAULT_SCENARIO.calmAt),
   phases: v.exactOptional(v.array(oneOf(PHASE_NAMES))),
   trouble: v.exactOptional(
     v.picklist(
@@ -168,8 +170,8 @@ export function readScenario(json: string): Scenario {
     disk: { ...FAST_DISK, ...output.disk },
     clocks: output.clocks.map((clock) => ({ ...STEADY_CLOCK, ...clock })),
   } as Scenario;
-  const [problem] = problemsOf(scenario);
-  if (problem !== undefined) throw new ScenarioError(problem);
+  const problems = [...problemsOf(scenario)];
+  if (problems.length > 0) throw new ScenarioError(formatProblems(problems));
   return scenario;
 }
 

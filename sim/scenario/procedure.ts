@@ -5,7 +5,7 @@
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { Schema } from "../base/schema.ts";
-import { atMost, count, exactly, flag, millis, oneOf, text } from "../base/schema.ts";
+import { atMost, count, exactly, flag, instant, millis, oneOf, text } from "../base/schema.ts";
 import { list, plural } from "../base/text.ts";
 
 /** The kinds of fault that a procedure may be combined with. None of them loses durable data. */
@@ -60,8 +60,9 @@ export interface Procedure {
 
 const hosts = v.pipe(v.array(text), v.minLength(1, "expected one server or more"));
 /** The limit of `at`, `after` and `every` is half an hour. */
-const time = v.exactOptional(atMost(millis, 1_800_000));
-const COMMON = { servers: hosts, at: time, after: time };
+const TIME_MAX = 1_800_000;
+const time = v.exactOptional(atMost(millis, TIME_MAX));
+const COMMON = { servers: hosts, at: v.exactOptional(atMost(instant, TIME_MAX)), after: time };
 
 export const procedureSchema: Schema<Procedure> = exactly({
   kind: text,

@@ -7,7 +7,7 @@ import { Reader } from "../../core/jute/reader.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { readStat, readStringVector } from "../../core/protocol/data.ts";
 import type { Schema } from "../base/schema.ts";
-import { count, exactly, millis, oneOf } from "../base/schema.ts";
+import { count, exactly, instant, millis, oneOf } from "../base/schema.ts";
 import type { Call } from "./history.ts";
 import type { Program } from "./program.ts";
 import type { Act, Step } from "./steps.ts";
@@ -28,7 +28,7 @@ export const recipeSchema: Schema<RecipePlan> = exactly({
   recipe: oneOf(RECIPE_NAMES),
   times: count,
   holds: millis,
-  from: millis,
+  from: instant,
 });
 
 export function programOf(plan: RecipePlan): Program {

@@ -6,7 +6,7 @@ import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import type { Schema } from "../base/schema.ts";
-import { atMost, chosenFrom, exactly, flag, int32, millis, natural, oneOf, text } from "../base/schema.ts";
+import { atMost, chosenFrom, exactly, flag, instant, int32, millis, natural, oneOf, text } from "../base/schema.ts";
 
 export const CREATE_MODES = [
   "persistent",
@@ -238,7 +238,7 @@ export const STEP_SCHEMAS: ReadonlyMap<string, Schema<Step>> = new Map(
     op,
     exactly({
       ...(entries as v.ObjectEntries),
-      at: millis,
+      at: instant,
       op: v.literal(op),
       ...expectEntry(op as Act["op"]),
     }) as unknown as Schema<Step>,
