@@ -207,7 +207,7 @@ async function simulate(
     const outcome = timeline.report.violation?.invariant === invariant ? "reproduced" : "did NOT reproduce";
     notes.push(`The recorded failure ${outcome}: ${invariant}. This version 1 file has no trace hash to compare.`);
   }
-  if (scenario !== given)
+  if (scenario.seed !== given.seed)
     notes.push(
       `The schedule passes with its own seed ${given.seed}; this is seed ${scenario.seed}. --save FILE keeps it.`,
     );

@@ -167,6 +167,7 @@ test("replay of a saved failure says whether it reproduced, and why the run diff
   expect(await again(saved.replace(/^ {2}"seed".*\n/m, ""), { latencies: 30 })).toMatch(
     /^1 .*passes with its own seed 1; this is seed \d/s,
   );
+  expect(await again(saved, { latencies: 1 })).toMatch(/^1 (?!.*passes with)/s);
 });
 
 test("replay of a version 1 failure file exits with 0, and suggests the missing --mutant flag", async () => {
