@@ -17,7 +17,7 @@ export function withLibraryClients(scenario: Scenario, prng: Prng): Scenario {
 
 /** Draws the library's options, and drops the steps that it cannot take. A multi only loses the `stat` of its creates. */
 export function onLibrary(plan: ClientPlan, { config, phases }: Scenario, prng: Prng): ClientPlan {
-  // The phase `service` expects a reply to every request, so there the timeout is above what a healthy ensemble needs.
+  // Only in runs without the phase `service` is the timeout below what a healthy ensemble may need.
   const [least, spread] = phases?.includes("service") === false ? [10, pick(prng, [10, 60])] : [400, 400];
   const steps = plan.steps.map((step): Step =>
     step.op === "multi" ? { ...step, ops: step.ops.map(withoutStat) } : step,

@@ -4,7 +4,7 @@ import { clientAddressOf } from "../ensemble/ensemble.ts";
 import { sessionTimeoutsOf } from "../scenario/bounds.ts";
 import { clientLogin } from "../scenario/credentials.ts";
 import type { Scenario } from "../scenario/scenario.ts";
-import { clientsOf } from "../scenario/scenario.ts";
+import { clientsOf, DONE_WITHIN } from "../scenario/scenario.ts";
 import type { Admin } from "../workload/admin.ts";
 import { SimClient } from "../workload/client.ts";
 import type { ClientHistory } from "../workload/history.ts";
@@ -35,6 +35,8 @@ export function startClients(
         ? new LibraryClient({
             ...plan,
             ...options,
+            // Steps may come after the heal. A recipe repeats a request until it has a reply.
+            requestTimeoutUntil: scenario.calmAt + (plays === undefined ? DONE_WITHIN : 0),
             login: plan.sasl === true ? () => clientLogin(options.prng) : undefined,
           })
         : new SimClient({ ...options, readOnly, dialect, timeouts: sessionTimeoutsOf(scenario) });

@@ -88,6 +88,9 @@ export class TimelineBuilder {
         return this.#onEnded(at, event.host, event.exit);
       case "left":
         return this.#onLeft(at, event.host, event.reason);
+      case "visited":
+        return interval.add(at, `${event.host} ${event.text}`, this.#listing.weightOf(event));
+      case "unsent":
       case "repair":
         return interval.add(at, `${event.host} ${event.text}`, "key");
       case "said":

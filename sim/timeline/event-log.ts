@@ -2,6 +2,7 @@
  * Records the events of a run in order of time, for timelines and run pages. `asked`, `answered` and `told` are a
  * request, its reply and a watch event. `visits` are read-only connections.
  */
+import { formatAct } from "../workload/steps.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import type { Micros } from "../base/time.ts";
 import type { Simulator } from "../faults/simulator.ts";
@@ -29,7 +30,7 @@ type ServerEvent =
   | { readonly kind: "ended"; readonly exit: Exit }
   | { readonly kind: "left"; readonly role: RoleName; readonly reason: string }
   | { readonly kind: "said"; readonly text: string }
-  | { readonly kind: "repair"; readonly text: string };
+  | { readonly kind: "repair" | "visited" | "unsent"; readonly text: string };
 
 export type RunEvent = { readonly at: Micros } & (
   | (ServerEvent & { readonly host: string })
@@ -51,7 +52,8 @@ export function formatFaultEvent({ fault, scheduled }: FaultEvent): string {
   return `${fault.host} exits with that error${fault.down === Infinity ? "" : ` and restarts after ${fault.down} ms`}`;
 }
 
-export type ClientEvents = Pick<ClientHistory, "calls" | "connections" | "visits">;
+export type ClientEvents = Pick<ClientHistory, "calls" | "connections" | "visits"> &
+  Partial<Pick<ClientHistory, "unsent">>;
 /** The txns that are, or were, on the servers' disks. */
 export type Disks = Pick<DiskTruth, "payloads" | "holds"> & Partial<Pick<DiskTruth, "conflicts">>;
 
@@ -91,10 +93,12 @@ export class EventLog implements Observer {
 
   /** The events of servers, faults and clients, in order of time. */
   events(): RunEvent[] {
-    const { calls, connections, visits } = this.history;
+    const { calls, connections, visits, unsent = [] } = this.history;
     const all: RunEvent[] = visits.map(({ client, server, at }) => {
-      return { at, kind: "said", host: client, text: `connects read-only to ${server}` };
+      return { at, kind: "visited", host: client, text: `connects read-only to ${server}` };
     });
+    for (const { client, request, at } of unsent)
+      all.push({ at, kind: "unsent", host: client, text: `${formatAct(request)}: the call fails before it is sent` });
     for (const connection of connections) {
       all.push({ at: connection.began, kind: "connected", connection });
       for (const heard of connection.heard) {

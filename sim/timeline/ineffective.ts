@@ -4,6 +4,8 @@ import { MICROS_PER_MILLI } from "../base/time.ts";
 import { FAST_ELECTION } from "../ensemble/ensemble.ts";
 import { sessionTimeoutsOf, slownessOf, tickOf } from "../scenario/bounds.ts";
 import { namesRole } from "../faults/roles.ts";
+import type { Fault } from "../faults/table.ts";
+import { traitsOf } from "../faults/table.ts";
 import { featureSettings } from "../scenario/features.ts";
 import { FAST_NETWORK } from "../world/network/network.ts";
 import type { Scenario } from "../scenario/scenario.ts";
@@ -72,6 +74,9 @@ export function* ignoredSettings(scenario: Scenario): Iterable<string> {
   const { window } = featureSettings(scenario, []).network;
   if (network.window !== window && network.window !== FAST_NETWORK.window)
     yield `network.window is ${window}, not ${network.window}: it follows sizes.bytes and the limits of send queues.`;
+  const readers = clientsOf(scenario).filter((_, i) => scenario.clients[i]?.readOnly === true);
+  if (readers.length > 0 && config.readOnlyModeEnabled !== true)
+    yield `No server becomes read-only for ${list(readers)}: readOnly needs config.readOnlyModeEnabled.`;
   const servers = serversOf(scenario).length;
   if (clocks.length > servers)
     yield `Entries of clocks after the first ${servers} are ignored: there is one per server.`;
@@ -92,11 +97,17 @@ function unwaivedLoss({ ensemble, procedure, standalone }: Scenario): string[] {
 }
 
 function idleFaults({ faults }: Scenario): string[] {
-  return faults.flatMap(({ fault }, i) =>
-    "from" in fault && fault.from === fault.to && !namesRole(fault)
-      ? [`faults.${i} has no effect: "from" and "to" are both ${fault.from}.`]
-      : [],
-  );
+  return faults.flatMap(({ fault }, i) => (whyIdle(fault) ? `faults.${i} has no effect: ${whyIdle(fault)}.` : []));
+}
+
+/** Undefined for a fault that can have an effect. */
+export function whyIdle(fault: Fault): string | undefined {
+  if ("from" in fault && fault.from === fault.to && !namesRole(fault)) return `"from" and "to" are both ${fault.from}`;
+  if (!("host" in fault) || !fault.host.startsWith("client")) return undefined;
+  if (fault.kind === "refuse") return `${fault.host} accepts no connections`;
+  const { targets, restarts } = traitsOf(fault);
+  const isOfDisk = fault.kind === "late" ? fault.event === "disk" : targets === "servers" && !restarts;
+  return isOfDisk ? `${fault.host} has no disk` : undefined;
 }
 
 function ignoredTtls({ clients }: Scenario): string[] {

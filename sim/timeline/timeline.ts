@@ -7,6 +7,7 @@ import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf, serversOf } from "../scenario/scenario.ts";
 import type { Report, RunOptions, Violation } from "../run/report.ts";
 import { invariantOf, labelOf } from "../base/invariants.ts";
+import { whyIdle } from "./ineffective.ts";
 import { abridge } from "./abridge.ts";
 import type { EventLog, RunEvent } from "./event-log.ts";
 import type { Operation } from "./operations.ts";
@@ -61,7 +62,7 @@ export interface Ending {
   readonly wrongStep?: Violation | undefined;
   /** The size of the run, printed when all invariants held. */
   readonly end: string;
-  /** Faults that were never injected. */
+  /** Faults that were never injected, or had nothing to act on. */
   readonly missed?: readonly ScheduledFault[];
   readonly conformance?: readonly ProbeStart[];
   /** The run ended early without a violation, because too many servers were damaged. */
@@ -214,7 +215,7 @@ function untilViolatingReply(events: readonly RunEvent[], { invariant, at }: Vio
 /** The faults of a schedule that were never injected. */
 export function missedOf(faults: readonly ScheduledFault[], log: EventLog): ScheduledFault[] {
   const struck = new Set(log.events().map((event) => (event.kind === "fault" ? event.scheduled : undefined)));
-  return faults.filter(({ fault }) => !struck.has(fault));
+  return faults.filter(({ fault }) => !struck.has(fault) || whyIdle(fault) !== undefined);
 }
 
 function formatProbes(scenario: Scenario, ran: readonly ProbeStart[]): string[] {
@@ -230,7 +231,7 @@ function formatProbes(scenario: Scenario, ran: readonly ProbeStart[]): string[] 
 
 /** A run under waivers may end before its clients do. */
 function formatUnsent(steps: ReadonlySet<Act>, { history }: EventLog): string[] {
-  const sent = new Set<Act>(history.calls.map(({ request }) => request));
+  const sent = new Set<Act>([...history.calls, ...(history.unsent ?? [])].map(({ request }) => request));
   const left = [...steps].filter((step) => "expect" in step && !sent.has(step)).length;
   return left === 0 ? [] : [`Not checked: "expect" of ${plural(left, "step")}, which the run did not reach.`];
 }

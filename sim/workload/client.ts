@@ -429,7 +429,7 @@ export class SimClient implements ScenarioClient {
   }
 
   #checkExpected(call: Call): void {
-    const unmet = unmetExpectation(call);
+    const unmet = unmetExpectation(call, this.#options.program);
     if (unmet !== undefined) this.#report(EXPECTED_RESULT, unmet);
   }
 

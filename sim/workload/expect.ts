@@ -3,6 +3,7 @@ import { Reader } from "../../core/jute/reader.ts";
 import { readStat, readStringVector } from "../../core/protocol/data.ts";
 import { errorOf, pathsOf } from "./history.ts";
 import type { Call } from "./history.ts";
+import type { Program } from "./program.ts";
 import type { ExpectedReply, Step } from "./steps.ts";
 import { formatAct } from "./steps.ts";
 import type { Finding } from "../base/finding.ts";
@@ -14,8 +15,8 @@ export type StepResult = Pick<Call, "request" | "answered" | "err" | "body">;
 export const EXPECTED_RESULT = "unexpected result";
 
 /** Undefined if the call went as its step expects. A call without a reply has lost its connection. */
-export function unmetExpectation(call: StepResult): Finding | undefined {
-  const { expect } = call.request as Step;
+export function unmetExpectation(call: StepResult, program: Program): Finding | undefined {
+  const { at, expect } = call.request as Step;
   if (expect === undefined) return undefined;
   const status = call.answered === Infinity ? "CONNECTIONLOSS" : (errorOf(call)?.split(" ", 1)[0] ?? "OK");
   const reply = status === "OK" ? replyOf(call) : undefined;
@@ -24,7 +25,8 @@ export function unmetExpectation(call: StepResult): Finding | undefined {
   const formatValue = (result: string | ExpectedReply): string =>
     typeof result === "string" ? result : JSON.stringify(result);
   const got = reply !== undefined && allowed.some((one) => typeof one !== "string") ? reply : status;
-  return finding`${{ paths: pathsOf(call), as: formatAct(call.request) }} and gets ${formatValue(got)}, but the step expects ${allowed.map(formatValue).join(" or ")}`;
+  const place = `steps.${program.steps?.indexOf(call.request as Step)}, due at ${at} ms`;
+  return finding`${{ paths: pathsOf(call), as: formatAct(call.request) }} and gets ${formatValue(got)}, but the step expects ${allowed.map(formatValue).join(" or ")} (${place})`;
 }
 
 function matches(expected: ExpectedReply, reply: ExpectedReply | undefined): boolean {

@@ -125,6 +125,8 @@ export class ClientHistory {
   readonly calls: Call[] = [];
   readonly connections: Connection[] = [];
   readonly visits: Visit[] = [];
+  /** The steps with an `expect` that ended in the client library's queue. */
+  readonly unsent: { readonly client: string; readonly request: Request; readonly at: Micros }[] = [];
   readonly keepAlives: KeepAlive[] = [];
   readonly timeouts: Timeout[] = [];
   readonly modes: Set<ClientMode> = new Set();

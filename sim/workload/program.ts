@@ -5,6 +5,7 @@ import type { Step } from "./steps.ts";
 
 export interface Program {
   readonly done: boolean;
+  readonly steps?: readonly Step[];
   /** The next step, which runs once it is due and the client is connected; undefined if there is none yet. */
   next(): Step | undefined;
   /** The client has started that step. */
@@ -18,18 +19,18 @@ export interface Program {
 }
 
 export class Script implements Program {
-  readonly #steps: readonly Step[];
+  readonly steps: readonly Step[];
   #at = 0;
 
   constructor(steps: readonly Step[]) {
-    this.#steps = steps;
+    this.steps = steps;
   }
 
   get done(): boolean {
-    return this.#at === this.#steps.length;
+    return this.#at === this.steps.length;
   }
   next(): Step | undefined {
-    return this.#steps[this.#at];
+    return this.steps[this.#at];
   }
   taken(): void {
     this.#at++;

@@ -45,6 +45,8 @@ export class HostItems {
         return this.#onFault(at, event.fault, formatFaultEvent(event));
       case "left":
         return this.#point(event.host, at, `stops ${event.role}: ${event.reason}`);
+      case "visited":
+      case "unsent":
       case "repair":
         return this.#point(event.host, at, event.text);
       case "said":

@@ -1,7 +1,7 @@
 /**
  * A client that takes its steps through core/client, as an application would. It waits for a session's first connection,
- * and opens a new session when one ends, with the credentials and the last zxid of the old one. Its steps wait while its
- * server is read-only.
+ * and opens a new session when one ends, with the credentials and the last zxid of the old one. The steps of a `readOnly`
+ * client wait for a server with a quorum.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../../core/actor.ts";
 import type { SessionId } from "../../../core/base/ids.ts";
@@ -29,6 +29,8 @@ export interface LibraryClientOptions extends ScenarioClientOptions {
   readonly readOnly?: boolean | undefined;
   readonly retry?: boolean | undefined;
   readonly requestTimeout?: Millis | undefined;
+  /** When `requestTimeout` ends, on the program's clock. It also ends with the first program. */
+  readonly requestTimeoutUntil?: Millis | undefined;
   readonly login?: ClientConfig["saslMechanism"];
 }
 
@@ -72,7 +74,7 @@ export class LibraryClient implements ScenarioClient {
     this.#program = options.program;
     const report = (invariant: InvariantId, found: Finding | string): void =>
       options.report(invariant, finding`${{ host: name }} ${found}`);
-    this.#caller = { name, history, users: [], lastZxid: 0, report };
+    this.#caller = { name, history, program: options.program, users: [], lastZxid: 0, report };
   }
 
   get session(): SessionId {
@@ -93,6 +95,12 @@ export class LibraryClient implements ScenarioClient {
   }
   get #isConnected(): boolean {
     return this.#session?.state === "connected";
+  }
+
+  /** A healthy ensemble may need longer than the scenario's timeout, so the requests that check liveness have none. */
+  get #requestTimeout(): Millis {
+    const { program, requestTimeout = Infinity, requestTimeoutUntil = Infinity } = this.#options;
+    return this.#program === program && this.#now < requestTimeoutUntil ? requestTimeout : Infinity;
   }
 
   setProgram(program: Program): void {
@@ -161,10 +169,9 @@ export class LibraryClient implements ScenarioClient {
     if (session?.id === undefined || session.isClosing || session.unsettled >= this.#options.pipeline) return undefined;
     const step = this.#program.next();
     if (step === undefined || this.#isConnected) return step;
-    // A recipe starts over on each connection.
-    return NEED_CONNECTION.has(step.op) || !isPossibleUnder(this.#chroot, step) || this.#program.onSession !== undefined
-      ? undefined
-      : step;
+    // A recipe starts over on each connection. The library could send a queued step to a read-only server.
+    if (this.#program.onSession !== undefined || this.#options.readOnly === true) return undefined;
+    return NEED_CONNECTION.has(step.op) || !isPossibleUnder(this.#chroot, step) ? undefined : step;
   }
 
   #runStep(cx: Context, session: LibrarySession, act: Act): void {
@@ -195,7 +202,8 @@ export class LibraryClient implements ScenarioClient {
   }
 
   #open(cx: Context): void {
-    const { servers, sessionTimeout, prng, readOnly = false, requestTimeout = Infinity, login } = this.#options;
+    const { servers, sessionTimeout, prng, readOnly = false, login } = this.#options;
+    const requestTimeout = (): Millis => this.#requestTimeout;
     const config: ClientConfig = {
       ...DEFAULT_CLIENT_CONFIG,
       servers: [...servers.values()],
@@ -204,7 +212,9 @@ export class LibraryClient implements ScenarioClient {
       chroot: this.#chroot || "/",
       sessionTimeout,
       readOnly,
-      requestTimeout,
+      get requestTimeout() {
+        return requestTimeout();
+      },
       saslMechanism: login,
       connectTimeout: Infinity,
       reconnectDelayMax: Math.ceil(sessionTimeout / RECONNECT_DELAYS_PER_TIMEOUT),

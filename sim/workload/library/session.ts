@@ -402,7 +402,11 @@ export class LibrarySession {
   }
 
   #checkExpected(result: StepResult): void {
-    const unmet = unmetExpectation(result);
+    const { name: client, history, program } = this.#caller;
+    const { request, answered } = result;
+    if ("expect" in request && answered === Infinity && !history.calls.some((call) => call.request === request))
+      history.unsent.push({ client, request, at: history.now });
+    const unmet = unmetExpectation(result, program);
     if (unmet !== undefined) this.#caller.report(EXPECTED_RESULT, unmet);
   }
 

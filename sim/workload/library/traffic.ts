@@ -20,6 +20,7 @@ import {
 import { SASL_LOGIN, typeOf, writeBody } from "../encode.ts";
 import type { Call, Connection, KeepAlive, Rearmed } from "../history.ts";
 import { ClientHistory } from "../history.ts";
+import type { Program } from "../program.ts";
 import type { Request } from "../steps.ts";
 import { formatAct, WATCHER_TYPES } from "../steps.ts";
 import { ServerWatches } from "./server-watches.ts";
@@ -48,6 +49,7 @@ export interface PendingCall {
 export interface Caller {
   readonly name: string;
   readonly history: ClientHistory;
+  readonly program: Program;
   /** The users that the caller has authenticated as, even if the library has not told the server. */
   users: readonly string[];
   lastZxid: number;

@@ -119,6 +119,39 @@ test("a timeline names the values that limits replace, and a fault of a link fro
   ]);
 });
 
+test("a timeline names disk faults of a client, which count as missed, and readOnly without its mode", () => {
+  const kinds = [{ kind: "late", event: "disk" }, { kind: "slowDisk" }, { kind: "late", event: "dial" }];
+  const faults = kinds.map((kind) => at(100, { ...kind, host: "client1", by: 5, lasts: 5 }));
+  const { opening, missed } = run({ clients: [{ readOnly: true }], faults, phases: [], calmAt: 200 });
+  expect(opening.slice(1)).toEqual([
+    "No server becomes read-only for client1: readOnly needs config.readOnlyModeEnabled.",
+    ...[0, 1].map((i) => `faults.${i} has no effect: client1 has no disk.`),
+  ]);
+  expect(missed).toHaveLength(2);
+});
+
+test.each([
+  [{ kind: "late", event: "disk", host: "servers" }, { phases: [] }],
+  [{ kind: "slowProcess", host: "servers" }, { phases: [] }],
+  [{ kind: "slow", from: "servers", to: "servers" }, { phases: [] }],
+  [
+    { kind: "slowDisk", host: "servers" },
+    { voters: 1, standalone: true },
+  ],
+])("the checks of liveness wait for a delay of %j that outlasts the heal", (fault, more) => {
+  const faults = [at(100, { ...fault, by: 15_000, lasts: 400 })];
+  const clients = [{ steps: [{ at: 300, op: "create", path: "/a" }] }];
+  expect(run({ clients, faults, calmAt: 600, ...more }).report.violation).toBeUndefined();
+});
+
+test.each([
+  [{ host: "server1", by: -5 }, "by: expected a duration of 0 ms or more"],
+  [{ host: "server9", by: 5 }, "there is no server9"],
+])("a file with seven faults of %j is refused with five problems and the number of the others", (fault, problem) => {
+  const faults = Array<object>(7).fill(at(1, { kind: "slowDisk", lasts: 5, ...fault }));
+  expect(() => run({ faults })).toThrow(new RegExp(`^(.*${problem}.*\n){5}and 2 more problems$`));
+});
+
 test("a timeline warns that recoverFromBestCopy violates R1 outside a procedure, as it then does", () => {
   const faults = ["server1", "server2"].map((host) => at(100, { kind: "loseDisk", host, down: 20 }));
   const { opening, report } = run({ ensemble: { recoverFromBestCopy: true }, faults, phases: [], calmAt: 300 });

@@ -8,7 +8,7 @@ import { ReadWriteSearch } from "../../../core/client/read-write-search.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import { faultAt, isolate, reset } from "../../../sim/faults/records.ts";
 import type { ScheduledFault, Scenario, Step } from "../../../sim/index.ts";
-import { readScenario, runScenario, scenario, writeScenario } from "../../../sim/index.ts";
+import { formatTimeline, readScenario, runScenario, scenario, timelineOf, writeScenario } from "../../../sim/index.ts";
 import type { ClientPlan } from "../../../sim/scenario/scenario.ts";
 import { around, returning, violationWith } from "../../support/planted-bugs.ts";
 
@@ -97,6 +97,30 @@ test.each<[string, string, Scenario, () => unknown]>([
   ],
 ])("a client library that %s is caught", (_, what, given, plant) => {
   expect(violationWith(plant, given)?.what).toContain(what);
+});
+
+const lock = { recipe: "lock", times: 1, holds: 1, from: 0 } as const;
+test.each<[string, Partial<ClientPlan>]>([
+  ["a step after the heal", { steps: [{ ...create("CONNECTIONLOSS"), at: 1000 }] }],
+  ["retries", { retry: true, steps: [create("CONNECTIONLOSS")] }],
+  ["a recipe", { plays: lock }],
+])("a request timeout below the time of a write applies to %s, and not to the checks of liveness", (_, client) => {
+  const disk = { ...scenario({}).disk, sync: [20_000, 30_000] } as const;
+  const clients = [{ library: true, requestTimeout: 10, ...client }];
+  expect(runScenario(scenario({ disk, clients, calmAt: 900, phases: ["service"] })).violation).toBeUndefined();
+});
+
+test("without a quorum, a step fails in the library's queue, but that of a readOnly client waits", () => {
+  const faults = [faultAt(200, { kind: "crash", host: "followers", down: 3000 })];
+  const given = (readOnly: boolean): Scenario => plan({ readOnly }, [create("OK")], faults);
+  const text = formatTimeline(timelineOf({ ...given(false), calmAt: 4000 }), Infinity);
+  expect(text).toContain("client1 creates /a: the call fails before it is sent.");
+  expect(text).toContain("but the step expects OK (steps.1, due at 300 ms).");
+  expect(runScenario({ ...given(true), calmAt: 4000 }).violation).toBeUndefined();
+});
+
+test("a timeline names a connection to a read-only server", () => {
+  expect(formatTimeline(timelineOf(readOnly))).toContain("client1 connects read-only to server1");
 });
 
 test("a write that took effect without a reply is not retried", () => {
