@@ -164,7 +164,10 @@ test("replay of a saved failure says whether it reproduced, and why the run diff
   expect(await again(saved.replace('"version": 3', '"version": 4'))).toMatch(/^2 .*needs a newer Vivarium/);
   expect(await again(saved, { html: file })).toMatch(/^2 .*is not an HTML page/s);
   expect(readFileSync(file, "utf8")).toBe(saved);
-  expect(await again(saved.replace(/^ {2}"seed".*\n/m, ""), { latencies: 30 })).toMatch(
+  // The step fails under the seeds with which the client connects to server1.
+  const faults = [{ when: { at: 299 }, fault: { kind: "pause", host: "server1", lasts: 2000 } }];
+  const clients = [{ steps: [{ at: 300, op: "exists", path: "/", expect: "OK" }] }];
+  expect(await again(JSON.stringify({ faults, clients, phases: [] }), { latencies: 30 })).toMatch(
     /^1 .*passes with its own seed 1; this is seed \d/s,
   );
   expect(await again(saved, { latencies: 1 })).toMatch(/^1 (?!.*passes with)/s);
