@@ -23,7 +23,7 @@ export interface Late {
 
 export const late: FaultKind<Late> = {
   kind: "late",
-  about: "a process gets one kind of `event` `by` ms late, and its other events on time",
+  about: "one kind of a process's events is delayed `by` ms, while its other events are on time",
   schema: exactly({ kind: v.literal("late"), host: text, event: oneOf(EVENTS), by: millis, lasts: lasting }),
   example: { kind: "late", host: "server1", event: "close", by: 80, lasts: 2000 },
   traits: { targets: "processes", slows: "latency", damagesDisk: false, restarts: false, isDeferred: false },
