@@ -3,12 +3,15 @@ import { expect, test } from "vitest";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { packZxid } from "../../../core/base/zxid.ts";
 import { LONG_MIN, PeerState } from "../../../core/protocol/election-messages.ts";
+import type { QuorumConfig } from "../../../core/quorum/config.ts";
 import { Harness, frameOf } from "./harness.ts";
-import type { HarnessOptions } from "./harness.ts";
-import { configOf } from "./members.ts";
+import type { HarnessOptions, Said } from "./harness.ts";
+import { configFrom, configOf, electionAddressOf } from "./members.ts";
 
 const { looking, following, leading, observing } = PeerState;
 const FIVE = configOf([1, 2, 3, 4, 5]);
+const OBSERVED = configOf([1, 2, 3], [8]);
+const PROMOTED = { config: configOf([2, 3], [1]), pending: configOf([1, 2, 3], [], "version=1") };
 const z = (epoch: number, counter: number): Zxid => packZxid(epoch, counter);
 
 /** Looking in round 1, with a link to every other server; its first vote has been read. */
@@ -26,6 +29,15 @@ function answers(server: Harness, leader: number, said: object = {}): void {
   for (const id of [3, 4]) server.say(id, { state: following, leader, ...said });
   server.say(leader, { state: leading, leader, ...said });
 }
+
+/** The votes that server 2 gets in the next `ms`, each with its time, rounded up to 100 ms. */
+function votesWithin(server: Harness, ms: number): [number, number][] {
+  return Array.from({ length: ms / 100 }, (_, i) => {
+    server.pass(100);
+    return server.heard(2).map(({ leader }): [number, number] => [100 * (i + 1), leader]);
+  }).flat();
+}
+const timesWithin = (server: Harness, ms: number): number[] => votesWithin(server, ms).map(([time]) => time);
 
 test("a better vote is adopted and broadcast, and wins once every voter has cast it", () => {
   const server = lookingServer();
@@ -87,13 +99,10 @@ test("a server that is alone in its ensemble elects itself", () => {
 
 test("without answers the vote is sent again, at intervals that double up to the maximum", () => {
   const server = lookingServer({ ensemble: { minNotificationInterval: 200, maxNotificationInterval: 1000 } });
-  const sent: number[] = [];
-  const began = server.now;
-  for (let ms = 0; ms < 4000; ms += 100) {
-    server.pass(100);
-    if (server.heard(2).length > 0) sent.push(server.now - began);
-  }
-  expect(sent).toEqual([200, 600, 1400, 2400, 3400]);
+  expect(timesWithin(server, 4000)).toEqual([200, 600, 1400, 2400, 3400]);
+  server.vote(3, 3, { round: 2, peerEpoch: -1 });
+  server.heard(2);
+  expect(timesWithin(server, 1000)).toEqual([400]);
 });
 
 test("votes of an earlier round are answered with the current vote and not counted", () => {
@@ -150,11 +159,14 @@ test("fail-over: the two survivors of a dead leader elect a new one in one round
 });
 
 test("a leader or follower answers a looking server with its final vote, election round and epoch", () => {
-  const server = lookingServer();
+  const server = lookingServer({ config: OBSERVED });
   server.event(() => server.election.settled("following", { leader: 3, zxid: z(1, 4), round: 6, peerEpoch: 1 }));
   server.election.setVoteEpoch(2);
   server.vote(2, 2, { round: 40 });
   expect(server.heard(2)).toMatchObject([{ state: following, leader: 3, zxid: z(1, 4), round: 6, peerEpoch: 2 }]);
+  // As in Java, a non-voter gets the logical clock.
+  server.vote(8, 8);
+  expect(server.heard(8)).toMatchObject([{ state: following, leader: 3, round: 1 }]);
   server.say(2, { state: following, leader: 3, round: 6 });
   server.say(2, { state: leading, leader: 2, round: 6 });
   expect(server.heard(2)).toEqual([]);
@@ -168,16 +180,6 @@ test("a server joins a running ensemble when a quorum, including the leader, rep
   expect(server.election.vote).toEqual(server.elected[0]);
 });
 
-test("a server joins a leader that the others have already elected in the current round", () => {
-  const server = lookingServer();
-  server.say(2, { state: following, leader: 3, round: 1 });
-  server.pass(0);
-  expect(server.elected).toEqual([]);
-  server.say(3, { state: leading, leader: 3, round: 1, peerEpoch: 7 });
-  server.pass(0);
-  expect(server.elected).toMatchObject([{ leader: 3, round: 1, peerEpoch: 7 }]);
-});
-
 test("votes from observers, for observers and for non-members are ignored", () => {
   const server = lookingServer({ config: configOf([1, 2, 3], [8]) });
   server.vote(2, 8);
@@ -185,17 +187,22 @@ test("votes from observers, for observers and for non-members are ignored", () =
   server.say(2, { state: observing, leader: 3 });
   server.say(8, { state: looking, leader: 8, zxid: z(9, 9) });
   server.say(3, { state: leading, leader: 9 });
+  expect(server.heard(3)).toEqual([]);
   server.pass(1000);
   expect(server.elected).toEqual([]);
 });
 
 test("a non-voter's notification is answered at once, and it is also sent the election's result", () => {
-  const server = lookingServer({ config: configOf([1, 2, 3], [8]) });
+  const server = lookingServer({ config: configOf([1, 2, 3], [8, 9]) });
   const question = { leader: LONG_MIN, zxid: LONG_MIN as Zxid, peerEpoch: LONG_MIN, round: 9 };
   server.say(8, question);
   expect(server.heard(8)).toMatchObject([{ state: looking, leader: 1, round: 1 }]);
   server.say(8, question);
   expect(server.heard(8)).toEqual([]);
+  // Others ask too, and a non-member leaves before the result.
+  server.connect(20);
+  for (const id of [9, 20]) server.say(id, question);
+  server.lose(server.wireOf(20));
   server.vote(2, 3);
   server.vote(3, 3);
   server.pass(0);
@@ -235,8 +242,11 @@ test("an observer never becomes a candidate, and follows the leader that a quoru
   expect(server.heard(2)).toMatchObject([{ state: observing, leader: 4, round: 6 }]);
 });
 
-test("an observer asks for the leader at least every two seconds", () => {
-  const server = lookingServer({ config: configOf([2, 3], [1]) });
+test.each([
+  ["an observer", { config: configOf([2, 3], [1]) }],
+  ["a voter without data", { zxid: -1 }],
+])("%s asks for the leader at least every two seconds", (_, options) => {
+  const server = lookingServer(options);
   server.pass(60_000);
   server.heard(2);
   server.pass(10_000);
@@ -291,11 +301,7 @@ test("notifications of 28, 40 and 48 bytes are all accepted", () => {
 });
 
 test("while a reconfig is pending, an election needs a quorum of both configurations", () => {
-  const server = lookingServer({ config: configOf([1, 2, 3], [], "version=100000000") });
-  server.view.lastSeen = configOf([1, 4, 5], [], "version=200000000");
-  server.event((cx) => server.election.lookForLeader(cx));
-  server.connect(4);
-  server.connect(5);
+  const server = lookingServer({ pending: configOf([1, 4, 5], [], "version=1") });
   server.vote(2, 2);
   server.vote(3, 2);
   server.pass(0);
@@ -308,9 +314,7 @@ test("while a reconfig is pending, an election needs a quorum of both configurat
 });
 
 test("during a reconfig, a voter that is only in the new configuration can be elected in even rounds", () => {
-  const server = lookingServer({ config: configOf([1, 2, 3], [], "version=100000000") });
-  server.view.lastSeen = configOf([1, 3, 4], [], "version=200000000");
-  server.connect(4);
+  const server = lookingServer({ pending: configOf([1, 3, 4], [], "version=1") });
   const ahead = { zxid: z(1, 7), peerEpoch: 1 };
   server.heard(2);
   server.vote(4, 4, { ...ahead, round: 1 });
@@ -325,26 +329,20 @@ test("during a reconfig, a voter that is only in the new configuration can be el
 });
 
 test("while a reconfig is pending, an undecided election round ends after three timeouts", () => {
-  const server = lookingServer({ config: configOf([1, 2, 3], [], "version=100000000") });
-  server.view.lastSeen = configOf([1, 3, 4], [], "version=200000000");
+  const server = lookingServer({ pending: configOf([1, 3, 4], [], "version=1") });
   server.pass(200 + 400 + 800);
   expect(server.heard(2).map(({ round }) => round)).toEqual([1, 1, 2]);
 });
 
 test("while a reconfig is pending, a round never times out during finalizeWait", () => {
-  const server = lookingServer({
-    config: configOf([1, 2, 3], [], "version=100000000"),
-    ensemble: { minNotificationInterval: 10 },
-  });
-  server.view.lastSeen = configOf([1, 2, 3], [], "version=200000000");
+  const server = lookingServer({ pending: PROMOTED.pending, ensemble: { minNotificationInterval: 10 } });
   server.vote(2, 2);
   server.pass(200);
   expect(server.elected).toMatchObject([{ leader: 2, round: 1 }]);
 });
 
 test("while a reconfig is pending, joining a later round restarts the round's timeout", () => {
-  const server = lookingServer({ config: configOf([1, 2, 3], [], "version=100000000") });
-  server.view.lastSeen = configOf([1, 3, 4], [], "version=200000000");
+  const server = lookingServer({ pending: configOf([1, 3, 4], [], "version=1") });
   server.pass(1300);
   server.vote(2, 2, { round: 2 });
   server.heard(2);
@@ -352,12 +350,21 @@ test("while a reconfig is pending, joining a later round restarts the round's ti
   expect(new Set(server.heard(2).map(({ round }) => round))).toEqual(new Set([2]));
 });
 
-test("a non-voter forwards to the voters the best vote that it receives", () => {
-  const server = lookingServer({ id: 4 });
+test.each<[string, Said, number[], number?]>([
+  ["a better vote", { zxid: z(1, 6) }, [3]],
+  ["the first vote of a later round", { round: 4 }, [3]],
+  ["no worse vote", {}, []],
+  ["no vote of an earlier round", { round: 2, zxid: z(1, 6) }, []],
+  ["no vote for a non-voter", { leader: 9, round: 4, zxid: z(9, 9) }, []],
+  ["no vote for a server without data", { zxid: -1 as Zxid, peerEpoch: 1 }, []],
+  ["no vote, if it has no data itself", { zxid: z(1, 6) }, [], -1],
+])("a non-voter forwards %s to the voters, and counts none", (_, said, forwarded, zxid = z(2, 1)) => {
+  const server = lookingServer({ id: 4, zxid });
+  server.vote(2, 2, { round: 3, zxid: z(1, 5) });
   server.heard(3);
-  server.vote(2, 2, { round: 3 });
-  expect(server.heard(3).at(-1)).toMatchObject({ leader: 2, round: 3 });
-  server.vote(3, 2, { round: 3 });
+  server.vote(3, 3, { round: 3, ...said });
+  expect(server.heard(3).map(({ leader }) => leader)).toEqual(forwarded);
+  for (const id of [1, 2]) server.say(id, { state: following, leader: 3, round: 3, ...said });
   server.pass(1000);
   expect(server.elected).toEqual([]);
 });
@@ -368,18 +375,20 @@ test("a server that is between two roles does not answer election notifications"
   server.vote(2, 2);
   expect(server.heard(2)).toMatchObject([{ state: leading }]);
   server.event(() => server.election.left());
+  server.event((cx) => server.election.announceReport(cx));
   server.vote(2, 2, { round: 2 });
   expect(server.heard(2)).toEqual([]);
   server.event((cx) => server.election.lookForLeader(cx));
-  expect(server.heard(2)).toMatchObject([{ state: looking }]);
+  server.event((cx) => server.election.announceReport(cx));
+  expect(server.heard(2)).toMatchObject([{ state: looking }, { state: looking }]);
 });
 
 /** Has failed to lead, and abstains. */
-function abstaining(options: HarnessOptions = {}): Harness {
+function abstaining(options: HarnessOptions = {}, killed: number[] = []): Harness {
   const server = lookingServer(options);
   server.event(() => server.election.settled("leading"));
   server.pass(20_000);
-  for (const id of options.down ?? []) server.kill(id);
+  for (const id of killed) server.kill(id);
   server.event(() => server.election.left());
   server.event((cx) => server.election.abstain(cx));
   return server;
@@ -407,27 +416,22 @@ test("a server that abstains from voting resumes only after two checks find all 
   expect(votesHeard(server, 2)).toMatchObject([{ state: looking, leader: 1 }]);
 });
 
-test("a server that abstains from voting does not wait for a voter that went down earlier", () => {
-  const server = lookingServer();
-  server.event(() => server.election.settled("leading"));
-  server.pass(20_000);
-  server.kill(3);
-  server.event(() => server.election.left());
-  server.event((cx) => server.election.abstain(cx));
+test.each(["before", "during"])("an abstention does not wait for a voter that goes down %s it", (when) => {
+  const server = abstaining({}, when === "before" ? [3] : []);
   for (const _ of [1, 2]) {
     expect(votesHeard(server, 2)).toEqual([]);
     server.vote(2, 2, { round: 2 });
+    server.kill(3);
     server.pass(400);
   }
   expect(votesHeard(server, 2)).toMatchObject([{ state: looking, leader: 1 }]);
 });
 
 test("a server that abstains from voting polls every two seconds, and follows a server that says it leads", () => {
-  const server = abstaining({ config: FIVE });
-  server.pass(10_000);
-  const questions = server.heard(2);
-  expect(questions.length).toBeGreaterThanOrEqual(6);
-  for (const question of questions) expect(question).toMatchObject({ state: looking, leader: LONG_MIN });
+  const server = abstaining({ config: configOf([1, 2, 3, 4, 5], [8]) }, [5]);
+  server.heard(2);
+  expect(votesWithin(server, 6000)).toEqual([100, 200, 600, 1400, 3000, 5000].map((time) => [time, LONG_MIN]));
+  server.say(8, { state: leading, leader: 8 });
   server.say(2, { state: following, leader: 3, round: 7 });
   // An abstaining server also tries a demoted leader.
   server.failedLeaders.add(3);
@@ -453,17 +457,47 @@ test("a demoted candidate loses only to one that has all of the voter's history"
   expect(voteAfter(z(3, 8))).not.toMatchObject({ leader: 2 });
 });
 
-test("a server follows one that says it leads, without a quorum's votes, if that one has all its history", () => {
-  const behind = { state: leading, leader: 5, round: 1, zxid: z(3, 8), peerEpoch: 4 };
-  const ahead = lookingServer({ config: FIVE, zxid: z(3, 9), epoch: 4 });
-  ahead.say(5, behind);
-  ahead.pass(1000);
-  expect(ahead.elected).toEqual([]);
-  // What it has beyond 3:8 came from this leader.
-  const same = lookingServer({ config: FIVE, zxid: z(4, 2), epoch: 4 });
-  same.say(5, behind);
-  same.pass(0);
-  expect(same.elected).toMatchObject([{ leader: 5, round: 1 }]);
+const FOLLOWS = { state: following, leader: 5, zxid: z(3, 8), peerEpoch: 3 };
+const LEADS = { ...FOLLOWS, state: leading };
+const FOLLOWED = { ...FOLLOWS, round: 8 };
+const LED = { ...LEADS, round: 8 };
+const OBSERVES = { ...FOLLOWED, state: observing };
+const AHEAD = { peerEpoch: 5 };
+const IN_EPOCH = { ...LEADS, peerEpoch: 4 };
+
+test.each<[string, string, Record<number, Said>, HarnessOptions?]>([
+  ["follows", "a leader that is ahead, on its word alone", { 5: { ...LEADS, ...AHEAD } }],
+  ["follows", "the leader of its own epoch, on its word alone", { 5: IN_EPOCH }],
+  ["ignores", "a leader that was elected without its last txn", { 5: IN_EPOCH }, { zxid: z(3, 9) }],
+  ["ignores", "a leader that lacks a txn of their common epoch", { 5: { ...IN_EPOCH, zxid: z(4, 1) } }],
+  ["ignores", "a leader with more txns of an earlier epoch", { 5: LEADS }, { zxid: z(3, 1) }],
+  ["ignores", "a leader that it has failed to follow", { 5: IN_EPOCH }, { host: { failedAttempts: () => 2 } }],
+  ["ignores", "a follower that names itself", { 5: { ...FOLLOWS, ...AHEAD } }],
+  ["ignores", "a leader that names another", { 4: { ...LEADS, ...AHEAD } }],
+  ["follows", "a quorum of an earlier election", { 2: FOLLOWED, 3: FOLLOWED, 5: LED }],
+  ["ignores", "a quorum that needs observing servers", { 2: OBSERVES, 3: OBSERVES, 5: LED }],
+  ["follows", "a quorum of this round in two epochs", { 2: FOLLOWS, 3: FOLLOWS, 5: { ...LEADS, peerEpoch: 2 } }],
+  ["ignores", "any other quorum in two epochs", { 2: FOLLOWED, 3: FOLLOWED, 5: { ...LED, peerEpoch: 2 } }],
+])("a looking server %s %s", (verb, _, reports, options) => {
+  const server = lookingServer({ config: FIVE, zxid: z(4, 2), epoch: 4, ...options });
+  for (const [id, said] of Object.entries(reports)) server.say(Number(id), said);
+  server.pass(0);
+  expect(server.elected).toMatchObject(verb === "follows" ? [{ leader: 5 }] : []);
+});
+
+test.each<[string, string, HarnessOptions, number, number[]]>([
+  ["follows", "is unreachable in an overdue election", { down: [5], epoch: 1 }, 10_000, [2]],
+  ["ignores", "is unreachable early in an election", { down: [5], epoch: 1 }, 0, [2]],
+  ["ignores", "is reachable and silent", { epoch: 1 }, 10_000, [2]],
+  ["ignores", "is unreachable, if it has no epoch and no quorum's word", { down: [5] }, 10_000, [2]],
+  ["follows", "is unreachable, if it has no epoch but a quorum's word", { down: [5] }, 10_000, [2, 3]],
+  ["ignores", "is itself, after it was removed", { id: 5, config: configOf([1, 2, 3]) }, 0, [2, 3]],
+])("a looking server %s the followers of a leader that %s", (verb, _, options, wait, followers) => {
+  const server = lookingServer({ config: FIVE, ...options });
+  server.pass(wait);
+  for (const id of followers) server.say(id, { state: following, leader: 5 });
+  server.pass(0);
+  expect(server.elected).toMatchObject(verb === "follows" ? [{ leader: 5 }] : []);
 });
 
 test("a server rejoins the leader it left only on a quorum's word, in a later epoch, or after a timeout", () => {
@@ -478,13 +512,16 @@ test("a server rejoins the leader it left only on a quorum's word, in a later ep
     expect(server.elected).toHaveLength(1);
     return server;
   };
-  const [others, further, later] = [left(), left(), left()];
+  const [others, later] = [left(), left()];
   answers(others, 5, { round: 4, peerEpoch: 2 });
   others.pass(0);
   expect(others.elected).toHaveLength(2);
-  further.say(5, { ...said, peerEpoch: 3 });
-  further.pass(0);
-  expect(further.elected).toHaveLength(2);
+  for (const news of [{ peerEpoch: 3 }, { round: 5 }, { leader: 4 }]) {
+    const further = left();
+    further.say(news.leader ?? 5, { ...said, ...news });
+    further.pass(0);
+    expect(further.elected).toHaveLength(2);
+  }
   later.pass(10_000);
   later.say(5, said);
   later.pass(0);
@@ -501,6 +538,48 @@ test("voters split by avoiding different failed leaders fall back to Apache's vo
   expect(server.heard(2).at(-1)).toMatchObject({ leader: 5 });
   server.pass(1000);
   expect(server.elected).toMatchObject([{ leader: 5 }]);
+});
+
+const SEVEN = { config: configOf([1, 2, 3, 4, 5, 6, 7]) };
+const AVOIDS_3 = { config: configOf([1, 2, 3]), host: { failedAttempts: (id: number) => (id === 3 ? 2 : 0) } };
+
+test.each<[string, Record<number, number | Said>, number, HarnessOptions?]>([
+  ["leaves a candidate that no quorum would follow", { 2: 4, 3: 4, 4: 4, 5: 5 }, 4],
+  ["expects no support from a silent voter", { 3: 4, 4: 4, 5: 5 }, 4],
+  ["expects support from a voter that still follows", { 2: FOLLOWED, 3: 4, 4: 4, 5: 5 }, 5],
+  ["expects support from an outdated vote for its candidate", { 2: { leader: 5, peerEpoch: -1 }, 3: 4, 4: 4, 5: 5 }, 5],
+  ["expects no support from a rejected candidate that votes for itself", { 2: 3, 3: 3, 4: 4, 5: 5 }, 3],
+  ["expects support from a rejected candidate that votes for another", { 2: 6, 3: 5, 6: 7, 7: 7 }, 5, SEVEN],
+  ["expects support from a candidate that it alone avoids", { 3: 3 }, 1, AVOIDS_3],
+  ["keeps the best candidate if all are rejected", { 4: 4, 5: 5 }, 5],
+])("split vote: at a timeout, a voter %s", (_, votes, leader, options) => {
+  const server = lookingServer({ config: FIVE, ...options });
+  for (const [id, vote] of Object.entries(votes).reverse())
+    server.say(Number(id), typeof vote === "number" ? { leader: vote } : vote);
+  expect(votesWithin(server, 200).at(-1)).toEqual([200, leader]);
+});
+
+test("split vote: a voter returns to a failed leader only among a quorum, and then leaves the others' rhythm", () => {
+  const [alone, server] = [lookingServer({ config: FIVE }), lookingServer({ config: FIVE })];
+  alone.failedLeaders.add(5);
+  alone.vote(5, 5);
+  expect(votesWithin(alone, 3000).at(-1)).toEqual([3000, 1]);
+  for (const id of [5, 4]) server.vote(id, id);
+  server.say(3, FOLLOWED);
+  server.failedLeaders.add(5);
+  server.heard(2);
+  expect(votesWithin(server, 2900).join(" ")).toMatch(/^200,4 600,4 1400,5 2\d00,5$/);
+});
+
+test.each([
+  [1, [], 5],
+  [2, [], 1],
+  [1, [5], 1],
+  [2, [3, 4], 5],
+])("after %d failures to follow server 5, with servers %j down, a voter votes for %d", (failures, down, leader) => {
+  const server = lookingServer({ config: FIVE, down, host: { failedAttempts: (id) => (id === 5 ? failures : 0) } });
+  server.vote(2, 5);
+  expect(votesWithin(server, 200).at(-1)).toEqual([200, leader]);
 });
 
 test("split vote: a candidate that the others reject never votes for a server with a shorter history", () => {
@@ -524,6 +603,8 @@ test("ZOOKEEPER-1270: a server counts its own vote", () => {
   server.vote(1, 3);
   server.pass(0);
   expect(server.elected).toMatchObject([{ leader: 3 }]);
+  server.vote(1, 1);
+  expect(server.heard(1)).toMatchObject([{ state: leading, leader: 3 }]);
 });
 
 test("ZOOKEEPER-975: stale votes for this server from before its restart do not make it the leader", () => {
@@ -614,6 +695,8 @@ test("ZOOKEEPER-3769: a malformed notification is dropped, and the next one coun
     server.vote(2, 2, { config });
   }
   expect(server.newerConfigs).toEqual([]);
+  server.vote(2, 2, { config: FIVE.text() });
+  expect(server.lines.filter((line) => line.startsWith("warn unreadable configuration"))).toHaveLength(4);
   server.vote(2, 3);
   server.vote(3, 3, { config: "server.x=1" });
   server.pass(0);
@@ -627,12 +710,21 @@ test("ZOOKEEPER-498: a server of weight 0 votes, but is never elected", () => {
   expect(server.heard(2)).toEqual([]);
   expect(server.heard(3)).toEqual([]);
   server.vote(2, 2);
-  server.vote(3, 2);
   server.pass(0);
   expect(server.elected).toMatchObject([{ leader: 2 }]);
 });
 
-test("stale and duplicate notifications change nothing once a leader is elected", () => {
+test("ZOOKEEPER-498: a server of weight 0 beats neither a demoted candidate nor a voter of a pending reconfig", () => {
+  const config = configOf([1, 2, 3, 5], [], "group.1=1:2:3:5\nweight.2=0");
+  const pending = configOf([2, 3, 4], [], "group.1=2:3:4\nweight.2=0\nversion=1");
+  for (const server of [lookingServer({ config }), lookingServer({ id: 4, config, pending })]) {
+    server.failedLeaders.add(1);
+    server.vote(2, 2);
+    expect(server.heard(3)).toEqual([]);
+  }
+});
+
+test("stale notifications and changes of links change nothing once a leader is elected", () => {
   const server = lookingServer();
   server.vote(2, 3);
   server.vote(3, 3);
@@ -640,6 +732,9 @@ test("stale and duplicate notifications change nothing once a leader is elected"
   server.vote(2, 2);
   server.vote(3, 3, { round: 1 });
   server.say(3, { state: leading, leader: 3 });
+  server.kill(2);
+  server.accept();
+  server.event((cx) => server.election.viewChanged(cx));
   server.pass(5000);
   expect(server.elected).toHaveLength(1);
   expect(server.election.vote.leader).toBe(3);
@@ -651,4 +746,114 @@ test("a server that leads without an election, as after a reconfig, tells lookin
   server.event(() => server.election.settled("leading", { ...server.election.vote, leader: 1, round: 4 }));
   server.vote(2, 2, { round: 5 });
   expect(server.heard(2)).toMatchObject([{ state: leading, leader: 1, round: 4 }]);
+});
+
+const proxy = (leader: number) => ({ host: { proxyVote: () => ({ leader, zxid: z(2, 1), peerEpoch: 2 }) } });
+
+test.each<[string, HarnessOptions, Said]>([
+  ["a non-member names its history and no candidate", { id: 4 }, { leader: LONG_MIN, zxid: z(1, 5) }],
+  ["an observer that a pending reconfig promotes is a candidate", PROMOTED, { leader: 1, zxid: z(1, 5) }],
+  ["a server that has accepted a loss names the best copy", proxy(3), { leader: 3, zxid: z(2, 1) }],
+])("the first vote: %s", (_, options, vote) => {
+  const server = lookingServer({ zxid: z(1, 5), ...options });
+  server.pass(200);
+  expect(server.heard(2)).toMatchObject([vote]);
+});
+
+test.each<[string, HarnessOptions]>([
+  ["it has no data", { zxid: -1 }],
+  ["the best copy is an observer's", proxy(8)],
+])("the only voter elects no leader if %s", (_, options) => {
+  const server = lookingServer({ config: configOf([1], [8]), ...options });
+  server.pass(5000);
+  expect(server.elected).toEqual([]);
+});
+
+test.each<[string, Said, HarnessOptions]>([
+  ["reports", { zxid: -1 as Zxid }, {}],
+  ["is found to have", { peerEpoch: 9 }, { host: { screen: (_, __, n) => (n.peerEpoch ? "no-history" : "counts") } }],
+])("a voter that %s lost data loses its earlier vote, and is logged once", (_, said, options) => {
+  const server = lookingServer(options);
+  const warnings = (): string[] => server.lines.filter((line) => line.includes("data is damaged"));
+  server.vote(2, 2);
+  expect(warnings()).toEqual([]);
+  for (const _ of [1, 2]) server.vote(2, 2, said);
+  server.pass(1000);
+  expect([server.elected, warnings().length]).toEqual([[], 1]);
+});
+
+const RECOVERS = { ensemble: { recoverFromBestCopy: true } };
+
+test.each<[string, HarnessOptions, number[]]>([
+  ["a voter with a standalone server's txns asks no observer", { zxid: z(0, 5) }, [2, 3]],
+  ["a voter with an epoch asks no observer", { epoch: 1, ...RECOVERS }, [2, 3]],
+  ["a voter without data asks no observer", { zxid: -1 }, [2, 3]],
+  ["a voter without data that recovers from the best copy asks the observers", { zxid: -1, ...RECOVERS }, [2, 3, 8]],
+  ["an observer asks no other observer", { config: configOf([2, 3], [1, 8]), ...RECOVERS }, [2, 3]],
+])("empty start: %s", (_, options, asked) => {
+  const server = new Harness({ config: OBSERVED, ...options }).start();
+  expect(server.dialed()).toEqual(asked.map(electionAddressOf));
+});
+
+test.each([
+  ["for a second if an observer is silent", 1000],
+  ["until the observer answers", 0],
+  ["until the observer refuses", 0],
+])("empty start: voters without a history wait %s", (how, wait) => {
+  const server = lookingServer({ config: OBSERVED, down: how.endsWith("refuses") ? [8] : [] });
+  for (const id of [2, 3]) server.vote(id, 3);
+  if (how.endsWith("answers")) server.vote(8, LONG_MIN);
+  server.pass(wait - 1);
+  expect(server.elected).toEqual([]);
+  server.pass(1);
+  expect(server.elected).toMatchObject([{ leader: 3 }]);
+});
+
+test.each<[string, HarnessOptions, number, Said, object[]]>([
+  ["a follower answers its question", {}, 2, {}, [{ state: following }]],
+  ["a follower does not answer its report", {}, 2, { state: leading }, []],
+  ["a looking voter neither adopts nor answers its vote", {}, 2, {}, []],
+  ["a looking voter answers its observer", {}, 8, {}, [{ state: looking }]],
+  ["a looking observer does not answer its observer", { config: configOf([2, 3], [1, 8]) }, 8, {}, []],
+])("a server of another ensemble: %s", (title, options, from, said, answers) => {
+  const server = lookingServer({ config: OBSERVED, host: { screen: () => "ignored" }, ...options });
+  if (title.startsWith("a follower")) server.election.settled("following");
+  server.vote(from, from, said);
+  expect(server.heard(from)).toMatchObject(answers);
+});
+
+const SHARED_PORT = configFrom([1, 2, 3].map((id) => `server.${id}=server${id}:2888:388${id}`).join());
+
+test.each<[string, number, Said, string[], QuorumConfig?]>([
+  ["another voter looks", 2, { round: 6 }, ["voter"]],
+  ["an observer looks", 8, { round: 6 }, []],
+  ["its leader begins a later election", 3, { round: 6 }, ["voter", "leader"]],
+  ["its leader abstains", 3, { leader: LONG_MIN }, ["voter"]],
+  ["its leader abstains on a shared port", 3, { leader: LONG_MIN }, ["voter", "leader or rival"], SHARED_PORT],
+  ["its leader's vote is late on a shared port", 3, {}, ["voter"], SHARED_PORT],
+  ["its leader looks after its removal", 3, { round: 6 }, ["leader"], configOf([1, 2])],
+])("a follower is told who looks for a leader when %s", (_, from, said, expected, config = OBSERVED) => {
+  const told: string[] = [];
+  const onLeaderLooks = (_: unknown, isShared?: boolean) => told.push(isShared ? "leader or rival" : "leader");
+  const server = lookingServer({ config, host: { onLeaderLooks, onVoterLooks: () => told.push("voter") } });
+  server.election.settled("following", { leader: 3, zxid: z(1, 0), round: 5, peerEpoch: 1 });
+  server.connect(from);
+  server.vote(from, from, { round: 5, ...said });
+  expect(told).toEqual(expected);
+});
+
+test("an election that waits for a pending configuration ends when that is withdrawn", () => {
+  const server = lookingServer({ pending: configOf([1, 4, 5], [], "version=1"), down: [4, 5] });
+  for (const id of [2, 3]) server.vote(id, 3);
+  server.view.lastSeen = server.view.current;
+  server.event((cx) => server.election.viewChanged(cx));
+  server.pass(0);
+  expect(server.elected).toMatchObject([{ leader: 3 }]);
+});
+
+test("after a vote in the highest round, later elections use a round that the others still accept", () => {
+  const server = lookingServer();
+  server.vote(2, 2, { round: 2 ** 48 });
+  server.event((cx) => server.election.lookForLeader(cx));
+  expect(server.heard(3).at(-1)).toMatchObject({ leader: 1, round: 2 ** 48 });
 });

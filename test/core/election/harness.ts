@@ -33,6 +33,10 @@ export interface HarnessOptions {
   readonly epoch?: number;
   readonly down?: readonly number[];
   readonly ensemble?: Partial<EnsembleConfig>;
+  /** The configuration of a pending reconfig. */
+  readonly pending?: QuorumConfig;
+  /** Answers of the server to its election, in place of the harness's. */
+  readonly host?: Partial<ElectionHost>;
 }
 
 export type Said = Partial<Notification>;
@@ -57,7 +61,7 @@ export class Harness implements ElectionHost {
   readonly wires: Map<ConnId, Wire> = new Map();
   /** The connection that each of the others has now. */
   readonly #current: Map<number, Wire> = new Map();
-  readonly #down: Set<number>;
+  readonly down: Set<number>;
   readonly #outbox: Outbox;
   readonly #sink: EffectSink;
   #undelivered: { readonly conn: ConnId; readonly what: CloseCause | "connected" }[] = [];
@@ -73,9 +77,10 @@ export class Harness implements ElectionHost {
     this.myId = options.id ?? 1;
     this.zxid = (options.zxid ?? 0) as Zxid;
     this.epoch = options.epoch ?? 0;
-    this.#down = new Set(options.down);
+    this.down = new Set(options.down);
     this.ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, ...options.ensemble };
-    this.view = new QuorumView(this.myId, options.config ?? configOf([1, 2, 3]));
+    this.view = new QuorumView(this.myId, options.config ?? configOf([1, 2, 3]), options.pending);
+    Object.assign(this, options.host);
     const facts: Facts = { ...NO_FACTS, log: (level, message) => void this.lines.push(`${level} ${message}`) };
     this.#outbox = new Outbox(facts, () => this.queued);
     this.#sink = this.#makeSink();
@@ -171,7 +176,7 @@ export class Harness implements ElectionHost {
   }
   /** Server `id` is killed: its connections break, new ones are refused. */
   kill(id: number): void {
-    this.#down.add(id);
+    this.down.add(id);
     this.lose(this.wireOf(id));
   }
 
@@ -239,7 +244,7 @@ export class Harness implements ElectionHost {
     const id = Number(/^server(\d+):/.exec(to)?.[1] ?? 0);
     // Other addresses never answer.
     if (id === 0) return;
-    if (this.#down.has(id)) {
+    if (this.down.has(id)) {
       wire.open = false;
       this.#undelivered.push({ conn, what: "refused" });
       return;

@@ -106,6 +106,7 @@ test("election links: anonymous observers are assigned an id, stay connected and
   for (const wire of wires) {
     server.give(wire, bytesOf("ffffffffffff0000 7fffffffffffffff 00000003 613a31"));
     server.give(wire, frameOf({ state: PeerState.looking, leader: 9 }));
+    server.event((cx) => server.election.viewChanged(cx));
     expect(wire.closed).toBe(false);
     expect(notificationsIn(wire.sent)).toMatchObject([{ state: PeerState.following, leader: 3 }]);
   }
@@ -169,6 +170,8 @@ test("election links: the number of connections is limited for non-members, but 
   const strangers = Array.from({ length: ELECTION_UNKNOWN_MAX + 1 }, (_, i) => server.connect(100 + i));
   expect(strangers.map((wire) => wire.closed).filter(Boolean)).toHaveLength(1);
   expect(server.connect(3).closed).toBe(false);
+  server.lose(strangers[0]!);
+  expect(server.connect(99).closed).toBe(false);
 });
 
 test("election links: a peer that reconnects is sent the last notification again, brought up to date", () => {
@@ -194,7 +197,7 @@ test("election links: a peer that does not read gets only the newest message whe
   server.vote(2, 3);
   expect(server.heard(3)).toEqual([]);
   server.queued = 0;
-  server.event((cx) => void server.election.links.onDrained(cx, server.wireOf(3).conn));
+  for (const _ of [1, 2]) server.event((cx) => void server.election.links.onDrained(cx, server.wireOf(3).conn));
   expect(server.heard(3)).toMatchObject([{ leader: 3 }]);
 });
 
@@ -271,7 +274,17 @@ test("ZOOKEEPER-3756: a peer is dialed back at its configured address first, and
     "10.0.0.1:3888",
   ]);
   expect(addressesOf(view, 7, usableAddresses(["[::]:3888", "[::1]:3888"] as Address[]))).toEqual(["[::1]:3888"]);
-  for (const wrong of ["nowhere", "a:0", "a:65536", "a b:1", ":3888", "[::1]", "[0:0:0:0:0:0:0:0]:3888"]) {
+  for (const wrong of [
+    "nowhere",
+    "a:0",
+    "a:65536",
+    "a b:1",
+    "a:1e3",
+    "3888",
+    ":3888",
+    "[::1]",
+    "[0:0:0:0:0:0:0:0]:3888",
+  ]) {
     expect(usableAddresses([wrong as Address])).toEqual([]);
   }
 });
@@ -283,6 +296,7 @@ test("election links: a non-member is dialed back once, at the address in its in
   const desk9 = new Harness({ id: 9, config: configOf([9]), down: [4] }).start();
   desk9.connect(4, electionAddressOf(4));
   expect(desk9.dialed()).toEqual(["server4:3888"]);
+  desk9.connect(5, "0.0.0.0:3888");
   desk9.pass(60_000);
   expect(desk9.dialed()).toEqual([]);
 });
@@ -307,12 +321,63 @@ test("election links: events of connections that are not election links are igno
   });
 });
 
-test("election links: a connection whose peer stays silent for several seconds is closed and redialed", () => {
-  const server = new Harness({ id: 2 }).start();
-  const link = server.wireOf(1);
-  server.pass(5500);
-  expect(link.closed).toBe(false);
-  server.pass(2000);
-  expect(link.closed).toBe(true);
-  expect(server.wireOf(1).open).toBe(true);
+test("election links: a member's link that stays silent for five seconds is redialed, and closed if that fails", () => {
+  const server = new Harness({ id: 4, config: configOf([1, 2, 3, 4, 5]), ensemble: { maxNotificationInterval: 200 } });
+  const wires = [server.start().wireOf(1), server.wireOf(2), server.wireOf(3), server.connect(5), server.connect(9)];
+  server.dialed();
+  server.down.add(2);
+  server.pass(4900);
+  server.vote(3, 3);
+  expect(server.dialed()).toEqual([]);
+  server.pass(4000);
+  expect(wires.map(({ closed }) => closed)).toEqual([true, true, false, false, false]);
+  expect(server.dialed().filter((to) => to !== "server2:3888")).toEqual(["server1:3888", "server5:3888"]);
+});
+
+test.each([
+  [1, RETRY_MIN],
+  [3, CALLBACK_WAIT],
+])("election links: if server 2's new link to server %d breaks, it redials after %d ms", (id, pause) => {
+  const server = new Harness({ id: 2, config: configOf([2, id]), zxid: -1 }).start();
+  if (id === 3) server.connect(id);
+  server.vote(id, id);
+  server.dialed();
+  server.lose(server.wireOf(id));
+  server.pass(pause - 1);
+  expect(server.dialed()).toEqual([]);
+  server.pass(1);
+  expect(server.dialed()).toHaveLength(1);
+});
+
+test("election links: a new election redials at once a voter that was down, but not one that may dial back", () => {
+  const server = new Harness({ down: [3] }).start();
+  server.dialed();
+  server.event((cx) => server.election.lookForLeader(cx));
+  expect(server.dialed()).toEqual(["server3:3888"]);
+});
+
+const HANGING = configFrom("server.1=silent:2888:3888,server.3=server3:2888:3888");
+
+test.each([
+  ["is kept at first", CALLBACK_WAIT - 1, false],
+  ["is replaced after a second", CALLBACK_WAIT, true],
+])("election links: a hanging attempt to reach a peer that sends its initial message %s", (_, age, isReplaced) => {
+  const server = new Harness({ id: 3, config: HANGING }).start();
+  const [attempt] = server.wires.values();
+  server.pass(age);
+  server.connect(1);
+  expect([attempt!.closed, server.dialed().length]).toEqual([isReplaced, isReplaced ? 2 : 1]);
+});
+
+test("election links: an attempt to reach a removed member is closed, and its late events are ignored", () => {
+  const server = new Harness({ id: 3, config: HANGING }).start();
+  const [attempt] = server.wires.values();
+  server.view.current = server.view.lastSeen = configOf([3, 4]);
+  server.event((cx) => {
+    server.election.viewChanged(cx);
+    server.election.links.onConnected(cx, attempt!.conn);
+    server.election.links.onReceived(cx, attempt!.conn, frameOf({ config: "unreadable" }));
+    server.election.links.onDrained(cx, attempt!.conn);
+  });
+  expect([attempt!.closed, attempt!.sent.length, server.lines]).toEqual([true, 0, ["info looking for a leader"]]);
 });

@@ -52,7 +52,8 @@ test("ZOOKEEPER-1732: settled servers' votes are equal by leader and epoch; look
   expect(isSame(one, cast(PeerState.leading, vote(3, 9, 2, 7)))).toBe(true);
   expect(isSame(one, cast(PeerState.leading, vote(3, 9, 3, 7)))).toBe(false);
   expect(isSame(one, cast(PeerState.leading, vote(2, 5, 2, 1)))).toBe(false);
-  expect(isSame(one, cast(PeerState.looking, vote(3, 9, 2, 1)))).toBe(false);
+  for (const other of [vote(3, 9, 2, 1), vote(3, 5, 3, 1), vote(3, 5, 2, 7)].map((of) => cast(PeerState.looking, of)))
+    expect([isSame(one, other), isSame(other, one)]).toEqual([false, false]);
   expect(isSame(one, cast(PeerState.looking, vote(3, 5, 2, 1)))).toBe(true);
 });
 

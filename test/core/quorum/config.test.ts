@@ -50,6 +50,8 @@ test("quorum config: multiple addresses are sorted by host, with IPv6 formatted 
   );
   expect(config.members.get(1)?.quorumAddresses).toEqual(["zk1a:2889", "zk1b:2888"]);
   expect(config.members.get(1)?.electionAddresses).toEqual(["zk1a:3889", "zk1b:3888"]);
+  const oneHost = parsed("server.1=[10.0.0.1]:1:2:participant|10.0.0.1:5:6:participant|10.0.0.1:3:4");
+  expect(oneHost.members.get(1)?.quorumAddresses).toEqual(["10.0.0.1:1", "10.0.0.1:3", "10.0.0.1:5"]);
   expect(config.members.get(1)?.clientAddress).toBeUndefined();
   expect(config.members.get(2)?.clientAddress).toBe("[fe80:0:0:0:0:0:0:2]:2181");
 });
@@ -80,6 +82,10 @@ test("quorum config: parse errors say what is wrong and how to fix it", () => {
   expect(errorOf("server.1=a:1:2:participant:3")).toMatch(/must name a host/);
   expect(errorOf("server.1=::1:2888:3888")).toMatch(/^server.1: "::1:2888:3888" is not of the form/);
   expect(errorOf("server.1=a:2888:70000")).toBe('server.1: "70000" is not a port from 1 to 65535');
+  expect(errorOf("server.1=a:1e3:2888")).toBe('server.1: "1e3" is not a port from 1 to 65535');
+  expect(errorOf("server.1=a:1:2;a:0")).toMatch(/^server.1: "a:0" is not a client port/);
+  expect(errorOf("server.1=[a%eth0]:1:2")).toMatch(/is not of the form/);
+  expect(errorOf("x".repeat(5000))).toMatch(/^"x{77}\.\.\." is not of the form/);
   expect(errorOf("server.1=a:0:2888")).toBe('server.1: "0" is not a port from 1 to 65535');
   expect(errorOf("server.1=a:2888:2888")).toMatch(/are both 2888; they must differ/);
   expect(errorOf("server.1=a:1:2:voter")).toBe('server.1: "voter" is not a role; write participant or observer');
@@ -106,10 +112,11 @@ test("quorum config: groups must contain every voter once, and at least one vote
   expect(errorOf(`${two}weight.1=1`)).toBe("server.1: is in no group; add 1 to a group.N");
   expect(errorOf(`${two}group.1=1:2\ngroup.2=2`)).toBe("group.2: server 2 is already in group 1");
   expect(errorOf(`${two}group.1=1:2:3`)).toBe("group.1: server 3 does not vote; remove it from the group");
+  expect(errorOf(`${two}group.1=1\ngroup.1=2`)).toMatch(/^group.1: is given twice/);
   expect(errorOf(`${two}group.1=1,2`)).toMatch(/^"2" is not of the form/);
   expect(errorOf(`${two}group.1=1:x`)).toBe('group.1: "1:x" is not a list of ids; write e.g. 1:2:3');
   expect(errorOf(`${two}group.1=1:2\nweight.1=-1`)).toMatch(/^weight.1: "-1" is not a weight/);
-  expect(errorOf(`${two}group.1=1:2\nweight.1=0\nweight.2=0`)).toMatch(/^every server has weight 0/);
+  expect(errorOf(`${two}group.1=1:2\nweight.1=0\nweight.2=0,server.3=c:1:2:observer`)).toMatch(/^every server has/);
 });
 
 test("quorum config: no input makes the parser throw, and error messages stay short and printable", () => {
@@ -178,6 +185,9 @@ test("quorum config: a hierarchical quorum is a majority of the groups, each by 
   const heavy = parsed(`${base}\ngroup.1=1:2:3\ngroup.2=4:5:6\ngroup.3=7:8:9\nweight.1=3`);
   expect(heavy.containsQuorum([1, 4, 5])).toBe(true);
   expect(heavy.containsQuorum([2, 3, 4, 5])).toBe(false);
+  // An observer's weight raises its group's total, but its vote does not count. A group without weight is not needed.
+  const observed = parsed(`${servers(4, 0, 4).text()},group.1=1:2:4,group.2=3,weight.3=0,weight.4=1`);
+  expect([observed.containsQuorum([1, 4]), observed.containsQuorum([1, 2])]).toEqual([false, true]);
 });
 
 test("any two quorums of one configuration have a server in common", () => {
