@@ -61,24 +61,6 @@ test("a quorum waits finalizeWait while a reachable voter could still cast a bet
   expect(server.elected).toMatchObject([{ leader: 2 }]);
 });
 
-test("a better vote that arrives during finalizeWait restarts that wait", () => {
-  const server = lookingServer();
-  server.vote(2, 2);
-  server.pass(150);
-  server.vote(3, 3);
-  server.pass(199);
-  expect(server.elected).toEqual([]);
-  server.pass(1);
-  expect(server.elected).toMatchObject([{ leader: 3 }]);
-});
-
-test("an election ends without finalizeWait if the only missing voter refuses connections", () => {
-  const server = lookingServer({ down: [3] });
-  server.vote(2, 2);
-  server.pass(0);
-  expect(server.elected).toMatchObject([{ leader: 2 }]);
-});
-
 test("finalizeWait ends early when the last undecided voter goes down", () => {
   const server = lookingServer();
   server.pass(5000);
@@ -170,14 +152,6 @@ test("a leader or follower answers a looking server with its final vote, electio
   server.say(2, { state: following, leader: 3, round: 6 });
   server.say(2, { state: leading, leader: 2, round: 6 });
   expect(server.heard(2)).toEqual([]);
-});
-
-test("a server joins a running ensemble when a quorum, including the leader, reports the same leader", () => {
-  const server = lookingServer({ config: FIVE });
-  answers(server, 2, { round: 12, zxid: z(3, 1), peerEpoch: 4 });
-  server.pass(0);
-  expect(server.elected).toEqual([{ leader: 2, zxid: z(3, 1), round: 12, peerEpoch: 4 }]);
-  expect(server.election.vote).toEqual(server.elected[0]);
 });
 
 test("votes from observers, for observers and for non-members are ignored", () => {

@@ -290,9 +290,6 @@ test("ZOOKEEPER-3756: a peer is dialed back at its configured address first, and
 });
 
 test("election links: a non-member is dialed back once, at the address in its initial message", () => {
-  const server = settledServer(3);
-  server.connect(2, "10.0.0.7:3888");
-  server.dialed();
   const desk9 = new Harness({ id: 9, config: configOf([9]), down: [4] }).start();
   desk9.connect(4, electionAddressOf(4));
   expect(desk9.dialed()).toEqual(["server4:3888"]);

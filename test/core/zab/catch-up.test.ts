@@ -33,15 +33,6 @@ describe("synchronizing a learner", () => {
     expect([learner.history, show(learner.committed)]).toEqual([LONG, "1:1300"]);
   });
 
-  test("a learner gets a snapshot if the log on disk lacks its last txn", () => {
-    const bench = established({ history: LONG });
-    const learner = withHistory(bench, 2, [...stretch(1, 1, 100), z("1:2000")]);
-    learner.join({ info: { isVivarium: false } });
-    expect(learner.takeHeard().slice(0, 3)).toEqual(["LEADERINFO 2:0", "SNAP 2:0", "tree of 1300"]);
-    const { counters } = bench.state.stats;
-    expect([counters.get("snap_count"), counters.get("diff_count")]).toEqual([1, 1]);
-  });
-
   test("a learner gets a snapshot if log sync is off or the log is too large relative to the snapshot", () => {
     for (const ensemble of [{ snapshotSizeFactor: -1 }, { snapshotSizeFactor: 0.0001 }]) {
       const bench = established({ history: LONG, ensemble });

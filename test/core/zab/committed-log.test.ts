@@ -38,6 +38,7 @@ describe("the committed log", () => {
     const log = new CommittedLog(500, recovered, z("2:2"));
     expect(all(log)).toEqual(["1:5=5", "1:6=6", "2:1=1", "2:2=2"]);
     expect(log.base).toBe(undefined);
+    expect(all(new CommittedLog(500, [z("2:1"), z("1:7")].map(entry), z("1:7")))).toEqual(["1:7=7"]);
     log.add(z("2:3"), Uint8Array.of(9));
     expect(all(log).at(-1)).toBe("2:3=9");
   });

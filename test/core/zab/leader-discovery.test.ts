@@ -34,3 +34,21 @@ test("discovery: during a reconfig, a quorum of both configurations must accept 
   expect([found.promise(2, 1, z(5)), found.isPromised]).toEqual(["counted", false]);
   expect([found.promise(4, 1, z(5)), found.isPromised]).toEqual(["counted", true]);
 });
+
+test("discovery: histories are compared by epoch first, also a non-voter's, and only until there is a quorum", () => {
+  const found = discovery([1, 2, 3]);
+  expect([found.promise(9, 1, z(6)), found.promise(9, 1, z(5))]).toEqual(["newer", "not-counted"]);
+  expect([found.promise(2, 0, z(6)), found.promise(3, 2, z(6))]).toEqual(["counted", "not-counted"]);
+});
+
+test("discovery: a voter ahead of the leader is counted once its promise completes a quorum", () => {
+  const found = discovery([1, 2, 3, 4]);
+  expect([found.promise(3, 1, z(5)), found.isPromised]).toEqual(["counted", false]);
+  expect([found.promise(2, 1, z(6)), found.isPromised]).toEqual(["counted", true]);
+});
+
+test("discovery: the epoch is chosen once, and only by a quorum with a voting leader", () => {
+  const [voter, removed] = [discovery([1, 2, 3]), discovery([2, 3, 4])];
+  const epochs = [2, 3, 1, 4].map((id) => [voter, removed].map((found) => (found.propose(id, id), found.epoch)));
+  expect(epochs.join(" ")).toBe(", , 4, 4,");
+});

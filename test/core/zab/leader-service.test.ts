@@ -18,6 +18,7 @@ import {
 import { QuorumConfig } from "../../../core/quorum/config.ts";
 import type { ScriptedLearner } from "./leader-bench.ts";
 import { LOCAL_SESSION, LeaderBench, TICK, createBody, show, stretch, z } from "./leader-bench.ts";
+import { packet } from "./scripted-leader.ts";
 
 const SESSION = 0x0100_0000_0000_0001n as SessionId;
 const IDS = [{ scheme: "ip", id: "10.0.0.9" }];
@@ -182,6 +183,7 @@ describe("sync", () => {
     bench.run();
     two.ack(z("1:1"));
     expect([bench.committed.length, bench.leader.describe().pendingSyncs]).toEqual([1, 0]);
+    expect(one.takeHeard()).toEqual(["PROPOSAL 1:1"]);
   });
 });
 
@@ -298,7 +300,7 @@ describe("timeouts", () => {
       two.ack(z(`1:${i}`));
     }
     expect(bench.journal).toContain("closing a learner's connection: its send queue is full");
-    expect(bench.left).toBe(undefined);
+    expect([bench.left, two.closed]).toEqual([undefined, false]);
   });
 
   test("a leader steps down if its disk falls too far behind, and not if the disk keeps up", () => {
@@ -327,19 +329,13 @@ describe("timeouts", () => {
       for (const path of ["/a", "/b"]) {
         const request = new Request(undefined, LOCAL_SESSION, 1, OpCode.create, cx.now);
         bench.leader.submitWrite(cx, request, new Reader(createBody(path)));
-        if (path === "/a") bench.leader.onReceived(cx, late.conn, ackBytes(z("1:0")));
+        if (path === "/a") bench.leader.onReceived(cx, late.conn, packet(PacketType.ack, z("1:0")));
       }
     });
     expect(late.takeHeard()).toEqual(["PROPOSAL 1:1", "UPTODATE -1", "PROPOSAL 1:2"]);
     expect(one.takeHeard()).toEqual(["PROPOSAL 1:1", "PROPOSAL 1:2"]);
   });
 });
-
-function ackBytes(zxid: Zxid): Uint8Array {
-  const w = new Writer();
-  writePacket(w, PacketType.ack, zxid, null);
-  return w.take();
-}
 
 describe("reconfiguration", () => {
   const SUPER = { config: { reconfigEnabled: true, skipAcl: true } };
@@ -420,6 +416,9 @@ describe("reconfiguration", () => {
 
   test("a reconfig is refused while another is pending, or without a connected quorum of the new configuration", () => {
     const { bench } = prepared();
+    // Neither gets proposals.
+    bench.join(4, { until: "announced" });
+    bench.join(5, { observer: true });
     expect(codeOf(reconfig(bench, "server.4=10.0.0.4:2888:3888;2181,server.5=10.0.0.5:2888:3888;2181", "1,2"))).toBe(
       Code.NEWCONFIGNOQUORUM,
     );

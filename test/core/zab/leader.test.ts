@@ -184,18 +184,6 @@ describe("becoming established", () => {
     expect(learner.takeHeard()).toEqual([]);
   });
 
-  test("NEWLEADER ACKs that arrive before the leader's own epoch is durable count as soon as it is", () => {
-    const bench = new LeaderBench().lead();
-    const learner = bench.join(1, { until: "announced" });
-    bench.diskHeld = true;
-    learner.promise(z("0:0"), 0);
-    learner.ack(z("1:0"));
-    expect(bench.serving).toBe(false);
-    bench.diskHeld = false;
-    bench.run();
-    expect(bench.serving).toBe(true);
-  });
-
   test("the leader of a one-server ensemble serves without followers", () => {
     const bench = new LeaderBench({ voters: [3] }).lead().run();
     expect(bench.journal).toEqual(["promised 1", "adopted 1", "established 1 with 0:0", "serves"]);
@@ -252,11 +240,7 @@ describe("becoming established", () => {
 });
 
 describe("an established leader", () => {
-  function established(...options: ConstructorParameters<typeof LeaderBench>): {
-    bench: LeaderBench;
-    one: ReturnType<LeaderBench["join"]>;
-    two: ReturnType<LeaderBench["join"]>;
-  } {
+  function established(...options: ConstructorParameters<typeof LeaderBench>) {
     const bench = new LeaderBench(...options).lead();
     const one = bench.join(1);
     const two = bench.join(2);

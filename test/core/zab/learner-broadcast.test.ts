@@ -76,6 +76,7 @@ test("learner: a proposal is acknowledged once durable and applied once committe
   expect(bench.heard()).toEqual([]);
   bench.run();
   expect(bench.heardLines()).toEqual(["ACK 0x100000004"]);
+  expect(bench.learner.outstanding).toBe(0);
   expect(bench.tree.treeDigest.equals(history.tree.treeDigest)).toBe(true);
   expect(bench.trace.filter((line) => line.startsWith("error"))).toEqual([]);
 });
@@ -107,6 +108,13 @@ test("learner: a tree digest that differs from the leader's is an error", () => 
   txn.payload[txn.payload.length - 1]! ^= 1;
   bench.say(...pair(txn));
   expect(bench.trace.at(-1)).toBe("error: the tree differs from what its leader predicted");
+  expect(bench.left).toBeUndefined();
+  // A digest of another version is not compared.
+  const other = follower();
+  const next = other.history.create("/a");
+  next.payload.fill(7, -12);
+  other.bench.say(...pair(next));
+  expect(other.bench.trace.filter((line) => line.startsWith("error"))).toEqual([]);
 });
 
 test("learner: a full or failing disk stops the server", () => {
@@ -126,9 +134,13 @@ test("learner: a full or failing disk stops the server", () => {
 });
 
 test("learner: reading pauses while the log's backlog is large, and the leader does not time out meanwhile", () => {
-  const { bench, history } = follower();
-  const data = new Uint8Array(1_000_000);
-  for (let i = 0; i < 34; i++) bench.say(proposal(history.bulk(data)));
+  const history = new History(1);
+  const bench = serving(new LearnerBench({ config: { limits: { learnerBacklogBytes: 33_000 } } }), history, 1);
+  for (let i = 0; i < 34; i++) {
+    expect(bench.paused).toBe(i > 31);
+    bench.say(proposal(history.bulk(new Uint8Array(1000))));
+  }
+  bench.ask((cx, learner) => learner.onDeadline(cx));
   expect(bench.paused).toBe(true);
   bench.run();
   expect(bench.paused).toBe(false);
@@ -258,7 +270,7 @@ test("learner: syncs are answered in request order, after the preceding commits"
   bench.say(sync());
   expect(bench.synced).toEqual([one, two]);
   bench.say(sync());
-  expect(bench.left).toBeUndefined();
+  expect([bench.left, bench.synced.length]).toEqual([undefined, 2]);
 });
 
 function bodyOf({ data }: Said): string {
@@ -280,6 +292,8 @@ test("learner: each session revalidation reply is matched to its request", () =>
   expect(answers).toEqual(["other false", "first true"]);
   bench.say(revalidated(77n, true), revalidated(SESSION, false), revalidated(SESSION, false));
   expect(answers).toEqual(["other false", "first true", "second false"]);
+  bench.say(packet(PacketType.revalidate, 0 as Zxid));
+  expect(bench.left).toBe("the leader's answer about a session is cut short");
 });
 
 test("learner: matching a revalidation reply does not scan the other pending revalidations", () => {
@@ -326,6 +340,7 @@ test("learner: an observer commits a proposal left pending by its sync when the 
   const bench = inDiff(new LearnerBench({ observer: true }), 1);
   bench.say(...pair(a!), proposal(b!), newLeader(1));
   bench.run();
+  expect(bench.heardLines()).toEqual(["ACK 0x100000000"]);
   bench.say(upToDate(), inform(b!), inform(b!));
   expect(bench.lastZxid).toBe("0x100000002");
   expect(bench.left).toBeUndefined();
@@ -346,6 +361,7 @@ test("learner: an observer without a log writes a snapshot before it starts logg
   const bench = serving(new LearnerBench({ observer: true, ensemble: { observerLogs: false } }), history, 1);
   expect(bench.lastZxid).toBe("0x100000003");
   expect(bench.names().some((name) => name.startsWith("log/"))).toBe(false);
+  expect([bench.serving, bench.learner.kind]).toEqual([true, "observing"]);
   bench.cut();
   bench.becomeFollower();
   bench.begin();
@@ -407,7 +423,7 @@ test("ZOOKEEPER-2819: with reconfig off, a reconfig txn is applied but does not 
   const txn = reconfig(history, "100000003");
   bench.say(proposal(txn), activate(txn, 2));
   expect(bench.lastZxid).toBe("0x100000003");
-  expect(bench.trace.some((line) => /^(proposed|activated)/.test(line))).toBe(false);
+  expect(bench.trace.some((line) => line.startsWith("config "))).toBe(false);
   bench.say(packet(PacketType.commitAndActivate, (txn.zxid + 1) as Zxid, new Uint8Array(3)));
   expect(bench.left).toBe("the leader's reconfiguration is cut short");
 });

@@ -15,14 +15,13 @@ import {
   pair,
   ping,
   proposal,
-  sync,
   upToDate,
 } from "./scripted-leader.ts";
 
 test("learner: its FOLLOWERINFO packet is the same as Java's, plus eight extra bytes", () => {
   const bench = new LearnerBench();
   bench.begin();
-  expect(bench.dialled).toEqual(["10.0.0.3:2888"]);
+  expect([bench.dialled, bench.learner.kind]).toEqual([["10.0.0.3:2888"], "following"]);
   bench.connected();
   expect(bench.heardBytes()).toBe(
     "0000000b00000000000000000000001c00000000000000010001000000000000000000005649" + "564100000002ffffffff",
@@ -354,12 +353,6 @@ test("learner: pings before UPTODATE are not answered", () => {
   expect(bench.heardLines()).toEqual(["ACK 0x100000000"]);
 });
 
-test("learner: SYNC and REVALIDATE are ignored before UPTODATE", () => {
-  const bench = inDiff(new LearnerBench(), 1);
-  bench.say(sync());
-  expect(bench.left).toBe("the leader sent SYNC, which cannot come while syncing");
-});
-
 test("learner: the result does not depend on how the stream is split", () => {
   const history = new History(1).fill(3);
   const whole = [diff(0 as Zxid), ...history.txns.flatMap(pair), newLeader(1)];
@@ -404,13 +397,13 @@ test("learner: the leader's config is ignored with reconfig off; else used at on
   off.say(newLeader(1, text));
   off.run();
   off.say(upToDate());
-  expect(off.trace.filter((line) => /proposed|activated/.test(line))).toEqual([]);
+  expect(off.trace.filter((line) => line.startsWith("config "))).toEqual([]);
   const on = inDiff(new LearnerBench({ config: { reconfigEnabled: true } }), 1);
   on.trace.length = 0;
   on.say(newLeader(1, text));
   expect(on.trace[0]).toBe("config 1:0 proposed");
   on.run();
-  expect(on.trace.filter((line) => line.startsWith("activated"))).toEqual([]);
+  expect(on.trace.filter((line) => line.includes("in force"))).toEqual([]);
   on.trace.length = 0;
   on.say(upToDate());
   expect(on.trace).toEqual(["config 1:0 in force, no server designated", "serves", "said ACK 0x100000000"]);

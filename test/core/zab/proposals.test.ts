@@ -20,6 +20,19 @@ function propose(to: Proposals, zxid: Zxid): void {
 const THREE = [1, 2, 3].map((id) => `server.${id}=10.0.0.${id}:2888:3888:participant`).join("\n");
 const GROUPED = `${THREE}\ngroup.1=1:2:3\nweight.1=1\nweight.2=1\nweight.3=1`;
 
+test("a proposal's quorum follows the weights, and counts each of more than 32 voters", () => {
+  const weighted = proposals(GROUPED.replace("weight.1=1", "weight.1=3"));
+  const many = proposals(Array.from({ length: 65 }, (_, i) => `server.${i + 1}=a:1:2`).join());
+  for (const [pending, needed] of [
+    [weighted, 1],
+    [many, 33],
+  ] as const) {
+    propose(pending, packZxid(1, 1));
+    for (let id = 1; id <= needed; id++) pending.acknowledge(id, packZxid(1, 1));
+    expect(pending.takeCommitted()).toBeDefined();
+  }
+});
+
 test("a reconnected follower's earlier ACKs do not count until it sends them again", () => {
   for (const members of [THREE, GROUPED]) {
     const pending = proposals(`${members}\nversion=0`);

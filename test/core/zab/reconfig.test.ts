@@ -1,12 +1,17 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { NO_FACTS } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
+import { Reader } from "../../../core/jute/reader.ts";
+import { Writer } from "../../../core/jute/writer.ts";
 import { Code } from "../../../core/protocol/codes.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { ReconfigRequest } from "../../../core/protocol/requests.ts";
 import { AckSet } from "../../../core/quorum/ack-set.ts";
 import { QuorumConfig } from "../../../core/quorum/config.ts";
 import { QuorumView } from "../../../core/quorum/view.ts";
 import { designatedLeader, membershipOf, nextConfig, roleAfterReconfig } from "../../../core/zab/reconfig.ts";
+import { LeaderReconfigGate } from "../../../core/zab/reconfig.ts";
 import type { ReconfigContext } from "../../../core/zab/reconfig.ts";
 import { anyConfig, parsed, servers } from "../quorum/arbitraries.ts";
 
@@ -101,6 +106,24 @@ test("reconfig: a malformed, ambiguous or unstartable configuration is refused",
   expect(asked({ leavingServers: "3" }, grouped)).toBe(Code.BADARGUMENTS);
 });
 
+test("reconfig: a server may have several addresses with multiAddress.enabled", () => {
+  const joiningServers = "server.4=d:2888:3888|e:2888:3888;2181";
+  expect(asked({ joiningServers }, undefined, { multiAddress: true })).toMatchObject({ voters: [1, 2, 3, 4] });
+});
+
+test.each([
+  ["the first TLS port", servers(3), 99, Code.BADARGUMENTS],
+  ["another TLS port", parsed("server.1=a:1:2;;2281"), 99, { type: OpCode.reconfig }],
+  ["a request that is cut short", servers(3), 30, Code.MARSHALLINGERROR],
+])("reconfig: the leader's answer to %s", (_, config, length, answer) => {
+  const w = new Writer();
+  for (const text of ["server.4=d:1:2;;2281", null, null]) w.string(text);
+  w.long(-1);
+  const gate = new LeaderReconfigGate(new QuorumView(1, config), false, () => new Set([2, 3, 4]));
+  const body = new Reader(w.take().subarray(0, length));
+  expect([gate.prepare({ facts: NO_FACTS } as never, { zxid: ZXID } as never, body)]).toMatchObject([answer]);
+});
+
 test("reconfig: several servers may use the same loopback or wildcard address", () => {
   const local = parsed("server.1=localhost:2888:3888;2181,server.2=127.0.0.1:2888:3888;2181,server.3=[::1]:2888:3888");
   const joining = "server.4=localhost:2888:3888;2181,server.5=[::1]:2888:3888;[::]:2181";
@@ -153,6 +176,8 @@ test("reconfig: the leader keeps leading if it remains a voter at the same quoru
   expect(designatedLeader(1, before, after, acks(after, 2, 3, 4), [])).toBe(1);
   const elsewhere = parsed("server.1=a:2999:3888,server.2=b:2888:3888,server.3=c:2888:3888,version=2");
   expect(designatedLeader(1, before, elsewhere, acks(after, 1, 3, 2), [])).toBe(2);
+  const observing = parsed(before.text().replace("participant", "observer")).withVersion(ZXID);
+  expect(designatedLeader(1, before, observing, acks(after, 1, 3, 2), [])).toBe(2);
   const otherElection = parsed("server.1=a:2888:3999,server.2=b:2888:3888,server.3=c:2888:3888,version=2");
   expect(designatedLeader(1, before, otherElection, acks(after, 2, 3), [])).toBe(1);
 });
@@ -263,6 +288,9 @@ test("reconfig: an uncommitted config makes a learner leave only if its leader w
     leader: undefined,
   });
   expect(roleAfterReconfig(2, "following", 3, before, servers(2, 2), undefined)).toMatchObject({ ends: true });
+  const [demoted, promoted] = [servers(3, 2, 3), servers(3, 3)];
+  expect(roleAfterReconfig(2, "following", 3, before, demoted, undefined).ends).toBe(true);
+  expect(roleAfterReconfig(2, "following", 3, demoted, promoted, undefined).ends).toBe(true);
   // Not newer, or nothing but the version is new.
   expect(roleAfterReconfig(2, "following", 1, servers(3, 5), servers(5, 5), 2)).toMatchObject({ ends: false });
   expect(roleAfterReconfig(2, "following", 1, before, servers(3, 2), 2)).toMatchObject({ ends: false });

@@ -1,7 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Zxid } from "../../../core/base/zxid.ts";
-import { epochOf } from "../../../core/base/zxid.ts";
 import { CommittedLog } from "../../../core/zab/committed-log.ts";
 import type { SyncFacts } from "../../../core/zab/leader/sync-plan.ts";
 import { planSync } from "../../../core/zab/leader/sync-plan.ts";
@@ -33,11 +32,13 @@ describe("choosing between DIFF, TRUNC and SNAP", () => {
   });
   test("a learner at the leader's zxid gets no txns", () => {
     expect(plan("3:4", log)).toBe("diff after 3:4");
+    expect(plan("5:0", log, { last: z("5:0"), isAgain: true })).toBe("diff after 5:0");
     expect(plan("5:0", log, { last: z("5:0") })).toBe("diff after 5:0");
   });
   test("a learner that is ahead gets a TRUNC, or a snapshot if it cannot truncate safely", () => {
     expect(plan("3:7", log)).toBe("trunc after 3:4");
     expect(plan("4:1", log)).toBe("trunc after 3:4");
+    expect(plan("4:0", log)).toBe("snap");
     expect(plan("3:7", log, { mayTruncate: false })).toBe("snap");
   });
   test("a learner that is a few txns behind gets those txns", () => {
@@ -50,6 +51,7 @@ describe("choosing between DIFF, TRUNC and SNAP", () => {
   });
   test("ZOOKEEPER-1154: a learner whose last txn the leader lacks does not keep it", () => {
     expect(plan("2:11", log)).toBe("trunc after 2:9");
+    expect(plan("2:11", leader(z("2:9"), stretch(3, 1, 4)))).toBe("trunc after 2:9");
     expect(plan("2:11", log, { mayTruncate: false })).toBe("snap");
   });
   test("a TRUNC never crosses an epoch boundary", () => {
@@ -72,7 +74,7 @@ describe("choosing between DIFF, TRUNC and SNAP", () => {
   test("ZOOKEEPER-4352: a learner without history is not treated as being at the end of an empty epoch", () => {
     expect(plan("0:0", leader(z("0:0"), stretch(1, 1, 3)))).toBe("snap");
     expect(plan("0:0", leader(z("1:7"), []))).toBe("snap");
-    expect(planSync({ ...facts(leader(z("1:7"), [])), peer: -1 as Zxid }).kind).toBe("snap");
+    expect(plan("0:0", leader(z("1:7"), []), { peer: -1 as Zxid })).toBe("snap");
     expect(plan("0:0", leader(z("0:0"), []))).toBe("diff after 0:0");
   });
   test("an empty committed log is treated as ending at the last zxid", () => {
@@ -92,10 +94,6 @@ describe("choosing between DIFF, TRUNC and SNAP", () => {
     expect(plan("2:5", recovered)).toBe("diff after 2:5");
   });
 });
-
-function facts(committed: CommittedLog): SyncFacts {
-  return { peer: z("0:0"), last: committed.max, committed, disk: true, mayTruncate: true, forced: false };
-}
 
 /**
  * Histories as Zab makes them: a quorum promises an epoch and its best server leads; some adopt that server's history;
@@ -188,12 +186,3 @@ function after(
   const kept = decided.kind === "trunc" ? log.filter((zxid) => zxid <= from) : log;
   return [...kept, ...history.filter((zxid) => zxid > from)];
 }
-
-test("a learner from older epochs gets a snapshot, never a partial history, if the log on disk is not used", () => {
-  const committed = leader(z("4:2"), stretch(4, 3, 9));
-  for (const peer of ["3:9", "2:1", "1:0", "0:0"]) {
-    const decided = planSync({ ...facts(committed), peer: z(peer), disk: false });
-    expect([peer, decided.kind]).toEqual([peer, "snap"]);
-  }
-  expect(epochOf(committed.min)).toBe(4);
-});

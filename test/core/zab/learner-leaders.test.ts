@@ -1,0 +1,351 @@
+/** A learner with our own leader, with a leader at several addresses, and in the states in which it refuses one. */
+import { expect, test } from "vitest";
+import { NO_FACTS } from "../../../core/actor.ts";
+import type { Zxid } from "../../../core/base/zxid.ts";
+import { encodeUtf8 } from "../../../core/jute/utf8.ts";
+import { Writer } from "../../../core/jute/writer.ts";
+import { NO_BUGS } from "../../../core/mutants.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { PacketType, readLearnerInfo, writeLeaderInfo, writeSnapEnd } from "../../../core/protocol/quorum-packets.ts";
+import { Continuity } from "../../../core/zab/learner/continuity.ts";
+import { configFrom } from "../election/members.ts";
+import { failSyncs } from "./failing-file.ts";
+import { show, TICK, z } from "./leader-bench.ts";
+import type { BenchOptions } from "./learner-bench.ts";
+import { LearnerBench, MEMBERS, membersWith } from "./learner-bench.ts";
+import { asked, inDiff, serving } from "./learner-scenes.ts";
+import * as leader from "./scripted-leader.ts";
+import { History, newLeader, packet, pair, proposal } from "./scripted-leader.ts";
+
+type Change = (bench: LearnerBench) => unknown;
+
+const RECONFIGURABLE = { config: { reconfigEnabled: true } };
+const LINEAGE = encodeUtf8("ensemble 7 data 0\nspan 100000000 0 9\n");
+const MINE = new History(1).fill(2, "/mine");
+
+function bytesOf(write: (w: Writer) => void): Uint8Array {
+  const w = new Writer();
+  write(w);
+  return w.take();
+}
+
+/** It has served with `MINE` in `epoch`, and has no role now. */
+function after(epoch: number, options?: BenchOptions): LearnerBench {
+  const bench = serving(new LearnerBench(options), MINE, epoch);
+  bench.cut();
+  bench.settleRole();
+  return bench;
+}
+
+/** Like {@link asked}, by a leader that runs Vivarium. Its ACKEPOCH has not been read. */
+function askedByOurs(bench: LearnerBench, epoch = 2): LearnerBench {
+  bench.begin();
+  bench.run();
+  bench.connected();
+  bench.say(bytesOf((w) => writeLeaderInfo(w, z(`${epoch}:0`), true)));
+  bench.run();
+  return bench;
+}
+
+/** SNAP with a lineage, and the tree. SNAPEND has to follow. */
+const snapOf = (history: History, zxid = history.last): Uint8Array[] => [
+  packet(PacketType.snap, zxid, LINEAGE),
+  history.snap().subarray(packet(PacketType.snap, zxid).length),
+];
+const snapEnd = (zxid: Zxid, history?: History) => bytesOf((w) => writeSnapEnd(w, zxid, history?.tree.treeDigest));
+const damage = (bench: LearnerBench) => Object.assign(bench.repair, { damage: "damaged" });
+const giveUp = (bench: LearnerBench) => Object.assign(bench.lineage, { isOther: true });
+const acceptLoss = (bench: LearnerBench) => Object.assign(bench.repair, { proxyVote: {} });
+
+test.each<[string, string, string, { initialCounter?: number; after?: string; how?: "snap"; isApache?: true }]>([
+  ["requests a snapshot at", "1:5", "2:2", {}],
+  ["leaves at", "1:5", "1:7", { how: "snap" }],
+  ["accepts", "1:5", "1:7", { how: "snap", isApache: true }],
+  ["accepts", "1:0", "1:8", { initialCounter: 7 }],
+  ["requests a snapshot at", "0:0", "1:5", { initialCounter: 7 }],
+  ["requests a snapshot at", "1:3", "1:8", { initialCounter: 7 }],
+  ["requests a snapshot at", "1:5", "3:1", { after: "1:7" }],
+  ["accepts", "1:5", "3:1", { after: "2:0" }],
+  ["accepts", "2:0", "3:1", { after: "1:7" }],
+])("zxid gaps: without digests, a learner %s the step from %s to %s, given %j", (verb, last, next, given) => {
+  const { initialCounter = 0, after: before = last, how = "diff", isApache = false } = given;
+  const repair = { needsSnapshot: false };
+  const continuity = new Continuity({ ensemble: { initialCounter }, state: { bugs: NO_BUGS }, repair } as never);
+  const spans = [{ from: z("3:0"), after: z(before), id: 1 }];
+  continuity.begin({ how, zxid: z(last), spans, maySkipZxids: isApache, isProven: true });
+  const reason = continuity.onProposed({ facts: NO_FACTS } as never, z(last), { zxid: z(next), digest: -1 } as never);
+  expect(reason === undefined ? "accepts" : repair.needsSnapshot ? "requests a snapshot at" : "leaves at").toBe(verb);
+});
+
+test("diverged history: proposals are logged only as far as commits have checked them, until a digest matches", () => {
+  for (const isSame of [true, false]) {
+    const theirs = isSame ? MINE.forkAt(MINE.last) : new History(1).fill(2, "/theirs");
+    const txns = [theirs.error(-5), theirs.create("/a"), theirs.create("/b")] as const;
+    const bench = asked(after(1), 2);
+    bench.say(leader.diff(txns[1].zxid), ...txns.map(proposal), leader.commit(txns[0]));
+    expect(show(bench.log.appendedZxid)).toBe("1:3");
+    bench.say(leader.commit(txns[1]));
+    expect([show(bench.log.appendedZxid), bench.unapplied]).toEqual([isSame ? "1:5" : "1:3", []]);
+  }
+});
+
+test("diverged history: a gap is checked by the digest after it, even if earlier proposals commit first", () => {
+  const [a, , c] = new History(1).fill(3).txns;
+  const bench = inDiff(new LearnerBench(), 1);
+  bench.say(proposal(a!));
+  expect(bench.log.appendedZxid).toBe(a!.zxid);
+  bench.say(newLeader(1), proposal(c!));
+  bench.run();
+  expect(bench.heardLines().at(-1)).toBe("ACK 0x100000003");
+  bench.say(leader.commit(a!), leader.commit(c!));
+  expect(bench.otherHistory).toContain("digest after 0x100000003");
+});
+
+test.each<[string, Change, string | undefined, Uint8Array?]>([
+  ["is damaged", damage, "the leader sent DIFF, which cannot come while choosing"],
+  [
+    "has another ensemble's data",
+    (bench) => (bench.refusesLeaderOf = (origin?: object) => origin !== undefined && "spanIds" in origin),
+    "the leader has another ensemble's data",
+    LINEAGE,
+  ],
+  ["has accepted its loss", acceptLoss, undefined],
+  ["has no txns of the leader's span", () => {}, undefined, LINEAGE],
+  ["has a txn that its log lacks", (bench) => (bench.tree.lastProcessedZxid = z("1:3")), undefined],
+])("learner: it leaves its leader, or requests a snapshot, at a DIFF if it %s", (_, change, left, lineage) => {
+  const bench = askedByOurs(after(1));
+  change(bench);
+  bench.say(packet(PacketType.diff, MINE.last, lineage), newLeader(2));
+  expect([bench.left, bench.dialled.length]).toEqual([left, left ? 1 : 2]);
+});
+
+test.each<[string, number, Change[], boolean, BenchOptions?]>([
+  ["refuses an earlier epoch while it is damaged", 4, [damage], false],
+  ["accepts its own epoch while it is damaged", 5, [damage], true],
+  ["accepts an earlier epoch while it is intact", 4, [], true],
+  ["accepts an earlier epoch once its history is given up", 4, [damage, giveUp], true],
+  ["accepts an earlier epoch without reconfig", 4, [damage], true, { config: {} }],
+])("learner: an observer %s", (_, epoch, changes, isAccepted, options = RECONFIGURABLE) => {
+  const bench = after(5, { observer: true, ...options });
+  for (const change of changes) change(bench);
+  expect(asked(bench, epoch).left === undefined).toBe(isAccepted);
+});
+
+test("learner: an observer leaves a leader of an earlier epoch that lacks its txns, or when it gets a vote", () => {
+  const [ahead, promoted] = [asked(after(5, { observer: true }), 4), inDiff(after(5, { observer: true }), 4)];
+  ahead.say(leader.diff(z("1:1")));
+  promoted.becomeFollower();
+  promoted.say();
+  expect([ahead.left, promoted.left].join()).toMatch(/may have been replaced,this server may have a vote/);
+});
+
+test.each<[string, number, Change, string]>([
+  ["an intact history", 1, () => {}, "config 1:0, zxid 1:2, epoch ffffffff"],
+  ["a history that is given up", 2, giveUp, "config 0:0, zxid 1:2, epoch 00000001"],
+  ["an accepted loss", 2, acceptLoss, "config 1:0, zxid 0:0, epoch 00000000"],
+])("learner: what its handshake reports of %s", (_, epoch, change, report) => {
+  const bench = after(1);
+  bench.view.current = membersWith("participant", "100000000");
+  change(bench);
+  const [info, ack] = askedByOurs(bench, epoch).heard();
+  const [config, current] = [readLearnerInfo(info!.data)!.configVersion, Buffer.from(ack!.data!).toString("hex")];
+  expect(`config ${show(config)}, zxid ${show(ack!.zxid)}, epoch ${current}`).toBe(report);
+});
+
+test.each(["acceptedEpoch", "currentEpoch"])("learner: the server stops if %s cannot be written", (file) => {
+  const bench = new LearnerBench();
+  failSyncs(bench, file);
+  asked(bench, 1);
+  if (!bench.halted) bench.say(leader.diff(0 as Zxid), newLeader(1));
+  bench.run();
+  expect(bench.halted).toBe(`3 ${file} 1 cannot be written`);
+});
+
+test("learner: each of its leader's addresses gets a share of connectToLearnerMasterLimit", () => {
+  const bench = new LearnerBench({ ensemble: { connectToLearnerMasterLimit: 2, leaderConnectRetryDelay: 0 } });
+  bench.view.current = configFrom("server.3=a:1:2|b:1:2|c:1:2|d:1:2");
+  bench.begin();
+  const [began, first] = [bench.now, bench.conn!];
+  bench.ask((cx, learner) => learner.onDeadline(cx));
+  expect([bench.dialled.join(), bench.toDeadline() - began]).toEqual(["a:1", 500]);
+  bench.ask((cx, learner) => {
+    expect([learner.onConnected(cx, first), learner.onReceived(cx, first, leader.sync())]).toEqual([false, false]);
+  });
+  bench.cut("refused");
+  expect(bench.dialled).toEqual(["a:1", "b:1", "c:1"]);
+});
+
+test.each<[string, Uint8Array[], string | undefined]>([
+  ["ping before the sync", [leader.ping(z("0:0"))], undefined],
+  [
+    "handover during the sync",
+    [leader.diff(z("0:0")), packet(PacketType.handOver, z("0:2"))],
+    "the leader has handed over",
+  ],
+  ["request to lead", [leader.diff(z("0:0")), packet(PacketType.requestLead, z("0:0"))], "the leader sent REQUESTLEAD"],
+  ["DIFF in place of SNAPEND", [...snapOf(MINE), leader.diff(z("0:0"))], "the leader sent a malformed packet after"],
+])("learner: its own leader's %s", (_, packets, left) => {
+  const bench = askedByOurs(new LearnerBench());
+  bench.say(...packets);
+  expect(bench.left?.slice(0, left?.length)).toBe(left);
+});
+
+test("learner: it asks its own leader, and not Apache's, to hand over, and passes on the answer", () => {
+  const [bench, apache] = [askedByOurs(new LearnerBench()), serving(new LearnerBench(), MINE, 1)];
+  bench.say(leader.diff(z("0:0")), newLeader(2));
+  bench.run();
+  bench.say(leader.upToDate());
+  const told: unknown[] = [];
+  for (const each of [apache, bench]) each.ask((cx, learner) => told.push(learner.requestLead(cx)));
+  expect([apache.heard(), bench.heard().at(-1)!.type]).toEqual([[], "REQUESTLEAD"]);
+  bench.restore.request({ image: MINE, veto: () => undefined, done: (outcome) => told.push(outcome) });
+  bench.restore.asked();
+  bench.say(packet(PacketType.refuseLead, z("0:0"), encodeUtf8("no")), packet(PacketType.handOver, z("0:2")));
+  expect(told).toEqual([expect.stringContaining("cannot take part"), undefined, { kind: "refused", reason: "no" }]);
+  expect(bench.left).toBe("2 leads next");
+});
+
+test("learner sync: the progress of a snapshot is reported to the leader, at most once in a tick", () => {
+  const bench = askedByOurs(new LearnerBench());
+  const [announcement, tree] = snapOf(new History(1).fill(9));
+  bench.say(announcement!);
+  const reports = [0, TICK, 0, TICK, TICK].map((wait, i) => {
+    bench.advance(wait);
+    bench.say(tree!.subarray(200 * i, 200 * Math.min(i + 1, 3)));
+    return bench.heard().filter(({ type }) => type === "PING").length;
+  });
+  expect(reports).toEqual([0, 1, 0, 1, 0]);
+});
+
+test.each([
+  ["at the snapshot's zxid", "1:2", true, [false, false]],
+  ["with a later zxid and its digest", "1:3", true, [true, false]],
+  ["with a later zxid and no digest", "1:3", false, [true, true]],
+])("learner sync: how long a tree stays fuzzy after a SNAPEND %s, in pieces", (_, end, hasDigest, fuzzy) => {
+  const theirs = MINE.forkAt(MINE.last);
+  const bench = askedByOurs(new LearnerBench());
+  bench.say(...snapOf(theirs));
+  const next = theirs.create("/next");
+  for (const byte of snapEnd(z(end), hasDigest ? theirs : undefined)) bench.say(Uint8Array.of(byte));
+  bench.run();
+  const wasFuzzy = bench.isTreeFuzzy;
+  bench.say(...pair(next));
+  expect([bench.left, wasFuzzy, bench.isTreeFuzzy]).toEqual([undefined, ...fuzzy]);
+});
+
+/** The files that were put in place since the trace was emptied, in order. */
+const written = (bench: LearnerBench): string =>
+  bench.trace.flatMap((line) => /^rename \S+\/(lineage|snapshot)\S*tmp /.exec(line)?.[1] ?? []).join();
+const writer = (id: number) => (bench: LearnerBench) =>
+  (bench.lineage.spans = [{ from: z("1:0"), after: z("0:0"), id }]);
+const [same, other] = [writer(9), writer(8)];
+const oldFile = (bench: LearnerBench) => bench.write("log/version-2/damaged-1-log.1", new Uint8Array(1));
+const LOSS = encodeUtf8("span 100000000 0 9\nspan 3ea00000000 100000002 5\n");
+const NEXT = MINE.forkAt(MINE.last).fill(1);
+
+/** It has received `NEXT` in a SNAP with `lineage`, and has not written it yet. */
+function receiving(changes: Change[], lineage: Uint8Array = LINEAGE, bench = after(1)): LearnerBench {
+  askedByOurs(bench);
+  for (const change of changes) change(bench);
+  bench.trace.length = 0;
+  bench.say(packet(PacketType.snap, NEXT.last, lineage), snapOf(NEXT)[1]!, snapEnd(NEXT.last));
+  return bench;
+}
+
+test.each<[string, Change[], string, string, Uint8Array?]>([
+  ["its own history", [same], "lineage,snapshot", ""],
+  ["a history without a lineage", [], "snapshot,lineage", ""],
+  ["another history", [other], "snapshot,lineage", "set-aside", LOSS],
+  ["its own damaged history", [same, damage, oldFile], "lineage,snapshot", "damaged"],
+  ["a damaged history without a lineage", [damage], "snapshot,lineage", "truncated"],
+  ["its own history, after a loss", [same, oldFile], "lineage,snapshot", "damaged", LOSS],
+  ["a damaged history, after a loss", [same, damage], "lineage,snapshot", "damaged", LOSS],
+  ["an interrupted repair, after a loss", [same, damage, oldFile], "lineage,snapshot", "damaged,set-aside", LOSS],
+  ["another damaged history, after a loss", [other, damage, oldFile], "snapshot,lineage", "set-aside", LOSS],
+])("SNAP over %s: the order of its writes, and the files that it keeps", (_, changes, order, kept, lineage) => {
+  const bench = receiving(changes, lineage);
+  bench.run();
+  const kinds = new Set(bench.names().flatMap((name) => /set-aside|damaged|truncated|log\.1\d/.exec(name) ?? []));
+  expect([written(bench), [...kinds].sort().join()]).toEqual([order, kept]);
+  expect(bench.state.stats.counters.get("histories_set_aside")).toBe(kept.includes("set-aside") ? 1 : undefined);
+});
+
+test("SNAP: a learner forgets its lineage under Apache's leader, and keeps its epoch unless its history is given up", () => {
+  const bench = asked(after(5, { observer: true }), 2);
+  other(bench);
+  bench.say(new History(1).fill(3).snap());
+  bench.run();
+  expect([bench.lastZxid, bench.lineage.spans, bench.epochs.current]).toEqual(["0x100000003", [], 5]);
+});
+
+const divergedConfig = (bench: LearnerBench) => (bench.dropDivergedConfig = () => true);
+
+test.each<[string, Change[], Zxid]>([
+  ["abandons it", [other], MINE.last],
+  ["finishes it if it has dropped the old history's configuration", [other, divergedConfig], NEXT.last],
+  ["drops no configuration of a shared history", [same, divergedConfig], MINE.last],
+  ["finishes it if it may have moved its damaged files", [same, damage], NEXT.last],
+])("SNAP: a learner that loses its leader before the write %s", (_, changes, last) => {
+  const bench = receiving(changes);
+  bench.cut();
+  bench.run();
+  expect([bench.left, bench.tree.lastProcessedZxid]).toEqual([expect.stringContaining("is gone"), last]);
+});
+
+test("SNAP: nothing is written until the configuration files are up to date", () => {
+  const bench = receiving([(each) => Object.assign(each, { isWritingConfig: true })]);
+  for (let i = 0; i < 50; i++) bench.step();
+  expect(written(bench)).toBe("");
+  Object.assign(bench, { isWritingConfig: false }).run();
+  expect(written(bench)).toBe("snapshot,lineage");
+});
+
+const treeAt = (zxid: string) => (bench: LearnerBench) => (bench.tree.lastProcessedZxid = z(zxid));
+const needSnapshot = (bench: LearnerBench) => (bench.repair.needsSnapshot = true);
+
+test.each<[string, Change[], string, BenchOptions?]>([
+  ["the lineage that a digest has disproved", [other, needSnapshot], "lineage"],
+  ["no other lineage", [other], ""],
+  ["a tree that is ahead of its log", [treeAt("1:3")], "snapshot"],
+  ["no tree at the start of an epoch", [treeAt("2:0")], ""],
+  ["no damaged tree", [treeAt("1:3"), damage], ""],
+  ["no tree that a snapshot is to replace", [treeAt("1:3"), needSnapshot], ""],
+  ["no tree as an observer without a log", [], "", { observer: true, ensemble: { observerLogs: false } }],
+])("learner: before it dials its leader, it writes %s", (_, changes, files, options) => {
+  const bench = after(1, options);
+  for (const change of changes) change(bench);
+  bench.trace.length = 0;
+  const reported = askedByOurs(bench, 1).heard()[1]!.zxid;
+  expect([written(bench), reported === 0, bench.isTreeFuzzy]).toEqual([files, changes.includes(needSnapshot), false]);
+});
+
+const reconfig = (text: string | null, type: number = OpCode.reconfig) =>
+  new History(1).txn({ type, path: "/", data: text === null ? null : encodeUtf8(text), version: -1 } as never);
+
+test.each([
+  ["proposed", reconfig("nonsense")],
+  ["proposed", reconfig(null)],
+  ["committed", reconfig(MEMBERS, OpCode.setData)],
+])("learner: it leaves a leader that has %s a txn without a valid configuration as a reconfig", (step, txn) => {
+  const bench = inDiff(new LearnerBench(RECONFIGURABLE), 1);
+  bench.say(proposal(txn), leader.activate(txn, 3));
+  expect(bench.left).toBe(`the configuration ${step} at 0x100000001 is invalid`);
+});
+
+test.each([true, false])("learner: a reconfig of another ensemble is ignored only in a DIFF (DIFF: %s)", (isInDiff) => {
+  const bench = inDiff(Object.assign(new LearnerBench(RECONFIGURABLE), { isOwnConfig: () => false }), 1);
+  bench.say(...(isInDiff ? [] : [newLeader(1, MEMBERS)]), proposal(reconfig(`${MEMBERS}\nversion=100000001`)));
+  expect(bench.view.pending).toBe(!isInDiff);
+});
+
+test.each([
+  ["drops a pending reconfig that a later leader lacks", "100000005", "0", "0:0"],
+  ["keeps a pending reconfig of the leader's own epoch", "200000005", "100000000", "2:5"],
+  ["keeps a pending reconfig that the leader has", "100000005", "100000005", "1:5"],
+])("learner: at NEWLEADER it %s", (_, pending, leaders, kept) => {
+  const bench = inDiff(new LearnerBench(RECONFIGURABLE), 2);
+  bench.view.lastSeen = membersWith("observer", pending);
+  bench.trace.length = 0;
+  bench.say(newLeader(2, membersWith(leaders === "0" ? "participant" : "observer", leaders).text()));
+  expect([show(bench.view.lastSeen.version), bench.trace.filter((line) => /config/.test(line))]).toEqual([kept, []]);
+});
