@@ -30,11 +30,11 @@ function answers(server: Harness, leader: number, said: object = {}): void {
   server.say(leader, { state: leading, leader, ...said });
 }
 
-/** The votes that server 2 gets in the next `ms`, each with its time, rounded up to 100 ms. */
+/** The votes that server 2 gets in the next `ms`, each with its time, rounded up to 10 ms. */
 function votesWithin(server: Harness, ms: number): [number, number][] {
-  return Array.from({ length: ms / 100 }, (_, i) => {
-    server.pass(100);
-    return server.heard(2).map(({ leader }): [number, number] => [100 * (i + 1), leader]);
+  return Array.from({ length: ms / 10 }, (_, i) => {
+    server.pass(10);
+    return server.heard(2).map(({ leader }): [number, number] => [10 * (i + 1), leader]);
   }).flat();
 }
 const timesWithin = (server: Harness, ms: number): number[] => votesWithin(server, ms).map(([time]) => time);
@@ -70,13 +70,6 @@ test("finalizeWait ends early when the last undecided voter goes down", () => {
   server.kill(3);
   server.pass(0);
   expect(server.elected).toMatchObject([{ leader: 2 }]);
-});
-
-test("a server that is alone in its ensemble elects itself", () => {
-  const server = new Harness({ config: configOf([1]) }).start();
-  expect(server.elected).toEqual([]);
-  server.pass(0);
-  expect(server.elected).toEqual([{ leader: 1, zxid: 0, round: 1, peerEpoch: 0 }]);
 });
 
 test("without answers the vote is sent again, at intervals that double up to the maximum", () => {
@@ -207,6 +200,7 @@ test("an observer never becomes a candidate, and follows the leader that a quoru
   for (const id of [2, 3, 4]) server.vote(id, 4, { round: 6 });
   server.pass(1000);
   expect(server.elected).toEqual([]);
+  expect(server.dialed()).not.toContain(electionAddressOf(1));
   server.say(3, { state: following, leader: 4, round: 6 });
   server.say(4, { state: leading, leader: 4, round: 6 });
   server.pass(0);
@@ -334,6 +328,7 @@ test.each<[string, Said, number[], number?]>([
   ["no vote, if it has no data itself", { zxid: z(1, 6) }, [], -1],
 ])("a non-voter forwards %s to the voters, and counts none", (_, said, forwarded, zxid = z(2, 1)) => {
   const server = lookingServer({ id: 4, zxid });
+  server.event((cx) => server.election.lookForLeader(cx));
   server.vote(2, 2, { round: 3, zxid: z(1, 5) });
   server.heard(3);
   server.vote(3, 3, { round: 3, ...said });
@@ -404,7 +399,7 @@ test.each(["before", "during"])("an abstention does not wait for a voter that go
 test("a server that abstains from voting polls every two seconds, and follows a server that says it leads", () => {
   const server = abstaining({ config: configOf([1, 2, 3, 4, 5], [8]) }, [5]);
   server.heard(2);
-  expect(votesWithin(server, 6000)).toEqual([100, 200, 600, 1400, 3000, 5000].map((time) => [time, LONG_MIN]));
+  expect(votesWithin(server, 6000)).toEqual([10, 200, 600, 1400, 3000, 5000].map((time) => [time, LONG_MIN]));
   server.say(8, { state: leading, leader: 8 });
   server.say(2, { state: following, leader: 3, round: 7 });
   // An abstaining server also tries a demoted leader.
@@ -502,18 +497,6 @@ test("a server rejoins the leader it left only on a quorum's word, in a later ep
   expect(later.elected).toHaveLength(2);
 });
 
-test("voters split by avoiding different failed leaders fall back to Apache's vote order", () => {
-  const server = lookingServer({ config: FIVE });
-  server.failedLeaders.add(5);
-  server.vote(2, 4);
-  for (const id of [3, 5]) server.vote(id, 5);
-  expect(server.heard(2).at(-1)).toMatchObject({ leader: 4 });
-  server.pass(1000);
-  expect(server.heard(2).at(-1)).toMatchObject({ leader: 5 });
-  server.pass(1000);
-  expect(server.elected).toMatchObject([{ leader: 5 }]);
-});
-
 const SEVEN = { config: configOf([1, 2, 3, 4, 5, 6, 7]) };
 const AVOIDS_3 = { config: configOf([1, 2, 3]), host: { failedAttempts: (id: number) => (id === 3 ? 2 : 0) } };
 
@@ -542,7 +525,7 @@ test("split vote: a voter returns to a failed leader only among a quorum, and th
   server.say(3, FOLLOWED);
   server.failedLeaders.add(5);
   server.heard(2);
-  expect(votesWithin(server, 2900).join(" ")).toMatch(/^200,4 600,4 1400,5 2\d00,5$/);
+  expect(votesWithin(server, 2900).join(" ")).toMatch(/^200,4 600,4 1400,5 2\d\d0,5$/);
 });
 
 test.each([
@@ -554,6 +537,16 @@ test.each([
   const server = lookingServer({ config: FIVE, down, host: { failedAttempts: (id) => (id === 5 ? failures : 0) } });
   server.vote(2, 5);
   expect(votesWithin(server, 200).at(-1)).toEqual([200, leader]);
+});
+
+test("split vote: a voter does not choose again while a quorum agrees with it", () => {
+  const server = lookingServer({ config: FIVE });
+  server.pass(100);
+  for (const id of [5, 2]) server.vote(id, 5);
+  server.vote(4, 4);
+  server.failedLeaders.add(5);
+  server.pass(200);
+  expect(server.elected).toMatchObject([{ leader: 5 }]);
 });
 
 test("split vote: a candidate that the others reject never votes for a server with a shorter history", () => {
@@ -749,6 +742,7 @@ test.each<[string, Said, HarnessOptions]>([
 ])("a voter that %s lost data loses its earlier vote, and is logged once", (_, said, options) => {
   const server = lookingServer(options);
   const warnings = (): string[] => server.lines.filter((line) => line.includes("data is damaged"));
+  server.pass(250);
   server.vote(2, 2);
   expect(warnings()).toEqual([]);
   for (const _ of [1, 2]) server.vote(2, 2, said);

@@ -10,6 +10,7 @@ import { Writer } from "../../../core/jute/writer.ts";
 import { ApplyStage } from "../../../core/pipeline/apply.ts";
 import { PrepareStage } from "../../../core/pipeline/prepare.ts";
 import { Replies } from "../../../core/pipeline/replies.ts";
+import type { Origin } from "../../../core/pipeline/request.ts";
 import { LOCAL_OWNER, Request } from "../../../core/pipeline/request.ts";
 import type { ReconfigGate, ServerState } from "../../../core/pipeline/state.ts";
 import { Code } from "../../../core/protocol/codes.ts";
@@ -20,9 +21,12 @@ import { OpCode } from "../../../core/protocol/op-codes.ts";
 import {
   writeCheckVersionRequest,
   writeCreateRequest,
+  writeCreateTtlRequest,
   writeDeleteRequest,
   writePathRequest,
   writeReconfigRequest,
+  writeSetAclRequest,
+  writeSetDataRequest,
 } from "../../../core/protocol/requests.ts";
 import type { CloseSessionTxn, Txn } from "../../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../../core/protocol/txns.ts";
@@ -61,12 +65,13 @@ beforeEach(() => begin());
 function on<T>(body: (cx: Context) => T): T {
   return disk.event(body);
 }
-function from(owner: unknown, type: number, body: (w: Writer) => void, session: SessionId = SESSION): Request {
-  const request = new Request(undefined, session, 1, type, 0);
+function from(owner: unknown, type: number, body: (w: Writer) => void, session = SESSION, origin?: Origin): Request {
+  const request = new Request(origin, session, 1, type, 0);
   request.owner = owner;
   const w = new Writer(64);
   body(w);
-  on((cx) => prepare.prepare(cx, request, new Reader(w.take())));
+  request.body = w.take();
+  on((cx) => prepare.prepare(cx, request, new Reader(request.body!)));
   return request;
 }
 function openSession(owner: unknown, session: SessionId = SESSION): Request {
@@ -288,4 +293,88 @@ test("prepare: requests after a pending reconfig see the new text of the config 
   const node = tree.find(CONFIG_PATH);
   expect([tree.data(node), tree.version(node), tree.mzxid(node)]).toEqual([RECONFIG.data, -1, zxid]);
   expect(prepare.pending.digest.to53()).toBe(tree.treeDigest.to53());
+});
+
+type Write = readonly [type: number, body: (w: Writer) => void];
+const NODE = { path: "/a", data: null, acl: OPEN_ACL_UNSAFE, flags: 0, version: -1 };
+const creating = (more = {}): Write => [OpCode.create, (w) => writeCreateRequest(w, { ...NODE, ...more })];
+const withTtl = (ttl: number, flags = 5): Write => [
+  OpCode.createTTL,
+  (w) => writeCreateTtlRequest(w, { ...NODE, flags, ttl }),
+];
+const settingAcl = (more = {}): Write => [OpCode.setACL, (w) => writeSetAclRequest(w, { ...NODE, path: "/", ...more })];
+const multi = (...ops: object[]): Write => [OpCode.multi, (w) => writeMultiRequest(w, ops as never)];
+const checking = (path: string | null) => ({ type: OpCode.check, request: { path, version: -1 } });
+const UNKNOWN = 0x0200_0000_0000_0002n as SessionId;
+
+test.each<[string, Write, keyof typeof Code, SessionId?]>([
+  ["an unknown create mode", creating({ flags: 7 }), "BADARGUMENTS"],
+  ["a TTL of 0", withTtl(0), "BADARGUMENTS"],
+  ["a TTL beyond the maximum", withTtl(2 ** 40), "BADARGUMENTS"],
+  ["a create that is cut short", [OpCode.create, (w) => w.string("/a")], "MARSHALLINGERROR"],
+  ["a delete that is cut short", [OpCode.delete, (w) => w.string("/a")], "MARSHALLINGERROR"],
+  [
+    "a setData without a path",
+    [OpCode.setData, (w) => writeSetDataRequest(w, { ...NODE, path: null })],
+    "BADARGUMENTS",
+  ],
+  ["a setACL without a path", settingAcl({ path: null }), "BADARGUMENTS"],
+  ["a setACL of the present version", settingAcl({ version: 0 }), "OK"],
+  ["a check without a path", multi(checking(null)), "MARSHALLINGERROR"],
+  ["a local session's persistent node", creating(), "OK", UNKNOWN],
+  ["a local session's sequential ephemeral", creating({ flags: 3 }), "SESSIONEXPIRED", UNKNOWN],
+  ["a setACL without a session", settingAcl(), "SESSIONEXPIRED", SESSION_NONE],
+  ["a check of a session that has ended", multi(checking("/")), "SESSIONEXPIRED", (UNKNOWN + 1n) as SessionId],
+])("prepare: the result of %s", (_, [type, body], code, session) => {
+  begin({ extendedTypesEnabled: true, ensemble: { ...DEFAULT_ENSEMBLE_CONFIG, localSessionsEnabled: true } });
+  openSession(LEARNER);
+  state.sessions.ended.turn();
+  state.sessions.ended.add((UNKNOWN + 1n) as SessionId);
+  const { txn } = from(LEARNER, type, body, session);
+  const first = txn?.type === OpCode.multi ? txn.txns[0] : txn;
+  expect(first?.type === OpCode.error ? first.err : Code.OK).toBe(Code[code]);
+});
+
+const SECRETS = [
+  { scheme: "world", id: "anyone", perms: 17 },
+  { scheme: "auth", id: "ann:password", perms: 2 },
+];
+const NEW_NODE = { type: OpCode.create, request: { ...NODE, flags: 2 } };
+const SET_DATA = { type: OpCode.setData, request: { ...NODE, path: "/" } };
+
+test.each<[Write, ...string[]]>([
+  [withTtl(1, 6), "create znode=/a0000000001 znode_type=persistent_sequential_with_ttl result=success"],
+  [creating({ path: "/x/y" }), "create znode=/x/y znode_type=persistent result=failure"],
+  [settingAcl({ acl: SECRETS }), "setAcl znode=/ acl=world:anyone:raauth::w result=failure"],
+  [
+    multi(checking("/"), NEW_NODE, SET_DATA),
+    "create znode=/a0000000001 znode_type=persistent_sequential result=success",
+    "setData znode=/ result=success",
+  ],
+  [multi(checking("/x"), NEW_NODE), "multiOperation result=failure"],
+  [[OpCode.reconfig, (w) => w.string("server.4=d:1:2")], "reconfig result=failure"],
+  [[OpCode.closeSession, () => {}], "ephemeralZNodeDeletionOnSessionCloseOrExpire znode=/e result=success"],
+])("audit: a write of this server's own client is logged (%#)", ([type, body], ...expected) => {
+  const lines: string[] = [];
+  begin({ extendedTypesEnabled: true, audit: { user: "", write: (line) => void lines.push(line) } });
+  openSession(LEARNER);
+  create("/e", 1);
+  from(LEARNER, type, body, SESSION, { closed: true, ids: [] } as never);
+  applyAll();
+  const prefix = "session=0x200000000000001 operation=";
+  expect(lines).toEqual(expected.map((line) => `${prefix}${line}`.replaceAll(" ", "\t")));
+});
+
+test.each([true, false])("prepare: txns have digests, and closeSession its paths, only if enabled (%s)", (isOn) => {
+  begin({ digestEnabled: isOn, closeSessionTxnEnabled: isOn });
+  openSession(LEARNER);
+  const [created, refused, closed] = [create("/e", 1), create("/e"), from(LEARNER, OpCode.closeSession, () => {})];
+  expect([created.digest >= 0, refused.digest >= 0, closed.txn]).toMatchObject([
+    isOn,
+    false,
+    { paths: isOn ? ["/e"] : undefined },
+  ]);
+  expect([created.failedPath, refused.failedPath]).toEqual([undefined, "/e"]);
+  applyAll();
+  if (isOn) expect(closed.digest).toBe(state.tree.treeDigest.to53());
 });

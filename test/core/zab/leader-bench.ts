@@ -240,6 +240,15 @@ export class LeaderBench extends RoleBench {
   }
 }
 
+/** Established in epoch 1 with servers 1 and 2. */
+export function established(options?: BenchOptions) {
+  const bench = new LeaderBench(options).lead();
+  const [one, two] = [bench.join(1), bench.join(2)];
+  for (const learner of [one, two]) learner.takeHeard();
+  bench.journal.length = 0;
+  return { bench, one, two };
+}
+
 export interface JoinOptions {
   readonly accepted: number;
   readonly current: number;

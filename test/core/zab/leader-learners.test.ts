@@ -8,10 +8,11 @@ import { PacketType, readTextData } from "../../../core/protocol/quorum-packets.
 import { configOf } from "../election/members.ts";
 import { failSyncs } from "./failing-file.ts";
 import type { JoinOptions, ScriptedLearner } from "./leader-bench.ts";
-import { LeaderBench, show, stretch, TICK, z } from "./leader-bench.ts";
+import { established, LeaderBench, show, stretch, TICK, z } from "./leader-bench.ts";
 import { History, packet } from "./scripted-leader.ts";
 
 const OURS = { info: { takesExtensions: true, takesLineage: true } };
+const TEN = stretch(1, 1, 10);
 const FIVE = { voters: [1, 2, 3, 4, 5] };
 const say = (learner: ScriptedLearner, type: number, hex?: string, zxid = 0): void =>
   learner.sayBytes(packet(type, zxid as Zxid, hex === undefined ? null : Buffer.from(hex, "hex")));
@@ -32,7 +33,7 @@ function chat(bench: LeaderBench, ticks: number, ...learners: ScriptedLearner[])
 }
 
 test.each<[string, JoinOptions["until"] | undefined, number, string?, number?]>([
-  ["a negative epoch", undefined, PacketType.followerInfo, `${"00".repeat(7)}0200010000${"00".repeat(8)}`, -(2 ** 33)],
+  ["a negative epoch", undefined, PacketType.followerInfo, `${"00".repeat(7)}0200010000${"00".repeat(8)}`, -1],
   ["an ACKEPOCH without an epoch", "announced", PacketType.ackEpoch],
   ["a request to lead before UPTODATE", "promised", PacketType.requestLead],
   ["a REVALIDATE before UPTODATE", "promised", PacketType.revalidate, "00".repeat(12)],
@@ -53,6 +54,19 @@ test("leader: connections without a server id are limited, and are not listed as
   const silent = Array.from({ length: EARLY_LEARNERS_MAX + 1 }, () => bench.accept(9));
   expect(silent.findIndex(({ closed }) => closed)).toBe(EARLY_LEARNERS_MAX);
   expect(bench.leader.describe().learners).toMatchObject([{ id: 1, acknowledged: z("1:0") }]);
+});
+
+test("leader: it records that a voter has joined, and no other learner", () => {
+  const bench = new LeaderBench().lead();
+  const onJoined = vi.spyOn(bench, "onJoined");
+  for (const id of [1, 9]) bench.join(id);
+  expect(onJoined.mock.calls).toEqual([[expect.anything(), 1]]);
+});
+
+test("leader: a tree that is ahead of its log is written to disk, and then it serves", () => {
+  const bench = new LeaderBench({ voters: [3], history: TEN });
+  bench.committedLog.add(z("1:11"), new Uint8Array(0));
+  expect(bench.lead().run().serving).toBe(true);
 });
 
 test("leader: it claims the events of its learners' connections, and of no others", () => {
@@ -156,6 +170,18 @@ test("leader: observers need not acknowledge, and a follower in sync supports it
   expect(bench.left).toBe("a quorum no longer supports this leader");
 });
 
+test("leader: a follower that falls silent late in its sync stops supporting it after syncLimit", () => {
+  const { bench, one } = established();
+  chat(bench, 16, one, bench.join(2, { until: "promised" }));
+  bench.pass(7 * TICK);
+  expect(bench.left).toBe("a quorum no longer supports this leader");
+});
+
+test("leader: time passes between two pings, even with a tick of one millisecond", () => {
+  const bench = new LeaderBench({ config: { tickTime: 1 } }).lead();
+  expect(bench.leader.deadline()).toBeGreaterThan(bench.now);
+});
+
 test("leader: sessions count as renewed up to the time when it last heard a quorum", () => {
   const bench = new LeaderBench(FIVE).lead();
   const [one, two] = promised(bench);
@@ -187,7 +213,6 @@ test.each<[string, Partial<JoinOptions>, boolean]>([
 });
 
 const LOG = "log/version-2/log.100000001";
-const TEN = stretch(1, 1, 10);
 
 /** It serves with two txns in memory, and reads and sends the others in small pieces. */
 function lagging(history = TEN, catchUpQueueBytes = Infinity): LeaderBench {
@@ -216,10 +241,25 @@ test.each<[string, string, string, string, Zxid[]?]>([
   expect([...bench.state.stats.counters.keys()]).toEqual([`${first.slice(0, 4).toLowerCase()}_count`]);
 });
 
-test.each(["0:0", "1:1"])("catch-up: little is queued for a learner at %s that does not read", (last) => {
-  const learner = Object.assign(lagging(stretch(1, 1, 60), 200).accept(2), { stalled: true });
-  learner.join({ last: z(last), until: "promised" });
-  expect(learner.unread).toBeLessThan(1000);
+test.each(["0:0", "1:1"])("catch-up: a learner at %s that does not read gets little, and delays no other", (last) => {
+  const bench = lagging(stretch(1, 1, 60), 1000);
+  const [reading, stalled] = [bench.accept(1), Object.assign(bench.accept(2), { stalled: true })];
+  for (const learner of [stalled, reading]) learner.join({ last: z(last), until: "promised" });
+  expect([stalled.unread < 2000, reading.takeHeard().at(-1)]).toEqual([true, "NEWLEADER 2:0"]);
+  stalled.unread = bench.ensemble.learnerQueueBytes + 1;
+  bench.pass(TICK);
+  expect(stalled.closed).toBe(true);
+});
+
+test("catch-up: during a slow DIFF a learner is pinged, and it is dropped only when the disk stalls", () => {
+  const bench = Object.assign(lagging(stretch(1, 1, 60)), { diskHeld: true });
+  const learner = bench.join(2, { last: z("1:30"), until: "promised" });
+  while (learner.history.length < 25) {
+    bench.completeDisk();
+    bench.pass(learner.history.length > 0 ? 2 * TICK : TICK / 10);
+  }
+  expect(learner.takeHeard().join()).toMatch(/^LEADERINFO 2:0,DIFF 1:60,.*PING -1/);
+  expect([learner.closed, (bench.pass(12 * TICK), learner.closed)]).toEqual([false, true]);
 });
 
 test.each([true, false])("catch-up: our learners get the lineage, and SNAPEND with any digest (%s)", (hasDigests) => {
@@ -231,16 +271,16 @@ test.each([true, false])("catch-up: our learners get the lineage, and SNAPEND wi
   expect([ours.takeHeard().at(-1), ours.lastData?.length]).toEqual(["SNAPEND 1:0", hasDigests ? 8 : 0]);
 });
 
-test("catch-up: observers' snapshots and DIFFs have separate limits", () => {
+test("catch-up: snapshots and DIFFs have separate limits, and only observers are refused", () => {
   const ensemble = { maxConcurrentSnapSyncs: 1, maxConcurrentDiffSyncs: 2 };
   const limits = { catchUpQueueBytes: 1, catchUpBytesPerEvent: 1 };
   const bench = new LeaderBench({ history: TEN, voters: [3], ensemble, config: { limits } }).lead().run();
-  const refused = ["0:0", "1:1", "1:1", "0:0", "1:1"].map((last, i) => {
+  const refused = ["0:0", "1:1", "1:1", "0:0", "1:1", "0:0"].map((last, i) => {
     const learner = Object.assign(bench.accept(5 + i), { stalled: true });
-    learner.join({ last: z(last), observer: true, until: "promised" });
+    learner.join({ last: z(last), observer: i < 5, until: "promised" });
     return learner.closed;
   });
-  expect(refused).toEqual([false, false, false, true, true]);
+  expect(refused).toEqual([false, false, false, true, true, false]);
 });
 
 const WEIGHTLESS = configOf([1, 2, 3], [], "group.1=1:2:3\nweight.1=0");

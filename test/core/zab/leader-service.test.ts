@@ -17,28 +17,13 @@ import {
 } from "../../../core/protocol/quorum-packets.ts";
 import { QuorumConfig } from "../../../core/quorum/config.ts";
 import type { ScriptedLearner } from "./leader-bench.ts";
-import { LOCAL_SESSION, LeaderBench, TICK, createBody, show, stretch, z } from "./leader-bench.ts";
+import { established, LOCAL_SESSION, LeaderBench, TICK, createBody, show, stretch, z } from "./leader-bench.ts";
 import { packet } from "./scripted-leader.ts";
 
 const SESSION = 0x0100_0000_0000_0001n as SessionId;
 const IDS = [{ scheme: "ip", id: "10.0.0.9" }];
 
-interface Ensemble {
-  readonly bench: LeaderBench;
-  readonly one: ScriptedLearner;
-  readonly two: ScriptedLearner;
-}
-
-/** Established in epoch 1 with servers 1 and 2. */
-function ensemble(...[options]: ConstructorParameters<typeof LeaderBench>): Ensemble {
-  const bench = new LeaderBench(options).lead();
-  const one = bench.join(1);
-  const two = bench.join(2);
-  one.takeHeard();
-  two.takeHeard();
-  bench.journal.length = 0;
-  return { bench, one, two };
-}
+type Ensemble = ReturnType<typeof established>;
 
 function forward(
   learner: ScriptedLearner,
@@ -73,7 +58,7 @@ function codeOf(request: Request | undefined): number {
 
 describe("requests that learners forward", () => {
   test("a forwarded request becomes a txn with its session, cxid, body and auth ids", () => {
-    const all = ensemble();
+    const all = established();
     openSession(all, all.one);
     forward(all.one, OpCode.create, createBody("/a"), SESSION, 42);
     commitAll(all);
@@ -86,7 +71,7 @@ describe("requests that learners forward", () => {
   });
 
   test("a forwarded request that fails still takes a zxid", () => {
-    const all = ensemble();
+    const all = established();
     openSession(all, all.one);
     forward(all.one, OpCode.delete, createBody("/nothing"));
     commitAll(all);
@@ -94,7 +79,7 @@ describe("requests that learners forward", () => {
   });
 
   test("a forwarded request is refused while another server owns the session, until it is revalidated", () => {
-    const all = ensemble();
+    const all = established();
     openSession(all, all.one);
     forward(all.two, OpCode.create, createBody("/a"));
     all.two.say((w) => writeRevalidate(w, SESSION, 10_000));
@@ -106,7 +91,7 @@ describe("requests that learners forward", () => {
   });
 
   test("requests from a reconnected learner are refused until the session is revalidated", () => {
-    const all = ensemble();
+    const all = established();
     openSession(all, all.one);
     const again = all.bench.join(1, { last: z("1:1") });
     expect(all.one.closed).toBe(true);
@@ -116,7 +101,7 @@ describe("requests that learners forward", () => {
   });
 
   test("a forwarded request of an unknown session is refused, and so is its revalidation", () => {
-    const all = ensemble();
+    const all = established();
     forward(all.one, OpCode.create, createBody("/a"));
     commitAll(all);
     expect(codeOf(all.bench.committed[0])).toBe(Code.SESSIONEXPIRED);
@@ -125,7 +110,7 @@ describe("requests that learners forward", () => {
   });
 
   test("a malformed or premature forwarded request closes the learner's connection", () => {
-    const { bench, one, two } = ensemble();
+    const { bench, one, two } = established();
     one.say((w) => writePacket(w, PacketType.request, -1 as Zxid, new Uint8Array(15)));
     forward(two, OpCode.createSession, new Uint8Array(3));
     const early = bench.join(9, { until: "promised" });
@@ -141,7 +126,7 @@ describe("requests that learners forward", () => {
 
 describe("sync", () => {
   test("a sync from a learner's client is answered once all earlier proposals are committed", () => {
-    const { bench, one, two } = ensemble();
+    const { bench, one, two } = established();
     forward(one, OpCode.sync, createBody("/"));
     expect(one.takeHeard()).toEqual(["SYNC 0:0"]);
     bench.diskHeld = true;
@@ -160,7 +145,7 @@ describe("sync", () => {
   });
 
   test("a sync from the leader's own client is answered once all earlier proposals are committed", () => {
-    const { bench, one, two } = ensemble();
+    const { bench, one, two } = established();
     bench.diskHeld = true;
     const early = Request.internal(OpCode.sync, 0);
     bench.happen((cx) => bench.leader.submitSync(cx, early));
@@ -174,7 +159,7 @@ describe("sync", () => {
   });
 
   test("a sync from a disconnected learner is dropped", () => {
-    const { bench, one, two } = ensemble();
+    const { bench, one, two } = established();
     bench.diskHeld = true;
     bench.create("/a");
     forward(one, OpCode.sync, createBody("/"));
@@ -189,7 +174,7 @@ describe("sync", () => {
 
 describe("timeouts", () => {
   test("learners are pinged twice per tick after NEWLEADER, with the last proposed zxid", () => {
-    const { bench, one } = ensemble();
+    const { bench, one } = established();
     const late = bench.join(9, { until: "promised" });
     const invited = bench.join(8, { until: "announced" });
     for (const learner of [one, late, invited]) learner.takeHeard();
@@ -204,7 +189,7 @@ describe("timeouts", () => {
 
   // In Java not by requests: a leader that is slow to ask learners ends sessions whose writes it has just committed.
   test("sessions are kept alive by learners' ping replies and by forwarded requests", () => {
-    const all = ensemble();
+    const all = established();
     const { bench, one, two } = all;
     openSession(all, one);
     const pass = (): void => {
@@ -224,7 +209,7 @@ describe("timeouts", () => {
   });
 
   test("a learner that is silent for syncLimit ticks is dropped, and the leader steps down without a quorum", () => {
-    const { bench, one, two } = ensemble();
+    const { bench, one, two } = established();
     for (let i = 0; i < 4; i++) {
       bench.pass(TICK);
       two.say((w) => writePingReply(w, z("1:0"), []));
@@ -269,7 +254,7 @@ describe("timeouts", () => {
   });
 
   test("a follower that does not acknowledge a proposal for syncLimit ticks is dropped, and idle ones are not", () => {
-    const { bench, one, two } = ensemble();
+    const { bench, one, two } = established();
     const chat = (): void => {
       for (const learner of [one, two]) learner.say((w) => writePingReply(w, z("1:0"), []));
     };
@@ -289,7 +274,7 @@ describe("timeouts", () => {
   });
 
   test("a learner whose send queue grows too large is dropped, and resynchronized when it reconnects", () => {
-    const { bench, one, two } = ensemble({ ensemble: { learnerQueueBytes: 1_000_000 } });
+    const { bench, one, two } = established({ ensemble: { learnerQueueBytes: 1_000_000 } });
     one.stalled = true;
     const data = new Uint8Array(100_000);
     for (let i = 1; !one.closed; i++) {
@@ -304,7 +289,7 @@ describe("timeouts", () => {
   });
 
   test("a leader steps down if its disk falls too far behind, and not if the disk keeps up", () => {
-    const { bench, one, two } = ensemble({ ensemble: { learnerQueueBytes: 1_000_000 } });
+    const { bench, one, two } = established({ ensemble: { learnerQueueBytes: 1_000_000 } });
     const data = new Uint8Array(100_000);
     const write = (i: number): void => {
       const request = new Request(undefined, LOCAL_SESSION, i, OpCode.create, bench.now);
@@ -313,27 +298,49 @@ describe("timeouts", () => {
     };
     for (let i = 1; i <= 40; i++) {
       write(i);
-      if (i % 3 === 0) bench.run();
+      // At first the disk catches up now and then. Later it is always one sync behind.
+      bench.diskHeld = i > 18;
+      if (bench.diskHeld && bench.pendingCount > 0) bench.completeDisk();
+      if (bench.diskHeld || i % 9 === 0) bench.run();
     }
     expect(bench.left).toBe(undefined);
-    bench.diskHeld = true;
     for (let i = 41; i <= 60; i++) write(i);
     expect(bench.left).toBe("the leader's own disk is too far behind");
   });
 
   test("a learner receives its own packets and broadcast packets in the order in which they were sent", () => {
-    const { bench, one } = ensemble();
+    const { bench, one } = established();
     const late = bench.join(9, { until: "promised" });
-    late.takeHeard();
+    const invited = bench.join(8, { until: "announced" });
+    for (const learner of [late, invited]) learner.takeHeard();
+    const promise = packet(PacketType.ackEpoch, z("1:0"), new Uint8Array(4));
     bench.happen((cx) => {
       for (const path of ["/a", "/b"]) {
         const request = new Request(undefined, LOCAL_SESSION, 1, OpCode.create, cx.now);
         bench.leader.submitWrite(cx, request, new Reader(createBody(path)));
         if (path === "/a") bench.leader.onReceived(cx, late.conn, packet(PacketType.ack, z("1:0")));
+        else bench.leader.onReceived(cx, invited.conn, promise);
       }
     });
     expect(late.takeHeard()).toEqual(["PROPOSAL 1:1", "UPTODATE -1", "PROPOSAL 1:2"]);
     expect(one.takeHeard()).toEqual(["PROPOSAL 1:1", "PROPOSAL 1:2"]);
+    expect(invited.takeHeard()).toEqual(["DIFF 1:0", "NEWLEADER 1:0", "PROPOSAL 1:1", "PROPOSAL 1:2"]);
+  });
+
+  test("a revalidated session gets the client's new timeout, which is never negative", () => {
+    const { bench, one } = established();
+    for (const timeout of [4000, -5000]) {
+      one.say((w) => writeRevalidate(w, LOCAL_SESSION, timeout));
+      const ticksLeft = Math.floor((bench.state.sessions.earliest() - bench.now) / TICK);
+      expect(ticksLeft).toBe(timeout > 0 ? 4 : 0);
+    }
+  });
+
+  test("with local sessions, an ended session is remembered for two to four times syncLimit", () => {
+    const bench = new LeaderBench({ voters: [3], ensemble: { localSessionsEnabled: true } }).lead().run();
+    bench.state.sessions.ended.add(SESSION);
+    const known = [19, 2].map((ticks) => (bench.pass(ticks * TICK), bench.state.sessions.ended.has(SESSION)));
+    expect(known).toEqual([true, false]);
   });
 });
 
@@ -352,7 +359,7 @@ describe("reconfiguration", () => {
     return request;
   }
   function prepared(...[options]: ConstructorParameters<typeof LeaderBench>): Ensemble {
-    const all = ensemble({ ...SUPER, ...options });
+    const all = established({ ...SUPER, ...options });
     all.bench.tree.fillConfig(new Uint8Array(0), 0 as Zxid, 0);
     all.bench.diskHeld = true;
     return all;

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { packZxid } from "../../../core/base/zxid.ts";
 import { PacketType, writePacket } from "../../../core/protocol/quorum-packets.ts";
-import { LeaderBench, TICK, show, stretch, z } from "./leader-bench.ts";
+import { established, LeaderBench, TICK, show, stretch, z } from "./leader-bench.ts";
 
 /** How a learner without a history joins where there is none to speak of. */
 const EMPTY = ["SNAP 1:0", "tree of 0"];
@@ -138,10 +138,11 @@ describe("discovery", () => {
     ],
   ])("the leader steps down after initLimit ticks if %s", (reason, prepare) => {
     const bench = new LeaderBench().lead();
+    bench.pass(TICK / 4);
     prepare(bench);
     bench.pass(9 * TICK);
     expect(bench.left).toBe(undefined);
-    bench.pass(2 * TICK);
+    bench.pass(TICK + 10);
     expect(bench.left).toBe(reason);
   });
 
@@ -207,27 +208,20 @@ describe("becoming established", () => {
     ]);
   });
 
-  test("the new epoch exceeds the epoch in the config's version, even if the data was wiped", () => {
-    const bench = new LeaderBench({ config: { reconfigEnabled: true } });
-    bench.view.current = bench.view.lastSeen = bench.view.current.withVersion(z("3:2"));
-    bench.lead().join(1, { until: "promised" });
-    expect(bench.journal[0]).toBe("promised 4");
+  test.each([
+    [true, "current", 4],
+    [false, "lastSeen", 1],
+  ])("only with reconfig on (%s) does the new epoch exceed a config's version", (reconfigEnabled, which, epoch) => {
+    const bench = new LeaderBench({ voters: [3], config: { reconfigEnabled } });
+    const config = bench.view.current.withVersion(z("3:2"));
+    Object.assign(bench.view, { lastSeen: config, [which]: config });
+    const { journal } = bench.lead().run();
+    expect(journal).toEqual([`promised ${epoch}`, `adopted ${epoch}`, `established ${epoch} with 0:0`, "serves"]);
   });
 
-  test("late and lagging learners are synchronized while the leader serves", () => {
-    const bench = new LeaderBench({ history: HISTORY }).lead();
-    bench.join(1, { last: z("1:3") });
-    const late = bench.join(2, { last: z("1:1"), current: 0 });
-    expect(late.takeHeard()).toEqual([
-      "LEADERINFO 2:0",
-      "DIFF 1:3",
-      "PROPOSAL 1:2",
-      "COMMIT 1:2",
-      "PROPOSAL 1:3",
-      "COMMIT 1:3",
-      "NEWLEADER 2:0",
-      "UPTODATE -1",
-    ]);
+  test("testingonly.initialZxid applies to the first epoch only", () => {
+    const bench = new LeaderBench({ voters: [3], epoch: 1, ensemble: { initialCounter: 7 } }).lead().run();
+    expect(show(bench.create("/a").zxid)).toBe("2:1");
   });
 
   test("sessions get a full timeout when the leader is established", () => {
@@ -240,16 +234,6 @@ describe("becoming established", () => {
 });
 
 describe("an established leader", () => {
-  function established(...options: ConstructorParameters<typeof LeaderBench>) {
-    const bench = new LeaderBench(...options).lead();
-    const one = bench.join(1);
-    const two = bench.join(2);
-    one.takeHeard();
-    two.takeHeard();
-    bench.journal.length = 0;
-    return { bench, one, two };
-  }
-
   test("ZOOKEEPER-1319: a follower that connects before the first txn is sent that txn", () => {
     const bench = new LeaderBench({ history: HISTORY }).lead();
     bench.join(1, { last: z("1:3") });

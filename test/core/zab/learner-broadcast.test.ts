@@ -138,7 +138,7 @@ test("learner: reading pauses while the log's backlog is large, and the leader d
   const bench = serving(new LearnerBench({ config: { limits: { learnerBacklogBytes: 33_000 } } }), history, 1);
   for (let i = 0; i < 34; i++) {
     expect(bench.paused).toBe(i > 31);
-    bench.say(proposal(history.bulk(new Uint8Array(1000))));
+    bench.say(proposal(history.create(`/${i}`, "x".repeat(950))));
   }
   bench.ask((cx, learner) => learner.onDeadline(cx));
   expect(bench.paused).toBe(true);
@@ -370,6 +370,17 @@ test("learner: an observer without a log writes a snapshot before it starts logg
   bench.restart(true);
   expect(bench.lastZxid).toBe("0x100000003");
 });
+
+test.each([true, false])(
+  "learner: with syncEnabled off, only an observer (%s) keeps no uncommitted txn",
+  (observer) => {
+    const bench = new LearnerBench({ observer, ensemble: { observerLogs: false } });
+    bench.makeStranger();
+    inDiff(bench, 1).say(proposal(new History(1).create("/a")));
+    bench.cut();
+    expect(bench.unapplied).toHaveLength(observer ? 0 : 1);
+  },
+);
 
 test("learner: an observer that may become a voter starts logging before the leader can count it", () => {
   const config = { reconfigEnabled: true };

@@ -8,6 +8,7 @@ import { NO_BUGS } from "../../../core/mutants.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { PacketType, readLearnerInfo, writeLeaderInfo, writeSnapEnd } from "../../../core/protocol/quorum-packets.ts";
 import { Continuity } from "../../../core/zab/learner/continuity.ts";
+import { LeaderLink, Pause } from "../../../core/zab/learner/leader-link.ts";
 import { configFrom } from "../election/members.ts";
 import { failSyncs } from "./failing-file.ts";
 import { show, TICK, z } from "./leader-bench.ts";
@@ -53,6 +54,12 @@ const snapOf = (history: History, zxid = history.last): Uint8Array[] => [
   history.snap().subarray(packet(PacketType.snap, zxid).length),
 ];
 const snapEnd = (zxid: Zxid, history?: History) => bytesOf((w) => writeSnapEnd(w, zxid, history?.tree.treeDigest));
+const writer = (id: number) => (bench: LearnerBench) =>
+  (bench.lineage.spans = [{ from: z("1:0"), after: z("0:0"), id }]);
+const [same, other] = [writer(9), writer(8)];
+const oldFile = (bench: LearnerBench) => bench.write("log/version-2/damaged-1-log.1", new Uint8Array(1));
+const LOSS = encodeUtf8("span 100000000 0 9\nspan 3ea00000000 100000002 5\n");
+const DROPPED = encodeUtf8("span 100000000 0 9\nspan 200000000 100000001 5\n");
 const damage = (bench: LearnerBench) => Object.assign(bench.repair, { damage: "damaged" });
 const giveUp = (bench: LearnerBench) => Object.assign(bench.lineage, { isOther: true });
 const acceptLoss = (bench: LearnerBench) => Object.assign(bench.repair, { proxyVote: {} });
@@ -103,17 +110,13 @@ test("diverged history: a gap is checked by the digest after it, even if earlier
 
 test.each<[string, Change, string | undefined, Uint8Array?]>([
   ["is damaged", damage, "the leader sent DIFF, which cannot come while choosing"],
-  [
-    "has another ensemble's data",
-    (bench) => (bench.refusesLeaderOf = (origin?: object) => origin !== undefined && "spanIds" in origin),
-    "the leader has another ensemble's data",
-    LINEAGE,
-  ],
+  ["has another ensemble's data", () => {}, "the leader has another ensemble's data", LINEAGE],
+  ["has a txn that the leader has dropped", same, undefined, DROPPED],
   ["has accepted its loss", acceptLoss, undefined],
-  ["has no txns of the leader's span", () => {}, undefined, LINEAGE],
+  ["has no txns of the leader's span", () => {}, undefined, LOSS],
   ["has a txn that its log lacks", (bench) => (bench.tree.lastProcessedZxid = z("1:3")), undefined],
 ])("learner: it leaves its leader, or requests a snapshot, at a DIFF if it %s", (_, change, left, lineage) => {
-  const bench = askedByOurs(after(1));
+  const bench = Object.assign(askedByOurs(after(1)), { refusesLeaderOf: () => true });
   change(bench);
   bench.say(packet(PacketType.diff, MINE.last, lineage), newLeader(2));
   expect([bench.left, bench.dialled.length]).toEqual([left, left ? 1 : 2]);
@@ -172,10 +175,13 @@ test("learner: each of its leader's addresses gets a share of connectToLearnerMa
     expect([learner.onConnected(cx, first), learner.onReceived(cx, first, leader.sync())]).toEqual([false, false]);
   });
   bench.cut("refused");
-  expect(bench.dialled).toEqual(["a:1", "b:1", "c:1"]);
+  bench.connected();
+  for (const cause of ["peer", "refused"] as const) bench.cut(cause);
+  expect([bench.dialled, bench.left]).toEqual([["a:1", "b:1", "c:1", "d:1"], undefined]);
 });
 
 test.each<[string, Uint8Array[], string | undefined]>([
+  ["SNAP without a lineage, and so without SNAPEND", [MINE.snap(), newLeader(2)], undefined],
   ["ping before the sync", [leader.ping(z("0:0"))], undefined],
   [
     "handover during the sync",
@@ -188,6 +194,23 @@ test.each<[string, Uint8Array[], string | undefined]>([
   const bench = askedByOurs(new LearnerBench());
   bench.say(...packets);
   expect(bench.left?.slice(0, left?.length)).toBe(left);
+});
+
+test("learner: reading resumes when no reason for a pause is left, and only an open connection is used", () => {
+  const calls: string[] = [];
+  const fixed: Record<string, unknown> = { now: 0, facts: NO_FACTS };
+  const cx = new Proxy({}, { get: (_, name: string) => fixed[name] ?? (() => calls.push(name)) }) as never;
+  const link = new LeaderLink({ addresses: () => ["a:1" as never], retryDelay: 1, connectWithin: 99, dataMax: 99 });
+  const { backlog, installing } = Pause;
+  for (const _ of ["closed", "open"]) {
+    for (const reason of [backlog, installing]) link.pause(cx, reason);
+    link.resume(cx, backlog);
+    link.ack(z("1:1"));
+    link.flush(cx);
+    for (const reason of [installing, backlog]) link.resume(cx, reason);
+    link.start(cx);
+  }
+  expect(calls.join(" ")).toBe("connect pause send resume close connect");
 });
 
 test("learner: it asks its own leader, and not Apache's, to hand over, and passes on the answer", () => {
@@ -205,16 +228,22 @@ test("learner: it asks its own leader, and not Apache's, to hand over, and passe
   expect(bench.left).toBe("2 leads next");
 });
 
-test("learner sync: the progress of a snapshot is reported to the leader, at most once in a tick", () => {
-  const bench = askedByOurs(new LearnerBench());
+test.each([1, 0])("learner sync: only our leader gets the progress of a snapshot, once in a tick (%d)", (pings) => {
+  const bench = pings ? askedByOurs(new LearnerBench()) : asked(new LearnerBench(), 2);
   const [announcement, tree] = snapOf(new History(1).fill(9));
   bench.say(announcement!);
-  const reports = [0, TICK, 0, TICK, TICK].map((wait, i) => {
+  const reports = [0, TICK, TICK, 0, 0].map((wait, i) => {
     bench.advance(wait);
-    bench.say(tree!.subarray(200 * i, 200 * Math.min(i + 1, 3)));
+    bench.say(tree!.subarray(...[0, 200, 400, 400, 600, 800].slice(i, i + 2)));
     return bench.heard().filter(({ type }) => type === "PING").length;
   });
-  expect(reports).toEqual([0, 1, 0, 1, 0]);
+  expect(reports).toEqual([0, pings, 0, pings, 0]);
+  bench.say(tree!.subarray(800), ...(pings ? [snapEnd(z("1:9"))] : []), newLeader(2));
+  bench.run();
+  bench.heard();
+  bench.advance(TICK);
+  bench.say(leader.upToDate());
+  expect(bench.heardLines()).toEqual(["ACK 0x200000000"]);
 });
 
 test.each([
@@ -235,12 +264,7 @@ test.each([
 
 /** The files that were put in place since the trace was emptied, in order. */
 const written = (bench: LearnerBench): string =>
-  bench.trace.flatMap((line) => /^rename \S+\/(lineage|snapshot)\S*tmp /.exec(line)?.[1] ?? []).join();
-const writer = (id: number) => (bench: LearnerBench) =>
-  (bench.lineage.spans = [{ from: z("1:0"), after: z("0:0"), id }]);
-const [same, other] = [writer(9), writer(8)];
-const oldFile = (bench: LearnerBench) => bench.write("log/version-2/damaged-1-log.1", new Uint8Array(1));
-const LOSS = encodeUtf8("span 100000000 0 9\nspan 3ea00000000 100000002 5\n");
+  bench.trace.flatMap((line) => /^rename \S+\/(lineage|snapshot|current)\S*tmp /.exec(line)?.[1] ?? []).join();
 const NEXT = MINE.forkAt(MINE.last).fill(1);
 
 /** It has received `NEXT` in a SNAP with `lineage`, and has not written it yet. */
@@ -256,6 +280,7 @@ test.each<[string, Change[], string, string, Uint8Array?]>([
   ["its own history", [same], "lineage,snapshot", ""],
   ["a history without a lineage", [], "snapshot,lineage", ""],
   ["another history", [other], "snapshot,lineage", "set-aside", LOSS],
+  ["a history that is given up", [giveUp], "snapshot,lineage", "set-aside", LOSS],
   ["its own damaged history", [same, damage, oldFile], "lineage,snapshot", "damaged"],
   ["a damaged history without a lineage", [damage], "snapshot,lineage", "truncated"],
   ["its own history, after a loss", [same, oldFile], "lineage,snapshot", "damaged", LOSS],
@@ -290,6 +315,24 @@ test.each<[string, Change[], Zxid]>([
   bench.cut();
   bench.run();
   expect([bench.left, bench.tree.lastProcessedZxid]).toEqual([expect.stringContaining("is gone"), last]);
+});
+
+test("SNAP: a server that stops at any step of a repair neither installs the tree nor ends the repair afterwards", () => {
+  for (let steps = 0; ; steps++) {
+    const bench = receiving([same, damage]);
+    bench.say(newLeader(2));
+    for (let i = 0; i < steps; i++) bench.step();
+    if (bench.repair.isFinishing) break;
+    const before = bench.lastZxid;
+    bench.event((cx) => bench.leave(cx, "stopped"));
+    bench.settle(bench.disk);
+    expect([bench.lastZxid, bench.repair.isNeeded]).toEqual([before, true]);
+  }
+});
+
+test("SNAP: a large tree is not freed if its files are damaged, since they could not be read again", () => {
+  const bench = receiving([damage], LINEAGE, after(1, { config: { limits: { staleTreeKeptBytes: 1 } } }));
+  expect(bench.tree.nodeCount).toBe(MINE.tree.nodeCount);
 });
 
 test("SNAP: nothing is written until the configuration files are up to date", () => {

@@ -340,6 +340,9 @@ test("learner sync: after a TRUNC to a zxid older than its files, the learner as
   bench.run();
   expect(bench.heardLines()).toEqual(["ACK 0x200000000"]);
   expectTree(bench, shorter);
+  bench.cut();
+  asked(bench, 2).say(diff(shorter.last));
+  expect(bench.left).toBeUndefined();
 });
 
 test("learner sync: a learner that requested a snapshot refuses any other kind of sync", () => {
@@ -348,8 +351,12 @@ test("learner sync: a learner that requested a snapshot refuses any other kind o
   bench.run();
   bench.cut();
   bench.settleRole();
-  asked(bench, 2);
-  bench.say(trunc(packZxid(1, 1)));
+  // The first leader is lost before the TRUNC is refused.
+  asked(bench, 2).say(trunc(packZxid(1, 1)));
+  bench.cut();
+  bench.run();
+  expect(bench.left).toContain("is gone");
+  asked(bench, 2).say(trunc(packZxid(1, 1)));
   bench.run();
   bench.connected();
   bench.say(leaderInfo(2), diff(packZxid(2, 0)));

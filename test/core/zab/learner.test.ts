@@ -123,6 +123,7 @@ test("learner: a connection that closes before the leader sends anything counts 
   bench.begin();
   bench.connected();
   bench.heard();
+  bench.advance(50);
   bench.cut("peer");
   expect(bench.left).toBeUndefined();
   expect(bench.learner.deadline() - bench.now).toBe(100);

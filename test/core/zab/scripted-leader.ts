@@ -114,16 +114,6 @@ export class History {
     return logged;
   }
 
-  /** A large one, and only its bytes: nothing here is to apply it. */
-  bulk(data: Uint8Array): Logged {
-    const zxid = packZxid(epochOf(this.#zxid), counterOf(this.#zxid) + 1);
-    this.#zxid = zxid;
-    const txn = { type: OpCode.setData, path: "/bulk", data, version: 1 } as const;
-    const header = { clientId: 5n as SessionId, cxid: 1, zxid, time: 1000, type: txn.type };
-    const w = new Writer(data.length + 200);
-    writeTxnEntry(w, { header, txn, digest: undefined });
-    return { zxid, payload: w.bytes.subarray(0, w.length) };
-  }
   create(path: string, data = "x", session = 5n, cxid = 1, ephemeral = false): Logged {
     const acl = OPEN_ACL_UNSAFE;
     const parent = this.tree.find(path.slice(0, path.lastIndexOf("/")));
