@@ -24,12 +24,6 @@ function lookingServer(options: HarnessOptions = {}): Harness {
   return server;
 }
 
-/** Servers 3 and 4 report that they follow `leader`, which reports that it leads. */
-function answers(server: Harness, leader: number, said: object = {}): void {
-  for (const id of [3, 4]) server.say(id, { state: following, leader, ...said });
-  server.say(leader, { state: leading, leader, ...said });
-}
-
 /** The votes that server 2 gets in the next `ms`, each with its time, rounded up to 10 ms. */
 function votesWithin(server: Harness, ms: number): [number, number][] {
   return Array.from({ length: ms / 10 }, (_, i) => {
@@ -482,7 +476,7 @@ test("a server rejoins the leader it left only on a quorum's word, in a later ep
     return server;
   };
   const [others, later] = [left(), left()];
-  answers(others, 5, { round: 4, peerEpoch: 2 });
+  for (const id of [3, 4]) others.say(id, { ...said, state: following });
   others.pass(0);
   expect(others.elected).toHaveLength(2);
   for (const news of [{ peerEpoch: 3 }, { round: 5 }, { leader: 4 }]) {

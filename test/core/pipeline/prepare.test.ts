@@ -320,6 +320,7 @@ test.each<[string, Write, keyof typeof Code, SessionId?]>([
   ],
   ["a setACL without a path", settingAcl({ path: null }), "BADARGUMENTS"],
   ["a setACL of the present version", settingAcl({ version: 0 }), "OK"],
+  ["a TTL create in a multi", multi({ type: OpCode.createTTL, request: { ...NODE, flags: 5, ttl: 9 } }), "OK"],
   ["a check without a path", multi(checking(null)), "MARSHALLINGERROR"],
   ["a local session's persistent node", creating(), "OK", UNKNOWN],
   ["a local session's sequential ephemeral", creating({ flags: 3 }), "SESSIONEXPIRED", UNKNOWN],
@@ -377,4 +378,38 @@ test.each([true, false])("prepare: txns have digests, and closeSession its paths
   expect([created.failedPath, refused.failedPath]).toEqual([undefined, "/e"]);
   applyAll();
   if (isOn) expect(closed.digest).toBe(state.tree.treeDigest.to53());
+});
+
+test("prepare: a request sees every pending change, while earlier ones are applied and others are rolled back", () => {
+  for (const session of [SESSION, UNKNOWN]) openSession(LEARNER, session);
+  create("/mine", 1);
+  create("/theirs", 1, LEARNER, UNKNOWN);
+  applyAll();
+  const write = (version: number): Request =>
+    from(LEARNER, OpCode.setData, (w) => writeSetDataRequest(w, { ...NODE, path: "/", version }), UNKNOWN);
+  write(0);
+  write(1);
+  from(LEARNER, ...multi(SET_DATA, { ...NEW_NODE, request: { ...NODE, flags: 1 } }, checking("/none")));
+  const closed = from(LEARNER, OpCode.closeSession, () => {});
+  on((cx) => apply.apply(cx, outstanding.shift()!));
+  const later = [write(2), create("/theirs", 0, LEARNER, UNKNOWN), create("/mine", 0, LEARNER, UNKNOWN)];
+  expect(later.map(errorOf)).toEqual([Code.OK, Code.NODEEXISTS, Code.OK]);
+  expect(closed.txn).toMatchObject({ paths: ["/mine"] });
+  applyAll();
+  expect(later[2]!.digest).toBe(state.tree.treeDigest.to53());
+});
+
+test.each([true, false])("prepare: a hard quota refuses a write only with enforceQuota (%s)", (enforceQuota) => {
+  begin({ enforceQuota });
+  openSession(LEARNER);
+  const limits = {
+    path: "/zookeeper/quota/a/zookeeper_limits",
+    data: encodeUtf8("count=-1,bytes=-1=;countHardLimit=1"),
+  };
+  for (const node of [{}, { path: "/zookeeper/quota/a" }, limits, { path: "/zookeeper/quota/a/zookeeper_stats" }])
+    from(LEARNER, ...creating(node));
+  applyAll();
+  expect(errorOf(create("/a/b"))).toBe(enforceQuota ? Code.QUOTAEXCEEDED : Code.OK);
+  const counter = `a_quota_exceeded_${enforceQuota ? "error" : "warning"}_per_namespace`;
+  expect(state.stats.counters.get(counter)).toBe(1);
 });

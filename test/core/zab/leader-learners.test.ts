@@ -215,8 +215,8 @@ test.each<[string, Partial<JoinOptions>, boolean]>([
 const LOG = "log/version-2/log.100000001";
 
 /** It serves with two txns in memory, and reads and sends the others in small pieces. */
-function lagging(history = TEN, catchUpQueueBytes = Infinity): LeaderBench {
-  const limits = { committedTxns: 2, logChunkBytes: 200, catchUpQueueBytes, catchUpBytesPerEvent: 200 };
+function lagging(history = TEN, more = {}): LeaderBench {
+  const limits = { committedTxns: 2, logChunkBytes: 200, catchUpBytesPerEvent: 200, ...more };
   return new LeaderBench({ history, voters: [3], config: { limits } }).lead().run();
 }
 
@@ -226,6 +226,7 @@ test.each<[string, string, string, string, Zxid[]?]>([
   ["ends early", "1:2", "DIFF 1:10", "COMMIT 1:5"],
   ["ends early, and then fails", "1:2", "DIFF 1:10", "COMMIT 1:5"],
   ["ends early, and then grows", "1:2", "DIFF 1:10", "NEWLEADER 2:0"],
+  ["is not needed", "1:9", "DIFF 1:10", "NEWLEADER 2:0"],
   ["is not needed", "2:0", "DIFF 2:0", "NEWLEADER 2:0"],
 ])("catch-up: if the log on disk %s, a learner at %s gets %s up to %s", (how, last, first, end, history) => {
   const bench = lagging(history);
@@ -241,8 +242,8 @@ test.each<[string, string, string, string, Zxid[]?]>([
   expect([...bench.state.stats.counters.keys()]).toEqual([`${first.slice(0, 4).toLowerCase()}_count`]);
 });
 
-test.each(["0:0", "1:1"])("catch-up: a learner at %s that does not read gets little, and delays no other", (last) => {
-  const bench = lagging(stretch(1, 1, 60), 1000);
+test.each(["0:0", "1:1", "1:31"])("catch-up: a stalled learner at %s gets little, and delays no other", (last) => {
+  const bench = lagging(stretch(1, 1, 60), { catchUpQueueBytes: 1000, committedTxns: 30 });
   const [reading, stalled] = [bench.accept(1), Object.assign(bench.accept(2), { stalled: true })];
   for (const learner of [stalled, reading]) learner.join({ last: z(last), until: "promised" });
   expect([stalled.unread < 2000, reading.takeHeard().at(-1)]).toEqual([true, "NEWLEADER 2:0"]);

@@ -27,14 +27,15 @@ function ownHistory(server: Server): OwnHistory {
     lineage: { spans, hasServed, isOther },
     state: { tree, bugs: NO_BUGS, config: { digestEnabled: digests } },
     repair: { remains: reached ? { reached: z(reached), oldestNode: oldestNode(treeOf(server)) } : undefined },
-    isOfOtherEnsemble: () => isForeign,
+    isOfOtherEnsemble: ({ id }: { id: number }) => id !== (isForeign ? 2 : 1),
   } as never);
 }
 
 const spansOf = ({ isApache, spans = [FIRST] }: Server) => (isApache ? undefined : spans);
+const originOf = ({ isApache }: Server) => (isApache ? undefined : ({ id: 1 } as never));
 function keptBySnap(own: OwnHistory, leader: Server): string {
   const tree = treeOf(leader);
-  const kept = own.keeping(spansOf(leader), tree.lastProcessedZxid, {} as never)(tree) ?? "nothing";
+  const kept = own.keeping(spansOf(leader), tree.lastProcessedZxid, originOf(leader))(tree) ?? "nothing";
   return typeof kept === "string" ? kept : `after ${show(kept.zxid)}`;
 }
 
@@ -65,7 +66,7 @@ test.each<[string, Server, Server, string, string]>([
   ["finds it empty, but of another ensemble", { ...EMPTY, isForeign: true }, {}, "proven DIFF", "aside"],
   ["finds it with nodes and no txn", { ...EMPTY, nodes: 1, prefix: "/seed" }, {}, "proven DIFF", "aside"],
   ["finds it with txns and no node", { nodes: 0 }, APACHE, "DIFF", "after 1:5"],
-  ["finds it with another ensemble's txns and no node", { nodes: 0, isForeign: true }, APACHE, "DIFF", "aside"],
+  ["finds it with foreign txns and no node", { ...UPGRADED, nodes: 0, isForeign: true }, UPGRADED, "DIFF", "aside"],
 ])("the sync that a learner accepts, and the files that a SNAP keeps, if the leader %s", (_, mine, leader, ...want) => {
   const [own, theirs] = [ownHistory(mine), spansOf(leader)];
   const accepts = (cut?: Zxid): boolean => own.whyNotContinued(theirs, cut) === undefined;
