@@ -113,16 +113,15 @@ export class Links {
   renewSilent(cx: Context): void {
     for (const peer of this.#peers.values()) {
       const { link } = peer;
-      if (link === undefined || peer.id < 0 || !this.#host.view.has(peer.id)) continue;
-      if (cx.now - Math.max(link.since, peer.heardAt, peer.triedAt) >= SILENCE_MAX) this.#dial(cx, peer);
+      if (link === undefined || !this.#host.view.has(peer.id)) continue;
+      if (cx.now - Math.max(peer.heardAt, peer.triedAt) >= SILENCE_MAX) this.#dial(cx, peer);
     }
     this.#updateDeadline();
   }
 
   /** There is no link to `id`, and an attempt since {@link connectAll} has failed at all its addresses. */
   isDown(id: number): boolean {
-    const peer = this.#peers.get(id);
-    return peer !== undefined && peer.link === undefined && peer.down;
+    return this.#peers.get(id)?.down === true;
   }
 
   wasHeard(id: number): boolean {
@@ -250,7 +249,6 @@ export class Links {
 
   #onAttemptFailed(cx: Context, link: Link, cause: CloseCause): void {
     const peer = link.peer!;
-    if (peer.attempt !== link) return;
     peer.attempt = undefined;
     if (link.fallbacks.length > 0) this.#dialNext(cx, peer, link.fallbacks);
     else this.#markDown(cx, peer, cause);
@@ -399,10 +397,9 @@ export class Links {
     return peer;
   }
 
+  /** Called when `peer` has lost its link. */
   #forgetNonMember(peer: RemotePeer): void {
-    if (peer.link === undefined && peer.attempt === undefined && !this.#host.view.has(peer.id)) {
-      this.#peers.delete(peer.id);
-    }
+    if (peer.attempt === undefined && !this.#host.view.has(peer.id)) this.#peers.delete(peer.id);
   }
 
   #refuse(cx: Context, link: Link, reason: string, invalid?: Invalid): undefined {

@@ -42,7 +42,7 @@ export function isFollowedButUnreachable(
   { leader }: Vote,
   heard: Iterable<number>,
 ): boolean {
-  if (leader === host.myId || !links.isDown(leader) || !host.isElectionOverdue(cx)) return false;
+  if (!links.isDown(leader) || !host.isElectionOverdue(cx)) return false;
   return host.currentEpoch() > 0 || hasAnyQuorum(host.view, new Set([host.myId, ...heard]));
 }
 
