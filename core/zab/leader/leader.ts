@@ -262,7 +262,7 @@ export class Leader implements Role, LearnerEvents {
 
   #considerEpoch(cx: Context): void {
     const { epoch } = this.#discovery;
-    if (epoch === undefined || this.#phase !== "discovering") return;
+    if (epoch === undefined) return;
     invariant(epoch >= this.#host.epochs.accepted, "a new epoch is not below the leader's acceptedEpoch");
     this.#phase = "accepting";
     this.#epoch = epoch;
@@ -287,7 +287,6 @@ export class Leader implements Role, LearnerEvents {
   }
 
   #considerPromises(cx: Context): void {
-    if (this.#phase !== "promising") return;
     if (this.#discovery.isTaken) this.#end(`epoch ${this.#epoch} was promised to another leader as well`);
     if (!this.#discovery.isPromised) return;
     const zxid = packZxid(this.#epoch, 1);
@@ -364,7 +363,7 @@ export class Leader implements Role, LearnerEvents {
 
   /** Once a quorum has this leader's history durable, all of it is committed, and broadcast can begin. */
   #considerEstablished(cx: Context): void {
-    if (this.#phase !== "synchronizing" || !this.#adopted || !this.#newLeaderAcks!.complete) return;
+    if (!this.#adopted || !this.#newLeaderAcks!.complete) return;
     const host = this.#host;
     const { state, view, config, ensemble } = host;
     invariant(host.epochs.current === this.#epoch, "a leader is established only after its epoch is durable");

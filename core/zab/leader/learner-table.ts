@@ -41,7 +41,7 @@ export class LearnerTable {
     return this.#byConn.get(conn);
   }
   withId(id: number): LearnerLink | undefined {
-    return this.#links.find((link) => link.id === id && link.state !== "closed" && link.state !== "arriving");
+    return this.#links.find((link) => link.id === id && link.state !== "closed");
   }
 
   add(link: LearnerLink): void {
