@@ -233,6 +233,7 @@ export class Links {
       // An old attempt is replaced: TCP repeats its SYN seconds apart, and would be slow to find a restarted server.
       if (cx.now - attempt.since < CALLBACK_WAIT) return;
       this.#drop(cx, attempt);
+      peer.attempt = undefined;
     }
     const addresses = addressesOf(this.#host.view, peer.id, peer.advertised);
     peer.triedAt = cx.now;

@@ -289,13 +289,16 @@ test("ZOOKEEPER-3756: a peer is dialed back at its configured address first, and
   }
 });
 
-test("election links: a non-member is dialed back once, at the address in its initial message", () => {
+test("election links: a non-member is dialed back once, at any address that it names, and is then forgotten", () => {
   const desk9 = new Harness({ id: 9, config: configOf([9]), down: [4] }).start();
   desk9.connect(4, electionAddressOf(4));
   expect(desk9.dialed()).toEqual(["server4:3888"]);
+  desk9.connect(5, "silent:3888");
+  desk9.pass(CALLBACK_WAIT);
   desk9.connect(5, "0.0.0.0:3888");
   desk9.pass(60_000);
-  expect(desk9.dialed()).toEqual([]);
+  expect(desk9.dialed()).toEqual(["silent:3888"]);
+  for (let i = 0; i < ELECTION_UNKNOWN_MAX; i++) expect(desk9.connect(100 + i).closed).toBe(false);
 });
 
 test("election links: links to removed members, and connections that arrive before the start, are closed", () => {
