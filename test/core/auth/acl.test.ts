@@ -7,7 +7,7 @@ import { CREATOR_ALL_ACL, OPEN_ACL_UNSAFE, Perms, READ_ACL_UNSAFE } from "../../
 import type { Acl, Id, RawAcl } from "../../../core/protocol/data.ts";
 import { secondsOf } from "../../support/seconds-of.ts";
 
-const AUTH = new AuthProviders({ ...DEFAULT_SERVER_CONFIG.auth, extraSchemes: ["x509"] });
+const AUTH = new AuthProviders({ ...DEFAULT_SERVER_CONFIG.auth, extraSchemes: ["x509", "sasl"] });
 const IP: Id = { scheme: "ip", id: "10.0.0.7" };
 const BOB: Id = { scheme: "digest", id: "bob:hash" };
 
@@ -27,6 +27,7 @@ test("ACL: a world entry grants its permissions to every client, and no others",
   expect(may(READ_ACL_UNSAFE, Perms.WRITE)).toBe(false);
   expect(may(READ_ACL_UNSAFE, Perms.READ, NO_IDS)).toBe(true);
   expect(may([entry(Perms.ALL, "digest", "anyone")], Perms.READ, NO_IDS)).toBe(false);
+  expect(may([entry(Perms.ALL, "world", "bob")], Perms.READ, NO_IDS)).toBe(false);
 });
 
 test("ACL: a check for several permissions passes if any one is granted", () => {
@@ -75,6 +76,9 @@ test.each<[string, RawAcl[] | null]>([
   ["of scheme super", [entry(31, "super", "")]],
   ["with a digest that is none", [entry(31, "digest", "a")]],
   ["with auth and no authenticated user", [...CREATOR_ALL_ACL]],
+  ["with anyone as a digest", [entry(31, "digest", "anyone")]],
+  ["with a null scheme behind a good entry", [entry(31, "world", "anyone"), { perms: 1, scheme: null, id: "x" }]],
+  ["with a bad entry that reads like a good one", [entry(1, "digest", "a id b:c"), entry(1, "digest id a", "b:c")]],
   ["with a bad entry behind a good one", [entry(31, "world", "anyone"), entry(31, "ip", "x")]],
 ])("ACL: a list that is %s is invalid", (_what, acl) => {
   expect(fixup(acl)).toBe(Code.INVALIDACL);
@@ -84,6 +88,8 @@ test("ACL: a null id is a marshalling error, except in the auth scheme, which ig
   for (const scheme of ["world", "digest", "ip", "x509"]) {
     expect(fixup([{ perms: 1, scheme, id: null }]), scheme).toBe(Code.MARSHALLINGERROR);
   }
+  const afterWordNull = ["null", null].map((id) => ({ perms: 1, scheme: "sasl", id }));
+  expect(fixup(afterWordNull)).toBe(Code.MARSHALLINGERROR);
   expect(fixup([{ perms: 1, scheme: "auth", id: null }], [BOB])).toEqual([entry(1, "digest", "bob:hash")]);
 });
 
@@ -154,4 +160,10 @@ test("ACL: a long list is not compared with each of a connection's many digest i
   const matches = vi.spyOn(providers, "matches");
   const allowed = [Perms.READ, Perms.WRITE, Perms.ADMIN].map((perm) => checkAcl(providers, acl, perm, ids, false));
   expect([allowed, matches.mock.calls.length]).toEqual([[true, true, false], 1]);
+});
+
+test.each([1, 100])("ACL: with the digest scheme disabled, a list of %i digest entries grants nothing", (length) => {
+  const providers = new AuthProviders({ ...DEFAULT_SERVER_CONFIG.auth, digestEnabled: false });
+  const acl = Array.from({ length }, () => ({ perms: Perms.ALL, ...BOB }));
+  expect(checkAcl(providers, acl, Perms.READ, [BOB], false)).toBe(false);
 });

@@ -7,6 +7,8 @@ test.each([
   ["1.2.840.113549.1.9.1=#160161,CN=x"],
   ["OID.2.5.4.3=x"],
   ['O="a, b; c",CN=x'],
+  ['CN= "a \\"b\\"" '],
+  ["CN=#168103616263"],
   ["CN="],
   [""],
 ])("%s is a valid distinguished name", (text) => {
@@ -24,6 +26,12 @@ test.each([
   ["CN=#16016"],
   ["CN=a\\"],
   ["CN=a<b"],
+  ["OU"],
+  ['CN="a"xO=b'],
+  ["CN=#"],
+  ["CN=#160261"],
+  ["CN=#160161xO=b"],
+  ["CN=a+b"],
 ])("%s is not a valid distinguished name", (text) => {
   expect(canonicalName(text)).toBeUndefined();
 });
@@ -38,5 +46,6 @@ test("name comparison ignores blanks around separators and keyword case, but not
 
 test("an escaped trailing blank is part of an attribute value", () => {
   expect(canonicalName("CN=a\\ ,O=b")).not.toBe(canonicalName("CN=a,O=b"));
+  expect(canonicalName("CN=a\\ ,O=b")).not.toBe(canonicalName("CN=a\\,O=b"));
   expect(canonicalName("CN=a\\\\ ,O=b")).toBe(canonicalName("CN=a\\\\,O=b"));
 });

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Address } from "../../../core/actor.ts";
-import { hostAddress, inRange, parseIp, parseIpRange } from "../../../core/auth/ip-addresses.ts";
+import { hostAddress, inRange, isLoopback, parseIp, parseIpRange } from "../../../core/auth/ip-addresses.ts";
 
 function bytes(text: string): number[] | undefined {
   const parsed = parseIp(text);
@@ -80,10 +80,17 @@ test.each([
   ["[2001:db8::ff00:42:8329]:1", "2001:db8:0:0:0:ff00:42:8329"],
   ["[::ffff:10.1.2.3]:1", "10.1.2.3"],
   ["[fe80::1%eth0]:1", "fe80:0:0:0:0:0:0:1%eth0"],
+  ["[::ffff:1]:1", "0:0:0:0:0:0:ffff:1"],
+  ["[no:address]:1", "no:address"],
   ["client-a:5", "client-a"],
   ["client-a", "client-a"],
   ["::1", "0:0:0:0:0:0:0:1"],
   ["[::1", "0:0:0:0:0:0:0:1"],
 ])("the host of %s is formatted as %s, as in Java", (remote, host) => {
   expect(hostAddress(remote as Address)).toBe(host);
+});
+
+test("a peer is on the loopback interface if it has such an address in either family", () => {
+  const peers = ["127.0.0.2:1", "[::1]:1", "10.127.0.1:1", "[::10]:1"] as Address[];
+  expect(peers.filter(isLoopback)).toEqual(["127.0.0.2:1", "[::1]:1"]);
 });

@@ -97,8 +97,9 @@ test.each([
   expect(providers().isValidId("digest", id)).toBe(valid);
 });
 
-test("an ACL id is invalid if its auth scheme is not configured", () => {
-  const auth = providers({ extraSchemes: [] });
+test("an auth scheme that is not configured has no valid ACL ids, and authenticates no client", () => {
+  const auth = providers({ extraSchemes: [], x509SuperUser: "CN=alice" });
+  expect(auth.authenticate("ensemble", null, HERE, []).kind).toBe("failed");
   expect(auth.isValidId("x509", "CN=alice")).toBe(false);
   expect(auth.isValidId("ip", "10.0.0.0/8")).toBe(true);
   expect(auth.x509Ids("CN=alice")).toEqual([]);
@@ -120,6 +121,10 @@ test("an x509 entry matches the same name, and the super user matches every entr
   expect(auth.matches("x509", "CN=alice,O=x", "CN=alice, O=x")).toBe(true);
   expect(auth.matches("x509", "CN=alice,O=x", "CN=alice,O=y")).toBe(false);
   expect(auth.matches("x509", "CN=root", "CN=alice,O=x")).toBe(true);
+  // Node prints some attributes with keywords that Java does not know.
+  expect(auth.matches("x509", "title=a", "title=a")).toBe(true);
+  expect(auth.matches("x509", "title=a", "title=b")).toBe(false);
+  expect(auth.x509Ids("CN=alice")).toEqual([{ scheme: "x509", id: "CN=alice" }]);
   expect(auth.x509Ids("CN=root")).toEqual([
     { scheme: "x509", id: "CN=root" },
     { scheme: "super", id: "CN=root" },
@@ -137,6 +142,7 @@ test("ensemble authentication rejects another ensemble's name and accepts a clie
   expect(auth.authenticate("ensemble", encodeUtf8("uno"), HERE, [])).toEqual({ kind: "ok", add: [] });
   expect(auth.authenticate("ensemble", encodeUtf8("two"), HERE, [])).toEqual({ kind: "misdirected" });
   expect(auth.authenticate("ensemble", encodeUtf8(""), HERE, []).kind).toBe("ok");
+  expect(auth.authenticate("ensemble", null, HERE, []).kind).toBe("ok");
   expect(providers().authenticate("ensemble", encodeUtf8("two"), HERE, []).kind).toBe("ok");
 });
 
@@ -169,4 +175,14 @@ test("a connection's list of authenticated ids has no duplicates", () => {
   const ids = mergeIds([bob], [{ ...bob }, { scheme: "digest", id: "eve:x" }]);
   expect(ids.map(({ id }) => id)).toEqual(["bob:x", "eve:x"]);
   expect(mergeIds(ids, [bob])).toBe(ids);
+  expect(mergeIds([bob], [{ ...bob, scheme: "sasl" }])).toHaveLength(2);
+});
+
+test("a sasl entry names a user or a Kerberos principal, and matches that user and the super user", () => {
+  const auth = providers({ extraSchemes: ["sasl"], anySaslUser: "all" });
+  const ids = ["bob", "bob/host@REALM", "bob@A@B", "a/b/c@REALM"];
+  expect(ids.filter((id) => auth.isValidId("sasl", id))).toEqual(["bob", "bob/host@REALM"]);
+  const usersOf = (aclId: string) => ["bob", "eve", "super"].filter((user) => auth.matches("sasl", user, aclId));
+  expect(usersOf("bob")).toEqual(["bob", "super"]);
+  expect(usersOf("all")).toEqual(["bob", "eve", "super"]);
 });
