@@ -40,10 +40,12 @@ test("connection throttle: invalid weights fall back to defaults, and no weight 
   const bucket = throttle({ tokens: 1, weightEnabled: true, ...zero });
   bucket.admit("renew", 0);
   expect(bucket.deficit).toBe(2);
+  expect(admitted(bucket, "local", 0)).toBe(1);
   const local = { globalSessionWeight: 1, localSessionWeight: 5, renewSessionWeight: 1 };
   const raised = throttle({ tokens: 2, weightEnabled: true, ...local });
   raised.admit("renew", 0);
   expect([raised.tokens, raised.deficit]).toEqual([5, 5]);
+  expect(admitted(raised, "local", 0)).toBe(1);
 });
 
 test("connection throttle: an empty bucket raises the drop chance once per freeze time, and a full one lowers it", () => {
@@ -58,6 +60,8 @@ test("connection throttle: an empty bucket raises the drop chance once per freez
   expect(dry.dropChance).toBe(1);
   dry.admit("global", 5000);
   expect(dry.dropChance).toBeCloseTo(0.7);
+  for (let now = 10_000; now < 40_000; now += 5000) dry.admit("global", now);
+  expect(dry.dropChance).toBe(0);
 });
 
 test("connection throttle: with a drop chance of 1, every connection is refused even if there are tokens", () => {
@@ -75,4 +79,16 @@ test("connection throttle: the same random seed drops the same connections", () 
     return Array.from({ length: 2000 }, (_, i) => bucket.admit("global", i));
   };
   expect(run()).toEqual(run());
+});
+
+test("connection throttle: the drop chance stays as it is while the bucket is partly filled", () => {
+  const bucket = throttle({ tokens: 10, fillTime: 100, freezeTime: 10, dropIncrease: 0.1, dropDecrease: 0.1 });
+  admitted(bucket, "global", 0);
+  for (const now of [11, 500]) bucket.admit("global", now);
+  expect(bucket.dropChance).toBe(0.1);
+});
+
+test("connection throttle: with a fill time of 0, the bucket is full again in the next millisecond", () => {
+  const bucket = throttle({ tokens: 5, fillTime: 0, fillCount: 0 });
+  expect([admitted(bucket, "global", 0), admitted(bucket, "global", 1)]).toEqual([5, 5]);
 });

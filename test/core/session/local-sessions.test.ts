@@ -110,6 +110,8 @@ test("local sessions: any ephemeral create, create2 or multi requires a global s
   const plain: MultiOp = { type: OpCode.create, request: createOf(0) };
   const check: MultiOp = { type: OpCode.check, request: { path: "/", version: 0 } };
   expect(makesEphemeral(OpCode.multi, multiBody(plain, check))).toBe(false);
+  const container: MultiOp = { type: OpCode.createContainer, request: createOf(CreateMode.ephemeral) };
+  expect(makesEphemeral(OpCode.multi, multiBody(container))).toBe(false);
   for (const type of [OpCode.create, OpCode.create2] as const) {
     const ephemeral: MultiOp = { type, request: createOf(CreateMode.ephemeralSequential) };
     expect(makesEphemeral(OpCode.multi, multiBody(plain, check, ephemeral, plain))).toBe(true);
@@ -125,4 +127,14 @@ test("local sessions: checking a request for ephemerals does not consume its bod
     expect(makesEphemeral(type, garbage)).toBe(false);
     expect(garbage.failed).toBe(false);
   }
+});
+
+test("local sessions: a closed session cannot be renewed, and closing it again has no effect", () => {
+  const sessions = tracker("learner");
+  const session = sessions.createLocal(4000, 0);
+  const held = sessions.local.get(session)!;
+  sessions.local.remove(session);
+  sessions.local.setClosing(session);
+  sessions.local.remove(session);
+  expect([sessions.renew(held, 4000, 10), sessions.local.earliest()]).toEqual([false, Infinity]);
 });

@@ -37,6 +37,7 @@ test("only a session's own 16-byte password is accepted, and none for session 0"
   const password = sessionPassword(session);
   expect(passwordMatches(session, password)).toBe(true);
   expect(passwordMatches(session, password.subarray(0, 15))).toBe(false);
+  expect(passwordMatches(session, Uint8Array.of(...password, 0))).toBe(false);
   expect(passwordMatches(session, null)).toBe(false);
   for (let i = 0; i < 16; i++) {
     const wrong = password.slice();

@@ -69,9 +69,10 @@ test("session tracker: a learner's ping reply extends its sessions, except unkno
   expect(sessions.get(id(99))).toBeUndefined();
 });
 
-test("session tracker: a negative timeout from a learner expires the session without an error", () => {
+test("session tracker: a negative timeout from a learner expires the session at the next tick", () => {
   const sessions = tracker("leader", [7, 4000]);
   sessions.touchFromLearner(id(7), -5_000_000, 10_000);
+  expect(sessions.earliest()).toBe(12_000);
   expect(sessions.takeExpired(12_000)).toEqual([7n]);
 });
 
@@ -142,7 +143,7 @@ test("session tracker: a session id identifies the server that created it", () =
 });
 
 test("session tracker: a learner lists its known sessions by id, with their timeouts", () => {
-  const sessions = tracker("learner", [9, 4000], [7, 5000], [-1, 6000]);
+  const sessions = tracker("learner", [7, 5000], [9, 4000], [-1, 6000]);
   sessions.create(4000, 0);
   expect([...dumpGlobalSessions(sessions)].join("")).toBe(
     "Global Sessions(3):\n0xffffffffffffffff\t6000ms\n0x7\t5000ms\n0x9\t4000ms\n",
@@ -155,6 +156,7 @@ test("session tracker: a leader remembers a closed session for two cleanup perio
   expect(sessions.ended.has(id(7))).toBe(false);
   sessions.ended.turn();
   sessions.remove(id(8));
+  expect(sessions.ended.has(id(8))).toBe(true);
   sessions.ended.turn();
   expect([sessions.ended.has(id(8)), sessions.ended.has(id(9))]).toEqual([true, false]);
   sessions.ended.turn();

@@ -108,6 +108,8 @@ test("session tracker: a session whose closeSession was lost stays alive with a 
   sessions.reopenClosing(10_000);
   expect([expired, closed, live].map((id) => sessions.isLive(id))).toEqual([true, true, true]);
   expect(sessions.earliest()).toBe(16_000);
+  // The session that was not closing keeps its deadline.
+  expect(sessions.takeExpired(42_000)).toEqual([expired, live]);
 });
 
 test("session tracker: the first server to use a session owns it, and a move transfers ownership", () => {
@@ -123,6 +125,7 @@ test("session tracker: the first server to use a session owns it, and a move tra
   sessions.setClosing(session);
   expect(sessions.checkOwner(session, two)).toBe(Code.SESSIONEXPIRED);
   expect(sessions.setOwner(session, one)).toBe(false);
+  expect(sessions.setOwner(7n as SessionId, one)).toBe(false);
   expect(sessions.checkOwner(7n as SessionId, one)).toBe(Code.UNKNOWNSESSION);
 });
 
