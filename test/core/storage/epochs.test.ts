@@ -4,27 +4,20 @@ import { packZxid } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import type { DiskIo } from "../../../core/storage/disk-runner.ts";
 import { DiskRunner } from "../../../core/storage/disk-runner.ts";
-import { Epochs } from "../../../core/storage/epochs.ts";
+import { Epochs, raiseAcceptedEpoch, replaceLostEpochs } from "../../../core/storage/epochs.ts";
 import type { Survival } from "../../../sim/world/disk/file-image.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import type { EventHost } from "../../support/disk-jobs.ts";
 import { runJob } from "../../support/disk-jobs.ts";
+import { diskOf, filesOf } from "./disks.ts";
 
 const ACCEPTED = "data/version-2/acceptedEpoch";
 const CURRENT = "data/version-2/currentEpoch";
 
 /** `found`: what the files hold; undefined: there is none. */
-function diskWith(accepted?: string, current?: string, temporary?: string): MemoryDisk {
-  const disk = new MemoryDisk();
-  const put = (name: string, text: string | undefined): void => {
-    if (text !== undefined) disk.write(name, new TextEncoder().encode(text));
-  };
-  put(ACCEPTED, accepted);
-  put(CURRENT, current);
-  put(`${CURRENT}.tmp`, temporary);
-  return disk;
-}
+const diskWith = (acceptedEpoch?: string, currentEpoch?: string, temporary?: string) =>
+  diskOf({ acceptedEpoch, currentEpoch, "currentEpoch.tmp": temporary });
 /** Of the server that was started last. */
 let runner: DiskRunner;
 function load(host: EventHost, lastZxid: number) {
@@ -48,9 +41,6 @@ function settled(host: EventHost, lastZxid: number): readonly [accepted: number,
 function failure(disk: MemoryDisk, lastZxid: number): string {
   return (load(disk, lastZxid).result as Error).message;
 }
-function text(disk: MemoryDisk, name: string): string {
-  return new TextDecoder().decode(disk.read(name));
-}
 
 test("epoch files: if both are missing, they are created durably with the epoch of the last txn", () => {
   for (const [lastZxid, epoch] of [
@@ -61,13 +51,14 @@ test("epoch files: if both are missing, they are created durably with the epoch 
     const disk = diskWith();
     expect(settled(disk, lastZxid)).toEqual([epoch, epoch]);
     disk.crash();
-    expect([text(disk, ACCEPTED), text(disk, CURRENT)]).toEqual([`${epoch}`, `${epoch}`]);
+    expect([disk.text(ACCEPTED), disk.text(CURRENT)]).toEqual([`${epoch}`, `${epoch}`]);
   }
 });
 
 test("epoch files: the format is Java's, a decimal number only", () => {
   expect(settled(diskWith("12", "11"), packZxid(11, 4))).toEqual([12, 11]);
   expect(settled(diskWith("12\n", "11\r\nwhatever"), packZxid(11, 4))).toEqual([12, 11]);
+  expect(settled(diskWith("2000000"), packZxid(2_000_000, 4))).toEqual([2_000_000, 2_000_000]);
   expect(settled(diskWith("-1", "-1"), -1)).toEqual([0, 0]);
   const disk = diskWith("12", "11");
   const epochs = start(disk, packZxid(11, 4));
@@ -87,7 +78,7 @@ test("epoch files: a crash between writing the log and the epoch file is repaire
   const disk = diskWith("5", "3");
   expect(settled(disk, packZxid(5, 1))).toEqual([5, 5]);
   disk.crash();
-  expect(text(disk, CURRENT)).toBe("5");
+  expect(disk.text(CURRENT)).toBe("5");
   // A history of an epoch between the two: a leader of epoch 4 was followed, and one of 5 promised to.
   expect(settled(diskWith("5", "3"), packZxid(4, 1))).toEqual([5, 4]);
 });
@@ -111,6 +102,7 @@ test("epoch files: inconsistent files are refused, with advice", () => {
   expect(failure(diskWith("2097150", "4"), packZxid(3, 1))).toMatch(
     /holds 2097150, which is too high for data that ends in epoch 4\. .*every other member.*or 4 if that is larger/,
   );
+  expect(failure(diskWith("2097150"), packZxid(3, 1))).toMatch(/too high for data that ends in epoch 3/);
   expect(failure(diskWith("7".repeat(300), "4"), packZxid(3, 1))).toMatch(/more than 256 bytes/);
   expect(failure(diskWith("6", ""), packZxid(3, 1))).toMatch(
     /currentEpoch is unusable \(it is empty\).*If all other members serve.*both dataDir and dataLogDir/,
@@ -171,12 +163,12 @@ test("epoch files: an epoch is refused while a later one is being written, so th
   });
   disk.settle(runner);
   expect(answers).toEqual(["8 true", "6 false"]);
-  expect([epochs.accepted, text(disk, ACCEPTED)]).toEqual([8, "8"]);
+  expect([epochs.accepted, disk.text(ACCEPTED)]).toEqual([8, "8"]);
 });
 
 test("epoch files: a failed write is reported and changes nothing, and the next one may succeed", () => {
   for (const verb of ["sync", "rename", "syncDirectory"] as const) {
-    const storage = new SimStorage(diskWithFiles("2", "2"));
+    const storage = new SimStorage(filesOf({ acceptedEpoch: "2", currentEpoch: "2" }));
     const epochs = start(storage, packZxid(2, 1));
     storage.fail({ verb, name: "version-2", error: verb === "sync" ? "full" : "io", times: 1 });
     const answers: boolean[] = [];
@@ -194,7 +186,7 @@ test("epoch files: a crash after any disk operation leaves a valid file with eve
   const survivals: readonly Survival[] = ["nothing", "everything", "prefix", "sectors", "mixed"];
   for (const survival of survivals) {
     for (let operations = 1; operations < 14; operations++) {
-      const storage = new SimStorage(diskWithFiles("9", "9"), operations);
+      const storage = new SimStorage(filesOf({ acceptedEpoch: "9", currentEpoch: "9" }), operations);
       const epochs = start(storage, packZxid(9, 1));
       let durable = [9, 9];
       storage.event((cx) => {
@@ -211,10 +203,29 @@ test("epoch files: a crash after any disk operation leaves a valid file with eve
   }
 });
 
-function diskWithFiles(accepted: string, current: string): Map<string, Uint8Array> {
-  const bytes = (number: string): Uint8Array => new TextEncoder().encode(number);
-  return new Map([
-    [ACCEPTED, bytes(accepted)],
-    [CURRENT, bytes(current)],
-  ]);
-}
+test.each([
+  ["0", "0", 0, ["1", "1"]],
+  ["5", "4", 2, ["5", "4"]],
+  ["5", "0", 3, ["5", "3"]],
+])("epoch files: after a repair, %s and %s do not fall behind a txn of epoch %i, or to 0", (a, c, epoch, stored) => {
+  const disk = diskWith(a, c);
+  const epochs = start(disk, 0);
+  runJob(disk, (io) => epochs.resume(io, packZxid(epoch, 1)));
+  expect([disk.text(ACCEPTED), disk.text(CURRENT)]).toEqual(stored);
+});
+
+test.each([
+  ["7", 3, ["10007", "3"]],
+  ["x", 3, ["10003", "3"]],
+  [undefined, 0, ["10000", "1"]],
+])("epoch files: an accepted loss jumps past acceptedEpoch %s and a txn of epoch %i", (accepted, epoch, stored) => {
+  const disk = diskWith(accepted);
+  runJob(disk, (io) => replaceLostEpochs(io, packZxid(epoch, 1)));
+  expect([disk.text(ACCEPTED), disk.text(CURRENT)]).toEqual(stored);
+});
+
+test("epoch files: a standalone restore raises a former member's acceptedEpoch, and never lowers or creates it", () => {
+  const disks = ["3", "x", "7", undefined].map((accepted) => diskWith(accepted));
+  for (const disk of disks) runJob(disk, (io) => raiseAcceptedEpoch(io, 5));
+  expect(disks.map((disk) => disk.text(ACCEPTED))).toEqual(["5", "5", "7", undefined]);
+});

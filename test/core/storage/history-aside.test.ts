@@ -3,10 +3,12 @@ import { packZxid } from "../../../core/base/zxid.ts";
 import { LINEAGE_FILE, REWRITE_NOTE, snapshotFileName, temporaryNameOf } from "../../../core/storage/files.ts";
 import { finishRewrite, replaceKeeping } from "../../../core/storage/history-rewrite.ts";
 import { parseLineage } from "../../../core/storage/lineage-file.ts";
+import { logSetAside } from "../../../core/storage/set-aside.ts";
 import { ascii } from "../../support/bytes.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { configWith } from "../../support/storage-history.ts";
+import { diskOf, filesOf } from "./disks.ts";
 
 const SNAPSHOT = snapshotFileName(packZxid(2, 0), "none");
 const NEXT = "data/version-2/nextIdentity";
@@ -40,4 +42,35 @@ test.each([
   runJob(disk, (io) => finishRewrite(io, configWith()));
   expect(lineageOn(disk)).toEqual(lineage);
   expect([disk.files().has(SNAPSHOT), disk.files().has(REWRITE_NOTE)]).toEqual([true, end !== ""]);
+});
+
+test.each([
+  ["aside", false, "data/set-aside.TIME/version-2/"],
+  ["replaced", true, "data/version-2/truncated-TIME-"],
+] as const)("a SNAP that keeps files (%s, repair: %s) is finished after a kill at any step", (how, isRepair, kept) => {
+  for (let operations = 1, result: unknown = "unfinished"; result === "unfinished"; operations++) {
+    const disk = new SimStorage(filesOf({ [SNAPSHOT]: "same zxid" }, new Map(OLD)));
+    result = runJob(disk, (io) => replaceKeeping(io, configWith(), SNAPSHOT, how, isRepair, IDENTITY), operations);
+    disk.crash(undefined, 1);
+    if (disk.files().has(REWRITE_NOTE)) runJob(disk, (io) => finishRewrite(io, configWith()));
+    else if (result !== undefined) continue;
+    const texts = [...disk.files()].map(([name, bytes]) => [
+      name.replace(/\d{13}/, "TIME"),
+      String(Buffer.from(bytes)),
+    ]);
+    expect(Object.fromEntries(texts)).toEqual({
+      [SNAPSHOT]: "new",
+      [`${kept}snapshot.200000000`]: "same zxid",
+      [`${kept}snapshot.5`]: "old",
+      [LINEAGE_FILE]: expect.stringContaining(how === "aside" ? "ensemble beef" : "ensemble 1 "),
+      [REWRITE_NOTE]: isRepair ? "repair requested" : undefined,
+    });
+  }
+});
+
+test("set aside: the log names the directories that hold files, and no other", () => {
+  const disk = diskOf({ "log/set-aside.9/version-2/log.1": "x" });
+  const description = { ...configWith().description, dataLogDir: "/logs" };
+  expect([8, 9].map((time) => runJob(disk, (io) => logSetAside(io, description, time)))).toEqual([false, true]);
+  expect(disk.said).toEqual([expect.stringMatching(/has the steps \/logs\/set-aside.9$/)]);
 });

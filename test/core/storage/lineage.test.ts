@@ -52,6 +52,7 @@ test("the record of past epochs and their leaders keeps the newest 32, and fits 
 
 test("a record of past epochs and their leaders that is out of order is treated as absent", () => {
   expect(parseSpans(formatSpans(mine.toReversed()))).toEqual([]);
+  expect(parseSpans("span 5 6 1\n")).toEqual([]);
 });
 
 test.each([
@@ -65,4 +66,28 @@ test.each([
 ] as const)("initialZxid: the lineage tells if txns precede the first log for %s", (_, counter, end, first, isGap) => {
   const spans = lineage([[0, 0], 1, 11], [[...end], 2, 22]);
   expect(hasTxnsBetween(spans, z(0, 0), z(first[0], first[1]), counter)).toBe(isGap);
+});
+
+test.each([
+  ["the next txn of an epoch", mine, z(2, 4), z(2, 5), 0, false],
+  ["a standalone run, which may skip zxids", withSpan(mine, z(2, 3), z(2, 4), 77), z(2, 3), z(2, 6), 0, false],
+  ["a later epoch that begins at initialZxid", mine, z(1, 50), z(2, 101), 100, false],
+  ["a later epoch that begins at 1 despite initialZxid", mine, z(1, 50), z(2, 1), 100, false],
+  ["a later epoch at initialZxid, without the first", mine, z(0, 0), z(2, 101), 100, true],
+  ["a first epoch that lost its end", lineage([[1, 100], 2, 22]), z(1, 99), z(2, 1), 100, true],
+  ["an unrecorded epoch without txns", lineage([[2, 0], 3, 33]), z(1, 5), z(3, 1), 0, false],
+  ["an epoch that no leader recorded", mine, z(2, 5), z(3, 7), 0, false],
+])("the lineage tells if txns are missing before %s", (_, spans, last, next, initialCounter, isGap) => {
+  expect(hasTxnsBetween(spans, last, next, initialCounter)).toBe(isGap);
+});
+
+test("an epoch without txns was dropped by no leader, and a standalone run goes on without the ensemble", () => {
+  expect(relate([], lineage([[1, 50], 3, 33]), z(2, 0))).toBe("unknown");
+  expect(relate([], mine, z(2, 30))).toBe("unknown");
+  expect(relate(mine, withSpan(mine, z(2, 20), z(3, 5), 77), z(2, 30))).toBe("other");
+});
+
+test("a second run that begins at the same zxid replaces the span of the first", () => {
+  const once = withSpan(mine, z(2, 30), z(2, 31), 77);
+  expect(withSpan(once, z(2, 30), z(2, 31), 88).map(({ id }) => id)).toEqual([11, 22, 88]);
 });

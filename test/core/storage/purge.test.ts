@@ -1,6 +1,8 @@
 import { expect, test } from "vitest";
-import { REWRITE_NOTE } from "../../../core/storage/files.ts";
-import { timeForKept } from "../../../core/storage/kept-files.ts";
+import type { DiskIo } from "../../../core/storage/disk-runner.ts";
+import { DiskRunner } from "../../../core/storage/disk-runner.ts";
+import { LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../../../core/storage/files.ts";
+import { copyLog, directoryOf, keptSets, timeForKept } from "../../../core/storage/kept-files.ts";
 import { purge as purgeJob } from "../../../core/storage/purge.ts";
 import type { Purged } from "../../../core/storage/purge.ts";
 import { REPAIR_REQUESTED } from "../../../core/storage/repair-files.ts";
@@ -9,6 +11,7 @@ import { MemoryDisk } from "../../support/memory-disk.ts";
 import type { Files } from "../../support/sim-storage.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { configWith, HistoryWriter, recover, recovered, zxidsIn } from "../../support/storage-history.ts";
+import { diskOf, failing, filesOf } from "./disks.ts";
 
 const VALID = new HistoryWriter().disk.read("data/version-2/snapshot.0");
 const AUTOPURGE = configWith({ purgeInterval: 1000 });
@@ -30,6 +33,7 @@ function left(disk: MemoryDisk): string[] {
 
 test("purge: the newest snapshots and the logs they need are kept, and older files are removed", () => {
   const disk = diskWith(["0", "10", "20", "30", "40"], ["1", "8", "15", "21", "31", "41"]);
+  expect(purge(disk, 5)).toBe(0);
   const run = purge(disk);
   expect(left(disk)).toEqual(["snapshot.20", "snapshot.30", "snapshot.40", "log.15", "log.21", "log.31", "log.41"]);
   expect(run).toBe(4);
@@ -181,4 +185,57 @@ test("purge: kept files stay if no limit is known, or while a repair is pending"
 
 test("kept files get a later time than all others, also if the clock has gone back", () => {
   expect(runJob(withKept({ "damaged-9999999999999": 2 }), timeForKept)).toBe(10_000_000_000_000);
+  expect(runJob(withKept({ "damaged-5": 2 }), timeForKept)).toBeGreaterThan(1_700_000_000_000);
+});
+
+test("purge: nothing is removed without an intact snapshot, and the checksum of a large one is verified", () => {
+  const history = new HistoryWriter();
+  history.write(1_000_000);
+  history.write(1_000_000);
+  history.snapshot();
+  const large = history.files().get("data/version-2/snapshot.2")!;
+  const purgeWith = (bytes: Uint8Array, more = { "log.1": "", "log.2": "" } as object) =>
+    runJob(diskOf({ "snapshot.2": bytes, ...more }), (io) => purgeJob(io, 3));
+  expect(purgeWith(large)).toEqual({ removed: ["log/version-2/log.1"] });
+  const damaged = VALID.with(-13, 1);
+  expect(purgeWith(damaged)).toEqual({ removed: [], failure: "no snapshot is intact" });
+  expect(purgeWith(damaged, {})).toEqual({ removed: [] });
+});
+
+test("purge: once it is abandoned, it starts no removal and reports no failure", () => {
+  const { files } = longHistory();
+  for (let operations = 0, isDone = false; !isDone; operations++) {
+    const [disk, runner, results] = [diskOf({ "damaged-1-snapshot.1": "x" }, files), new DiskRunner(), [] as unknown[]];
+    let isAbandoned = false;
+    const job = (io: DiskIo) => purgeJob(io, 3, { keptSizeLimit: 0, isAbandoned: () => isAbandoned });
+    disk.event((cx) => runner.run(cx, job, (_, result) => results.push(result)));
+    for (let i = 0; i < operations; i++) disk.completeOne(runner);
+    [isDone, isAbandoned, disk.trace.length] = [results.length > 0, true, 0];
+    disk.settle(runner);
+    expect(disk.trace.join()).not.toContain("remove");
+    expect(results).toEqual([{ removed: expect.any(Array) }]);
+  }
+});
+
+test("purge: by default, older kept files may be as large as the history that the purge leaves", () => {
+  const kept = { "damaged-2-snapshot.1": "x", "damaged-1-snapshot.1": new Uint8Array(3.5 * VALID.length) };
+  const snapshots = Object.fromEntries([1, 2, 3, 4].map((zxid) => [`snapshot.${zxid}`, VALID]));
+  const disk = failing(filesOf({ ...kept, ...snapshots }), "syncDirectory", "log/", "missing");
+  expect(runJob(disk, (io) => purgeJob(io, 3, { keptSizeLimit: -1 }))).toEqual({
+    removed: ["data/version-2/snapshot.1", "data/version-2/damaged-1-snapshot.1"],
+  });
+});
+
+test("kept files are listed once, under the name that wrote them, if dataDir and dataLogDir are the same", () => {
+  const both = ["damaged-1-log.1", "damaged-1-snapshot.1"].map((name) => ({ name, size: 1 }));
+  const filesIn = (data: typeof both, log: typeof both) => keptSets(data, log)[0]!.files.map(directoryOf);
+  expect(filesIn(both, both)).toEqual([LOG_DIRECTORY, SNAPSHOT_DIRECTORY]);
+  expect(filesIn(both, [])).toEqual([SNAPSHOT_DIRECTORY, SNAPSHOT_DIRECTORY]);
+  expect(filesIn([], both)).toEqual([LOG_DIRECTORY, LOG_DIRECTORY]);
+});
+
+test("the copy of a large log is synced as it grows, so that it does not wait in memory", () => {
+  const disk = diskOf({ "log.1": new Uint8Array(34 * 2 ** 20) });
+  runJob(disk, (io) => copyLog(io, "log/version-2/log.1", "log/version-2/copy"));
+  expect(disk.unsyncedBytesMax).toBe(32 * 2 ** 20);
 });

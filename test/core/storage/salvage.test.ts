@@ -4,6 +4,7 @@ import { salvage } from "../../../core/storage/salvage.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { configWith, HistoryWriter, recover, recovered, zxidsIn } from "../../support/storage-history.ts";
+import { failing, filesOf } from "./disks.ts";
 
 const CURRENT_EPOCH = "data/version-2/currentEpoch";
 
@@ -65,4 +66,24 @@ test("offline repair moves every file out of the way, and deletes none, if there
   const disk = new SimStorage(files);
   expect(run(disk, 1)).toEqual({ removed: new Set(files.keys()), lengths: new Map(), recovered: undefined });
   expect(hex(disk.files()).toSorted()).toEqual(hex(files).toSorted());
+});
+
+test("offline repair gives up nothing for a read error, and only the note if that cannot be understood", () => {
+  const unreadable = failing(damaged({}), "readAt", "log.4");
+  expect(run(unreadable, 1)).toMatchObject({ code: "io" });
+  expect(unreadable.files()).toEqual(damaged({}));
+  expect(run(new SimStorage(filesOf({ rewriting: "x" }, damaged({}))), 1)).toMatchObject({
+    recovered: { lastZxid: 9 },
+  });
+});
+
+test.each([
+  ["cut again", "log.4"],
+  ["given up", "log.7"],
+])("offline repair keeps the whole of a log that is cut, and then %s for an earlier gap", (_, log) => {
+  const files = filesOf({ "log.1": undefined, "snapshot.3": undefined }, damaged({ [log]: 160 }));
+  const disk = new SimStorage(files);
+  const result = runJob(disk, (io) => salvage(io, () => recoveryJob(io, configWith({ digestEnabled: false })), 1));
+  expect(result).toMatchObject({ recovered: { lastZxid: 0 } });
+  expect(hex(disk.files())).toEqual(expect.arrayContaining(hex(files)));
 });

@@ -240,12 +240,32 @@ test("snapshot stream: no input makes the reader throw", () => {
   }
 });
 
-test("snapshot stream: an oversized length is rejected before its bytes are buffered", () => {
+test.each([
+  ["a path claims a length of 100000000 bytes (offset 8)", [0, 0, 100_000_000]],
+  ["a path claims a length of -1 bytes (offset 8)", [0, 0, -1]],
+  ["the data of a node claims a length of -2 bytes (offset 8)", [0, 0, 0, -2]],
+  ["the data of a node claims a length of 1000000000 bytes (offset 8)", [0, 0, 0, 1_000_000_000]],
+  ["an ACL is missing (offset 8)", [0, 1, 0, 1, -1]],
+  ["an ACL has the impossible id -5 (offset 8)", [0, 1, -1, -5, 0]],
+  ["an ACL is too long (offset 8)", [0, 1, 0, 1, 1, 31, 5000, ...Array.from({ length: 30 }, () => 0)]],
+])("snapshot stream: a bad field is rejected before more bytes are buffered: %s", (failure, ints) => {
   const w = new Writer();
-  w.int(0);
-  w.int(0);
-  w.int(100_000_000);
+  for (const int of ints) w.int(int);
+  const reader = new SnapshotStreamReader(newTree, { juteMaxBuffer: 100, juteMaxBufferExtra: 0 });
+  expect([read(reader, w.take(), [3])[0], reader.failure]).toEqual(["malformed", failure]);
+});
+
+test("snapshot stream: a node that comes twice is rejected", () => {
+  const stream = Buffer.from(streamOf(someTree()));
+  stream.write("/a/n198", stream.indexOf("/a/n199"));
+  expect(read(readerOf(), stream, [1 << 20])[0]).toBe("malformed");
+});
+
+test("snapshot stream: an ephemeral keeps its owner, even if half of the session id is zero", () => {
+  const tree = newTree();
+  const txn = { type: OpCode.create, data: null, acl: OPEN_ACL_UNSAFE, ephemeral: true, parentCVersion: 1 };
+  for (const owner of [5n, 1n << 56n]) apply(tree, { ...txn, path: `/e${owner}` }, owner as SessionId);
   const reader = readerOf();
-  expect(read(reader, w.take(), [3])[0]).toBe("malformed");
-  expect(reader.failure).toMatch(/a path claims a length of 100000000 bytes \(offset 8\)/);
+  read(reader, streamOf(tree), [1 << 20]);
+  expect(new Set(reader.tree.sessionsWithEphemerals())).toEqual(new Set([5n, 1n << 56n]));
 });

@@ -1,13 +1,15 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { adler32 } from "../../../core/base/checksums.ts";
 import type { SessionId } from "../../../core/base/ids.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import type { Acl } from "../../../core/protocol/data.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { SnappyCompressor, snappyBound, snappyDecompress } from "../../../core/storage/snappy.ts";
+import { SnappyCompressor, snappyBound, snappyDecompress, snappyHeader } from "../../../core/storage/snappy.ts";
 import { PieceJoiner } from "../../../core/storage/snapshot-body.ts";
+import { decoderFor } from "../../../core/storage/snapshot-codecs.ts";
 import { SnapshotReader } from "../../../core/storage/snapshot-reader.ts";
 import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
 import { DataTree, NO_LISTENER } from "../../../core/tree/data-tree.ts";
@@ -186,4 +188,77 @@ test("snapshots: snappy blocks round-trip, and garbage is rejected", () => {
     }),
     { seed: 1, numRuns: 300 },
   );
+});
+
+const bytesOf = (hex: string) => Buffer.from(hex.replaceAll(" ", ""), "hex");
+const BODY = Buffer.from(written(someTree(), { digestEnabled: false }).subarray(0, -13));
+const LAST_ZXID = "0000000000000005";
+
+/** A file whose body and sections each end with their checksum. */
+function sealed(body: Uint8Array, ...sections: string[]): Uint8Array {
+  return [body, ...sections.map(bytesOf)].reduce((before: Uint8Array, section) => {
+    const file = Buffer.concat([before, section, bytesOf("0000000000000000 000000012f")]);
+    file.writeUInt32BE(adler32(file, 0, file.length - 13), file.length - 9);
+    return file;
+  }, new Uint8Array(0));
+}
+function load(bytes: Uint8Array, compression: "none" | "gz" | "snappy" = "none", piece = 1 << 20) {
+  const reader = new SnapshotReader(newTree(), compression, 1 << 20);
+  return Object.assign(reader, { step: fed(reader, bytes, piece) });
+}
+
+test.each([
+  ["no digest", []],
+  ["a digest of version 1, which is a string", [`${LAST_ZXID} 00000001 00000002 6162`]],
+  ["a digest of a later version", [`${LAST_ZXID} 00000003 0000000100000002`]],
+])("snapshots: with %s, the nodes and the last zxid are read, and no digest is used", (_, sections) => {
+  const file = sealed(BODY, ...sections, LAST_ZXID);
+  expect(load(file, "none", 7)).toMatchObject({ step: "loaded", lastZxid: 5, digest: undefined });
+});
+
+test("snapshots: a changed byte in a checksum or a section behind the nodes is detected", () => {
+  const file = written(newTree());
+  for (let at = file.length - 67; at < file.length; at++)
+    expect(load(file.with(at, file[at]! ^ 0x10)).step, `byte ${at}`).toBe("failed");
+  expect(load(file.subarray(0, -33)).step).toBe("failed");
+});
+
+test.each([
+  ["does not begin with ZKSN", "ZKSN", "ZKLG"],
+  ["a node comes twice", "/a/n49", "/a/n48"],
+])('snapshots: a file with valid checksums is rejected with "%s"', (failure, text, replacement) => {
+  const body = Buffer.from(BODY.toString("latin1").replace(text, replacement), "latin1");
+  expect(load(sealed(body))).toMatchObject({ step: "failed", failure: expect.stringContaining(failure) });
+});
+
+test("snapshots: a compressed file is complete if its last section crosses the end of a slice", () => {
+  const tree = newTree();
+  create(tree, "/a", new Uint8Array(32 * 1024 - written(newTree()).length - 80));
+  expect(load(written(tree, { snapshotCompression: "gz" }), "gz").lastZxid).toBe(1);
+});
+
+test("snapshots: undecodable bytes fail a compressed file at once, unless they follow the verified nodes", () => {
+  const file = written(newTree(), { snapshotCompression: "snappy" });
+  expect(load(Buffer.concat([file, bytesOf("0000")]), "snappy").step).toBe("loaded");
+  expect(new SnapshotReader(newTree(), "snappy", 99).feed(file.with(1, 0), false)).toBe("failed");
+});
+
+test("snapshots: one that is named after the start of an epoch has no digest, because no txn has that zxid", () => {
+  const tree = Object.assign(someTree(), { lastProcessedZxid: 2 ** 32 });
+  expect(load(written(tree))).toMatchObject({ lastZxid: 2 ** 32, digest: undefined });
+});
+
+const HEADER = Buffer.from(snappyHeader()).toString("hex");
+test.each([
+  ["two streams in one file", `00000003 01 0061 ${HEADER} 00000003 01 0062`, "ab"],
+  ["copies with each width of distance", "0000000d 09 0061 0101 020100 0b01000000", "aaaaaaaaa"],
+  ["a negative block length", "ff000000", false],
+  ["a block of a gigabyte", "40000000", false],
+  ["a literal beyond the stated length", "00000004 01 046162", false],
+])("snapshots: a snappy stream with %s is decoded as %j, byte by byte", (_, blocks, expected) => {
+  const decoder = decoderFor("snappy");
+  let text = "";
+  const sink = (bytes: Uint8Array) => void (text += new TextDecoder().decode(bytes));
+  const isValid = bytesOf(HEADER + blocks).every((byte) => decoder.decode(Uint8Array.of(byte), false, sink));
+  expect(isValid && text).toBe(expected);
 });

@@ -8,6 +8,7 @@ import { MemoryDisk } from "../../support/memory-disk.ts";
 import type { Files } from "../../support/sim-storage.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { configWith, HistoryWriter, recover, recovered, zxidsIn } from "../../support/storage-history.ts";
+import { diskOf, failing, filesOf } from "./disks.ts";
 
 const CONFIG = configWith({
   description: { ...configWith().description, dataDir: "data", dataLogDir: "log", hasTwoDirectories: () => true },
@@ -104,4 +105,48 @@ test("misplaced files: the file named initialize allows an empty start next to a
   const files = new Map([["data/snapshot.3", BACKUP]]);
   expect(startAsAdvised(files)).toEqual([1, 2, 3]);
   expect(startAsAdvised(files.set("data/initialize", new Uint8Array(0)))).toEqual([]);
+});
+
+const [LOG_1, LOG_4] = ["log/version-2/log.1", "log/version-2/log.4"].map((name) => history().get(name)!);
+const SEED = { "data/snapshot.3": BACKUP };
+const EPOCH = { "data/currentEpoch": "0" };
+
+test.each([
+  ["/zk/version-2", SEED, /^dataDir: holds snapshot.3 in \/zk\/version-2, .*; write dataDir=\/zk$/],
+  ["/zk/version-2", { ...SEED, "log.4": LOG_4 }, /; move them all/],
+  ["/zk/version-2", { ...SEED, "log/log.4": LOG_4 }, /^dataLogDir: holds log.4 in \/logs, .*; move them all/],
+  ["C:\\zk", SEED, /; move them all, and replace no file: \S+ into the directory \S+$/],
+  ["/zk", { ...SEED, ...EPOCH, "data/log.4": LOG_4 }, /mv -n \/zk\/log.4 .*mv -n \/zk\/currentEpoch \/zk\/snapshot.3 /],
+  ["/zk", { ...SEED, ...EPOCH, currentEpoch: "0" }, /mv -n \/zk\/snapshot.3 /],
+  ["/zk", { ...SEED, "data/log.1": LOG_1, "data/log.4": LOG_4 }, /holds log.1 and 1 more/],
+  ["/zk", { "data/snapshot.0": "cut short" }, /a copy, another history, or damaged/],
+  ["/zk", { "data/log.4": LOG_4 }, /a copy, another history, or damaged/],
+  ["/zk", { "snapshot.3": BACKUP, "data/version-2/log.1": "no log" }, /a copy, another history, or damaged/],
+  ["/zk", { "snapshot.3": BACKUP, "data/version-2/log.1": LOG_1 }, /; move them all/],
+  ["/zk", { "snapshot.3": BACKUP, "log.4": LOG_4, "data/version-2/log.1": LOG_1 }, /a copy, another history/],
+  ["/zk", { "snapshot.3": BACKUP, "log.4": LOG_4, "data/version-2/log.4": LOG_4 }, /a copy, another history/],
+  ["/zk", { "data/snapshot.100000000": BACKUP, "log.1": LOG_1 }, /; move them all/],
+])(
+  "misplaced files: with dataDir=%s, the refusal has advice that fits the files (case %#)",
+  (dataDir, files, advice) => {
+    const description = { ...CONFIG.description, dataDir, dataLogDir: "/logs" };
+    expect(recover(diskOf(files), { ...CONFIG, description })).toEqual({ fatal: expect.stringMatching(advice) });
+  },
+);
+
+test("misplaced files: a member takes a snapshot with its epoch file, and logs alone need snapshot.trust.empty", () => {
+  const member = { ...CONFIG, ensemble: DEFAULT_ENSEMBLE_CONFIG };
+  expect(startAsAdvised(filesOf({ ...SEED, ...EPOCH }), member)).toEqual([1, 2, 3]);
+  expect(startAsAdvised(filesOf({ "data/log.1": LOG_1 }), { ...CONFIG, snapshotTrustEmpty: true })).toEqual([1, 2, 3]);
+});
+
+test("misplaced files: a text file named log.1 does not stop a first start, unless it cannot be read", () => {
+  const files = filesOf({ "data/log.1": "rotated lines" });
+  expect(startAsAdvised(files)).toEqual([]);
+  expect(recover(failing(files, "readAt", "log.1"), CONFIG)).toEqual({ fatal: expect.stringContaining("holds log.1") });
+});
+
+test("misplaced files: no move is advised while the server's own files cannot be read", () => {
+  const disk = failing(filesOf({ "snapshot.3": BACKUP, "data/version-2/log.4": LOG_4 }), "readAt", "snapshot.3");
+  expect(recover(disk, CONFIG)).toEqual({ fatal: expect.stringMatching(/could not be read: check the disk$/) });
 });

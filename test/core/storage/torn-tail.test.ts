@@ -6,11 +6,11 @@ import { configWith, HistoryWriter, recover, recovered } from "../../support/sto
 const LOG = "log/version-2/log.1";
 const AFTER_POWER_LOSS = configWith({ description: { ...configWith().description, lostPower: () => true } });
 
-function history(paddings: number[], gap = 0) {
+function history(paddings: (number | Uint8Array)[], gaps: number[] = []) {
   const writer = new HistoryWriter(configWith({ preAllocSize: 1024 }));
-  for (const padding of paddings) {
+  for (const [i, padding] of paddings.entries()) {
     writer.write(padding);
-    writer.time += gap;
+    writer.time += gaps[i] ?? 0;
   }
   const files = writer.files();
   const entries = [...intactEntries(files.get(LOG)!)];
@@ -56,7 +56,13 @@ test("torn tail: a hole is damage if there was no power loss, or if much of the 
   const hole = (log: Uint8Array) => log.fill(0, 512, 1024);
   const damaged = { fatal: expect.stringContaining("is damaged at offset") };
   expect(recover(history([10, 1100, 0, 0]).changed(hole))).toEqual(damaged);
-  expect(recover(history([10, 1100, 0, 0], 6000).changed(hole), AFTER_POWER_LOSS)).toEqual(damaged);
+  expect(recover(history([10, 1100, 0, 0], [0, 6000]).changed(hole), AFTER_POWER_LOSS)).toEqual(damaged);
+  // The clock was set back before these txns, or among them.
+  for (const gaps of [
+    [0, -60_000, 6000],
+    [0, 0, 6000, -6000],
+  ])
+    expect(recover(history([10, 1100, 0, 0, 0], gaps).changed(hole), AFTER_POWER_LOSS)).toEqual(damaged);
 });
 
 test("a flipped bit is never mistaken for a torn write, even in the last log entry after a power loss", () => {
@@ -99,4 +105,48 @@ test("a copy that read a block before the server filled it is damage, and the er
   const disk = changed((log) => log.fill(0, ends[0], 512));
   expect(recover(disk)).toEqual({ fatal: expect.stringContaining("a copy that was made while the server wrote") });
   expect(recover(changed((log) => (log[600]! ^= 1)))).toEqual({ fatal: expect.not.stringContaining("a copy") });
+});
+
+const verdictOn = (disk: MemoryDisk) => ("fatal" in recover(disk, AFTER_POWER_LOSS) ? "damage" : "a torn tail");
+
+test("torn tail: wherever a sector ends in an entry's frame, its loss is a torn tail and a changed byte is not", () => {
+  for (let start = 500; start < 512; start++) {
+    const { changed, ends } = history([start - history([0]).ends[0]!, 900, 0]);
+    for (const lose of [(log: Uint8Array) => log.fill(0, ends[0], 512), (log: Uint8Array) => log.fill(0, 512, 1024)])
+      expect(verdictOn(changed(lose)), `${start}`).toBe("a torn tail");
+    expect(verdictOn(changed((log) => (log[700]! ^= 3))), `${start}`).toBe("damage");
+  }
+});
+
+/** The offsets in the log at which a value has data. The rest of it is zeros. */
+const run = (from: number, length = 8): number[] => Array.from({ length }, (_, i) => from + i);
+const [BEFORE, AFTER, BETWEEN] = [run(504), run(1024), run(1296)];
+
+test.each([
+  ["two bytes of a sector that follows data", BEFORE, [600, 900], "a torn tail"],
+  ["two bytes of a sector that precedes data", AFTER, [600, 900], "a torn tail"],
+  ["two bytes of a sector near data", [...run(490), ...run(1040)], [600, 900], "damage"],
+  ["two bytes of a sector between stray bytes", [511, 1024], [600, 900], "damage"],
+  ["a hundred bytes of a sector among zeros", [], run(600, 100), "a torn tail"],
+  ["a hundred bytes of a sector that has other data", [513, 1030, 1540], run(600, 100), "damage"],
+  ["one byte of a sector that follows data", BEFORE, [600], "a torn tail"],
+  ["one byte before the sectors of zeros", BEFORE, [100], "damage"],
+  ["one byte behind the sectors of zeros", AFTER, [2060], "damage"],
+  ["bytes whose sum no single byte could lose", [...BEFORE, ...BETWEEN], [1000, 1600], "a torn tail"],
+  ["bytes of sectors that cut data on both sides", [...BEFORE, ...AFTER], [1000, 1600], "a torn tail"],
+])("torn tail: in a value that is mostly zeros, the loss of %s is told from damage", (_, data, lost, verdict) => {
+  const value = new Uint8Array(2000);
+  // The value begins at offset 71.
+  for (const at of [...data, ...lost]) value[at - 71] = lost.includes(at) ? 3 : 255;
+  expect(verdictOn(history([value]).changed((log) => lost.forEach((at) => (log[at] = 0))))).toBe(verdict);
+});
+
+test("torn tail: one flipped bit or checksum byte is damage, even beside zeros that fill a sector exactly", () => {
+  const value = new Uint8Array(1500).fill(1).fill(0, 512 - 71, 1024 - 71);
+  for (const [at, bits] of [
+    [600, 1],
+    [20, 3],
+    [19, 3],
+  ] as const)
+    expect(verdictOn(history([value]).changed((log) => (log[at]! ^= bits))), `${at}`).toBe("damage");
 });

@@ -4,7 +4,7 @@ import { packZxid } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { DamageError } from "../../../core/storage/damage.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
-import { finishRewrite, truncateHistory } from "../../../core/storage/history-rewrite.ts";
+import { finishRewrite, keepTail, truncateHistory } from "../../../core/storage/history-rewrite.ts";
 import { TxnLog } from "../../../core/storage/txn-log.ts";
 import { TxnLogReader } from "../../../core/storage/txn-log-reader.ts";
 import type { Survival } from "../../../sim/world/disk/file-image.ts";
@@ -12,6 +12,7 @@ import { runJob } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import type { Files } from "../../support/sim-storage.ts";
 import { HistoryWriter, configWith, recover, recovered, zxidsIn } from "../../support/storage-history.ts";
+import { failing, filesOf } from "./disks.ts";
 
 const SURVIVALS: readonly Survival[] = ["nothing", "everything", "mixed"];
 
@@ -303,6 +304,8 @@ test("truncation: the server does not start if an interrupted truncation's marke
   const files = threeEpochs().files();
   const cases: readonly (readonly [note: string, why: RegExp])[] = [
     ["shuffle 5", /rewriting cannot be finished: it cannot be understood.*data repair/],
+    ["truncate zz", /it cannot be understood/],
+    ["aside snapshot.0", /it cannot be understood/],
     ["keep snapshot.77", /cannot be finished: data\/version-2\/snapshot\.77 is not there/],
     ["truncate 200000009", /cannot be finished: the history cannot be truncated to 0x200000009/],
   ];
@@ -310,6 +313,10 @@ test("truncation: the server does not start if an interrupted truncation's marke
     const storage = new SimStorage(new Map(files).set(REWRITE_NOTE, new TextEncoder().encode(note)));
     expect(recover(storage)).toEqual({ fatal: expect.stringMatching(why) as string });
   }
+  // A note that cannot be read may be intact, so no repair is advised.
+  expect(recover(failing(filesOf({ rewriting: "" }, files), "readAt", "rewriting"))).toEqual({
+    fatal: expect.stringMatching(/cannot be finished(?!.*repair)/),
+  });
 });
 
 type Deed = readonly ["write" | "epoch" | "roll" | "snapshot" | "fuzzy", number];
@@ -360,4 +367,58 @@ test("truncation: for any history, zxid and crash point, recovery finds the old 
     },
   );
   fc.assert(property, { seed: 7, numRuns: 120 });
+});
+
+const [E1, E2] = [packZxid(1, 1), packZxid(1, 2)];
+const TIME = new HistoryWriter().time;
+
+/** log.1, snapshot.3, log.4, log.6, and two txns of the next epoch in a log and a snapshot. */
+function beforeSnap(): Files {
+  const history = new HistoryWriter();
+  for (let i = 1; i <= 8; i++) {
+    history.write();
+    if (i === 3 || i === 8) history.snapshot();
+    if (i === 5 || i === 6) history.roll();
+    if (i === 6) history.nextEpoch();
+  }
+  return history.files();
+}
+
+test.each([
+  ["the last txn of an epoch", { zxid: 6 }, {}, [E1, E2]],
+  ["a txn with the same time", { zxid: 4, time: TIME }, {}, [5, 6, E1, E2]],
+  ["a txn with another time", { zxid: 4, time: TIME + 1 }, {}, false],
+  ["the txn before the oldest log", { zxid: 3 }, { "log.1": undefined }, [4, 5, 6, E1, E2]],
+  ["a txn whose time was purged", { zxid: 3, time: TIME }, { "log.1": undefined }, false],
+  ["a txn whose successor was purged", { zxid: 4 }, { "log.1": undefined, "log.4": undefined }, false],
+  ["a txn before a snapshot without a log", { zxid: 5 }, { "log.100000001": undefined }, false],
+  ["a txn before a damaged log", { zxid: 4 }, { "log.6": "damaged" }, false],
+])("before a SNAP, the txns after %s are kept alone only if the logs have them all", (_, common, changes, kept) => {
+  const disk = new SimStorage(filesOf(changes, beforeSnap()));
+  expect(runJob(disk, (io) => keepTail(io, configWith(), common)) && keptTxns(disk.files())).toEqual(kept);
+});
+
+test("before a SNAP, a tail that does not fit on the disk is not reported as kept", () => {
+  const disk = failing(beforeSnap(), "sync", "truncated-", "full");
+  expect(runJob(disk, (io) => keepTail(io, configWith(), { zxid: 4 }))).toBe(false);
+});
+
+test("truncation: an older snapshot replaces an unusable one, and a read error is reported as such", () => {
+  const files = filesOf({ "snapshot.3": "cut short" }, beforeSnap());
+  expect(truncate(new SimStorage(files), 4)).toBe("done");
+  const disk = failing(filesOf({ rewriting: "truncate 4" }, beforeSnap()), "readAt", "snapshot.");
+  expect(runJob(disk, (io) => finishRewrite(io, configWith()))).toMatchObject({ code: "io" });
+});
+
+test.each([0, 1])("truncation: a tail of megabytes is kept to its last byte, with %i damaged entries", (damaged) => {
+  const history = new HistoryWriter(configWith({ preAllocSize: 2 ** 21 }));
+  for (const size of [0, 0, 700_000, 700_000, 0]) history.write(size);
+  const log = history.files().get("log/version-2/log.1")!;
+  log[1000]! ^= damaged;
+  const disk = new SimStorage(filesOf({ "log.1": log }, history.files()));
+  expect(truncate(disk, 1)).toBe("done");
+  const [, copy] = [...disk.files()].find(([name]) => name.includes("truncated-"))!;
+  const end = damaged ? log.length : log.lastIndexOf(0x42) + 1;
+  const head = disk.files().get("log/version-2/log.1")!;
+  expect(Buffer.concat([head, copy.subarray(16)]).equals(log.subarray(0, end))).toBe(true);
 });

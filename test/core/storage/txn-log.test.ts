@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
-import type { Context, FileName } from "../../../core/actor.ts";
+import type { Context, DiskError, FileName } from "../../../core/actor.ts";
 import { adler32 } from "../../../core/base/checksums.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
@@ -331,4 +331,39 @@ test("txn log: the property log.file is the name of the file being written", () 
   expect(log.file).toBe(undefined);
   append(disk, log, 0x1_0000_0001);
   expect(log.file).toBe("log/version-2/log.100000001" as FileName);
+});
+
+/** Completes the pending operations. The first ones report these errors. */
+function failWith(disk: MemoryDisk, log: TxnLog, ...errors: (DiskError | undefined)[]): unknown {
+  let progress: unknown;
+  disk.settle({
+    onDiskDone(cx, op, outcome) {
+      const error = errors.shift();
+      progress = log.onDiskDone(cx, op, error ? { kind: "failed", error, detail: error } : outcome);
+    },
+  });
+  return progress;
+}
+
+test.each([
+  ["sync", ["io", "full"], "io"],
+  ["sync", ["missing"], "io"],
+  ["abandonTail", ["io"], "io"],
+  ["abandonTail", ["missing"], "abandoned"],
+] as const)("txn log: %s with the disk errors %j ends as %s", (step, errors, progress) => {
+  const [disk, log] = [new MemoryDisk(), newLog()];
+  append(disk, log, 1);
+  disk.event((cx) => log[step](cx));
+  expect(failWith(disk, log, ...errors)).toBe(progress);
+});
+
+test("txn log: if the mark of a new log cannot be written, the txn is durable and the earlier mark stays", () => {
+  const [disk, log] = [new MemoryDisk(), newLog()];
+  for (const [i, error] of [undefined, "full" as const].entries()) {
+    append(disk, log, i + 1);
+    commit(disk, log);
+    failWith(disk, log, undefined, undefined, error);
+    log.roll();
+  }
+  expect([log.durableZxid, disk.files.has("data/version-2/newestLog.1")]).toEqual([2, true]);
 });

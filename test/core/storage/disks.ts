@@ -1,0 +1,41 @@
+/** Disks with given files. A name without a directory is in the `version-2` that a server would write it to. */
+import { NO_FACTS } from "../../../core/actor.ts";
+import type { DiskFault } from "../../../sim/world/disk/faults.ts";
+import { ascii } from "../../support/bytes.ts";
+import { MemoryDisk } from "../../support/memory-disk.ts";
+import type { Files } from "../../support/sim-storage.ts";
+import { SimStorage } from "../../support/sim-storage.ts";
+
+/** Undefined removes a file. */
+export type Changes = Readonly<Record<string, string | Uint8Array | undefined>>;
+
+export const pathOf = (name: string): string =>
+  name.includes("/") ? name : `${name.startsWith("log") ? "log" : "data"}/version-2/${name}`;
+
+export function filesOf(changes: Changes, base: Files = new Map()): Map<string, Uint8Array> {
+  const files = new Map(base);
+  for (const [name, content] of Object.entries(changes)) {
+    if (content === undefined) files.delete(pathOf(name));
+    else files.set(pathOf(name), typeof content === "string" ? ascii(content) : content);
+  }
+  return files;
+}
+
+/** `said` has the lines of the server's log. */
+export function diskOf(changes: Changes = {}, base?: Files) {
+  const said: string[] = [];
+  const log = (level: string, message: string, fields = {}) =>
+    void said.push(`${level}: ${message} ${Object.values(fields).join(" ")}`.trimEnd());
+  const disk = new MemoryDisk({ ...NO_FACTS, log });
+  for (const file of filesOf(changes, base)) disk.write(...file);
+  const text = (name: string) =>
+    disk.files.has(pathOf(name)) ? new TextDecoder().decode(disk.read(pathOf(name))) : undefined;
+  return Object.assign(disk, { said, text });
+}
+
+/** Each such operation on a name that contains `name` fails. */
+export function failing(files: Files, verb: DiskFault["verb"], name: string, error: DiskFault["error"] = "io") {
+  const disk = new SimStorage(files);
+  disk.fail({ verb, name, error, times: Infinity });
+  return disk;
+}

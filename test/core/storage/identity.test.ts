@@ -1,0 +1,43 @@
+import { expect, test } from "vitest";
+import { Prng } from "../../../core/base/prng.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import * as identity from "../../../core/storage/identity.ts";
+import { NO_LISTENER } from "../../../core/tree/data-tree.ts";
+import { HistoryWriter, SESSION } from "../../support/storage-history.ts";
+
+/** A node was created at the first time, and the root was changed at the second. */
+function treeOf(created?: number, rootChanged?: number) {
+  const history = Object.assign(new HistoryWriter(), { time: created });
+  if (created !== undefined) history.write();
+  const txn = { type: OpCode.setData, path: "/", data: null, version: 1 } as const;
+  const header = { clientId: SESSION, cxid: 1, zxid: 2, time: rootChanged, type: txn.type };
+  if (rootChanged !== undefined) history.tree.apply(header, txn, NO_LISTENER);
+  return history.tree;
+}
+
+test.each([
+  ["no data", treeOf(), 900, { beganEmpty: true, since: 900 }],
+  ["no data and a clock before 1970", treeOf(), -5, { beganEmpty: true, since: 0 }],
+  ["a node", treeOf(500, 700), 900, { beganEmpty: false, since: 500 }],
+  ["a value in the root", treeOf(undefined, 700), 900, { beganEmpty: false, since: 700 }],
+  ["a node from before 1970", treeOf(-5), 900, { beganEmpty: false, since: 0 }],
+])("identity: a leader with %s dates its ensemble, in a form that can be stored", (_, tree, wall, expected) => {
+  const drawn = identity.drawIdentity(new Prng(1), wall, tree);
+  expect(identity.parseIdentity(identity.formatIdentity(drawn))).toEqual({ id: drawn.id, ...expected });
+});
+
+test("identity: after a restore, the ensemble dates from its start or from the backup, whichever is older", () => {
+  const own = { id: 7, beganEmpty: true, since: 600 };
+  expect([500, 700].map((time) => identity.restoredIdentity(own, treeOf(time)).since)).toEqual([500, 600]);
+});
+
+test.each([
+  ["a fork and the ensemble that it left", { isFork: true }, {}, true],
+  ["a fork and data without an identity", { isFork: true }, { id: 0 }, false],
+  ["an ensemble that began empty and a later one", { beganEmpty: true }, { since: 200 }, true],
+  ["an ensemble that began empty and later data without an identity", { beganEmpty: true }, { id: 0 }, false],
+])("identity: whether %s are different ensembles", (_, first, second, areDifferent) => {
+  const [a, b] = [first, second].map((own, i) => ({ id: i + 1, beganEmpty: false, since: 100, spanIds: [], ...own }));
+  expect(identity.areDifferentEnsembles(a, b)).toBe(areDifferent);
+  expect(identity.areDifferentEnsembles(b, a)).toBe(areDifferent);
+});

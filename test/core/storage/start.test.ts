@@ -1,0 +1,74 @@
+/** What a start makes of a directory with unusual files. */
+import { expect, test } from "vitest";
+import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
+import { displayName } from "../../../core/storage/files.ts";
+import { reload } from "../../../core/storage/recovery.ts";
+import { runJob } from "../../support/disk-jobs.ts";
+import { configWith, HistoryWriter, recover, recovered } from "../../support/storage-history.ts";
+import { diskOf, failing, filesOf } from "./disks.ts";
+
+const writer = new HistoryWriter();
+writer.writeMany(100);
+/** snapshot.0, log.1 and its mark. */
+const HISTORY = writer.files();
+const OWN = Object.fromEntries(HISTORY);
+const MEMBER = { ensemble: DEFAULT_ENSEMBLE_CONFIG };
+const BROKEN = "only its end is right\0\0\0\x01/";
+const brokenSnapshots = Array.from({ length: 100 }, (_, i) => [`snapshot.${(i + 1).toString(16)}`, BROKEN]);
+const INITIALIZE = { "data/initialize": "", "log/initialize": "" };
+
+test.each([
+  ["a standalone server ignores a truncated newer snapshot", {}, { ...OWN, "snapshot.ff": "x" }, 100],
+  ["a member needs the txns of a truncated snapshot", MEMBER, { ...OWN, "snapshot.ff": "x" }, "nothing after 0x64"],
+  ["initialize overrides a member's truncated snapshot", MEMBER, { ...INITIALIZE, "snapshot.4": "x" }, 0],
+  ["a truncated snapshot.0 held nothing", {}, { "snapshot.0": "x" }, 0],
+  ["a log needs the snapshot that it continues", {}, { ...OWN, "snapshot.0": "x" }, "snapshot.0 is cut short, and"],
+  ["logs alone can be trusted", { snapshotTrustEmpty: true }, { ...OWN, "snapshot.0": undefined }, 100],
+  ["at most 100 snapshots are tried", {}, { ...OWN, ...Object.fromEntries(brokenSnapshots) }, "no snapshot can be"],
+  ["a member with an epoch has lost its data", MEMBER, { currentEpoch: "3" }, "this server had a history"],
+  ["a member with the epoch 0 is new", MEMBER, { currentEpoch: "0" }, 0],
+  ["a member of 3.4 wrote no first snapshot", { ...MEMBER, snapshotTrustEmpty: true }, { currentEpoch: "3" }, 0],
+  ["a standalone server ignores epoch files", {}, { currentEpoch: "3" }, 0],
+  ["a restore that got no snapshot changes nothing", {}, { ...OWN, rewriting: "restore snapshot.ff" }, 100],
+])("start: %s", (_, config, files, outcome) => {
+  const expected = typeof outcome === "number" ? { lastZxid: outcome } : { fatal: expect.stringContaining(outcome) };
+  expect(recover(diskOf(files), configWith(config))).toMatchObject(expected);
+});
+
+test("start: other files are neither read nor removed, and an unfinished snapshot is not loaded", () => {
+  const others = { "log-ff": "x", "log/version-2/old.ff": "x", "currentEpoch.tmp": "1" };
+  const disk = diskOf({ ...others, "snapshot.ff.tmp": OWN["data/version-2/snapshot.0"] }, HISTORY);
+  expect(recovered(disk).lastZxid).toBe(100);
+  expect(disk.names()).toEqual(expect.arrayContaining([...filesOf(others).keys()]));
+  expect(disk.said).toEqual([]);
+});
+
+test("start: if dataDir cannot be listed, only a server with a snapshot starts, as the others may miss their files", () => {
+  for (const files of [HISTORY, filesOf({})]) {
+    const disk = diskOf({}, files);
+    const list = disk.list.bind(disk);
+    disk.list = (op, directory) => (directory === "data" ? disk.readAt(op, "unlisted", 0, 1) : list(op, directory));
+    disk.unreadable = "unlisted";
+    expect("fatal" in recover(disk)).toBe(files !== HISTORY);
+  }
+});
+
+test("marks: one that cannot be replaced at a start stays, and a reload marks only a synced log", () => {
+  const full = failing(HISTORY, "sync", "reached", "full");
+  recovered(full);
+  expect(full.files().has("data/version-2/newestLog.1")).toBe(true);
+  for (const forceSync of [true, false]) {
+    const disk = diskOf({}, HISTORY);
+    runJob(disk, (io) => reload(io, configWith({ forceSync })));
+    expect(disk.files.has("data/version-2/reached.64")).toBe(forceSync);
+  }
+});
+
+test("messages name a file by its path in dataDir or dataLogDir", () => {
+  const description = { ...configWith().description, dataDir: "/d", dataLogDir: "/l" };
+  expect(["data/a", "log/a", "conf/a"].map((file) => displayName(file, description))).toEqual([
+    "/d/a",
+    "/l/a",
+    "conf/a",
+  ]);
+});
