@@ -103,6 +103,7 @@ test("epoch files: inconsistent files are refused, with advice", () => {
     /holds 2097150, which is too high for data that ends in epoch 4\. .*every other member.*or 4 if that is larger/,
   );
   expect(failure(diskWith("2097150"), packZxid(3, 1))).toMatch(/too high for data that ends in epoch 3/);
+  expect(failure(Object.assign(diskWith("4"), { unreadable: ACCEPTED }), 0)).toMatch(/unusable \(the disk said: io/);
   expect(failure(diskWith("7".repeat(300), "4"), packZxid(3, 1))).toMatch(/more than 256 bytes/);
   expect(failure(diskWith("6", ""), packZxid(3, 1))).toMatch(
     /currentEpoch is unusable \(it is empty\).*If all other members serve.*both dataDir and dataLogDir/,

@@ -69,8 +69,12 @@ test.each([
 });
 
 test("set aside: the log names the directories that hold files, and no other", () => {
-  const disk = diskOf({ "log/set-aside.9/version-2/log.1": "x" });
+  const disk = diskOf({ "log/set-aside.9/version-2/log.1": "x", "data/set-aside.7/version-2/snapshot.0": "x" });
   const description = { ...configWith().description, dataLogDir: "/logs" };
-  expect([8, 9].map((time) => runJob(disk, (io) => logSetAside(io, description, time)))).toEqual([false, true]);
-  expect(disk.said).toEqual([expect.stringMatching(/has the steps \/logs\/set-aside.9$/)]);
+  expect([7, 8, 9].map((time) => runJob(disk, (io) => logSetAside(io, description, time)))).toEqual([
+    true,
+    false,
+    true,
+  ]);
+  expect(disk.said.map((line) => line.split("the steps ")[1])).toEqual(["data/set-aside.7", "/logs/set-aside.9"]);
 });

@@ -6,7 +6,10 @@ import { configWith, HistoryWriter, recover } from "../../support/storage-histor
 import { diskOf } from "./disks.ts";
 
 const RESTORED = 0x5_0000_0001;
-const EMPTY = new HistoryWriter().disk.read("data/version-2/snapshot.0");
+const history = Object.assign(new HistoryWriter(), { last: RESTORED - 1 });
+history.write();
+const LOGGED = Object.fromEntries(history.files());
+const EMPTY = LOGGED["data/version-2/snapshot.0"];
 const MOVED = { "data/before-restore.500000001/snapshot.0": EMPTY };
 const BEGUN = { "data/restore.500000001": EMPTY, "data/restore.tmp": "" };
 const DONE = { ...MOVED, "snapshot.500000001": EMPTY };
@@ -24,6 +27,7 @@ test.each([
   ["a member keeps its own history", member(1, 2, 3), { ...BEGUN, "snapshot.0": EMPTY }, { lastZxid: 0 }],
   ["a server with unreadable members keeps it too", member("x"), { ...BEGUN, "snapshot.0": EMPTY }, { lastZxid: 0 }],
   ["a member without its history needs a repair", member(1, 2, 3), { ...BEGUN, ...MOVED }, refused("a repair from")],
+  ["a member may log its zxid later", member(1, 2, 3), { ...MOVED, ...LOGGED }, { lastZxid: RESTORED }],
   ["a member does not vote with it", member(1, 2, 3), DONE, refused("no quorum is known to have adopted it")],
 ])("a restore that 0.1.0 left: %s", (_, config, files, outcome) => {
   const disk = diskOf(files);

@@ -13,6 +13,7 @@ test.each([
 ])("lineage: %s fails if the file cannot be read, and not if it is missing", (_, job) => {
   const disk = new MemoryDisk();
   expect(runJob(disk, job)).not.toBeInstanceOf(StorageError);
+  expect(disk.names()).toEqual([]);
   disk.unreadable = "data/version-2/lineage";
   expect(String(runJob(disk, job))).toContain("lineage cannot be read");
 });

@@ -4,15 +4,19 @@ import { expect, test } from "vitest";
 import { adler32 } from "../../../core/base/checksums.ts";
 import { Prng } from "../../../core/base/prng.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
+import { Writer } from "../../../core/jute/writer.ts";
 import { NO_BUGS } from "../../../core/mutants.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { writeTxnEntry } from "../../../core/protocol/txns.ts";
 import { intactEntries } from "../../../core/storage/log-scan.ts";
 import { LogTail } from "../../../core/storage/log-tail.ts";
 import { planTruncation } from "../../../core/storage/truncation.ts";
 import { filledEnd, firstFilled } from "../../../core/storage/zeros.ts";
 import { generatedValue } from "../../../sim/workload/values.ts";
 import { runJob } from "../../support/disk-jobs.ts";
-import { MemoryDisk } from "../../support/memory-disk.ts";
+import type { MemoryDisk } from "../../support/memory-disk.ts";
 import { configWith, HistoryWriter, recover, recovered } from "../../support/storage-history.ts";
+import { diskOf } from "./disks.ts";
 
 const LOG = "log/version-2/log.1";
 const MiB = 2 ** 20;
@@ -34,11 +38,7 @@ function written(
   const files = writer.files();
   const log = files.get(LOG)!;
   const ends = [16, ...[...intactEntries(log)].map(({ offset, payload }) => offset + payload.length + 13)];
-  const diskWith = (changed: Uint8Array): MemoryDisk => {
-    const disk = new MemoryDisk();
-    for (const [name, bytes] of files) disk.write(name, name === LOG ? changed : bytes);
-    return disk.withoutMarks();
-  };
+  const diskWith = (changed: Uint8Array) => diskOf({ [LOG]: changed }, files).withoutMarks();
   return { log, ends, diskWith };
 }
 
@@ -214,7 +214,7 @@ test("log damage: a zeroed gap in a log is tolerated only if the snapshot covers
     const next = writer.files().get("log/version-2/log.5")?.subarray(16) ?? new Uint8Array(0);
     writer.disk.delete("log/version-2/log.5");
     writer.disk.write(LOG, new Uint8Array(Buffer.concat([log, next])).fill(0, ends[1], ends[2]));
-    expect(recover(writer.disk)).toMatchObject(later === 0 ? { lastZxid: 4 } : DAMAGED);
+    expect(recover(writer.disk, configFor(false, 128))).toMatchObject(later === 0 ? { lastZxid: 4 } : DAMAGED);
   }
 });
 
@@ -234,7 +234,7 @@ test("log damage: an incomplete last entry in an older log is a torn tail only i
   disk.write(LOG, new Uint8Array(Buffer.concat([log, new Uint8Array(50), log.subarray(-50)])));
   expect(recovered(disk).txnsReplayed).toBe(4);
   disk.write(LOG, log.slice().fill(0, ends[2], ends[2]! + 50));
-  expect(recover(disk)).toEqual(DAMAGED);
+  expect(recover(disk, configFor(true))).toEqual(DAMAGED);
 });
 
 test("log damage: a learner is not sent txns across a hole in an older log", () => {
@@ -254,4 +254,39 @@ test("log damage: the length of a run of zero bytes is measured exactly, at any 
       expect(filledEnd(bytes)).toBe(bytes.findLastIndex((byte) => byte !== 0) + 1);
     }),
   );
+});
+
+test("log damage: entries in the values of a half-written multi are not taken for the log's own", () => {
+  const [writer, w] = [new HistoryWriter(), new Writer()];
+  const txns = ["/a", "/b", "/c"].map((path) => ({ type: OpCode.setData, path, data: OTHER_LOG, version: 1 }));
+  const header = { clientId: 1n, cxid: 1, zxid: 1, time: 1, type: OpCode.multi };
+  writeTxnEntry(w, { header, txn: { type: OpCode.multi, txns }, digest: undefined });
+  writer.disk.event((cx) => writer.log.append(cx, 1, w.take()));
+  const { log, diskWith } = written([], 0, writer);
+  for (const chunk of [128, MiB])
+    expect(recovered(diskWith(log.slice(0, -9)), configFor(false, chunk)).lastZxid).toBe(0);
+});
+
+test("log damage: recovery, DIFF and TRUNC pass a torn end that the next log continues, but no changed entry", () => {
+  const writer = new HistoryWriter();
+  const { log, ends } = written([0, 0, 0], 0, writer);
+  writer.roll();
+  const { diskWith } = written([0, 0], 0, writer);
+  const last = log.subarray(ends[2]);
+  for (const [end, isDamage] of [
+    [last.slice().fill(0, 0, 50), false],
+    [last.with(50, 1), true],
+  ] as const) {
+    const [disk, tail] = [diskWith(Buffer.concat([log, end])), new LogTail(configWith(), 1)];
+    runJob(disk, (io) => tail.open(io));
+    const jobs = [
+      runJob(disk, (io) => tail.next(io)),
+      runJob(disk, (io) => planTruncation(io, configWith(), 4, NO_BUGS)),
+    ];
+    expect(["fatal" in recover(disk), ...jobs.map((one) => one instanceof Error)]).toEqual([
+      isDamage,
+      isDamage,
+      isDamage,
+    ]);
+  }
 });

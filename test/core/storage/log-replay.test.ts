@@ -5,6 +5,7 @@ import { NO_NODE } from "../../../core/tree/data-tree.ts";
 import { writeSnapshot } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { configWith, HistoryWriter, recover, recovered } from "../../support/storage-history.ts";
+import { diskOf } from "./disks.ts";
 
 /** As SNAP leaves it: the snapshot is named after txn 2, has the effects of txns 3 to 6, and does not say so. */
 function afterSnap() {
@@ -54,9 +55,13 @@ describe.each(["recorded", "unknown", "unrecorded"] as const)(
   (fuzzyEnd) => {
     test("recovery reports neither damage nor a digest mismatch", () => {
       const history = fuzzyOverAnEpoch(fuzzyEnd);
+      // The tree is known to be exact from the last txn that the snapshot has, and not before the logs reach it.
+      const fuzzyUntil = history.last;
+      const withoutLog = diskOf({ "log.100000001": undefined }, history.files()).withoutMarks();
+      if (fuzzyEnd !== "unrecorded") expect(recovered(withoutLog).fuzzyUntil).toBeGreaterThanOrEqual(fuzzyUntil);
       history.write();
       const found = recovered(new SimStorage(history.files()));
-      expect(found).toMatchObject({ lastZxid: history.last, digestMismatches: 0 });
+      expect(found).toMatchObject({ lastZxid: history.last, digestMismatches: 0, fuzzyUntil });
     });
 
     test("recovery still detects a missing log between two later epochs", () => {
@@ -107,3 +112,29 @@ test.each([
     });
   },
 );
+
+test.each([0, 2])(
+  "log replay: a wrong digest of a snapshot with %i later txns is reported, if digests are on",
+  (later) => {
+    const history = new HistoryWriter();
+    history.writeMany(2);
+    history.snapshot(() => [history.writeMany(later), history.tree.treeDigest.add(1)]);
+    const start = (digestEnabled: boolean) =>
+      recovered(diskOf({}, history.files()), configWith({ digestEnabled, limits: { snapshotChunkBytes: 128 } }));
+    expect([start(true).digestMismatches, start(false).digestMismatches]).toEqual([1, 0]);
+  },
+);
+
+test("log replay: digests that go wrong inside a log are logged with the first zxid, and not taken for a lost log", () => {
+  const history = new HistoryWriter();
+  history.write();
+  history.tree.treeDigest.add(1);
+  for (let epoch = 1; epoch <= 2; epoch++) {
+    history.nextEpoch();
+    history.write();
+    history.roll();
+  }
+  const disk = diskOf({}, history.files());
+  expect(recovered(disk).lastZxid).toBe(history.last);
+  expect(disk.said).toEqual([expect.stringMatching(/^error: .* digest .* 2 0x100000001 /)]);
+});

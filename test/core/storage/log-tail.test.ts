@@ -8,8 +8,9 @@ import type { TailSizes } from "../../../core/storage/log-tail.ts";
 import type { LoggedTxn } from "../../../core/storage/log-replay.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { HistoryWriter, configWith, recovered } from "../../support/storage-history.ts";
-import { MemoryDisk } from "../../support/memory-disk.ts";
+import type { MemoryDisk } from "../../support/memory-disk.ts";
 import type { Files } from "../../support/sim-storage.ts";
+import { diskOf } from "./disks.ts";
 
 /** Small pieces, so that entries lie across their ends. */
 const CHUNK = 300;
@@ -40,11 +41,7 @@ function allAfter(disk: MemoryDisk, from: number): readonly [state: string, foun
   const found = readOn(disk, tail);
   return [tail.state, found];
 }
-function diskWith(files: Files): MemoryDisk {
-  const disk = new MemoryDisk();
-  for (const [name, bytes] of files) disk.write(name, bytes);
-  return disk;
-}
+const diskWith = (files: Files) => diskOf({}, files);
 function without(history: HistoryWriter, ...names: string[]): MemoryDisk {
   return diskWith(new Map([...history.files()].filter(([name]) => !names.some((one) => name.endsWith(one)))));
 }
@@ -136,6 +133,7 @@ test("log tail: a gap is reported at once if the log starts after the requested 
   const disk = without(history, "log.100000001", "log.100000005");
   expect(allAfter(disk, packZxid(1, 7))).toEqual(["gap", []]);
   expect(begin(without(history, "log"), 5).state).toBe("ready");
+  expect(allAfter(diskOf({ "log.1": "" }), 5)).toEqual(["gap", []]);
   // The very next one will do: a server that has it had the one before.
   expect(allAfter(disk, packZxid(1, 8))[0]).toBe("end");
 });
@@ -150,11 +148,13 @@ test("log tail: a gap is reported if the requested zxid is not in this server's 
   expect(allAfter(disk, packZxid(2, 0))).toEqual(["end", history.zxids.filter((zxid) => zxid > packZxid(2, 0))]);
 });
 
-test("log tail: a gap is reported if a log file is missing or damaged (ZOOKEEPER-3231)", () => {
+test("log tail: a gap is reported if a log file is missing, repeated or damaged (ZOOKEEPER-3231)", () => {
   const history = threeEpochs();
   // Nothing of what stands before it was handed out: it might be what another history ended with.
   expect(allAfter(without(history, "log.200000005"), packZxid(1, 3))).toEqual(["gap", []]);
   expect(allAfter(without(history, "log.200000001"), packZxid(1, 3))).toEqual(["gap", []]);
+  const copy = { "log.200000002": history.files().get("log/version-2/log.200000001") };
+  expect(allAfter(diskOf(copy, history.files()), packZxid(1, 3))).toEqual(["gap", []]);
   const files = new Map(history.files());
   const log = files.get("log/version-2/log.200000005")!.slice();
   log[100]! ^= 1;

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { DiskIo } from "../../../core/storage/disk-runner.ts";
 import { DiskRunner } from "../../../core/storage/disk-runner.ts";
 import { LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../../../core/storage/files.ts";
-import { copyLog, directoryOf, keptSets, timeForKept } from "../../../core/storage/kept-files.ts";
+import { directoryOf, keptSets, timeForKept } from "../../../core/storage/kept-files.ts";
 import { purge as purgeJob } from "../../../core/storage/purge.ts";
 import type { Purged } from "../../../core/storage/purge.ts";
 import { REPAIR_REQUESTED } from "../../../core/storage/repair-files.ts";
@@ -91,8 +91,7 @@ const named = (files: Files, kind: string): string[] => [...files.keys()].filter
 
 test("purge: at startup it runs before any write, so that it can free a full disk", () => {
   const { files, zxids } = longHistory();
-  const disk = new MemoryDisk();
-  for (const [name, bytes] of files) disk.write(name, bytes);
+  const disk = diskOf({}, files);
   // A torn tail, of which a start keeps a copy.
   const newest = named(files, "log").at(-1)!;
   disk.write(newest, files.get(newest)!.fill(0, 16, 40));
@@ -232,10 +231,4 @@ test("kept files are listed once, under the name that wrote them, if dataDir and
   expect(filesIn(both, both)).toEqual([LOG_DIRECTORY, SNAPSHOT_DIRECTORY]);
   expect(filesIn(both, [])).toEqual([SNAPSHOT_DIRECTORY, SNAPSHOT_DIRECTORY]);
   expect(filesIn([], both)).toEqual([LOG_DIRECTORY, LOG_DIRECTORY]);
-});
-
-test("the copy of a large log is synced as it grows, so that it does not wait in memory", () => {
-  const disk = diskOf({ "log.1": new Uint8Array(34 * 2 ** 20) });
-  runJob(disk, (io) => copyLog(io, "log/version-2/log.1", "log/version-2/copy"));
-  expect(disk.unsyncedBytesMax).toBe(32 * 2 ** 20);
 });

@@ -2,7 +2,6 @@ import { crc32 } from "../../../core/base/checksums.ts";
 import type { Spans } from "../../../core/storage/lineage.ts";
 import { formatSpans, withSpan } from "../../../core/storage/lineage.ts";
 import { expect, test } from "vitest";
-import { NO_FACTS } from "../../../core/actor.ts";
 import type { Context } from "../../../core/actor.ts";
 import type { SessionId } from "../../../core/base/ids.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
@@ -24,6 +23,7 @@ import { MemoryDisk } from "../../support/memory-disk.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { writeSnapshot } from "../../support/disk-jobs.ts";
 import { configWith, recover, recovered, SESSION } from "../../support/storage-history.ts";
+import { diskOf } from "./disks.ts";
 
 const SNAPSHOT_0 = "data/version-2/snapshot.0";
 const LOG_1 = "log/version-2/log.1";
@@ -97,12 +97,6 @@ function paths(tree: DataTree): string[] {
   walk("/");
   return found.filter((path) => !path.startsWith("/zookeeper"));
 }
-/** A disk, and what those who use it tell the operator. */
-function talkingDisk(): { disk: MemoryDisk; said: string[] } {
-  const said: string[] = [];
-  const log = (level: string, message: string): void => void said.push(`${level}: ${message}`);
-  return { disk: new MemoryDisk({ ...NO_FACTS, log }), said };
-}
 /** Session, /a, /b with a child, everything committed. */
 function withSomeData(config = configWith(), disk = new MemoryDisk()): Keeper {
   const keeper = start(disk, config);
@@ -173,6 +167,8 @@ test("recovery: committed txns and sessions survive a crash, and uncommitted one
   expect([...again.sessions]).toEqual([[SESSION, 30_000]]);
   expect(again.committed.map(({ zxid }) => zxid)).toEqual([1, 2, 3, 4]);
   expect(again.digestMismatches).toBe(0);
+  const few = recovered(keeper.disk, configWith({ limits: { committedTxns: 2 } }));
+  expect(few.committed.map(({ zxid }) => zxid)).toEqual([3, 4]);
 });
 
 test("recovery: a log torn anywhere after the last commit does not prevent a start, and its zxids are reused", () => {
@@ -310,6 +306,9 @@ test("recovery: logs that start mid-history are reported as damage, without sugg
   keeper.commit();
   for (const name of [SNAPSHOT_0, LOG_1, file]) keeper.disk.delete(name);
   expect(fatal(keeper.disk)).toMatch(/Put the snapshots back\. Run "vivarium data repair"/);
+  // If the operator trusts them all the same, only a digest can show the loss.
+  expect(fatal(keeper.disk, configWith({ snapshotTrustEmpty: true }))).toContain("0x5 comes after 0x0");
+  expect(recovered(keeper.disk, configWith({ snapshotTrustEmpty: true, digestEnabled: false })).lastZxid).toBe(5);
 });
 
 test("recovery: the file named initialize applies only without a snapshot, and the first start removes it", () => {
@@ -320,8 +319,7 @@ test("recovery: the file named initialize applies only without a snapshot, and t
     [[marker], false],
     [cut, true],
   ] as const) {
-    const disk = new MemoryDisk();
-    for (const [name, bytes] of files) disk.write(name, bytes);
+    const disk = diskOf(Object.fromEntries(files));
     const result = recover(disk, { ...config, dbAutocreate: isFatal });
     expect(result).toMatchObject(isFatal ? { fatal: expect.stringContaining("cut short") } : { lastZxid: 0 });
     disk.crash();
@@ -448,11 +446,13 @@ test("recovery: a missing log is fatal, and the error names the zxids around the
     expect(fatal(keeper.disk, keeper.config)).toMatch(
       /^transactions are missing: in log\/version-2\/log\.6, at offset 16, 0x6 comes after 0x4/,
     );
+    keeper.disk.delete(SNAPSHOT_0);
+    expect(fatal(keeper.disk, { ...keeper.config, snapshotTrustEmpty: true })).toContain("0x6 comes after 0x4");
   }
 });
 
 test("recovery: zxids that Apache's leader never used are not reported as lost txns", () => {
-  const { disk, said } = talkingDisk();
+  const disk = diskOf();
   const keeper = withSomeData(configWith(), disk);
   keeper.tree.lastProcessedZxid = 5 as Zxid;
   keeper.create("/later");
@@ -464,9 +464,9 @@ test("recovery: zxids that Apache's leader never used are not reported as lost t
   disk.delete("data/version-2/snapshot.6");
   const again = recovered(disk);
   expect([paths(again.tree), again.digestMismatches]).toEqual([["/", "/a", "/b", "/b/c", "/later", "/latest"], 0]);
-  expect(said.filter((line) => line.startsWith("warn"))).toEqual([
-    "warn: the log skips zxids",
-    "warn: the log skips zxids",
+  expect(disk.said.filter((line) => line.startsWith("warn"))).toEqual([
+    "warn: the log skips zxids 1",
+    "warn: the log skips zxids 2",
   ]);
   // Without digests nothing tells about a hole between two files. Within one there is no file that could be missing.
   expect(fatal(disk, configWith({ digestEnabled: false }))).toMatch(/log\.9, at offset 16, 0x9 comes after 0x6/);
@@ -486,7 +486,7 @@ test("recovery: a zxid gap within one file is fatal if the digest after it diffe
 });
 
 test("recovery: a warning is logged if the logs end before the end of a fuzzy snapshot", () => {
-  const { disk, said } = talkingDisk();
+  const disk = diskOf();
   const keeper = withSomeData(configWith(), disk);
   for (let i = 0; i < 20; i++) keeper.create(`/n${i}`);
   keeper.commit();
@@ -494,10 +494,10 @@ test("recovery: a warning is logged if the logs end before the end of a fuzzy sn
   const { file } = keeper.snapshot(() => keeper.create(`/during${i++}`), 5);
   keeper.commit();
   recovered(disk);
-  expect(said.filter((line) => line.startsWith("warn"))).toEqual([]);
+  expect(disk.said.filter((line) => line.startsWith("warn"))).toEqual([]);
   for (const name of disk.names()) if (name !== file) disk.delete(name);
   expect(recovered(disk).lastZxid).toBe(24);
-  expect(said.at(-1)).toMatch(/^warn: the logs end before the snapshot does: .* may be missing/);
+  expect(disk.said.at(-1)).toMatch(/^warn: the logs end before the snapshot does: .* may be missing/);
 });
 
 test("recovery: an older copy of a log in the same directory has no effect, whatever its name", () => {
@@ -673,6 +673,7 @@ test("recovery: a missing log between two epochs, or before the first, is detect
   expect(fatal(disk)).toMatch(/transactions are missing: .*0x300000001 comes after 0x100000001/);
   disk.delete("log/version-2/log.100000001");
   disk.delete(SNAPSHOT_0);
+  expect(fatal(disk)).not.toContain("snapshot.trust.empty");
   expect(fatal(disk, configWith({ snapshotTrustEmpty: true }))).toMatch(/0x300000001 comes after 0x0/);
 });
 
@@ -696,4 +697,13 @@ test("recovery: a missing log between two epochs is detected by the lineage, whe
   // Without epoch files the data was copied in, and the lineage describes other data.
   disk.delete("data/version-2/currentEpoch");
   expect(recovered(disk, config).lastZxid).toBe(packZxid(3, 1));
+});
+
+test("recovery: the configuration that the last logged reconfig replaced is returned", () => {
+  const keeper = start();
+  for (const text of ["old", "new"])
+    keeper.write({ type: OpCode.reconfig, path: "/zookeeper/config", data: ascii(text), version: -1 });
+  keeper.create("/later");
+  keeper.commit();
+  expect(recovered(keeper.disk).replacedConfig).toEqual(ascii("old"));
 });

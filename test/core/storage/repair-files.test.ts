@@ -6,7 +6,7 @@ import { noteRepair, setHistoryAside, UnfinishedRepair } from "../../../core/sto
 import type { EventHost } from "../../support/disk-jobs.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
-import { configWith, HistoryWriter } from "../../support/storage-history.ts";
+import { configWith, HistoryWriter, newTree } from "../../support/storage-history.ts";
 import { diskOf, failing, filesOf } from "./disks.ts";
 
 const FILES = { "log.6": "x", "snapshot.5": "x" };
@@ -49,7 +49,7 @@ test("repair: whatever is readable of a damaged history shows how far it went, a
     runJob(disk, (io) => readRemains(io, configWith(), tree));
   expect(remains(diskOf({ "snapshot.0": "x" }))).toBeUndefined();
   expect(remains(diskOf({ "snapshot.5": "x", "log.1": "x" }))).toEqual({ reached: 5 });
-  expect(remains(diskOf({}, files))).toEqual({ reached: 3, since: 500 });
+  expect(remains(diskOf({}, files), newTree())).toEqual({ reached: 3, since: 500 });
   expect(remains(failing(files, "readAt", "log.1"))).toEqual({ reached: 3, since: 0 });
   expect(remains(diskOf(), history.tree)).toMatchObject({ reached: 4, since: 500, oldestNode: { path: "/z1" } });
 });

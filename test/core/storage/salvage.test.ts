@@ -66,6 +66,7 @@ test("offline repair moves every file out of the way, and deletes none, if there
   const disk = new SimStorage(files);
   expect(run(disk, 1)).toEqual({ removed: new Set(files.keys()), lengths: new Map(), recovered: undefined });
   expect(hex(disk.files()).toSorted()).toEqual(hex(files).toSorted());
+  expect([...disk.files().keys()]).toContain("data/version-2/damaged-1-currentEpoch");
 });
 
 test("offline repair gives up nothing for a read error, and only the note if that cannot be understood", () => {
@@ -86,4 +87,11 @@ test.each([
   const result = runJob(disk, (io) => salvage(io, () => recoveryJob(io, configWith({ digestEnabled: false })), 1));
   expect(result).toMatchObject({ recovered: { lastZxid: 0 } });
   expect(hex(disk.files())).toEqual(expect.arrayContaining(hex(files)));
+});
+
+test("offline repair: the cut of a log is durable, even if it leaves no txn", () => {
+  const disk = new SimStorage(filesOf({ "log.4": undefined, "log.7": undefined }, damaged({ "log.1": 50 })));
+  run(disk, 1);
+  disk.crash("nothing", 1);
+  expect(recovered(disk).lastZxid).toBe(3);
 });

@@ -81,6 +81,7 @@ test("snapshot stream: a tree round-trips with its sessions, ACLs and ephemerals
 test("snapshot stream: the bytes match Java's, with no header, the root first, a closing slash and the signature", () => {
   const w = new Writer();
   const tree = newTree();
+  expect(new SnapshotStreamWriter(tree, []).produce(new Writer(), 1000, 100)).toBe(false);
   expect(new SnapshotStreamWriter(tree, []).produce(w, 1000)).toBe(true);
   const hex = Buffer.from(w.take()).toString("hex");
   expect(hex.startsWith("00000000" + "00000001" + "0000000000000001" + "00000001" + "00000001")).toBe(true);
@@ -92,7 +93,7 @@ test("snapshot stream: the stream may be split anywhere, and the bytes after the
   for (const path of ["/a", "/a/b", "/ä €"]) create(tree, path);
   create(tree, "/closed", 5, false, CREATOR);
   const stream = streamOf(tree);
-  const packets = Uint8Array.of(1, 2, 3, 4, 5);
+  const packets = Uint8Array.from({ length: 20 }, (_, i) => i);
   const both = new Uint8Array(stream.length + packets.length);
   both.set(stream);
   both.set(packets, stream.length);
@@ -176,6 +177,7 @@ test("snapshot stream: every node's ACL is in the ACL table, despite concurrent 
   const begun = someTree().lastProcessedZxid;
   const table = new Set([-1, ...reader.tree.aclEntries().map(([id]) => id)]);
   for (let n = 0; n < 200; n++) expect(table).toContain(reader.tree.aclId(reader.tree.find(`/a/n${n}`)));
+  expect(reader.tree.acl(reader.tree.find("/a/n3"))).toEqual(OPEN_ACL_UNSAFE);
   expect(reader.tree.children(reader.tree.find("/a/n3"))).toEqual([]);
   reader.tree.lastProcessedZxid = begun;
   for (const txn of later) apply(reader.tree, txn);
@@ -245,6 +247,7 @@ test.each([
   ["a path claims a length of -1 bytes (offset 8)", [0, 0, -1]],
   ["the data of a node claims a length of -2 bytes (offset 8)", [0, 0, 0, -2]],
   ["the data of a node claims a length of 1000000000 bytes (offset 8)", [0, 0, 0, 1_000_000_000]],
+  ["the data of a node claims a length of -3 bytes (offset 8)", [0, 0, 1, 0x78ffffff, 0xfd000000]],
   ["an ACL is missing (offset 8)", [0, 1, 0, 1, -1]],
   ["an ACL has the impossible id -5 (offset 8)", [0, 1, -1, -5, 0]],
   ["an ACL is too long (offset 8)", [0, 1, 0, 1, 1, 31, 5000, ...Array.from({ length: 30 }, () => 0)]],
@@ -259,13 +262,4 @@ test("snapshot stream: a node that comes twice is rejected", () => {
   const stream = Buffer.from(streamOf(someTree()));
   stream.write("/a/n198", stream.indexOf("/a/n199"));
   expect(read(readerOf(), stream, [1 << 20])[0]).toBe("malformed");
-});
-
-test("snapshot stream: an ephemeral keeps its owner, even if half of the session id is zero", () => {
-  const tree = newTree();
-  const txn = { type: OpCode.create, data: null, acl: OPEN_ACL_UNSAFE, ephemeral: true, parentCVersion: 1 };
-  for (const owner of [5n, 1n << 56n]) apply(tree, { ...txn, path: `/e${owner}` }, owner as SessionId);
-  const reader = readerOf();
-  read(reader, streamOf(tree), [1 << 20]);
-  expect(new Set(reader.tree.sessionsWithEphemerals())).toEqual(new Set([5n, 1n << 56n]));
 });

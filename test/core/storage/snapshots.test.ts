@@ -13,8 +13,9 @@ import { decoderFor } from "../../../core/storage/snapshot-codecs.ts";
 import { SnapshotReader } from "../../../core/storage/snapshot-reader.ts";
 import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
 import { DataTree, NO_LISTENER } from "../../../core/tree/data-tree.ts";
-import { snapshotSteps, writeSnapshot } from "../../support/disk-jobs.ts";
+import { runJob, snapshotSteps, writeSnapshot } from "../../support/disk-jobs.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
+import { SimStorage } from "../../support/sim-storage.ts";
 
 const SESSIONS: readonly (readonly [SessionId, number])[] = [
   [0x100000000000001n as SessionId, 4000],
@@ -43,11 +44,11 @@ function someTree(): DataTree {
   return tree;
 }
 
-function written(tree: DataTree, changes: Partial<typeof DEFAULT_SERVER_CONFIG> = {}): Uint8Array {
+function written(tree: DataTree, changes: Partial<typeof DEFAULT_SERVER_CONFIG> = {}, nodes = 10): Uint8Array {
   const disk = new MemoryDisk();
   const config = { ...DEFAULT_SERVER_CONFIG, ...changes };
   const writer = new SnapshotWriter(tree, SESSIONS, tree.lastProcessedZxid, config);
-  writeSnapshot(disk, writer, 10);
+  writeSnapshot(disk, writer, nodes);
   return disk.read(writer.file);
 }
 
@@ -165,7 +166,7 @@ test("snapshots: the writer's and the reader's buffers do not grow with the tree
 test("snapshots: snappy blocks round-trip, and garbage is rejected", () => {
   const compressor = new SnappyCompressor();
   const input = fc.oneof(
-    fc.uint8Array({ maxLength: 2000 }),
+    fc.uint8Array({ maxLength: 2000, size: "large" }),
     fc
       .array(fc.constantFrom("abc", "abcdefgh", "/path/to/", "\0\0\0\0"), { maxLength: 800 })
       .map((words) => new TextEncoder().encode(words.join(""))),
@@ -221,6 +222,7 @@ test("snapshots: a changed byte in a checksum or a section behind the nodes is d
   for (let at = file.length - 67; at < file.length; at++)
     expect(load(file.with(at, file[at]! ^ 0x10)).step, `byte ${at}`).toBe("failed");
   expect(load(file.subarray(0, -33)).step).toBe("failed");
+  for (const end of [-21, -54]) expect(load(file.slice(0, end).with(-6, 0)).step).toBe("failed");
 });
 
 test.each([
@@ -233,8 +235,8 @@ test.each([
 
 test("snapshots: a compressed file is complete if its last section crosses the end of a slice", () => {
   const tree = newTree();
-  create(tree, "/a", new Uint8Array(32 * 1024 - written(newTree()).length - 80));
-  expect(load(written(tree, { snapshotCompression: "gz" }), "gz").lastZxid).toBe(1);
+  create(tree, "/a", new Uint8Array(32 * 1024 - written(newTree()).length - 48));
+  expect(load(written(tree, { snapshotCompression: "gz" }, 100), "gz").lastZxid).toBe(1);
 });
 
 test("snapshots: undecodable bytes fail a compressed file at once, unless they follow the verified nodes", () => {
@@ -255,10 +257,23 @@ test.each([
   ["a negative block length", "ff000000", false],
   ["a block of a gigabyte", "40000000", false],
   ["a literal beyond the stated length", "00000004 01 046162", false],
+  ["fewer bytes than stated", "00000003 02 0061", false],
+  ["an overlong length field", "00000006 808080808000", false],
+  ["a copy of distance 0", "00000006 02 0061 020000", false],
+  ["a copy from before the block", "00000008 02 0061 0301000100", false],
+  ["a truncated copy", "00000006 02 0061 030100", false],
 ])("snapshots: a snappy stream with %s is decoded as %j, byte by byte", (_, blocks, expected) => {
   const decoder = decoderFor("snappy");
   let text = "";
   const sink = (bytes: Uint8Array) => void (text += new TextDecoder().decode(bytes));
   const isValid = bytesOf(HEADER + blocks).every((byte) => decoder.decode(Uint8Array.of(byte), false, sink));
   expect(isValid && text).toBe(expected);
+});
+
+test("snapshots: a sync that fails in the middle fails the snapshot, although the last sync succeeds", () => {
+  const config = { ...DEFAULT_SERVER_CONFIG, limits: { snapshotStretchBytes: 400_000 } };
+  const [disk, tree] = [new SimStorage(new Map()), newTree()];
+  create(tree, "/large", new Uint8Array(600_000));
+  disk.fail({ verb: "sync", name: "snapshot", error: "io", times: 1 });
+  expect(runJob(disk, (io) => new SnapshotWriter(tree, [], 1, config).write(io))).toMatchObject({ code: "io" });
 });

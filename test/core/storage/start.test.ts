@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
 import { displayName } from "../../../core/storage/files.ts";
+import { directorySizes } from "../../../core/storage/listing.ts";
 import { reload } from "../../../core/storage/recovery.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { configWith, HistoryWriter, recover, recovered } from "../../support/storage-history.ts";
@@ -19,6 +20,7 @@ const INITIALIZE = { "data/initialize": "", "log/initialize": "" };
 
 test.each([
   ["a standalone server ignores a truncated newer snapshot", {}, { ...OWN, "snapshot.ff": "x" }, 100],
+  ["the logs replace a truncated snapshot", { digestEnabled: false }, { ...OWN, "snapshot.5": "x" }, 100],
   ["a member needs the txns of a truncated snapshot", MEMBER, { ...OWN, "snapshot.ff": "x" }, "nothing after 0x64"],
   ["initialize overrides a member's truncated snapshot", MEMBER, { ...INITIALIZE, "snapshot.4": "x" }, 0],
   ["a truncated snapshot.0 held nothing", {}, { "snapshot.0": "x" }, 0],
@@ -29,6 +31,9 @@ test.each([
   ["a member with the epoch 0 is new", MEMBER, { currentEpoch: "0" }, 0],
   ["a member of 3.4 wrote no first snapshot", { ...MEMBER, snapshotTrustEmpty: true }, { currentEpoch: "3" }, 0],
   ["a standalone server ignores epoch files", {}, { currentEpoch: "3" }, 0],
+  ["a TRUNC to the first snapshot needs no log", {}, { ...OWN, "log.1": undefined, rewriting: "truncate 0" }, 0],
+  ["a file too short for a snapshot is a truncated one", {}, { "snapshot.0": "\0\0\0\x01/" }, 0],
+  ["logs that crashes left empty are skipped", {}, { ...OWN, "log.65": "", "log.66": "ZK", "log.67": "" }, 100],
   ["a restore that got no snapshot changes nothing", {}, { ...OWN, rewriting: "restore snapshot.ff" }, 100],
 ])("start: %s", (_, config, files, outcome) => {
   const expected = typeof outcome === "number" ? { lastZxid: outcome } : { fatal: expect.stringContaining(outcome) };
@@ -70,5 +75,11 @@ test("messages name a file by its path in dataDir or dataLogDir", () => {
     "/d/a",
     "/l/a",
     "conf/a",
+  ]);
+});
+
+test("the size of a directory that cannot be listed is reported as 0", () => {
+  expect(runJob(failing(filesOf({ "snapshot.0": "abc", "log.1": "x" }), "list", "log"), directorySizes)).toEqual([
+    3, 0,
   ]);
 });

@@ -1,10 +1,8 @@
 /** Files in the wrong places, on a simulated disk. Whatever a refusal advises is carried out word for word. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { NO_FACTS } from "../../../core/actor.ts";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
 import type { ServerConfig } from "../../../core/config.ts";
-import { MemoryDisk } from "../../support/memory-disk.ts";
 import type { Files } from "../../support/sim-storage.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { configWith, HistoryWriter, recover, recovered, zxidsIn } from "../../support/storage-history.ts";
@@ -79,11 +77,9 @@ test.each([
   ["a dated copy of a log", "log/log.20260105", history().get("log/version-2/log.4")!],
   ["a log of another history", "log/log.a", laterForeignLog()],
 ])("misplaced files: %s next to a valid history causes a warning", (_what, name, bytes) => {
-  const warnings: string[] = [];
-  const disk = new MemoryDisk({ ...NO_FACTS, log: (_level, message) => void warnings.push(message) });
-  for (const file of history().set(name, bytes)) disk.write(...file);
+  const disk = diskOf({ [name]: bytes }, history());
   expect(zxidsIn(recovered(disk, CONFIG).tree)).toEqual(ALL);
-  expect(warnings).toContainEqual(expect.stringContaining(`holds ${baseOf(name).slice(1)} in`));
+  expect(disk.said).toContainEqual(expect.stringContaining(`holds ${baseOf(name).slice(1)} in`));
 });
 
 function laterForeignLog(): Uint8Array {
@@ -108,6 +104,7 @@ test("misplaced files: the file named initialize allows an empty start next to a
 });
 
 const [LOG_1, LOG_4] = ["log/version-2/log.1", "log/version-2/log.4"].map((name) => history().get(name)!);
+const FIRST = history().get("data/version-2/snapshot.0")!;
 const SEED = { "data/snapshot.3": BACKUP };
 const EPOCH = { "data/currentEpoch": "0" };
 
@@ -119,10 +116,16 @@ test.each([
   ["/zk", { ...SEED, ...EPOCH, "data/log.4": LOG_4 }, /mv -n \/zk\/log.4 .*mv -n \/zk\/currentEpoch \/zk\/snapshot.3 /],
   ["/zk", { ...SEED, ...EPOCH, currentEpoch: "0" }, /mv -n \/zk\/snapshot.3 /],
   ["/zk", { ...SEED, "data/log.1": LOG_1, "data/log.4": LOG_4 }, /holds log.1 and 1 more/],
+  ["/zk/version-2", { "data/log.4": LOG_4, "log/snapshot.3": BACKUP }, /; move them all/],
+  ["/zk", { "log/version-2/snapshot.3": BACKUP }, /; move them all/],
+  ["/zk", { "data/snapshot.0": FIRST }, /; move them all/],
+  ["/zk", { "snapshot.0": FIRST, "log.4": LOG_4, "data/log.1": LOG_1 }, /; move them all/],
+  ["/zk", { "snapshot.3": BACKUP, "log/version-2/snapshot.3": BACKUP }, /a copy, another history/],
+  ["/zk", { "data/log.4": LOG_4, "log/log.4": LOG_4 }, /^dataDir: holds log.4 [^;]*a copy/],
   ["/zk", { "data/snapshot.0": "cut short" }, /a copy, another history, or damaged/],
   ["/zk", { "data/log.4": LOG_4 }, /a copy, another history, or damaged/],
   ["/zk", { "snapshot.3": BACKUP, "data/version-2/log.1": "no log" }, /a copy, another history, or damaged/],
-  ["/zk", { "snapshot.3": BACKUP, "data/version-2/log.1": LOG_1 }, /; move them all/],
+  ["/zk", { "snapshot.3": BACKUP, "data/version-2/log.1": LOG_1!.subarray(0, 200) }, /; move them all/],
   ["/zk", { "snapshot.3": BACKUP, "log.4": LOG_4, "data/version-2/log.1": LOG_1 }, /a copy, another history/],
   ["/zk", { "snapshot.3": BACKUP, "log.4": LOG_4, "data/version-2/log.4": LOG_4 }, /a copy, another history/],
   ["/zk", { "data/snapshot.100000000": BACKUP, "log.1": LOG_1 }, /; move them all/],

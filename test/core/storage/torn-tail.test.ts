@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { intactEntries } from "../../../core/storage/log-scan.ts";
-import { MemoryDisk } from "../../support/memory-disk.ts";
+import type { MemoryDisk } from "../../support/memory-disk.ts";
 import { configWith, HistoryWriter, recover, recovered } from "../../support/storage-history.ts";
+import { diskOf } from "./disks.ts";
 
 const LOG = "log/version-2/log.1";
 const AFTER_POWER_LOSS = configWith({ description: { ...configWith().description, lostPower: () => true } });
@@ -15,12 +16,9 @@ function history(paddings: (number | Uint8Array)[], gaps: number[] = []) {
   const files = writer.files();
   const entries = [...intactEntries(files.get(LOG)!)];
   const changed = (change: (log: Uint8Array) => unknown) => {
-    const disk = new MemoryDisk();
-    for (const [name, bytes] of files) disk.write(name, bytes);
-    const log = disk.read(LOG);
+    const log = files.get(LOG)!.slice();
     change(log);
-    disk.write(LOG, log);
-    return disk.withoutMarks();
+    return diskOf({ [LOG]: log }, files).withoutMarks();
   };
   return { changed, ends: entries.map(({ offset, payload }) => offset + payload.length + 13) };
 }
@@ -43,10 +41,11 @@ test.each([0, 2])(
   },
 );
 
-test("torn tail: the truncated bytes are saved to a file", () => {
+test("torn tail: the truncated bytes are saved to a file, without the megabytes of padding behind them", () => {
   const { changed, ends } = history([10, 1100, 0]);
   const disk = changed((log) => log.fill(0, 512, 1024));
   const before = disk.read(LOG).subarray(0, ends.at(-1));
+  disk.event((cx) => cx.reserve(LOG, 17 * 2 ** 20));
   recovered(disk, AFTER_POWER_LOSS);
   const copy = disk.names().find((name) => name.includes("/damaged-"))!;
   expect(new Uint8Array([...disk.read(LOG), ...disk.read(copy)])).toEqual(before);
@@ -56,7 +55,8 @@ test("torn tail: a hole is damage if there was no power loss, or if much of the 
   const hole = (log: Uint8Array) => log.fill(0, 512, 1024);
   const damaged = { fatal: expect.stringContaining("is damaged at offset") };
   expect(recover(history([10, 1100, 0, 0]).changed(hole))).toEqual(damaged);
-  expect(recover(history([10, 1100, 0, 0], [0, 6000]).changed(hole), AFTER_POWER_LOSS)).toEqual(damaged);
+  const twoHoles = history([1100, 1100, 0], [0, 6000]).changed((log) => hole(log).fill(0, 1536, 2048));
+  expect(recover(twoHoles, AFTER_POWER_LOSS)).toEqual(damaged);
   // The clock was set back before these txns, or among them.
   for (const gaps of [
     [0, -60_000, 6000],
@@ -110,11 +110,12 @@ test("a copy that read a block before the server filled it is damage, and the er
 const verdictOn = (disk: MemoryDisk) => ("fatal" in recover(disk, AFTER_POWER_LOSS) ? "damage" : "a torn tail");
 
 test("torn tail: wherever a sector ends in an entry's frame, its loss is a torn tail and a changed byte is not", () => {
-  for (let start = 500; start < 512; start++) {
+  for (let start = 500; start <= 513; start++) {
     const { changed, ends } = history([start - history([0]).ends[0]!, 900, 0]);
     for (const lose of [(log: Uint8Array) => log.fill(0, ends[0], 512), (log: Uint8Array) => log.fill(0, 512, 1024)])
       expect(verdictOn(changed(lose)), `${start}`).toBe("a torn tail");
     expect(verdictOn(changed((log) => (log[700]! ^= 3))), `${start}`).toBe("damage");
+    if (start < 512) expect(verdictOn(changed((log) => (log.fill(0, 512, 1024)[start] = 1)))).toBe("damage");
   }
 });
 
@@ -144,9 +145,18 @@ test.each([
 test("torn tail: one flipped bit or checksum byte is damage, even beside zeros that fill a sector exactly", () => {
   const value = new Uint8Array(1500).fill(1).fill(0, 512 - 71, 1024 - 71);
   for (const [at, bits] of [
-    [600, 1],
+    [100, 2],
     [20, 3],
     [19, 3],
   ] as const)
     expect(verdictOn(history([value]).changed((log) => (log[at]! ^= bits))), `${at}`).toBe("damage");
+});
+
+test("torn tail: the times of entries inside a value are not those of the log", () => {
+  const value = new Uint8Array(2500).fill(1);
+  history([0, 0, 0], [0, 6000]).changed((log) => value.set(log.subarray(0, 400), 450));
+  expect(verdictOn(history([value, 0]).changed((log) => log.fill(0, 2048, 2560)))).toBe("a torn tail");
+  // Without the entry's beginning, only their zxids show it.
+  const { changed, ends } = history([0, 0, 0, value, 0]);
+  expect(verdictOn(changed((log) => log.fill(0, ends[2], 512)))).toBe("a torn tail");
 });

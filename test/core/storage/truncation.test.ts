@@ -238,6 +238,7 @@ test("truncation: a kill, and a power loss during the next start, undo no part o
     runJob(killed, (io) => finishRewrite(io, configWith()));
     killed.crash("nothing", 1);
     expect(recovered(killed).lastZxid, `${operations}`).toBe(zxid);
+    expect(new Set([...killed.files().keys()].flatMap((name) => /truncated-\d+/.exec(name) ?? [])).size).toBe(1);
   }
 });
 
@@ -304,6 +305,7 @@ test("truncation: the server does not start if an interrupted truncation's marke
   const files = threeEpochs().files();
   const cases: readonly (readonly [note: string, why: RegExp])[] = [
     ["shuffle 5", /rewriting cannot be finished: it cannot be understood.*data repair/],
+    ["keep 100000001", /100000001 is not there/],
     ["truncate zz", /it cannot be understood/],
     ["aside snapshot.0", /it cannot be understood/],
     ["keep snapshot.77", /cannot be finished: data\/version-2\/snapshot\.77 is not there/],
@@ -403,9 +405,11 @@ test("before a SNAP, a tail that does not fit on the disk is not reported as kep
   expect(runJob(disk, (io) => keepTail(io, configWith(), { zxid: 4 }))).toBe(false);
 });
 
-test("truncation: an older snapshot replaces an unusable one, and a read error is reported as such", () => {
+test("truncation: a snapshot and a log stand in for each other if cut short, and a read error is no damage", () => {
   const files = filesOf({ "snapshot.3": "cut short" }, beforeSnap());
   expect(truncate(new SimStorage(files), 4)).toBe("done");
+  const shortLog = { "log.1": files.get("log/version-2/log.1")!.subarray(0, 200) };
+  expect(truncate(new SimStorage(filesOf(shortLog, beforeSnap())), 3)).toBe("done");
   const disk = failing(filesOf({ rewriting: "truncate 4" }, beforeSnap()), "readAt", "snapshot.");
   expect(runJob(disk, (io) => finishRewrite(io, configWith()))).toMatchObject({ code: "io" });
 });

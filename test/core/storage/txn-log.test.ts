@@ -1,9 +1,10 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
 import type { Context, DiskError, FileName } from "../../../core/actor.ts";
 import { adler32 } from "../../../core/base/checksums.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
+import { intactEntries } from "../../../core/storage/log-scan.ts";
 import { TxnLogReader } from "../../../core/storage/txn-log-reader.ts";
 import { TxnLog } from "../../../core/storage/txn-log.ts";
 import type { TxnLogConfig } from "../../../core/storage/txn-log.ts";
@@ -34,8 +35,8 @@ function commit(disk: MemoryDisk, log: TxnLog): boolean {
 }
 
 /** The zxids in a file, and how it ends. */
-function entriesOf(bytes: Uint8Array, chunk = 1 << 20): { zxids: number[]; reader: TxnLogReader; end: string } {
-  const reader = new TxnLogReader(1 as Zxid, 2_097_150, chunk);
+function entriesOf(bytes: Uint8Array, chunk = 1 << 20, isGrowing = false) {
+  const reader = Object.assign(new TxnLogReader(1 as Zxid, 2_097_150, chunk), { isGrowing });
   const zxids: number[] = [];
   for (;;) {
     const step = reader.next();
@@ -50,7 +51,7 @@ function entriesOf(bytes: Uint8Array, chunk = 1 << 20): { zxids: number[]; reade
 
 test("txn log: the file is a header, then entries of payload checksum, length, payload and the byte B", () => {
   const disk = new MemoryDisk();
-  const log = newLog();
+  const [log, reserve] = [newLog(), vi.spyOn(disk, "reserve")];
   append(disk, log, 1);
   const file = disk.read(LOG_1);
   expect(Buffer.from(file.subarray(0, 16)).toString("hex")).toBe("5a4b4c47000000020000000000000000");
@@ -59,7 +60,7 @@ test("txn log: the file is a header, then entries of payload checksum, length, p
   expect(view.getInt32(24)).toBe(60);
   expect(file.subarray(28, 88)).toEqual(payload(1));
   expect(file[88]).toBe(0x42);
-  expect(file.length).toBe(89);
+  expect([file.length, reserve.mock.calls]).toEqual([89, []]);
 });
 
 test("txn log: a file is preallocated to its header plus preAllocSize, then in steps of preAllocSize", () => {
@@ -125,16 +126,17 @@ test("txn log: after a roll the old file is synced before the new one receives i
   expect(entriesOf(disk.read("log/version-2/log.3")).zxids).toEqual([3, 4, 5]);
 });
 
-test("txn log: a roll while a commit is under way loses nothing and keeps the order", () => {
+test.each([1, 2])("txn log: a roll during the commit of txn %i loses nothing and keeps the order", (first) => {
   const disk = new MemoryDisk();
   const log = newLog();
-  append(disk, log, 1);
-  commit(disk, log);
-  append(disk, log, 2);
+  for (const zxid of [1, 2]) {
+    append(disk, log, zxid);
+    if (zxid === first) commit(disk, log);
+  }
   log.roll();
   append(disk, log, 3);
   disk.settle(log);
-  expect(log.durableZxid).toBe(1);
+  expect(log.durableZxid).toBe(first);
   append(disk, log, 4);
   commit(disk, log);
   disk.settle(log);
@@ -240,7 +242,7 @@ function logWith(...lengths: number[]): Uint8Array {
 
 test("txn log: entries are read with any chunk size, even if they are longer than a chunk", () => {
   const bytes = logWith(40, 3000, 33, 70_000, 60, 40);
-  for (const chunk of [16, 17, 100, 1000, 4096, 1 << 20]) {
+  for (const chunk of [1, 17, 100, 1000, 4096, 1 << 20]) {
     const { zxids, end, reader } = entriesOf(bytes, chunk);
     expect(zxids).toEqual([1, 2, 3, 4, 5, 6]);
     expect(end).toBe("end");
@@ -279,29 +281,23 @@ test("txn log: zeros are not treated as the end if an intact entry follows them,
   expect([zxids.length, end, reader.endedCleanly]).toEqual([200, "end", true]);
 });
 
-test("txn log: every flipped bit in a middle entry is detected", () => {
+test("txn log: every flipped bit in a middle entry or the last one is detected", () => {
   const bytes = logWith(40, 40, 40);
-  for (let bit = 69 * 8; bit < 122 * 8; bit++) {
+  for (let bit = 69 * 8; bit < 175 * 8; bit++) {
     const flipped = bytes.slice();
     flipped[bit >> 3]! ^= 1 << (bit & 7);
     const { end, reader } = entriesOf(flipped);
     expect(end).toBe("damaged");
-    expect(reader.damageOffset).toBe(69);
-  }
-});
-
-test("a flipped bit in the payload of the last entry is damage too, not a torn tail", () => {
-  const bytes = logWith(40, 40, 40);
-  for (let bit = (122 + 12) * 8; bit < (122 + 52) * 8; bit++) {
-    const flipped = bytes.slice();
-    flipped[bit >> 3]! ^= 1 << (bit & 7);
-    expect(entriesOf(flipped).end).toBe("damaged");
+    expect(reader.damageOffset).toBe(bit < 122 * 8 ? 69 : 122);
   }
 });
 
 test("txn log: an oversized entry is accepted if it is intact, and an oversized length is damage otherwise", () => {
   const bytes = logWith(40, 3_000_000, 40);
   expect(entriesOf(bytes).zxids).toEqual([1, 2, 3]);
+  expect(entriesOf(bytes.slice().fill(0, 1000)).reader.damage).toContain("claims a length");
+  expect(entriesOf(bytes.slice().fill(0, 50))).toMatchObject({ end: "end", zxids: [] });
+  expect(entriesOf(logWith(40).fill(0, 16).with(24, 0x80)).end).toBe("damaged");
   for (const offset of [69 + 8, 69 + 9]) {
     const flipped = logWith(40, 40, 40);
     flipped[offset]! ^= 0x40;
@@ -323,6 +319,7 @@ test("txn log: a header truncated by a crash means an empty file, and a wrong he
   wrong[0] = 0;
   expect(entriesOf(wrong)).toMatchObject({ end: "damaged", zxids: [] });
   expect(entriesOf(Uint8Array.of(1, 2, 3))).toMatchObject({ end: "damaged" });
+  expect(entriesOf(bytes.slice(0, 9).with(8, 1))).toMatchObject({ end: "damaged" });
 });
 
 test("txn log: the property log.file is the name of the file being written", () => {
@@ -366,4 +363,72 @@ test("txn log: if the mark of a new log cannot be written, the txn is durable an
     log.roll();
   }
   expect([log.durableZxid, disk.files.has("data/version-2/newestLog.1")]).toEqual([2, true]);
+});
+
+test("txn log: a txn whose sync was reported as failed does not come back after a power loss", () => {
+  const [disk, log] = [new MemoryDisk(), newLog()];
+  for (const [i, error] of [undefined, "full" as const].entries()) {
+    append(disk, log, i + 1);
+    commit(disk, log);
+    expect(disk.event((cx) => log.onDiskDone(cx, -1, { kind: "synced" }))).toBe("not-mine");
+    failWith(disk, log, error);
+  }
+  disk.event((cx) => log.abandonTail(cx));
+  disk.settle(log);
+  disk.crash();
+  expect(entriesOf(disk.read(LOG_1)).zxids).toEqual([1]);
+});
+
+test("txn log: nothing is written behind the bytes that a failed sync has lost", () => {
+  const [disk, log] = [Object.assign(new MemoryDisk(), { capacity: 50 }), newLog()];
+  append(disk, log, 1);
+  commit(disk, log);
+  disk.completeOne(log);
+  disk.capacity = Infinity;
+  append(disk, log, 2);
+  expect(disk.read(LOG_1).length).toBe(50);
+});
+
+function entryOf(epoch: number, counter: number, length = 40): Uint8Array {
+  const entry = Buffer.alloc(length + 13, 1).fill(0, 0, 4);
+  for (const [at, int] of [
+    [8, length],
+    [24, epoch],
+    [28, counter],
+  ])
+    entry.writeUInt32BE(int!, at);
+  entry.writeUInt32BE(adler32(entry, 12, 12 + length), 4);
+  return entry.fill(0x42, length + 12);
+}
+
+test.each([
+  ["the next txn but one", entryOf(1, 6, 3000), "damaged"],
+  ["the first txn of a later epoch", entryOf(2, 1), "damaged"],
+  ["the next txn, which leaves none for the hole", entryOf(1, 5), "end"],
+  ["a txn that leaves too many for the hole", entryOf(2, 4), "end"],
+  ["a txn of an earlier epoch", entryOf(0, 1), "end"],
+  ["an entry too short for a txn", entryOf(1, 6, 24), "end"],
+  ...[0, 5, 52].map((at) => [`an entry whose byte ${at} is wrong`, entryOf(1, 6).with(at, 7), "end"] as const),
+])("txn log: whether a hole is damage or the end, if a torn log goes on with %s", (_, entry, end) => {
+  const bytes = Buffer.concat([logWith(40).subarray(0, 16), entryOf(1, 4), new Uint8Array(60), entry, payload(1)]);
+  for (const chunk of [64, 1 << 20]) expect(entriesOf(bytes, chunk).end).toBe(end);
+});
+
+test("txn log: in a log that is being written, only a frame of zeros marks the current end", () => {
+  const zeroed = logWith(40, 40, 40).fill(0, 69, 81);
+  const ends = [zeroed, zeroed.with(70, 1), zeroed.with(75, 1)].map((bytes) => entriesOf(bytes, 999, true).end);
+  expect(ends).toEqual(["end", "damaged", "damaged"]);
+});
+
+test("txn log: a reader that has reached a half-written entry finds it once it is complete", () => {
+  const bytes = logWith(40, 40);
+  const { reader } = entriesOf(bytes.subarray(0, 100));
+  reader.resume();
+  reader.feed(bytes.subarray(reader.wantedOffset), true);
+  expect([reader.wantedOffset, reader.next(), reader.lastZxid]).toEqual([69, "entry", 2]);
+});
+
+test("txn log: a scan of damaged bytes finds only entries whose frame is right, and that can hold a txn", () => {
+  const entries = [...[0, 5, 52].map((at) => entryOf(1, 1).with(at, 7)), entryOf(1, 1, 24), entryOf(1, 1)];
+  expect(Array.from(intactEntries(Buffer.concat(entries)), ({ offset }) => offset)).toEqual([3 * 53 + 37]);
 });

@@ -15,6 +15,7 @@ const SAME_BOOT = configFor(false, false);
 const LOG_1 = "log/version-2/log.1";
 const LOG_11 = "log/version-2/log.b";
 const LOG_21 = "log/version-2/log.15";
+const BROKEN = Buffer.from("only its end is right\0\0\0\x01/");
 const upTo = (last: number): number[] => Array.from({ length: last }, (_, i) => i + 1);
 const marksOn = (disk: MemoryDisk): string[] => disk.names().filter((name) => !disk.historyNames().includes(name));
 
@@ -70,6 +71,7 @@ test.each(LOSSES)("forceSync=yes: if %s, that is damage even after a power loss"
   const disk = threeLogs();
   lose(disk);
   expect(recover(disk, configFor(true, true))).toHaveProperty("fatal");
+  expect(disk.names().join()).not.toContain("damaged-");
 });
 
 test.each(LOSSES.filter(([name]) => /older|hole|sector/.test(name)))(
@@ -83,6 +85,12 @@ test.each(LOSSES.filter(([name]) => /older|hole|sector/.test(name)))(
 
 test.each<[string, (disk: MemoryDisk) => void]>([
   ["a flipped bit", (disk) => disk.write(LOG_11, disk.read(LOG_11).with(200, disk.read(LOG_11)[200]! ^ 1))],
+  [
+    "a gap inside a log",
+    (disk) =>
+      disk.write(LOG_11, disk.read(LOG_11).copyWithin(entryOffset(disk, LOG_11, 5), entryOffset(disk, LOG_11, 6))),
+  ],
+  ["a gap beside a broken snapshot", (disk) => [disk.delete(LOG_11), disk.write("data/version-2/snapshot.f", BROKEN)]],
   ["a gap right after the snapshot", (disk) => disk.delete(LOG_1)],
 ])("forceSync=no: %s is damage even after a power loss, and no file is changed", (_, damage) => {
   const disk = threeLogs();

@@ -69,3 +69,9 @@ test("ACL cache: when the ids are exhausted, free ones are reused", () => {
 test("ACL cache: an undefined id denies all access", () => {
   expect(new AclCache().aclOf(5)).toEqual([{ perms: 0, scheme: "world", id: "anyone" }]);
 });
+
+test("ACL cache: an ACL that differs from the one before it in any field, or is longer, gets its own id", () => {
+  const [cache, entry] = [new AclCache(), { perms: 1, scheme: "digest", id: "bob" }];
+  for (const other of [[{ ...entry, scheme: "sasl" }], [{ ...entry, id: "eve" }], [entry, entry]])
+    expect(cache.internAcl([entry])).not.toBe(cache.internAcl(other));
+});

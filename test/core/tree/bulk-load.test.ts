@@ -14,15 +14,15 @@ class OneByOne extends DataTree {
 }
 
 /** Each character of a path is one byte. Undefined if the tree refuses them. */
-function load(tree: DataTree, paths: readonly string[]) {
+function load(tree: DataTree, paths: readonly string[], aclId = -1, owner = 0n) {
   const w = new Writer();
   w.long(0);
   for (const [i, path] of ["", ...paths].entries()) {
     w.buffer(Buffer.from(path, "latin1"));
     w.buffer(i % 5 === 1 ? null : filled((i * 67) % 300));
-    for (const long of [-1, 2 ** 33 + i, 2 ** 34 + i, 1.7e12 + i, -i]) w.long(long);
+    for (const long of [i > 0 ? aclId : -1, 2 ** 33 + i, 2 ** 34 + i, 1.7e12 + i, -i]) w.long(long);
     for (const int of [i, 2 * i, -1]) w.int(int);
-    w.int64(path.endsWith("e") ? -(2n ** 63n) : 0n);
+    w.int64(path.endsWith("e") ? -(2n ** 63n) : path === "/session" ? 5n : i > 0 ? owner : 0n);
     w.long(2 ** 35 + i);
   }
   w.string("/");
@@ -45,6 +45,7 @@ test("bulk load: the result equals a node-by-node load, in any order and with du
   fc.assert(
     fc.property(leaves, fc.boolean(), fc.nat(3), fc.nat(), (lists, sorted, flaw, where) => {
       const paths = [...new Set(lists.flatMap((names) => names.map((_, i) => `/${names.slice(0, i + 1).join("/")}`)))];
+      paths.push("/session");
       if (flaw === 0) paths.push(paths[where % paths.length]!);
       if (flaw === 1) paths.splice(where % paths.length, 1);
       outcomes.add(expectSame(sorted ? paths.toSorted() : paths));
@@ -65,4 +66,9 @@ test("bulk load: a loaded path is found even if it is longer than any path looke
   const path = `/${"x".repeat(1_000_000)}`;
   const tree = load(new DataTree(TREE_OPTIONS), [path])!;
   expect(tree.find(path)).not.toBe(NO_NODE);
+});
+
+test("bulk load: a node with an impossible ACL id or an unknown kind of owner is refused", () => {
+  const loadWith = (aclId: number, owner = 0n) => load(new DataTree(TREE_OPTIONS), ["/a"], aclId, owner);
+  expect([loadWith(-2), loadWith(-(2 ** 32)), loadWith(-1, -2n)]).toEqual([undefined, undefined, undefined]);
 });

@@ -2,13 +2,16 @@
 import { expect, test } from "vitest";
 import type { SessionId } from "../../../core/base/ids.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
+import { ITEMS_PER_TURN } from "../../../core/limits.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { Reader } from "../../../core/jute/reader.ts";
 import { OPEN_ACL_UNSAFE, READ_ACL_UNSAFE, readStat } from "../../../core/protocol/data.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { CreateTxn, SubTxn, Txn } from "../../../core/protocol/txns.ts";
+import * as age from "../../../core/tree/data-age.ts";
 import { type ApplyResult, DataTree, NO_LISTENER, NO_NODE, OwnerKind } from "../../../core/tree/data-tree.ts";
 import { PreorderCursor } from "../../../core/tree/preorder-cursor.ts";
+import { formatQuota, parseQuota } from "../../../core/tree/quotas.ts";
 import { secondsOf } from "../../support/seconds-of.ts";
 import { bytesOf, TREE_OPTIONS } from "../../support/tree-txns.ts";
 
@@ -97,6 +100,8 @@ test("data tree: the root cannot be created or deleted, and invalid paths return
   expect(apply(create("/")).err).toBe(Code.NODEEXISTS);
   expect(apply({ type: OpCode.delete, path: "/" }).err).toBe(Code.BADARGUMENTS);
   expect(apply(create("")).err).toBe(Code.NONODE);
+  expect([apply(create("a/b")).err, tree.find("a"), tree.aclUses(OPEN_ACL_UNSAFE)]).toEqual([Code.NONODE, NO_NODE, 0]);
+  expect([tree.findBytes(bytesOf("/"), 1), tree.name(tree.find("/"))]).toEqual([tree.find(""), ""]);
   expect(apply(create("a")).err).toBe(Code.NONODE);
   expect(apply(create("/a/")).err).toBe(Code.NONODE);
   expect(apply({ type: OpCode.setData, path: "", data: bytesOf("x"), version: 1 }).err).toBe(Code.OK);
@@ -213,6 +218,10 @@ test("data tree: a quota stats node is initialized on creation and tracks every 
     !tree.quotaExcess("/a/d", 11, 1)?.hard,
     !tree.quotaExcess("/a/d", 0, 2)?.hard,
   ]).toEqual([true, false, false]);
+  // A usage that is over its limit already does not refuse a change that leaves it as it is.
+  apply(create("/a/d", "x".repeat(20)));
+  expect(tree.quotaExcess("/a/d", 0, 0)).toBeUndefined();
+  apply({ type: OpCode.delete, path: "/a/d" });
   expect(!tree.quotaExcess("/elsewhere", 1000, 1000)?.hard).toBe(true);
   apply({ type: OpCode.delete, path: "/zookeeper/quota/a/zookeeper_limits" });
   apply({ type: OpCode.delete, path: "/a/c" });
@@ -283,7 +292,8 @@ test("the history of tree digests keeps one for every 128th zxid, and at most 10
 
 test("data tree: with digests off, no digest is computed", () => {
   const tree = new DataTree({ ...TREE_OPTIONS, digest: false });
-  expect(tree.treeDigest.toBigInt()).toBe(0n);
+  tree.apply({ clientId: SESSION, cxid: 0, zxid: 128, time: 0, type: OpCode.create }, create("/a"), NO_LISTENER);
+  expect([tree.treeDigest.toBigInt(), tree.digestLog.entries]).toEqual([0n, []]);
 });
 
 test("data tree: twenty thousand nodes are found, and after deleting half, the rest still are", () => {
@@ -319,4 +329,84 @@ test("data tree: counting a subtree or creating a quota stats node does not trav
   expect(secondsOf(ask)).toBeLessThan(10);
   apply(create(stats));
   expect(textAt(tree, stats)).toBe("count=100001,bytes=100000");
+});
+
+test("data tree: a snapshot without /zookeeper has no configuration, until the server fills it in", () => {
+  const { tree } = freshTree();
+  tree.finishLoad();
+  expect([tree.configData(), tree.restoredAt]).toEqual([undefined, 0]);
+  tree.fillConfig(bytesOf("version=0"), 5, 77);
+  expect([tree.children(tree.find("/zookeeper")), textAt(tree, "/zookeeper/config")]).toEqual([
+    ["config"],
+    "version=0",
+  ]);
+});
+
+test("data tree: a listing of ephemerals or containers skips those that are deleted while it runs", () => {
+  const { tree, apply } = freshTree();
+  const paths = Array.from({ length: ITEMS_PER_TURN + 2 }, (_, i) => `/e${i}`);
+  for (const path of paths) apply(create(path, null, true));
+  for (const path of ["/a", "/b", "/c"]) apply({ ...create(path), type: OpCode.createContainer });
+  const [ephemerals, containers] = [tree.listEphemerals(SESSION), tree.containers()];
+  expect([ephemerals.next().value, tree.path(containers.next().value)]).toEqual(["/e2", "/c"]);
+  for (const path of ["/e1", "/e3", "/e4", "/b"]) apply({ type: OpCode.delete, path });
+  expect([...ephemerals]).toEqual([...paths.slice(5), "/e0"]);
+  expect(Array.from(containers, (n) => tree.path(n))).toEqual(["/a"]);
+});
+
+test("data tree: a parent with a million creates is reported as busy until it is deleted", () => {
+  const { tree, apply } = freshTree();
+  for (const txn of [create("/p"), { ...create("/p/a"), parentCVersion: 2 ** 20 }]) apply(txn);
+  expect([...tree.busyParents]).toEqual([tree.find("/p")]);
+  for (const path of ["/p/a", "/p"]) apply({ type: OpCode.delete, path });
+  expect(tree.busyParents.size).toBe(0);
+});
+
+test("data tree: only a limits node below a path of /zookeeper/quota, with a stats node beside it, sets a quota", () => {
+  const { tree, apply } = freshTree();
+  const bases = [
+    "/zookeeper/quota",
+    "/zookeeper/quotas",
+    "/zookeeper/other",
+    "/zookeeper/other/a",
+    "/zookeeper/quota/b",
+  ];
+  for (const path of bases) for (const txn of [create(path), create(`${path}/zookeeper_limits`, "count=0")]) apply(txn);
+  for (const path of bases.slice(0, -1)) apply(create(`${path}/zookeeper_stats`, "as written"));
+  apply(create("/b"));
+  expect(["/", "/a", "/b"].flatMap((path) => tree.quotaExcess(path, 0, 9) ?? [])).toEqual([]);
+  expect([tree.quotaTotals().size, textAt(tree, "/zookeeper/quota/zookeeper_stats")]).toEqual([0, "as written"]);
+});
+
+test.each([
+  ["count=1,bytes=2", "count=1,bytes=2"],
+  ["count=,bytes=x,=3", "count=-1,bytes=-1"],
+  ["count=1,bytes=2=;b=3;c;a=4", "count=1,bytes=2=;a=4;b=3;c=-1"],
+])("quotas: the text %s is written back as %s", (text, written) => {
+  expect(formatQuota(parseQuota(bytesOf(text)))).toBe(written);
+});
+
+test("data age: a tree has data once a client has written any node, even if that node is gone", () => {
+  const gone = [create("/a"), { type: OpCode.delete, path: "/a" } as const];
+  const results = [[], gone, [setData("/", "x")], [create("/zookeeper/a")]].map((txns) => {
+    const { tree, apply } = freshTree();
+    for (const txn of txns) apply(txn);
+    return age.hasData(tree);
+  });
+  expect(results).toEqual([false, true, true, true]);
+});
+
+test("data age: the stats of a tree date its oldest lasting node and its newest change, apart from the configuration", () => {
+  const { tree, apply } = freshTree();
+  for (const txn of [create("/e", null, true), create("/a"), create("/b"), create("/a/c"), setData("/b", "x")])
+    apply(txn);
+  tree.fillConfig(bytesOf(""), 99, 0);
+  const oldest = age.oldestNode(tree)!;
+  expect(oldest).toEqual({ path: "/a", czxid: 2, ctime: 1002 });
+  const others = [{}, { czxid: 3 }, { ctime: 1 }].map((change) => age.hasNode(tree, { ...oldest, ...change }));
+  expect(others).toEqual([true, false, false]);
+  expect([3, 99].map((limit) => age.newestWrite(tree, limit).time)).toEqual([1003, 1005]);
+  expect([4, 5].map((zxid) => age.hasChangeAfter(tree, zxid))).toEqual([true, false]);
+  apply({ type: OpCode.delete, path: "/a/c" });
+  expect(age.hasChangeAfter(tree, 5)).toBe(true);
 });

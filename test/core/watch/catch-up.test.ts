@@ -131,3 +131,11 @@ test("the four-letter words for watches count and list only data watches", () =>
   expect([...wchc(watches, sessionOf)].join("")).toBe("0x100\n\t/a\n\t/b\n0xffffffffffffffff\n\t/a\n\n");
   expect([...wchp(watches, sessionOf)].join("")).toBe("/a\n\t0x100\n\t0xffffffffffffffff\n/b\n\t0x100\n\n");
 });
+
+test("setWatches: a persistent watch counts twice, a long path is refused, and a long list is restored in slices", () => {
+  const bytes = encoded({ dataWatches: ["/old"], persistentWatches: ["/a", "/b"] });
+  const request = readCatchUp(new Reader(bytes), true)!;
+  const slices = [...catchUp(new WatchTable(READ_ALL), new Listener("alice"), request, NODES, { sliceBytes: 5 })];
+  expect([request.count, slices.length]).toEqual([5, 2]);
+  expect(readCatchUp(new Reader(bytes, 0, bytes.length, 3), true)).toBeUndefined();
+});

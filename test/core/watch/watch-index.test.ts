@@ -201,3 +201,11 @@ test("path key: malformed UTF-8 names the same path as the string that it decode
   expect([malformed.text, malformed.length]).toEqual(["/\ufffda", 5]);
   expect(malformed.hashWith(hashKey())).toBe(key("/\ufffda").hashWith(hashKey()));
 });
+
+test("watch index: a recursive watch does not fire below another path with the same hash", () => {
+  const [index, [watched, other], told] = [new WatchIndex("data"), PATHS.slice(-2), [] as string[]];
+  index.add(newRecords(1)[0]!, key(watched!), WatchMode.recursive);
+  for (const path of [watched!, other!])
+    index.fireAbove(`${path}/child`, KEY, { notify: () => void told.push(path), isDue: () => true });
+  expect(told).toEqual([watched]);
+});

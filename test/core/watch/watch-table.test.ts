@@ -353,3 +353,45 @@ test("watch table: 1,000 watchers of a path share one path string, and can fire 
   }
   expect(all.every((listener) => listener.events.length === 3)).toBe(true);
 });
+
+test.each([
+  ["count", 2, 0],
+  ["bytes", 0, 150],
+])("watch table: at the limit of its %s, a connection may repeat a watch, and set no other", (_, max, bytesMax) => {
+  const [watches, alice] = [new WatchTable(READ_ALL, undefined, max, bytesMax), new Listener("alice")];
+  const addBoth = () => [watches.addData("/a", alice), watches.addChild("/b", alice)];
+  expect([...addBoth(), ...addBoth()]).toEqual([true, true, true, true]);
+  expect([watches.addData("/b", alice), watches.addChild("/a", alice), watches.count]).toEqual([false, false, 2]);
+});
+
+test.each(["addData", "addChild"] as const)(
+  "watch table: watches of %s go in slices, and so does their memory",
+  (add) => {
+    const [watches, alice, bob] = [open(), new Listener("alice"), new Listener("bob")];
+    for (let i = 0; i < 5000; i++) watches[add](`/${i}`, alice);
+    const peak = watches.reservedBytes;
+    watches.removeWatcher(alice, 10);
+    watches.tidy(10);
+    expect([watches.count, watches.needsTidying(100), [...watches.dataByPath()]]).toEqual([4980, true, []]);
+    // A new watch takes the place of one that is left over.
+    watches[add]("/x", bob);
+    expect(watches.count).toBe(4980);
+    while (watches.hasLeftovers) watches.tidy(100);
+    let turns = 0;
+    for (; watches.needsTidying(100); turns++) watches.tidy(100);
+    expect([turns > 5, watches.reservedBytes < 0.7 * peak]).toEqual([true, true]);
+    watches.onDeleted("/x", Z, OPEN, OPEN);
+    expect([alice.events, bob.events]).toEqual([[], [[nodeDeleted, "/x", 7]]]);
+  },
+);
+
+test("watch table: a listing of data watches ends although new ones keep coming, and skips other watchers", () => {
+  for (const listing of ["dataByPath", "dataByWatcher"] as const) {
+    const watches = open();
+    watches.addChild("/", new Listener("children only"));
+    for (const path of ["/a", "/b"]) watches.addData(path, new Listener(path));
+    let listed = 0;
+    for (const _ of watches[listing]()) if (++listed < 9) watches.addData(`/${listed}`, new Listener("new"));
+    expect(listed).toBe(2);
+  }
+});
