@@ -105,7 +105,7 @@ test("data tree: the root cannot be created or deleted, and invalid paths return
   expect(apply(create("a")).err).toBe(Code.NONODE);
   expect(apply(create("/a/")).err).toBe(Code.NONODE);
   expect(apply({ type: OpCode.setData, path: "", data: bytesOf("x"), version: 1 }).err).toBe(Code.OK);
-  expect(textAt(tree, "/")).toBe("x");
+  expect([textAt(tree, "/"), tree.dataLength(tree.find("/"))]).toEqual(["x", 1]);
 });
 
 test("data tree: each operation of a multi reports the Stat as of that operation", () => {
@@ -410,3 +410,12 @@ test("data age: the stats of a tree date its oldest lasting node and its newest 
   apply({ type: OpCode.delete, path: "/a/c" });
   expect(age.hasChangeAfter(tree, 5)).toBe(true);
 });
+
+test.each(["/zookeepers", "/zookeepex"])(
+  "data tree: a null node below %s counts in the digest, with no bytes",
+  (top) => {
+    const { tree, apply } = freshTree();
+    const { node } = [top, `${top}/a`].map((path) => apply(create(path)))[1]!;
+    expect([tree.digestOf(node) > 0, tree.dataLength(node)]).toEqual([true, 0]);
+  },
+);

@@ -53,3 +53,12 @@ test("slab allocator: a value is updated in place exactly when it needs the same
   expect(slab.fits(70_000, 70_000)).toBe(true);
   expect(slab.fits(70_000, 70_001)).toBe(false);
 });
+
+test("slab allocator: a large block is released at once, and a slab is sparse when most of its blocks are free", () => {
+  const slab = new Slab();
+  slab.free(slab.allocate(20_000));
+  expect(slab.reservedBytes).toBe(0);
+  const blocks = Array.from({ length: 1000 }, () => slab.allocate(16_384));
+  for (const block of blocks.filter((_, i) => i % 4 > 0)) slab.free(block);
+  expect(slab.isSparse).toBe(true);
+});
