@@ -320,7 +320,7 @@ export class SessionTracker {
   }
 
   #takeId(): SessionId {
-    while (this.#sessions.has(this.#nextId) || this.local.get(this.#nextId) !== undefined) this.#step();
+    while (this.#sessions.has(this.#nextId)) this.#step();
     const id = this.#nextId;
     this.#step();
     return id;
