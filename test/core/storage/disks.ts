@@ -7,9 +7,9 @@ import type { Files } from "../../support/sim-storage.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 
 /** Undefined removes a file. */
-export type Changes = Readonly<Record<string, string | Uint8Array | undefined>>;
+type Changes = Readonly<Record<string, string | Uint8Array | undefined>>;
 
-export const pathOf = (name: string): string =>
+const pathOf = (name: string): string =>
   name.includes("/") ? name : `${name.startsWith("log") ? "log" : "data"}/version-2/${name}`;
 
 export function filesOf(changes: Changes, base: Files = new Map()): Map<string, Uint8Array> {
