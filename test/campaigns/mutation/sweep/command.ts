@@ -30,6 +30,9 @@ const TESTS = [
   ...["core", "properties"],
   ...["config-file", "ensemble-config"].map((name) => `net/config/${name}.test.ts`),
   ...["recovery", "regressions", "replaced-leader"].map((name) => `sim/${name}.test.ts`),
+  ...["found-bugs", "lost-lineage", "procedures/given-up-files", "procedures/two-ensembles"].map(
+    (name) => `sim/run/${name}.test.ts`,
+  ),
   ...["purge", "repair", "restore", "sync", "unsynced-logs"].map((name) => `sim/${name}.slow.test.ts`),
 ].map((name) => `test/${name}`);
 const OF_A_SWEEP = ["--minutes", "--budget", "--more-tests"];

@@ -1,0 +1,178 @@
+/** A member whose quorum has lost data, and an operator's `vivarium data accept-loss`. */
+import { expect, test } from "vitest";
+import { packZxid as z } from "../../../core/base/zxid.ts";
+import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../../../core/storage/epochs.ts";
+import {
+  AHEAD,
+  damaged,
+  EMPTIED,
+  emptied,
+  intact,
+  LAST,
+  leading,
+  membersOf,
+  NO_DATA,
+  OURS,
+  withDamage,
+  withData,
+} from "./member-bench.ts";
+
+const [OLD, BEST] = [intact(LAST), intact(AHEAD)];
+const GIVEN_UP = damaged(z(1, 20), { isOther: true });
+const UNREADABLE = damaged(0);
+const THEIRS = { ...OURS, id: 0xb, since: 2000, spanIds: [7] };
+
+test.each([
+  ["no copy, beside one history", [BEST, EMPTIED], "", "no answer", 2],
+  ["the best copy", [EMPTIED, BEST], "a:0x100000009", "taken", 3],
+  ["a copy that has grown since", [BEST, damaged(LAST)], "a:0x100000003", "taken", 2],
+  ["the copy of a member that is absent", [OLD], "a:0x100000009", "no voter that is present has the copy", 0],
+  ["the copy of another ensemble", [OLD], "b:0x100000003", "no voter that is present has the copy", 0],
+  ["an empty start, beside data", [OLD, EMPTIED], "0:0x0", "so the ensemble would not be empty", 0],
+  ["no copy, beside two histories", [OLD, GIVEN_UP], "", "has to name one with --copy", 0],
+  ["the history that was not given up", [OLD, GIVEN_UP], "a:0x100000003", "taken", 2],
+  ["no copy, while a member that may have data is absent", [EMPTIED], "", "starting empty takes --empty", 0],
+  ["no copy, beside unreadable data", [EMPTIED, UNREADABLE], "", "starting empty takes --empty", 0],
+  ["a malformed copy", [BEST], "a:0xq", "malformed", 0],
+])("a request for %s", (_, others, copy, answer, vote) => {
+  const bench = emptied().meet(...others);
+  expect(bench.acceptLoss(copy)).toContain(answer);
+  expect(bench.votesFor).toBe(vote);
+});
+
+test.each([
+  ["", [EMPTIED, EMPTIED], "no answer"],
+  ["0:0x0", [EMPTIED], "taken"],
+  ["0:0x0", [EMPTIED, UNREADABLE], "taken"],
+])("the request %j starts an ensemble without readable data empty (%#)", (copy, others, answer) => {
+  const bench = emptied().meet(...others);
+  expect([bench.acceptLoss(copy), bench.says.acceptsLossAfter]).toEqual([answer, 0]);
+});
+
+test("a request is refused if it is left over from an earlier loss, and forgotten a minute after it was taken", () => {
+  const bench = withData().meet(EMPTIED, EMPTIED);
+  expect(bench.acceptLoss("a:0x100000003", 61_000)).toContain("a minute from this server's");
+  expect(bench.says.acceptsLossAfter).toBe(-1);
+  bench.acceptLoss("a:0x100000003");
+  bench.pass(58_500);
+  expect(bench.meet(EMPTIED).says).toMatchObject({
+    acceptsLossAfter: LAST,
+    ensemble: { acceptedId: 0xa },
+    acceptedEpoch: 1,
+  });
+  expect(bench.meet(EMPTIED).meet().says.acceptsLossAfter).toBe(-1);
+});
+
+test.each([
+  [AHEAD, "server 3 had data up to 0x100000009, and no longer answers"],
+  [z(1, 1), "no answer"],
+])("a request without a copy is refused if a member with later data has gone (%#)", (zxid, answer) => {
+  expect(emptied().meet(OLD, damaged(zxid)).disconnect(3).acceptLoss()).toContain(answer);
+});
+
+test.each([
+  ["an observer", () => emptied("1o 2 3 4").meet(OLD, EMPTIED, EMPTIED)],
+  ["a voter without a quorum", () => withData().meet()],
+])("%s takes no request", (_, start) => expect(start().acceptLoss()).toBe("unread"));
+
+test.each([
+  ["a voter that is absent", "1 2 3", [BEST], 1 + LOST_EPOCHS_MAX],
+  ["an observer that is absent", "1 2 3 4o", [BEST, EMPTIED], 1 + LOST_EPOCHS_MAX],
+  ["all members", "1 2 3", [BEST, damaged(LAST, { currentEpoch: 4 })], 4 + LOSS_EPOCH_JUMP],
+  ["an earlier attempt", "1 2 3", [BEST, { ...EMPTIED, acceptedEpoch: 50_000 }], 50_000],
+])("the epoch after a loss is above those of %s", (_, ids, others, acceptedEpoch) => {
+  const bench = emptied(ids).meet(...others);
+  bench.acceptLoss("a:0x100000009");
+  expect(bench.says).toMatchObject({ acceptedEpoch, leader: 2, zxid: AHEAD, currentEpoch: 1 });
+});
+
+test.each([
+  ["0.2.0", { ensemble: undefined }, AHEAD, 2],
+  ["0.2.0, for data that is absent", { ensemble: undefined }, AHEAD + 1, 0],
+  ["this release", { ensemble: { ...NO_DATA, acceptedId: 0xa } }, AHEAD, 2],
+  ["this release, for another ensemble", { ensemble: { ...NO_DATA, acceptedId: 0xb } }, AHEAD, 0],
+])("a request on a member with %s counts here only if the copy is present", (_, fields, acceptsLossAfter, vote) => {
+  expect(emptied().meet(BEST, { ...EMPTIED, ...fields, acceptsLossAfter }).votesFor).toBe(vote);
+});
+
+test("a damaged best copy is salvaged by its own member, and gets the others' votes only then", () => {
+  const holder = withDamage().meet(EMPTIED, EMPTIED);
+  expect(holder.says).toMatchObject({ zxid: -1, lacksHistory: true, lastZxid: z(1, 2), ensemble: { hasData: true } });
+  holder.acceptLoss();
+  expect(holder.says).toMatchObject({ leader: 1, zxid: z(1, 2), lacksHistory: false });
+  const other = emptied().meet(damaged(AHEAD), EMPTIED);
+  other.acceptLoss();
+  expect(other.says).toMatchObject({ leader: 1, zxid: -1 });
+  expect(other.meet(BEST).votesFor).toBe(2);
+});
+
+test("the vote for the best copy follows its holder's data, and is withdrawn when the holder fails", () => {
+  const bench = emptied("1 2 3 4 5").meet(OLD, damaged(z(1, 1)), EMPTIED);
+  bench.acceptLoss();
+  const { round } = bench.says;
+  expect(bench.meet().says).toMatchObject({ leader: 2, zxid: LAST, round });
+  expect(bench.meet(BEST).says).toMatchObject({ leader: 2, zxid: AHEAD, peerEpoch: 1 });
+  expect(bench.meet(intact(AHEAD, { currentEpoch: 2 })).says).toMatchObject({ leader: 2, peerEpoch: 2 });
+  expect(bench.disconnect(2).meet(undefined, damaged(z(1, 1))).says).toMatchObject({ leader: 1, zxid: -1 });
+});
+
+test("a voter of weight 0 cannot lead, so its copy is not the best", () => {
+  const members = `${membersOf("1 2 3")}group.1=1:2:3\nweight.1=1\nweight.2=1\nweight.3=0`;
+  expect(emptied("", { members }).meet(OLD, BEST).member.waiting!.command).toContain("--copy a:0x100000003");
+});
+
+const UNATTENDED = { recoversUnattended: true };
+test.each([
+  ["every voter is present", [{ ...BEST, ...UNATTENDED }, EMPTIED], {}, true],
+  ["no member has the setting", [BEST, EMPTIED], {}, false],
+  ["a voter is absent", [{ ...BEST, ...UNATTENDED }], {}, false],
+  ["there are two histories", [{ ...BEST, ...UNATTENDED }, GIVEN_UP], {}, false],
+  ["all are empty", [{ ...EMPTIED, ...UNATTENDED }, EMPTIED, EMPTIED], {}, "empty"],
+  [
+    "all are empty, without db.autocreate",
+    [{ ...EMPTIED, ...UNATTENDED }, EMPTIED, EMPTIED],
+    { dbAutocreate: false },
+    false,
+  ],
+  ["the observer is absent", [{ ...EMPTIED, ...UNATTENDED }, EMPTIED], {}, false],
+  ["the observer has data", [{ ...EMPTIED, ...UNATTENDED }, EMPTIED, OLD], {}, false],
+  ["a voter's data is unreadable", [{ ...EMPTIED, ...UNATTENDED }, UNREADABLE, EMPTIED], {}, false],
+])("recoverFromBestCopy, when %s", (_, others, settings, goesOn) => {
+  // Of empty members, the one with the highest id leads.
+  const bench = emptied("1 2 3 4o", {}, settings).meet(...others);
+  if (goesOn === "empty") bench.meet(undefined, intact(0, { ensemble: NO_DATA }));
+  expect(bench.votesFor > 0).toBe(goesOn !== false);
+});
+
+const rival = (more = {}, acceptedId = 0) => intact(AHEAD, { ...more, ensemble: { ...THEIRS, acceptedId } });
+test.each([
+  ["no side", rival(), false],
+  ["the other side", rival({ acceptsLossAfter: AHEAD }, 0xb), true],
+  ["this side", rival({ acceptsLossAfter: LAST }, 0xa), false],
+  ["an empty start, which names no ensemble", rival({ acceptsLossAfter: 0 }), false],
+])("beside another ensemble, a member gives its history up only for a choice: %s", (_, said, isOther) => {
+  const bench = withData().meet(said, rival({ state: leading }));
+  expect([bench.says.isOther, bench.member.waiting?.kind === "ensemble"]).toEqual([isOther, !isOther]);
+  expect(bench.boot().meet(intact(AHEAD, { ensemble: THEIRS })).says.isOther).toBe(isOther);
+});
+
+test("between two ensembles a request has to name a copy, and the wait is logged again only after 30 s", () => {
+  const bench = withData().meet(rival());
+  expect(bench.acceptLoss()).toContain("has to name one with --copy");
+  const lines = () => bench.logged.filter((line) => line.includes("an operator has to choose")).length;
+  bench.meet(rival({ lastZxid: AHEAD + 1 }));
+  expect(lines()).toBe(1);
+  for (let i = 0; i < 43; i++) bench.meet(rival({ lastZxid: AHEAD + 1 }));
+  expect(lines()).toBe(2);
+  expect([bench.acceptLoss("b:0x10000000a"), bench.says.isOther]).toEqual(["taken", true]);
+});
+
+test("a request drops a proposed configuration whose voters are gone", () => {
+  const proposedMembers = `${membersOf("1 4 5")}version=100000004`;
+  const bench = withData("1 2 3", { proposedMembers }, { reconfigEnabled: true }).meet(
+    intact(z(1, 2), { leader: 1, zxid: LAST }),
+  );
+  expect(bench.member.waiting!.kind).toBe("config");
+  bench.acceptLoss();
+  expect([bench.member.view.pending, bench.member.role?.kind]).toEqual([false, undefined]);
+});

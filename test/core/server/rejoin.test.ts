@@ -1,0 +1,179 @@
+/** When a member without its own history votes, and which leader it follows. */
+import { expect, test } from "vitest";
+import { packZxid as z } from "../../../core/base/zxid.ts";
+import { EARLY_LEARNER_HOLD, EARLY_LEARNERS_MAX } from "../../../core/limits.ts";
+import { ask, RawClient } from "../../support/raw-client.ts";
+import {
+  AHEAD,
+  damaged,
+  EMPTIED,
+  emptied,
+  following,
+  intact,
+  LAST,
+  leading,
+  MemberBench,
+  membersOf,
+  NEW,
+  OURS,
+  withDamage,
+  withData,
+} from "./member-bench.ts";
+
+const APACHE = { hasReport: false };
+/** Server 2 follows, and server 3 leads. */
+const led = (more = {}) => [
+  intact(AHEAD, { state: following, leader: 3, ...more }),
+  intact(AHEAD, { state: leading, ...more }),
+];
+
+test.each([
+  ["new members", "1 2 3", {}, [NEW], 0],
+  ["members that have never had it as a member", "1 2 3 4 5", {}, [intact(0, { joined: [2, 3] })], 0],
+  ["a member that has had it as a member", "1 2 3", {}, [intact(LAST)], -1],
+  ["an Apache server with a history", "1 2 3", {}, [intact(LAST, APACHE)], -1],
+  ["an Apache server without one", "1 2 3", {}, [{ ...NEW, ...APACHE }], 0],
+  ["a member with an implausible epoch", "1 2 3 4 5", {}, [intact(0, { acceptedEpoch: 2 ** 30 })], 0],
+  ["an observer that alone has data", "1 2 3 4o", {}, [NEW, undefined, intact(LAST, { joined: [] })], -1],
+  ["some new members, with recoverFromBestCopy", "1 2 3", { recoverFromBestCopy: true }, [NEW], -1],
+  ["all new members, with recoverFromBestCopy", "1 2 3", { recoverFromBestCopy: true }, [NEW, NEW], 0],
+  ["all voters but no observer, with recoverFromBestCopy", "1 2 3 4o", { recoverFromBestCopy: true }, [NEW, NEW], -1],
+  [
+    "a voter with a history, with recoverFromBestCopy",
+    "1 2 3",
+    { recoverFromBestCopy: true },
+    [{ ...NEW, joined: [2] }],
+    0,
+  ],
+])("an empty member beside %s", (_, ids, settings, others, zxid) => {
+  expect(emptied(ids, settings).meet(...others).says).toMatchObject({ zxid, lacksHistory: zxid < 0 });
+});
+
+test("with recoverFromBestCopy, an empty start waits for an observer only for twice initLimit", () => {
+  const bench = emptied("1 2 3 4o", { recoverFromBestCopy: true }).meet(NEW, NEW);
+  bench.pass(2000);
+  expect(bench.meet(NEW).says.zxid).toBe(0);
+});
+
+test("a member that has found its data lost still abstains after a restart beside new members", () => {
+  expect(emptied().meet(intact(LAST)).boot().meet(NEW).says).toMatchObject({ zxid: -1, acceptedEpoch: 1 });
+});
+
+test.each([
+  ["every other voter has answered", "1 2 3", [], 0, ["h3"]],
+  ["a voter is absent", "1 2 3 4 5", [led()[0]], 0, []],
+  ["a voter is absent, and twice initLimit has passed", "1 2 3 4 5", [led()[0]], 2000, ["h3"]],
+  ["those that answer then have lost their epochs too", "1 2 3 4 5", [{ ...led()[0], currentEpoch: 0 }], 2000, []],
+])(
+  "an emptied member follows a leader only once it knows the promises that it has lost: %s",
+  (_, ids, more, time, followed) => {
+    const bench = emptied(ids).meet(...led(), ...more);
+    bench.pass(time);
+    expect(bench.meet(...led(), ...more).meet(...led()).followed).toEqual(followed);
+    if (followed.length === 0) expect(bench.member.waiting!.reason).toMatch(/lost its epochs.*server 5/);
+  },
+);
+
+test("an emptied member accepts the highest epoch of the voters, and not that of an observer", () => {
+  const bench = emptied("1 2 3 4o").meet(
+    intact(LAST, { acceptedEpoch: 7 }),
+    undefined,
+    intact(LAST, { acceptedEpoch: 9 }),
+  );
+  expect(bench.meet(undefined, intact(LAST, { acceptedEpoch: 5 })).says.acceptedEpoch).toBe(7);
+});
+
+test.each([
+  ["a quorum of 0.2.0 with another history", led({ servedSpanId: 77, ensemble: undefined }), [], /epoch 1 is below/],
+  ["a leader that will step down for it", led(), ["h3"], /^$/],
+])("a member that has accepted a later epoch, beside %s", (_, others, followed, reason) => {
+  const bench = new MemberBench()
+    .withData()
+    .put("acceptedEpoch", "5")
+    .boot()
+    .meet(...others);
+  expect([bench.followed, bench.member.waiting?.reason ?? ""]).toEqual([followed, expect.stringMatching(reason)]);
+});
+
+test.each([
+  ["a note of its loss", emptied, [intact(LAST)], ""],
+  ["its lost promises", emptied, [intact(LAST, { acceptedEpoch: 7 })], "acceptedEpoch"],
+  ["the epoch after a loss", withDamage, [intact(AHEAD, { recoversUnattended: true }), EMPTIED], "acceptedEpoch"],
+  ["its salvaged history", withDamage, [damaged(z(1, 1), { recoversUnattended: true }), EMPTIED], "lineage"],
+])("a member that cannot store %s stops", (_, start, others, file) => {
+  const bench = start();
+  bench.failing = file;
+  expect(bench.meet(...others).halted).toMatch(/^3 /);
+});
+
+test.each([
+  ["1 2 3", "1 2\n", [1, 2]],
+  ["1 2", "1 2 3\n", [1, 2]],
+  ["1 2 3", "2 x\n", [1]],
+])("with the members %s, the stored list %j of members that have joined is reported as %j", (ids, text, joined) => {
+  const bench = new MemberBench().withData().put("joinedMembers", text);
+  expect(bench.boot(ids).meet({ ...NEW, joined: [9] }).says.joined).toEqual(joined);
+});
+
+test("a damaged member serves no reads, and says why it waits in srvr and in a metric", () => {
+  const [whole, broken] = [withData, withDamage].map((start) => start("1 2 3", {}, { readOnlyModeEnabled: true }));
+  for (const bench of [whole, broken]) bench.pass(2000);
+  expect([whole, broken].map((bench) => ask(bench, "isro"))).toEqual(["ro", "null"]);
+  expect(new RawClient(whole, { readOnly: true }).stat("/last")).toBeDefined();
+  expect(ask(whole, "mntr")).toContain("zk_waiting\t1\n");
+  expect(ask(broken, "srvr why")).toMatch(
+    /^Waiting: no answer from servers 2, 3.*\nCommand: vivarium serve zoo.cfg\n$/,
+  );
+  expect(ask(emptied("1").meet(), "srvr why")).toMatch(/^Zookeeper version/);
+});
+
+test.each([
+  [{ members: "server.1=x" }, {}, /^2 .*server\.1/],
+  [{ members: membersOf("2 3") }, {}, /^2 myid is 1, but there is no line server.1/],
+  [{}, { auth: { ...new MemberBench().config.auth, enforcedSchemes: ["none"] } }, /^2 enforce.auth.schemes/],
+])("a member with an invalid configuration stops before it touches its disk (%#)", (ensemble, settings, halted) => {
+  const bench = emptied("1 2 3", ensemble, settings);
+  expect([bench.halted, bench.trace]).toEqual([expect.stringMatching(halted), []]);
+});
+
+test.each([
+  ["its own ensemble", OURS, {}, true, "1 2 3 4"],
+  ["its own ensemble, without reconfigEnabled", OURS, {}, false, "1 2 3"],
+  ["a history that was given up", OURS, { isOther: true }, true, "1 2 3"],
+  ["another ensemble", { ...OURS, id: 0xb, spanIds: [] }, {}, true, "1 2 3"],
+])(
+  "a later configuration in a vote is adopted only from a member of %s",
+  (_, ensemble, more, reconfigEnabled, voters) => {
+    const said = intact(AHEAD, { config: `${membersOf("1 2 3 4")}version=100000008`, ensemble, ...more });
+    expect(withData("1 2 3", {}, { reconfigEnabled }).meet(said).member.view.current.voters.join(" ")).toBe(voters);
+  },
+);
+
+test("learners that connect during an election wait unread, in a limited number and for a limited time", () => {
+  const bench = withData();
+  const learners = Array.from({ length: EARLY_LEARNERS_MAX + 1 }, () => bench.accept(undefined, "quorum"));
+  expect(learners.slice(-2).map(({ paused, closed }) => [paused, closed])).toEqual([
+    [true, false],
+    [false, true],
+  ]);
+  learners[0].cut();
+  bench.pass(EARLY_LEARNER_HOLD / 2);
+  const later = bench.accept(undefined, "quorum");
+  bench.pass(EARLY_LEARNER_HOLD / 2);
+  expect([learners.every(({ closed }) => closed), later.closed]).toEqual([true, false]);
+});
+
+test("a member without a quorum refuses a restore", () => {
+  const [bench, outcomes] = [withData(), []];
+  bench.member.requestRestore({ image: bench.member.database, done: (outcome) => outcomes.push(outcome) });
+  bench.settle();
+  expect(outcomes).toEqual([{ kind: "refused", reason: "this server has no quorum" }]);
+});
+
+test.each([
+  ["data", withData, { isOther: false, ensemble: { isFork: true } }],
+  ["only sessions", () => new MemberBench().withData([]).boot(), { isOther: true }],
+])("beside a quorum that has used its epoch under another leader, a member with %s", (_, start, says) => {
+  const bench = start().meet(...led({ servedSpanId: 77, ensemble: { ...OURS, spanIds: [77] } }));
+  expect(bench.says).toMatchObject(says);
+});
