@@ -34,7 +34,7 @@ test.each([
   ["no copy, while a member that may have data is absent", [EMPTIED], "", "starting empty takes --empty", 0],
   ["no copy, beside unreadable data", [EMPTIED, UNREADABLE], "", "starting empty takes --empty", 0],
   ["a malformed copy", [BEST], "a:0xq", "malformed", 0],
-])("a request for %s", (_, others, copy, answer, vote) => {
+])("a request is taken only if it gives up no data unasked: %s", (_, others, copy, answer, vote) => {
   const bench = emptied().meet(...others);
   expect(bench.acceptLoss(copy)).toContain(answer);
   expect(bench.votesFor).toBe(vote);
@@ -116,6 +116,17 @@ test("the vote for the best copy follows its holder's data, and is withdrawn whe
   expect(bench.disconnect(2).meet(undefined, damaged(z(1, 1))).says).toMatchObject({ leader: 1, zxid: -1 });
 });
 
+test.each([
+  ["a later epoch to a later zxid", [intact(LAST, { currentEpoch: 2 }), BEST], 2],
+  ["an intact copy to a damaged one of the same zxid", [BEST, damaged(AHEAD)], 2],
+  ["a damaged copy by the epoch of its txns alone", [BEST, damaged(LAST, { currentEpoch: 2 })], 2],
+  ["a damaged copy with txns of a later epoch", [BEST, damaged(z(2, 1))], 3],
+  ["an Apache server that votes for itself", [intact(AHEAD, { hasReport: false }), damaged(LAST)], 2],
+  ["no Apache server that votes for another", [intact(AHEAD, { hasReport: false, leader: 4 }), damaged(LAST)], 3],
+])("the choice of the best copy prefers %s", (_, others, id) => {
+  expect(emptied("1 2 3 4").meet(...others).member.waiting!.reason).toContain(`The best copy is that of server ${id}`);
+});
+
 test("a voter of weight 0 cannot lead, so its copy is not the best", () => {
   const members = `${membersOf("1 2 3")}group.1=1:2:3\nweight.1=1\nweight.2=1\nweight.3=0`;
   expect(emptied("", { members }).meet(OLD, BEST).member.waiting!.command).toContain("--copy a:0x100000003");
@@ -137,7 +148,7 @@ test.each([
   ["the observer is absent", [{ ...EMPTIED, ...UNATTENDED }, EMPTIED], {}, false],
   ["the observer has data", [{ ...EMPTIED, ...UNATTENDED }, EMPTIED, OLD], {}, false],
   ["a voter's data is unreadable", [{ ...EMPTIED, ...UNATTENDED }, UNREADABLE, EMPTIED], {}, false],
-])("recoverFromBestCopy, when %s", (_, others, settings, goesOn) => {
+])("recoverFromBestCopy goes on only if no better copy can exist: %s", (_, others, settings, goesOn) => {
   // Of empty members, the one with the highest id leads.
   const bench = emptied("1 2 3 4o", {}, settings).meet(...others);
   if (goesOn === "empty") bench.meet(undefined, intact(0, { ensemble: NO_DATA }));

@@ -297,3 +297,7 @@ test("autopurge logs the files that it removes, and its failures", () => {
   bench.pass(hour);
   expect(lines).toEqual([["warn", { removed: 0, failure: expect.any(String) }]]);
 });
+
+test("with db.autocreate=false, a server without a database stops", () => {
+  expect(new ServerBench({ dbAutocreate: false }).halted).toMatch(/^3 there is no database/);
+});

@@ -217,3 +217,8 @@ test("dynamic config: the static file's other lines are preserved byte for byte"
   expect(decodeUtf8(again, 0, again.length)).toMatch(/\ndynamicConfigFile=e\n$/);
   expect("error" in QuorumConfig.parse(decodeUtf8(again, 0, again.length))).toBe(true);
 });
+
+test("dynamic config: a secure client port that the member's line has is dropped from the static file", () => {
+  const edited = editStaticConfig(encodeUtf8("secureClientPort=1\rclientPort=2\r"), "d", false, true);
+  expect(decodeUtf8(edited, 0, edited.length)).toBe("clientPort=2\rdynamicConfigFile=d\n");
+});

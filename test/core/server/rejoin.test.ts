@@ -45,7 +45,7 @@ test.each([
     [{ ...NEW, joined: [2] }],
     0,
   ],
-])("an empty member beside %s", (_, ids, settings, others, zxid) => {
+])("an empty member votes only while no data can have been lost: beside %s", (_, ids, settings, others, zxid) => {
   expect(emptied(ids, settings).meet(...others).says).toMatchObject({ zxid, lacksHistory: zxid < 0 });
 });
 
@@ -86,14 +86,17 @@ test("an emptied member accepts the highest epoch of the voters, and not that of
 test.each([
   ["a quorum of 0.2.0 with another history", led({ servedSpanId: 77, ensemble: undefined }), [], /epoch 1 is below/],
   ["a leader that will step down for it", led(), ["h3"], /^$/],
-])("a member that has accepted a later epoch, beside %s", (_, others, followed, reason) => {
-  const bench = new MemberBench()
-    .withData()
-    .put("acceptedEpoch", "5")
-    .boot()
-    .meet(...others);
-  expect([bench.followed, bench.member.waiting?.reason ?? ""]).toEqual([followed, expect.stringMatching(reason)]);
-});
+])(
+  "a member that has accepted a later epoch waits only beside a leader that it could harm: %s",
+  (_, others, followed, reason) => {
+    const bench = new MemberBench()
+      .withData()
+      .put("acceptedEpoch", "5")
+      .boot()
+      .meet(...others);
+    expect([bench.followed, bench.member.waiting?.reason ?? ""]).toEqual([followed, expect.stringMatching(reason)]);
+  },
+);
 
 test.each([
   ["a note of its loss", emptied, [intact(LAST)], ""],
@@ -113,6 +116,16 @@ test.each([
 ])("with the members %s, the stored list %j of members that have joined is reported as %j", (ids, text, joined) => {
   const bench = new MemberBench().withData().put("joinedMembers", text);
   expect(bench.boot(ids).meet({ ...NEW, joined: [9] }).says.joined).toEqual(joined);
+});
+
+const SEEDED = damaged(z(5, 1), { currentEpoch: 0, ensemble: undefined });
+test.each([
+  ["was given txns of a later epoch", [SEEDED, intact(LAST)], 0],
+  ["has them of its own", [{ ...SEEDED, currentEpoch: 5, acceptedEpoch: 1 }, intact(z(1, 1))], 1],
+  ["has given them up", [{ ...SEEDED, isOther: true }, intact(z(1, 1))], 1],
+  ["was given them, while the others are no quorum", [SEEDED], 1],
+])("a member with a history abstains only beside a voter that %s", (_, others, vote) => {
+  expect(withData().meet(...others).votesFor).toBe(vote);
 });
 
 test("a damaged member serves no reads, and says why it waits in srvr and in a metric", () => {
@@ -173,7 +186,10 @@ test("a member without a quorum refuses a restore", () => {
 test.each([
   ["data", withData, { isOther: false, ensemble: { isFork: true } }],
   ["only sessions", () => new MemberBench().withData([]).boot(), { isOther: true }],
-])("beside a quorum that has used its epoch under another leader, a member with %s", (_, start, says) => {
-  const bench = start().meet(...led({ servedSpanId: 77, ensemble: { ...OURS, spanIds: [77] } }));
-  expect(bench.says).toMatchObject(says);
-});
+])(
+  "beside a quorum that has used its epoch under another leader, a member waits only if it has data: %s",
+  (_, start, says) => {
+    const bench = start().meet(...led({ servedSpanId: 77, ensemble: { ...OURS, spanIds: [77] } }));
+    expect(bench.says).toMatchObject(says);
+  },
+);

@@ -84,6 +84,68 @@ test("of two ensembles, no single command chooses one, even if the other has no 
   expect(adviceFor({ voters: empty, apart: [intact(4, z(1, 7))] }, 2)!.reason).toMatch(/server 4, follow "Seed/);
 });
 
+const [ONE, FORK] = [intact(1, z(1, 7)), { ...OLD, id: 9, spanIds: [9], isFork: true }];
+const GIVEN_UP = { ...intact(2, z(1, 90), NEW), isIntact: false, isOther: true };
+test.each([
+  [
+    "a fork",
+    { voters: [ONE], apart: [intact(2, z(2, 1), FORK)] },
+    /^data that has diverged.*Server 2 has data up to 0x200000001\. Server 1 has data up to 0x100000007\./,
+  ],
+  [
+    "a damaged side",
+    { voters: [{ ...ONE, isIntact: false }], apart: [intact(2, z(1, 9), NEW)] },
+    /^another ensemble's.*1 has damaged data, readable.*began empty.*2 has data up to/,
+  ],
+  [
+    "an unreadable side",
+    { voters: [{ ...emptied(1), ensemble: OLD }], apart: [intact(2, z(1, 9), NEW)] },
+    /Server 2 has data.*Server 1 has unreadable data/,
+  ],
+  [
+    "an empty side",
+    { voters: [ONE], apart: [intact(2, 0, { ...NEW, hasData: false })] },
+    /Server 2 has no data.*--copy b:0x0/,
+  ],
+  [
+    "a seeded voter",
+    { voters: [ONE, { ...intact(2, z(5, 1)), isIntact: false }], seededAhead: 2 },
+    /^server 2 was given data up to 0x500000001.*--copy a:0x500000001.*--copy a:0x100000007/,
+  ],
+  [
+    "a seeded voter that is down",
+    { voters: [ONE, emptied(2)], seededAhead: 3 },
+    /^server 3 was given data of an epoch/,
+  ],
+  [
+    "only data that was given up",
+    { voters: [emptied(1), GIVEN_UP, emptied(3)], observers: [emptied(4)] },
+    /server 2 is intact, but differs.*quorum\. The best copy is that of server 2/,
+  ],
+  [
+    "an observer that is ahead",
+    { voters: [ONE, emptied(2)], observers: [intact(4, z(1, 9))] },
+    /Server 4 has no vote, but has data up to 0x100000009/,
+  ],
+  ["a leader with its configuration", { hasLeader: true, voters: [ONE], leader: { config: text(z(1, 5)) } }, /^$/],
+  [
+    "a leader with a malformed one",
+    { hasLeader: true, voters: [1, 2, 3].map(emptied), lacksPromises: true, leader: { config: "server.1=x" } },
+    /^$/,
+  ],
+])("the reason why a member waits beside %s", (_, facts, reason) => {
+  expect(adviceFor(facts)?.reason ?? "").toMatch(reason);
+});
+
+test("the command names the log directory, and an observer leaves it to a voter", () => {
+  const facts = { voters: [ONE, emptied(2), emptied(3)], dataLogDir: "/log" };
+  expect(adviceFor(facts)!.command).toBe("vivarium data accept-loss /data --copy a:0x100000007 --log-dir /log");
+  expect(adviceFor(facts, 4)).toMatchObject({
+    reason: expect.stringMatching(/quorum\. The best copy.*on one of the voters/),
+    command: "vivarium data accept-loss DATA_DIR_OF_A_VOTER --copy a:0x100000007",
+  });
+});
+
 const UNKNOWN = { id: 0, beganEmpty: false, spanIds: [] };
 test.each([
   ["itself", { ...NEW, since: 0, spanIds: [] }, false],
