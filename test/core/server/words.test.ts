@@ -245,3 +245,20 @@ test("four-letter words: hash lists a digest for every 128th zxid", () => {
   for (let i = 0; i < 260; i++) client.send(OpCode.create, createBody("/s-", "", 2, OPEN_ACL_UNSAFE));
   expect(ask(bench, "hash")).toMatch(/^80: -?\d+\n100: -?\d+\n$/);
 });
+
+test("four-letter words: cons reports a connection's latencies and its last cxid, which a ping leaves", () => {
+  const bench = open();
+  const client = new RawClient(bench);
+  ask(bench, "crst");
+  expect(ask(bench, "cons")).toContain("minlat=0,avglat=0,maxlat=0");
+  for (const latency of [20, 50, 5, 25]) {
+    bench.diskHeld = true;
+    client.send(OpCode.create, createBody(`/${latency}`, "", 0, OPEN_ACL_UNSAFE));
+    Object.assign(bench, { diskHeld: false }).advance(latency);
+    bench.settle();
+  }
+  expect(ask(bench, "cons")).toMatch(/queued=0,.*llat=25,minlat=5,avglat=25,maxlat=50/);
+  client.take();
+  client.ping();
+  expect(ask(bench, "cons")).toContain("lcxid=0x4,");
+});
