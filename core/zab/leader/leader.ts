@@ -263,6 +263,7 @@ export class Leader implements Role, LearnerEvents {
   #considerEpoch(cx: Context): void {
     const { epoch } = this.#discovery;
     if (epoch === undefined) return;
+    invariant(this.#phase === "discovering", "a leader chooses its epoch once");
     invariant(epoch >= this.#host.epochs.accepted, "a new epoch is not below the leader's acceptedEpoch");
     this.#phase = "accepting";
     this.#epoch = epoch;
@@ -287,6 +288,7 @@ export class Leader implements Role, LearnerEvents {
   }
 
   #considerPromises(cx: Context): void {
+    invariant(this.#phase === "promising", "promises are counted until a quorum has given them");
     if (this.#discovery.isTaken) this.#end(`epoch ${this.#epoch} was promised to another leader as well`);
     if (!this.#discovery.isPromised) return;
     const zxid = packZxid(this.#epoch, 1);
@@ -366,6 +368,7 @@ export class Leader implements Role, LearnerEvents {
     if (!this.#adopted || !this.#newLeaderAcks!.complete) return;
     const host = this.#host;
     const { state, view, config, ensemble } = host;
+    invariant(this.#phase === "synchronizing", "a leader is established once");
     invariant(host.epochs.current === this.#epoch, "a leader is established only after its epoch is durable");
     invariant(this.#install === undefined, "a leader is established only after its history is on disk");
     this.#phase = "established";
