@@ -20,7 +20,7 @@ export const digest = (...parts: string[]): string =>
 /** A flag, or a function of nothing but the flags. */
 const PLANTED_BUG = /^([\w.#!]*\bbugs\.\w+|\w+\([\w.#]*\bbugs\))$/;
 const NOT_BEHAVIOUR =
-  /^(invariant|InvariantViolation|(.*\bfacts\??\.\w+)|(.*\blog(ger)?\??\.(debug|info|warn|error)))$/;
+  /^(invariant|InvariantViolation|(.*\bfacts\??\.\w+)|(.*\.crossed)|(.*\blog(ger)?\??\.(debug|info|warn|error)))$/;
 /** In `found && { found }`, the last operand is a result and no condition. */
 const ALWAYS_TRUE = ["ObjectExpression", "ArrayExpression", "TemplateLiteral", "NewExpression"];
 const NAMED = ["FunctionDeclaration", "MethodDefinition", "PropertyDefinition"];
