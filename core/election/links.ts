@@ -224,7 +224,7 @@ export class Links {
   // Connecting
 
   #dialIfDue(cx: Context, peer: RemotePeer): void {
-    if (this.#running && peer.dialAt <= cx.now) this.#dial(cx, peer);
+    if (this.#running && peer.dialAt <= cx.now && this.#peers.get(peer.id) === peer) this.#dial(cx, peer);
   }
 
   #dial(cx: Context, peer: RemotePeer): void {
@@ -398,7 +398,7 @@ export class Links {
     return peer;
   }
 
-  /** Called when `peer` has lost its link. */
+  /** Called when `peer` has lost its link. A forgotten peer is not dialed again. */
   #forgetNonMember(peer: RemotePeer): void {
     if (peer.attempt === undefined && !this.#host.view.has(peer.id)) this.#peers.delete(peer.id);
   }

@@ -301,6 +301,19 @@ test("election links: a non-member is dialed back once, at any address that it n
   for (let i = 0; i < ELECTION_UNKNOWN_MAX; i++) expect(desk9.connect(100 + i).closed).toBe(false);
 });
 
+test("election links: a non-member whose link breaks is not redialed, and is answered when it returns", () => {
+  const server = new Harness({ id: 9, config: configOf([8, 9]) }).start();
+  server.connect(4);
+  server.pass(2000);
+  server.dialed();
+  server.lose(server.wireOf(4));
+  server.pass(2000);
+  expect(server.dialed()).toEqual([]);
+  server.connect(4);
+  server.vote(4, 4);
+  expect([server.election.links.isUp(4), server.heard(4)]).toMatchObject([true, [{ leader: 9 }]]);
+});
+
 test("election links: links to removed members, and connections that arrive before the start, are closed", () => {
   const server = settledServer(1);
   const [two, three] = [server.connect(2), server.connect(3)];
