@@ -55,6 +55,17 @@ test("a quorum waits finalizeWait while a reachable voter could still cast a bet
   expect(server.elected).toMatchObject([{ leader: 2 }]);
 });
 
+test("a better vote that arrives during finalizeWait restarts that wait", () => {
+  const server = lookingServer();
+  server.vote(2, 2);
+  server.pass(150);
+  server.vote(3, 3);
+  server.pass(199);
+  expect(server.elected).toEqual([]);
+  server.pass(1);
+  expect(server.elected).toMatchObject([{ leader: 3 }]);
+});
+
 test("finalizeWait ends early when the last undecided voter goes down", () => {
   const server = lookingServer();
   server.pass(5000);
@@ -211,8 +222,8 @@ test.each([
   const server = lookingServer(options);
   server.pass(60_000);
   server.heard(2);
-  server.pass(10_000);
-  expect(server.heard(2).length).toBeGreaterThanOrEqual(5);
+  const times = [0, ...timesWithin(server, 10_000), 10_000];
+  expect(Math.max(...times.slice(1).map((time, i) => time - times[i]!))).toBeLessThanOrEqual(2000);
 });
 
 test("a server without data (zxid -1) counts no votes, and the others do not count its vote", () => {
@@ -328,6 +339,8 @@ test.each<[string, Said, number[], number?]>([
   server.vote(3, 3, { round: 3, ...said });
   expect(server.heard(3).map(({ leader }) => leader)).toEqual(forwarded);
   for (const id of [1, 2]) server.say(id, { state: following, leader: 3, round: 3, ...said });
+  server.pass(1000);
+  for (const id of [2, 3]) server.vote(id, 2, { round: 5, zxid: z(3, 1), peerEpoch: 3 });
   server.pass(1000);
   expect(server.elected).toEqual([]);
 });

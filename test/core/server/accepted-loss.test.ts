@@ -41,12 +41,13 @@ test.each([
 });
 
 test.each([
-  ["", [EMPTIED, EMPTIED], "no answer"],
-  ["0:0x0", [EMPTIED], "taken"],
-  ["0:0x0", [EMPTIED, UNREADABLE], "taken"],
-])("the request %j starts an ensemble without readable data empty (%#)", (copy, others, answer) => {
+  ["", [EMPTIED, EMPTIED], "no answer", 3],
+  ["0:0x0", [EMPTIED], "taken", 2],
+  ["0:0x0", [EMPTIED, UNREADABLE], "taken", 3],
+])("without readable data, the request %j makes a member vote for an empty leader (%#)", (copy, others, answer, id) => {
   const bench = emptied().meet(...others);
   expect([bench.acceptLoss(copy), bench.says.acceptsLossAfter]).toEqual([answer, 0]);
+  expect(bench.hear(id, intact(0, { ensemble: NO_DATA })).meet().says).toMatchObject({ leader: id, zxid: 0 });
 });
 
 test("a request is refused if it is left over from an earlier loss, and forgotten a minute after it was taken", () => {

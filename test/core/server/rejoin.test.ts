@@ -120,12 +120,16 @@ test.each([
 
 const SEEDED = damaged(z(5, 1), { currentEpoch: 0, ensemble: undefined });
 test.each([
-  ["was given txns of a later epoch", [SEEDED, intact(LAST)], 0],
-  ["has them of its own", [{ ...SEEDED, currentEpoch: 5, acceptedEpoch: 1 }, intact(z(1, 1))], 1],
-  ["has given them up", [{ ...SEEDED, isOther: true }, intact(z(1, 1))], 1],
-  ["was given them, while the others are no quorum", [SEEDED], 1],
-])("a member with a history abstains only beside a voter that %s", (_, others, vote) => {
-  expect(withData().meet(...others).votesFor).toBe(vote);
+  ["abstains", "was given txns of a later epoch", [SEEDED, intact(LAST)]],
+  [
+    "votes",
+    "has txns of a later epoch of its own",
+    [{ ...SEEDED, currentEpoch: 5, acceptedEpoch: 1 }, intact(z(1, 1))],
+  ],
+  ["votes", "has given up txns of a later epoch", [{ ...SEEDED, isOther: true }, intact(z(1, 1))]],
+  ["votes", "was given txns of a later epoch, while the others are no quorum", [SEEDED]],
+])("a member with a history %s beside a voter that %s", (verb, _, others) => {
+  expect(withData().meet(...others).votesFor).toBe(verb === "votes" ? 1 : 0);
 });
 
 test("a damaged member serves no reads, and says why it waits in srvr and in a metric", () => {

@@ -38,7 +38,7 @@ test.each([
   expect(disk.names()).toEqual(expect.arrayContaining([...filesOf(files).keys()]));
 });
 
-test("repair: whatever is readable of a damaged history shows how far it went, and since when it exists", () => {
+test("repair: the remains of a damaged history give a lower bound for its last zxid, and since when it exists", () => {
   const history = Object.assign(new HistoryWriter(), { time: 500 });
   history.writeMany(2);
   history.roll();

@@ -204,8 +204,9 @@ function sealed(body: Uint8Array, ...sections: string[]): Uint8Array {
   }, new Uint8Array(0));
 }
 function load(bytes: Uint8Array, compression: "none" | "gz" | "snappy" = "none", piece = 1 << 20) {
-  const reader = new SnapshotReader(newTree(), compression, 1 << 20);
-  return Object.assign(reader, { step: fed(reader, bytes, piece) });
+  const tree = newTree();
+  const reader = new SnapshotReader(tree, compression, 1 << 20);
+  return Object.assign(reader, { tree, step: fed(reader, bytes, piece) });
 }
 
 test.each([
@@ -213,8 +214,9 @@ test.each([
   ["a digest of version 1, which is a string", [`${LAST_ZXID} 00000001 00000002 6162`]],
   ["a digest of a later version", [`${LAST_ZXID} 00000003 0000000100000002`]],
 ])("snapshots: with %s, the nodes and the last zxid are read, and no digest is used", (_, sections) => {
-  const file = sealed(BODY, ...sections, LAST_ZXID);
-  expect(load(file, "none", 7)).toMatchObject({ step: "loaded", lastZxid: 5, digest: undefined });
+  const loaded = load(sealed(BODY, ...sections, LAST_ZXID), "none", 7);
+  expect(loaded).toMatchObject({ step: "loaded", lastZxid: 5, digest: undefined });
+  expect(loaded.tree.dataLength(loaded.tree.find("/large"))).toBe(30_000);
 });
 
 test("snapshots: a changed byte in a checksum or a section behind the nodes is detected", () => {

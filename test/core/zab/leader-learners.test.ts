@@ -69,17 +69,15 @@ test("leader: a tree that is ahead of its log is written to disk, and then it se
   expect(bench.lead().run().serving).toBe(true);
 });
 
-test("leader: it claims the events of its learners' connections, and of no others", () => {
+test("leader: it takes the close of a learner's connection, and leaves any other to the election or client port", () => {
   const bench = new LeaderBench().lead();
+  const close = (conn) => [
+    bench.event((cx) => bench.leader.onClosed(cx, conn, "peer")),
+    bench.leader.describe().learners,
+  ];
   const { conn } = bench.join(1);
-  const claims = [conn, 999 as never].map((each) =>
-    bench.event((cx) => [
-      bench.leader.onReceived(cx, each, new Uint8Array(0)),
-      bench.leader.onDrained(cx, each),
-      bench.leader.onClosed(cx, each, "peer"),
-    ]),
-  );
-  expect(claims.join(" ")).toBe("true,true,true false,false,false");
+  expect(close(999)).toMatchObject([false, [{ id: 1 }]]);
+  expect(close(conn)).toEqual([true, []]);
 });
 
 test("leader: learners that leave take no packets from the others, and all are closed when it steps down", () => {
@@ -282,6 +280,7 @@ test("catch-up: snapshots and DIFFs have separate limits, and only observers are
     return learner.closed;
   });
   expect(refused).toEqual([false, false, false, true, true, false]);
+  expect(bench.journal.at(-1)).toBe("closing a learner's connection: too many concurrent syncs");
 });
 
 const WEIGHTLESS = configOf([1, 2, 3], [], "group.1=1:2:3\nweight.1=0");

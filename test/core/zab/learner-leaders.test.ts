@@ -336,9 +336,11 @@ test("SNAP: a large tree is not freed if its files are damaged, since they could
 });
 
 test("SNAP: nothing is written until the configuration files are up to date", () => {
-  const bench = receiving([(each) => Object.assign(each, { isWritingConfig: true })]);
+  const filesOf = (each: LearnerBench) => each.names().map((name) => [name, each.read(name).slice()]);
+  let before: unknown;
+  const bench = receiving([(each) => (before = filesOf(Object.assign(each, { isWritingConfig: true })))]);
   for (let i = 0; i < 50; i++) bench.step();
-  expect(written(bench)).toBe("");
+  expect(filesOf(bench)).toEqual(before);
   Object.assign(bench, { isWritingConfig: false }).run();
   expect(written(bench)).toBe("snapshot,lineage");
 });
