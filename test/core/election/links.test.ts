@@ -289,7 +289,7 @@ test("ZOOKEEPER-3756: a peer is dialed back at its configured address first, and
   }
 });
 
-test("election links: a non-member is dialed back once, at any address that it names, and is then forgotten", () => {
+test("election links: a non-member is dialed back once, at a usable address that it names, and is then forgotten", () => {
   const desk9 = new Harness({ id: 9, config: configOf([9]), down: [4] }).start();
   desk9.connect(4, electionAddressOf(4));
   expect(desk9.dialed()).toEqual(["server4:3888"]);

@@ -65,9 +65,9 @@ test("a request is refused if it is left over from an earlier loss, and forgotte
 });
 
 test.each([
-  [AHEAD, "server 3 had data up to 0x100000009, and no longer answers"],
-  [z(1, 1), "no answer"],
-])("a request without a copy is refused if a member with later data has gone (%#)", (zxid, answer) => {
+  ["refused", "later", AHEAD, "server 3 had data up to 0x100000009, and no longer answers"],
+  ["not refused", "earlier", z(1, 1), "no answer"],
+])("a request without a copy is %s if a member with %s data has gone", (_, __, zxid, answer) => {
   expect(emptied().meet(OLD, damaged(zxid)).disconnect(3).acceptLoss()).toContain(answer);
 });
 
@@ -77,11 +77,11 @@ test.each([
 ])("%s takes no request", (_, start) => expect(start().acceptLoss()).toBe("unread"));
 
 test.each([
-  ["a voter that is absent", "1 2 3", [BEST], 1 + LOST_EPOCHS_MAX],
-  ["an observer that is absent", "1 2 3 4o", [BEST, EMPTIED], 1 + LOST_EPOCHS_MAX],
-  ["all members", "1 2 3", [BEST, damaged(LAST, { currentEpoch: 4 })], 4 + LOSS_EPOCH_JUMP],
-  ["an earlier attempt", "1 2 3", [BEST, { ...EMPTIED, acceptedEpoch: 50_000 }], 50_000],
-])("the epoch after a loss is above those of %s", (_, ids, others, acceptedEpoch) => {
+  ["above those of a voter that is absent", "1 2 3", [BEST], 1 + LOST_EPOCHS_MAX],
+  ["above those of an observer that is absent", "1 2 3 4o", [BEST, EMPTIED], 1 + LOST_EPOCHS_MAX],
+  ["above those of all members", "1 2 3", [BEST, damaged(LAST, { currentEpoch: 4 })], 4 + LOSS_EPOCH_JUMP],
+  ["that of an earlier attempt", "1 2 3", [BEST, { ...EMPTIED, acceptedEpoch: 50_000 }], 50_000],
+])("the epoch after a loss is %s", (_, ids, others, acceptedEpoch) => {
   const bench = emptied(ids).meet(...others);
   bench.acceptLoss("a:0x100000009");
   expect(bench.says).toMatchObject({ acceptedEpoch, leader: 2, zxid: AHEAD, currentEpoch: 1 });
@@ -120,7 +120,7 @@ test("the vote for the best copy follows its holder's data, and is withdrawn whe
 test.each([
   ["a later epoch to a later zxid", [intact(LAST, { currentEpoch: 2 }), BEST], 2],
   ["an intact copy to a damaged one of the same zxid", [BEST, damaged(AHEAD)], 2],
-  ["a damaged copy by the epoch of its txns alone", [BEST, damaged(LAST, { currentEpoch: 2 })], 2],
+  ["a later zxid to a damaged copy's later currentEpoch", [BEST, damaged(LAST, { currentEpoch: 2 })], 2],
   ["a damaged copy with txns of a later epoch", [BEST, damaged(z(2, 1))], 3],
   ["an Apache server that votes for itself", [intact(AHEAD, { hasReport: false }), damaged(LAST)], 2],
   ["no Apache server that votes for another", [intact(AHEAD, { hasReport: false, leader: 4 }), damaged(LAST)], 3],

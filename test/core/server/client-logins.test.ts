@@ -43,7 +43,7 @@ test.each([
   expect(client.getData("/secret").err).toBe(err);
 });
 
-test("client SASL: a request behind a slow login waits for it, and the login of a client that has left ends", () => {
+test("client SASL: a request behind a slow login waits for it, also if another client has left during its own", () => {
   const client = connect(REQUIRED);
   const gone = new RawClient(client.bench);
   for (const user of ["slow", "ann"]) login(gone, user);

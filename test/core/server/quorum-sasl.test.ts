@@ -77,11 +77,14 @@ test.each([
   ["claims success too early", "more", [packet("more", SUCCESS)], "broke off"],
   ["does not say that it has succeeded", "more", [packet("ok")], "broke off"],
   ["is not asked, because the KDC is silent", "kdc", [], "check that the KDC answers"],
-])("a leader that %s gets the learner's first packet only after the login", (_, first, replies, reason) => {
+])("a learner sends its first packet only after a successful login: the leader %s", (_, first, replies, reason) => {
   const bench = start(false, first).meet(undefined, NEW);
   const dial = bench.dials.findLast(({ to }) => to === "h3:2888")!;
   bench.act("onConnected", dial.conn);
-  for (const reply of replies) bench.act("onReceived", dial.conn, reply);
+  for (const reply of replies) {
+    expect(statusesIn(dial.sent.takeBytes())).not.toContain("data");
+    bench.act("onReceived", dial.conn, reply);
+  }
   bench.pass(reason === undefined ? 50 : 500);
   expect([statusesIn(dial.sent.takeBytes()).includes("data"), dial.closed === true]).toEqual([!reason, !!reason]);
   expect(warnings(bench)).toEqual(reason ? [expect.stringContaining(reason)] : []);

@@ -51,6 +51,7 @@ test.each([
 
 test("with recoverFromBestCopy, an empty start waits for an observer only for twice initLimit", () => {
   const bench = emptied("1 2 3 4o", { recoverFromBestCopy: true }).meet(NEW, NEW);
+  expect(bench.says.zxid).toBe(-1);
   bench.pass(2000);
   expect(bench.meet(NEW).says.zxid).toBe(0);
 });
@@ -132,7 +133,7 @@ test.each([
   expect(withData().meet(...others).votesFor).toBe(verb === "votes" ? 1 : 0);
 });
 
-test("a damaged member serves no reads, and says why it waits in srvr and in a metric", () => {
+test("while it waits, an intact member serves reads and zk_waiting, and a damaged one only its reason in srvr", () => {
   const [whole, broken] = [withData, withDamage].map((start) => start("1 2 3", {}, { readOnlyModeEnabled: true }));
   for (const bench of [whole, broken]) bench.pass(2000);
   expect([whole, broken].map((bench) => ask(bench, "isro"))).toEqual(["ro", "null"]);
@@ -154,13 +155,13 @@ test.each([
 });
 
 test.each([
-  ["its own ensemble", OURS, {}, true, "1 2 3 4"],
-  ["its own ensemble, without reconfigEnabled", OURS, {}, false, "1 2 3"],
-  ["a history that was given up", OURS, { isOther: true }, true, "1 2 3"],
-  ["another ensemble", { ...OURS, id: 0xb, spanIds: [] }, {}, true, "1 2 3"],
+  ["adopted", "its own ensemble", OURS, {}, true, "1 2 3 4"],
+  ["ignored", "its own ensemble, without reconfigEnabled", OURS, {}, false, "1 2 3"],
+  ["ignored", "a history that was given up", OURS, { isOther: true }, true, "1 2 3"],
+  ["ignored", "another ensemble", { ...OURS, id: 0xb, spanIds: [] }, {}, true, "1 2 3"],
 ])(
-  "a later configuration in a vote is adopted only from a member of %s",
-  (_, ensemble, more, reconfigEnabled, voters) => {
+  "a later configuration in a vote is %s if it is from a member of %s",
+  (_, __, ensemble, more, reconfigEnabled, voters) => {
     const said = intact(AHEAD, { config: `${membersOf("1 2 3 4")}version=100000008`, ensemble, ...more });
     expect(withData("1 2 3", {}, { reconfigEnabled }).meet(said).member.view.current.voters.join(" ")).toBe(voters);
   },

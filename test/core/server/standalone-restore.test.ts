@@ -25,7 +25,7 @@ function restore(bench: ServerBench, epoch = 0, veto?: string): unknown[] {
 const served = (bench: ServerBench) => new RawClient(bench).children("/").filter((name) => name !== "zookeeper");
 const refused = (reason: string) => [{ kind: "refused", reason: expect.stringContaining(reason) }];
 
-test("standalone restore: each one gets an epoch above the backup's and the server's, and survives a power loss", () => {
+test("standalone restore: each gets an epoch above the backup's and the server's, and the last survives a crash", () => {
   const bench = serverWith("/old");
   for (const [epoch, zxid] of [
     [5, z(6, 1)],

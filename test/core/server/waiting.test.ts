@@ -133,7 +133,7 @@ test.each([
     { hasLeader: true, voters: [1, 2, 3].map(emptied), lacksPromises: true, leader: { config: "server.1=x" } },
     /^$/,
   ],
-])("the reason why a member waits beside %s", (_, facts, reason) => {
+])("the reason, if any, why a member waits beside %s", (_, facts, reason) => {
   expect(adviceFor(facts)?.reason ?? "").toMatch(reason);
 });
 

@@ -196,6 +196,7 @@ test("purge: nothing is removed without an intact snapshot, and the checksum of 
   const purgeWith = (bytes: Uint8Array, more = { "log.1": "", "log.2": "" } as object) =>
     runJob(diskOf({ "snapshot.2": bytes, ...more }), (io) => purgeJob(io, 3));
   expect(purgeWith(large)).toEqual({ removed: ["log/version-2/log.1"] });
+  expect(purgeWith(large.with(1_500_000, large[1_500_000]! ^ 1))).toMatchObject({ failure: "no snapshot is intact" });
   const damaged = VALID.with(-13, 1);
   expect(purgeWith(damaged)).toEqual({ removed: [], failure: "no snapshot is intact" });
   expect(purgeWith(damaged, {})).toEqual({ removed: [] });

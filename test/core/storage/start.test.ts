@@ -40,7 +40,7 @@ test.each([
   expect(recover(diskOf(files), configWith(config))).toMatchObject(expected);
 });
 
-test("start: other files are neither read nor removed, and an unfinished snapshot is not loaded", () => {
+test("start: other files are kept without a warning, and an unfinished snapshot is not loaded", () => {
   const others = { "log-ff": "x", "log/version-2/old.ff": "x", "currentEpoch.tmp": "1" };
   const disk = diskOf({ ...others, "snapshot.ff.tmp": OWN["data/version-2/snapshot.0"] }, HISTORY);
   expect(recovered(disk).lastZxid).toBe(100);

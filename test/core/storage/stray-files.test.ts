@@ -137,7 +137,7 @@ test.each([
   },
 );
 
-test("misplaced files: a member takes a snapshot with its epoch file, and logs alone need snapshot.trust.empty", () => {
+test("misplaced files: a member takes a snapshot with its epoch file, and snapshot.trust.empty takes logs alone", () => {
   const member = { ...CONFIG, ensemble: DEFAULT_ENSEMBLE_CONFIG };
   expect(startAsAdvised(filesOf({ ...SEED, ...EPOCH }), member)).toEqual([1, 2, 3]);
   expect(startAsAdvised(filesOf({ "data/log.1": LOG_1 }), { ...CONFIG, snapshotTrustEmpty: true })).toEqual([1, 2, 3]);

@@ -135,7 +135,7 @@ test.each([
   ["one byte behind the sectors of zeros", AFTER, [2060], "damage"],
   ["bytes whose sum no single byte could lose", [...BEFORE, ...BETWEEN], [1000, 1600], "a torn tail"],
   ["bytes of sectors that cut data on both sides", [...BEFORE, ...AFTER], [1000, 1600], "a torn tail"],
-])("torn tail: in a value that is mostly zeros, the loss of %s is told from damage", (_, data, lost, verdict) => {
+])("torn tail: in a value that is mostly zeros, whether the loss of %s counts as damage", (_, data, lost, verdict) => {
   const value = new Uint8Array(2000);
   // The value begins at offset 71.
   for (const at of [...data, ...lost]) value[at - 71] = lost.includes(at) ? 3 : 255;

@@ -63,10 +63,11 @@ test("leader: it records that a voter has joined, and no other learner", () => {
   expect(onJoined.mock.calls).toEqual([[expect.anything(), 1]]);
 });
 
-test("leader: a tree that is ahead of its log is written to disk, and then it serves", () => {
+test("leader: a tree that is ahead of its log is written to a snapshot, and the leader serves", () => {
   const bench = new LeaderBench({ voters: [3], history: TEN });
   bench.committedLog.add(z("1:11"), new Uint8Array(0));
   expect(bench.lead().run().serving).toBe(true);
+  expect(bench.names()).toContain("data/version-2/snapshot.10000000a");
 });
 
 test("leader: it takes the close of a learner's connection, and leaves any other to the election or client port", () => {
@@ -143,7 +144,7 @@ test.each(["acceptedEpoch", "currentEpoch", "lineage"])("leader: it steps down i
   expect(bench.journal).not.toContain("serves");
 });
 
-test("leader: a write that ends after it has stepped down does not make it go on", () => {
+test("leader: a write that ends after it has stepped down does not make it serve", () => {
   for (let steps = 0; ; steps++) {
     const bench = new LeaderBench({ voters: [3] }).lead();
     for (let i = 0; i < steps; i++) bench.step();

@@ -336,7 +336,7 @@ describe("timeouts", () => {
     }
   });
 
-  test("with local sessions, an ended session is remembered for two to four times syncLimit", () => {
+  test("with local sessions, an ended session is forgotten after four times syncLimit", () => {
     const bench = new LeaderBench({ voters: [3], ensemble: { localSessionsEnabled: true } }).lead().run();
     bench.state.sessions.ended.add(SESSION);
     const known = [19, 2].map((ticks) => (bench.pass(ticks * TICK), bench.state.sessions.ended.has(SESSION)));

@@ -115,7 +115,7 @@ test.each<[string, Change, string | undefined, Uint8Array?]>([
   ["has accepted its loss", acceptLoss, undefined],
   ["has no txns of the leader's span", () => {}, undefined, LOSS],
   ["has a txn that its log lacks", (bench) => (bench.tree.lastProcessedZxid = z("1:3")), undefined],
-])("learner: it leaves its leader, or requests a snapshot, at a DIFF if it %s", (_, change, left, lineage) => {
+])("learner: it leaves its leader, or dials it again, at a DIFF if it %s", (_, change, left, lineage) => {
   const bench = Object.assign(askedByOurs(after(1)), { refusesLeaderOf: () => true });
   change(bench);
   bench.say(packet(PacketType.diff, MINE.last, lineage), newLeader(2));
@@ -295,7 +295,7 @@ test.each<[string, Change[], string, string, Uint8Array?]>([
   expect(bench.state.stats.counters.get("histories_set_aside")).toBe(kept.includes("set-aside") ? 1 : undefined);
 });
 
-test("SNAP: a learner forgets its lineage under Apache's leader, and keeps its epoch unless its history is given up", () => {
+test("SNAP: a learner forgets its lineage under Apache's leader, and keeps its epoch", () => {
   const bench = asked(after(5, { observer: true }), 2);
   other(bench);
   bench.say(new History(1).fill(3).snap());

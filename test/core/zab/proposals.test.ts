@@ -28,7 +28,9 @@ test("a proposal's quorum follows the weights, and counts each of more than 32 v
     [many, 33],
   ] as const) {
     propose(pending, packZxid(1, 1));
-    for (let id = 1; id <= needed; id++) pending.acknowledge(id, packZxid(1, 1));
+    for (let id = 1; id < needed; id++) pending.acknowledge(id, packZxid(1, 1));
+    expect(pending.takeCommitted()).toBeUndefined();
+    pending.acknowledge(needed, packZxid(1, 1));
     expect(pending.takeCommitted()).toBeDefined();
   }
 });
