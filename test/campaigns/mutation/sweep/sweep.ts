@@ -176,6 +176,8 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
     const isKnown = trusted.has(check.key) && !isRetry;
     let passesDue = isExact ? 1 : isKnown ? 2 : Math.max(2, Math.min(20, 500 / check.clean.ms));
     while (passesDue > 0 && (await passes())) passesDue--;
+    // The runs without the mutation may have filled a module's state, which the mutation would have filled wrongly.
+    if (isRetry) worker.close();
     const isConfirmed = passesDue <= 0 && (isExact || failure === undefined || (await mutated()) !== undefined);
     if (isConfirmed) trusted.add(check.key);
     if (isRetry || !isConfirmed) worker.close();
