@@ -27,7 +27,8 @@ const LIST = "test/campaigns/mutation/without-effect.json";
 const VERDICTS = ".vivarium/mutation/verdicts.txt";
 /** The tests that run core in their own process, on no real socket or clock. */
 const TESTS = [
-  ...["core", "properties"],
+  "core",
+  "properties",
   ...["config-file", "ensemble-config"].map((name) => `net/config/${name}.test.ts`),
   ...["recovery", "regressions", "replaced-leader"].map((name) => `sim/${name}.test.ts`),
   ...["found-bugs", "lost-lineage", "procedures/given-up-files", "procedures/two-ensembles"].map(
