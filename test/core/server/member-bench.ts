@@ -13,7 +13,7 @@ import { MemoryDisk } from "../../support/memory-disk.ts";
 import { bytesOf, RawClient } from "../../support/raw-client.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 
-export const { looking, following, leading } = wire.PeerState;
+export const { following, leading } = wire.PeerState;
 export const OURS = { id: 0xa, beganEmpty: true, since: 1000, hasData: true, acceptedId: 0, spanIds: [1] };
 export const NO_DATA = { ...OURS, id: 0, beganEmpty: false, hasData: false, spanIds: [] };
 /** What another member says of itself: fields of its vote, its report and its standing, in one object. */
@@ -84,7 +84,15 @@ export class MemberBench extends ServerBench {
       this.#links.get(id).send(bytesFrom((w) => wire.writeGreeting(w, id, `h${id}:3888`)));
     }
     const { lastZxid, currentEpoch } = said;
-    const vote = { state: looking, leader: id, zxid: lastZxid, round: 1, peerEpoch: currentEpoch, config: "", ...said };
+    const vote = {
+      state: wire.PeerState.looking,
+      leader: id,
+      zxid: lastZxid,
+      round: 1,
+      peerEpoch: currentEpoch,
+      config: "",
+      ...said,
+    };
     const message = bytesFrom((w) => wire.writeNotification(w, vote));
     const standing = { acceptsLossAfter: -1, servedSpanId: 0, ...said };
     const report = { acceptedEpoch: currentEpoch, joined: [1, 2, 3], ...said, standing };
