@@ -48,7 +48,13 @@ export interface Rearmed {
 export type ReceivedPacket =
   | { readonly kind: "reply"; readonly at: Micros; readonly zxid: number; readonly call: Call }
   | ReceivedEvent
-  | { readonly kind: "rearmed"; readonly at: Micros; readonly zxid: number; readonly watches: Rearmed };
+  | {
+      readonly kind: "rearmed";
+      readonly at: Micros;
+      readonly zxid: number;
+      readonly watches: Rearmed;
+      readonly login?: string;
+    };
 export interface ReceivedEvent {
   readonly kind: "event";
   readonly at: Micros;

@@ -158,9 +158,9 @@ export class ReadsAndWatches {
     this.#matchEvent(cursor, event);
   }
 
-  #onRearmed(cursor: ClientCursor, { at, zxid, watches }: ReceivedPacket & { readonly kind: "rearmed" }): void {
+  #onRearmed(cursor: ClientCursor, { at, zxid, watches, login }: ReceivedPacket & { readonly kind: "rearmed" }): void {
     this.#checkNoneMissed(cursor, zxid, "the setWatches reply", at);
-    cursor.watches.onReply();
+    cursor.watches.onReply(login === undefined ? undefined : [login]);
     cursor.watches.rearm(watches, this.#model);
     this.#count("W5", cursor.watches.pending.length);
     for (const event of cursor.early) this.#matchEvent(cursor, event);

@@ -211,7 +211,8 @@ export class Traffic implements ClientPackets {
     this.#fields.received(zxid, xid > 0);
     if ("watches" in sent) {
       sent.keepAlive.answered = at;
-      if (err === Code.OK) heard.push({ kind: "rearmed", at, zxid, watches: sent.watches });
+      const login = this.#fields.hasLogin && { login: SASL_LOGIN };
+      if (err === Code.OK) heard.push({ kind: "rearmed", at, zxid, watches: sent.watches, ...login });
       else this.isOver = true;
       return;
     }

@@ -181,3 +181,10 @@ test("withLibraryClients() keeps only the steps that the client library supports
   expect(converted.clients[0]!.steps).toEqual(at(0, { op: "multi", ops: [{ op: "create", path }] }));
   expect(readScenario(writeScenario(converted))).toEqual(converted);
 });
+
+test("a watch that is set again gets the events that the SASL login permits, also before any further reply", () => {
+  const steps = at(300, { op: "create", path, acl: "creator" }, { op: "addWatch", path });
+  const given = plan([...steps, ...at(400, { op: "reconnect" })], at(700, { op: "setData", path }));
+  const clients = given.clients.map((client) => ({ ...client, library: true, sasl: true }));
+  expect(runScenario({ ...given, clients }).violation).toBeUndefined();
+});
