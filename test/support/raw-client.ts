@@ -30,6 +30,7 @@ import {
   writePathWatchRequest,
   writeSetAclRequest,
   writeSetDataRequest,
+  writeSetWatchesRequest,
 } from "../../core/protocol/requests.ts";
 import { readGetChildrenResponse, readGetDataResponse } from "../../core/protocol/responses.ts";
 import type { Peer, ServerBench } from "./server-bench.ts";
@@ -63,6 +64,12 @@ export interface ConnectOptions {
 
 export type Body = (w: Writer) => void;
 const NO_BODY: Body = () => {};
+
+export function bytesFrom(body: Body): Uint8Array {
+  const w = new Writer(8);
+  body(w);
+  return w.take();
+}
 
 /** `length` and then what `body` writes. */
 export function frame(body: Body): Uint8Array {
@@ -141,6 +148,10 @@ export class RawClient {
     return xid;
   }
 
+  sendCreate(path: string, data = "", flags = 0, acl: readonly RawAcl[] = OPEN_ACL_UNSAFE): number {
+    return this.send(OpCode.create, createBody(path, data, flags, acl));
+  }
+
   /** The packets received since the last call, in order. */
   take(): Packet[] {
     this.#receive();
@@ -183,7 +194,7 @@ export class RawClient {
     );
   }
   createContainer(path: string): Reply {
-    return this.call(OpCode.createContainer, createBody(path, "", 4, OPEN_ACL_UNSAFE));
+    return this.call(OpCode.createContainer, createBody(path, "", 4));
   }
   delete(path: string | null, version = -1): Reply {
     return this.call(OpCode.delete, (w) => writeDeleteRequest(w, { path, version }));
@@ -195,7 +206,7 @@ export class RawClient {
     return this.call(OpCode.setACL, (w) => writeSetAclRequest(w, { path, acl, version }));
   }
   exists(path: string | null, watch = false): Reply {
-    return this.call(OpCode.exists, (w) => writePathWatchRequest(w, { path, watch }));
+    return this.call(OpCode.exists, readBody(path, watch));
   }
   /** Undefined if there is no such node. */
   stat(path: string): Stat | undefined {
@@ -203,7 +214,7 @@ export class RawClient {
     return reply.err === 0 ? readStat(new Reader(reply.body)) : undefined;
   }
   getData(path: string | null, watch = false): Reply {
-    return this.call(OpCode.getData, (w) => writePathWatchRequest(w, { path, watch }));
+    return this.call(OpCode.getData, readBody(path, watch));
   }
   /** As text; undefined if it cannot be read. */
   dataOf(path: string): string | undefined {
@@ -213,7 +224,7 @@ export class RawClient {
     return data === null ? "null" : new TextDecoder().decode(data);
   }
   getChildren(path: string | null, watch = false): Reply {
-    return this.call(OpCode.getChildren, (w) => writePathWatchRequest(w, { path, watch }));
+    return this.call(OpCode.getChildren, readBody(path, watch));
   }
   /** Names in order. */
   children(path: string): (string | null)[] {
@@ -268,11 +279,30 @@ function readPacket(bytes: Uint8Array): Packet {
   return event;
 }
 
-export function createBody(path: string | null, data: string, flags: number, acl: readonly RawAcl[] | null): Body {
+export function createBody(
+  path: string | null,
+  data = "",
+  flags = 0,
+  acl: readonly RawAcl[] | null = OPEN_ACL_UNSAFE,
+): Body {
   return (w) => writeCreateRequest(w, { path, data: bytesOf(data), acl, flags });
 }
 export function setDataBody(path: string | null, data: string, version = -1): Body {
   return (w) => writeSetDataRequest(w, { path, data: bytesOf(data), version });
+}
+/** Of exists, getData and getChildren. */
+export function readBody(path: string | null, watch = false): Body {
+  return (w) => writePathWatchRequest(w, { path, watch });
+}
+/** Of a setWatches that restores only watches on missing nodes. */
+export function existWatchesBody(existWatches: string[]): Body {
+  return (w) => writeSetWatchesRequest(w, { relativeZxid: ZXID_ZERO, dataWatches: [], existWatches, childWatches: [] });
+}
+export function createOp(path: string, flags = 0, type: 1 | 15 | 19 = OpCode.create): MultiOp {
+  return { type, request: { path, data: null, acl: OPEN_ACL_UNSAFE, flags } };
+}
+export function deleteOp(path: string | null): MultiOp {
+  return { type: OpCode.delete, request: { path, version: -1 } };
 }
 
 /** Sends a four-letter word on a new connection. Returns the reply; undefined if the connection stays open. */
@@ -281,4 +311,10 @@ export function ask(bench: ServerBench, word: string, more: Uint8Array = new Uin
   const bytes = new Uint8Array([...bytesOf(word), ...more]);
   peer.send(bytes);
   return peer.closed ? new TextDecoder().decode(peer.takeBytes()) : undefined;
+}
+
+/** The answer to `mntr`, by key. */
+export function metricsOf(bench: ServerBench): Map<string, string> {
+  const lines = ask(bench, "mntr")!.trimEnd().split("\n");
+  return new Map(lines.map((line) => line.split("\t") as [string, string]));
 }

@@ -11,6 +11,7 @@ import type { ServerState } from "../../core/pipeline/state.ts";
 import { StandaloneServer } from "../../core/server/standalone.ts";
 import { Inbox } from "./inbox.ts";
 import { MemoryDisk } from "./memory-disk.ts";
+import { type ConnectOptions, RawClient } from "./raw-client.ts";
 
 /** No test needs this many events to settle, so beyond it the server is in a loop. */
 const EVENTS_MAX = 200_000;
@@ -235,6 +236,12 @@ export class ServerBench extends MemoryDisk {
     this.settle();
   }
 
+  /** Ends {@link diskHeld}, and runs all pending events. */
+  releaseDisk(): void {
+    this.diskHeld = false;
+    this.settle();
+  }
+
   /** Advances the clock, and runs the deadlines on the way. */
   pass(milliseconds: number): void {
     const until = this.now + milliseconds;
@@ -315,4 +322,10 @@ export class ServerBench extends MemoryDisk {
     peer.paused = false;
     this.#resumed.push(peer);
   }
+}
+
+/** A new server, and a client that has a session on it. */
+export function serverWithClient(config: Partial<ServerConfig> = {}, options: ConnectOptions = {}) {
+  const bench = new ServerBench(config);
+  return { bench, client: new RawClient(bench, options) };
 }

@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import { expect } from "vitest";
 import type { SessionId } from "../../core/base/ids.ts";
+import { hashBytes, hashKey } from "../../core/base/keyed-hash.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { Writer } from "../../core/jute/writer.ts";
 import { type Acl, writeStat, writeStringVector } from "../../core/protocol/data.ts";
@@ -9,6 +10,7 @@ import { OpCode } from "../../core/protocol/op-codes.ts";
 import type { SubTxn, Txn, TxnHeader } from "../../core/protocol/txns.ts";
 import { NO_NODE, type DataTree, type NodeRef, type TreeListener } from "../../core/tree/data-tree.ts";
 import { CONTAINER, isTtl, type NaiveEvent, type NaiveTree } from "./naive-tree.ts";
+import { bytesOf } from "./raw-client.ts";
 
 export const TREE_OPTIONS = { extendedTypes: true, emulate353: false, digest: true };
 const SESSIONS: readonly SessionId[] = [1n, 0x0100_0000_0000_0002n, -5n] as SessionId[];
@@ -120,8 +122,15 @@ export function filled(length: number): Uint8Array {
   return Uint8Array.from({ length }, (_, i) => (i * 7 + length) & 0xff);
 }
 
-export function bytesOf(text: string): Uint8Array {
-  return new Uint8Array(Buffer.from(text));
+/** Two paths with the same hash, found by trying. `padding` gives them the same length. */
+export function collidingPaths(padding: string): string[] {
+  const seen = new Map<number, string>();
+  for (let i = 0; ; i++) {
+    const path = `/${(Math.imul(i, 0x9e3779b1) >>> 0).toString(36).padStart(9, padding)}`;
+    const hash = hashBytes(hashKey(), Buffer.from(path), path.length);
+    if (seen.has(hash)) return [seen.get(hash)!, path];
+    seen.set(hash, path);
+  }
 }
 
 export function recordingListener(events: NaiveEvent[]): TreeListener {

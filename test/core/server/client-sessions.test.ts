@@ -10,7 +10,7 @@ import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { CreateMode } from "../../../core/protocol/requests.ts";
 import { sessionPassword } from "../../../core/session/password.ts";
 import type { ConnectOptions } from "../../support/raw-client.ts";
-import { connectFrame, createBody, RawClient, requestFrame } from "../../support/raw-client.ts";
+import { connectFrame, RawClient, requestFrame } from "../../support/raw-client.ts";
 import { ScriptedLeader, ScriptedServer } from "../../support/scripted-server.ts";
 import type { ScriptedOptions } from "../../support/scripted-server.ts";
 import type { Peer } from "../../support/server-bench.ts";
@@ -142,7 +142,7 @@ test("sessions: a server's role change closes only the connections that have or 
   const server = follower();
   const client = new RawClient(server.bench);
   server.slow = true;
-  client.send(OpCode.create, createBody("/a", "", 0, OPEN_ACL_UNSAFE));
+  client.sendCreate("/a");
   client.send(OpCode.ping);
   const waiting = comingBack(server, 7n as SessionId);
   const opening = server.bench.accept();
@@ -179,7 +179,7 @@ test("sessions: after a session moves between learners, a write on the old conne
   there.asked.pop()!;
   there.act((cx) => leader.state.sessions.reopen(client.session, 9000, there, cx.now));
   expect(moved.closed).toBe(false);
-  client.send(OpCode.create, createBody("/late", "", 0, OPEN_ACL_UNSAFE));
+  client.sendCreate("/late");
   expect([client.closed, client.take()]).toEqual([true, []]);
   expect(leader.state.tree.find("/late")).toBe(-1);
   expect(leader.state.tree.ephemeralsOf(client.session)).toEqual(["/mine"]);
@@ -221,7 +221,7 @@ test("sessions: a learner ignores requests after closeSession, and sends its rep
   const client = new RawClient(server.bench);
   server.slow = true;
   const xid = client.send(OpCode.closeSession);
-  client.send(OpCode.create, createBody("/late", "", 0, OPEN_ACL_UNSAFE));
+  client.sendCreate("/late");
   server.commitAll();
   expect(client.take()).toMatchObject([{ xid, err: 0 }]);
   expect(client.closed).toBe(true);

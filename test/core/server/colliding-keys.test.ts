@@ -3,17 +3,15 @@ import { afterEach, expect, test, vi } from "vitest";
 import type { SessionId } from "../../../core/base/ids.ts";
 import { hashBytes, hashKey, hashNumber, hashText, setHashKey } from "../../../core/base/keyed-hash.ts";
 import { KeyedMap } from "../../../core/base/keyed-map.ts";
-import type { Zxid } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { writeSetWatchesRequest } from "../../../core/protocol/requests.ts";
 import { EndedSessions } from "../../../core/session/ended-sessions.ts";
 import { AclCache } from "../../../core/tree/acl-cache.ts";
 import { PathIndex } from "../../../core/tree/path-index.ts";
 import { Records } from "../../../core/watch/records.ts";
-import { RawClient } from "../../support/raw-client.ts";
+import { createOp, existWatchesBody, RawClient } from "../../support/raw-client.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 
 const KNOWN = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8);
@@ -51,11 +49,6 @@ const users = colliding(
 );
 const sessions = colliding((i) => BigInt(i) as SessionId, ofNumber);
 
-function restore(client: RawClient, existWatches: string[]): void {
-  const request = { relativeZxid: 0 as Zxid, dataWatches: [], existWatches, childWatches: [] };
-  expect(client.err(OpCode.setWatches, (w) => writeSetWatchesRequest(w, request))).toBe(Code.OK);
-}
-
 /** Opens sessions, and keeps those whose ids collide. */
 function collidingClients(bench: ServerBench): RawClient[] {
   const kept: RawClient[] = [];
@@ -81,7 +74,7 @@ const TABLES: [name: string, tables: number, fill: Fill][] = [
       bench.restart();
     },
   ],
-  ["watched paths", 1, (_, client) => restore(client, paths)],
+  ["watched paths", 1, (_, client) => expect(client.err(OpCode.setWatches, existWatchesBody(paths))).toBe(Code.OK)],
   [
     "pairs of a path and a watcher",
     1,
@@ -98,8 +91,7 @@ const TABLES: [name: string, tables: number, fill: Fill][] = [
     "pending changes",
     1,
     (bench, client) => {
-      const create = (path: string) => ({ path, data: null, acl: OPEN_ACL_UNSAFE, flags: 0 });
-      const ops = longPaths.map((path) => ({ type: OpCode.create, request: create(path) }));
+      const ops = longPaths.map((path) => createOp(path));
       bench.diskHeld = true;
       expect(() => client.multi(ops)).toThrow("no reply");
     },

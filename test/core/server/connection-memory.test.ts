@@ -1,17 +1,15 @@
 /** What one connection can make a server hold or do at once. The number of its watches is in watch-limit.test.ts. */
 import { expect, test } from "vitest";
-import type { Zxid } from "../../../core/base/zxid.ts";
 import type { ServerConfig } from "../../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { QUEUED_REQUEST_BYTES } from "../../../core/limits.ts";
 import { watchBytesMax } from "../../../core/pipeline/watch-limit.ts";
 import { Code } from "../../../core/protocol/codes.ts";
-import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { writePathWatchRequest, writeSetDataRequest, writeSetWatchesRequest } from "../../../core/protocol/requests.ts";
+import { writeSetDataRequest } from "../../../core/protocol/requests.ts";
 import { monitorValues } from "../../../core/server/monitoring/metrics.ts";
 import type { Body } from "../../support/raw-client.ts";
-import { RawClient, createBody, isEvent } from "../../support/raw-client.ts";
+import { existWatchesBody, isEvent, RawClient, readBody } from "../../support/raw-client.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 
 const MIB = 1024 * 1024;
@@ -27,11 +25,6 @@ function metric(bench: ServerBench, name: string): number {
 
 const names = (prefix: string, count: number, length = 0): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${i}-`.padEnd(length, "x"));
-
-const watching =
-  (existWatches: string[]): Body =>
-  (w) =>
-    writeSetWatchesRequest(w, { relativeZxid: 0 as Zxid, dataWatches: [], existWatches, childWatches: [] });
 
 const writing =
   (bytes: number): Body =>
@@ -67,7 +60,7 @@ test("maxWatchBytesPerConnection: long paths reach it before maxWatchesPerConnec
 test.each([1, 5])("maxWatchBytesPerConnection: setWatches of %i paths each restores twice as much, no more", (each) => {
   const { bench, client } = start({ maxWatchBytesPerConnection: 5 * 100_072 });
   const restore = (round: number): number =>
-    client.err(OpCode.setWatches, watching(names(`/${round}/`, each, 100_000)));
+    client.err(OpCode.setWatches, existWatchesBody(names(`/${round}/`, each, 100_000)));
   for (let round = 0; round < 10 / each; round++) expect([restore(round), restore(round)]).toEqual([Code.OK, Code.OK]);
   expect([restore(10), client.closed, bench.state.watches.count]).toEqual([Code.SYSTEMERROR, true, 0]);
 });
@@ -81,7 +74,7 @@ test.each([
     const { bench, client, other } = start();
     const kept = names("/kept", rounds, length);
     for (const [round, path] of kept.entries()) {
-      client.err(OpCode.setWatches, watching(names(`/${round}/`, each + 3, length)));
+      client.err(OpCode.setWatches, existWatchesBody(names(`/${round}/`, each + 3, length)));
       other.exists(path, true);
     }
     const peak = metric(bench, "watch_memory_bytes");
@@ -97,7 +90,7 @@ test("watches: a client that keeps reconnecting does not add them faster than th
   const { bench } = start();
   const counts = names("/", 5).map((prefix) => {
     const client = new RawClient(bench);
-    client.err(OpCode.setWatches, watching(names(prefix, 5000, 10)));
+    client.err(OpCode.setWatches, existWatchesBody(names(prefix, 5000, 10)));
     const { count } = bench.state.watches;
     client.peer.cut();
     return count;
@@ -109,14 +102,7 @@ test.each([
   ["writes", {}, 1, OpCode.setData, writing(1_000_000), 40],
   ["writes in the throttle", { requestThrottleLimit: 2 }, 1, OpCode.setData, writing(1_000_000), 40],
   ["small writes with negative xids", {}, -100, OpCode.setData, writing(0), 40_000],
-  [
-    "reads behind a write",
-    {},
-    1,
-    OpCode.exists,
-    ((w) => writePathWatchRequest(w, { path: "/".padEnd(1_000_000, "x"), watch: false })) as Body,
-    24,
-  ],
+  ["reads behind a write", {}, 1, OpCode.exists, readBody("/".padEnd(1_000_000, "x")), 24],
 ])("queued requests: %s are bounded in bytes, and all are answered", (_, config, xid, type, body, count) => {
   const { bench, client, other } = start(config);
   client.created("/a");
@@ -142,13 +128,12 @@ test.each([
   const [first, last] = [paths[0]!, paths.at(-1)!];
   bench.turnHeld = bench.diskHeld = true;
   const xids = hasWrites ? [client.send(OpCode.setData, writing(0))] : [];
-  xids.push(client.send(OpCode.setWatches, watching(paths)));
+  xids.push(client.send(OpCode.setWatches, existWatchesBody(paths)));
   xids.push(hasWrites ? client.send(OpCode.setData, writing(0)) : client.send(OpCode.whoAmI));
   bench.diskHeld = false;
   const counts = new Set([bench.state.watches.count]);
   for (let turn = 0; turn < 20; turn++) {
-    if (turn === 3)
-      for (const path of [first, last]) other.send(OpCode.create, createBody(path, "", 0, OPEN_ACL_UNSAFE));
+    if (turn === 3) for (const path of [first, last]) other.sendCreate(path);
     bench.turnHeld = false;
     bench.step();
     bench.turnHeld = true;
@@ -166,7 +151,7 @@ test.each([
 test("a long setWatches: ends with its connection", () => {
   const { bench, client } = start();
   bench.turnHeld = true;
-  client.send(OpCode.setWatches, watching(names("/", 30_000, 12)));
+  client.send(OpCode.setWatches, existWatchesBody(names("/", 30_000, 12)));
   client.peer.cut();
   bench.turnHeld = false;
   bench.pass(100);

@@ -3,11 +3,9 @@ import { expect, test } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
 import type { DiskOp, FileName } from "../../../core/actor.ts";
 import { Code } from "../../../core/protocol/codes.ts";
-import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { writePathWatchRequest } from "../../../core/protocol/requests.ts";
-import { ask, createBody, isEvent, RawClient } from "../../support/raw-client.ts";
-import { ServerBench } from "../../support/server-bench.ts";
+import { ask, isEvent, RawClient, readBody } from "../../support/raw-client.ts";
+import { ServerBench, serverWithClient } from "../../support/server-bench.ts";
 
 interface Clients {
   readonly bench: ServerBench;
@@ -28,7 +26,7 @@ function withClients(): Clients {
 function full(): Clients {
   const { bench, reader, writer } = withClients();
   bench.capacity = used(bench) + 10;
-  writer.send(OpCode.create, createBody("/lost", "", 0, OPEN_ACL_UNSAFE));
+  writer.sendCreate("/lost");
   return { bench, reader, writer };
 }
 
@@ -82,8 +80,7 @@ test("full disk: a session opened while it is full expires if the disk fills aga
   bench.pass(1100);
   while (!bench.trace.at(-1)!.startsWith("remove")) bench.completeDisk();
   bench.capacity = capacity;
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(client.closed).toBe(true);
   expect(client.resume().welcome!.timeOut).toBe(0);
   expect(new RawClient(bench).dataOf("/a")).toBe("kept");
@@ -107,7 +104,7 @@ test("full disk: removing the failed write from the log does not time out, howev
   const { bench, reader, writer } = withClients();
   bench.capacity = used(bench) + 10;
   bench.diskHeld = true;
-  writer.send(OpCode.create, createBody("/lost", "", 0, OPEN_ACL_UNSAFE));
+  writer.sendCreate("/lost");
   while (!bench.trace.at(-1)!.startsWith("truncate")) bench.completeDisk();
   bench.pass(5000);
   bench.diskHeld = false;
@@ -121,7 +118,7 @@ test("full disk: if even the truncation fails for lack of space, it is retried e
   const log = bench.names().findLast((name) => name.startsWith("log/"))!;
   let isFull = true;
   Object.defineProperty(bench.files.get(log), "failure", { get: () => (isFull ? "full" : undefined), set: () => {} });
-  writer.send(OpCode.create, createBody("/lost", "", 0, OPEN_ACL_UNSAFE));
+  writer.sendCreate("/lost");
   const { length } = bench.trace;
   bench.pass(10_000);
   expect(bench.trace.slice(length).filter((line) => line.startsWith("truncate")).length).toBe(10);
@@ -137,9 +134,8 @@ test("full disk: a session whose closeSession was not logged can be resumed; lat
   bench.diskHeld = true;
   bench.pass(9500);
   expect(bench.state.sessions.isClosing(client.session)).toBe(true);
-  client.send(OpCode.exists, (w) => writePathWatchRequest(w, { path: "/a", watch: false }));
-  bench.diskHeld = false;
-  bench.settle();
+  client.send(OpCode.exists, readBody("/a"));
+  bench.releaseDisk();
   expect([client.take(), client.closed, reader.closed]).toEqual([[], true, false]);
   expect(client.resume().stat("/a")).toBeDefined();
 });
@@ -173,7 +169,7 @@ test("full disk: filling the disk repeatedly loses no acknowledged write and ack
     for (let i = 0; i < 20; i++) {
       const name = `n${round}-${i}`;
       if (client.closed) client = client.resume({ timeout: 60_000 });
-      client.send(OpCode.create, createBody(`/${name}`, "data", 0, OPEN_ACL_UNSAFE));
+      client.sendCreate(`/${name}`, "data");
       for (const packet of client.take()) {
         if (isEvent(packet) || packet.err !== 0) continue;
         acknowledged.push(name);
@@ -191,8 +187,7 @@ test("full disk: filling the disk repeatedly loses no acknowledged write and ack
 });
 
 test("full disk: a snapshot without space is abandoned, with no other effect", () => {
-  const bench = new ServerBench({ snapCount: 10 });
-  const client = new RawClient(bench, { timeout: 60_000 });
+  const { bench, client } = serverWithClient({ snapCount: 10 }, { timeout: 60_000 });
   for (let i = 0; i < 5; i++) client.created(`/big${i}`, "x".repeat(10_000));
   bench.pass(100);
   const snapshots = (): string[] => bench.names().filter((name) => name.includes("/snapshot."));
@@ -212,11 +207,10 @@ test("full disk: a snapshot without space is abandoned, with no other effect", (
 });
 
 test("a log disk error other than a full disk stops the process", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient();
   client.created("/a");
   for (const [name, file] of bench.files) if (name.startsWith("log/")) file.failure = "io";
-  client.send(OpCode.create, createBody("/b", "", 0, OPEN_ACL_UNSAFE));
+  client.sendCreate("/b");
   expect(bench.halted).toMatch(/^1 .*log/);
   expect(client.take()).toEqual([]);
   bench.restart();
@@ -224,17 +218,15 @@ test("a log disk error other than a full disk stops the process", () => {
 });
 
 test("graceful stop: accepted requests are finished and answered, and the exit code is 0", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient();
   bench.diskHeld = true;
   bench.turnHeld = true;
-  for (let i = 0; i < 5; i++) client.send(OpCode.create, createBody(`/a${i}`, "", 0, OPEN_ACL_UNSAFE));
+  for (let i = 0; i < 5; i++) client.sendCreate(`/a${i}`);
   bench.requestStop();
-  client.send(OpCode.create, createBody("/late", "", 0, OPEN_ACL_UNSAFE));
+  client.sendCreate("/late");
   expect(bench.halted).toBeUndefined();
   bench.turnHeld = false;
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(bench.halted).toBe("0 stopped");
   expect(client.take().length).toBe(5);
   bench.crashAndRestart(() => 0);
@@ -245,8 +237,7 @@ test("graceful stop: during recovery, the server exits as soon as recovery ends"
   bench.diskHeld = true;
   bench.start();
   bench.requestStop();
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(bench.halted).toBe("0 stopped");
 });
 
@@ -260,8 +251,7 @@ test("graceful stop: an idle server, or one with a full disk, exits immediately"
 });
 
 test("graceful stop: all acknowledged writes are present after a restart", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench, { timeout: 60_000 });
+  const { bench, client } = serverWithClient({}, { timeout: 60_000 });
   for (let i = 0; i < 50; i++) client.created(`/a${i}`, `${i}`, i % 2);
   const digest = bench.state.tree.treeDigest.toBigInt();
   bench.requestStop();

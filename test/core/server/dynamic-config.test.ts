@@ -11,9 +11,9 @@ import { DynamicConfigFiles } from "../../../core/server/dynamic-config.ts";
 import { editStaticConfig } from "../../../core/server/static-config.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 import { DiskRunner } from "../../../core/storage/disk-runner.ts";
+import { parsed, servers } from "../quorum/arbitraries.ts";
 
 const runner = new DiskRunner();
-import { parsed, servers } from "../quorum/arbitraries.ts";
 
 const STATIC = `# ours
 tickTime=2000
@@ -52,14 +52,17 @@ class ConfigDisk extends MemoryDisk {
   }
 }
 
+function start(ensemble: Partial<EnsembleConfig> = {}) {
+  return { disk: new ConfigDisk(), files: new DynamicConfigFiles(configured(ensemble), runner) };
+}
+
 function run(disk: ConfigDisk, ...steps: ((cx: never) => void)[]): void {
   for (const step of steps) disk.event(step as never);
   disk.settle(runner);
 }
 
 test("dynamic config: a proposed configuration is stored with its version until it becomes active", () => {
-  const disk = new ConfigDisk();
-  const files = new DynamicConfigFiles(configured(), runner);
+  const { disk, files } = start();
   run(disk, (cx) => files.propose(cx, servers(3, V1)));
   expect(disk.text("zoo.cfg.dynamic.next")).toBe(servers(3, V1).text());
   expect(disk.text("zoo.cfg")).toBe(STATIC);
@@ -73,8 +76,7 @@ test("dynamic config: a proposed configuration is stored with its version until 
 });
 
 test("dynamic config: the active configuration gets its own file, and the static file points to it", () => {
-  const disk = new ConfigDisk();
-  const files = new DynamicConfigFiles(configured(), runner);
+  const { disk, files } = start();
   run(
     disk,
     (cx) => files.propose(cx, servers(3, V1)),
@@ -99,8 +101,7 @@ test("dynamic config: the active configuration gets its own file, and the static
 });
 
 test("dynamic config: clientPort stays in the static file while this server's entry has no client port", () => {
-  const disk = new ConfigDisk();
-  const files = new DynamicConfigFiles(configured({ configDirectory: undefined }), runner);
+  const { disk, files } = start({ configDirectory: undefined });
   const config = parsed("server.1=a:2888:3888,server.2=b:2888:3888;2182").withVersion(V1);
   run(disk, (cx) => files.activate(cx, config));
   expect(disk.text("zoo.cfg")).toBe(
@@ -110,8 +111,7 @@ test("dynamic config: clientPort stays in the static file while this server's en
 });
 
 test("dynamic config: nothing is written if the server has no configuration file", () => {
-  const disk = new ConfigDisk();
-  const files = new DynamicConfigFiles(configured({ configFile: undefined }), runner);
+  const { disk, files } = start({ configFile: undefined });
   run(
     disk,
     (cx) => files.propose(cx, servers(3, V1)),
@@ -145,8 +145,7 @@ test("dynamic config: a crash at any point leaves a complete configuration on di
 });
 
 test("dynamic config: activating an older configuration keeps a newer proposed one", () => {
-  const disk = new ConfigDisk();
-  const files = new DynamicConfigFiles(configured(), runner);
+  const { disk, files } = start();
   run(
     disk,
     (cx) => files.propose(cx, servers(4, V2)),
@@ -157,8 +156,7 @@ test("dynamic config: activating an older configuration keeps a newer proposed o
 });
 
 test("dynamic config: if the disk is slower than the reconfigs, only the newest configuration is written", () => {
-  const disk = new ConfigDisk();
-  const files = new DynamicConfigFiles(configured(), runner);
+  const { disk, files } = start();
   disk.event((cx) => {
     for (let i = 1; i <= 5; i++) {
       const config = servers(2 + i, packZxid(1, i));
@@ -172,8 +170,7 @@ test("dynamic config: if the disk is slower than the reconfigs, only the newest 
 });
 
 test("dynamic config: a disk error is logged, and the next configuration is written again", () => {
-  const disk = new ConfigDisk();
-  const files = new DynamicConfigFiles(configured(), runner);
+  const { disk, files } = start();
   disk.capacity = STATIC.length;
   run(disk, (cx) => files.activate(cx, servers(3, V1)));
   expect(disk.said).toMatchObject([

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { QuorumConfig } from "../../../core/quorum/config.ts";
 import { QuorumView } from "../../../core/quorum/view.ts";
 import type { ServerMode } from "../../../core/server/clients/port.ts";
 import type { LearnerDescription, RoleDescription } from "../../../core/zab/role.ts";
-import { ask, RawClient } from "../../support/raw-client.ts";
+import { ask, metricsOf, RawClient } from "../../support/raw-client.ts";
 import { ScriptedLeader, ScriptedServer } from "../../support/scripted-server.ts";
+import { parsed } from "../quorum/arbitraries.ts";
 
 const TEXT = [
   "server.1=a:2888:3888:participant;0.0.0.0:2181",
@@ -24,20 +24,14 @@ const LEADING: RoleDescription = {
 };
 
 function serverIn(mode: ServerMode, myId = 1): ScriptedServer {
-  const config = QuorumConfig.parse(TEXT);
-  if ("error" in config) throw new Error(config.error);
   const server = new ScriptedServer({ mode, leader: new ScriptedLeader(), config: { serverId: myId } });
   const leads = mode === "leader";
   server.words = {
-    view: new QuorumView(myId, config),
+    view: new QuorumView(myId, parsed(TEXT)),
     role: leads ? LEADING : { ...LEADING, learners: [], leader: 3 },
     servingSince: 0,
   };
   return server;
-}
-function metricsOf(server: ScriptedServer): Map<string, string> {
-  const lines = ask(server.bench, "mntr")!.trimEnd().split("\n");
-  return new Map(lines.map((line) => line.split("\t") as [string, string]));
 }
 
 test("srvr and stat show the mode, and on a leader the proposal sizes", () => {
@@ -58,7 +52,7 @@ test("srvr and stat show the mode, and on a leader the proposal sizes", () => {
 test("mntr on a leader reports its learners", () => {
   const server = serverIn("leader");
   new RawClient(server.bench).create("/a");
-  const metrics = metricsOf(server);
+  const metrics = metricsOf(server.bench);
   expect(Object.fromEntries(metrics)).toMatchObject({
     zk_server_state: "leader",
     zk_peer_state: "leading - broadcast",
@@ -79,12 +73,12 @@ test("mntr on a leader reports its learners", () => {
 });
 
 test("mntr on a learner reports its role and no leader metrics", () => {
-  expect(Object.fromEntries(metricsOf(serverIn("follower")))).toMatchObject({
+  expect(Object.fromEntries(metricsOf(serverIn("follower").bench))).toMatchObject({
     zk_server_state: "follower",
     zk_peer_state: "following - broadcast",
     zk_quorum_size: "3",
   });
-  const observing = metricsOf(serverIn("observer"));
+  const observing = metricsOf(serverIn("observer").bench);
   expect([observing.get("zk_server_state"), observing.get("zk_peer_state")]).toEqual([
     "observer",
     "observing - broadcast",
@@ -95,7 +89,7 @@ test("mntr on a learner reports its role and no leader metrics", () => {
 test("mntr prints a summary as average, minimum, maximum, count and sum", () => {
   const server = serverIn("follower");
   for (const value of [200, 100, 250]) server.state.stats.observe("election_time", value);
-  expect(Object.fromEntries(metricsOf(server))).toMatchObject({
+  expect(Object.fromEntries(metricsOf(server.bench))).toMatchObject({
     zk_avg_election_time: "183.3333",
     zk_min_election_time: "100",
     zk_max_election_time: "250",
@@ -139,7 +133,7 @@ test("dump lists both local and global sessions when local sessions are on", () 
   expect(ask(learning.bench, "dump")).toMatch(
     /dump:\nLocal Session Sets \(1\)\/\(1\):\n.*:\n\t0x.*\nGlobal Sessions\(0\):\neph/,
   );
-  expect(metricsOf(learning).get("zk_local_sessions")).toBe("1");
+  expect(metricsOf(learning.bench).get("zk_local_sessions")).toBe("1");
 });
 
 test("four-letter words on a looking server answer that it is not serving", () => {

@@ -10,21 +10,23 @@ import {
   REPLY_QUEUE_MAX_BYTES,
   SEND_QUEUE_HIGH_BYTES,
 } from "../../../core/limits.ts";
-import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import { writeMultiReadRequest } from "../../../core/protocol/multi.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { writePathRequest } from "../../../core/protocol/requests.ts";
 import { StandaloneServer } from "../../../core/server/standalone.ts";
 import { address, Simulator } from "../../../sim/index.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
-import { connectFrame, createBody, isEvent, RawClient, requestFrame, setDataBody } from "../../support/raw-client.ts";
-import type { Body } from "../../support/raw-client.ts";
+import { connectFrame, isEvent, RawClient, readBody, requestFrame, setDataBody } from "../../support/raw-client.ts";
 import { secondsOf } from "../../support/seconds-of.ts";
-import { ServerBench } from "../../support/server-bench.ts";
+import { ServerBench, serverWithClient } from "../../support/server-bench.ts";
 
-const getData =
-  (path: string): Body =>
-  (w) => (w.string(path), w.boolean(false));
+/** A client that has created /big with so many bytes, and no longer reads. */
+function deafClient(bytes: number, config: Partial<ServerConfig> = {}) {
+  const { bench, client } = serverWithClient(config, { timeout: 60_000 });
+  client.created("/big", "x".repeat(bytes));
+  client.peer.stopReading();
+  return { bench, client };
+}
 
 test("maxClientCnxns: a connection over the limit is closed at once, and other hosts are unaffected", () => {
   const bench = new ServerBench({ maxClientCnxns: 2 });
@@ -84,8 +86,7 @@ test("ten thousand silent connections are closed after nio.sessionlessCnxnTimeou
 });
 
 test("a short nio.sessionlessCnxnTimeout is honored, and closes only connections without a session", () => {
-  const bench = new ServerBench({ sessionlessCnxnTimeout: 1000 });
-  const client = new RawClient(bench, { timeout: 5000 });
+  const { bench, client } = serverWithClient({ sessionlessCnxnTimeout: 1000 }, { timeout: 5000 });
   const silent = bench.accept("10.0.0.2:1");
   bench.pass(999);
   expect(silent.closed).toBe(false);
@@ -94,12 +95,9 @@ test("a short nio.sessionlessCnxnTimeout is honored, and closes only connections
 });
 
 test("backpressure: the server stops reading from a client that never reads its replies, bounding memory", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench, { timeout: 60_000 });
-  client.created("/big", "x".repeat(50_000));
-  client.peer.stopReading();
+  const { client } = deafClient(50_000);
   // One request per event: no reply alone fills a batch.
-  for (let i = 0; i < 1000; i++) client.send(OpCode.getData, getData("/big"));
+  for (let i = 0; i < 1000; i++) client.send(OpCode.getData, readBody("/big"));
   expect(client.peer.unreadBytes).toBeLessThan(SEND_QUEUE_HIGH_BYTES + 128 * 1024);
   expect(client.closed).toBe(false);
   client.peer.readAgain();
@@ -109,11 +107,8 @@ test("backpressure: the server stops reading from a client that never reads its 
 });
 
 test("backpressure: input is paused for a client that sends a large burst and never reads", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench, { timeout: 60_000 });
-  client.created("/big", "x".repeat(5000));
-  client.peer.stopReading();
-  const request = requestFrame(1, OpCode.getData, (w) => (getData("/big")(w), w.raw(new Uint8Array(150))));
+  const { client } = deafClient(5000);
+  const request = requestFrame(1, OpCode.getData, (w) => (readBody("/big")(w), w.raw(new Uint8Array(150))));
   const chunk = new Uint8Array(2000 * request.length);
   for (let i = 0; i < 2000; i++) chunk.set(request, i * request.length);
   for (let i = 0; i < 5; i++) client.peer.send(chunk);
@@ -126,23 +121,18 @@ test("backpressure: input is paused for a client that sends a large burst and ne
 });
 
 test("backpressure: unread replies to writes also pause a client's input", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench, { timeout: 60_000 });
-  client.created("/big", "x".repeat(50_000));
-  client.peer.stopReading();
+  const { bench, client } = deafClient(50_000);
   for (let i = 0; i < 500; i++) {
     bench.diskHeld = true;
     client.send(OpCode.setData, setDataBody("/big", "y".repeat(50_000)));
-    client.send(OpCode.getData, getData("/big"));
-    bench.diskHeld = false;
-    bench.settle();
+    client.send(OpCode.getData, readBody("/big"));
+    bench.releaseDisk();
   }
   expect(client.peer.unreadBytes).toBeLessThan(SEND_QUEUE_HIGH_BYTES + 128 * 1024);
 });
 
 test("a multiRead of 10,000 one-megabyte reads is refused, while one of ten is served", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench, { timeout: 60_000 });
+  const { client } = serverWithClient({}, { timeout: 60_000 });
   client.created("/big", "x".repeat(1_000_000));
   const read = (count: number) => {
     const ops = Array.from({ length: count }, () => ({ type: 4 as const, request: { path: "/big", watch: false } }));
@@ -153,8 +143,7 @@ test("a multiRead of 10,000 one-megabyte reads is refused, while one of ten is s
 });
 
 test("the expansion of auth ACL entries is bounded, so every logged txn can be read back", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench, { timeout: 60_000 });
+  const { bench, client } = serverWithClient({}, { timeout: 60_000 });
   for (let i = 0; i < 200; i++) client.auth("digest", `user${i}:password`);
   const mine = (count: number) => Array.from({ length: count }, (_, perms) => ({ perms, scheme: "auth", id: "" }));
   expect(client.create("/some", "", 0, mine(20)).err).toBe(0);
@@ -196,12 +185,11 @@ test("backpressure: reads blocked on a slow client do not delay other clients", 
   deaf.peer.stopReading();
   bench.diskHeld = true;
   deaf.send(OpCode.setData, setDataBody("/big", "y".repeat(900_000)));
-  for (let i = 0; i < 5; i++) deaf.send(OpCode.getData, getData("/big"));
-  bench.diskHeld = false;
-  bench.settle();
+  for (let i = 0; i < 5; i++) deaf.send(OpCode.getData, readBody("/big"));
+  bench.releaseDisk();
   expect(deaf.peer.unreadBytes).toBeLessThan(2 * SEND_QUEUE_HIGH_BYTES);
   expect(bench.state.stats.inProcess).toBe(0);
-  for (let i = 0; i < 20; i++) other.send(OpCode.getData, getData("/"));
+  for (let i = 0; i < 20; i++) other.send(OpCode.getData, readBody("/"));
   expect(other.take().length).toBe(20);
   deaf.peer.readAgain();
   expect(deaf.take().length).toBe(6);
@@ -209,17 +197,13 @@ test("backpressure: reads blocked on a slow client do not delay other clients", 
 });
 
 test("backpressure: reads blocked on a slow client after an answered write do not delay other clients", () => {
-  const bench = new ServerBench();
-  const deaf = new RawClient(bench, { timeout: 60_000 });
-  deaf.created("/big", "x".repeat(900_000));
-  deaf.peer.stopReading();
+  const { bench, client: deaf } = deafClient(900_000);
   bench.diskHeld = true;
   for (let i = 0; i < 3; i++) {
-    deaf.send(OpCode.create, createBody(`/n${i}`, "", 0, OPEN_ACL_UNSAFE));
-    for (let n = 0; n < 5; n++) deaf.send(OpCode.getData, getData("/big"));
+    deaf.sendCreate(`/n${i}`);
+    for (let n = 0; n < 5; n++) deaf.send(OpCode.getData, readBody("/big"));
   }
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(bench.state.stats.inProcess).toBe(0);
   deaf.peer.readAgain();
   expect([deaf.take().length, bench.state.stats.inProcess]).toEqual([18, 0]);
@@ -228,16 +212,12 @@ test("backpressure: reads blocked on a slow client after an answered write do no
 test.each([0, 10])(
   "backpressure: blocked reads are answered before the same client's later write (throttle %s)",
   (limit) => {
-    const bench = new ServerBench({ requestThrottleLimit: limit });
-    const client = new RawClient(bench, { timeout: 60_000 });
-    client.created("/big", "x".repeat(900_000));
-    client.peer.stopReading();
+    const { bench, client } = deafClient(900_000, { requestThrottleLimit: limit });
     bench.diskHeld = true;
-    const sent = [client.send(OpCode.create, createBody("/first", "", 0, OPEN_ACL_UNSAFE))];
-    for (let i = 0; i < 5; i++) sent.push(client.send(OpCode.getData, getData("/big")));
+    const sent = [client.sendCreate("/first")];
+    for (let i = 0; i < 5; i++) sent.push(client.send(OpCode.getData, readBody("/big")));
     sent.push(client.send(OpCode.delete, (w) => (w.string("/big"), w.int(-1))));
-    bench.diskHeld = false;
-    bench.settle();
+    bench.releaseDisk();
     client.peer.readAgain();
     expect(client.take()).toMatchObject(sent.map((xid) => ({ xid, err: 0 })));
   },
@@ -254,12 +234,11 @@ test("backpressure: a client whose unread replies block its own later write is e
   const client = new RawClient(bench, { timeout: 60_000 });
   client.created("/big", "x".repeat(40_000));
   bench.diskHeld = true;
-  client.send(OpCode.create, createBody("/first", "", 0, OPEN_ACL_UNSAFE));
-  for (let i = 0; i < 5; i++) client.send(OpCode.getData, getData("/big"));
-  client.send(OpCode.create, createBody("/last", "", 0, OPEN_ACL_UNSAFE));
+  client.sendCreate("/first");
+  for (let i = 0; i < 5; i++) client.send(OpCode.getData, readBody("/big"));
+  client.sendCreate("/last");
   bench.isCrowded = true;
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect([client.take().length, client.closed]).toEqual([3, true]);
 });
 
@@ -268,11 +247,10 @@ test("request_throttle_max_requests: a client that does not read takes no slots 
   const [writer, deaf] = [new RawClient(bench, { timeout: 40_000 }), new RawClient(bench, { timeout: 40_000 })];
   writer.created("/big", "x".repeat(900_000));
   bench.diskHeld = true;
-  for (let i = 0; i < 10; i++) writer.send(OpCode.create, createBody(`/n${i}`, "", 0, OPEN_ACL_UNSAFE));
+  for (let i = 0; i < 10; i++) writer.sendCreate(`/n${i}`);
   deaf.peer.stopReading();
-  for (let i = 0; i < 30; i++) deaf.send(OpCode.getData, getData("/big"));
-  bench.diskHeld = false;
-  bench.settle();
+  for (let i = 0; i < 30; i++) deaf.send(OpCode.getData, readBody("/big"));
+  bench.releaseDisk();
   expect([writer.take().length, bench.state.stats.inProcess]).toEqual([10, 0]);
   expect(writer.stat("/n9")).toBeDefined();
   deaf.peer.readAgain();
@@ -284,136 +262,112 @@ test("globalOutstandingLimit: above the limit, connections with a pending reques
   const busy = new RawClient(bench);
   const other = new RawClient(bench);
   bench.diskHeld = true;
-  for (let i = 0; i < 50; i++) busy.send(OpCode.create, createBody(`/a${i}`, "", 0, OPEN_ACL_UNSAFE));
+  for (let i = 0; i < 50; i++) busy.sendCreate(`/a${i}`);
   expect(bench.state.stats.inProcess).toBe(11);
   // Everyone may have one in, whatever the others do.
-  other.send(OpCode.create, createBody("/b", "", 0, OPEN_ACL_UNSAFE));
+  other.sendCreate("/b");
   expect(bench.state.stats.inProcess).toBe(12);
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(busy.take().length).toBe(50);
   expect(other.take().length).toBe(1);
   expect(bench.state.stats.inProcess).toBe(0);
 });
 
-test("globalOutstandingLimit: further input of a paused connection is not buffered by the server", () => {
-  const bench = new ServerBench({ globalOutstandingLimit: 10 });
-  const client = new RawClient(bench);
-  bench.diskHeld = true;
-  for (let i = 0; i < 200; i++) client.send(OpCode.create, createBody(`/a${i}`, "x".repeat(8000), 0, OPEN_ACL_UNSAFE));
-  expect(client.peer.paused).toBe(true);
-  bench.diskHeld = false;
-  bench.settle();
-  expect(client.peer.paused).toBe(false);
-  expect(client.take().length).toBe(200);
-});
-
 test("globalOutstandingLimit: when a paused client disconnects, its requests run and its session closes at once", () => {
-  const bench = new ServerBench({ globalOutstandingLimit: 10 });
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient({ globalOutstandingLimit: 10 });
   const other = new RawClient(bench);
-  client.call(OpCode.create, createBody("/mine", "", 1, OPEN_ACL_UNSAFE));
+  client.created("/mine", "", 1);
   bench.diskHeld = true;
-  for (let i = 0; i < 30; i++) client.send(OpCode.create, createBody(`/a${i}`, "", 0, OPEN_ACL_UNSAFE));
-  client.send(OpCode.getData, getData("/"));
+  for (let i = 0; i < 30; i++) client.sendCreate(`/a${i}`);
+  client.send(OpCode.getData, readBody("/"));
   client.send(OpCode.closeSession, () => {});
   client.peer.cut();
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(other.children("/").length).toBe(31);
   expect(other.stat("/mine")).toBeUndefined();
   expect(bench.state.stats.inProcess).toBe(0);
 });
 
 const THROTTLED: Partial<ServerConfig> = { requestThrottleLimit: 2, requestThrottleStallTime: 100 };
-const create = (client: RawClient, path: string): number =>
-  client.send(OpCode.create, createBody(path, "", 0, OPEN_ACL_UNSAFE));
 const errs = (client: RawClient): number[] => client.take().map((packet) => (isEvent(packet) ? NaN : packet.err));
 
 test("request_throttle_max_requests: requests above the limit queue in order before the pipeline", () => {
-  const bench = new ServerBench(THROTTLED);
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient(THROTTLED);
   const other = new RawClient(bench);
   bench.diskHeld = true;
-  const sent = [1, 2, 3, 4].map((i) => create(client, `/a${i}`));
-  create(other, "/b");
+  const sent = [1, 2, 3, 4].map((i) => client.sendCreate(`/a${i}`));
+  other.sendCreate("/b");
   expect(bench.state.stats.inProcess).toBe(2);
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(client.take().map((reply) => (isEvent(reply) ? NaN : reply.xid))).toEqual(sent);
   expect(errs(other)).toEqual([0]);
   expect(client.stat("/a4")!.czxid).toBeLessThan(client.stat("/b")!.czxid);
 });
 
-test("request_throttle_max_requests: a connection with queued requests is not read, bounding the queue", () => {
-  const bench = new ServerBench({ ...THROTTLED, globalOutstandingLimit: 10 });
-  const client = new RawClient(bench);
+test.each([
+  ["globalOutstandingLimit: further input of a paused connection is not buffered by the server", {}, 200],
+  ["request_throttle_max_requests: a connection with queued requests is not read, bounding the queue", THROTTLED, 300],
+])("%s", (_, config, count) => {
+  const { bench, client } = serverWithClient({ ...config, globalOutstandingLimit: 10 });
   bench.diskHeld = true;
-  for (let i = 0; i < 300; i++) client.send(OpCode.create, createBody(`/a${i}`, "x".repeat(8000), 0, OPEN_ACL_UNSAFE));
+  for (let i = 0; i < count; i++) client.sendCreate(`/a${i}`, "x".repeat(8000));
   expect(client.peer.paused).toBe(true);
-  bench.diskHeld = false;
-  bench.settle();
-  expect(errs(client).length).toBe(300);
+  bench.releaseDisk();
+  expect(client.peer.paused).toBe(false);
+  expect(client.take().length).toBe(count);
 });
 
 test("throttled_op_wait_time: a request that waited longer is not executed, and gets THROTTLEDOP in order", () => {
   const bench = new ServerBench({ ...THROTTLED, requestThrottleLimit: 1, throttledOpWaitTime: 500 });
   const client = new RawClient(bench, { timeout: 60_000 });
   bench.diskHeld = true;
-  create(client, "/a");
-  const late = create(client, "/b");
+  client.sendCreate("/a");
+  const late = client.sendCreate("/b");
   client.send(OpCode.ping, () => {}, -2);
   bench.pass(600);
   expect(client.take()).toEqual([]);
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(client.take()).toMatchObject([{ err: 0 }, { xid: late, err: -127 }, { xid: -2, err: 0 }]);
   expect(client.stat("/b")).toBeUndefined();
 });
 
 test("a THROTTLEDOP reply does not overtake an earlier request's reply on the same connection", () => {
-  const bench = new ServerBench({ ...THROTTLED, throttledOpWaitTime: 500 });
-  const client = new RawClient(bench, { timeout: 60_000 });
+  const { bench, client } = serverWithClient({ ...THROTTLED, throttledOpWaitTime: 500 }, { timeout: 60_000 });
   const other = new RawClient(bench, { timeout: 60_000 });
   bench.diskHeld = true;
-  create(other, "/x");
+  other.sendCreate("/x");
   bench.pass(1);
-  create(other, "/y");
-  const waited = create(client, "/a");
-  const later = create(client, "/b");
-  const sent = [waited, later, client.send(OpCode.getData, getData("/"))];
+  other.sendCreate("/y");
+  const waited = client.sendCreate("/a");
+  const later = client.sendCreate("/b");
+  const sent = [waited, later, client.send(OpCode.getData, readBody("/"))];
   bench.pass(400);
   bench.completeDisk();
   bench.pass(200);
   while (bench.pendingCount > 0) bench.completeDisk();
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(client.take().map((reply) => (isEvent(reply) ? NaN : reply.xid))).toEqual(sent);
 });
 
 test("request_throttle_drop_stale: requests of a connection that is gone are dropped", () => {
-  const bench = new ServerBench({ ...THROTTLED, requestThrottleLimit: 1 });
-  const client = new RawClient(bench, { timeout: 60_000 });
+  const { bench, client } = serverWithClient({ ...THROTTLED, requestThrottleLimit: 1 }, { timeout: 60_000 });
   bench.diskHeld = true;
-  create(client, "/a");
-  create(client, "/b");
+  client.sendCreate("/a");
+  client.sendCreate("/b");
   client.peer.cut();
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(client.resume().children("/")).toEqual(["a", "zookeeper"]);
 });
 
 test("request_throttle_drop_stale: the closeSession of a closed connection is not dropped", () => {
-  const bench = new ServerBench({ ...THROTTLED, requestThrottleLimit: 1 });
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient({ ...THROTTLED, requestThrottleLimit: 1 });
   const other = new RawClient(bench);
-  client.call(OpCode.create, createBody("/mine", "", 1, OPEN_ACL_UNSAFE));
+  client.created("/mine", "", 1);
   bench.diskHeld = true;
-  create(other, "/a");
+  other.sendCreate("/a");
   client.send(OpCode.closeSession, () => {});
   client.peer.cut();
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(errs(other)).toEqual([0]);
   expect(other.children("/")).toEqual(["a", "zookeeper"]);
   expect(bench.state.stats.inProcess).toBe(0);
@@ -430,12 +384,11 @@ test("request_stale_latency_check: a request older than the session timeout clos
   const slow = new RawClient(bench, { timeout: 60_000 });
   const client = new RawClient(bench, { timeout: 1000 });
   bench.diskHeld = true;
-  create(slow, "/slow");
-  create(client, "/a");
+  slow.sendCreate("/slow");
+  client.sendCreate("/a");
   bench.pass(1500);
-  create(client, "/b");
-  bench.diskHeld = false;
-  bench.settle();
+  client.sendCreate("/b");
+  bench.releaseDisk();
   expect(client.closed).toBe(true);
   expect(client.take()).toEqual([]);
   expect(errs(slow)).toEqual([0]);
@@ -464,8 +417,7 @@ test.each([
     const data = "x".repeat(3000);
     for (const [i, client] of clients.entries())
       client.send(OpCode.setData, setDataBody("/a", i === 3 ? "small" : data));
-    bench.diskHeld = false;
-    bench.settle();
+    bench.releaseDisk();
     bench.pass(1000);
     expect(clients.map(({ closed }) => closed)).toEqual([false, false, true, false]);
     expect(clients.map(errs)).toEqual([[0], [0], [], [0]]);
@@ -480,9 +432,8 @@ test("requests pipelined after a connect request are buffered up to a limit unti
   bench.diskHeld = true;
   const peer = bench.accept();
   peer.send(connectFrame());
-  for (let i = 0; i < 200; i++) peer.send(requestFrame(i, OpCode.getData, getData("x".repeat(8000))));
+  for (let i = 0; i < 200; i++) peer.send(requestFrame(i, OpCode.getData, readBody("x".repeat(8000))));
   expect(peer.paused).toBe(true);
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(peer.takeFrames().length).toBe(201);
 });

@@ -1,19 +1,13 @@
 import { expect, test } from "vitest";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
 import { Code } from "../../../core/protocol/codes.ts";
-import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
-import type { MultiOp } from "../../../core/protocol/multi.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { CreateMode } from "../../../core/protocol/requests.ts";
-import { createBody, RawClient } from "../../support/raw-client.ts";
+import { createOp, RawClient } from "../../support/raw-client.ts";
 import { ScriptedLeader, ScriptedServer } from "../../support/scripted-server.ts";
 
 const LOCAL = { localSessionsEnabled: true, localSessionsUpgradingEnabled: true };
 const EPHEMERAL = CreateMode.ephemeral;
-const ephemeralAt = (path: string): MultiOp => ({
-  type: OpCode.create,
-  request: { path, data: null, acl: OPEN_ACL_UNSAFE, flags: EPHEMERAL },
-});
 
 function leaderOf(): ScriptedLeader {
   return new ScriptedLeader({ ensemble: { ...DEFAULT_ENSEMBLE_CONFIG, ...LOCAL } });
@@ -71,7 +65,7 @@ test("local sessions: the first ephemeral create upgrades the session, with a cr
   const server = follower();
   const client = new RawClient(server.bench);
   server.slow = true;
-  client.send(OpCode.create, createBody("/e", "", EPHEMERAL, OPEN_ACL_UNSAFE));
+  client.sendCreate("/e", "", EPHEMERAL);
   expect(server.outstanding).toMatchObject([
     { session: client.session, xid: 0, type: OpCode.createSession, origin: undefined },
     { session: client.session, xid: 1, type: OpCode.create },
@@ -90,7 +84,7 @@ test("local sessions: the first ephemeral create upgrades the session, with a cr
 test("local sessions: an ephemeral create inside a multi also upgrades the session", () => {
   const server = follower();
   const client = new RawClient(server.bench);
-  expect(client.multi([ephemeralAt("/e")]).results).toMatchObject([{ type: OpCode.create, path: "/e" }]);
+  expect(client.multi([createOp("/e", EPHEMERAL)]).results).toMatchObject([{ type: OpCode.create, path: "/e" }]);
   expect(server.leader!.state.tree.ephemeralsOf(client.session)).toEqual(["/e"]);
 });
 
@@ -98,7 +92,7 @@ test("local sessions: during an upgrade, the session neither expires locally nor
   const server = follower();
   const client = new RawClient(server.bench, { timeout: 7000 });
   server.slow = true;
-  client.send(OpCode.create, createBody("/e", "", EPHEMERAL, OPEN_ACL_UNSAFE));
+  client.sendCreate("/e", "", EPHEMERAL);
   client.peer.cut();
   server.bench.pass(60_000);
   server.commitAll();
@@ -116,15 +110,15 @@ test("local sessions: with upgrading off, an ephemeral create is refused in orde
   const server = follower(false);
   const client = new RawClient(server.bench);
   server.slow = true;
-  client.send(OpCode.create, createBody("/a", "", 0, OPEN_ACL_UNSAFE));
-  client.send(OpCode.create, createBody("/e", "", EPHEMERAL, OPEN_ACL_UNSAFE));
+  client.sendCreate("/a");
+  client.sendCreate("/e", "", EPHEMERAL);
   expect(client.take()).toEqual([]);
   server.commitAll();
   expect(client.take()).toMatchObject([
     { xid: 1, err: 0 },
     { xid: 2, err: Code.EPHEMERALONLOCALSESSION },
   ]);
-  expect(() => client.multi([ephemeralAt("/e")])).not.toThrow();
+  expect(() => client.multi([createOp("/e", EPHEMERAL)])).not.toThrow();
   expect(server.leader!.proposals.length).toBe(1);
   expect(server.state.sessions.local.size).toBe(1);
 });
@@ -133,9 +127,9 @@ test("local sessions: close waits for pending writes, replies, closes the connec
   const server = follower();
   const client = new RawClient(server.bench);
   server.slow = true;
-  client.send(OpCode.create, createBody("/a", "", 0, OPEN_ACL_UNSAFE));
+  client.sendCreate("/a");
   client.send(OpCode.closeSession);
-  client.send(OpCode.create, createBody("/late", "", 0, OPEN_ACL_UNSAFE));
+  client.sendCreate("/late");
   expect([client.closed, server.outstanding.length]).toEqual([false, 1]);
   server.commitAll();
   expect(client.take()).toMatchObject([
@@ -170,11 +164,6 @@ test("local sessions: the leader refuses unknown sessions with its own server id
   other.state.sessions.upgrade(client.session, 0);
   expect(client.create("/e", "", EPHEMERAL).err).toBe(Code.SESSIONEXPIRED);
   expect(client.create("/a").err).toBe(0);
-});
-
-test("local sessions: with the feature off, the leader refuses every unknown session", () => {
-  const server = follower(true, new ScriptedLeader());
-  expect(new RawClient(server.bench).create("/a").err).toBe(Code.SESSIONEXPIRED);
 });
 
 test("local sessions: they end when their server stops leading or following", () => {

@@ -4,13 +4,14 @@ import {
   bytesOf,
   connectFrame,
   createBody,
+  deleteOp,
   frame,
   RawClient,
+  readBody,
   requestFrame,
   setDataBody,
 } from "../../support/raw-client.ts";
-import { ServerBench } from "../../support/server-bench.ts";
-import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
+import { ServerBench, serverWithClient } from "../../support/server-bench.ts";
 import { writeMultiRequest } from "../../../core/protocol/multi.ts";
 import { writeSaslRequest } from "../../../core/protocol/requests.ts";
 
@@ -40,8 +41,7 @@ test.each([
 });
 
 test("a frame of exactly jute.maxbuffer is served", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench);
+  const { client } = serverWithClient();
   client.created("/a");
   const overhead = requestFrame(0, 0, setDataBody("/a", "")).length - 4;
   expect(client.setData("/a", "x".repeat(MAX - overhead)).err).toBe(0);
@@ -72,7 +72,7 @@ test("a partial frame followed by silence closes that connection and affects no 
   const bench = new ServerBench();
   const other = new RawClient(bench, { timeout: 60_000 });
   const client = new RawClient(bench, { timeout: 6000 });
-  const whole = requestFrame(1, OpCode.create, createBody("/a", "x", 0, OPEN_ACL_UNSAFE));
+  const whole = requestFrame(1, OpCode.create, createBody("/a", "x"));
   client.peer.send(whole.subarray(0, 20));
   const fresh = bench.accept();
   fresh.send(connectFrame().subarray(0, 20));
@@ -89,7 +89,7 @@ test("frames may arrive one byte at a time, and many at once", () => {
   const peer = bench.accept();
   const bytes = [
     ...connectFrame(),
-    ...requestFrame(1, OpCode.create, createBody("/a", "x", 0, OPEN_ACL_UNSAFE)),
+    ...requestFrame(1, OpCode.create, createBody("/a", "x")),
     ...requestFrame(2, OpCode.ping),
   ];
   for (const byte of bytes) peer.send(new Uint8Array([byte]));
@@ -99,8 +99,7 @@ test("frames may arrive one byte at a time, and many at once", () => {
 test.each([0, 10, 23, 99, 108, 1000, -1, -10, -12, 0x7fff_ffff, -0x8000_0000, OpCode.check])(
   "unknown request type %i gets UNIMPLEMENTED, and closes only the connection",
   (type) => {
-    const bench = new ServerBench();
-    const client = new RawClient(bench);
+    const { client } = serverWithClient();
     expect(client.call(type, (w) => w.grow(40), 7)).toEqual({ xid: 7, zxid: -1, err: -6, body: new Uint8Array(0) });
     expect(client.closed).toBe(true);
     const again = client.resume();
@@ -144,9 +143,7 @@ test("a body that does not decode gets MARSHALLINGERROR, and the connection stay
 
 test("the error reply to a multiRead with a write has only the end marker; to a truncated one, no body", () => {
   const client = new RawClient(new ServerBench());
-  const write = client.call(OpCode.multiRead, (w) => {
-    writeMultiRequest(w, [{ type: OpCode.delete, request: { path: "/a", version: -1 } }]);
-  });
+  const write = client.call(OpCode.multiRead, (w) => writeMultiRequest(w, [deleteOp("/a")]));
   expect(write.err).toBe(-5);
   expect([...write.body]).toEqual([255, 255, 255, 255, 1, 255, 255, 255, 255]);
   expect(client.call(OpCode.multiRead, (w) => w.int(3))).toMatchObject({ err: -5, body: new Uint8Array(0) });
@@ -154,7 +151,7 @@ test("the error reply to a multiRead with a write has only the end marker; to a 
 
 test("trailing bytes after a request's body are ignored", () => {
   const client = new RawClient(new ServerBench());
-  const body = createBody("/a", "x", 0, OPEN_ACL_UNSAFE);
+  const body = createBody("/a", "x");
   const junk = bytesOf("and then some");
   expect(client.err(OpCode.create, (w) => (body(w), w.raw(junk)))).toBe(0);
   expect(client.err(OpCode.ping, (w) => w.raw(junk))).toBe(0);
@@ -179,9 +176,7 @@ test("invalid UTF-8 becomes replacement characters, which a path may not hold", 
 test("any xid is echoed in the reply, except that a ping reply always has -2", () => {
   const client = new RawClient(new ServerBench());
   for (const xid of [0, -1, -2, -4, -8, 5, 5, 0x7fff_ffff, -0x8000_0000]) {
-    expect(
-      client.call(OpCode.getChildren, (w) => (w.string("/"), w.boolean(false)), xid === -1 ? 1 : xid),
-    ).toMatchObject({
+    expect(client.call(OpCode.getChildren, readBody("/"), xid === -1 ? 1 : xid)).toMatchObject({
       xid: xid === -1 ? 1 : xid,
       err: 0,
     });

@@ -2,7 +2,6 @@
 import { NO_FACTS } from "../../../core/actor.ts";
 import { packZxid as z } from "../../../core/base/zxid.ts";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
-import { Writer } from "../../../core/jute/writer.ts";
 import * as wire from "../../../core/protocol/election-messages.ts";
 import { ACCEPT_LOSS_ANSWER, ACCEPT_LOSS_REQUEST } from "../../../core/server/loss-request.ts";
 import { Peer } from "../../../core/server/peer.ts";
@@ -10,7 +9,7 @@ import { Lineage } from "../../../core/storage/lineage-file.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { Inbox } from "../../support/inbox.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
-import { bytesOf, RawClient } from "../../support/raw-client.ts";
+import { bytesFrom, bytesOf, RawClient } from "../../support/raw-client.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 
 export const { following, leading } = wire.PeerState;
@@ -24,12 +23,6 @@ export const NEW = intact(0, { currentEpoch: 0, ensemble: NO_DATA, joined: [] })
 /** "1 2 3o": two voters and an observer. */
 export const membersOf = (ids: string): string =>
   ids.replace(/(\d+)(o?) ?/g, (_, id, o) => `server.${id}=h${id}:2888:3888:${o ? "observer" : "participant"}\n`);
-
-export function bytesFrom(write: (w: Writer) => void): Uint8Array {
-  const w = new Writer();
-  write(w);
-  return w.take();
-}
 
 export class MemberBench extends ServerBench {
   member!: Peer;

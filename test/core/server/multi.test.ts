@@ -12,14 +12,9 @@ import {
 } from "../../../core/protocol/multi.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { writeCreateRequest, writePathWatchRequest, writeSetAclRequest } from "../../../core/protocol/requests.ts";
-import { bytesOf, RawClient } from "../../support/raw-client.ts";
-import { ServerBench } from "../../support/server-bench.ts";
+import { bytesOf, createOp, deleteOp, RawClient } from "../../support/raw-client.ts";
+import { ServerBench, serverWithClient } from "../../support/server-bench.ts";
 
-const create = (path: string, flags = 0, type: 1 | 15 | 19 = OpCode.create): MultiOp => ({
-  type,
-  request: { path, data: null, acl: OPEN_ACL_UNSAFE, flags },
-});
-const remove = (path: string, version = -1): MultiOp => ({ type: OpCode.delete, request: { path, version } });
 const set = (path: string, data: string, version = -1): MultiOp => ({
   type: OpCode.setData,
   request: { path, data: bytesOf(data), version },
@@ -31,15 +26,15 @@ test("multi: operations see each other's effects, share one zxid and each get th
   const client = new RawClient(new ServerBench());
   client.created("/p");
   const { err, results } = client.multi([
-    create("/a"),
-    create("/a/b", 0, OpCode.create2),
+    createOp("/a"),
+    createOp("/a/b", 0, OpCode.create2),
     set("/a", "data", 0),
     check("/a", 1),
-    create("/p/s-", 2),
-    create("/p/s-", 2),
-    create("/c", 4, OpCode.createContainer),
-    remove("/a/b"),
-    create("/a/b"),
+    createOp("/p/s-", 2),
+    createOp("/p/s-", 2),
+    createOp("/c", 4, OpCode.createContainer),
+    deleteOp("/a/b"),
+    createOp("/a/b"),
   ]);
   expect(err).toBe(0);
   const zxid = 3;
@@ -62,7 +57,7 @@ test("multi: a failure rolls back; earlier ops report OK, later ones RUNTIMEINCO
   const client = new RawClient(new ServerBench());
   client.created("/p");
   const before = client.stat("/p");
-  const { err, results } = client.multi([create("/p/s-", 2), remove("/no"), create("/x"), check("/no", 0)]);
+  const { err, results } = client.multi([createOp("/p/s-", 2), deleteOp("/no"), createOp("/x"), check("/no", 0)]);
   expect(err).toBe(0);
   expect(results).toEqual([error(0), error(Code.NONODE), error(-2), error(-2)]);
   expect(client.stat("/p")).toEqual(before);
@@ -71,15 +66,13 @@ test("multi: a failure rolls back; earlier ops report OK, later ones RUNTIMEINCO
 });
 
 test("multi: requests queued after a failed multi do not see its rolled-back changes", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient();
   client.created("/p");
   bench.diskHeld = true;
-  client.send(OpCode.multi, (w) => writeMultiRequest(w, [create("/p/a-", 2), remove("/p"), create("/p/b-", 2)]));
-  client.send(OpCode.create, (w) => writeCreateRequest(w, create("/p/c-", 2).request as never));
-  client.send(OpCode.multi, (w) => writeMultiRequest(w, [create("/p/d-", 2), create("/p/e-", 2)]));
-  bench.diskHeld = false;
-  bench.settle();
+  client.send(OpCode.multi, (w) => writeMultiRequest(w, [createOp("/p/a-", 2), deleteOp("/p"), createOp("/p/b-", 2)]));
+  client.send(OpCode.create, (w) => writeCreateRequest(w, createOp("/p/c-", 2).request as never));
+  client.send(OpCode.multi, (w) => writeMultiRequest(w, [createOp("/p/d-", 2), createOp("/p/e-", 2)]));
+  bench.releaseDisk();
   client.take();
   expect(client.children("/p")).toEqual(["c-0000000000", "d-0000000001", "e-0000000002"]);
 });
@@ -104,9 +97,7 @@ test("multi: an unsupported operation type gets MARSHALLINGERROR, a zxid and no 
     writeMultiEnd(w);
   });
   const endless = client.call(OpCode.multi, (w) => writeMultiHeader(w, OpCode.create, false, -1));
-  const pathless = client.call(OpCode.multi, (w) =>
-    writeMultiRequest(w, [create("/a"), { type: OpCode.delete, request: { path: null, version: -1 } }]),
-  );
+  const pathless = client.call(OpCode.multi, (w) => writeMultiRequest(w, [createOp("/a"), deleteOp(null)]));
   const zxids = [foreign, reads, endless, pathless].map(({ err, zxid, body }) => [err, zxid, body.length]);
   expect(zxids).toEqual([
     [-5, 2, 0],
@@ -117,26 +108,23 @@ test("multi: an unsupported operation type gets MARSHALLINGERROR, a zxid and no 
 });
 
 test("multi: a failed multi has no effect after a restart either", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench);
-  client.multi([create("/a"), create("/b"), remove("/no")]);
-  client.multi([create("/c"), create("/d")]);
+  const { bench, client } = serverWithClient();
+  client.multi([createOp("/a"), createOp("/b"), deleteOp("/no")]);
+  client.multi([createOp("/c"), createOp("/d")]);
   bench.crashAndRestart();
   expect(client.resume().children("/")).toEqual(["c", "d", "zookeeper"]);
 });
 
 test("multi: an operation that fails its ACL check fails the whole multi", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench);
+  const { client } = serverWithClient();
   client.created("/locked", "", 0, [{ perms: 1, scheme: "world", id: "anyone" }]);
-  const { results } = client.multi([create("/open"), create("/locked/x"), create("/other")]);
+  const { results } = client.multi([createOp("/open"), createOp("/locked/x"), createOp("/other")]);
   expect(results).toEqual([error(0), error(Code.NOAUTH), error(-2)]);
   expect(client.stat("/open")).toBeUndefined();
 });
 
 test("multiRead: each read succeeds or fails on its own, takes no zxid and sets no watch", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient();
   client.created("/a", "data");
   client.created("/hidden", "", 0, [{ perms: 4, scheme: "world", id: "anyone" }]);
   const path = (type: 4 | 8, text: string) => ({ type, request: { path: text, watch: true } });

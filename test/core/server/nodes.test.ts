@@ -1,14 +1,15 @@
 import { expect, test } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
 import { Code } from "../../../core/protocol/codes.ts";
-import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { ask, createBody, RawClient } from "../../support/raw-client.ts";
-import { ServerBench } from "../../support/server-bench.ts";
+import { ask, createOp, RawClient } from "../../support/raw-client.ts";
+import { ServerBench, serverWithClient } from "../../support/server-bench.ts";
 
-/** A create that is not waited for. */
-function sendCreate(client: RawClient, path: string, flags: number): void {
-  client.send(OpCode.create, createBody(path, "", flags, OPEN_ACL_UNSAFE));
+/** Creates a container that has had a child. */
+function createEmptied(client: RawClient, path: string): void {
+  client.createContainer(path);
+  client.created(`${path}/x`);
+  client.delete(`${path}/x`);
 }
 
 test.each(["/a\0", "/\u0001", "/\u001f", "/\u007f", "/\u009f", "/\ud83d\ude00", "/\ue000", "/\ufff0", "/\uffff"])(
@@ -59,23 +60,20 @@ test("sequence numbers count all successful creates under the parent, but no del
 });
 
 test("sequence numbers are assigned when a create is prepared, not when it commits", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient();
   const other = new RawClient(bench);
   client.created("/p");
   bench.diskHeld = true;
   const paths: string[] = [];
-  for (let i = 0; i < 6; i++) sendCreate(i % 2 === 0 ? client : other, `/p/n${i}-`, 2);
-  bench.diskHeld = false;
-  bench.settle();
+  for (let i = 0; i < 6; i++) (i % 2 === 0 ? client : other).sendCreate(`/p/n${i}-`, "", 2);
+  bench.releaseDisk();
   client.take();
   for (let i = 0; i < 6; i++) paths.push(`n${i}-000000000${i}`);
   expect(client.children("/p")).toEqual(paths);
 });
 
 test("each operation updates the expected Stat fields", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench);
+  const { client } = serverWithClient();
   client.created("/p", "data"); // zxid 2
   client.created("/p/a"); // 3
   client.created("/p/b"); // 4
@@ -113,20 +111,17 @@ test("ephemerals are deleted when their session closes or expires, but not on di
 });
 
 test("an ephemeral whose create is still pending is deleted when its session closes", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient();
   bench.diskHeld = true;
-  sendCreate(client, "/mine", 1);
+  client.sendCreate("/mine", "", 1);
   client.send(OpCode.closeSession);
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(client.take()).toMatchObject([{ err: 0 }, { err: 0 }]);
   expect(new RawClient(bench).children("/")).toEqual(["zookeeper"]);
 });
 
 test("a container is deleted only after its last child is deleted", () => {
-  const bench = new ServerBench({ containerCheckInterval: 1000 });
-  const client = new RawClient(bench, { timeout: 60_000 });
+  const { bench, client } = serverWithClient({ containerCheckInterval: 1000 }, { timeout: 60_000 });
   for (const path of ["/used", "/unused", "/full"]) expect(client.createContainer(path).err).toBe(0);
   client.created("/used/x");
   client.created("/full/x");
@@ -138,11 +133,8 @@ test("a container is deleted only after its last child is deleted", () => {
 });
 
 test("with containerCheckInterval=0, an empty container stays and no timer is set", () => {
-  const bench = new ServerBench({ containerCheckInterval: 0 });
-  const client = new RawClient(bench, { timeout: 60_000 });
-  client.createContainer("/used");
-  client.created("/used/x");
-  client.delete("/used/x");
+  const { bench, client } = serverWithClient({ containerCheckInterval: 0 }, { timeout: 60_000 });
+  createEmptied(client, "/used");
   bench.pass(30_000);
   expect(client.children("/")).toEqual(["used", "zookeeper"]);
 });
@@ -158,16 +150,12 @@ test("a container that never had children is deleted after the configured interv
 });
 
 test("a container is kept if a child is created after it was selected for deletion", () => {
-  const bench = new ServerBench({ containerCheckInterval: 1000 });
-  const client = new RawClient(bench, { timeout: 60_000 });
-  client.createContainer("/c");
-  client.created("/c/x");
-  client.delete("/c/x");
+  const { bench, client } = serverWithClient({ containerCheckInterval: 1000 }, { timeout: 60_000 });
+  createEmptied(client, "/c");
   bench.diskHeld = true;
-  sendCreate(client, "/c/y", 0);
+  client.sendCreate("/c/y");
   bench.pass(1100);
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   client.take();
   expect(client.children("/c")).toEqual(["y"]);
 });
@@ -188,13 +176,8 @@ test("a TTL node is deleted when it has no children and was not modified for its
 
 test("a container or TTL node that is used or recreated after it was selected for deletion is kept", () => {
   const config = { containerCheckInterval: 5000, containerMaxPerMinute: 60, extendedTypesEnabled: true };
-  const bench = new ServerBench(config);
-  const client = new RawClient(bench, { timeout: 60_000 });
-  for (const path of ["/a", "/b", "/c"]) {
-    client.createContainer(path);
-    client.created(`${path}/x`);
-    client.delete(`${path}/x`);
-  }
+  const { bench, client } = serverWithClient(config, { timeout: 60_000 });
+  for (const path of ["/a", "/b", "/c"]) createEmptied(client, path);
   expect(client.createTtl("/ttl", 5, 4000).err).toBe(0);
   bench.pass(5100);
   // All are chosen, one has gone, and the others wait for their turns.
@@ -211,13 +194,8 @@ test("a container or TTL node that is used or recreated after it was selected fo
 
 test("containers and TTL nodes created before a restart are still cleaned up, within the rate limit", () => {
   const config = { containerCheckInterval: 1000, containerMaxPerMinute: 60 };
-  const bench = new ServerBench(config);
-  const client = new RawClient(bench, { timeout: 60_000 });
-  for (const path of ["/a", "/b", "/c"]) {
-    client.createContainer(path);
-    client.created(`${path}/x`);
-    client.delete(`${path}/x`);
-  }
+  const { bench, client } = serverWithClient(config, { timeout: 60_000 });
+  for (const path of ["/a", "/b", "/c"]) createEmptied(client, path);
   bench.crashAndRestart();
   const again = client.resume({ timeout: 60_000 });
   bench.pass(1500);
@@ -229,19 +207,14 @@ test("containers and TTL nodes created before a restart are still cleaned up, wi
 test("a shorter container check interval does not raise the deletion rate", () => {
   const bench = new ServerBench({ containerCheckInterval: 200, containerMaxPerMinute: 60 });
   const client = new RawClient(bench, { timeout: 60_000 });
-  for (let i = 0; i < 9; i++) {
-    client.createContainer(`/c${i}`);
-    client.created(`/c${i}/x`);
-    client.delete(`/c${i}/x`);
-  }
+  for (let i = 0; i < 9; i++) createEmptied(client, `/c${i}`);
   bench.pass(3500);
   // One at once, and one in each second after that.
   expect(client.children("/").length).toBe(1 + 9 - 4);
 });
 
 test("quota usage is counted, only hard quotas are enforced, and usage is recounted after a restart", () => {
-  const bench = new ServerBench({ enforceQuota: true });
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient({ enforceQuota: true });
   client.created("/q", "12");
   client.created("/q/a", "345");
   client.created("/zookeeper/quota/q");
@@ -271,8 +244,7 @@ test("quota usage is counted, only hard quotas are enforced, and usage is recoun
 });
 
 test("mntr reports total quota limits and usage, and the number of refused requests", () => {
-  const bench = new ServerBench({ enforceQuota: true, fourLetterWords: ["*"] });
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient({ enforceQuota: true, fourLetterWords: ["*"] });
   const quota = "/zookeeper/quota/app";
   for (const path of ["/app", "/app/a", "/app/b", quota, `${quota}/a`, `${quota}/b`]) client.created(path, "12");
   client.created(`${quota}/a/zookeeper_limits`, "count=7,bytes=-1=;countHardLimit=2");
@@ -305,9 +277,7 @@ test("unparsable quota limits and stats are ignored", () => {
 test("null data and empty data stay distinct", () => {
   const client = new RawClient(new ServerBench());
   client.created("/empty", "");
-  client.multi([
-    { type: 1, request: { path: "/null", data: null, acl: [{ perms: 31, scheme: "world", id: "anyone" }], flags: 0 } },
-  ]);
+  client.multi([createOp("/null")]);
   expect([client.dataOf("/empty"), client.dataOf("/null")]).toEqual(["", "null"]);
 });
 

@@ -4,8 +4,8 @@ import { Reader } from "../../../core/jute/reader.ts";
 import { writeGreeting } from "../../../core/protocol/election-messages.ts";
 import { SASL_TOKEN_MAX, STEP_PENDING } from "../../../core/protocol/sasl.ts";
 import { AuthenticatedPeer } from "../../../core/server/quorum-auth/authenticated-peer.ts";
-import { bytesOf } from "../../support/raw-client.ts";
-import { bytesFrom, emptied, NEW } from "./member-bench.ts";
+import { bytesFrom, bytesOf } from "../../support/raw-client.ts";
+import { emptied, NEW } from "./member-bench.ts";
 
 const [IN_PROGRESS, SUCCESS, ERROR] = [0, 1, -1];
 const GREETING = bytesFrom((w) => writeGreeting(w, 3, "h3:3888"));

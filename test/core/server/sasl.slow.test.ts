@@ -112,8 +112,8 @@ test.each<Stage[]>([
   ["accepts", "sends", "sends"],
   ["sends", "sends", "requires"],
 ])("SASL: servers (%s, %s, %s) recover; the client logs in again on each connection", (...stages) => {
-  for (let seed = 1; seed <= 12; seed++) run(seed, stages);
   expect(run(1, stages)).toBe(run(1, stages));
+  for (let seed = 2; seed <= 12; seed++) run(seed, stages);
 });
 
 test.each<Stage>(["off", "accepts", "wrong"])(

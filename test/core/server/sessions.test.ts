@@ -1,18 +1,16 @@
 import { expect, test } from "vitest";
 import type { SessionId } from "../../../core/base/ids.ts";
-import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { writeSaslRequest } from "../../../core/protocol/requests.ts";
 import { sessionPassword } from "../../../core/session/password.ts";
 import { connectFrame, createBody, RawClient, requestFrame } from "../../support/raw-client.ts";
-import { ServerBench } from "../../support/server-bench.ts";
+import { ServerBench, serverWithClient } from "../../support/server-bench.ts";
 
 const REFUSED = { protocolVersion: 0, timeOut: 0, sessionId: 0n, passwd: new Uint8Array(16) };
 const TICK = 3000;
 
 test("sessions: a new session gets an id with the server id, a password and the requested timeout, and takes one zxid", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench, { timeout: 10_000 });
+  const { bench, client } = serverWithClient({}, { timeout: 10_000 });
   expect(client.welcome).toMatchObject({ protocolVersion: 0, timeOut: 10_000, readOnly: false, hasReadOnly: true });
   expect(client.session >> 56n).toBe(1n);
   expect(client.welcome!.passwd).toEqual(sessionPassword(client.session));
@@ -86,8 +84,7 @@ test("an unknown session is refused, whatever its password", () => {
 });
 
 test("sessions: a client that has seen a later zxid than the server is disconnected; an equal one is not", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient();
   for (const lastZxidSeen of [2, 2 ** 32, 2 ** 53, 2 ** 63 - 1025]) {
     const ahead = new RawClient(bench, { lastZxidSeen });
     expect(ahead.welcome).toBeUndefined();
@@ -116,16 +113,14 @@ test("sessions: a session expires no earlier than its timeout and at most a tick
 });
 
 test("sessions: when a connected session expires, its connection is closed without a message", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench, { timeout: 6000 });
+  const { bench, client } = serverWithClient({}, { timeout: 6000 });
   bench.pass(6000 + TICK);
   expect(client.closed).toBe(true);
   expect(client.take()).toEqual([]);
 });
 
 test("pings keep a session alive", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench, { timeout: 6000 });
+  const { bench, client } = serverWithClient({}, { timeout: 6000 });
   client.created("/mine", "", 1);
   for (let i = 0; i < 20; i++) {
     bench.pass(3000);
@@ -135,8 +130,7 @@ test("pings keep a session alive", () => {
 });
 
 test("SASL packets alone do not keep a session alive", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench, { timeout: 6000 });
+  const { bench, client } = serverWithClient({}, { timeout: 6000 });
   for (let i = 0; i < 4 && !client.closed; i++) {
     client.send(OpCode.sasl, (w) => writeSaslRequest(w, { token: new Uint8Array(0) }));
     bench.pass(TICK);
@@ -146,9 +140,8 @@ test("SASL packets alone do not keep a session alive", () => {
 });
 
 test("sessions: a request that arrives more slowly than the session timeout is still served", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench, { timeout: 6000 });
-  for (const byte of requestFrame(1, OpCode.create, createBody("/slow", "", 0, OPEN_ACL_UNSAFE))) {
+  const { bench, client } = serverWithClient({}, { timeout: 6000 });
+  for (const byte of requestFrame(1, OpCode.create, createBody("/slow"))) {
     client.peer.send(new Uint8Array([byte]));
     bench.pass(TICK);
   }
@@ -170,14 +163,12 @@ test("sessions: closeSession replies, deletes the ephemerals and closes the conn
 });
 
 test("requests that a client sends after closeSession are dropped", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient();
   bench.diskHeld = true;
   const create = client.send(OpCode.create);
   const close = client.send(OpCode.closeSession);
   for (const type of [OpCode.ping, OpCode.create, 999, OpCode.auth, OpCode.sasl]) client.send(type);
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(client.take()).toMatchObject([
     { xid: create, err: -5 },
     { xid: close, err: 0 },
@@ -198,16 +189,14 @@ test("sessions: a session whose client disconnects before it is durable is still
   const peer = bench.accept();
   peer.send(connectFrame({ timeout: 6000 }));
   peer.cut();
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(bench.state.sessions.size).toBe(1);
   bench.pass(6000 + TICK);
   expect(bench.state.sessions.size).toBe(0);
 });
 
 test("sessions survive a restart with a full fresh timeout", () => {
-  const bench = new ServerBench();
-  const client = new RawClient(bench, { timeout: 6000 });
+  const { bench, client } = serverWithClient({}, { timeout: 6000 });
   client.created("/mine", "", 1);
   bench.pass(5000);
   bench.crashAndRestart();
@@ -225,7 +214,6 @@ test("sessions: no session is granted before recovery has finished", () => {
   early.send(connectFrame());
   expect(early.closed).toBe(true);
   expect(early.takeBytes().length).toBe(0);
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(new RawClient(bench).welcome!.timeOut).toBe(10_000);
 });

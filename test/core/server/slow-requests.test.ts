@@ -4,13 +4,10 @@ import { NO_FACTS } from "../../../core/actor.ts";
 import { formatSession } from "../../../core/base/ids.ts";
 import { setData, sync } from "../../../core/client/operations.ts";
 import type { ServerConfig } from "../../../core/config.ts";
-import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import { writeMultiRequest } from "../../../core/protocol/multi.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { writePathWatchRequest } from "../../../core/protocol/requests.ts";
 import { TestCluster } from "../../properties/test-cluster.ts";
-import type { Body } from "../../support/raw-client.ts";
-import { ask, connectFrame, createBody, RawClient, setDataBody } from "../../support/raw-client.ts";
+import { ask, connectFrame, RawClient, readBody, setDataBody } from "../../support/raw-client.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 
 type Line = Readonly<Record<string, unknown>>;
@@ -28,25 +25,19 @@ function standalone(config: Partial<ServerConfig> = {}) {
     bench.diskHeld = true;
     send();
     bench.pass(lasts);
-    bench.diskHeld = false;
-    bench.settle();
+    bench.releaseDisk();
   };
   const tick = (lag = 0): void => bench.server.monitor.tick(facts, bench.now, lag);
   return { bench, client, lines, withSlowDisk, tick };
 }
 
-const read =
-  (path: string): Body =>
-  (w) =>
-    writePathWatchRequest(w, { path, watch: false });
-
 test("slow log: a write and the read behind it name their stages, and nothing of their data", () => {
   const { bench, client, lines, withSlowDisk } = standalone();
   withSlowDisk(99, () => client.send(OpCode.setData, setDataBody("/", "quick")));
   withSlowDisk(120, () => {
-    client.send(OpCode.create, createBody("/a", "secret", 0, [{ perms: 31, scheme: "digest", id: "bob:secret" }]));
+    client.sendCreate("/a", "secret", 0, [{ perms: 31, scheme: "digest", id: "bob:secret" }]);
     bench.pass(30);
-    client.send(OpCode.exists, read("/a"));
+    client.send(OpCode.exists, readBody("/a"));
   });
   const who = { message: "slow request", session: formatSession(client.session), remote: "10.0.0.7:5000", path: "/a" };
   expect(lines).toEqual([
@@ -77,7 +68,7 @@ test("slow log: time for which a client does not read counts as reply", () => {
   client.peer.stopReading();
   withSlowDisk(20, () => {
     client.send(OpCode.setData, setDataBody("/", "x"));
-    for (let i = 0; i < 20; i++) client.send(OpCode.getData, read("/big"));
+    for (let i = 0; i < 20; i++) client.send(OpCode.getData, readBody("/big"));
   });
   bench.pass(300);
   client.peer.readAgain();
@@ -87,7 +78,7 @@ test("slow log: time for which a client does not read counts as reply", () => {
 test("slow log: covers failed writes, multis, syncs, new sessions and clients that have left", () => {
   const { bench, client, lines, withSlowDisk } = standalone();
   withSlowDisk(100, () => {
-    client.send(OpCode.create, createBody("/no/parent", "", 0, OPEN_ACL_UNSAFE));
+    client.sendCreate("/no/parent");
     for (const path of ["/", "/missing"])
       client.send(OpCode.multi, (w) => writeMultiRequest(w, [{ type: OpCode.check, request: { path, version: -1 } }]));
     client.send(OpCode.sync, (w) => w.string("/s"));

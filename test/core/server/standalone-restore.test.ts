@@ -1,8 +1,6 @@
 import { expect, test } from "vitest";
 import { packZxid as z } from "../../../core/base/zxid.ts";
-import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
-import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { createBody, RawClient } from "../../support/raw-client.ts";
+import { RawClient } from "../../support/raw-client.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 
 function serverWith(path: string): ServerBench {
@@ -43,12 +41,11 @@ test("standalone restore: waits for a write that is being logged, takes no clien
   const bench = serverWith("/old");
   const writer = new RawClient(bench);
   bench.diskHeld = true;
-  writer.send(OpCode.create, createBody("/pending", "", 0, OPEN_ACL_UNSAFE));
+  writer.sendCreate("/pending");
   const outcomes = restore(bench, 0, "the caller has gone");
   expect([outcomes, writer.closed, new RawClient(bench).closed]).toEqual([[], true, true]);
   expect(restore(bench)).toEqual(refused("another restore"));
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect([outcomes, writer.take(), served(bench)]).toEqual([refused("has gone"), [], ["old", "pending"]]);
 });
 
@@ -77,8 +74,8 @@ test("standalone restore: a server whose pending write finds the disk full stops
   const bench = serverWith("/old");
   const writer = new RawClient(bench);
   Object.assign(bench, { capacity: 0, diskHeld: true });
-  writer.send(OpCode.create, createBody("/pending", "", 0, OPEN_ACL_UNSAFE));
+  writer.sendCreate("/pending");
   restore(bench);
-  Object.assign(bench, { diskHeld: false }).settle();
+  bench.releaseDisk();
   expect(bench.halted).toContain("no room for the transaction log before a restore");
 });

@@ -9,10 +9,17 @@ import {
   SEND_QUEUE_HIGH_BYTES,
   TURN_WORK,
 } from "../../../core/limits.ts";
-import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { writeSetWatchesRequest } from "../../../core/protocol/requests.ts";
-import { createBody, isEvent, RawClient, requestFrame, setDataBody } from "../../support/raw-client.ts";
+import {
+  createOp,
+  deleteOp,
+  existWatchesBody,
+  isEvent,
+  RawClient,
+  readBody,
+  requestFrame,
+  setDataBody,
+} from "../../support/raw-client.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 
 const LONG = { timeout: 40_000 };
@@ -20,9 +27,6 @@ const EPHEMERAL = 1;
 const RECURSIVE = 1;
 const SMALL_QUEUES = { batchBytes: 8192, queueBytes: 16_000, snapshotNodes: 1000, committedTxns: 9 };
 const SMALL_BACKLOG = (BACKLOG_MAX_BYTES / SEND_QUEUE_HIGH_BYTES) * SMALL_QUEUES.queueBytes;
-const read =
-  (path, watch = false) =>
-  (w) => (w.string(path), w.boolean(watch));
 
 /** The test ends each turn itself, and gets the bytes that the server sent in it. */
 class TurnBench extends ServerBench {
@@ -59,17 +63,14 @@ class TurnBench extends ServerBench {
 function fill(client, count, path, flags = 0) {
   const batch = Math.min(count, Math.floor(500_000 / (path(0).length + 60)));
   for (let from = 0; from < count; from += batch) {
-    const ops = Array.from({ length: Math.min(batch, count - from) }, (_, i) => ({
-      type: OpCode.create,
-      request: { path: path(from + i), data: null, acl: OPEN_ACL_UNSAFE, flags },
-    }));
+    const ops = Array.from({ length: Math.min(batch, count - from) }, (_, i) => createOp(path(from + i), flags));
     expect(client.multi(ops).results).toHaveLength(ops.length);
   }
 }
 
 function watchMany(client, count, path) {
   client.peer.send(
-    Buffer.concat(Array.from({ length: count }, (_, i) => requestFrame(i + 1, OpCode.exists, read(path(i), true)))),
+    Buffer.concat(Array.from({ length: count }, (_, i) => requestFrame(i + 1, OpCode.exists, readBody(path(i), true)))),
   );
   expect(client.take()).toHaveLength(count);
 }
@@ -85,7 +86,7 @@ function herdOf(count, config = {}) {
 }
 
 const write = (client) => client.send(OpCode.setData, setDataBody("/", "x", -1));
-const list = (client) => client.send(OpCode.getChildren, read("/queue"));
+const list = (client) => client.send(OpCode.getChildren, readBody("/queue"));
 
 test.each([
   ["a listing", [list], {}],
@@ -107,7 +108,7 @@ test("fairness: small requests are not delayed by many large ones", () => {
   const { bench, bystander, herd } = herdOf(100);
   herd.forEach(list);
   for (let turn = 0; turn < 5; turn++) {
-    for (let i = 0; i < 10; i++) bystander.send(OpCode.getData, read("/queue"));
+    for (let i = 0; i < 10; i++) bystander.send(OpCode.getData, readBody("/queue"));
     bench.endTurn();
     expect(bystander.take()).toHaveLength(10);
   }
@@ -118,7 +119,9 @@ test("fairness: clients with long pipelines are served in rotation", () => {
   const bench = new TurnBench();
   const clients = Array.from({ length: 8 }, () => new RawClient(bench, LONG));
   bench.holdTurns();
-  const pipeline = Buffer.concat(Array.from({ length: 3000 }, (_, i) => requestFrame(i + 1, OpCode.exists, read("/"))));
+  const pipeline = Buffer.concat(
+    Array.from({ length: 3000 }, (_, i) => requestFrame(i + 1, OpCode.exists, readBody("/"))),
+  );
   for (const client of clients) client.peer.send(pipeline);
   expect(clients.reduce((sum, client) => sum + client.take().length, 0)).toBeLessThan(2000);
   bench.endTurn();
@@ -130,7 +133,7 @@ test("fairness: clients with long pipelines are served in rotation", () => {
 test("a long cached child list is sent with its stat, in order with the replies around it", () => {
   const { bench, bystander } = herdOf(0);
   const pipeline = [OpCode.getChildren2, OpCode.exists, OpCode.getChildren2, OpCode.getChildren, OpCode.exists];
-  bystander.peer.send(Buffer.concat(pipeline.map((type, i) => requestFrame(i + 1, type, read("/queue")))));
+  bystander.peer.send(Buffer.concat(pipeline.map((type, i) => requestFrame(i + 1, type, readBody("/queue")))));
   bench.turns();
   const bodies = bystander.take().map(({ body }) => Buffer.from(body));
   const [uncached, stat, cached, withoutStat, statAgain] = bodies;
@@ -145,8 +148,7 @@ test("fairness: a client that restores many watches gets one large request in ea
   bench.holdTurns();
   for (const batch of [0, 1, 2]) {
     const existWatches = Array.from({ length: 100 }, (_, i) => `/${batch}-${i}`.padEnd(1000, "x"));
-    const request = { relativeZxid: 0, dataWatches: [], existWatches, childWatches: [] };
-    client.send(OpCode.setWatches, (w) => writeSetWatchesRequest(w, request));
+    client.send(OpCode.setWatches, existWatchesBody(existWatches));
   }
   for (const count of [100, 200, 300]) {
     expect(bench.state.watches.count).toBe(count);
@@ -154,28 +156,14 @@ test("fairness: a client that restores many watches gets one large request in ea
   }
 });
 
-test("dump: lists the ephemerals that stay, although those that it has not reached are deleted", () => {
-  const bench = new TurnBench();
-  const client = new RawClient(bench, LONG);
-  fill(client, ITEMS_PER_TURN + 3, (i) => `/e${i}`, EPHEMERAL);
-  const listing = bench.state.tree.listEphemerals(client.session);
-  expect(listing.next().value).toBe("/e3");
-  for (const path of ["/e2", "/e4"]) client.delete(path);
-  client.created("/new");
-  const rest = [...listing];
-  expect([rest.length, rest[0], rest.slice(-2)]).toEqual([ITEMS_PER_TURN, "/e5", ["/e0", "/e1"]]);
-});
-
 test("a cached child list is updated on every change of the children", () => {
   const bench = new TurnBench();
   const client = new RawClient(bench, LONG);
-  const create = (path) => ({ type: OpCode.create, request: { path, data: null, acl: OPEN_ACL_UNSAFE, flags: 0 } });
-  const remove = (path) => ({ type: OpCode.delete, request: { path, version: -1 } });
   client.created("/p");
   fill(client, 600, (i) => `/p/${i}`);
   const names = new Set(client.children("/p"));
   for (const [added, removed] of [["a"], [undefined, "1"], ["b", "2"]]) {
-    client.multi([...(added ? [create(`/p/${added}`)] : []), ...(removed ? [remove(`/p/${removed}`)] : [])]);
+    client.multi([...(added ? [createOp(`/p/${added}`)] : []), ...(removed ? [deleteOp(`/p/${removed}`)] : [])]);
     if (added) names.add(added);
     names.delete(removed);
     for (let i = 0; i < 2; i++) expect(new Set(client.children("/p"))).toEqual(names);
@@ -191,7 +179,7 @@ test("a client that keeps reading gets all watch events of a txn that exceeds th
   bench.drained(owner.peer);
   watcher.addWatch("/", RECURSIVE);
   watcher.peer.stopReading();
-  const xid = watcher.send(OpCode.exists, read("/"));
+  const xid = watcher.send(OpCode.exists, readBody("/"));
   owner.closeSession();
   watcher.send(OpCode.closeSession);
   // Each read comes late, but within the limit.
@@ -260,7 +248,7 @@ test("a client that freezes with a few replies unread loses its session", () => 
   client.created("/big", "x".repeat(100_000));
   client.peer.stopReading();
   client.peer.send(
-    Buffer.concat(Array.from({ length: 30_000 }, (_, i) => requestFrame(i + 1, OpCode.getData, read("/big")))),
+    Buffer.concat(Array.from({ length: 30_000 }, (_, i) => requestFrame(i + 1, OpCode.getData, readBody("/big")))),
   );
   expect(client.peer.paused).toBe(true);
   // The kernel has taken most of the queue.
@@ -304,7 +292,7 @@ test("fairness: a closed connection's watches are removed over several event loo
   bench.holdTurns();
   client.peer.cut();
   expect(bench.state.watches.count).toBeGreaterThan(7 * ITEMS_PER_TURN);
-  other.send(OpCode.create, createBody("/19999", "", 0, OPEN_ACL_UNSAFE));
+  other.sendCreate("/19999");
   expect(bench.turns().length).toBeGreaterThan(3);
   expect([bench.state.watches.count, bench.state.watches.dataWatchers]).toEqual([0, 0]);
   expect(other.take().filter(isEvent)).toHaveLength(1);
@@ -364,8 +352,7 @@ test("a session does not expire while the server has paused reading its connecti
   for (let i = 0; i < 20; i++) client.send(OpCode.setData, setDataBody("/", "x".repeat(50_000), -1));
   expect(client.peer.paused).toBe(true);
   bench.pass(30_000);
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(client.take().map(({ err }) => err)).toEqual(Array.from({ length: 20 }, () => 0));
   expect(client.closed).toBe(false);
 });

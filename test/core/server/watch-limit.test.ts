@@ -2,12 +2,10 @@ import { expect, test, vi } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
 import type { Facts } from "../../../core/actor.ts";
 import { formatSession } from "../../../core/base/ids.ts";
-import type { Zxid } from "../../../core/base/zxid.ts";
 import { CONNECTION_WATCHES_MAX } from "../../../core/limits.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { writeSetWatchesRequest } from "../../../core/protocol/requests.ts";
-import { RawClient } from "../../support/raw-client.ts";
+import { existWatchesBody, RawClient } from "../../support/raw-client.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 
 function limited(maxWatchesPerConnection: number): { bench: ServerBench; client: RawClient; lines: unknown[] } {
@@ -19,10 +17,7 @@ function limited(maxWatchesPerConnection: number): { bench: ServerBench; client:
   return { bench, client, lines };
 }
 
-function restore(client: RawClient, existWatches: string[]): number {
-  const request = { relativeZxid: 0 as Zxid, dataWatches: [], existWatches, childWatches: [] };
-  return client.err(OpCode.setWatches, (w) => writeSetWatchesRequest(w, request));
-}
+const restore = (client: RawClient, paths: string[]): number => client.err(OpCode.setWatches, existWatchesBody(paths));
 
 test("maxWatchesPerConnection: each request for a further watch fails, and sets nothing", () => {
   const { bench, client } = limited(2);

@@ -5,13 +5,12 @@ import { EventType } from "../../../core/protocol/headers.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { SetWatches2Request } from "../../../core/protocol/requests.ts";
 import {
-  writePathWatchRequest,
   writeSetWatches2Request,
   writeSetWatchesRequest,
   writeWatchTypeRequest,
 } from "../../../core/protocol/requests.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
-import { createBody, isEvent, RawClient, setDataBody } from "../../support/raw-client.ts";
+import { isEvent, RawClient, readBody, setDataBody } from "../../support/raw-client.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 
 const { nodeCreated, nodeDeleted, nodeDataChanged, nodeChildrenChanged } = EventType;
@@ -79,7 +78,7 @@ test("watches: a client gets the event before it can read the new data, even for
   const { writer, watcher } = scene();
   for (const client of [watcher, writer]) client.getData("/a", true);
   writer.send(OpCode.setData, setDataBody("/a", "1"));
-  watcher.send(OpCode.getData, (w) => writePathWatchRequest(w, { path: "/a", watch: false }));
+  watcher.send(OpCode.getData, readBody("/a"));
   expect(writer.take().map(isEvent)).toEqual([true, false]);
   expect(watcher.take().map(isEvent)).toEqual([true, false]);
 });
@@ -89,10 +88,9 @@ test("watches: a read queued behind the client's own write is answered after the
   watcher.getData("/a", true);
   bench.diskHeld = true;
   writer.send(OpCode.setData, setDataBody("/a", "1"));
-  watcher.send(OpCode.create, createBody("/w", "", 0, OPEN_ACL_UNSAFE));
-  watcher.send(OpCode.getData, (w) => writePathWatchRequest(w, { path: "/a", watch: false }));
-  bench.diskHeld = false;
-  bench.settle();
+  watcher.sendCreate("/w");
+  watcher.send(OpCode.getData, readBody("/a"));
+  bench.releaseDisk();
   expect(watcher.take().map(isEvent)).toEqual([true, false, false]);
 });
 
@@ -124,8 +122,7 @@ test("watch events and replies keep their order on a connection", () => {
     writer.send(OpCode.setData, setDataBody("/a", `${i}`));
     watcher.send(OpCode.sync, (w) => w.string("/"));
   }
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(watcher.take().map(isEvent)).toEqual([true, false, true, false, true, false, true, false]);
 });
 
@@ -193,24 +190,6 @@ test("watches: a persistent watch survives delete and create, and fires once per
   ]);
 });
 
-test("watches: a recursive watch fires for all descendants, but never with a child event", () => {
-  const { writer, watcher } = scene();
-  watcher.addWatch("/a", 1);
-  writer.created("/a/x");
-  writer.created("/a/x/y");
-  writer.setData("/a/x/y", "1");
-  writer.created("/ab");
-  writer.delete("/a/x/y");
-  writer.setData("/a", "1");
-  expect(events(watcher)).toEqual([
-    [nodeCreated, "/a/x"],
-    [nodeCreated, "/a/x/y"],
-    [nodeDataChanged, "/a/x/y"],
-    [nodeDeleted, "/a/x/y"],
-    [nodeDataChanged, "/a"],
-  ]);
-});
-
 test("a plain watch on the same path does not downgrade a persistent one", () => {
   const { writer, watcher } = scene();
   watcher.addWatch("/a", 1);
@@ -260,17 +239,6 @@ test("watches: a removed watch no longer fires, and its removal sends no event (
   expect(removeWatches(watcher, "/a", 6)).toBe(-5);
 });
 
-test("watches: a connection that sets the same watch twice is notified once", () => {
-  const { writer, watcher } = scene();
-  watcher.getData("/a", true);
-  watcher.exists("/a", true);
-  watcher.addWatch("/a", 1);
-  watcher.addWatch("/", 1);
-  watcher.getChildren("/a", true);
-  writer.delete("/a");
-  expect(events(watcher)).toEqual([[nodeDeleted, "/a"]]);
-});
-
 test("watches: a watch ends with its connection, and the session's next connection has none", () => {
   const { bench, writer, watcher } = scene();
   watcher.getData("/a", true);
@@ -295,21 +263,6 @@ test("watches: failed writes, setACL and reads fire no event (W10)", () => {
   writer.getData("/a");
   writer.sync("/a");
   expect(events(watcher)).toEqual([]);
-});
-
-test("watches: create and delete fire the node's event before its parent's", () => {
-  const { writer, watcher } = scene();
-  watcher.getChildren("/", true);
-  watcher.exists("/b", true);
-  writer.created("/b");
-  watcher.take();
-  watcher.getChildren("/", true);
-  watcher.getData("/b", true);
-  writer.delete("/b");
-  expect(events(watcher)).toEqual([
-    [nodeDeleted, "/b"],
-    [nodeChildrenChanged, "/"],
-  ]);
 });
 
 test("watches: a refused read sets no watch", () => {

@@ -1,21 +1,12 @@
 import { expect, test } from "vitest";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
-import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
-import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { FOUR_LETTER_WORDS } from "../../../core/protocol/words.ts";
-import { ask, bytesOf, createBody, RawClient } from "../../support/raw-client.ts";
+import { ask, bytesOf, metricsOf, RawClient } from "../../support/raw-client.ts";
 import type { BenchOptions } from "../../support/server-bench.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 
 const open = (options: BenchOptions = {}): ServerBench => new ServerBench({ fourLetterWords: ["*"] }, options);
 const NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n";
-const metricsOf = (bench: ServerBench): Map<string, string> =>
-  new Map(
-    ask(bench, "mntr")!
-      .trimEnd()
-      .split("\n")
-      .map((line) => line.split("\t") as [string, string]),
-  );
 const MASK = new Uint8Array([0, 0, 0, 0, 0, 0, 2, 1]);
 
 test("four-letter words: only srvr is answered, unless the whitelist names the word or is *", () => {
@@ -193,8 +184,7 @@ test("four-letter words: a client that disconnects while dirs waits for the disk
   waiting.send(bytesOf("dirs"));
   waiting.send(bytesOf("dirsdirsdirs"));
   gone.cut();
-  bench.diskHeld = false;
-  bench.settle();
+  bench.releaseDisk();
   expect(waiting.closed).toBe(true);
   expect(new TextDecoder().decode(waiting.takeBytes())).toMatch(/^datadir_size: \d+\nlogdir_size: \d+\n$/);
 });
@@ -242,7 +232,7 @@ test("four-letter words: hash lists a digest for every 128th zxid", () => {
   const bench = open();
   const client = new RawClient(bench);
   expect(ask(bench, "hash")).toBe("");
-  for (let i = 0; i < 260; i++) client.send(OpCode.create, createBody("/s-", "", 2, OPEN_ACL_UNSAFE));
+  for (let i = 0; i < 260; i++) client.sendCreate("/s-", "", 2);
   expect(ask(bench, "hash")).toMatch(/^80: -?\d+\n100: -?\d+\n$/);
 });
 
@@ -253,7 +243,7 @@ test("four-letter words: cons reports a connection's latencies and its last cxid
   expect(ask(bench, "cons")).toContain("minlat=0,avglat=0,maxlat=0");
   for (const latency of [20, 50, 5, 25]) {
     bench.diskHeld = true;
-    client.send(OpCode.create, createBody(`/${latency}`, "", 0, OPEN_ACL_UNSAFE));
+    client.sendCreate(`/${latency}`);
     Object.assign(bench, { diskHeld: false }).advance(latency);
     bench.settle();
   }

@@ -1,12 +1,11 @@
 /** A snapshot's bytes give the same tree as inserting its nodes one by one, whatever their order and names. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { hashBytes, hashKey } from "../../../core/base/keyed-hash.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import { SnapshotBodyReader } from "../../../core/storage/snapshot-body.ts";
 import { DataTree, NO_NODE } from "../../../core/tree/data-tree.ts";
 import { auditTree, compareTrees } from "../../support/tree-audit.ts";
-import { filled, TREE_OPTIONS } from "../../support/tree-txns.ts";
+import { collidingPaths, filled, TREE_OPTIONS } from "../../support/tree-txns.ts";
 
 class OneByOne extends DataTree {
   override insertRecord() {
@@ -75,14 +74,7 @@ test("bulk load: a node with an impossible ACL id or an unknown kind of owner is
 });
 
 test("bulk load: two paths with the same hash are two nodes", () => {
-  const seen = new Map<number, string>();
-  let paths: string[] = [];
-  for (let i = 0; paths.length < 2; i++) {
-    const path = `/${(Math.imul(i, 0x9e3779b1) >>> 0).toString(36).padStart(9, "0")}`;
-    const hash = hashBytes(hashKey(), Buffer.from(path), path.length);
-    if (seen.has(hash)) paths = [seen.get(hash)!, path];
-    seen.set(hash, path);
-  }
+  const paths = collidingPaths("0");
   const tree = load(new DataTree(TREE_OPTIONS), paths)!;
   expect(paths.map((path) => tree.path(tree.find(path)))).toEqual(paths);
 });

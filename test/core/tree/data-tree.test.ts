@@ -1,5 +1,5 @@
 /** Stories about the tree. */
-import { expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
 import type { SessionId } from "../../../core/base/ids.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { ITEMS_PER_TURN } from "../../../core/limits.ts";
@@ -13,21 +13,26 @@ import { type ApplyResult, DataTree, NO_LISTENER, NO_NODE, OwnerKind } from "../
 import { PreorderCursor } from "../../../core/tree/preorder-cursor.ts";
 import { formatQuota, parseQuota } from "../../../core/tree/quotas.ts";
 import { secondsOf } from "../../support/seconds-of.ts";
-import { bytesOf, TREE_OPTIONS } from "../../support/tree-txns.ts";
+import { TREE_OPTIONS } from "../../support/tree-txns.ts";
+import { bytesOf } from "../../support/raw-client.ts";
 
 const SESSION = 0x0100_0000_0000_0001n as SessionId;
 const ZEROS = { czxid: 0, mzxid: 0, pzxid: 0, ctime: 0, mtime: 0, version: 0, cversion: 0, aversion: 0 };
 const STAT = { ...ZEROS, czxid: 0 as Zxid, mzxid: 0 as Zxid, pzxid: 0 as Zxid, ephemeralOwner: 0n };
 
-function freshTree(): { tree: DataTree; apply: (txn: Txn, zxid?: number) => ApplyResult } {
-  const tree = new DataTree(TREE_OPTIONS);
-  let last = 0;
-  const apply = (txn: Txn, zxid: number = last + 1): ApplyResult => {
-    last = Math.max(last, zxid);
-    const header = { clientId: SESSION, cxid: 0, zxid: zxid as Zxid, time: 1000 + zxid, type: txn.type };
-    return tree.apply(header, txn, NO_LISTENER);
-  };
-  return { tree, apply };
+let tree: DataTree;
+let lastZxid: number;
+
+function begin(options = TREE_OPTIONS): void {
+  tree = new DataTree(options);
+  lastZxid = 0;
+}
+beforeEach(() => begin());
+
+function apply(txn: Txn, zxid: number = lastZxid + 1): ApplyResult {
+  lastZxid = Math.max(lastZxid, zxid);
+  const header = { clientId: SESSION, cxid: 0, zxid: zxid as Zxid, time: 1000 + zxid, type: txn.type };
+  return tree.apply(header, txn, NO_LISTENER);
 }
 
 function create(path: string, data: string | null = null, ephemeral = false): CreateTxn {
@@ -44,7 +49,6 @@ function textAt(tree: DataTree, path: string): string {
 }
 
 test("an empty tree holds the root and ZooKeeper's own nodes", () => {
-  const { tree } = freshTree();
   expect(tree.nodeCount).toBe(4);
   expect(tree.approximateDataSize).toBe(44);
   expect(tree.stat(tree.find("/"))).toMatchObject({ cversion: -1, numChildren: 1, version: 0, dataLength: 0 });
@@ -56,7 +60,6 @@ test("an empty tree holds the root and ZooKeeper's own nodes", () => {
 });
 
 test("iterating an empty tree visits its nodes in the order of ZooKeeper's own empty snapshot", () => {
-  const { tree } = freshTree();
   const cursor = new PreorderCursor(tree);
   const paths: string[] = [];
   for (let n = cursor.next(); n !== NO_NODE; n = cursor.next()) paths.push(tree.path(n));
@@ -65,7 +68,6 @@ test("iterating an empty tree visits its nodes in the order of ZooKeeper's own e
 });
 
 test("data tree: an iterator tolerates removal of its next node, and skips new nodes under visited parents", () => {
-  const { tree, apply } = freshTree();
   for (const path of ["/a", "/b", "/c"]) apply(create(path));
   const cursor = new PreorderCursor(tree);
   expect([cursor.next(), cursor.next()].map((n) => tree.path(n))).toEqual(["/", "/c"]);
@@ -79,7 +81,6 @@ test("data tree: an iterator tolerates removal of its next node, and skips new n
 });
 
 test("data tree: two creates and one delete give the parent a cversion of 3", () => {
-  const { tree, apply } = freshTree();
   apply(create("/p"));
   apply(create("/p/a"));
   apply(create("/p/b"));
@@ -89,14 +90,12 @@ test("data tree: two creates and one delete give the parent a cversion of 3", ()
 });
 
 test("data tree: deleting a missing node still updates the parent's pzxid", () => {
-  const { tree, apply } = freshTree();
   expect(apply({ type: OpCode.delete, path: "/missing" }, 9).err).toBe(Code.NONODE);
   expect(tree.pzxid(tree.find("/"))).toBe(9);
   expect(tree.lastProcessedZxid).toBe(9);
 });
 
 test("data tree: the root cannot be created or deleted, and invalid paths return error codes without throwing", () => {
-  const { tree, apply } = freshTree();
   expect(apply(create("/")).err).toBe(Code.NODEEXISTS);
   expect(apply({ type: OpCode.delete, path: "/" }).err).toBe(Code.BADARGUMENTS);
   expect(apply(create("")).err).toBe(Code.NONODE);
@@ -109,7 +108,6 @@ test("data tree: the root cannot be created or deleted, and invalid paths return
 });
 
 test("data tree: each operation of a multi reports the Stat as of that operation", () => {
-  const { apply } = freshTree();
   const txns: SubTxn[] = [
     create("/a", "x"),
     { type: OpCode.setData, path: "/a", data: bytesOf("xyz"), version: 1 },
@@ -126,7 +124,6 @@ test("data tree: each operation of a multi reports the Stat as of that operation
 });
 
 test("data tree: a multi with an error applies nothing and has a result for every operation", () => {
-  const { tree, apply } = freshTree();
   const failure = { type: OpCode.error, err: Code.BADVERSION } as const;
   const after = { type: OpCode.error, err: Code.RUNTIMEINCONSISTENCY } as const;
   const { err, results } = apply({ type: OpCode.multi, txns: [create("/a"), failure, after] });
@@ -141,7 +138,6 @@ test("data tree: a multi with an error applies nothing and has a result for ever
 });
 
 test("data tree: closeSession deletes the listed paths and any other ephemerals of the session", () => {
-  const { tree, apply } = freshTree();
   apply(create("/p"));
   apply(create("/p/listed", null, true));
   apply(create("/p/unlisted", null, true));
@@ -154,7 +150,6 @@ test("data tree: closeSession deletes the listed paths and any other ephemerals 
 });
 
 test("data tree: containers and TTL nodes are listed for cleanup and report no ephemeral owner", () => {
-  const { tree, apply } = freshTree();
   const common = { data: null, acl: OPEN_ACL_UNSAFE, parentCVersion: -1 };
   apply({ type: OpCode.createContainer, path: "/c", ...common });
   apply({ type: OpCode.createTTL, path: "/t", ttl: 5000, ...common });
@@ -167,7 +162,6 @@ test("data tree: containers and TTL nodes are listed for cleanup and report no e
 });
 
 test("data tree: the deepest quota applies to a deep path, however long its text is", () => {
-  const { tree, apply } = freshTree();
   const limits = { "/a": "count=1", "/a/é": "count=2", "/a/é/c": "count=3".padStart(100_000, ";") };
   for (const [path, text] of Object.entries(limits)) {
     apply(create(`/zookeeper/quota${path}`));
@@ -185,7 +179,6 @@ test("data tree: the deepest quota applies to a deep path, however long its text
 test.each(["before", "after"])(
   "data tree: long text put in a stats node %s its limits keeps only the usage",
   (when) => {
-    const { tree, apply } = freshTree();
     const stats = "/zookeeper/quota/a/zookeeper_stats";
     const steps = [
       create("/zookeeper/quota/a/zookeeper_limits", "count=1"),
@@ -199,7 +192,6 @@ test.each(["before", "after"])(
 );
 
 test("data tree: a quota stats node is initialized on creation and tracks every change in its subtree", () => {
-  const { tree, apply } = freshTree();
   for (const path of ["/a", "/a/b", "/zookeeper/quota/a"]) apply(create(path, "12345"));
   apply(create("/zookeeper/quota/a/zookeeper_limits", "count=3,bytes=-1=;byteHardLimit=20;countHardLimit=4"));
   apply(create("/zookeeper/quota/a/zookeeper_stats", "nonsense"));
@@ -229,7 +221,6 @@ test("data tree: a quota stats node is initialized on creation and tracks every 
 });
 
 test("data tree: loading a snapshot replaces all nodes and recounts quotas", () => {
-  const tree = new DataTree(TREE_OPTIONS);
   expect(tree.loadAcl(4, OPEN_ACL_UNSAFE)).toBe(true);
   expect(tree.find("/zookeeper/config")).toBe(NO_NODE);
   expect(tree.insertRaw("", bytesOf("root"), -1, { ...STAT, cversion: 7 })).toBe(true);
@@ -248,7 +239,6 @@ test("data tree: loading a snapshot replaces all nodes and recounts quotas", () 
 });
 
 test("data tree: an inconsistent snapshot is rejected", () => {
-  const tree = new DataTree(TREE_OPTIONS);
   tree.insertRaw("/a", null, -1, STAT);
   expect(tree.insertRaw("/missing/child", null, -1, STAT)).toBe(false);
   expect(tree.insertRaw("/a", null, -1, STAT)).toBe(false);
@@ -259,7 +249,6 @@ test("data tree: an inconsistent snapshot is rejected", () => {
 });
 
 test("data tree: a snapshot with very large ACL ids is loaded", () => {
-  const tree = new DataTree(TREE_OPTIONS);
   const id = 2 ** 31 + 5;
   expect(tree.loadAcl(id, READ_ACL_UNSAFE)).toBe(true);
   expect(tree.insertRaw("", null, -1, STAT)).toBe(true);
@@ -269,7 +258,6 @@ test("data tree: a snapshot with very large ACL ids is loaded", () => {
 });
 
 test("data tree: a replayed create restores an ACL that the fuzzy snapshot lacked", () => {
-  const { tree, apply } = freshTree();
   tree.insertRaw("", null, -1, STAT);
   tree.insertRaw("/a", null, 9, STAT);
   tree.finishLoad();
@@ -279,7 +267,6 @@ test("data tree: a replayed create restores an ACL that the fuzzy snapshot lacke
 });
 
 test("the history of tree digests keeps one for every 128th zxid, and at most 1024 of them", () => {
-  const { tree, apply } = freshTree();
   for (let i = 1; i <= 1030; i++) {
     apply({ type: OpCode.setData, path: "/", data: null, version: i }, i * 128 - 1);
     apply({ type: OpCode.setData, path: "/", data: null, version: i }, i * 128);
@@ -291,13 +278,12 @@ test("the history of tree digests keeps one for every 128th zxid, and at most 10
 });
 
 test("data tree: with digests off, no digest is computed", () => {
-  const tree = new DataTree({ ...TREE_OPTIONS, digest: false });
+  begin({ ...TREE_OPTIONS, digest: false });
   tree.apply({ clientId: SESSION, cxid: 0, zxid: 128, time: 0, type: OpCode.create }, create("/a"), NO_LISTENER);
   expect([tree.treeDigest.toBigInt(), tree.digestLog.entries]).toEqual([0n, []]);
 });
 
 test("data tree: twenty thousand nodes are found, and after deleting half, the rest still are", () => {
-  const { tree, apply } = freshTree();
   const path = (i: number): string => `/dir-${i % 100}/node-${i}`;
   for (let i = 0; i < 100; i++) apply(create(`/dir-${i}`));
   for (let i = 0; i < 20_000; i++) apply(create(path(i), "data"));
@@ -314,7 +300,6 @@ test("data tree: twenty thousand nodes are found, and after deleting half, the r
 });
 
 test("data tree: counting a subtree or creating a quota stats node does not traverse the subtree", () => {
-  const { tree, apply } = freshTree();
   apply(create("/big"));
   for (let i = 0; i < 100_000; i++) apply(create(`/big/${i}`, "x"));
   apply(create("/zookeeper/quota/big"));
@@ -332,7 +317,6 @@ test("data tree: counting a subtree or creating a quota stats node does not trav
 });
 
 test("data tree: a snapshot without /zookeeper has no configuration, until the server fills it in", () => {
-  const { tree } = freshTree();
   tree.finishLoad();
   expect([tree.configData(), tree.restoredAt]).toEqual([undefined, 0]);
   tree.fillConfig(bytesOf("version=0"), 5, 77);
@@ -343,19 +327,20 @@ test("data tree: a snapshot without /zookeeper has no configuration, until the s
 });
 
 test("data tree: a listing of ephemerals or containers skips those that are deleted while it runs", () => {
-  const { tree, apply } = freshTree();
   const paths = Array.from({ length: ITEMS_PER_TURN + 2 }, (_, i) => `/e${i}`);
   for (const path of paths) apply(create(path, null, true));
   for (const path of ["/a", "/b", "/c"]) apply({ ...create(path), type: OpCode.createContainer });
   const [ephemerals, containers] = [tree.listEphemerals(SESSION), tree.containers()];
   expect([ephemerals.next().value, tree.path(containers.next().value)]).toEqual(["/e2", "/c"]);
-  for (const path of ["/e1", "/e3", "/e4", "/b"]) apply({ type: OpCode.delete, path });
+  for (const path of ["/e1", "/e3", "/e4"]) apply({ type: OpCode.delete, path });
+  // This node reuses a deleted node's record.
+  apply(create("/new"));
+  apply({ type: OpCode.delete, path: "/b" });
   expect([...ephemerals]).toEqual([...paths.slice(5), "/e0"]);
   expect(Array.from(containers, (n) => tree.path(n))).toEqual(["/a"]);
 });
 
 test("data tree: a parent with a million creates is reported as busy until it is deleted", () => {
-  const { tree, apply } = freshTree();
   for (const txn of [create("/p"), { ...create("/p/a"), parentCVersion: 2 ** 20 }]) apply(txn);
   expect([...tree.busyParents]).toEqual([tree.find("/p")]);
   for (const path of ["/p/a", "/p"]) apply({ type: OpCode.delete, path });
@@ -363,7 +348,6 @@ test("data tree: a parent with a million creates is reported as busy until it is
 });
 
 test("data tree: only a limits node below a path of /zookeeper/quota, with a stats node beside it, sets a quota", () => {
-  const { tree, apply } = freshTree();
   const bases = [
     "/zookeeper/quota",
     "/zookeeper/quotas",
@@ -389,7 +373,7 @@ test.each([
 test("data age: a tree has data once a client has written any node, even if that node is gone", () => {
   const gone = [create("/a"), { type: OpCode.delete, path: "/a" } as const];
   const results = [[], gone, [setData("/", "x")], [create("/zookeeper/a")]].map((txns) => {
-    const { tree, apply } = freshTree();
+    begin();
     for (const txn of txns) apply(txn);
     return age.hasData(tree);
   });
@@ -397,7 +381,6 @@ test("data age: a tree has data once a client has written any node, even if that
 });
 
 test("data age: the stats of a tree date its oldest lasting node and its newest change, apart from the configuration", () => {
-  const { tree, apply } = freshTree();
   for (const txn of [create("/e", null, true), create("/a"), create("/b"), create("/a/c"), setData("/b", "x")])
     apply(txn);
   tree.fillConfig(bytesOf(""), 99, 0);
@@ -414,7 +397,6 @@ test("data age: the stats of a tree date its oldest lasting node and its newest 
 test.each(["/zookeepers", "/zookeepex"])(
   "data tree: a null node below %s counts in the digest, with no bytes",
   (top) => {
-    const { tree, apply } = freshTree();
     const { node } = [top, `${top}/a`].map((path) => apply(create(path)))[1]!;
     expect([tree.digestOf(node) > 0, tree.dataLength(node)]).toEqual([true, 0]);
   },
