@@ -17,6 +17,7 @@ import { Reader } from "../../core/jute/reader.ts";
 import type { Writer } from "../../core/jute/writer.ts";
 import { Outbox } from "../../core/outbox.ts";
 import type { EffectSink } from "../../core/outbox.ts";
+import type { Stat } from "../../core/protocol/data.ts";
 import {
   EventType,
   readConnectRequest,
@@ -59,6 +60,19 @@ export interface Outcome<T> {
 
 export const SESSION = 0x0100_0000_0000_002an as SessionId;
 export const PASSWORD: Uint8Array = Uint8Array.from({ length: 16 }, (_, i) => i + 1);
+export const STAT: Stat = {
+  czxid: 1 as Zxid,
+  mzxid: 2 as Zxid,
+  ctime: 3,
+  mtime: 4,
+  version: 5,
+  cversion: 6,
+  aversion: 7,
+  ephemeralOwner: 0n,
+  dataLength: 2,
+  numChildren: 0,
+  pzxid: 1 as Zxid,
+};
 
 export class ClientBench {
   now = 1_000_000;
@@ -121,6 +135,13 @@ export class ClientBench {
     const request = this.connected();
     this.deliver(connectResponse(answer));
     return request;
+  }
+
+  /** Ends the connection, and accepts the client's next one. */
+  reconnect(): ConnectRequest {
+    this.drop();
+    this.advance(1000);
+    return this.establish();
   }
 
   deliver(bytes: Uint8Array, peer: Peer = this.peer): void {
@@ -223,6 +244,13 @@ export class ClientBench {
       truncate: no,
     };
   }
+}
+
+/** A client that has a session. */
+export function connectedBench(config: Partial<ClientConfig> = {}): ClientBench {
+  const bench = new ClientBench(config);
+  bench.establish();
+  return bench;
 }
 
 export function connectResponse(answer: { timeOut?: number; readOnly?: boolean; sessionId?: SessionId }): Uint8Array {

@@ -6,27 +6,21 @@ import { Calls } from "../../../core/client/calls.ts";
 import { create, exists, getData, setData } from "../../../core/client/operations.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { writeStat } from "../../../core/protocol/data.ts";
-import type { Stat } from "../../../core/protocol/data.ts";
 import { Xids } from "../../../core/protocol/headers.ts";
 import type { Writer } from "../../../core/jute/writer.ts";
 import { ascii, joined } from "../../support/bytes.ts";
-import { ClientBench, connectResponse, notification, PASSWORD, reply, SESSION } from "../../support/client-bench.ts";
+import {
+  ClientBench,
+  connectedBench,
+  connectResponse,
+  notification,
+  PASSWORD,
+  reply,
+  SESSION,
+  STAT,
+} from "../../support/client-bench.ts";
 import { frame } from "../../support/raw-client.ts";
 
-const zxid = (value: number): Zxid => value as Zxid;
-const STAT: Stat = {
-  czxid: zxid(1),
-  mzxid: zxid(2),
-  ctime: 3,
-  mtime: 4,
-  version: 5,
-  cversion: 6,
-  aversion: 7,
-  ephemeralOwner: 0n,
-  dataLength: 2,
-  numChildren: 0,
-  pzxid: zxid(1),
-};
 const nodeData = (w: Writer): void => {
   w.buffer(ascii("hi"));
   writeStat(w, STAT);
@@ -76,8 +70,7 @@ test("client: replies are decoded wherever the stream is split", () => {
     reply(3, 9),
   );
   for (let cut = 0; cut <= stream.length; cut++) {
-    const bench = new ClientBench();
-    bench.establish();
+    const bench = connectedBench();
     const calls = [bench.call(getData("/a")), bench.call(getData("/b")), bench.call(setDataLike())];
     bench.deliver(stream.subarray(0, cut));
     bench.deliver(stream.subarray(cut));
@@ -98,8 +91,7 @@ test("client: replies that arrive byte by byte are decoded correctly", () => {
 });
 
 test("client: an out-of-order reply closes the connection, and pending calls have an unknown outcome", () => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   const first = bench.call(create("/a"));
   const second = bench.call(create("/b"));
   bench.deliver(
@@ -124,8 +116,7 @@ test.each([
   ["to credentials that were never sent", reply(Xids.auth, 0)],
   ["that is a notification cut short", reply(Xids.notification, -1, 0, (w) => w.int(1))],
 ])("client: a packet %s closes the connection, and the client keeps running", (_, bytes) => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   const call = bench.call(getData("/a"));
   bench.deliver(bytes);
   expect(bench.peer.closed).toBe(true);
@@ -137,8 +128,7 @@ test.each([
 });
 
 test("client: on connection loss pending calls fail in order, and later calls wait for the next connection", () => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   bench.call(getData("/a"), "a");
   bench.call(getData("/b"), "b");
   bench.drop();
@@ -155,8 +145,7 @@ test("client: on connection loss pending calls fail in order, and later calls wa
 });
 
 test("client: an unsent call fails as not executed once every server has been tried", () => {
-  const bench = new ClientBench({ servers: THREE });
-  bench.establish();
+  const bench = connectedBench({ servers: THREE });
   bench.drop();
   const call = bench.call(create("/a"));
   // Two attempts without delay, and then one for each server.
@@ -244,8 +233,7 @@ test("client: an idle connection is pinged, and closed after two thirds of the t
 });
 
 test("client: shuts down when a server reports the session as expired", () => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   bench.call(getData("/a", bench.listener("watch")), "read");
   bench.deliver(reply(1, 4, 0, nodeData));
   bench.drop();
@@ -276,8 +264,7 @@ test("client: the session expires locally after four thirds of its timeout witho
 });
 
 test("client: with expireLocally off, only a server can expire the session", () => {
-  const bench = new ClientBench({ expireLocally: false });
-  bench.establish();
+  const bench = connectedBench({ expireLocally: false });
   bench.advance(60_000);
   expect(bench.client.state).toBe("connecting");
 });
@@ -294,15 +281,14 @@ test("client: after a pause longer than the session timeout, the session expires
 
 test("client: resumes another client's session, or is refused for a wrong password", () => {
   const session = { id: SESSION, password: PASSWORD };
-  const bench = new ClientBench({ session, lastZxidSeen: zxid(77) });
+  const bench = new ClientBench({ session, lastZxidSeen: 77 as Zxid });
   expect(bench.connected()).toMatchObject({ sessionId: SESSION, passwd: PASSWORD, lastZxidSeen: 77 });
   bench.deliver(connectResponse({ timeOut: 0, sessionId: 0n as SessionId }));
   expect(bench.client.state).toBe("expired");
 });
 
 test("client: the next handshake carries the highest zxid seen, including those of notifications", () => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   bench.call(getData("/a"));
   bench.call(create("/b"));
   bench.deliver(reply(1, 0x5_0000_0002, 0, nodeData));
@@ -327,8 +313,7 @@ test("client: shuts down if the first connection times out, and later calls fail
 });
 
 test("client: a request timeout fails that request and closes its connection", () => {
-  const bench = new ClientBench({ requestTimeout: 1000 });
-  bench.establish();
+  const bench = connectedBench({ requestTimeout: 1000 });
   const first = bench.call(getData("/a"));
   bench.advance(400);
   const second = bench.call(getData("/b"));
@@ -351,8 +336,7 @@ test("client: the request timeout starts when the request is sent, not while it 
 });
 
 test("client: close finishes earlier calls, then closes the session, and rejects later calls", () => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   bench.call(getData("/a"), "a");
   bench.close();
   const late = bench.call(getData("/b"));
@@ -378,8 +362,7 @@ test("client: close during the handshake closes the session that the handshake c
 });
 
 test("client: close does not wait for an unresponsive server or for a connection", () => {
-  const silent = new ClientBench();
-  silent.establish();
+  const silent = connectedBench();
   const close = silent.close();
   silent.advance(9000);
   expect(close.settled).toBe(true);
@@ -397,8 +380,7 @@ test("client: close does not wait for a read-only server, which cannot close a s
 });
 
 test("client: a stop request from the hosting process closes the session before the client halts", () => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   bench.run((cx) => bench.client.onStopRequested(cx));
   expect(bench.request().name).toBe("closeSession");
   expect(bench.halted).toBe(undefined);
@@ -414,8 +396,7 @@ test("client: xids wrap around without becoming negative or zero", () => {
 });
 
 test("client: a missing node is a normal result for exists, and an error for other calls", () => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   const found = bench.call(exists("/a"));
   const missing = bench.call(exists("/b"));
   const denied = bench.call(exists("/c"));
@@ -432,8 +413,7 @@ test("client: a missing node is a normal result for exists, and an error for oth
 });
 
 test("client: an unknown error code is reported like any other error", () => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   const call = bench.call(getData("/a"));
   bench.deliver(reply(1, 4, -999));
   expect(call.error).toMatchObject({ code: "code -999", errno: -999 });

@@ -5,7 +5,7 @@ import { create, getData } from "../../../core/client/operations.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { readAuthPacket, Xids } from "../../../core/protocol/headers.ts";
 import { ascii, joined } from "../../support/bytes.ts";
-import { ClientBench, connectResponse, reply, SESSION } from "../../support/client-bench.ts";
+import { ClientBench, connectedBench, connectResponse, reply, SESSION } from "../../support/client-bench.ts";
 
 test("client: credentials are sent on every connection, in order, before watches and requests", () => {
   const bench = new ClientBench({ credentials: [{ scheme: "digest", auth: ascii("a:1") }] });
@@ -21,17 +21,14 @@ test("client: credentials are sent on every connection, in order, before watches
   expect(readAuthPacket(requests[1]!.body)).toEqual({ type: 0, scheme: "digest", auth: ascii("b:2") });
   bench.deliver(reply(Xids.auth, 0));
   expect(second.settled).toBe(false);
-  bench.drop();
-  bench.advance(1000);
-  bench.establish();
+  bench.reconnect();
   expect(bench.requests().map((request) => request.name)).toEqual(["auth", "auth"]);
   bench.deliver(joined(reply(Xids.auth, 0), reply(Xids.auth, 0)));
   expect(second).toMatchObject({ settled: true, error: undefined });
 });
 
 test("client: duplicate credentials are sent once, and already accepted ones succeed at once", () => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   const first = bench.addCredentials("digest", "a:1");
   const same = bench.addCredentials("digest", "a:1");
   expect(bench.requests().length).toBe(1);
@@ -42,8 +39,7 @@ test("client: duplicate credentials are sent once, and already accepted ones suc
 });
 
 test("client: rejected credentials shut the client down and fail all pending calls", () => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   const call = bench.call(create("/a"));
   const auth = bench.addCredentials("nonsense", "x");
   bench.deliver(reply(Xids.auth, 0, Code.AUTHFAILED));

@@ -2,14 +2,12 @@ import { expect, test } from "vitest";
 import type { Address } from "../../../core/actor.ts";
 import type { ClientConfig } from "../../../core/client/config.ts";
 import { getData } from "../../../core/client/operations.ts";
-import { ClientBench } from "../../support/client-bench.ts";
+import { ClientBench, connectedBench } from "../../support/client-bench.ts";
 
 const serversOf = (count: number): Address[] => Array.from({ length: count }, (_, i) => `s${i}:2181` as Address);
 
 function connected(count: number, config: Partial<ClientConfig> = {}): ClientBench {
-  const bench = new ClientBench({ servers: serversOf(count), expireLocally: false, ...config });
-  bench.establish();
-  return bench;
+  return connectedBench({ servers: serversOf(count), expireLocally: false, ...config });
 }
 
 /** Ends the connection or attempt, and returns the milliseconds until the next attempt. */

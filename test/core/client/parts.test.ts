@@ -8,7 +8,6 @@ import { FrameReader } from "../../../core/client/frames.ts";
 import { HostList } from "../../../core/client/host-list.ts";
 import { parseConnectString } from "../../../core/client/hosts.ts";
 import { keep } from "../../../core/client/operations.ts";
-import type { Operation } from "../../../core/client/operations.ts";
 import { configOf } from "../../../core/client/options.ts";
 import type { ClientOptions } from "../../../core/client/options.ts";
 import { Chroot } from "../../../core/client/paths.ts";
@@ -19,9 +18,10 @@ import { WatchRegistry } from "../../../core/client/watches.ts";
 import { Reader } from "../../../core/jute/reader.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import { Code } from "../../../core/protocol/codes.ts";
-import { readMultiReadRequest, writeMultiResponse } from "../../../core/protocol/multi.ts";
+import { type MultiResult, readMultiReadRequest, writeMultiResponse } from "../../../core/protocol/multi.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { joined } from "../../support/bytes.ts";
+import { bytesFrom } from "../../support/raw-client.ts";
 
 test.each([
   ["a", ["a:2181"], "/"],
@@ -175,19 +175,18 @@ test("client errors carry ZooKeeper's error names", () => {
   expect(isZooKeeperError(new Error("NONODE"))).toBe(false);
 });
 
+function replyWith(results: MultiResult[]) {
+  return { reader: new Reader(bytesFrom((w) => writeMultiResponse(w, results))), root: new Chroot("/"), owned: false };
+}
+
 test("the reply to a failed transaction has an OK header and names the failed operation in its body", () => {
-  const w = new Writer();
   const [ok, culprit, behind] = [Code.OK, Code.BADVERSION, Code.RUNTIMEINCONSISTENCY];
-  writeMultiResponse(
-    w,
-    [ok, culprit, behind].map((err) => ({ type: OpCode.error, err })),
-  );
   const operation = multi([
     { type: "create", path: "/a" },
     { type: "check", path: "/b", version: 3 },
     { type: "delete", path: "/c" },
   ]);
-  const failure = operation.read({ reader: new Reader(w.take()), root: new Chroot("/"), owned: false });
+  const failure = operation.read(replyWith([ok, culprit, behind].map((err) => ({ type: OpCode.error, err }))));
   expect(failure).toBeInstanceOf(TransactionError);
   expect(failure).toMatchObject({ code: "BADVERSION", path: "/b", index: 1 });
   expect((failure as TransactionError).operations.map((each) => each.code)).toEqual([
@@ -198,15 +197,10 @@ test("the reply to a failed transaction has an OK header and names the failed op
 });
 
 test("the caller may reuse the array of a transaction or multi-read right after the call", () => {
-  const reply = (write: (w: Writer) => void): Parameters<Operation<unknown>["read"]>[0] => {
-    const w = new Writer();
-    write(w);
-    return { reader: new Reader(w.take()), root: new Chroot("/"), owned: false };
-  };
   const writes: WriteOperation[] = [{ type: "delete", path: "/a" }];
   const transaction = multi(writes);
   writes.length = 0;
-  const deleted = reply((w) => writeMultiResponse(w, [{ type: OpCode.delete }]));
+  const deleted = replyWith([{ type: OpCode.delete }]);
   expect(transaction.read(deleted)).toEqual([{ type: "delete" }]);
   const reads: ReadOperation[] = [{ type: "getData", path: "/a" }];
   const several = multiRead(reads);
@@ -217,11 +211,9 @@ test("the caller may reuse the array of a transaction or multi-read right after 
 });
 
 test("a transaction reply whose result count differs from its operation count fails to decode", () => {
-  const w = new Writer();
-  writeMultiResponse(w, [{ type: OpCode.delete }]);
-  const reader = new Reader(w.take());
-  multi([]).read({ reader, root: new Chroot("/"), owned: false });
-  expect(reader.failed).toBe(true);
+  const reply = replyWith([{ type: OpCode.delete }]);
+  multi([]).read(reply);
+  expect(reply.reader.failed).toBe(true);
 });
 
 test("a listener with two matching watches is notified once", () => {

@@ -8,15 +8,19 @@ import { Simulator } from "../../../sim/index.ts";
 
 const SERVER = "server:2181" as Address;
 
-test("the client's promise API works in the simulator as it does over TCP", async () => {
-  const world = new Simulator({ seed: 3 });
-  const server = { name: "server", listens: [{ address: SERVER, port: "client" }] as const };
-  world.addHost({ ...server, boot: (seed) => new StandaloneServer(DEFAULT_SERVER_CONFIG, seed) }).start();
-  const zk = new ZooKeeper(SERVER, {}, 1, (actor) => {
+function clientIn(world: Simulator): ZooKeeper {
+  return new ZooKeeper(SERVER, {}, 1, (actor) => {
     const host = world.addHost({ name: "app", boot: () => actor });
     host.start();
     return { run: (f) => host.run(f), close: () => {}, yield: queueMicrotask };
   });
+}
+
+test("the client's promise API works in the simulator as it does over TCP", async () => {
+  const world = new Simulator({ seed: 3 });
+  const server = { name: "server", listens: [{ address: SERVER, port: "client" }] as const };
+  world.addHost({ ...server, boot: (seed) => new StandaloneServer(DEFAULT_SERVER_CONFIG, seed) }).start();
+  const zk = clientIn(world);
   const story = (async (): Promise<string[]> => {
     const told: string[] = [];
     await zk.connected();
@@ -37,11 +41,7 @@ test("the client's promise API works in the simulator as it does over TCP", asyn
 
 test("a listener for the client's close event may itself call close(), and is notified once", async () => {
   const world = new Simulator({ seed: 3 });
-  const zk = new ZooKeeper(SERVER, {}, 1, (actor) => {
-    const host = world.addHost({ name: "app", boot: () => actor });
-    host.start();
-    return { run: (f) => host.run(f), close: () => {}, yield: queueMicrotask };
-  });
+  const zk = clientIn(world);
   let told = 0;
   const closed: Promise<void>[] = [];
   zk.onClosing(() => {

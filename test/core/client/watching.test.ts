@@ -1,29 +1,14 @@
 import { expect, test } from "vitest";
-import type { Zxid } from "../../../core/base/zxid.ts";
 import { addWatch, create, exists, getChildren, getConfig, getData } from "../../../core/client/operations.ts";
 import type { Writer } from "../../../core/jute/writer.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { writeStat } from "../../../core/protocol/data.ts";
 import { Xids } from "../../../core/protocol/headers.ts";
 import { readSetWatches2Request, readSetWatchesRequest } from "../../../core/protocol/requests.ts";
-import { ClientBench, notification, reply } from "../../support/client-bench.ts";
+import { type ClientBench, connectedBench, notification, reply, STAT } from "../../support/client-bench.ts";
 import { joined } from "../../support/bytes.ts";
 
-const zxid = (value: number): Zxid => value as Zxid;
-const stat = (w: Writer): void =>
-  writeStat(w, {
-    czxid: zxid(1),
-    mzxid: zxid(1),
-    ctime: 0,
-    mtime: 0,
-    version: 0,
-    cversion: 0,
-    aversion: 0,
-    ephemeralOwner: 0n,
-    dataLength: 0,
-    numChildren: 0,
-    pzxid: zxid(1),
-  });
+const stat = (w: Writer): void => writeStat(w, STAT);
 const nodeData = (w: Writer): void => {
   w.buffer(null);
   stat(w);
@@ -33,8 +18,7 @@ const ok = (w: Writer): void => w.int(0);
 
 /** A connected client that watches /d (data), /e (exists, missing), /c (children), /p and /r (persistent). */
 function watching(zxidSeen = 50, chroot = "/"): ClientBench {
-  const bench = new ClientBench({ chroot });
-  bench.establish();
+  const bench = connectedBench({ chroot });
   bench.call(getData("/d", bench.listener("d")));
   bench.call(exists("/e", bench.listener("e")));
   bench.call(getChildren("/c", bench.listener("c")));
@@ -152,9 +136,7 @@ test("client watches: after a reconnect, all watches are re-registered before an
 
 test("client watches: a change missed while disconnected is delivered first and consumes its watch", () => {
   const bench = watching();
-  bench.drop();
-  bench.advance(1000);
-  bench.establish();
+  bench.reconnect();
   bench.call(getData("/d"), "read");
   bench.log.length = 0;
   bench.deliver(
@@ -167,9 +149,7 @@ test("client watches: a change missed while disconnected is delivered first and 
     ),
   );
   expect(bench.log).toEqual(["d: nodeDataChanged /d", "e: nodeCreated /e", "c: nodeDeleted /c", "read: ok"]);
-  bench.drop();
-  bench.advance(1000);
-  bench.establish();
+  bench.reconnect();
   expect(readSetWatches2Request(bench.request().body)).toMatchObject({
     relativeZxid: 70,
     dataWatches: [],
@@ -182,15 +162,12 @@ test("client watches: a change missed while disconnected is delivered first and 
 
 test("client watches: a reconnect tells persistent watches, but not one-shot ones, that events may be lost", () => {
   const bench = watching();
-  bench.drop();
-  bench.advance(1000);
-  bench.establish();
+  bench.reconnect();
   expect(bench.log).toEqual(["connecting", "connected", "p: none connected", "r: none connected"]);
 });
 
 test("client watches: without persistent watches, the setWatches request of servers before 3.6 is used", () => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   bench.call(getData("/d", bench.listener()));
   bench.deliver(reply(1, 9, 0, nodeData));
   bench.drop();
@@ -207,14 +184,11 @@ test("client watches: without persistent watches, the setWatches request of serv
 });
 
 test("client watches: many watches are re-registered in packets of bounded size, all with the same zxid", () => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   const paths = Array.from({ length: 3000 }, (_, i) => `/${String(i).padStart(99, "0")}`);
   for (const path of paths) bench.call(exists(path, bench.listener()));
   for (let i = 1; i <= paths.length; i++) bench.deliver(reply(i, 40, 0, stat));
-  bench.drop();
-  bench.advance(1000);
-  bench.establish();
+  bench.reconnect();
   const batches = bench.requests().map((request) => readSetWatchesRequest(request.body));
   expect(batches.length).toBe(3);
   for (const batch of batches) {
@@ -227,9 +201,7 @@ test("client watches: many watches are re-registered in packets of bounded size,
 test("client watches: a missed change is still delivered if the connection breaks again before re-registration", () => {
   const bench = watching(50);
   const again = (): number => {
-    bench.drop();
-    bench.advance(1000);
-    bench.establish();
+    bench.reconnect();
     return readSetWatches2Request(bench.request().body).relativeZxid;
   };
   expect(again()).toBe(50);
@@ -241,9 +213,7 @@ test("client watches: a missed change is still delivered if the connection break
 
 test("client watches: the client disconnects from a server that fails to re-register its watches", () => {
   const bench = watching();
-  bench.drop();
-  bench.advance(1000);
-  bench.establish();
+  bench.reconnect();
   bench.deliver(reply(Xids.setWatches, 70, Code.MARSHALLINGERROR));
   expect(bench.peer.closed).toBe(true);
   expect(bench.client.state).toBe("connecting");
@@ -268,9 +238,7 @@ test("client watches: with a chroot, paths are prefixed on the wire and unprefix
   expect(root.settled).toBe(true);
   bench.deliver(notification("nodeDataChanged", "/app"));
   expect(bench.log.at(-1)).toBe("root: nodeDataChanged /");
-  bench.drop();
-  bench.advance(1000);
-  bench.establish();
+  bench.reconnect();
   expect(readSetWatches2Request(bench.request().body)).toMatchObject({
     existWatches: ["/app/e"],
     persistentWatches: ["/app/p"],
@@ -278,8 +246,7 @@ test("client watches: with a chroot, paths are prefixed on the wire and unprefix
 });
 
 test("client watches: /zookeeper/config and its watch ignore the chroot", () => {
-  const bench = new ClientBench({ chroot: "/app" });
-  bench.establish();
+  const bench = connectedBench({ chroot: "/app" });
   const listener = bench.listener("config");
   bench.call(getConfig(listener));
   expect(bench.request().body.string()).toBe("/zookeeper/config");
@@ -296,8 +263,7 @@ test("client watches: /zookeeper/config and its watch ignore the chroot", () => 
 });
 
 test("client watches: removing the last watch of a path removes the path's watches on the server", () => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   const listener = bench.listener("w");
   bench.call(getData("/a", listener));
   bench.deliver(reply(1, 2, 0, nodeData));
@@ -314,8 +280,7 @@ test("client watches: removing the last watch of a path removes the path's watch
 });
 
 test("client watches: removing one of several listeners keeps the watch on the server", () => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   const [one, other] = [bench.listener("one"), bench.listener("other")];
   bench.call(getData("/a", one));
   bench.call(getData("/a", other));
@@ -328,8 +293,7 @@ test("client watches: removing one of several listeners keeps the watch on the s
 });
 
 test("client watches: removing a listener keeps a watch that a concurrent call is setting", () => {
-  const bench = new ClientBench();
-  bench.establish();
+  const bench = connectedBench();
   const one = bench.listener("one");
   bench.call(getData("/a", one));
   bench.deliver(reply(1, 2, 0, nodeData));
@@ -450,9 +414,7 @@ test("client watches: a recursive and a child watch are sent in the order that m
   const [recursive, child] = bench.requests().map(({ body }) => body);
   expect(readSetWatches2Request(recursive!)).toMatchObject({ childWatches: [], persistentRecursiveWatches: ["/c"] });
   expect(readSetWatchesRequest(child!)).toMatchObject({ childWatches: ["/c"] });
-  bench.drop();
-  bench.advance(1000);
-  bench.establish();
+  bench.reconnect();
   const [all, children] = bench.requests().map(({ body }) => body);
   expect(readSetWatches2Request(all!)).toMatchObject({ childWatches: [], persistentRecursiveWatches: ["/r", "/c"] });
   expect(readSetWatchesRequest(children!)).toMatchObject({ childWatches: ["/c", "/r"] });
