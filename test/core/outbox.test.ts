@@ -3,11 +3,11 @@ import type { Address, ConnId, DirectoryName, FileName } from "../../core/actor.
 import { NO_FACTS } from "../../core/actor.ts";
 import { Outbox } from "../../core/outbox.ts";
 import type { EffectSink } from "../../core/outbox.ts";
+import { ascii } from "../support/bytes.ts";
 
 const FILE = "log/a" as FileName;
 const text = (bytes: Uint8Array, start: number, end: number): string =>
   String.fromCharCode(...bytes.subarray(start, end));
-const bytes = (value: string): Uint8Array => Uint8Array.from(value, (letter) => letter.charCodeAt(0));
 
 /** Effects as lines. */
 function recorder(lines: string[]): EffectSink {
@@ -44,10 +44,10 @@ test("outbox: an event handler's I/O is emitted in order after it returns, and i
   const outbox = create();
   const first = event(outbox, (cx) => {
     const conn = cx.connect("a:1" as Address);
-    cx.send(conn, bytes("xhix"), 1, 3);
+    cx.send(conn, ascii("xhix"), 1, 3);
     cx.pause(conn);
     cx.resume(conn);
-    cx.append(FILE, bytes("log"));
+    cx.append(FILE, ascii("log"));
     cx.reserve(FILE, 64);
     cx.sync(FILE);
     cx.syncDirectory("log" as DirectoryName);
@@ -84,7 +84,7 @@ test("outbox: an event handler's I/O is emitted in order after it returns, and i
 });
 
 test("outbox: sent bytes are copied, and adjacent sends on a connection are merged into one write", () => {
-  const scratch = bytes("abc");
+  const scratch = ascii("abc");
   const conn = 1 as ConnId;
   const lines = event(create(), (cx) => {
     cx.send(conn, scratch);
@@ -103,10 +103,10 @@ test("outbox: queued() counts a connection's unsent bytes, including those of th
   const [a, b] = [1 as ConnId, 2 as ConnId];
   const lines = event(outbox, (cx) => {
     expect(cx.queued(a)).toBe(10);
-    cx.send(a, bytes("xyz"));
+    cx.send(a, ascii("xyz"));
     expect(cx.queued(a)).toBe(13);
-    cx.send(a, bytes("x"));
-    cx.send(b, bytes("xx"));
+    cx.send(a, ascii("x"));
+    cx.send(b, ascii("xx"));
     expect([cx.queued(a), cx.queued(b)]).toEqual([14, 12]);
   });
   expect(lines).toEqual(["send 1 xyz", "send 1 x", "send 2 xx"]);
@@ -116,10 +116,10 @@ test("outbox: queued() counts a connection's unsent bytes, including those of th
 test("outbox: a deliberate halt still emits the event's earlier I/O, and a crash drops it", () => {
   const outbox = create();
   const handler = (code: number) => (cx: Outbox) => {
-    cx.send(1 as ConnId, bytes("bye"));
+    cx.send(1 as ConnId, ascii("bye"));
     cx.halt(code, "over");
-    cx.send(1 as ConnId, bytes("never"));
-    cx.append(FILE, bytes("never"));
+    cx.send(1 as ConnId, ascii("never"));
+    cx.append(FILE, ascii("never"));
     cx.halt(9, "later");
   };
   expect(event(outbox, handler(0))).toEqual(["send 1 bye", "halt 0 over"]);
@@ -129,9 +129,9 @@ test("outbox: a deliberate halt still emits the event's earlier I/O, and a crash
 test("outbox: none of the buffered I/O of a discarded event is emitted", () => {
   const outbox = create();
   outbox.begin(1, 1);
-  outbox.send(1 as ConnId, bytes("never"));
+  outbox.send(1 as ConnId, ascii("never"));
   outbox.discard();
-  expect(event(outbox, (cx) => cx.send(1 as ConnId, bytes("next")))).toEqual(["send 1 next"]);
+  expect(event(outbox, (cx) => cx.send(1 as ConnId, ascii("next")))).toEqual(["send 1 next"]);
 });
 
 test("outbox: nested events, time going backwards and use of the outbox after its event are rejected", () => {
@@ -142,14 +142,14 @@ test("outbox: nested events, time going backwards and use of the outbox after it
   outbox.drain(recorder([]));
   expect(() => outbox.begin(4, 4)).toThrow("never goes back");
   outbox.begin(5, 1);
-  expect(() => outbox.send(1 as ConnId, bytes("abc"), 2, 4)).toThrow("bounds");
+  expect(() => outbox.send(1 as ConnId, ascii("abc"), 2, 4)).toThrow("bounds");
 });
 
 test("outbox: an event with a large output is buffered completely", () => {
   const large = new Uint8Array(5_000_000).fill(97);
   const outbox = create();
   outbox.begin(1, 1);
-  outbox.send(1 as ConnId, bytes("b"));
+  outbox.send(1 as ConnId, ascii("b"));
   outbox.send(1 as ConnId, large);
   let length = 0;
   outbox.drain({ ...recorder([]), send: (_conn, arena, start, end) => void (length = end - start + arena[1]! - 97) });

@@ -6,7 +6,7 @@ import type { ServerConfig } from "../../../core/config.ts";
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { Reader } from "../../../core/jute/reader.ts";
-import { Writer } from "../../../core/jute/writer.ts";
+import type { Writer } from "../../../core/jute/writer.ts";
 import { ApplyStage } from "../../../core/pipeline/apply.ts";
 import { PrepareStage } from "../../../core/pipeline/prepare.ts";
 import { Replies } from "../../../core/pipeline/replies.ts";
@@ -34,10 +34,17 @@ import { CONFIG_PATH } from "../../../core/tree/paths.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 import { stateOf } from "../../support/scripted-server.ts";
 import { secondsOf } from "../../support/seconds-of.ts";
+import type { Body } from "../../support/raw-client.ts";
+import { bytesFrom, createOp } from "../../support/raw-client.ts";
 
 const LEARNER = { learner: 2 };
 const SESSION = 0x0200_0000_0000_0001n as SessionId;
 const SUPER = [{ scheme: "super", id: "" }];
+
+interface Sender {
+  readonly origin?: Origin;
+  readonly ids?: Request["ids"];
+}
 
 let state: ServerState;
 let prepare: PrepareStage;
@@ -65,12 +72,11 @@ beforeEach(() => begin());
 function on<T>(body: (cx: Context) => T): T {
   return disk.event(body);
 }
-function from(owner: unknown, type: number, body: (w: Writer) => void, session = SESSION, origin?: Origin): Request {
+function from(owner: unknown, type: number, body: Body, session = SESSION, { origin, ids }: Sender = {}): Request {
   const request = new Request(origin, session, 1, type, 0);
   request.owner = owner;
-  const w = new Writer(64);
-  body(w);
-  request.body = w.take();
+  if (ids !== undefined) request.ids = ids;
+  request.body = bytesFrom(body);
   on((cx) => prepare.prepare(cx, request, new Reader(request.body!)));
   return request;
 }
@@ -179,9 +185,7 @@ test("prepare: later requests do not see the ephemerals of a session whose close
 
 test("prepare: closing many sessions at once does not scan all pending changes for each", () => {
   openSession(LEARNER);
-  const ops = Array.from({ length: 20_000 }, (_, i) => {
-    return { type: OpCode.create, request: { path: `/${i}`, data: null, acl: OPEN_ACL_UNSAFE, flags: 1 } } as const;
-  });
+  const ops = Array.from({ length: 20_000 }, (_, i) => createOp(`/${i}`, 1));
   expect(errorOf(from(LEARNER, OpCode.multi, (w) => writeMultiRequest(w, ops)))).toBe(Code.OK);
   const end = (count: number): void => {
     for (let i = 1n; i <= count; i++) from(LEARNER, OpCode.closeSession, () => {}, (SESSION + i) as SessionId);
@@ -229,17 +233,8 @@ test("prepare: deleteContainer is accepted only from the server itself", () => {
 
 test("prepare: a forwarded request is authorized with the ids that the learner sends", () => {
   openSession(LEARNER);
-  const w = new Writer(64);
-  const acl: readonly Acl[] = [{ perms: 31, scheme: "auth", id: "" }];
-  writeCreateRequest(w, { path: "/a", data: null, acl, flags: 0 });
-  const body = w.take();
-  const ask = (ids: Request["ids"]): Txn => {
-    const request = new Request(undefined, SESSION, 1, OpCode.create, 0);
-    request.owner = LEARNER;
-    request.ids = ids;
-    on((cx) => prepare.prepare(cx, request, new Reader(body)));
-    return request.txn!;
-  };
+  const [type, body] = creating({ acl: [{ perms: 31, scheme: "auth", id: "" }] });
+  const ask = (ids: Request["ids"]): Txn => from(LEARNER, type, body, SESSION, { ids }).txn!;
   expect(ask([])).toEqual({ type: OpCode.error, err: Code.INVALIDACL });
   expect(ask([{ scheme: "digest", id: "u:h" }])).toMatchObject({ acl: [{ perms: 31, scheme: "digest", id: "u:h" }] });
 });
@@ -255,15 +250,9 @@ test("prepare: proposal sizes are recorded for monitoring", () => {
 
 const RECONFIG = { type: OpCode.reconfig, path: CONFIG_PATH, data: encodeUtf8("server.1=…"), version: -1 } as const;
 
-function reconfig(ids: Request["ids"] = [], session: SessionId = SESSION): Request {
-  const request = new Request(undefined, session, 1, OpCode.reconfig, 0);
-  request.owner = LEARNER;
-  request.ids = ids;
-  const w = new Writer(64);
-  const none = { joiningServers: null, leavingServers: null, newMembers: null };
-  writeReconfigRequest(w, { ...none, curConfigId: -1 as Request["zxid"] });
-  on((cx) => prepare.prepare(cx, request, new Reader(w.take())));
-  return request;
+function reconfig(ids: Request["ids"] = []): Request {
+  const request = { joiningServers: null, leavingServers: null, newMembers: null, curConfigId: -1 as Request["zxid"] };
+  return from(LEARNER, OpCode.reconfig, (w) => writeReconfigRequest(w, request), SESSION, { ids });
 }
 
 test("prepare: reconfig checks reconfigEnabled, then the session, then the new configuration, then the ACL", () => {
@@ -360,7 +349,7 @@ test.each<[Write, ...string[]]>([
   begin({ extendedTypesEnabled: true, audit: { user: "", write: (line) => void lines.push(line) } });
   openSession(LEARNER);
   create("/e", 1);
-  from(LEARNER, type, body, SESSION, { closed: true, ids: [] } as never);
+  from(LEARNER, type, body, SESSION, { origin: { closed: true, ids: [] } as never });
   applyAll();
   const prefix = "session=0x200000000000001 operation=";
   expect(lines).toEqual(expected.map((line) => `${prefix}${line}`.replaceAll(" ", "\t")));

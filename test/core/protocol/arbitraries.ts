@@ -1,12 +1,13 @@
 /** Every record of the protocol, at random, and what is checked of each codec. */
 import fc from "fast-check";
 import type { Arbitrary } from "fast-check";
-import { expect } from "vitest";
+import { expect, test } from "vitest";
 import type { SessionId } from "../../../core/base/ids.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { Reader } from "../../../core/jute/reader.ts";
-import { Writer } from "../../../core/jute/writer.ts";
+import type { Writer } from "../../../core/jute/writer.ts";
 import type { Acl, RawAcl, Stat } from "../../../core/protocol/data.ts";
+import { bytesFrom } from "../../support/raw-client.ts";
 
 export const int: Arbitrary<number> = fc.oneof(fc.integer(), fc.integer({ min: -8, max: 8 }));
 export const long: Arbitrary<number> = fc.oneof(fc.maxSafeInteger(), fc.integer({ min: -2, max: 1000 }));
@@ -49,9 +50,7 @@ export interface Codec<T> {
 }
 
 export function encode<T>(write: (w: Writer, value: T) => void, value: T): Uint8Array {
-  const w = new Writer(8);
-  write(w, value);
-  return w.take();
+  return bytesFrom((w) => write(w, value));
 }
 
 export function hex(spaced: string): Uint8Array {
@@ -92,4 +91,15 @@ export function checkCodec<T>({ value, write, read, mayEndAt }: Codec<T>, numRun
     }),
     { seed: 2, numRuns },
   );
+}
+
+/** Defines the test of a record with these fields. */
+export function testCodec<T>(
+  fields: { [K in keyof T]: fc.Arbitrary<T[K]> },
+  read: Codec<T>["read"],
+  write: Codec<T>["write"],
+): void {
+  test(`${read.name.replace("read", "")} round-trips`, () => {
+    checkCodec({ value: fc.record(fields) as fc.Arbitrary<T>, read, write }, 60);
+  });
 }

@@ -4,7 +4,6 @@ import type { Address } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { packZxid } from "../../../core/base/zxid.ts";
 import { FrameBuffer } from "../../../core/jute/frames.ts";
-import { Writer } from "../../../core/jute/writer.ts";
 import {
   ELECTION_FRAME_MAX,
   LONG_MIN,
@@ -15,19 +14,14 @@ import {
   writeNotification,
 } from "../../../core/protocol/election-messages.ts";
 import type { Notification } from "../../../core/protocol/election-messages.ts";
-import { hex, text } from "./arbitraries.ts";
+import { encode, hex, text } from "./arbitraries.ts";
+import { bytesFrom } from "../../support/raw-client.ts";
 
 function greeting(id: number, address: string): Uint8Array {
-  const w = new Writer();
-  writeGreeting(w, id, address as Address);
-  return w.take();
+  return bytesFrom((w) => writeGreeting(w, id, address as Address));
 }
 /** With the frame's length. */
-function frame(n: Notification): Uint8Array {
-  const w = new Writer();
-  writeNotification(w, n);
-  return w.take();
-}
+const frame = (n: Notification): Uint8Array => encode(writeNotification, n);
 
 const FIRST: Notification = {
   state: PeerState.looking,

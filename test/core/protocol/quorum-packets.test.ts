@@ -4,7 +4,7 @@ import type { SessionId } from "../../../core/base/ids.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { packZxid } from "../../../core/base/zxid.ts";
 import { Reader } from "../../../core/jute/reader.ts";
-import { Writer } from "../../../core/jute/writer.ts";
+import type { Writer } from "../../../core/jute/writer.ts";
 import type { Id } from "../../../core/protocol/data.ts";
 import {
   PacketStream,
@@ -31,14 +31,10 @@ import {
   writeRevalidateReply,
 } from "../../../core/protocol/quorum-packets.ts";
 import { hex, int, session, text } from "./arbitraries.ts";
+import { joined } from "../../support/bytes.ts";
+import { bytesFrom } from "../../support/raw-client.ts";
 
 const DATA_MAX = 1000;
-
-function written(write: (w: Writer) => void): Uint8Array {
-  const w = new Writer(8);
-  write(w);
-  return w.take();
-}
 
 interface Packet {
   readonly type: number;
@@ -79,10 +75,10 @@ test("quorum packets: the encoding matches that of Java's servers", () => {
     ["00000005 0000000100000007 00000000 ffffffff", (w) => writePingReply(w, packZxid(1, 7), [])],
     ["00000004 0000000100000007 ffffffff ffffffff", (w) => writePacket(w, PacketType.commit, packZxid(1, 7), null)],
   ];
-  for (const [bytes, write] of golden) expect(written(write)).toEqual(hex(bytes));
+  for (const [bytes, write] of golden) expect(bytesFrom(write)).toEqual(hex(bytes));
   const info = { serverId: 3, protocolVersion: 0x10000, configVersion: 0 as Zxid, isVivarium: false };
-  const data = written((w) => writeLearnerInfo(w, info));
-  expect(written((w) => writePacket(w, PacketType.followerInfo, 0 as Zxid, data))).toEqual(
+  const data = bytesFrom((w) => writeLearnerInfo(w, info));
+  expect(bytesFrom((w) => writePacket(w, PacketType.followerInfo, 0 as Zxid, data))).toEqual(
     hex("0000000b 0000000000000000 00000014 0000000000000003 00010000 0000000000000000 ffffffff"),
   );
   expect(readLearnerInfo(data)).toEqual(info);
@@ -97,22 +93,18 @@ const request = fc
   .tuple(session, int, int, fc.uint8Array({ maxLength: 60 }), ids)
   .map(([id, cxid, type, body, authinfo]) => ({ id, cxid, type, body, authinfo }));
 const packet: fc.Arbitrary<{ readonly packet: Packet; readonly bytes: Uint8Array }> = fc.oneof(
-  plain.map((p) => ({ packet: p, bytes: written((w) => writePacket(w, p.type, p.zxid as Zxid, p.data)) })),
+  plain.map((p) => ({ packet: p, bytes: bytesFrom((w) => writePacket(w, p.type, p.zxid as Zxid, p.data)) })),
   request.map(({ id, cxid, type, body, authinfo }) => {
-    const bytes = written((w) => writeRequestPacket(w, id, cxid, type, body, 0, body.length, authinfo));
+    const bytes = bytesFrom((w) => writeRequestPacket(w, id, cxid, type, body, 0, body.length, authinfo));
     const data = bytes.slice(16, 16 + REQUEST_HEAD_BYTES + body.length);
     return { packet: { type: PacketType.request as number, zxid: -1, data, authinfo }, bytes };
   }),
 );
 
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  return Uint8Array.from(parts.flatMap((part) => [...part]));
-}
-
 test("quorum packets: packets round-trip wherever the stream is split", () => {
   fc.assert(
     fc.property(fc.array(packet, { maxLength: 6 }), fc.array(fc.nat()), (all, cuts) => {
-      const bytes = joined(all.map((one) => one.bytes));
+      const bytes = joined(...all.map((one) => one.bytes));
       expect(packetsOf(bytes, cuts)).toEqual({ packets: all.map((one) => one.packet), malformed: false });
     }),
     { seed: 1, numRuns: 300 },
@@ -122,7 +114,7 @@ test("quorum packets: packets round-trip wherever the stream is split", () => {
 test("quorum packets: packets round-trip when they arrive byte by byte", () => {
   fc.assert(
     fc.property(fc.array(packet, { maxLength: 3 }), (all) => {
-      const bytes = joined(all.map((one) => one.bytes));
+      const bytes = joined(...all.map((one) => one.bytes));
       const cuts = Array.from({ length: bytes.length }, (_, i) => i);
       expect(packetsOf(bytes, cuts).packets).toEqual(all.map((one) => one.packet));
     }),
@@ -139,7 +131,7 @@ test("quorum packets: no input makes the decoder throw, and the result does not 
       fc.array(fc.nat()),
       fc.nat(),
       (a, b, noise, cuts, at) => {
-        const bytes = joined([a.bytes, b.bytes, noise]);
+        const bytes = joined(a.bytes, b.bytes, noise);
         for (let i = 0; i < Math.min(3, noise.length); i++) bytes[(at + i) % bytes.length] = noise[i]!;
         const whole = packetsOf(bytes);
         const inChunks = packetsOf(bytes, cuts);
@@ -176,22 +168,22 @@ test("quorum packets: negative or oversized lengths and invalid zxids are reject
 test("quorum packets: a request's auth ids fit in its packet even with a small request size limit", () => {
   const ids = [{ scheme: "digest", id: "\uffee".repeat(64 * 1024 - 6) }];
   const stream = new PacketStream(DATA_MAX);
-  stream.accept(written((w) => writeRequestPacket(w, 7n as SessionId, 1, 1, new Uint8Array(3), 0, 3, ids)));
+  stream.accept(bytesFrom((w) => writeRequestPacket(w, 7n as SessionId, 1, 1, new Uint8Array(3), 0, 3, ids)));
   expect([stream.next(), stream.authinfo]).toEqual(["packet", ids]);
 });
 
 test("quorum packets: a learner with many sessions splits its ping reply into packets that the leader accepts", () => {
   const touches = Array.from({ length: 200 }, (_, i) => ({ id: BigInt(i) as SessionId, timeout: i }));
-  const { packets, malformed } = packetsOf(written((w) => writePingReply(w, 5 as Zxid, touches, DATA_MAX)));
+  const { packets, malformed } = packetsOf(bytesFrom((w) => writePingReply(w, 5 as Zxid, touches, DATA_MAX)));
   expect([packets.length, malformed]).toEqual([3, false]);
   expect(packets.flatMap(({ data }) => readTouches(data)!)).toEqual(touches);
-  expect(packetsOf(written((w) => writePingReply(w, 5 as Zxid, [], DATA_MAX))).packets).toMatchObject([
+  expect(packetsOf(bytesFrom((w) => writePingReply(w, 5 as Zxid, [], DATA_MAX))).packets).toMatchObject([
     { type: PacketType.ping, zxid: 5, data: new Uint8Array(0) },
   ]);
 });
 
 test("quorum packets: a packet without auth ids is decoded as a view, without copying", () => {
-  const bytes = written((w) => writePacket(w, PacketType.proposal, packZxid(1, 1), Uint8Array.of(1, 2, 3)));
+  const bytes = bytesFrom((w) => writePacket(w, PacketType.proposal, packZxid(1, 1), Uint8Array.of(1, 2, 3)));
   const stream = new PacketStream(DATA_MAX);
   stream.accept(bytes);
   expect(stream.next()).toBe("packet");
@@ -200,11 +192,11 @@ test("quorum packets: a packet without auth ids is decoded as a view, without co
 });
 
 test("quorum packets: the bytes after SNAP are passed through raw, and decoding resumes after the snapshot", () => {
-  const snap = written((w) => writePacket(w, PacketType.snap, packZxid(1, 9), null));
-  const newLeader = written((w) => writePacket(w, PacketType.newLeader, packZxid(2, 0), Uint8Array.of(0x61)));
+  const snap = bytesFrom((w) => writePacket(w, PacketType.snap, packZxid(1, 9), null));
+  const newLeader = bytesFrom((w) => writePacket(w, PacketType.newLeader, packZxid(2, 0), Uint8Array.of(0x61)));
   const raw = Uint8Array.of(9, 8, 7);
   const stream = new PacketStream(DATA_MAX);
-  stream.accept(joined([snap, raw, newLeader]));
+  stream.accept(joined(snap, raw, newLeader));
   expect([stream.next(), stream.type]).toEqual(["packet", PacketType.snap]);
   const rest = stream.takeRest();
   expect([rest.subarray(0, 3), stream.next()]).toEqual([raw, "partial"]);
@@ -216,7 +208,7 @@ test("quorum packets: the bytes after SNAP are passed through raw, and decoding 
 
 test("quorum packets: Vivarium's learners append their extra info after the fields that Java's leader reads", () => {
   const ours = { serverId: 7, protocolVersion: 0x10000, configVersion: packZxid(3, 1), isVivarium: true };
-  const data = written((w) => writeLearnerInfo(w, ours));
+  const data = bytesFrom((w) => writeLearnerInfo(w, ours));
   expect(data).toEqual(hex("0000000000000007 00010000 0000000300000001 56495641"));
   expect(readLearnerInfo(data)).toEqual(ours);
   expect(readLearnerInfo(data.subarray(0, 23))?.isVivarium).toBe(false);
@@ -246,15 +238,15 @@ test("quorum packets: payloads round-trip, and truncated payloads are rejected",
           { id, timeout },
           { id: 1n as SessionId, timeout: 2 },
         ];
-        expect(readTouches(dataOf(written((w) => writePingReply(w, 5 as Zxid, touches))))).toEqual(touches);
-        expect(readRevalidate(dataOf(written((w) => writeRevalidate(w, id, timeout))))).toEqual({ id, timeout });
-        const reply = dataOf(written((w) => writeRevalidateReply(w, id, valid)));
+        expect(readTouches(dataOf(bytesFrom((w) => writePingReply(w, 5 as Zxid, touches))))).toEqual(touches);
+        expect(readRevalidate(dataOf(bytesFrom((w) => writeRevalidate(w, id, timeout))))).toEqual({ id, timeout });
+        const reply = dataOf(bytesFrom((w) => writeRevalidateReply(w, id, valid)));
         expect(readRevalidateReply(reply)).toEqual({ session: id, valid });
-        const commit = dataOf(written((w) => writeActivate(w, 5 as Zxid, server, null)));
+        const commit = dataOf(bytesFrom((w) => writeActivate(w, 5 as Zxid, server, null)));
         expect(readActivate(commit)).toEqual({ designated: server, proposal: new Uint8Array(0) });
-        const inform = dataOf(written((w) => writeActivate(w, 5 as Zxid, server, proposal)));
+        const inform = dataOf(bytesFrom((w) => writeActivate(w, 5 as Zxid, server, proposal)));
         expect(readActivate(inform)).toEqual({ designated: server, proposal });
-        expect(readIntData(dataOf(written((w) => writeAckEpoch(w, 5 as Zxid, timeout))))).toBe(timeout);
+        expect(readIntData(dataOf(bytesFrom((w) => writeAckEpoch(w, 5 as Zxid, timeout))))).toBe(timeout);
         for (const read of [readTouches, readRevalidate, readRevalidateReply, readActivate, readIntData]) {
           expect(read(null)).toBeUndefined();
           expect(read(new Uint8Array(3))).toBeUndefined();
@@ -267,7 +259,7 @@ test("quorum packets: payloads round-trip, and truncated payloads are rejected",
 
 test("quorum packets: a forwarded request has session id, cxid and type before its body", () => {
   const body = Uint8Array.of(0, 1, 2, 3, 4);
-  const bytes = written((w) =>
+  const bytes = bytesFrom((w) =>
     writeRequestPacket(w, -2n as SessionId, 7, 5, body, 1, 4, [{ scheme: "ip", id: "::1" }]),
   );
   const { packets } = packetsOf(bytes);

@@ -2,45 +2,34 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Reader } from "../../../core/jute/reader.ts";
 import * as requests from "../../../core/protocol/requests.ts";
-import { bytesOrNull, checkCodec, encode, hex, int, long, rawAcl, strings, textOrNull, zxid } from "./arbitraries.ts";
-import type { Codec } from "./arbitraries.ts";
+import { bytesOrNull, encode, hex, int, long, rawAcl, strings, testCodec, textOrNull, zxid } from "./arbitraries.ts";
 
 const path = textOrNull;
 const create = { path, data: bytesOrNull, acl: rawAcl, flags: int };
 const watches = { relativeZxid: zxid, dataWatches: strings, existWatches: strings, childWatches: strings };
 
-function codec<T>(
-  fields: { [K in keyof T]: fc.Arbitrary<T[K]> },
-  read: Codec<T>["read"],
-  write: Codec<T>["write"],
-): void {
-  test(`${read.name.replace("read", "")} round-trips`, () => {
-    checkCodec({ value: fc.record(fields) as fc.Arbitrary<T>, read, write }, 60);
-  });
-}
-
-codec(create, requests.readCreateRequest, requests.writeCreateRequest);
-codec({ ...create, ttl: long }, requests.readCreateTtlRequest, requests.writeCreateTtlRequest);
-codec({ path, version: int }, requests.readDeleteRequest, requests.writeDeleteRequest);
-codec({ path, watch: fc.boolean() }, requests.readPathWatchRequest, requests.writePathWatchRequest);
-codec({ path, data: bytesOrNull, version: int }, requests.readSetDataRequest, requests.writeSetDataRequest);
-codec({ path }, requests.readPathRequest, requests.writePathRequest);
-codec({ path, acl: rawAcl, version: int }, requests.readSetAclRequest, requests.writeSetAclRequest);
-codec({ path, version: int }, requests.readCheckVersionRequest, requests.writeCheckVersionRequest);
-codec(
+testCodec(create, requests.readCreateRequest, requests.writeCreateRequest);
+testCodec({ ...create, ttl: long }, requests.readCreateTtlRequest, requests.writeCreateTtlRequest);
+testCodec({ path, version: int }, requests.readDeleteRequest, requests.writeDeleteRequest);
+testCodec({ path, watch: fc.boolean() }, requests.readPathWatchRequest, requests.writePathWatchRequest);
+testCodec({ path, data: bytesOrNull, version: int }, requests.readSetDataRequest, requests.writeSetDataRequest);
+testCodec({ path }, requests.readPathRequest, requests.writePathRequest);
+testCodec({ path, acl: rawAcl, version: int }, requests.readSetAclRequest, requests.writeSetAclRequest);
+testCodec({ path, version: int }, requests.readCheckVersionRequest, requests.writeCheckVersionRequest);
+testCodec(
   { joiningServers: path, leavingServers: path, newMembers: path, curConfigId: zxid },
   requests.readReconfigRequest,
   requests.writeReconfigRequest,
 );
-codec({ path, type: int }, requests.readWatchTypeRequest, requests.writeWatchTypeRequest);
-codec(watches, requests.readSetWatchesRequest, requests.writeSetWatchesRequest);
-codec(
+testCodec({ path, type: int }, requests.readWatchTypeRequest, requests.writeWatchTypeRequest);
+testCodec(watches, requests.readSetWatchesRequest, requests.writeSetWatchesRequest);
+testCodec(
   { ...watches, persistentWatches: strings, persistentRecursiveWatches: strings },
   requests.readSetWatches2Request,
   requests.writeSetWatches2Request,
 );
-codec({ path, mode: int }, requests.readAddWatchRequest, requests.writeAddWatchRequest);
-codec({ token: bytesOrNull }, requests.readSaslRequest, requests.writeSaslRequest);
+testCodec({ path, mode: int }, requests.readAddWatchRequest, requests.writeAddWatchRequest);
+testCodec({ token: bytesOrNull }, requests.readSaslRequest, requests.writeSaslRequest);
 
 test("a createTTL request's fields are encoded in the order of ZooKeeper's jute definition", () => {
   const bytes = encode(requests.writeCreateTtlRequest, {

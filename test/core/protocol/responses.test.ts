@@ -3,38 +3,31 @@ import { expect, test } from "vitest";
 import { Reader } from "../../../core/jute/reader.ts";
 import { readStat, STAT_BYTES, writeStat } from "../../../core/protocol/data.ts";
 import * as responses from "../../../core/protocol/responses.ts";
-import { bytesOrNull, checkCodec, hex, int, rawAcl, stat, strings, textOrNull } from "./arbitraries.ts";
-import type { Codec } from "./arbitraries.ts";
+import { bytesOrNull, checkCodec, hex, int, rawAcl, stat, strings, testCodec, textOrNull } from "./arbitraries.ts";
 
 const path = textOrNull;
 
-function codec<T>(
-  fields: { [K in keyof T]: fc.Arbitrary<T[K]> },
-  read: Codec<T>["read"],
-  write: Codec<T>["write"],
-): void {
-  test(`${read.name.replace("read", "")} round-trips`, () => {
-    checkCodec({ value: fc.record(fields) as fc.Arbitrary<T>, read, write }, 60);
-  });
-}
-
-codec({ path }, responses.readPathResponse, responses.writePathResponse);
-codec({ path, stat }, responses.readCreate2Response, responses.writeCreate2Response);
-codec({ data: bytesOrNull, stat }, responses.readGetDataResponse, responses.writeGetDataResponse);
-codec({ acl: rawAcl, stat }, responses.readGetAclResponse, responses.writeGetAclResponse);
-codec({ children: strings }, responses.readGetChildrenResponse, responses.writeGetChildrenResponse);
-codec({ children: strings, stat }, responses.readGetChildren2Response, responses.writeGetChildren2Response);
-codec({ totalNumber: int }, responses.readGetAllChildrenNumberResponse, responses.writeGetAllChildrenNumberResponse);
-codec({ ephemerals: strings }, responses.readGetEphemeralsResponse, responses.writeGetEphemeralsResponse);
-codec({ err: int }, responses.readErrorResponse, responses.writeErrorResponse);
-codec(
+testCodec({ path }, responses.readPathResponse, responses.writePathResponse);
+testCodec({ path, stat }, responses.readCreate2Response, responses.writeCreate2Response);
+testCodec({ data: bytesOrNull, stat }, responses.readGetDataResponse, responses.writeGetDataResponse);
+testCodec({ acl: rawAcl, stat }, responses.readGetAclResponse, responses.writeGetAclResponse);
+testCodec({ children: strings }, responses.readGetChildrenResponse, responses.writeGetChildrenResponse);
+testCodec({ children: strings, stat }, responses.readGetChildren2Response, responses.writeGetChildren2Response);
+testCodec(
+  { totalNumber: int },
+  responses.readGetAllChildrenNumberResponse,
+  responses.writeGetAllChildrenNumberResponse,
+);
+testCodec({ ephemerals: strings }, responses.readGetEphemeralsResponse, responses.writeGetEphemeralsResponse);
+testCodec({ err: int }, responses.readErrorResponse, responses.writeErrorResponse);
+testCodec(
   {
     clientInfo: fc.option(fc.array(fc.record({ authScheme: path, user: path }), { maxLength: 4 }), { nil: null }),
   },
   responses.readWhoAmIResponse,
   responses.writeWhoAmIResponse,
 );
-codec({ token: bytesOrNull }, responses.readSaslResponse, responses.writeSaslResponse);
+testCodec({ token: bytesOrNull }, responses.readSaslResponse, responses.writeSaslResponse);
 
 test("Stat round-trips", () => {
   checkCodec({ value: stat, read: readStat, write: writeStat });

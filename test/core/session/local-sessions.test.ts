@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
 import type { SessionId } from "../../../core/base/ids.ts";
 import { Reader } from "../../../core/jute/reader.ts";
-import { Writer } from "../../../core/jute/writer.ts";
 import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import type { MultiOp } from "../../../core/protocol/multi.ts";
 import { writeMultiRequest } from "../../../core/protocol/multi.ts";
@@ -9,6 +8,7 @@ import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { CreateMode, writeCreateRequest } from "../../../core/protocol/requests.ts";
 import { makesEphemeral } from "../../../core/session/local-sessions.ts";
 import { SessionTracker } from "../../../core/session/tracker.ts";
+import { bytesFrom } from "../../support/raw-client.ts";
 
 const TICK = 2000;
 
@@ -21,16 +21,8 @@ function tracker(role: "leader" | "learner"): SessionTracker {
 function createOf(flags: number): { path: string; data: null; acl: typeof OPEN_ACL_UNSAFE; flags: number } {
   return { path: "/a", data: null, acl: OPEN_ACL_UNSAFE, flags };
 }
-function createBody(flags: number): Reader {
-  const w = new Writer(64);
-  writeCreateRequest(w, createOf(flags));
-  return new Reader(w.take());
-}
-function multiBody(...ops: MultiOp[]): Reader {
-  const w = new Writer(64);
-  writeMultiRequest(w, ops);
-  return new Reader(w.take());
-}
+const createBody = (flags: number): Reader => new Reader(bytesFrom((w) => writeCreateRequest(w, createOf(flags))));
+const multiBody = (...ops: MultiOp[]): Reader => new Reader(bytesFrom((w) => writeMultiRequest(w, ops)));
 
 test("local sessions: they expire and are removed on learners and leaders alike", () => {
   for (const role of ["leader", "learner"] as const) {

@@ -11,6 +11,7 @@ import { wchc, wchp, wchs } from "../../../core/watch/dump.ts";
 import { READ_ALL, WatchTable, WatcherType } from "../../../core/watch/watch-table.ts";
 import type { SessionId } from "../../../core/base/ids.ts";
 import { Listener } from "./listener.ts";
+import { bytesFrom } from "../../support/raw-client.ts";
 
 const { nodeCreated, nodeDeleted, nodeDataChanged, nodeChildrenChanged } = EventType;
 const EMPTY: SetWatches2Request = {
@@ -28,9 +29,7 @@ const NODES: NodeZxids = {
 };
 
 function encoded(request: Partial<SetWatches2Request>): Uint8Array {
-  const w = new Writer();
-  writeSetWatches2Request(w, { ...EMPTY, ...request });
-  return w.take();
+  return bytesFrom((w) => writeSetWatches2Request(w, { ...EMPTY, ...request }));
 }
 
 function reconnected(request: Partial<SetWatches2Request>): { watches: WatchTable; alice: Listener; done: boolean } {

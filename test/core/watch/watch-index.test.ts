@@ -7,24 +7,25 @@ import { NONE, Records } from "../../../core/watch/records.ts";
 import { WatchIndex, WatchMode, WatcherRecord } from "../../../core/watch/watch-index.ts";
 import { PathKey } from "../../../core/watch/watched-paths.ts";
 import { Listener } from "./listener.ts";
+import { collidingPaths } from "../../support/tree-txns.ts";
 
 const KEY = new PathKey();
 const key = (path: string): PathKey => KEY.setText(path);
 const newRecords = (count: number): WatcherRecord[] =>
   Array.from({ length: count }, (_, who) => new WatcherRecord(new Listener(String(who))));
 
-/** Two paths with the same hash, found by trying. */
-function colliding(): string[] {
-  const seen = new Map<number, string>();
-  for (let i = 0; ; i++) {
-    const path = `/${(Math.imul(i, 0x9e3779b1) >>> 0).toString(36).padStart(9, "x")}`;
-    const other = seen.get(key(path).hashWith(hashKey()));
-    if (other !== undefined) return [other, path];
-    seen.set(KEY.hashWith(hashKey()), path);
-  }
-}
-
-const PATHS = ["", "/", "/a", "/ä", "/a\u0308", "/日本語", "/😀", "/\ufffd", `/${"ü".repeat(9000)}`, ...colliding()];
+const PATHS = [
+  "",
+  "/",
+  "/a",
+  "/ä",
+  "/a\u0308",
+  "/日本語",
+  "/😀",
+  "/\ufffd",
+  `/${"ü".repeat(9000)}`,
+  ...collidingPaths("x"),
+];
 const step = fc.record({
   kind: fc.constantFrom("add", "add", "add", "add", "remove", "leave", "fire", "fireRecursive", "compact"),
   who: fc.nat(4),

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
 import { READ_ALL, WatchTable, WatcherType, isWatcherType } from "../../../core/watch/watch-table.ts";
@@ -9,13 +9,16 @@ const { nodeCreated, nodeDeleted, nodeDataChanged, nodeChildrenChanged } = Event
 const OPEN = 1;
 const Z = 7 as Zxid;
 
-function open(): WatchTable {
-  return new WatchTable(READ_ALL);
-}
+let watches: WatchTable;
+let alice: Listener;
+let bob: Listener;
+beforeEach(() => {
+  watches = new WatchTable(READ_ALL);
+  alice = new Listener("alice");
+  bob = new Listener("bob");
+});
 
 test("a data watch fires once, with the zxid of the txn", () => {
-  const watches = open();
-  const alice = new Listener("alice");
   watches.addData("/a", alice);
   watches.onDataChanged("/a", 5 as Zxid, OPEN);
   watches.onDataChanged("/a", 6 as Zxid, OPEN);
@@ -24,8 +27,6 @@ test("a data watch fires once, with the zxid of the txn", () => {
 });
 
 test("watch table: a connection's duplicate watch on a path is stored once", () => {
-  const watches = open();
-  const alice = new Listener("alice");
   watches.addData("/a", alice);
   watches.addData("/a", alice);
   expect(watches.count).toBe(1);
@@ -34,8 +35,6 @@ test("watch table: a connection's duplicate watch on a path is stored once", () 
 });
 
 test("watch table: a watch on a missing node fires on its creation, before the parent's child watches", () => {
-  const watches = open();
-  const alice = new Listener("alice");
   watches.addData("/a/b", alice);
   watches.addChild("/a", alice);
   watches.onCreated("/a/b", Z, OPEN, OPEN);
@@ -46,8 +45,6 @@ test("watch table: a watch on a missing node fires on its creation, before the p
 });
 
 test("watch table: a change of a top-level node fires the child watch with the path /", () => {
-  const watches = open();
-  const alice = new Listener("alice");
   watches.addChild("/", alice);
   watches.onCreated("/a", Z, OPEN, OPEN);
   watches.addChild("/", alice);
@@ -59,9 +56,6 @@ test("watch table: a change of a top-level node fires the child watch with the p
 });
 
 test("watch table: a delete notifies a connection with a data and a child watch once, and consumes both", () => {
-  const watches = open();
-  const alice = new Listener("alice");
-  const bob = new Listener("bob");
   watches.addData("/a", alice);
   watches.addChild("/a", alice);
   watches.addChild("/a", bob);
@@ -76,8 +70,6 @@ test("watch table: a delete notifies a connection with a data and a child watch 
 });
 
 test("watch table: two consecutive deletes fire two events, even with no data watches", () => {
-  const watches = open();
-  const alice = new Listener("alice");
   watches.addPersistent("/a", alice, false);
   watches.remove("/a", alice, WatcherType.any);
   for (let i = 0; i < 3; i++) {
@@ -88,8 +80,6 @@ test("watch table: two consecutive deletes fire two events, even with no data wa
 });
 
 test("watch table: setting a child's data fires no watch on its parent", () => {
-  const watches = open();
-  const alice = new Listener("alice");
   watches.addChild("/a", alice);
   watches.addData("/a", alice);
   watches.onDataChanged("/a/b", Z, OPEN);
@@ -97,8 +87,6 @@ test("watch table: setting a child's data fires no watch on its parent", () => {
 });
 
 test("watch table: a child watch does not fire for the node's own data or creation", () => {
-  const watches = open();
-  const alice = new Listener("alice");
   watches.addChild("/a", alice);
   watches.onDataChanged("/a", Z, OPEN);
   watches.onCreated("/a", Z, OPEN, OPEN);
@@ -106,8 +94,6 @@ test("watch table: a child watch does not fire for the node's own data or creati
 });
 
 test("watch table: a persistent watch fires repeatedly for every event type on its path, but not for descendants", () => {
-  const watches = open();
-  const alice = new Listener("alice");
   watches.addPersistent("/a", alice, false);
   for (let round = 0; round < 2; round++) {
     watches.onCreated("/a", Z, OPEN, OPEN);
@@ -127,8 +113,6 @@ test("watch table: a persistent watch fires repeatedly for every event type on i
 });
 
 test("watch table: a recursive watch fires for its path and all descendants, but never with a child event", () => {
-  const watches = open();
-  const alice = new Listener("alice");
   watches.addPersistent("/a", alice, true);
   watches.onCreated("/a", Z, OPEN, OPEN);
   watches.onCreated("/a/b", Z, OPEN, OPEN);
@@ -147,8 +131,6 @@ test("watch table: a recursive watch fires for its path and all descendants, but
 });
 
 test("watch table: a recursive watch on / fires for every path, including / itself", () => {
-  const watches = open();
-  const alice = new Listener("alice");
   watches.addPersistent("/", alice, true);
   watches.onDataChanged("/", Z, OPEN);
   watches.onDataChanged("/zookeeper/config", Z, OPEN);
@@ -157,8 +139,6 @@ test("watch table: a recursive watch on / fires for every path, including / itse
 });
 
 test("watch table: a connection is notified once per change, however many of its watches match", () => {
-  const watches = open();
-  const alice = new Listener("alice");
   watches.addPersistent("/", alice, true);
   watches.addPersistent("/a", alice, true);
   watches.addPersistent("/a/b", alice, true);
@@ -171,8 +151,6 @@ test("watch table: a connection is notified once per change, however many of its
 });
 
 test("watch table: a fired standard watch leaves the persistent and the recursive watch in place", () => {
-  const watches = open();
-  const alice = new Listener("alice");
   watches.addPersistent("/a", alice, true);
   watches.addPersistent("/a", alice, false);
   watches.addData("/a", alice);
@@ -183,8 +161,6 @@ test("watch table: a fired standard watch leaves the persistent and the recursiv
 });
 
 test("watch table: removing by type data or children removes only the standard watch", () => {
-  const watches = open();
-  const alice = new Listener("alice");
   watches.addPersistent("/a", alice, false);
   expect(watches.remove("/a", alice, WatcherType.data)).toBe(false);
   expect(watches.remove("/a", alice, WatcherType.children)).toBe(false);
@@ -196,9 +172,6 @@ test("watch table: removing by type data or children removes only the standard w
 });
 
 test("watch table: removing by type any removes all of the connection's watches on the path, and no others", () => {
-  const watches = open();
-  const alice = new Listener("alice");
-  const bob = new Listener("bob");
   watches.addData("/a", alice);
   watches.addChild("/a", alice);
   watches.addPersistent("/a", alice, false);
@@ -213,16 +186,11 @@ test("watch table: removing by type any removes all of the connection's watches 
 });
 
 test("watch table: checkWatches ignores the watches of other connections", () => {
-  const watches = open();
-  const alice = new Listener("alice");
-  const bob = new Listener("bob");
   watches.addData("/a", alice);
   for (const type of Object.values(WatcherType)) expect(watches.has("/a", bob, type)).toBe(false);
 });
 
 test("watch table: removing a persistent watch stops both its data and its child events", () => {
-  const watches = open();
-  const alice = new Listener("alice");
   watches.addPersistent("/a", alice, false);
   expect(watches.count).toBe(2);
   expect(watches.remove("/a", alice, WatcherType.persistent)).toBe(true);
@@ -230,7 +198,6 @@ test("watch table: removing a persistent watch stops both its data and its child
 });
 
 test("watch table: watchers are notified in registration order, even after removals", () => {
-  const watches = open();
   const told: string[] = [];
   const all = ["a", "b", "c", "d", "e"].map((name) => new Listener(name, () => told.push(name)));
   for (const listener of all) watches.addPersistent("/x", listener, false);
@@ -242,7 +209,6 @@ test("watch table: watchers are notified in registration order, even after remov
 });
 
 test("watch table: with standard and persistent watchers on a path, firing keeps only the persistent ones, in order", () => {
-  const watches = open();
   const told: string[] = [];
   const all = ["a", "b", "c", "d", "e"].map((name) => new Listener(name, () => told.push(name)));
   all.forEach((listener, i) => {
@@ -258,8 +224,6 @@ test("watch table: with standard and persistent watchers on a path, firing keeps
 });
 
 test("watch table: a watcher without read permission is not notified, and its standard watch is still consumed", () => {
-  const alice = new Listener("alice");
-  const bob = new Listener("bob");
   const asked: number[] = [];
   const check: ReadCheck = {
     anyoneMayRead: (acl) => acl === OPEN,
@@ -268,7 +232,7 @@ test("watch table: a watcher without read permission is not notified, and its st
       return watcher === bob;
     },
   };
-  const watches = new WatchTable(check);
+  watches = new WatchTable(check);
   for (const listener of [alice, bob]) {
     watches.addData("/a", listener);
     watches.addChild("/a", listener);
@@ -285,7 +249,7 @@ test("watch table: a watcher without read permission is not notified, and its st
 });
 
 test("watch table: no ACL is checked if a path has no watchers", () => {
-  const watches = new WatchTable({
+  watches = new WatchTable({
     anyoneMayRead: () => expect.unreachable(),
     mayRead: () => expect.unreachable(),
   });
@@ -296,9 +260,6 @@ test("watch table: no ACL is checked if a path has no watchers", () => {
 });
 
 test("watch table: closing a connection removes all its watches", () => {
-  const watches = open();
-  const alice = new Listener("alice");
-  const bob = new Listener("bob");
   for (let i = 0; i < 10; i++) {
     watches.addData(`/${i}`, alice);
     watches.addPersistent(`/${i}`, alice, i % 2 === 0);
@@ -315,9 +276,8 @@ test("watch table: closing a connection removes all its watches", () => {
 });
 
 test("watch table: if a connection closes during its notification, the others are still notified", () => {
-  const watches = open();
-  const alice: Listener = new Listener("alice", () => watches.removeWatcher(alice));
-  const bob: Listener = new Listener("bob", () => watches.removeWatcher(carol));
+  alice = new Listener("alice", () => watches.removeWatcher(alice));
+  bob = new Listener("bob", () => watches.removeWatcher(carol));
   const carol = new Listener("carol");
   const dave = new Listener("dave");
   for (const listener of [alice, bob, carol, dave]) {
@@ -332,8 +292,7 @@ test("watch table: if a connection closes during its notification, the others ar
 });
 
 test("watch table: setting a watch during a notification throws an internal error", () => {
-  const watches = open();
-  const alice: Listener = new Listener("alice", () => watches.addData("/a", alice));
+  alice = new Listener("alice", () => watches.addData("/a", alice));
   watches.addData("/a", alice);
   expect(() => watches.onDataChanged("/a", Z, OPEN)).toThrow("watches stay as they are");
 });
@@ -343,7 +302,6 @@ test("watch table: only the five defined watcher types are valid for removal", (
 });
 
 test("watch table: 1,000 watchers of a path share one path string, and can fire and re-register repeatedly", () => {
-  const watches = open();
   const all = Array.from({ length: 1000 }, (_, i) => new Listener(String(i)));
   for (let round = 0; round < 3; round++) {
     for (const listener of all) watches.addData("/hot", listener);
@@ -358,7 +316,7 @@ test.each([
   ["count", 2, 0],
   ["bytes", 0, 150],
 ])("watch table: at the limit of its %s, a connection may repeat a watch, and set no other", (_, max, bytesMax) => {
-  const [watches, alice] = [new WatchTable(READ_ALL, undefined, max, bytesMax), new Listener("alice")];
+  watches = new WatchTable(READ_ALL, undefined, max, bytesMax);
   const addBoth = () => [watches.addData("/a", alice), watches.addChild("/b", alice)];
   expect([...addBoth(), ...addBoth()]).toEqual([true, true, true, true]);
   expect([watches.addData("/b", alice), watches.addChild("/a", alice), watches.count]).toEqual([false, false, 2]);
@@ -367,7 +325,6 @@ test.each([
 test.each(["addData", "addChild"] as const)(
   "watch table: watches of %s go in slices, and so does their memory",
   (add) => {
-    const [watches, alice, bob] = [open(), new Listener("alice"), new Listener("bob")];
     for (let i = 0; i < 5000; i++) watches[add](`/${i}`, alice);
     const peak = watches.reservedBytes;
     watches.removeWatcher(alice, 10);
@@ -387,7 +344,7 @@ test.each(["addData", "addChild"] as const)(
 
 test("watch table: a listing of data watches ends although new ones keep coming, and skips other watchers", () => {
   for (const listing of ["dataByPath", "dataByWatcher"] as const) {
-    const watches = open();
+    watches = new WatchTable(READ_ALL);
     watches.addChild("/", new Listener("children only"));
     for (const path of ["/a", "/b"]) watches.addData(path, new Listener(path));
     let listed = 0;
