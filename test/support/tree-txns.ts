@@ -151,7 +151,7 @@ export function expectEqualsNaive(tree: DataTree, naive: NaiveTree): void {
     expect(n, path).not.toBe(NO_NODE);
     expect(tree.path(n)).toBe(path);
     expect(tree.stat(n), path).toEqual(naive.stat(path));
-    expect(tree.data(n), path).toEqual(expected.data === null ? null : new Uint8Array(expected.data));
+    expect(hexOf(tree.data(n)), path).toBe(hexOf(expected.data));
     expect(tree.acl(n), path).toEqual(expected.acl);
     expect(tree.owner(n)).toBe(expected.owner);
     expect(tree.cversion(n)).toBe(expected.cversion);
@@ -180,7 +180,12 @@ function expectJuteAgrees(tree: DataTree, n: NodeRef): void {
   writeStat(expected, tree.stat(n));
   expected.buffer(tree.data(n));
   writeStringVector(expected, tree.children(n));
-  expect(actual.take()).toEqual(expected.take());
+  expect(hexOf(actual.take())).toBe(hexOf(expected.take()));
+}
+
+/** Vitest compares long byte arrays much more slowly than strings. */
+function hexOf(bytes: Uint8Array | null): string | null {
+  return bytes === null ? null : Buffer.from(bytes).toString("hex");
 }
 
 /** Everything a snapshot would hold, by path, but not the ACL ids. */
