@@ -10,6 +10,14 @@ import { World } from "./world.ts";
 const range = (n: number): number[] => Array.from({ length: n }, (_, i) => i + 1);
 const disk = (epoch: number, counter: number): Disk => ({ epoch, zxid: packZxid(epoch, counter) });
 
+/** `n` servers that agreed on a leader `age` ms ago. */
+function settled(n: number, age: number, seed = 1): World {
+  const world = new World(configOf(range(n)), { seed }).start();
+  world.agreement(1000);
+  world.pass(age);
+  return world;
+}
+
 function permutations(ids: readonly number[]): number[][] {
   if (ids.length < 2) return [[...ids]];
   return ids.flatMap((id) => permutations(ids.filter((other) => other !== id)).map((rest) => [id, ...rest]));
@@ -41,9 +49,7 @@ test("three servers elect a leader regardless of the order and timing of their s
 
 test.each([3, 5, 7])("when the leader of %i servers is killed, the others elect a new one within milliseconds", (n) => {
   for (let seed = 1; seed <= 10; seed++) {
-    const world = new World(configOf(range(n)), { seed }).start();
-    world.agreement(1000);
-    world.pass(20_000);
+    const world = settled(n, 20_000, seed);
     const leader = world.leader()!;
     world.kill(leader);
     expect(world.agreement(1000)).toBeLessThan(10);
@@ -80,9 +86,7 @@ test("ZOOKEEPER-335: among five servers, the one with the latest epoch, then the
 });
 
 test("ZOOKEEPER-975, 1732: a server that restarts repeatedly joins the existing leader", () => {
-  const world = new World(configOf(range(5))).start();
-  world.agreement(1000);
-  world.pass(1000);
+  const world = settled(5, 1000);
   const leader = world.leader()!;
   for (let i = 0; i < 12; i++) {
     const id = [1, 2, 3, 4, 5].filter((other) => other !== leader)[i % 4]!;
@@ -96,9 +100,7 @@ test("ZOOKEEPER-975, 1732: a server that restarts repeatedly joins the existing 
 
 test("a leader that restarts immediately is not re-elected by its followers' stale votes", () => {
   for (let down = 0; down < 30; down++) {
-    const world = new World(configOf([1, 2, 3]), { seed: down + 1 }).start();
-    world.agreement(1000);
-    world.pass(5000);
+    const world = settled(3, 5000, down + 1);
     world.kill(3);
     world.pass(down / 10);
     world.start([3]);
@@ -118,9 +120,7 @@ test("a minority elects no leader, and joins soon after the others start", () =>
 
 test("a partition leaves a leader only on the quorum's side, and all follow one after it heals", () => {
   for (let seed = 1; seed <= 10; seed++) {
-    const world = new World(configOf(range(5)), { seed }).start();
-    world.agreement(1000);
-    world.pass(2000);
+    const world = settled(5, 2000, seed);
     const leader = world.leader()!;
     const minority = [leader, (leader % 5) + 1];
     const majority = range(5).filter((id) => !minority.includes(id));
@@ -136,9 +136,7 @@ test("a partition leaves a leader only on the quorum's side, and all follow one 
 });
 
 test("ZOOKEEPER-3756: servers that do not answer delay no election", () => {
-  const world = new World(configOf(range(5))).start();
-  world.agreement(1000);
-  world.pass(2000);
+  const world = settled(5, 2000);
   const leader = world.leader()!;
   const [one, two] = range(5).filter((id) => id !== leader);
   world.kill(one!, true);

@@ -23,6 +23,7 @@ import {
 } from "../../../core/protocol/election-messages.ts";
 import type { QuorumConfig } from "../../../core/quorum/config.ts";
 import { QuorumView } from "../../../core/quorum/view.ts";
+import { joined } from "../../support/bytes.ts";
 import { configOf, electionAddressOf } from "./members.ts";
 
 export interface HarnessOptions {
@@ -209,10 +210,7 @@ export class Harness implements ElectionHost {
       connect: (conn, to) => this.#onConnect(conn, to),
       send: (conn, bytes, start, end) => {
         const wire = this.wires.get(conn)!;
-        const sent = new Uint8Array(wire.sent.length + end - start);
-        sent.set(wire.sent);
-        sent.set(bytes.subarray(start, end), wire.sent.length);
-        wire.sent = sent;
+        wire.sent = joined(wire.sent, bytes.subarray(start, end));
       },
       close: (conn) => {
         const wire = this.wires.get(conn)!;

@@ -242,10 +242,8 @@ test("election links: a leader or follower does not redial a broken link", () =>
 });
 
 test("election links: a connection attempt times out without delaying others", () => {
-  const server = new Harness({ id: 3, ensemble: { electionConnectTimeout: 700 } });
-  const text = "server.1=silent:2888:3888\nserver.2=server2:2888:3888\nserver.3=server3:2888:3888";
-  server.view.current = server.view.lastSeen = configFrom(text);
-  server.start();
+  const config = configFrom("server.1=silent:2888:3888\nserver.2=server2:2888:3888\nserver.3=server3:2888:3888");
+  const server = new Harness({ id: 3, config, ensemble: { electionConnectTimeout: 700 } }).start();
   expect(server.dialed()).toEqual(["silent:3888", "server2:3888"]);
   const [silent] = [...server.wires.values()];
   server.pass(699);
@@ -257,11 +255,8 @@ test("election links: a connection attempt times out without delaying others", (
 });
 
 test("election links: if a peer refuses on one address, its next address is dialed", () => {
-  const server = new Harness({ id: 3, down: [1] });
-  server.view.current = server.view.lastSeen = configFrom(
-    "server.2=server1:2888:3888|server2:2888:3888\nserver.3=server3:2888:3888",
-  );
-  server.start();
+  const config = configFrom("server.2=server1:2888:3888|server2:2888:3888\nserver.3=server3:2888:3888");
+  const server = new Harness({ id: 3, config, down: [1] }).start();
   expect(server.dialed()).toEqual(["server1:3888", "server2:3888"]);
   expect(server.wireOf(2).open).toBe(true);
 });

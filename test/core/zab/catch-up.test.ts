@@ -22,6 +22,14 @@ function withHistory(bench: LeaderBench, id: number, history: readonly Zxid[]): 
   return learner;
 }
 
+/** A new server whose snapshot has begun. The leader has taken no further step. */
+function inSnap(bench: LeaderBench, id: number, { stalled = false } = {}): ScriptedLearner {
+  const learner = Object.assign(bench.accept(id), { stalled });
+  learner.announce(0);
+  learner.promise(z("0:0"), 0);
+  return learner;
+}
+
 describe("synchronizing a learner", () => {
   test("a learner that is far behind gets txns from the log on disk, then from memory", () => {
     const bench = established({ history: LONG });
@@ -71,8 +79,7 @@ describe("synchronizing a learner", () => {
 
   test("ZOOKEEPER-4352: a new server gets a snapshot, however short the history is", () => {
     const bench = established({ history: stretch(1, 1, 2) });
-    const learner = withHistory(bench, 2, []);
-    learner.join();
+    const learner = bench.join(2);
     expect(learner.takeHeard().slice(1, 3)).toEqual(["SNAP 2:0", "tree of 2"]);
   });
 
@@ -80,9 +87,7 @@ describe("synchronizing a learner", () => {
     const bench = established({ history: stretch(1, 1, 3000) });
     bench.join(2, { last: z("1:3000") });
     const followers = [...bench.learners.values()];
-    const learner = withHistory(bench, 5, []);
-    learner.announce(0);
-    learner.promise(z("0:0"), 0);
+    const learner = inSnap(bench, 5);
     // The first slice is on its way; txns are committed before the next.
     for (let i = 1; i <= 3; i++) {
       bench.create(`/during-${i}`);
@@ -105,10 +110,7 @@ describe("synchronizing a learner", () => {
 
   test("txns committed during a snapshot transfer are read from disk if they no longer fit in memory", () => {
     const bench = established({ history: stretch(1, 1, 2500), ensemble: { snapshotSizeFactor: 0.0001 } });
-    const learner = withHistory(bench, 2, []);
-    learner.stalled = true;
-    learner.announce(0);
-    learner.promise(z("0:0"), 0);
+    const learner = inSnap(bench, 2, { stalled: true });
     for (let i = 1; i <= 1200; i++) bench.create(`/z2:${i}`);
     bench.diskHeld = false;
     while (bench.pendingCount > 0) bench.completeDisk();
@@ -124,10 +126,7 @@ describe("synchronizing a learner", () => {
 
   test("the send queue for a slow learner stays bounded during a snapshot", () => {
     const bench = established({ history: stretch(1, 1, 400), bytesOfData: 20_000 });
-    const learner = withHistory(bench, 2, []);
-    learner.stalled = true;
-    learner.announce(0);
-    learner.promise(z("0:0"), 0);
+    const learner = inSnap(bench, 2, { stalled: true });
     let rounds = 0;
     let most = 0;
     for (; !learner.takeHeard().includes("NEWLEADER 2:0"); rounds++) {
@@ -144,13 +143,8 @@ describe("synchronizing a learner", () => {
 
   test("a learner that reads nothing is dropped after initLimit ticks, and one that reads slowly is not", () => {
     const bench = established({ history: stretch(1, 1, 400), bytesOfData: 20_000 });
-    const dead = withHistory(bench, 2, []);
-    const slow = withHistory(bench, 4, []);
-    for (const learner of [dead, slow]) {
-      learner.stalled = true;
-      learner.announce(0);
-      learner.promise(z("0:0"), 0);
-    }
+    const dead = inSnap(bench, 2, { stalled: true });
+    const slow = inSnap(bench, 4, { stalled: true });
     for (let i = 0; i < 4; i++) {
       bench.learners.values().next().value!.ack(z("2:0"));
       bench.pass(4 * TICK);
@@ -162,15 +156,11 @@ describe("synchronizing a learner", () => {
 
   test("a learner that disconnects during its sync leaves no state on the leader", () => {
     const bench = established({ history: stretch(1, 1, 3000) });
-    const learner = withHistory(bench, 2, []);
-    learner.announce(0);
-    learner.promise(z("0:0"), 0);
+    const learner = inSnap(bench, 2);
     expect(bench.tree.cursors.size).toBe(1);
     learner.cut();
     expect(bench.tree.cursors.size).toBe(0);
-    const again = withHistory(bench, 2, []);
-    again.announce(0);
-    again.promise(z("0:0"), 0);
+    inSnap(bench, 2);
     bench.happen((cx) => bench.leave(cx, "test"));
     expect(bench.tree.cursors.size).toBe(0);
   });

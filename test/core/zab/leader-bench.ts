@@ -25,15 +25,17 @@ import {
   writeAckEpoch,
   writeLearnerInfo,
   writePacket,
+  writePingReply,
 } from "../../../core/protocol/quorum-packets.ts";
 import { writeTxnEntry } from "../../../core/protocol/txns.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
-import { QuorumConfig } from "../../../core/quorum/config.ts";
 import { emptyTree } from "../../../core/storage/empty-tree.ts";
 import { SnapshotStreamReader } from "../../../core/storage/snapshot-stream.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { Leader } from "../../../core/zab/leader/leader.ts";
-import { EVENTS_MAX, RoleBench, show } from "./role-bench.ts";
+import { configFrom } from "../election/members.ts";
+import { RoleBench, show, TICK } from "./role-bench.ts";
+import { bytesOf } from "./scripted-leader.ts";
 
 export { show, TICK } from "./role-bench.ts";
 
@@ -80,8 +82,7 @@ export class LeaderBench extends RoleBench {
       ...observers.map((id) => `server.${id}=10.0.0.${id}:2888:3888:observer;0.0.0.0:2181`),
     ];
     const text = lines.join("\n");
-    const members = QuorumConfig.parse(`${text}\nversion=0`);
-    if ("error" in members) throw new Error(members.error);
+    const members = configFrom(`${text}\nversion=0`);
     const ensemble = {
       ...DEFAULT_ENSEMBLE_CONFIG,
       members: text,
@@ -155,8 +156,7 @@ export class LeaderBench extends RoleBench {
     });
   }
 
-  /** The next thing that can happen without learners; false when there is nothing. */
-  step(): boolean {
+  override step(): boolean {
     const over = this.#over.shift();
     if (over !== undefined) {
       this.happen((cx) => this.leader.onClosed(cx, over, "local"));
@@ -175,18 +175,6 @@ export class LeaderBench extends RoleBench {
     if (this.pendingCount === 0 || this.diskHeld) return false;
     this.completeDisk();
     return true;
-  }
-  completeDisk(): void {
-    this.completeOne({
-      onDiskDone: (cx, op, outcome): void => {
-        if (!this.leader.onDiskDone(cx, op, outcome)) this.disk.onDiskDone(cx, op, outcome);
-        if (this.left === undefined) this.leader.flush(cx);
-      },
-    });
-  }
-  run(): this {
-    for (let i = 0; this.step(); i++) if (i > EVENTS_MAX) throw new Error("running in circles");
-    return this;
   }
   /** Time passes, with everything that falls due on the way. */
   pass(milliseconds: number): void {
@@ -215,9 +203,9 @@ export class LeaderBench extends RoleBench {
   }
 
   /** A client's write here. */
-  create(path: string): Request {
+  create(path: string, data: Uint8Array | null = null): Request {
     const request = new Request(undefined, LOCAL_SESSION, ++this.#xid, OpCode.create, this.now);
-    this.happen((cx) => this.leader.submitWrite(cx, request, new Reader(createBody(path))));
+    this.happen((cx) => this.leader.submitWrite(cx, request, new Reader(createBody(path, data))));
     return request;
   }
   #xid = 0;
@@ -249,6 +237,14 @@ export function established(options?: BenchOptions) {
   return { bench, one, two };
 }
 
+/** Ticks pass, and `learners` send a ping after each. */
+export function chat(bench: LeaderBench, ticks: number, ...learners: ScriptedLearner[]): void {
+  for (let i = 0; i < ticks; i++) {
+    bench.pass(TICK);
+    for (const learner of learners) learner.say((w) => writePingReply(w, z("1:0"), []));
+  }
+}
+
 export interface JoinOptions {
   readonly accepted: number;
   readonly current: number;
@@ -273,7 +269,7 @@ export class ScriptedLearner {
   #heard: string[] = [];
   #tree: SnapshotStreamReader | undefined;
   /** Its history, as a learner of ours keeps it: zxids, and how many of them are committed. */
-  history: Zxid[];
+  history: Zxid[] = [];
   committed: Zxid = 0 as Zxid;
   lastData: Uint8Array | null = null;
   wasCut = false;
@@ -283,13 +279,10 @@ export class ScriptedLearner {
     this.bench = bench;
     this.conn = conn;
     this.id = id;
-    this.history = [];
   }
 
   say(write: (w: Writer) => void): void {
-    const w = new Writer();
-    write(w);
-    this.sayBytes(w.take());
+    this.sayBytes(bytesOf(write));
   }
   sayBytes(bytes: Uint8Array): void {
     if (this.closed) return;

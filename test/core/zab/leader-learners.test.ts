@@ -8,7 +8,7 @@ import { PacketType, readTextData } from "../../../core/protocol/quorum-packets.
 import { configOf } from "../election/members.ts";
 import { failSyncs } from "./failing-file.ts";
 import type { JoinOptions, ScriptedLearner } from "./leader-bench.ts";
-import { established, LeaderBench, show, stretch, TICK, z } from "./leader-bench.ts";
+import { chat, established, LeaderBench, show, stretch, TICK, z } from "./leader-bench.ts";
 import { History, packet } from "./scripted-leader.ts";
 
 const OURS = { info: { takesExtensions: true, takesLineage: true } };
@@ -22,14 +22,6 @@ function promised(bench: LeaderBench) {
   const learners = [1, 2].map((id) => bench.join(id, { ...OURS, until: "announced" }));
   for (const learner of learners) learner.promise(bench.tree.lastProcessedZxid, 0);
   return learners as [ScriptedLearner, ScriptedLearner];
-}
-
-/** Ticks pass, and `learners` send a ping after each. */
-function chat(bench: LeaderBench, ticks: number, ...learners: ScriptedLearner[]): void {
-  for (let i = 0; i < ticks; i++) {
-    bench.pass(TICK);
-    for (const learner of learners) say(learner, PacketType.ping, "");
-  }
 }
 
 test.each<[string, JoinOptions["until"] | undefined, number, string?, number?]>([

@@ -15,10 +15,10 @@ import {
   writeRequestPacket,
   writeRevalidate,
 } from "../../../core/protocol/quorum-packets.ts";
-import { QuorumConfig } from "../../../core/quorum/config.ts";
+import { configFrom } from "../election/members.ts";
 import type { ScriptedLearner } from "./leader-bench.ts";
-import { established, LOCAL_SESSION, LeaderBench, TICK, createBody, show, stretch, z } from "./leader-bench.ts";
-import { packet } from "./scripted-leader.ts";
+import { chat, established, LOCAL_SESSION, LeaderBench, TICK, createBody, show, stretch, z } from "./leader-bench.ts";
+import { bytesOf, packet } from "./scripted-leader.ts";
 
 const SESSION = 0x0100_0000_0000_0001n as SessionId;
 const IDS = [{ scheme: "ip", id: "10.0.0.9" }];
@@ -34,14 +34,13 @@ function forward(
 ): void {
   learner.say((w) => writeRequestPacket(w, session, cxid, type, body, 0, body.length, IDS));
 }
-function timeoutBody(timeout: number): Uint8Array {
-  const w = new Writer();
-  w.int(timeout);
-  return w.take();
-}
 /** The session is the learner's, and committed. */
 function openSession({ bench, one, two }: Ensemble, learner: ScriptedLearner): void {
-  forward(learner, OpCode.createSession, timeoutBody(10_000));
+  forward(
+    learner,
+    OpCode.createSession,
+    bytesOf((w) => w.int(10_000)),
+  );
   commitAll({ bench, one, two });
 }
 function commitAll({ bench, one, two }: Ensemble): void {
@@ -192,16 +191,12 @@ describe("timeouts", () => {
     const all = established();
     const { bench, one, two } = all;
     openSession(all, one);
-    const pass = (): void => {
-      bench.pass(TICK);
-      for (const learner of [one, two]) learner.say((w) => writePingReply(w, z("1:1"), []));
-    };
     const before = bench.state.sessions.earliest();
-    pass();
+    chat(bench, 1, one, two);
     expect(bench.state.sessions.earliest()).toBe(before);
     forward(one, OpCode.create, createBody("/a"));
     expect(bench.state.sessions.earliest()).toBe(before + TICK);
-    pass();
+    chat(bench, 1, one, two);
     one.say((w) => writePingReply(w, z("1:1"), [{ id: SESSION, timeout: 10_000 }]));
     expect(bench.state.sessions.earliest()).toBeGreaterThan(before + TICK);
     one.say((w) => writePacket(w, PacketType.ping, z("1:1"), new Uint8Array(13)));
@@ -210,10 +205,7 @@ describe("timeouts", () => {
 
   test("a learner that is silent for syncLimit ticks is dropped, and the leader steps down without a quorum", () => {
     const { bench, one, two } = established();
-    for (let i = 0; i < 4; i++) {
-      bench.pass(TICK);
-      two.say((w) => writePingReply(w, z("1:0"), []));
-    }
+    chat(bench, 4, two);
     bench.pass(2 * TICK);
     expect([one.closed, two.closed, bench.left]).toEqual([true, false, undefined]);
     bench.pass(5 * TICK);
@@ -255,20 +247,11 @@ describe("timeouts", () => {
 
   test("a follower that does not acknowledge a proposal for syncLimit ticks is dropped, and idle ones are not", () => {
     const { bench, one, two } = established();
-    const chat = (): void => {
-      for (const learner of [one, two]) learner.say((w) => writePingReply(w, z("1:0"), []));
-    };
-    for (let i = 0; i < 10; i++) {
-      bench.pass(TICK);
-      chat();
-    }
+    chat(bench, 10, one, two);
     expect([one.closed, two.closed]).toEqual([false, false]);
     bench.create("/a");
     two.ack(z("1:1"));
-    for (let i = 0; i < 7; i++) {
-      bench.pass(TICK);
-      chat();
-    }
+    chat(bench, 7, one, two);
     expect([one.closed, two.closed, bench.left]).toEqual([true, false, undefined]);
     expect(bench.journal.at(-1)).toBe("closing a learner's connection: it does not acknowledge what is proposed");
   });
@@ -279,8 +262,7 @@ describe("timeouts", () => {
     const data = new Uint8Array(100_000);
     for (let i = 1; !one.closed; i++) {
       expect(i).toBeLessThan(40);
-      const request = new Request(undefined, LOCAL_SESSION, i, OpCode.create, bench.now);
-      bench.happen((cx) => bench.leader.submitWrite(cx, request, new Reader(createBody(`/${i}`, data))));
+      bench.create(`/${i}`, data);
       bench.run();
       two.ack(z(`1:${i}`));
     }
@@ -292,8 +274,7 @@ describe("timeouts", () => {
     const { bench, one, two } = established({ ensemble: { learnerQueueBytes: 1_000_000 } });
     const data = new Uint8Array(100_000);
     const write = (i: number): void => {
-      const request = new Request(undefined, LOCAL_SESSION, i, OpCode.create, bench.now);
-      bench.happen((cx) => bench.leader.submitWrite(cx, request, new Reader(createBody(`/${i}`, data))));
+      const request = bench.create(`/${i}`, data);
       for (const learner of [one, two]) learner.ack(request.zxid);
     };
     for (let i = 1; i <= 40; i++) {
@@ -443,12 +424,12 @@ describe("reconfiguration", () => {
   );
 
   const OBSERVERS = ["1", "2"].map((id) => `server.${id}=10.0.0.${id}:2888:3888:observer;2181`);
+  const JOINING = ["4", "5"].map((id) => `server.${id}=10.0.0.${id}:2888:3888;2181`);
 
   test("proposals after a reconfig need no ack from the voters that it removes", () => {
     const { bench, one, two } = prepared();
     const [four, five] = [bench.join(4), bench.join(5)];
-    const joining = ["4", "5"].map((id) => `server.${id}=10.0.0.${id}:2888:3888;2181`);
-    reconfig(bench, [...OBSERVERS, ...joining].join(","), null);
+    reconfig(bench, [...OBSERVERS, ...JOINING].join(","), null);
     bench.create("/a");
     for (const learner of [four, five]) for (const zxid of ["1:1", "1:2"]) learner.ack(z(zxid));
     for (const learner of [one, two]) learner.ack(z("1:1"));
@@ -458,8 +439,7 @@ describe("reconfiguration", () => {
   test("a voter that was just demoted does not count towards the quorum for restoring its vote", () => {
     const { bench, one, two } = prepared();
     const [four, five] = [bench.join(4), bench.join(5)];
-    const joining = ["4", "5"].map((id) => `server.${id}=10.0.0.${id}:2888:3888;2181`);
-    reconfig(bench, [...OBSERVERS, ...joining].join(","), null);
+    reconfig(bench, [...OBSERVERS, ...JOINING].join(","), null);
     for (const learner of [one, two, four, five]) learner.ack(z("1:1"));
     const back = ["1", "2"].map((id) => `server.${id}=10.0.0.${id}:2888:3888;2181`).join(",");
     expect(codeOf(reconfig(bench, back, "4,5"))).toBe(Code.NEWCONFIGNOQUORUM);
@@ -467,8 +447,7 @@ describe("reconfiguration", () => {
 
   test("a reconfig proposed by an earlier leader is completed by the next, with quorums of both configurations", () => {
     const bench = new LeaderBench(SUPER);
-    const pending = QuorumConfig.parse(`${bench.ensemble.members}\nserver.4=10.0.0.4:2888:3888;2181\nversion=1`);
-    if ("error" in pending) throw new Error(pending.error);
+    const pending = configFrom(`${bench.ensemble.members}\nserver.4=10.0.0.4:2888:3888;2181\nversion=1`);
     bench.view.lastSeen = pending;
     bench.lead();
     const one = bench.join(1, { until: "announced" });
@@ -487,10 +466,9 @@ describe("reconfiguration", () => {
 
   test("a leader that an inherited reconfig removes informs its learners and steps down", () => {
     const bench = new LeaderBench(SUPER);
-    const pending = QuorumConfig.parse(
+    const pending = configFrom(
       `${bench.ensemble.members.replace(/server.3=[^\n]*/, "server.4=10.0.0.4:2888:3888;2181")}\nversion=1`,
     );
-    if ("error" in pending) throw new Error(pending.error);
     bench.view.lastSeen = pending;
     bench.changesRole = true;
     bench.lead();

@@ -5,16 +5,7 @@
  * from outside, in order: disk operations asked for, packets said, facts, calls of the host.
  */
 import { NO_FACTS } from "../../../core/actor.ts";
-import type {
-  Address,
-  CloseCause,
-  ConnId,
-  Context,
-  DiskOp,
-  DiskOutcome,
-  Facts,
-  FileName,
-} from "../../../core/actor.ts";
+import type { Address, CloseCause, ConnId, Context, Facts } from "../../../core/actor.ts";
 import { formatZxid } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
@@ -23,7 +14,8 @@ import { PacketStream, packetName } from "../../../core/protocol/quorum-packets.
 import { QuorumConfig } from "../../../core/quorum/config.ts";
 import type { Recovered } from "../../../core/storage/recovery.ts";
 import { Learner } from "../../../core/zab/learner/learner.ts";
-import { EVENTS_MAX, RoleBench } from "./role-bench.ts";
+import { configFrom } from "../election/members.ts";
+import { RoleBench } from "./role-bench.ts";
 
 export const MEMBERS: string = ["1", "2", "3"]
   .map((id) => `server.${id}=10.0.0.${id}:2888:3888:participant;0.0.0.0:2181`)
@@ -45,9 +37,7 @@ export interface Said {
 
 /** {@link MEMBERS}, this server in that role. */
 export function membersWith(role: "participant" | "observer", version = "0"): QuorumConfig {
-  const members = QuorumConfig.parse(`${MEMBERS.replace("participant", role)}\nversion=${version}`);
-  if ("error" in members) throw new Error(members.error);
-  return members;
+  return configFrom(`${MEMBERS.replace("participant", role)}\nversion=${version}`);
 }
 
 export class LearnerBench extends RoleBench {
@@ -61,8 +51,6 @@ export class LearnerBench extends RoleBench {
   closed = false;
   readonly #said: Uint8Array[] = [];
   sends = 0;
-  /** The disk breaks when it is next to sync the log. */
-  failNextSync = false;
 
   constructor({ observer = false, config = {}, ensemble }: BenchOptions = {}) {
     let journal: string[] = [];
@@ -177,25 +165,15 @@ export class LearnerBench extends RoleBench {
     this.#event((cx) => body(cx, this.learner));
   }
 
-  /** The next thing that can happen without the leader; false when there is nothing. */
-  step(): boolean {
+  override step(): boolean {
     if (this.left !== undefined || this.halted !== undefined) return false;
     if (this.learner.deadline() <= this.now + 1) {
       this.#event((cx) => this.learner.onDeadline(cx));
       return true;
     }
     if (this.pendingCount === 0) return false;
-    this.completeOne({
-      onDiskDone: (cx: Context, op: DiskOp, outcome: DiskOutcome): void => {
-        if (!this.learner.onDiskDone(cx, op, outcome)) this.disk.onDiskDone(cx, op, outcome);
-        if (this.left === undefined) this.learner.flush(cx);
-      },
-    });
+    this.completeDisk();
     return true;
-  }
-  /** Everything that can happen without the leader. */
-  run(): void {
-    for (let i = 0; this.step(); i++) if (i > EVENTS_MAX) throw new Error("running in circles");
   }
   /** Lets time pass until the learner's next deadline, and tells it. */
   toDeadline(): number {
@@ -252,12 +230,6 @@ export class LearnerBench extends RoleBench {
     this.paused = false;
   }
 
-  override sync(op: DiskOp, name: FileName): void {
-    if (this.failNextSync) this.files.get(name)!.failure = "io";
-    this.failNextSync = false;
-    super.sync(op, name);
-  }
-
   override replaceDatabase(cx: Context, recovered: Recovered): void {
     super.replaceDatabase(cx, recovered);
     this.note(`database ${formatZxid(recovered.lastZxid)}`);
@@ -276,12 +248,4 @@ function factsInto(note: (line: string) => unknown): Facts {
   };
 }
 
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
-}
+const joined = (parts: readonly Uint8Array[]): Uint8Array => new Uint8Array(Buffer.concat(parts));

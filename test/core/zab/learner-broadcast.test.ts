@@ -12,6 +12,7 @@ import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { PacketType, readRequestHead, readTouches } from "../../../core/protocol/quorum-packets.ts";
 import { secondsOf } from "../../support/seconds-of.ts";
+import { failSyncs } from "./failing-file.ts";
 import { LearnerBench, MEMBERS, membersWith } from "./learner-bench.ts";
 import type { Said } from "./learner-bench.ts";
 import { inDiff, serving } from "./learner-scenes.ts";
@@ -121,7 +122,7 @@ test("learner: a full or failing disk stops the server", () => {
   for (const outcome of ["full", "io"] as const) {
     const { bench, history } = follower();
     if (outcome === "full") bench.capacity = 0;
-    else bench.failNextSync = true;
+    else failSyncs(bench, "/log.");
     bench.say(proposal(history.create("/a")));
     bench.run();
     expect(bench.halted).toMatch(

@@ -2,22 +2,12 @@
 import { expect, test } from "vitest";
 import { formatZxid, packZxid } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
-import { Writer } from "../../../core/jute/writer.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { writeLeaderInfo } from "../../../core/protocol/quorum-packets.ts";
 import { recover } from "../../../core/storage/recovery.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { LearnerBench } from "./learner-bench.ts";
-import { asked, inDiff, serving } from "./learner-scenes.ts";
+import { asked, betweenRoles, inDiff, introduced, withHistory } from "./learner-scenes.ts";
 import { History, diff, leaderInfo, newLeader, pair, trunc, upToDate } from "./scripted-leader.ts";
-
-/** It has served with `mine` in epoch 1, and has been asked by a leader of epoch 3. */
-function withHistory(mine: History): LearnerBench {
-  const bench = serving(new LearnerBench(), mine, 1);
-  bench.cut();
-  bench.settleRole();
-  return asked(bench, 3);
-}
 
 const setAside = (bench: LearnerBench) => bench.names().flatMap((name) => /set-aside.*\/(.*)/.exec(name)?.[1] ?? []);
 const kept = (bench: LearnerBench, kind: string) =>
@@ -53,21 +43,15 @@ test("zxid gaps: without digests, a learner disconnects at a gap in a DIFF, and 
   bench.say(...pair(a), ...pair(b));
   expect([bench.left, bench.lastZxid]).toEqual(["the leader's txns do not continue 0x100000001", "0x100000001"]);
   bench.settleRole();
-  bench.begin();
-  bench.connected();
-  bench.heard();
+  introduced(bench);
   bench.say(leaderInfo(1));
   expect(bench.heardLines()).toEqual([expect.stringMatching(/^ACKEPOCH 0x0\b/)]);
 });
 
 test("zxid gaps: a learner accepts no gap from Vivarium's leader", () => {
   const [a, , b] = withUnusedZxid();
-  const bench = new LearnerBench();
-  bench.begin();
-  bench.connected();
-  const info = new Writer();
-  writeLeaderInfo(info, packZxid(1, 0), true);
-  bench.say(info.take());
+  const bench = introduced(new LearnerBench());
+  bench.say(leaderInfo(1, true));
   bench.run();
   bench.say(diff(packZxid(1, 0)), ...pair(a), ...pair(b));
   expect([bench.left, bench.lastZxid]).toEqual(["the leader's txns do not continue 0x100000001", "0x100000001"]);
@@ -84,7 +68,7 @@ test("zxid gaps: a learner leaves its leader if NEWLEADER arrives before the end
 test("diverged history: a DIFF with matching zxids is detected by its first digest, before it is logged", () => {
   const mine = new History(1).fill(2, "/mine");
   const theirs = new History(1).fill(4, "/theirs");
-  const bench = withHistory(mine);
+  const bench = withHistory(mine, 3);
   bench.say(diff(theirs.last), ...theirs.txns.slice(2).flatMap(pair));
   expect(bench.otherHistory).toMatch(/digest after 0x100000003/);
   expect(bench.log.appendedZxid).toBe(mine.last);
@@ -93,12 +77,11 @@ test("diverged history: a DIFF with matching zxids is detected by its first dige
 test("diverged history: the tail that a TRUNC cut off goes with the other files when they are set aside", () => {
   const mine = new History(1).fill(5, "/mine");
   const theirs = new History(1).fill(2, "/theirs");
-  const bench = withHistory(mine);
+  const bench = withHistory(mine, 3);
   bench.say(trunc(theirs.last));
   bench.run();
   expect([bench.lastZxid, kept(bench, "truncated")]).toEqual([formatZxid(theirs.last), ["log.100000003"]]);
-  bench.cut();
-  bench.settleRole();
+  betweenRoles(bench);
   asked(bench, 4).say(theirs.snap());
   bench.run();
   expect(setAside(bench)).toEqual(["snapshot.0", "log.100000001", expect.stringMatching(/^truncated-/)]);
@@ -143,7 +126,7 @@ function continued(history: History, go: (history: History) => unknown): History
 test.each(LATER_TREES)("SNAP with %s: only the txns that the tree proves are deleted", (_, make, tail, aside) => {
   const mine = new History(1).fill(4);
   setData(mine, "/n0", 1);
-  const bench = withHistory(mine);
+  const bench = withHistory(mine, 3);
   bench.say(make(mine).snap());
   bench.run();
   expect([kept(bench, "truncated"), setAside(bench)]).toEqual([tail, aside]);
@@ -156,14 +139,13 @@ test.each([false, true])(
     const theirs = new History(1).fill(3, "/theirs");
     const found = new Set<boolean>();
     for (let steps = 0, isDone = false; !isDone; steps++) {
-      const bench = withHistory(mine);
+      const bench = withHistory(mine, 3);
       // The old history has a snapshot with the name of the new one.
       bench.say(mine.snap());
       bench.run();
-      bench.cut();
-      bench.settleRole();
+      betweenRoles(bench);
       asked(bench, 4).say(theirs.snap());
-      for (let i = 0; i < steps && !isDone; i++) isDone = !bench.step();
+      isDone = bench.finishesWithin(steps);
       bench.restart(power);
       const isReplaced = bench.tree.treeDigest.equals(theirs.tree.treeDigest);
       found.add(isReplaced);
@@ -179,9 +161,9 @@ test.each([false, true])("SNAP: a crash while the end of the log is kept loses n
   const theirs = continued(mine.forkAt(packZxid(1, 2)), (history) => history.fill(3, "/x"));
   const found = new Set<boolean>();
   for (let steps = 0, isDone = false; !isDone; steps++) {
-    const bench = withHistory(mine);
+    const bench = withHistory(mine, 3);
     bench.say(theirs.snap());
-    for (let i = 0; i < steps && !isDone; i++) isDone = !bench.step();
+    isDone = bench.finishesWithin(steps);
     bench.restart(power);
     const isReplaced = bench.tree.treeDigest.equals(theirs.tree.treeDigest);
     found.add(isReplaced);
@@ -216,8 +198,7 @@ test("an observer that takes a SNAP of another history archives its files and ad
   const bench = new LearnerBench({ observer: true });
   asked(bench, 6).say(new History(6).fill(2, "/mine").snap(), newLeader(6));
   bench.run();
-  bench.cut();
-  bench.settleRole();
+  betweenRoles(bench);
   bench.lineage.isOther = true;
   asked(bench, 2).say(new History(1).fill(3, "/theirs").snap(), newLeader(2));
   bench.run();
@@ -226,7 +207,7 @@ test("an observer that takes a SNAP of another history archives its files and ad
 });
 
 test("diverged history: kept files of every kind are set aside with their history", () => {
-  const bench = withHistory(new History(1).fill(2, "/mine"));
+  const bench = withHistory(new History(1).fill(2, "/mine"), 3);
   const names = ["damaged-1-log.1", "replaced-2-log.1", "truncated-3-log.1"];
   for (const name of names) bench.write(`log/version-2/${name}`, new Uint8Array(1));
   bench.say(new History(1).fill(3, "/theirs").snap());
@@ -235,14 +216,13 @@ test("diverged history: kept files of every kind are set aside with their histor
 });
 
 test("two histories that are set aside at the same time get two directories", () => {
-  const bench = withHistory(new History(1).fill(2, "/first"));
+  const bench = withHistory(new History(1).fill(2, "/first"), 3);
   for (const [i, prefix] of ["/second", "/third"].entries()) {
     // Kept files from the future, as after a clock that was ahead.
     bench.write("data/version-2/damaged-9999999999999-snapshot.1", new Uint8Array(1));
     bench.say(new History(1).fill(3 + i, prefix).snap());
     bench.run();
-    bench.cut();
-    bench.settleRole();
+    betweenRoles(bench);
     asked(bench, 4 + i);
   }
   expect(new Set(bench.names().flatMap((name) => /set-aside\.\d+/.exec(name) ?? [])).size).toBe(2);

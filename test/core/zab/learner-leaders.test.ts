@@ -3,10 +3,9 @@ import { expect, test } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
-import { Writer } from "../../../core/jute/writer.ts";
 import { NO_BUGS } from "../../../core/mutants.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { PacketType, readLearnerInfo, writeLeaderInfo, writeSnapEnd } from "../../../core/protocol/quorum-packets.ts";
+import { PacketType, readLearnerInfo, writeSnapEnd } from "../../../core/protocol/quorum-packets.ts";
 import { Continuity } from "../../../core/zab/learner/continuity.ts";
 import { LeaderLink, Pause } from "../../../core/zab/learner/leader-link.ts";
 import { configFrom } from "../election/members.ts";
@@ -14,9 +13,9 @@ import { failSyncs } from "./failing-file.ts";
 import { show, TICK, z } from "./leader-bench.ts";
 import type { BenchOptions } from "./learner-bench.ts";
 import { LearnerBench, MEMBERS, membersWith } from "./learner-bench.ts";
-import { asked, inDiff, serving } from "./learner-scenes.ts";
+import { asked, betweenRoles, inDiff, serving } from "./learner-scenes.ts";
 import * as leader from "./scripted-leader.ts";
-import { History, newLeader, packet, pair, proposal } from "./scripted-leader.ts";
+import { bytesOf, History, newLeader, packet, pair, proposal } from "./scripted-leader.ts";
 
 type Change = (bench: LearnerBench) => unknown;
 
@@ -24,18 +23,9 @@ const RECONFIGURABLE = { config: { reconfigEnabled: true } };
 const LINEAGE = encodeUtf8("ensemble 7 data 0\nspan 100000000 0 9\n");
 const MINE = new History(1).fill(2, "/mine");
 
-function bytesOf(write: (w: Writer) => void): Uint8Array {
-  const w = new Writer();
-  write(w);
-  return w.take();
-}
-
 /** It has served with `MINE` in `epoch`, and has no role now. */
 function after(epoch: number, options?: BenchOptions): LearnerBench {
-  const bench = serving(new LearnerBench(options), MINE, epoch);
-  bench.cut();
-  bench.settleRole();
-  return bench;
+  return betweenRoles(serving(new LearnerBench(options), MINE, epoch));
 }
 
 /** Like {@link asked}, by a leader that runs Vivarium. Its ACKEPOCH has not been read. */
@@ -43,7 +33,7 @@ function askedByOurs(bench: LearnerBench, epoch = 2): LearnerBench {
   bench.begin();
   bench.run();
   bench.connected();
-  bench.say(bytesOf((w) => writeLeaderInfo(w, z(`${epoch}:0`), true)));
+  bench.say(leader.leaderInfo(epoch, true));
   bench.run();
   return bench;
 }

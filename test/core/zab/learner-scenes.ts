@@ -1,14 +1,20 @@
 /** Where tests of a learner begin. */
 import { packZxid } from "../../../core/base/zxid.ts";
-import type { LearnerBench } from "./learner-bench.ts";
+import { LearnerBench } from "./learner-bench.ts";
 import type { History } from "./scripted-leader.ts";
 import { diff, leaderInfo, newLeader, pair, upToDate } from "./scripted-leader.ts";
 
-/** Connected to a leader of `epoch`, which knows where the learner's log ends and has to say what comes of it. */
-export function asked(bench: LearnerBench, epoch: number): LearnerBench {
+/** Connected to its leader. Its first packet has been read. */
+export function introduced(bench: LearnerBench): LearnerBench {
   bench.begin();
   bench.connected();
-  bench.say(leaderInfo(epoch));
+  bench.heard();
+  return bench;
+}
+
+/** Connected to a leader of `epoch`, which knows where the learner's log ends and has to say what comes of it. */
+export function asked(bench: LearnerBench, epoch: number): LearnerBench {
+  introduced(bench).say(leaderInfo(epoch));
   bench.run();
   bench.heard();
   return bench;
@@ -30,4 +36,16 @@ export function serving(bench: LearnerBench, history: History, epoch: number): L
   bench.run();
   bench.heard();
   return bench;
+}
+
+/** It has lost its leader, and has no role now. */
+export function betweenRoles(bench: LearnerBench): LearnerBench {
+  bench.cut();
+  bench.settleRole();
+  return bench;
+}
+
+/** It has served with `mine` in epoch 1, and has been asked by a leader of `epoch`. */
+export function withHistory(mine: History, epoch = 2, bench = new LearnerBench()): LearnerBench {
+  return asked(betweenRoles(serving(bench, mine, 1)), epoch);
 }

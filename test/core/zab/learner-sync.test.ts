@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { formatZxid, packZxid } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { LearnerBench } from "./learner-bench.ts";
-import { asked, serving } from "./learner-scenes.ts";
+import { asked, betweenRoles, withHistory } from "./learner-scenes.ts";
 import {
   History,
   commit,
@@ -16,14 +16,6 @@ import {
   trunc,
   upToDate,
 } from "./scripted-leader.ts";
-
-/** A learner that has `mine`, served in epoch 1, and has been asked by a leader of epoch 2. */
-function withHistory(mine: History, bench: LearnerBench = new LearnerBench()): LearnerBench {
-  serving(bench, mine, 1);
-  bench.cut();
-  bench.settleRole();
-  return asked(bench, 2);
-}
 
 function expectTree(bench: LearnerBench, history: History): void {
   expect(bench.tree.treeDigest.equals(history.tree.treeDigest)).toBe(true);
@@ -85,18 +77,16 @@ test("learner sync: packets that arrive with the end of the snapshot wait until 
 
 test("ZOOKEEPER-2872: a received snapshot is durable under its final name before anything is acknowledged", () => {
   const theirs = new History(1).fill(3);
-  for (let steps = 0; ; steps++) {
+  for (let steps = 0, isDone = false; !isDone; steps++) {
     const bench = withHistory(new History(1).fill(1, "/old"));
     bench.say(theirs.snap(), newLeader(2));
-    let left = steps;
-    while (left > 0 && bench.step()) left--;
+    isDone = bench.finishesWithin(steps);
     const acknowledged = bench.heardLines().includes("ACK 0x200000000");
     bench.restart(true);
     if (acknowledged) {
       expectTree(bench, theirs);
       expect(bench.epochs.current).toBe(2);
     }
-    if (left > 0) return;
   }
 });
 
@@ -166,11 +156,10 @@ test.each(BENCHES)(
     const mine = new History(1).fill(2, "/mine");
     const theirs = new History(1).fill(5);
     const outcomes = new Set<string>();
-    for (let steps = 0; ; steps++) {
-      const bench = withHistory(mine, newBench());
+    for (let steps = 0, isDone = false; !isDone; steps++) {
+      const bench = withHistory(mine, 2, newBench());
       bench.say(theirs.snap());
-      let left = steps;
-      while (left > 0 && bench.step()) left--;
+      isDone = bench.finishesWithin(steps);
       bench.cut();
       bench.run();
       expect(bench.left).toBe("the connection to the leader is gone (peer)");
@@ -183,7 +172,6 @@ test.each(BENCHES)(
       expect(bench.names().filter((name) => name.endsWith(".tmp"))).toEqual([]);
       bench.restart(true);
       expect([bench.lastZxid, bench.tree.treeDigest.to53()]).toEqual([zxid, digest]);
-      if (left > 0) break;
     }
     expect(outcomes).toEqual(new Set(["0x100000002", "0x100000005"]));
   },
@@ -195,15 +183,13 @@ test.each(BENCHES)(
     const mine = new History(1).fill(2, "/mine");
     const theirs = new History(2).fill(5);
     const outcomes = new Set<string>();
-    for (let steps = 0; ; steps++) {
-      const bench = withHistory(mine, newBench());
+    for (let steps = 0, isDone = false; !isDone; steps++) {
+      const bench = withHistory(mine, 2, newBench());
       bench.say(theirs.snap(), newLeader(2));
-      let left = steps;
-      while (left > 0 && bench.step()) left--;
+      isDone = bench.finishesWithin(steps);
       bench.restart(true);
       outcomes.add(bench.lastZxid);
       expectTree(bench, bench.lastZxid === formatZxid(mine.last) ? mine : theirs);
-      if (left > 0) break;
     }
     expect(outcomes).toEqual(new Set(["0x100000002", "0x200000005"]));
   },
@@ -269,7 +255,7 @@ test("learner sync: TRUNC permanently removes later txns from memory, log and sn
 
 test("learner sync: a large tree is freed before the log is reloaded after a TRUNC", () => {
   const { mine, theirs } = diverged();
-  const bench = withHistory(mine, freeing());
+  const bench = withHistory(mine, 2, freeing());
   bench.say(trunc(theirs.last));
   const counts = new Set([bench.tree.nodeCount]);
   while (bench.step()) counts.add(bench.tree.nodeCount);
@@ -293,12 +279,11 @@ test("ZOOKEEPER-1489: txns logged after a TRUNC directly follow the remaining on
 test("learner sync: a role change or power failure at any step of a TRUNC leaves the old or the new history", () => {
   for (const power of [false, true]) {
     const outcomes = new Set<string>();
-    for (let steps = 0; ; steps++) {
+    for (let steps = 0, isDone = false; !isDone; steps++) {
       const { mine, theirs } = diverged();
       const bench = withHistory(mine);
       bench.say(trunc(theirs.last));
-      let left = steps;
-      while (left > 0 && bench.step()) left--;
+      isDone = bench.finishesWithin(steps);
       if (!power) {
         bench.cut();
         bench.run();
@@ -309,7 +294,6 @@ test("learner sync: a role change or power failure at any step of a TRUNC leaves
       bench.restart(power);
       outcomes.add(bench.lastZxid);
       expectTree(bench, bench.lastZxid === formatZxid(mine.last) ? mine : theirs);
-      if (left > 0) break;
     }
     expect(outcomes).toEqual(new Set(power ? ["0x100000005", "0x100000003"] : ["0x100000003"]));
   }
@@ -321,8 +305,7 @@ test("learner sync: after a TRUNC to a zxid older than its files, the learner as
   // All there is here is a snapshot of 1:3: nothing leads to 1:1.
   bench.say(theirs.snap(), newLeader(1));
   bench.run();
-  bench.cut();
-  bench.settleRole();
+  betweenRoles(bench);
   asked(bench, 2);
   bench.say(trunc(packZxid(1, 1)));
   bench.run();
@@ -349,8 +332,7 @@ test("learner sync: a learner that requested a snapshot refuses any other kind o
   const bench = asked(new LearnerBench(), 1);
   bench.say(new History(1).fill(3).snap(), newLeader(1));
   bench.run();
-  bench.cut();
-  bench.settleRole();
+  betweenRoles(bench);
   // The first leader is lost before the TRUNC is refused.
   asked(bench, 2).say(trunc(packZxid(1, 1)));
   bench.cut();

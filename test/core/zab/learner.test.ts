@@ -4,7 +4,7 @@ import { packZxid } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { PacketType } from "../../../core/protocol/quorum-packets.ts";
 import { LearnerBench, MEMBERS, membersWith } from "./learner-bench.ts";
-import { inDiff, serving } from "./learner-scenes.ts";
+import { asked, inDiff, introduced, serving } from "./learner-scenes.ts";
 import {
   History,
   commit,
@@ -49,10 +49,7 @@ test("learner: an observer sends OBSERVERINFO", () => {
 });
 
 test("learner: the accepted epoch is durable before ACKEPOCH is sent", () => {
-  const bench = new LearnerBench();
-  bench.begin();
-  bench.connected();
-  bench.heard();
+  const bench = introduced(new LearnerBench());
   bench.say(leaderInfo(4));
   while (bench.epochs.accepted < 4) {
     expect(bench.heard()).toEqual([]);
@@ -68,16 +65,13 @@ test("learner: an already accepted epoch is answered with -1, and an earlier one
   inDiff(bench, 4);
   bench.cut();
   expect(bench.left).toContain("the connection to the leader is gone");
-  bench.begin();
-  bench.connected();
-  bench.heard();
+  introduced(bench);
   bench.say(leaderInfo(4));
   const [answer] = bench.heard();
   expect(answer).toMatchObject({ type: "ACKEPOCH", zxid: 0 });
   expect([...answer!.data!]).toEqual([255, 255, 255, 255]);
   bench.cut();
-  bench.begin();
-  bench.connected();
+  introduced(bench);
   bench.say(leaderInfo(3));
   expect(bench.left).toBe("the leader's epoch 3 is over: this server has accepted epoch 4");
 });
@@ -96,9 +90,7 @@ test("learner: a non-voter follows a leader with an earlier epoch, and keeps its
 });
 
 test("learner: a leader with another protocol version is refused", () => {
-  const bench = new LearnerBench();
-  bench.begin();
-  bench.connected();
+  const bench = introduced(new LearnerBench());
   bench.say(packet(PacketType.leaderInfo, packZxid(1, 0), Uint8Array.of(0, 1, 0x10, 0)));
   expect(bench.left).toContain("the leader speaks version 69632 of the protocol");
 });
@@ -119,10 +111,7 @@ test("learner: dials an unreachable leader ten times with pauses, then returns t
 });
 
 test("learner: a connection that closes before the leader sends anything counts as a failed attempt", () => {
-  const bench = new LearnerBench();
-  bench.begin();
-  bench.connected();
-  bench.heard();
+  const bench = introduced(new LearnerBench());
   bench.advance(50);
   bench.cut("peer");
   expect(bench.left).toBeUndefined();
@@ -134,9 +123,7 @@ test("learner: a connection that closes before the leader sends anything counts 
 });
 
 test("learner: stops redialing a leader whose connection stays open for a second and closes without data", () => {
-  const bench = new LearnerBench();
-  bench.begin();
-  bench.connected();
+  const bench = introduced(new LearnerBench());
   bench.advance(1000);
   bench.cut("peer");
   expect(bench.left).toBe("the leader cannot be reached (peer)");
@@ -174,18 +161,12 @@ test("learner: a silent leader times out after initLimit before NEWLEADER, and a
 });
 
 test("ZOOKEEPER-2355: a learner does not adopt the zxid of a DIFF packet as its last zxid", () => {
-  const bench = new LearnerBench();
-  bench.begin();
-  bench.connected();
-  bench.say(leaderInfo(1));
-  bench.run();
+  const bench = asked(new LearnerBench(), 1);
   bench.say(diff(packZxid(1, 9)));
   bench.cut();
   expect(bench.lastZxid).toBe("0x0");
   bench.settleRole();
-  bench.begin();
-  bench.connected();
-  bench.heard();
+  introduced(bench);
   bench.say(leaderInfo(2));
   bench.run();
   expect(bench.heardLines()).toEqual(["ACKEPOCH 0x0"]);
@@ -226,16 +207,14 @@ test("ZOOKEEPER-3911, 4643, 4646: the history is durable before the epoch, and t
 
 test("ZOOKEEPER-4643: a power failure before NEWLEADER is acknowledged never leaves the epoch ahead of the history", () => {
   const history = new History(1).fill(3);
-  for (let steps = 0; ; steps++) {
+  for (let steps = 0, isDone = false; !isDone; steps++) {
     const bench = inDiff(new LearnerBench(), 1);
     bench.say(...history.txns.flatMap(pair), newLeader(1));
-    let left = steps;
-    while (left > 0 && bench.step()) left--;
+    isDone = bench.finishesWithin(steps);
     const acknowledged = bench.heardLines().includes("ACK 0x100000000");
     bench.restart(true);
     if (bench.epochs.current === 1) expect(bench.lastZxid).toBe("0x100000003");
     if (acknowledged) expect(bench.epochs.current).toBe(1);
-    if (left > 0) break;
   }
 });
 
@@ -323,9 +302,7 @@ test("learner: an unexpected packet sends it back to election, and the log names
   ]);
   for (const [phase, may] of expected) {
     for (const type of known.filter((each) => !may.includes(each))) {
-      const bench = new LearnerBench();
-      bench.begin();
-      bench.connected();
+      const bench = introduced(new LearnerBench());
       if (phase !== "introduced") bench.say(leaderInfo(1));
       bench.run();
       if (phase !== "introduced" && phase !== "choosing") bench.say(diff(0 as Zxid));
@@ -358,12 +335,7 @@ test("learner: the result does not depend on how the stream is split", () => {
   const history = new History(1).fill(3);
   const whole = [diff(0 as Zxid), ...history.txns.flatMap(pair), newLeader(1)];
   for (const size of [1, 7, 64]) {
-    const bench = new LearnerBench();
-    bench.begin();
-    bench.connected();
-    bench.say(leaderInfo(1));
-    bench.run();
-    bench.heard();
+    const bench = asked(new LearnerBench(), 1);
     const bytes = whole.flatMap((each) => [...each]);
     for (let at = 0; at < bytes.length; at += size) bench.say(Uint8Array.from(bytes.slice(at, at + size)));
     bench.run();
@@ -381,9 +353,7 @@ test("ZOOKEEPER-2845: a learner that leaves its leader keeps uncommitted txns, s
   expect(bench.unapplied.map(({ request }) => request.zxid)).toEqual([d.zxid]);
   bench.settleRole();
   expect(bench.lastZxid).toBe("0x100000004");
-  bench.begin();
-  bench.connected();
-  bench.heard();
+  introduced(bench);
   bench.say(leaderInfo(2));
   bench.run();
   expect(bench.heardLines()).toEqual(["ACKEPOCH 0x100000004"]);

@@ -3,15 +3,11 @@ import type { Zxid } from "../../../core/base/zxid.ts";
 import { packZxid } from "../../../core/base/zxid.ts";
 import { Request } from "../../../core/pipeline/request.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { QuorumConfig } from "../../../core/quorum/config.ts";
 import { QuorumView } from "../../../core/quorum/view.ts";
 import { Proposals } from "../../../core/zab/leader/proposals.ts";
+import { configFrom } from "../election/members.ts";
 
-function proposals(text: string): Proposals {
-  const config = QuorumConfig.parse(text);
-  if ("error" in config) throw new Error(config.error);
-  return new Proposals(new QuorumView(1, config));
-}
+const proposals = (text: string): Proposals => new Proposals(new QuorumView(1, configFrom(text)));
 function propose(to: Proposals, zxid: Zxid): void {
   const request = Request.internal(OpCode.setData, 0);
   request.zxid = zxid;

@@ -34,7 +34,7 @@ import type { Proposal, Role, RoleHost } from "../../../core/zab/role.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 
 export const TICK = 1000;
-export const EVENTS_MAX = 100_000;
+const EVENTS_MAX = 100_000;
 
 /** `epoch:counter` */
 export function show(zxid: Zxid): string {
@@ -128,6 +128,27 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
       bugs: NO_BUGS,
     };
     this.#apply = new ApplyStage(this.state, undefined, this.replies);
+  }
+
+  /** The next thing that can happen without the other servers; false when there is nothing. */
+  abstract step(): boolean;
+  /** Everything that can happen without them. */
+  run(): this {
+    for (let i = 0; this.step(); i++) if (i > EVENTS_MAX) throw new Error("running in circles");
+    return this;
+  }
+  /** At most `count` steps. Returns whether there were fewer to take. */
+  finishesWithin(count: number): boolean {
+    for (let i = 0; i < count; i++) if (!this.step()) return true;
+    return false;
+  }
+  completeDisk(): void {
+    this.completeOne({
+      onDiskDone: (cx, op, outcome): void => {
+        if (!this.role.onDiskDone(cx, op, outcome)) this.disk.onDiskDone(cx, op, outcome);
+        if (this.left === undefined) this.role.flush(cx);
+      },
+    });
   }
 
   // RoleHost

@@ -24,10 +24,14 @@ export interface Logged {
   readonly payload: Uint8Array;
 }
 
-export function packet(type: number, zxid: Zxid, data: Uint8Array | null = null): Uint8Array {
+export function bytesOf(write: (w: Writer) => void): Uint8Array {
   const w = new Writer();
-  writePacket(w, type, zxid, data);
+  write(w);
   return w.take();
+}
+
+export function packet(type: number, zxid: Zxid, data: Uint8Array | null = null): Uint8Array {
+  return bytesOf((w) => writePacket(w, type, zxid, data));
 }
 
 export const diff = (zxid: Zxid): Uint8Array => packet(PacketType.diff, zxid);
@@ -41,10 +45,8 @@ export const inform = ({ zxid, payload }: Logged): Uint8Array => packet(PacketTy
 /** A committed txn, as it goes to a learner that is being brought up to date. */
 export const pair = (txn: Logged): Uint8Array[] => [proposal(txn), commit(txn)];
 
-export function leaderInfo(epoch: number): Uint8Array {
-  const w = new Writer();
-  writeLeaderInfo(w, packZxid(epoch, 0));
-  return w.take();
+export function leaderInfo(epoch: number, isVivarium = false): Uint8Array {
+  return bytesOf((w) => writeLeaderInfo(w, packZxid(epoch, 0), isVivarium));
 }
 
 export function newLeader(epoch: number, config: string | null = null): Uint8Array {
@@ -52,15 +54,11 @@ export function newLeader(epoch: number, config: string | null = null): Uint8Arr
 }
 
 export function revalidated(session: bigint, valid: boolean): Uint8Array {
-  const w = new Writer();
-  writeRevalidateReply(w, session as SessionId, valid);
-  return w.take();
+  return bytesOf((w) => writeRevalidateReply(w, session as SessionId, valid));
 }
 
 export function activate({ zxid, payload }: Logged, designated: number, informs = false): Uint8Array {
-  const w = new Writer();
-  writeActivate(w, zxid, designated, informs ? payload : null);
-  return w.take();
+  return bytesOf((w) => writeActivate(w, zxid, designated, informs ? payload : null));
 }
 
 export class History {
