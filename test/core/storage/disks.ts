@@ -1,10 +1,12 @@
 /** Disks with given files. A name without a directory is in the `version-2` that a server would write it to. */
 import { NO_FACTS } from "../../../core/actor.ts";
+import { intactEntries } from "../../../core/storage/log-scan.ts";
 import type { DiskFault } from "../../../sim/world/disk/faults.ts";
 import { ascii } from "../../support/bytes.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 import type { Files } from "../../support/sim-storage.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
+import { HistoryWriter } from "../../support/storage-history.ts";
 
 /** Undefined removes a file. */
 type Changes = Readonly<Record<string, string | Uint8Array | undefined>>;
@@ -39,3 +41,17 @@ export function failing(files: Files, verb: DiskFault["verb"], name: string, err
   disk.fail({ verb, name, error, times: Infinity });
   return disk;
 }
+
+/** snapshot.0, log.1, snapshot.3, log.4, log.7. */
+export function nineTxns(): Map<string, Uint8Array> {
+  const writer = new HistoryWriter();
+  for (let i = 1; i <= 9; i++) {
+    writer.write();
+    if (i === 3) writer.snapshot();
+    if (i === 6) writer.roll();
+  }
+  return new Map(writer.files());
+}
+
+/** Where each intact entry of a log begins. */
+export const entryOffsets = (log: Uint8Array): number[] => Array.from(intactEntries(log), ({ offset }) => offset);

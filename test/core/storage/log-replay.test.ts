@@ -24,8 +24,18 @@ test("log replay: digests that differ only for txns that a fuzzy snapshot may co
   expect(recovered(new SimStorage(afterSnap().files()))).toMatchObject({ txnsReplayed: 6, digestMismatches: 0 });
 });
 
-test("log replay: once a digest has matched, a differing one is reported, even if later ones match", () => {
-  const history = afterSnap();
+function afterExactSnapshot() {
+  const history = new HistoryWriter();
+  history.writeMany(2);
+  history.snapshot();
+  return history;
+}
+
+test.each([
+  ["once a digest has matched, a differing one", afterSnap],
+  ["a wrong digest right after a non-fuzzy snapshot", afterExactSnapshot],
+])("log replay: %s is reported, even if later ones match", (_, begin) => {
+  const history = begin();
   history.tree.treeDigest.add(1);
   history.write();
   history.tree.treeDigest.subtract(1);
@@ -77,17 +87,6 @@ describe.each(["recorded", "unknown", "unrecorded"] as const)(
     });
   },
 );
-
-test("log replay: a wrong digest right after a non-fuzzy snapshot is reported, even if later ones match", () => {
-  const history = new HistoryWriter();
-  history.writeMany(2);
-  history.snapshot();
-  history.tree.treeDigest.add(1);
-  history.write();
-  history.tree.treeDigest.subtract(1);
-  history.write();
-  expect(recovered(new SimStorage(history.files())).digestMismatches).toBe(1);
-});
 
 test.each([
   ["a standalone server", undefined],

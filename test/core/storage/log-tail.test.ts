@@ -42,9 +42,6 @@ function allAfter(disk: MemoryDisk, from: number): readonly [state: string, foun
   return [tail.state, found];
 }
 const diskWith = (files: Files) => diskOf({}, files);
-function without(history: HistoryWriter, ...names: string[]): MemoryDisk {
-  return diskWith(new Map([...history.files()].filter(([name]) => !names.some((one) => name.endsWith(one)))));
-}
 /** Epochs 1 to 3, a log of its own for every few txns, padded; snapshots in between. */
 function threeEpochs(): HistoryWriter {
   const history = new HistoryWriter(configWith({ preAllocSize: 512 }));
@@ -59,11 +56,16 @@ function threeEpochs(): HistoryWriter {
   return history;
 }
 
+const ZXIDS = threeEpochs().zxids;
+const FILES = threeEpochs().files();
+function without(...names: string[]): MemoryDisk {
+  return diskWith(new Map([...FILES].filter(([name]) => !names.some((one) => name.endsWith(one)))));
+}
+
 test("log tail: the txns after any given zxid are returned in order, followed by the end", () => {
-  const history = threeEpochs();
-  const disk = diskWith(history.files());
-  for (const from of history.zxids) {
-    expect(allAfter(disk, from)).toEqual(["end", history.zxids.filter((zxid) => zxid > from)]);
+  const disk = diskWith(FILES);
+  for (const from of ZXIDS) {
+    expect(allAfter(disk, from)).toEqual(["end", ZXIDS.filter((zxid) => zxid > from)]);
   }
 });
 
@@ -79,12 +81,10 @@ test("log tail: the returned payloads equal the logged ones", () => {
 });
 
 test("log tail: before reading for a DIFF, it gives the sizes of the needed logs and the newest snapshot", () => {
-  const history = threeEpochs();
-  const files = history.files();
-  const disk = diskWith(files);
+  const disk = diskWith(FILES);
   const tail = begin(disk, packZxid(3, 6));
   expect(tail.state).toBe("ready");
-  const sizeOf = (name: string): number => files.get(name)!.length;
+  const sizeOf = (name: string): number => FILES.get(name)!.length;
   expect(tail.logBytes).toBe(sizeOf("log/version-2/log.300000005") + sizeOf("log/version-2/log.300000009"));
   expect(tail.snapshotBytes).toBe(sizeOf("data/version-2/snapshot.300000008"));
 });
@@ -129,36 +129,32 @@ test("log tail: txns appended during or after a read are returned, including tho
 });
 
 test("log tail: a gap is reported at once if the log starts after the requested zxid", () => {
-  const history = threeEpochs();
-  const disk = without(history, "log.100000001", "log.100000005");
+  const disk = without("log.100000001", "log.100000005");
   expect(allAfter(disk, packZxid(1, 7))).toEqual(["gap", []]);
-  expect(begin(without(history, "log"), 5).state).toBe("ready");
+  expect(begin(without("log"), 5).state).toBe("ready");
   expect(allAfter(diskOf({ "log.1": "" }), 5)).toEqual(["gap", []]);
   // The very next one will do: a server that has it had the one before.
   expect(allAfter(disk, packZxid(1, 8))[0]).toBe("end");
 });
 
 test("log tail: a gap is reported if the requested zxid is not in this server's history", () => {
-  const history = threeEpochs();
-  const disk = diskWith(history.files());
+  const disk = diskWith(FILES);
   for (const from of [packZxid(1, 13), packZxid(2, 40), packZxid(3, 40)])
     expect(allAfter(disk, from)).toEqual(["gap", []]);
   // But no server logs the first zxid of an epoch.
   expect(allAfter(disk, packZxid(4, 0))).toEqual(["end", []]);
-  expect(allAfter(disk, packZxid(2, 0))).toEqual(["end", history.zxids.filter((zxid) => zxid > packZxid(2, 0))]);
+  expect(allAfter(disk, packZxid(2, 0))).toEqual(["end", ZXIDS.filter((zxid) => zxid > packZxid(2, 0))]);
 });
 
 test("log tail: a gap is reported if a log file is missing, repeated or damaged (ZOOKEEPER-3231)", () => {
-  const history = threeEpochs();
   // Nothing of what stands before it was handed out: it might be what another history ended with.
-  expect(allAfter(without(history, "log.200000005"), packZxid(1, 3))).toEqual(["gap", []]);
-  expect(allAfter(without(history, "log.200000001"), packZxid(1, 3))).toEqual(["gap", []]);
-  const copy = { "log.200000002": history.files().get("log/version-2/log.200000001") };
-  expect(allAfter(diskOf(copy, history.files()), packZxid(1, 3))).toEqual(["gap", []]);
-  const files = new Map(history.files());
-  const log = files.get("log/version-2/log.200000005")!.slice();
+  expect(allAfter(without("log.200000005"), packZxid(1, 3))).toEqual(["gap", []]);
+  expect(allAfter(without("log.200000001"), packZxid(1, 3))).toEqual(["gap", []]);
+  const copy = { "log.200000002": FILES.get("log/version-2/log.200000001") };
+  expect(allAfter(diskOf(copy, FILES), packZxid(1, 3))).toEqual(["gap", []]);
+  const log = FILES.get("log/version-2/log.200000005")!.slice();
   log[100]! ^= 1;
-  const disk = diskWith(files.set("log/version-2/log.200000005", log));
+  const disk = diskOf({ "log.200000005": log }, FILES);
   const tail = begin(disk, packZxid(2, 2));
   expect(readOn(disk, tail)).toEqual([]);
   expect([tail.state, tail.reason]).toEqual(["gap", expect.stringContaining("log.200000005 is damaged at offset")]);
@@ -200,8 +196,7 @@ test("log tail: a gap is reported if a learner lacks a txn that is too large to 
 });
 
 test("log tail: a gap is reported if a disk read fails", () => {
-  const history = threeEpochs();
-  const disk = diskWith(history.files());
+  const disk = diskWith(FILES);
   const tail = begin(disk, packZxid(1, 3));
   for (const name of disk.names()) if (name.includes("log.")) disk.delete(name);
   readOn(disk, tail);

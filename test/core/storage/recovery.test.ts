@@ -18,12 +18,12 @@ import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
 import { TxnLog } from "../../../core/storage/txn-log.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { NO_LISTENER, NO_NODE } from "../../../core/tree/data-tree.ts";
-import { ascii } from "../../support/bytes.ts";
+import { ascii, joined } from "../../support/bytes.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { writeSnapshot } from "../../support/disk-jobs.ts";
 import { configWith, recover, recovered, SESSION } from "../../support/storage-history.ts";
-import { diskOf } from "./disks.ts";
+import { diskOf, entryOffsets } from "./disks.ts";
 
 const SNAPSHOT_0 = "data/version-2/snapshot.0";
 const LOG_1 = "log/version-2/log.1";
@@ -351,30 +351,24 @@ test("recovery: a flipped bit in any logged txn, even the last, is fatal and rep
 
 test("recovery: an unreadable entry followed only by a later epoch is damage, not a torn tail", () => {
   const keeper = withSomeData();
-  const beforeEpoch = keeper.disk.read(LOG_1).length;
   keeper.tree.lastProcessedZxid = 0x1_0000_0000 as Zxid;
   keeper.create("/later");
   keeper.create("/latest");
   keeper.commit();
   const whole = keeper.disk.read(LOG_1);
-  const lengthAt = (entry: number): number => new DataView(whole.buffer).getInt32(entry + 8);
   // Of epoch 0 the last entry, and of epoch 1 the first.
-  let last = 16;
-  for (let next = last; next < beforeEpoch; next += 13 + lengthAt(next)) last = next;
+  const [last, first] = entryOffsets(whole).slice(3);
   flip(keeper.disk, LOG_1, last + 11);
   expect(fatal(keeper.disk)).toMatch(/an entry is unreadable, but an intact one \(zxid 0x100000001\)/);
   keeper.disk.write(LOG_1, whole);
-  flip(keeper.disk, LOG_1, beforeEpoch + 11);
+  flip(keeper.disk, LOG_1, first + 11);
   expect(fatal(keeper.disk)).toMatch(/an entry is unreadable, but an intact one \(zxid 0x100000002\)/);
 });
 
 test("recovery: several consecutive unreadable entries, as in a bad sector, are damage", () => {
   const keeper = withSomeData();
-  const lengthAt = (entry: number): number => new DataView(keeper.disk.read(LOG_1).buffer).getInt32(entry + 8);
-  const second = 16 + 13 + lengthAt(16);
-  const third = second + 13 + lengthAt(second);
-  const fourth = third + 13 + lengthAt(third);
   const whole = keeper.disk.read(LOG_1);
+  const [, second, third, fourth] = entryOffsets(whole);
   for (const entry of [second, third]) flip(keeper.disk, LOG_1, entry + 11);
   expect(fatal(keeper.disk)).toMatch(/an entry is unreadable, but an intact one \(zxid 0x4\)/);
   // The beginning of the last one that was written, and nothing behind it, is how a log may end.
@@ -384,8 +378,7 @@ test("recovery: several consecutive unreadable entries, as in a bad sector, are 
 
 test("recovery: a damaged log entry is skipped if the next log has another txn with the same zxid", () => {
   const keeper = withSomeData();
-  const whole = keeper.disk.read(LOG_1);
-  const afterFirst = 16 + 13 + new DataView(whole.buffer).getInt32(24);
+  const [, afterFirst] = entryOffsets(keeper.disk.read(LOG_1));
   // The length of the second entry: it now ends elsewhere, and an intact third one follows.
   flip(keeper.disk, LOG_1, afterFirst + 11);
   expect(fatal(keeper.disk)).toMatch(/an entry is unreadable, but an intact one \(zxid 0x3\)/);
@@ -478,9 +471,7 @@ test("recovery: zxids that Apache's leader never used are not reported as lost t
 test("recovery: a zxid gap within one file is fatal if the digest after it differs", () => {
   const keeper = withSomeData();
   const bytes = keeper.disk.read(LOG_1);
-  const lengthAt = (entry: number): number => 13 + new DataView(bytes.buffer).getInt32(entry + 8);
-  const second = 16 + lengthAt(16);
-  const third = second + lengthAt(second);
+  const [, second, third] = entryOffsets(bytes);
   keeper.disk.write(LOG_1, Buffer.concat([bytes.subarray(0, second), bytes.subarray(third)]));
   expect(fatal(keeper.disk)).toMatch(/^transactions are missing: .* 0x3 comes after 0x1/);
 });
@@ -598,11 +589,8 @@ test("recovery: there is no fallback to an older snapshot if the logs do not rea
 test("recovery: txns that were logged twice are replayed and cached for learners only once", () => {
   const keeper = withSomeData();
   const log = keeper.disk.read(LOG_1);
-  const afterFirst = 16 + 13 + new DataView(log.buffer).getInt32(24);
-  const again = new Uint8Array(log.length - afterFirst + 16);
-  again.set(log.subarray(0, 16));
-  again.set(log.subarray(afterFirst), 16);
-  keeper.disk.write("log/version-2/log.2", again);
+  const [first, second] = entryOffsets(log);
+  keeper.disk.write("log/version-2/log.2", joined(log.subarray(0, first), log.subarray(second)));
   const { committed, tree, txnsReplayed } = recovered(keeper.disk);
   expect(committed.map(({ zxid }) => zxid)).toEqual([1, 2, 3, 4]);
   expect(txnsReplayed).toBe(4);

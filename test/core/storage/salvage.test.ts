@@ -3,20 +3,14 @@ import { recover as recoveryJob } from "../../../core/storage/recovery.ts";
 import { salvage } from "../../../core/storage/salvage.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
-import { configWith, HistoryWriter, recover, recovered, zxidsIn } from "../../support/storage-history.ts";
-import { failing, filesOf } from "./disks.ts";
+import { configWith, recover, recovered, zxidsIn } from "../../support/storage-history.ts";
+import { failing, filesOf, nineTxns } from "./disks.ts";
 
 const CURRENT_EPOCH = "data/version-2/currentEpoch";
 
-/** snapshot.0, log.1, snapshot.3, log.4, log.7; the bytes at these offsets are changed. */
+/** The bytes at these offsets are changed. */
 function damaged(offsets: Record<string, number>): Map<string, Uint8Array> {
-  const writer = new HistoryWriter();
-  for (let i = 1; i <= 9; i++) {
-    writer.write();
-    if (i === 3) writer.snapshot();
-    if (i === 6) writer.roll();
-  }
-  const files = new Map(writer.files()).set(CURRENT_EPOCH, Uint8Array.of(0x30));
+  const files = nineTxns().set(CURRENT_EPOCH, Uint8Array.of(0x30));
   for (const [name, bytes] of files) {
     const offset = offsets[name.slice(name.lastIndexOf("/") + 1)];
     if (offset !== undefined) bytes[offset]! ^= 1;

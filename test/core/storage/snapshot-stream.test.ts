@@ -12,6 +12,7 @@ import { SnapshotStreamReader, SnapshotStreamWriter } from "../../../core/storag
 import type { StreamStep } from "../../../core/storage/snapshot-stream.ts";
 import { NO_LISTENER, NO_NODE } from "../../../core/tree/data-tree.ts";
 import type { DataTree, StatPersisted } from "../../../core/tree/data-tree.ts";
+import { joined } from "../../support/bytes.ts";
 import { configWith, newTree } from "../../support/storage-history.ts";
 
 const SESSIONS: readonly (readonly [SessionId, number])[] = [
@@ -94,9 +95,7 @@ test("snapshot stream: the stream may be split anywhere, and the bytes after the
   create(tree, "/closed", 5, false, CREATOR);
   const stream = streamOf(tree);
   const packets = Uint8Array.from({ length: 20 }, (_, i) => i);
-  const both = new Uint8Array(stream.length + packets.length);
-  both.set(stream);
-  both.set(packets, stream.length);
+  const both = joined(stream, packets);
   for (let cut = 1; cut < both.length; cut++) {
     const reader = readerOf();
     const [step, at] = read(reader, both, [cut, both.length]);

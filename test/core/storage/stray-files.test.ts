@@ -6,25 +6,15 @@ import type { ServerConfig } from "../../../core/config.ts";
 import type { Files } from "../../support/sim-storage.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { configWith, HistoryWriter, recover, recovered, zxidsIn } from "../../support/storage-history.ts";
-import { diskOf, failing, filesOf } from "./disks.ts";
+import { diskOf, failing, filesOf, nineTxns } from "./disks.ts";
 
 const CONFIG = configWith({
   description: { ...configWith().description, dataDir: "data", dataLogDir: "log", hasTwoDirectories: () => true },
 });
 const PLACES = ["data", "log", "data/version-2", "log/version-2"];
 
-/** snapshot.0, log.1, snapshot.3, log.4, log.7. */
-function history(padding = 0): Map<string, Uint8Array> {
-  const writer = new HistoryWriter();
-  for (let i = 1; i <= 9; i++) {
-    writer.write(padding);
-    if (i === 3) writer.snapshot();
-    if (i === 6) writer.roll();
-  }
-  return new Map(writer.files());
-}
 const ALL = [1, 2, 3, 4, 5, 6, 7, 8, 9];
-const BACKUP = history().get("data/version-2/snapshot.3")!;
+const BACKUP = nineTxns().get("data/version-2/snapshot.3")!;
 const baseOf = (name: string): string => name.slice(name.lastIndexOf("/"));
 const without = (files: Files, part: string) => new Map([...files].filter(([name]) => !name.includes(part)));
 
@@ -47,7 +37,7 @@ function startAsAdvised(files: Files, config: ServerConfig = CONFIG): number[] |
 }
 
 test("misplaced files: wherever logs and snapshots are, the server loads the whole history or refuses to start", () => {
-  const files = [...history()];
+  const files = [...nineTxns()];
   const places = fc.array(fc.constantFrom(...PLACES), { minLength: files.length, maxLength: files.length });
   fc.assert(
     fc.property(places, fc.option(fc.constantFrom("data", "log")), (chosen, backup) => {
@@ -63,7 +53,7 @@ test("misplaced files: wherever logs and snapshots are, the server loads the who
 test.each(PLACES.flatMap((logs) => PLACES.map((snapshots) => [logs, snapshots])))(
   "misplaced files: with the logs in %s and the snapshots in %s, following the advice restores all data",
   (logs, snapshots) => {
-    const files = [...history()].map(
+    const files = [...nineTxns()].map(
       ([name, bytes]) => [(name.includes("/log.") ? logs : snapshots) + baseOf(name), bytes] as const,
     );
     expect(startAsAdvised(new Map(files))).toEqual(ALL);
@@ -73,11 +63,11 @@ test.each(PLACES.flatMap((logs) => PLACES.map((snapshots) => [logs, snapshots]))
 test.each([
   ["a dated backup", "data/snapshot.20260105", BACKUP],
   ["a file that is no snapshot", "log/snapshot.ff", Uint8Array.of(1)],
-  ["a copy of a log", "data/log.7", history().get("log/version-2/log.7")!],
-  ["a dated copy of a log", "log/log.20260105", history().get("log/version-2/log.4")!],
+  ["a copy of a log", "data/log.7", nineTxns().get("log/version-2/log.7")!],
+  ["a dated copy of a log", "log/log.20260105", nineTxns().get("log/version-2/log.4")!],
   ["a log of another history", "log/log.a", laterForeignLog()],
 ])("misplaced files: %s next to a valid history causes a warning", (_what, name, bytes) => {
-  const disk = diskOf({ [name]: bytes }, history());
+  const disk = diskOf({ [name]: bytes }, nineTxns());
   expect(zxidsIn(recovered(disk, CONFIG).tree)).toEqual(ALL);
   expect(disk.said).toContainEqual(expect.stringContaining(`holds ${baseOf(name).slice(1)} in`));
 });
@@ -91,7 +81,7 @@ function laterForeignLog(): Uint8Array {
 }
 
 test("misplaced files: the error does not suggest a backup copy for lost snapshots, or to an empty member", () => {
-  const lost = without(history(), "snapshot").set("data/snapshot.20260105", BACKUP);
+  const lost = without(nineTxns(), "snapshot").set("data/snapshot.20260105", BACKUP);
   expect(startAsAdvised(lost)).toContain("Put the snapshots back");
   const member = { ...CONFIG, ensemble: DEFAULT_ENSEMBLE_CONFIG };
   expect(startAsAdvised(new Map([["data/snapshot.3", BACKUP]]), member)).toContain("a copy, another history");
@@ -103,8 +93,8 @@ test("misplaced files: the file named initialize allows an empty start next to a
   expect(startAsAdvised(files.set("data/initialize", new Uint8Array(0)))).toEqual([]);
 });
 
-const [LOG_1, LOG_4] = ["log/version-2/log.1", "log/version-2/log.4"].map((name) => history().get(name)!);
-const FIRST = history().get("data/version-2/snapshot.0")!;
+const [LOG_1, LOG_4] = ["log/version-2/log.1", "log/version-2/log.4"].map((name) => nineTxns().get(name)!);
+const FIRST = nineTxns().get("data/version-2/snapshot.0")!;
 const SEED = { "data/snapshot.3": BACKUP };
 const EPOCH = { "data/currentEpoch": "0" };
 

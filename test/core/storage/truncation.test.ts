@@ -60,19 +60,22 @@ function threeEpochs(): HistoryWriter {
   return history;
 }
 
+const ZXIDS: readonly Zxid[] = threeEpochs().zxids;
+const FILES = threeEpochs().files();
+/** Several logs and a snapshot follow it. */
+const EARLY = ZXIDS[6]!;
+const NOTED = filesOf({ rewriting: `truncate ${EARLY.toString(16)}` }, FILES);
+
 test("truncation: everything after the zxid leaves tree, log and snapshots for kept files, and the rest stays", () => {
-  const history = threeEpochs();
-  const { zxids } = history;
-  const files = history.files();
-  for (const zxid of zxids) {
-    const storage = new SimStorage(files);
+  for (const zxid of ZXIDS) {
+    const storage = new SimStorage(FILES);
     expect(truncate(storage, zxid)).toBe("done");
     storage.crash("nothing", 1);
     expect(namesAfter(storage.files(), zxid)).toEqual([]);
-    expect(keptTxns(storage.files())).toEqual(zxids.filter((one) => one > zxid));
+    expect(keptTxns(storage.files())).toEqual(ZXIDS.filter((one) => one > zxid));
     const { tree, lastZxid, committed } = recovered(storage);
     expect(lastZxid).toBe(zxid);
-    expect(zxidsIn(tree)).toEqual(upTo(zxids, zxid));
+    expect(zxidsIn(tree)).toEqual(upTo(ZXIDS, zxid));
     expect(committed.every((txn) => txn.zxid <= zxid)).toBe(true);
   }
 });
@@ -97,18 +100,15 @@ test("truncation: txns logged afterwards are recovered (ZOOKEEPER-1489)", () => 
 });
 
 test("truncation: a crash after any disk operation leaves either the old or the truncated history", () => {
-  const history = threeEpochs();
-  const all = history.zxids as readonly number[];
-  const files = history.files();
   const seen = new Set<number>();
   // In the log of the newest snapshot; before that snapshot; before several logs.
-  for (const zxid of [all.at(-2)!, all[12]!, all[6]!]) {
+  for (const zxid of [ZXIDS.at(-2)!, ZXIDS[12]!, EARLY]) {
     for (let operations = 1; ; operations++) {
-      const storage = new SimStorage(files, operations);
+      const storage = new SimStorage(FILES, operations);
       const result = truncate(storage, zxid, operations);
       storage.crash(SURVIVALS[operations % SURVIVALS.length], operations);
       const found = zxidsIn(recovered(storage).tree);
-      expect([upTo(all, zxid), all]).toContainEqual(found);
+      expect([upTo(ZXIDS, zxid), ZXIDS]).toContainEqual(found);
       seen.add(found.length);
       // What the start did about it is durable too.
       storage.crash("nothing", operations);
@@ -124,14 +124,11 @@ test("truncation: a crash after any disk operation leaves either the old or the 
 });
 
 test("truncation: a second crash while completing an interrupted truncation is safe too", () => {
-  const history = threeEpochs();
-  const zxid = history.zxids[6]!;
-  const files = new Map(history.files()).set(REWRITE_NOTE, new TextEncoder().encode(`truncate ${zxid.toString(16)}`));
   for (let operations = 1; operations < 80; operations++) {
-    const storage = new SimStorage(files);
+    const storage = new SimStorage(NOTED);
     const result = runJob(storage, (io) => finishRewrite(io, configWith()), operations);
     storage.crash(SURVIVALS[operations % SURVIVALS.length], operations);
-    expect(zxidsIn(recovered(storage).tree)).toEqual(upTo(history.zxids, zxid));
+    expect(zxidsIn(recovered(storage).tree)).toEqual(upTo(ZXIDS, EARLY));
     if (result === undefined) return;
   }
   throw new Error("it never ended");
@@ -151,26 +148,16 @@ test("truncation: a fuzzy snapshot with later changes is removed, although its n
 });
 
 test("truncation: truncating to the unlogged first zxid of an epoch keeps the txns before it (ZOOKEEPER-2832)", () => {
-  const history = threeEpochs();
-  const storage = new SimStorage(history.files());
+  const storage = new SimStorage(FILES);
   expect(truncate(storage, packZxid(2, 0))).toBe("done");
   expect(recovered(storage).lastZxid).toBe(packZxid(1, 10));
-  const same = new SimStorage(history.files());
-  expect(truncate(same, packZxid(1, 5))).toBe("done");
-  expect(recovered(same).lastZxid).toBe(packZxid(1, 5));
 });
 
 test("truncation: a zxid that the files cannot be cut back to changes nothing, and the reason is reported", () => {
-  const history = threeEpochs();
-  const complete = history.files();
-  const without = (...names: string[]): Files => new Map([...complete].filter(([name]) => !names.includes(name)));
+  const without = (...names: string[]): Files => new Map([...FILES].filter(([name]) => !names.includes(name)));
   const ancient = ["data/version-2/snapshot.0", "data/version-2/snapshot.100000005"];
   const cases: readonly (readonly [files: Files, zxid: number, why: RegExp])[] = [
-    [
-      complete,
-      packZxid(2, 9),
-      /untouched: the history cannot be truncated to 0x200000009: there is no 0x200000009 here/,
-    ],
+    [FILES, packZxid(2, 9), /untouched: the history cannot be truncated to 0x200000009: there is no 0x200000009 here/],
     [without(...ancient), packZxid(1, 7), /there is no snapshot from before 0x100000007/],
     [without("log/version-2/log.200000005"), packZxid(2, 7), /there is no 0x200000007 here to go back to, 0x200000004/],
     [without("log/version-2/log.100000006"), packZxid(1, 7), /there is no 0x100000007 here/],
@@ -214,50 +201,41 @@ test("truncation: a snapshot that extends past the zxid is kept if it is the onl
 });
 
 test.each(SURVIVALS)("truncation: after a power loss at any step, each txn is in the history or kept (%s)", (power) => {
-  const history = threeEpochs();
   const outcomes = new Set<number>();
   for (let operations = 0, result: unknown = "unfinished"; result !== "done"; operations++) {
-    const storage = new SimStorage(history.files());
-    result = truncate(storage, history.zxids[6]!, operations);
+    const storage = new SimStorage(FILES);
+    result = truncate(storage, EARLY, operations);
     storage.crash(power, operations);
     const left = zxidsIn(recovered(storage).tree);
     outcomes.add(left.length);
-    expect([...new Set([...left, ...keptTxns(storage.files())])], `${operations}`).toEqual(history.zxids);
+    expect([...new Set([...left, ...keptTxns(storage.files())])], `${operations}`).toEqual(ZXIDS);
   }
-  expect([...outcomes]).toEqual([history.zxids.length, 7]);
+  expect([...outcomes]).toEqual([ZXIDS.length, 7]);
 });
 
 test("truncation: a kill, and a power loss during the next start, undo no part of it", () => {
-  const history = threeEpochs();
-  const zxid = history.zxids[6]!;
   for (let operations = 0, result: unknown = "unfinished"; result !== "done"; operations++) {
-    const killed = new SimStorage(history.files());
-    result = truncate(killed, zxid, operations);
+    const killed = new SimStorage(FILES);
+    result = truncate(killed, EARLY, operations);
     killed.crash(undefined, 1);
     if (!killed.files().has(REWRITE_NOTE)) continue;
     runJob(killed, (io) => finishRewrite(io, configWith()));
     killed.crash("nothing", 1);
-    expect(recovered(killed).lastZxid, `${operations}`).toBe(zxid);
+    expect(recovered(killed).lastZxid, `${operations}`).toBe(EARLY);
     expect(new Set([...killed.files().keys()].flatMap((name) => /truncated-\d+/.exec(name) ?? [])).size).toBe(1);
   }
 });
 
 test("truncation: one that 0.2.0 noted keeps its tail too", () => {
-  const history = threeEpochs();
-  const note = Buffer.from(`truncate ${history.zxids[6]!.toString(16)}`);
-  const storage = new SimStorage(new Map([...history.files(), [REWRITE_NOTE, note]]));
-  expect([zxidsIn(recovered(storage).tree), keptTxns(storage.files())]).toEqual([
-    history.zxids.slice(0, 7),
-    history.zxids.slice(7),
-  ]);
+  const storage = new SimStorage(NOTED);
+  expect([zxidsIn(recovered(storage).tree), keptTxns(storage.files())]).toEqual([ZXIDS.slice(0, 7), ZXIDS.slice(7)]);
 });
 
 test("truncation: without room for the tail it is refused, and leaves no file", () => {
-  const history = threeEpochs();
-  const storage = new SimStorage(history.files());
+  const storage = new SimStorage(FILES);
   storage.fail({ verb: "sync", name: "truncated-", error: "full", times: 1 });
-  expect(failureOf(truncate(storage, history.zxids[6]!))).toMatch(/^untouched: the end of the log cannot be kept/);
-  expect(storage.files()).toEqual(history.files());
+  expect(failureOf(truncate(storage, EARLY))).toMatch(/^untouched: the end of the log cannot be kept/);
+  expect(storage.files()).toEqual(FILES);
 });
 
 test("truncation: a gap in the log before the zxid is detected", () => {
@@ -270,20 +248,18 @@ test("truncation: a gap in the log before the zxid is detected", () => {
 });
 
 test("truncation: a disk error aborts it, and the next start completes it (ZOOKEEPER-3701)", () => {
-  const history = threeEpochs();
-  const zxid = history.zxids[6]!;
   const names = ["snapshot.300000002", "log.300000003", "log.100000006"];
   for (const [i, verb] of (["rename", "rename", "truncate"] as const).entries()) {
-    const storage = new SimStorage(history.files());
+    const storage = new SimStorage(FILES);
     storage.fail({ verb, name: names[i]!, error: "io", times: 1 });
-    expect(failureOf(truncate(storage, zxid))).toMatch(/^TOUCHED: /);
+    expect(failureOf(truncate(storage, EARLY))).toMatch(/^TOUCHED: /);
     storage.crash(undefined, 1);
-    expect(zxidsIn(recovered(storage).tree)).toEqual(upTo(history.zxids, zxid));
+    expect(zxidsIn(recovered(storage).tree)).toEqual(upTo(ZXIDS, EARLY));
   }
-  const storage = new SimStorage(history.files());
+  const storage = new SimStorage(FILES);
   storage.fail({ verb: "sync", name: "rewriting", error: "full", times: 1 });
-  expect(failureOf(truncate(storage, zxid))).toMatch(/^untouched: /);
-  expect(zxidsIn(recovered(storage).tree)).toEqual(history.zxids);
+  expect(failureOf(truncate(storage, EARLY))).toMatch(/^untouched: /);
+  expect(zxidsIn(recovered(storage).tree)).toEqual(ZXIDS);
 });
 
 test("truncation: unreadable bytes after the zxid are removed with the rest", () => {
@@ -302,7 +278,6 @@ test("truncation: unreadable bytes after the zxid are removed with the rest", ()
 });
 
 test("truncation: the server does not start if an interrupted truncation's marker file is unusable", () => {
-  const files = threeEpochs().files();
   const cases: readonly (readonly [note: string, why: RegExp])[] = [
     ["shuffle 5", /rewriting cannot be finished: it cannot be understood.*data repair/],
     ["keep 100000001", /100000001 is not there/],
@@ -312,11 +287,11 @@ test("truncation: the server does not start if an interrupted truncation's marke
     ["truncate 200000009", /cannot be finished: the history cannot be truncated to 0x200000009/],
   ];
   for (const [note, why] of cases) {
-    const storage = new SimStorage(new Map(files).set(REWRITE_NOTE, new TextEncoder().encode(note)));
+    const storage = new SimStorage(filesOf({ rewriting: note }, FILES));
     expect(recover(storage)).toEqual({ fatal: expect.stringMatching(why) as string });
   }
   // A note that cannot be read may be intact, so no repair is advised.
-  expect(recover(failing(filesOf({ rewriting: "" }, files), "readAt", "rewriting"))).toEqual({
+  expect(recover(failing(filesOf({ rewriting: "" }, FILES), "readAt", "rewriting"))).toEqual({
     fatal: expect.stringMatching(/cannot be finished(?!.*repair)/),
   });
 });

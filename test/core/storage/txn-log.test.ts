@@ -9,11 +9,12 @@ import { TxnLogReader } from "../../../core/storage/txn-log-reader.ts";
 import { TxnLog } from "../../../core/storage/txn-log.ts";
 import type { TxnLogConfig } from "../../../core/storage/txn-log.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
+import { configWith } from "../../support/storage-history.ts";
 
 const LOG_1 = "log/version-2/log.1";
 
-function newLog(changes: Partial<TxnLogConfig> = {}, lastZxid = 0): TxnLog {
-  return new TxnLog({ ...DEFAULT_SERVER_CONFIG, preAllocSize: 0, ...changes }, lastZxid as Zxid);
+function newLog(changes: Partial<TxnLogConfig> = {}, lastZxid = 0) {
+  return { disk: new MemoryDisk(), log: new TxnLog(configWith(changes), lastZxid as Zxid) };
 }
 
 /** A payload that has a zxid where a txn header has it, and is otherwise filled. */
@@ -34,6 +35,13 @@ function commit(disk: MemoryDisk, log: TxnLog): boolean {
   return disk.event((cx) => log.sync(cx));
 }
 
+/** Appends and commits them, and completes every disk operation. */
+function store(disk: MemoryDisk, log: TxnLog, ...zxids: number[]): void {
+  append(disk, log, ...zxids);
+  commit(disk, log);
+  disk.settle(log);
+}
+
 /** The zxids in a file, and how it ends. */
 function entriesOf(bytes: Uint8Array, chunk = 1 << 20, isGrowing = false) {
   const reader = Object.assign(new TxnLogReader(1 as Zxid, 2_097_150, chunk), { isGrowing });
@@ -50,8 +58,8 @@ function entriesOf(bytes: Uint8Array, chunk = 1 << 20, isGrowing = false) {
 }
 
 test("txn log: the file is a header, then entries of payload checksum, length, payload and the byte B", () => {
-  const disk = new MemoryDisk();
-  const [log, reserve] = [newLog(), vi.spyOn(disk, "reserve")];
+  const { disk, log } = newLog();
+  const reserve = vi.spyOn(disk, "reserve");
   append(disk, log, 1);
   const file = disk.read(LOG_1);
   expect(Buffer.from(file.subarray(0, 16)).toString("hex")).toBe("5a4b4c47000000020000000000000000");
@@ -64,8 +72,7 @@ test("txn log: the file is a header, then entries of payload checksum, length, p
 });
 
 test("txn log: a file is preallocated to its header plus preAllocSize, then in steps of preAllocSize", () => {
-  const disk = new MemoryDisk();
-  const log = newLog({ preAllocSize: 65536 });
+  const { disk, log } = newLog({ preAllocSize: 65536 });
   append(disk, log, 1);
   expect(disk.read(LOG_1).length).toBe(65552);
   disk.event((cx) => log.append(cx, 2 as Zxid, payload(2, 61_400)));
@@ -79,8 +86,7 @@ test("txn log: a file is preallocated to its header plus preAllocSize, then in s
 });
 
 test("txn log: one fsync commits a batch; a new file also syncs its directory, then the newestLog marker", () => {
-  const disk = new MemoryDisk();
-  const log = newLog();
+  const { disk, log } = newLog();
   append(disk, log, 1, 2, 3);
   expect(log.durableZxid).toBe(0);
   expect(commit(disk, log)).toBe(false);
@@ -104,8 +110,7 @@ test("txn log: one fsync commits a batch; a new file also syncs its directory, t
 });
 
 test("txn log: after a roll the old file is synced before the new one receives its first entry", () => {
-  const disk = new MemoryDisk();
-  const log = newLog();
+  const { disk, log } = newLog();
   append(disk, log, 1, 2);
   log.roll();
   append(disk, log, 3, 4);
@@ -127,8 +132,7 @@ test("txn log: after a roll the old file is synced before the new one receives i
 });
 
 test.each([1, 2])("txn log: a roll during the commit of txn %i loses nothing and keeps the order", (first) => {
-  const disk = new MemoryDisk();
-  const log = newLog();
+  const { disk, log } = newLog();
   for (const zxid of [1, 2]) {
     append(disk, log, zxid);
     if (zxid === first) commit(disk, log);
@@ -137,20 +141,15 @@ test.each([1, 2])("txn log: a roll during the commit of txn %i loses nothing and
   append(disk, log, 3);
   disk.settle(log);
   expect(log.durableZxid).toBe(first);
-  append(disk, log, 4);
-  commit(disk, log);
-  disk.settle(log);
+  store(disk, log, 4);
   expect(log.durableZxid).toBe(4);
   expect(entriesOf(disk.read(LOG_1)).zxids).toEqual([1, 2]);
   expect(entriesOf(disk.read("log/version-2/log.3")).zxids).toEqual([3, 4]);
 });
 
 test("txn log: rolling a fully synced file starts the next one immediately", () => {
-  const disk = new MemoryDisk();
-  const log = newLog();
-  append(disk, log, 1);
-  commit(disk, log);
-  disk.settle(log);
+  const { disk, log } = newLog();
+  store(disk, log, 1);
   expect(log.txnsSinceRoll).toBe(1);
   log.roll();
   expect([log.txnsSinceRoll, log.bytesSinceRoll]).toEqual([0, 0]);
@@ -160,23 +159,17 @@ test("txn log: rolling a fully synced file starts the next one immediately", () 
 });
 
 test("txn log: after a commit exceeds txnLogSizeLimit, the next entry starts a new file", () => {
-  const disk = new MemoryDisk();
-  const log = newLog({ txnLogSizeLimit: 100 });
+  const { disk, log } = newLog({ txnLogSizeLimit: 100 });
   for (let zxid = 1; zxid <= 5; zxid++) {
-    append(disk, log, zxid);
-    commit(disk, log);
-    disk.settle(log);
+    store(disk, log, zxid);
   }
   expect(disk.historyNames()).toEqual([LOG_1, "log/version-2/log.3", "log/version-2/log.5"]);
   expect(log.txnsSinceRoll).toBe(5);
 });
 
 test("txn log: a full disk is reported, the unsynced tail can be dropped, and logging resumes in a new file", () => {
-  const disk = new MemoryDisk();
-  const log = newLog();
-  append(disk, log, 1, 2);
-  commit(disk, log);
-  disk.settle(log);
+  const { disk, log } = newLog();
+  store(disk, log, 1, 2);
   disk.capacity = disk.read(LOG_1).length + 80;
   append(disk, log, 3, 4);
   commit(disk, log);
@@ -193,16 +186,13 @@ test("txn log: a full disk is reported, the unsynced tail can be dropped, and lo
   expect(entriesOf(disk.read(LOG_1))).toMatchObject({ zxids: [1, 2], end: "end" });
 
   disk.capacity = Infinity;
-  append(disk, log, 3);
-  commit(disk, log);
-  disk.settle(log);
+  store(disk, log, 3);
   expect(log.durableZxid).toBe(3);
   expect(entriesOf(disk.read("log/version-2/log.3")).zxids).toEqual([3]);
 });
 
 test("txn log: a file whose first commit failed is removed, because its name will be used again", () => {
-  const disk = new MemoryDisk();
-  const log = newLog();
+  const { disk, log } = newLog();
   disk.capacity = 50;
   append(disk, log, 1);
   commit(disk, log);
@@ -212,9 +202,7 @@ test("txn log: a file whose first commit failed is removed, because its name wil
   disk.settle(log);
   expect(disk.historyNames()).toEqual([]);
   disk.capacity = Infinity;
-  append(disk, log, 1);
-  commit(disk, log);
-  disk.settle(log);
+  store(disk, log, 1);
   expect(entriesOf(disk.read(LOG_1)).zxids).toEqual([1]);
 });
 
@@ -224,7 +212,7 @@ test("txn log: a slow fsync logs a warning", () => {
     ...NO_FACTS,
     log: (level, message, fields) => lines.push(`${level} ${message}: ${String(fields?.["file"])}`),
   });
-  const log = newLog({ description: { ...DEFAULT_SERVER_CONFIG.description, dataLogDir: "/var/zk" } });
+  const { log } = newLog({ description: { ...DEFAULT_SERVER_CONFIG.description, dataLogDir: "/var/zk" } });
   append(disk, log, 1);
   commit(disk, log);
   disk.advance(1500);
@@ -234,8 +222,7 @@ test("txn log: a slow fsync logs a warning", () => {
 });
 
 function logWith(...lengths: number[]): Uint8Array {
-  const disk = new MemoryDisk();
-  const log = newLog();
+  const { disk, log } = newLog();
   disk.event((cx) => lengths.forEach((length, i) => log.append(cx, (i + 1) as Zxid, payload(i + 1, length))));
   return disk.read(LOG_1);
 }
@@ -323,8 +310,7 @@ test("txn log: a header truncated by a crash means an empty file, and a wrong he
 });
 
 test("txn log: the property log.file is the name of the file being written", () => {
-  const disk = new MemoryDisk();
-  const log = newLog({}, 0x1_0000_0000);
+  const { disk, log } = newLog({}, 0x1_0000_0000);
   expect(log.file).toBe(undefined);
   append(disk, log, 0x1_0000_0001);
   expect(log.file).toBe("log/version-2/log.100000001" as FileName);
@@ -348,14 +334,14 @@ test.each([
   ["abandonTail", ["io"], "io"],
   ["abandonTail", ["missing"], "abandoned"],
 ] as const)("txn log: %s with the disk errors %j ends as %s", (step, errors, progress) => {
-  const [disk, log] = [new MemoryDisk(), newLog()];
+  const { disk, log } = newLog();
   append(disk, log, 1);
   disk.event((cx) => log[step](cx));
   expect(failWith(disk, log, ...errors)).toBe(progress);
 });
 
 test("txn log: if the mark of a new log cannot be written, the txn is durable and the earlier mark stays", () => {
-  const [disk, log] = [new MemoryDisk(), newLog()];
+  const { disk, log } = newLog();
   for (const [i, error] of [undefined, "full" as const].entries()) {
     append(disk, log, i + 1);
     commit(disk, log);
@@ -366,7 +352,7 @@ test("txn log: if the mark of a new log cannot be written, the txn is durable an
 });
 
 test("txn log: a txn whose sync was reported as failed does not come back after a power loss", () => {
-  const [disk, log] = [new MemoryDisk(), newLog()];
+  const { disk, log } = newLog();
   for (const [i, error] of [undefined, "full" as const].entries()) {
     append(disk, log, i + 1);
     commit(disk, log);
@@ -380,7 +366,8 @@ test("txn log: a txn whose sync was reported as failed does not come back after 
 });
 
 test("txn log: nothing is written behind the bytes that a failed sync has lost", () => {
-  const [disk, log] = [Object.assign(new MemoryDisk(), { capacity: 50 }), newLog()];
+  const { disk, log } = newLog();
+  disk.capacity = 50;
   append(disk, log, 1);
   commit(disk, log);
   disk.completeOne(log);

@@ -7,6 +7,7 @@ import { TxnLog } from "../../../core/storage/txn-log.ts";
 import { zxidIn } from "../../../core/storage/txn-log-reader.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 import { configWith, HistoryWriter, recover, recovered, zxidsIn } from "../../support/storage-history.ts";
+import { entryOffsets } from "./disks.ts";
 
 const configFor = (forceSync: boolean, lostPower: boolean): ServerConfig =>
   configWith({ forceSync, description: { ...configWith().description, lostPower: () => lostPower } });
@@ -33,9 +34,7 @@ function threeLogs(): MemoryDisk {
 function zero(disk: MemoryDisk, log: string, from = 0, to?: number): void {
   disk.write(log, disk.read(log).fill(0, from, to));
 }
-function entryOffset(disk: MemoryDisk, log: string, index: number): number {
-  return [...intactEntries(disk.read(log))][index]!.offset;
-}
+const entryOffset = (disk: MemoryDisk, log: string, index: number): number => entryOffsets(disk.read(log))[index]!;
 /** The intact txns in logs and kept files. */
 function zxidsOn(disk: MemoryDisk): number[] {
   const entries = disk.names().flatMap((name) => (name.includes("log.") ? [...intactEntries(disk.read(name))] : []));
