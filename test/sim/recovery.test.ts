@@ -1,19 +1,14 @@
 /** What a member keeps, and what it tells the operator, in simulated ensembles. */
 import { expect, test } from "vitest";
 import { findScenario } from "../../scenarios/catalogue.ts";
-import type { Simulator } from "../../sim/index.ts";
-import { runScenario } from "../../sim/index.ts";
 import { createdIn, keptFiles } from "../../sim/run/procedures/files.ts";
+import { runWithLog } from "../support/simulated.ts";
 
 const scenarioOf = (name: string) => findScenario(name)!.scenario;
 
 test("a leader that returns by SNAP keeps only the write that it had in flight", () => {
   const given = scenarioOf("log-ahead-of-memory");
-  let world!: Simulator;
-  const { violation } = runScenario(
-    { ...given, ensemble: { ...given.ensemble, forceSnapshotSync: true } },
-    { attach: (simulator) => void (world = simulator) },
-  );
+  const { violation, world } = runWithLog({ ...given, ensemble: { ...given.ensemble, forceSnapshotSync: true } });
   const sets = [...keptFiles(world.host("server3").disk)];
   expect(violation).toBeUndefined();
   expect(sets.map(([name, files]) => [name.split("-")[0], files.length, createdIn(files)])).toEqual([
@@ -32,11 +27,7 @@ test("a member that has waited long knows within a second that the other ensembl
     { op: "write", servers: others, count: 1, after: 30_000 },
     { op: "awaitReason", servers, after: 1000 },
   ] as const;
-  let world!: Simulator;
-  runScenario(
-    { ...given, calmAt: 60_000, procedure: { kind: "old-member", steps } },
-    { attach: (simulator) => void (world = simulator) },
-  );
+  const { world } = runWithLog({ ...given, calmAt: 60_000, procedure: { kind: "old-member", steps } });
   const { reason } = Reflect.get(world.host("server1").actor!, "waiting");
   expect(reason).toMatch(/Server 1 has data up to .*Server [23] has data up to/);
 });

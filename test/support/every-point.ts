@@ -42,8 +42,8 @@ export function atEveryEvent(
 /** A kill of one server, or a power loss of all. */
 export const CRASHES = {
   kill:
-    (host: string, down = 300) =>
-    (seed: number): Fault[] => [{ kind: "crash", host, seed, down }],
+    (host: string) =>
+    (seed: number): Fault[] => [{ kind: "crash", host, seed, down: 300 }],
   powerLoss:
     (hosts: readonly string[]) =>
     (seed: number): Fault[] =>

@@ -2,10 +2,10 @@
 import { expect, test } from "vitest";
 import { Fallbacks } from "../../../sim/checkers/fallbacks.ts";
 import { drawConformance } from "../../../sim/explore/draw-conformance.ts";
-import { runScenario } from "../../../sim/index.ts";
 import { EventScript } from "../../support/event-script.ts";
 import { logRefusal } from "../../../core/base/invalid.ts";
 import { HostFacts, observersOf } from "../../../sim/world/host/observer.ts";
+import { runWithLog } from "../../support/simulated.ts";
 
 test.each([
   [{ invalid: "file", reason: "why" }, ['L4: a reports "any text: why", which no fault explains']],
@@ -32,15 +32,9 @@ test.each([
 ] as const)("the bad input of the probe %s is logged as an invalid %s", (probe, expected) => {
   const found = new Set<unknown>();
   for (let seed = 1; seed <= 20 && !found.has(expected); seed++) {
-    const { violation } = runScenario(drawConformance(seed, probe, {}, false)!, {
-      attach: (world) =>
-        world.hear({
-          hears: [],
-          fact() {},
-          log: (_host, _level, _text, fields) => void found.add(fields?.["invalid"]),
-        }),
-    });
+    const { violation, log } = runWithLog(drawConformance(seed, probe, {}, false)!);
     expect(violation).toBeUndefined();
+    for (const { fields } of log) found.add(fields?.["invalid"]);
   }
   expect(found).toContain(expected);
 });

@@ -1,5 +1,5 @@
 /** Wrong steps, and files that a crash could not recover from, are reported before they do harm. */
-import { expect, onTestFinished, test, vi } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { Peer } from "../../../core/server/peer.ts";
 import { PeerLifecycle } from "../../../core/server/peer-lifecycle.ts";
 import { Repair } from "../../../core/server/repair.ts";
@@ -9,7 +9,7 @@ import { SessionTracker } from "../../../core/session/tracker.ts";
 import { findScenario } from "../../../scenarios/catalogue.ts";
 import { Following } from "../../../sim/checkers/following.ts";
 import { RECOVERY_PREMISE } from "../../../sim/checkers/recovery-check/recovery-check.ts";
-import type { Scenario } from "../../../sim/index.ts";
+import type { Scenario, Violation } from "../../../sim/index.ts";
 import { formatTimeline, runScenario, scenario, timelineOf } from "../../../sim/index.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
 import { writtenFor } from "../../campaigns/mutants/by-hand.ts";
@@ -17,6 +17,15 @@ import { around, returning, violationWith } from "../../support/planted-bugs.ts"
 import { fullTest } from "../../support/size.ts";
 
 const SEEDS = Array.from({ length: 40 }, (_, i) => i + 1);
+
+afterEach(() => vi.restoreAllMocks());
+
+/** The violation in the first seed that has one. */
+function firstViolation(run: (seed: number) => Violation | undefined): Violation | undefined {
+  let violation;
+  for (const seed of SEEDS) violation ??= run(seed);
+  return violation;
+}
 
 test.each([
   ["diff-when-absent", "Z1", "Diff"],
@@ -33,11 +42,10 @@ test.each([
   ["missed-changes-untold", "W5", "Rewatch"],
 ] as const)("the planted bug %s violates %s at the action %s", (name, invariant, action) => {
   // This checker reports I9 at the same moment.
-  const following = vi.spyOn(Following.prototype, "onRole").mockImplementation(() => {});
-  onTestFinished(() => following.mockRestore());
+  returning(Following, "onRole")();
   const run = (seed: number) =>
     runScenario({ ...writtenFor(name)!, seed, failFast: true }, { mutants: new Set([name]), brief: true }).violation;
-  expect(run(SEEDS.find((seed) => run(seed) !== undefined)!)).toMatchObject({
+  expect(firstViolation(run)).toMatchObject({
     invariant,
     what: expect.stringMatching(new RegExp(`but the action ${action} requires: \\w`)),
   });
@@ -59,27 +67,19 @@ test("a wrong step fails a run in which it does no harm", () => {
 
 const WRITES = Array.from({ length: 20 }, (_, i) => ({ at: 50 + 5 * i, op: "create" as const, path: `/n${i}` }));
 
-/** The first violation in some seeds. The scenario has no fault, so no server ever recovers from these files. */
-function firstViolation(more: Partial<Scenario>) {
-  const given = scenario({
-    clients: [{ steps: WRITES }],
-    config: { snapCount: 6 },
-    phases: [],
-    calmAt: 200,
-    failFast: true,
-    ...more,
-  });
-  const run = (seed: number) => runScenario({ ...given, seed }, { brief: true }).violation;
-  return run(SEEDS.find((seed) => run(seed)?.what.includes("would")) ?? 1);
-}
+/** It has no fault, so no server ever recovers from its files. */
+const WRITING = scenario({ clients: [{ steps: WRITES }], config: { snapCount: 6 }, phases: [], calmAt: 200 });
 
 test.each([false, true])(
   "recovery check: snapshots with wrong sessions are reported without a crash (standalone: %s)",
   (standalone) => {
     const more = standalone ? { standalone, voters: 1 } : {};
     around(SessionTracker, "committed", (committed, tracker) => (isSnapshotting() ? [] : committed(tracker)))();
-    onTestFinished(() => void vi.restoreAllMocks());
-    expect(firstViolation(more)).toMatchObject({
+    const run = (seed: number) => {
+      const { violation } = runScenario({ ...WRITING, ...more, seed, failFast: true }, { brief: true });
+      return violation?.what.includes("would") ? violation : undefined;
+    };
+    expect(firstViolation(run)).toMatchObject({
       invariant: "D6",
       what: expect.stringMatching(/would, after .* but session \S+ is missing/),
     });
@@ -88,20 +88,16 @@ test.each([false, true])(
 
 test("recovery check: a recovery that hangs is reported as such, and not taken for a refusal", () => {
   const recover = vi.spyOn(PeerLifecycle.prototype, "recover");
-  onTestFinished(() => void vi.restoreAllMocks());
-  const given = scenario({ clients: [{ steps: WRITES }], config: { snapCount: 6 }, phases: [], calmAt: 200 });
   const hangsOnCopies = {
-    hears: [],
-    fact() {},
-    log: (_host: string, _level: string, message: string) => {
+    onLog: (_host: string, _level: string, message: string) => {
       if (message === "leading") recover.mockImplementation(() => {});
     },
   };
   const run = (seed: number) => {
     recover.mockReset();
-    return runScenario({ ...given, seed }, { brief: true, listeners: [hangsOnCopies] }).violation;
+    return runScenario({ ...WRITING, seed }, { brief: true, listeners: [hangsOnCopies] }).violation;
   };
-  expect(run(SEEDS.find((seed) => run(seed) !== undefined)!)).toMatchObject({
+  expect(firstViolation(run)).toMatchObject({
     invariant: "L2",
     what: expect.stringMatching(/would, after .* never finish its recovery/),
   });
@@ -122,13 +118,11 @@ test("recovery check: a recovery that finds no history and logs no error is repo
     if (isCopy) recovered.tree.lastProcessedZxid = ZXID_NONE;
     return recovered;
   })();
-  onTestFinished(() => void vi.restoreAllMocks());
-  const given = scenario({ clients: [{ steps: WRITES }], config: { snapCount: 6 }, phases: [], calmAt: 200 });
   const run = (seed: number) => {
     isCopy = false;
-    return runScenario({ ...given, seed }, { attach: (world) => world.at(60, () => void (isCopy = true)) }).violation;
+    return runScenario({ ...WRITING, seed }, { attach: (world) => world.at(60, () => void (isCopy = true)) }).violation;
   };
-  expect(run(SEEDS.find((seed) => run(seed) !== undefined) ?? 1)).toMatchObject({
+  expect(firstViolation(run)).toMatchObject({
     invariant: "R2",
     what: expect.stringContaining("refuse its files: it finds no history, although it had txns up to 1:"),
   });

@@ -1,5 +1,5 @@
 /** A wrong field or step is reported where it is sent, although none of these runs comes to harm. */
-import { expect, test, vi } from "vitest";
+import { afterEach, beforeAll, expect, test, vi } from "vitest";
 import { Election } from "../../../core/election/election.ts";
 import { FastLeaderElection } from "../../../core/election/fast-leader-election.ts";
 import { Messenger } from "../../../core/election/messenger.ts";
@@ -43,6 +43,9 @@ const given = scenario({
   calmAt: 900,
   failFast: true,
 });
+
+beforeAll(() => expect(runScenario(given).violation).toBeUndefined());
+afterEach(() => vi.restoreAllMocks());
 
 const touches = (change) => around(SessionTracker, "takeTouched", (take, tracker) => change(take(), tracker));
 const proposing = (from: RegExp, to: string) =>
@@ -112,7 +115,8 @@ test.each([
     ),
   ],
 ])("a server is reported that breaks the rule: %s", (rule, plant) => {
-  expect(violationWith(plant, given)?.what).toContain(rule);
+  plant();
+  expect(runScenario(given).violation?.what).toContain(rule);
 });
 
 test("the refusal of a live session is not excused by the expiry that follows it", () => {

@@ -61,7 +61,9 @@ test.each(sample(Object.keys(OPERATIONS), 2))("the operation %s occurs in most s
   const takesPlace =
     name === "session-upgrade" ? upgrades : (one: Scenario) => runScenario(one).marks.has(SHOWS[name]!);
   const own = seeds(7).map((seed) => drawSmall(seed, {}, name)!);
-  expect(own.filter(takesPlace).length).toBeGreaterThanOrEqual(4);
+  let occurred = 0;
+  for (const one of own) if (occurred < 4 && takesPlace(one)) occurred++;
+  expect(occurred).toBe(4);
 });
 
 test("generated scenarios have no value that the run overrides or ignores, and are valid files", () => {
@@ -84,6 +86,8 @@ test.each(sample(EFFECTIVE, 4))("the generated setting %s.%s affects at least on
   const changesRun = (one: Scenario) => {
     const { [key]: value, ...rest } = { ...one[group] } as Record<string, unknown>;
     if (value === undefined) return false;
+    // Few scenarios set a quota, and the runs of the others would take most of this file's time.
+    if (key === "enforceQuota" && !JSON.stringify(one.clients).includes("/zookeeper/quota/")) return false;
     const without = { ...one, [group]: group === "sizes" ? { ...rest, [key]: 65_536 } : rest };
     return runScenario(without).hash !== runScenario(one).hash;
   };

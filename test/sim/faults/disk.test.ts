@@ -6,7 +6,7 @@ import type { Fault, ScheduledFault } from "../../../sim/index.ts";
 import { FAST_DISK, Simulator } from "../../../sim/index.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
 import { ascii } from "../../support/bytes.ts";
-import { settledEnsemble } from "../../support/simulated.ts";
+import { settledEnsemble, ticking } from "../../support/simulated.ts";
 
 const LOG = "log/version-2/log.1" as FileName;
 const CONFIG = "conf/zoo.cfg" as FileName;
@@ -17,26 +17,20 @@ function writer(faults: readonly ScheduledFault[], until: Millis): { world: Simu
   const synced: number[] = [];
   const world = new Simulator({ seed: 1, faults });
   let written = 0;
-  const boot = (): Actor => {
-    let wakeAt = 0;
-    return {
-      ...idle,
-      onStarted(cx) {
-        cx.append(CONFIG, ascii("x"));
-        cx.sync(CONFIG);
-        cx.syncDirectory("conf" as DirectoryName);
-      },
-      onDeadline(cx) {
-        wakeAt = cx.now + 10;
-        cx.append(LOG, ascii(LETTERS[written++]!));
-        cx.sync(LOG);
-        cx.syncDirectory("log/version-2" as DirectoryName);
-      },
-      // The first two are the configuration's.
-      onDiskDone: (_cx, op) => void (op > 2 && synced.push(Math.floor(world.now / 1000))),
-      deadline: () => wakeAt,
-    };
-  };
+  const boot = (): Actor => ({
+    ...ticking(10, (cx) => {
+      cx.append(LOG, ascii(LETTERS[written++]!));
+      cx.sync(LOG);
+      cx.syncDirectory("log/version-2" as DirectoryName);
+    }),
+    onStarted(cx) {
+      cx.append(CONFIG, ascii("x"));
+      cx.sync(CONFIG);
+      cx.syncDirectory("conf" as DirectoryName);
+    },
+    // The first two are the configuration's.
+    onDiskDone: (_cx, op) => void (op > 2 && synced.push(Math.floor(world.now / 1000))),
+  });
   world.addHost({ name: "one", boot }).start();
   world.run({ until });
   return { world, log: textOf(world, LOG), synced };

@@ -8,7 +8,7 @@ import { idle } from "../../../sim/world/idle-actor.ts";
 import { after, pair, timesOf } from "../../support/pair.ts";
 import { ascii } from "../../support/bytes.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
-import { runWithHistory, settledEnsemble } from "../../support/simulated.ts";
+import { runWithHistory, settledEnsemble, ticking } from "../../support/simulated.ts";
 
 const FILE = "data/version-2/a" as FileName;
 
@@ -77,15 +77,7 @@ test("slowProcess: events and deadlines are handled late but in order, and the p
     seed: 1,
     faults: [{ when: { at: 0 }, fault: { kind: "slowProcess", host: "one", by: 7, lasts: 60 } }],
   });
-  let wakeAt: Millis = 1020;
-  const actor: Actor = {
-    ...idle,
-    onDeadline(cx) {
-      log.push(`${Math.floor(world.now / 1000)} deadline`);
-      wakeAt = cx.now + 20;
-    },
-    deadline: () => wakeAt,
-  };
+  const actor = ticking(20, () => log.push(`${Math.floor(world.now / 1000)} deadline`), 1020);
   const host = world.addHost({ name: "one", boot: () => actor });
   host.start();
   const call = (at: Millis, name: string): void =>
@@ -117,18 +109,10 @@ test("clock drift makes timers fire early or late only while the fault lasts", (
     seed: 1,
     faults: [{ when: { at: 100 }, fault: { kind: "drift", host: "one", permille: 1000, lasts: 100 } }],
   });
-  let wakeAt: Millis = 0;
-  const actor: Actor = {
-    ...idle,
-    onDeadline(cx) {
-      if (wakeAt > 0) ticks.push(Math.round(world.now / 1000));
-      wakeAt = cx.now + 40;
-    },
-    deadline: () => wakeAt,
-  };
+  const actor = ticking(40, () => ticks.push(Math.round(world.now / 1000)));
   world.addHost({ name: "one", boot: () => actor }).start();
   world.run({ until: 300 });
-  expect(ticks).toEqual([40, 80, 110, 130, 150, 170, 190, 220, 260, 300]);
+  expect(ticks).toEqual([0, 40, 80, 110, 130, 150, 170, 190, 220, 260, 300]);
 });
 
 test("a server restarted with another's id displaces no member, and later rejoins with its own id", () => {

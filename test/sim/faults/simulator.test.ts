@@ -5,6 +5,7 @@ import { findDivergence, formatDivergence, formatFault, Simulator, STEADY_CLOCK 
 import { idle } from "../../../sim/world/idle-actor.ts";
 import { after, during, pair, timesOf } from "../../support/pair.ts";
 import { ascii } from "../../support/bytes.ts";
+import { ticking } from "../../support/simulated.ts";
 
 const FILE = "log/version-2/a" as FileName;
 
@@ -93,16 +94,10 @@ test("a step of the wall clock moves no timer's deadline", () => {
     seed: 1,
     faults: [{ when: { at: 25 }, fault: { kind: "stepWall", host: "one", by: -60_000 } }],
   });
-  let wakeAt = 0;
-  const actor: Actor = {
-    ...idle,
-    onDeadline(cx) {
-      walls.push(cx.wall);
-      nows.push(cx.now);
-      wakeAt = cx.now + 10;
-    },
-    deadline: () => wakeAt,
-  };
+  const actor = ticking(10, (cx) => {
+    walls.push(cx.wall);
+    nows.push(cx.now);
+  });
   world.addHost({ name: "one", boot: () => actor }).start();
   world.run({ until: 45 });
   expect(nows.map((now) => now - nows[0]!)).toEqual([0, 10, 20, 30, 40]);

@@ -93,39 +93,28 @@ test("L1: clients whose large requests are refused together are served one at a 
   expect(runScenario(given(50)).violation?.invariant).toBe("L1");
 });
 
-test("L8: a client may time out behind a backlog that the leader is committing", () => {
-  const writes = Array.from({ length: 100 }, (_, i): Step => ({ at: 2000, op: "create", path: `/n${i}` }));
+test.each([
+  ["a backlog that the leader is committing", { writers: 4, window: 100, syncAt: 2400, config: {} }],
+  [
+    "requests that wait in the throttler",
+    { writers: 1, window: 65_536, syncAt: 2100, config: { requestThrottleLimit: 1 } },
+  ],
+])("L8: a client may time out behind %s", (_, { writers, window, syncAt, config }) => {
+  const writes = Array.from({ length: 100 }, (_each, i): Step => ({ at: 2000, op: "create", path: `/n${i}` }));
   const { violation, history } = runWithHistory(
     scenario({
-      network: { latency: [5000, 5000], window: 100 },
+      config,
+      network: { latency: [5000, 5000], window },
       clients: [
-        ...Array.from({ length: 4 }, () => ({ ...clientAt("server3", writes), pipeline: 100 })),
-        { ...clientAt("server3", [{ at: 2400, op: "sync", path: "/" }]), sessionTimeout: 600 },
+        ...Array.from({ length: writers }, () => clientAt("server3", writes, { pipeline: 100 })),
+        clientAt("server3", [{ at: syncAt, op: "sync", path: "/" }], { sessionTimeout: 600 }),
       ],
       calmAt: 4000,
       phases: ["answers"],
     }),
   );
   expect(violation).toBeUndefined();
-  expect(history.timeouts.map(({ client }) => client)).toContain("client5");
-});
-
-test("L8: a client may time out behind requests that wait in the throttler", () => {
-  const writes = Array.from({ length: 100 }, (_, i): Step => ({ at: 2000, op: "create", path: `/n${i}` }));
-  const { violation, history } = runWithHistory(
-    scenario({
-      config: { requestThrottleLimit: 1 },
-      network: { latency: [5000, 5000], window: 65_536 },
-      clients: [
-        { ...clientAt("server3", writes), pipeline: 100 },
-        { ...clientAt("server3", [{ at: 2100, op: "sync", path: "/" }]), sessionTimeout: 600 },
-      ],
-      calmAt: 4000,
-      phases: ["answers"],
-    }),
-  );
-  expect(violation).toBeUndefined();
-  expect(history.timeouts.map(({ client }) => client)).toContain("client2");
+  expect(history.timeouts.map(({ client }) => client)).toContain(`client${writers + 1}`);
 });
 
 test.each(["acceptedEpoch", "currentEpoch"])("Z1: a failed write of %s may reach the disk", (name) => {

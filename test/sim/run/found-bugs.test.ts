@@ -1,29 +1,30 @@
 /** Shrunk runs in which a campaign found a bug of the server, and which depend on the exact order of their faults. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import type { Step } from "../../../sim/index.ts";
+import type { Scenario, Step } from "../../../sim/index.ts";
 import { readScenario, runScenario, scenario } from "../../../sim/index.ts";
+import type { Mark } from "../../../sim/run/marks.ts";
 import { drawDense } from "../../../sim/explore/draw-dense.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
 
 const read = (name: string) => readScenario(readFileSync(new URL(`${name}.json`, import.meta.url), "utf8"));
 const run = (name: string) => runScenario(read(name));
 
+function expectPass(given: Scenario, reaching: Mark): void {
+  const { violation, marks } = runScenario(given);
+  expect([violation, marks.has(reaching)]).toEqual([undefined, true]);
+}
+
 test("H5: a voter of only the proposed configuration sends the operator to a voter that the others know", () => {
-  const { violation, marks } = run("accept-loss-on-a-proposed-voter");
-  expect(violation).toBeUndefined();
-  expect(marks.has("loss accepted")).toBe(true);
+  expectPass(read("accept-loss-on-a-proposed-voter"), "loss accepted");
 });
 
 test("H6: the initial counter in a snapshot is no committed txn, for which files would be set aside", () => {
-  const { violation, marks } = run("initial-counter-in-a-snapshot");
-  expect(violation).toBeUndefined();
-  expect(marks.has("SNAP")).toBe(true);
+  expectPass(read("initial-counter-in-a-snapshot"), "SNAP");
 });
 
 test("H5: a member with a copied directory and its first zoo.cfg joins an ensemble that began empty", () => {
-  const { violation, marks } = run("configuration-of-a-history-set-aside");
-  expect([violation, marks.has("history set aside")]).toEqual([undefined, true]);
+  expectPass(read("configuration-of-a-history-set-aside"), "history set aside");
 });
 
 test("Z1: a learner whose role ends during quorum SASL does not send its FOLLOWERINFO afterwards", () => {
@@ -90,8 +91,7 @@ test("L1: where large requests are limited, the clients of a dense run set their
 });
 
 test("R2: members keep a restored history although older reports say that a quorum serves the replaced one", () => {
-  const { violation, marks } = run("old-reports-after-a-restore");
-  expect([violation, marks.has("history set aside")]).toEqual([undefined, true]);
+  expectPass(read("old-reports-after-a-restore"), "history set aside");
 });
 
 test("L1: a lagging member follows a leader that lost its identity in a crash while it received an empty backup", () => {
@@ -107,34 +107,27 @@ test("L1: a lagging member follows a leader that lost its identity in a crash wh
     ...["server1", "server2"].map((host) => crashAt(when, host, { seed: 0, power: "everything", down: 50 })),
   ];
   for (const seed of [1, 2, 3, 4]) {
-    const { violation, marks } = runScenario(
-      scenario({ seed, calmAt: 1500, phases: [], clients: [{ steps }], faults }),
-    );
-    expect([violation, marks.has("interrupted change of history finished")]).toEqual([undefined, true]);
+    const given = scenario({ seed, calmAt: 1500, phases: [], clients: [{ steps }], faults });
+    expectPass(given, "interrupted change of history finished");
   }
 });
 
 test("L1: a member whose first snapshot is damaged before it adopts any epoch has no data to wait with", () => {
-  const { violation, marks } = run("first-snapshot-is-damaged-before-any-epoch");
-  expect([violation, marks.has("repaired from a leader")]).toEqual([undefined, true]);
+  expectPass(read("first-snapshot-is-damaged-before-any-epoch"), "repaired from a leader");
 });
 
 test("L2: a member that changes its vote for the best copy takes no role while it stores the next epoch", () => {
-  const { violation, marks } = run("best-copy-restarts-after-an-accepted-loss");
-  expect([violation, marks.has("loss accepted")]).toEqual([undefined, true]);
+  expectPass(read("best-copy-restarts-after-an-accepted-loss"), "loss accepted");
 });
 
 test("F6: an observer without a log that becomes a voter in the middle of a SNAP stores its tree as fuzzy", () => {
-  const { violation, marks } = run("fuzzy-observer-without-log-becomes-a-voter");
-  expect([violation, marks.has("SNAP")]).toEqual([undefined, true]);
+  expectPass(read("fuzzy-observer-without-log-becomes-a-voter"), "SNAP");
 });
 
 test("Q2: a member whose record of the members lags behind its files keeps the configuration in a SNAP", () => {
-  const { violation, marks } = run("record-of-members-lags-behind-a-first-snapshot");
-  expect([violation, marks.has("SNAP")]).toEqual([undefined, true]);
+  expectPass(read("record-of-members-lags-behind-a-first-snapshot"), "SNAP");
 });
 
 test("H5: a member that loses power while it sets its history aside keeps the identity of its leader's ensemble", () => {
-  const { violation, marks } = run("power-loss-while-a-history-is-set-aside");
-  expect([violation, marks.has("interrupted change of history finished")]).toEqual([undefined, true]);
+  expectPass(read("power-loss-while-a-history-is-set-aside"), "interrupted change of history finished");
 });

@@ -2,12 +2,10 @@
 import { expect, test } from "vitest";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import type { Fault } from "../../../sim/index.ts";
-import { runScenario, scenario } from "../../../sim/index.ts";
+import { scenario } from "../../../sim/index.ts";
+import { runWithLog } from "../../support/simulated.ts";
 
 function logAfter(fault: Fault): string {
-  const lines: string[] = [];
-  const log = (host, _level, message, fields) => void lines.push(`${host} ${message} ${JSON.stringify(fields)}`);
-  const listeners = [{ hears: [], fact() {}, log }];
   const given = scenario({
     clients: [clientAt("server1", [{ at: 300, op: "create", path: "/a" }])],
     faults: [
@@ -16,8 +14,9 @@ function logAfter(fault: Fault): string {
     ],
     calmAt: 2000,
   });
-  expect(runScenario(given, { listeners }).violation).toBeUndefined();
-  return lines.join("\n");
+  const { violation, log } = runWithLog(given);
+  expect(violation).toBeUndefined();
+  return log.map(({ host, message, fields }) => `${host} ${message} ${JSON.stringify(fields)}`).join("\n");
 }
 
 test("a member whose lineage cannot be read keeps its identity", () => {

@@ -46,10 +46,6 @@ test("a scenario with groups and late timers passes, and can be saved", () => {
   expect(hash).not.toBe(runScenario(plain).hash);
 });
 
-test("a scenario is refused if no voter has weight", () => {
-  expect(() => readScenario('{ "weights": [0, 0, 0] }')).toThrow("expected a voter with a weight above 0");
-});
-
 test.each([false, true])("a timeout violates L8 only if no fault explains it (library: %s)", (library) => {
   const steps = [{ at: 400, op: "sync", path: "/" } as const];
   const given = scenario({ clients: [{ steps, library, sessionTimeout: 400 }], phases: ["answers"], calmAt: 900 });
@@ -74,7 +70,6 @@ test("L8: later writes of other clients do not excuse a lost request in a thrott
     phases: ["answers"],
     calmAt: 1000,
   });
-  expect(runScenario(given).violation).toBeUndefined();
   expect(violationWith(returning(Forwarding, "takeSync", undefined), given)).toMatchObject({ invariant: "L8" });
 });
 

@@ -74,6 +74,8 @@ test.each<[string, string | RegExp]>([
     '{"clients": [{}], "faults": [{"when": {"process": "client1", "nth": 1, "logs": "a"}, "fault": {"kind": "heal"}}]}',
     "faults.0.when.logs: clients of scenarios log nothing; processes of vivarium/testing do",
   ],
+  ['{"limits": {"turnWork": 1}}', "expected 128 or more"],
+  ['{"weights": [0, 0, 0]}', "expected a voter with a weight above 0"],
   ['{"seed": 1.5}', "seed: expected a whole number"],
   ["[]", "expected { … } with name, about, "],
   ['{"clients": [[]]}', "clients.0: expected { … } with sessionTimeout, "],

@@ -26,8 +26,11 @@ const ALONE: Scenario = scenario({
   ],
 });
 
+const PASSING = timelineOf(ALONE);
+const FAILING = timelineOf(ALONE, { mutants: new Set(["diff-when-absent"]) });
+
 test("a timeline shows the leader, the faults, a write's outcome and a server's recovery", () => {
-  const { opening, lines, verdict, report } = timelineOf(ALONE);
+  const { opening, lines, verdict, report } = PASSING;
   expect(opening).toEqual(["alone: 3 servers, 1 client, 2 faults.", "A leader writes alone."]);
   const texts = lines.map(({ text }) => text);
   const expected = [
@@ -61,7 +64,7 @@ test("the timeline of a passing run lists the invariants that its faults switche
 });
 
 test("a violation's timeline gives the message, the invariant and the history of the txn that it names", () => {
-  const { lines, verdict } = timelineOf(ALONE, { mutants: new Set(["diff-when-absent"]) });
+  const { lines, verdict } = FAILING;
   expect(verdict[0]).toMatch(/^I6 \(total order\) is violated: server3 applied 2:\d after 1:2, others after 1:1\.$/);
   expect(verdict[1]).toBe("Invariant: All servers apply the same transactions in the same order.");
   const life = verdict.find((line) => line.startsWith("1:2: "))!;
@@ -71,7 +74,7 @@ test("a violation's timeline gives the message, the invariant and the history of
 });
 
 test("a timeline has a line for the violation, at its time", () => {
-  const { lines, report } = timelineOf(ALONE, { mutants: new Set(["diff-when-absent"]) });
+  const { lines, report } = FAILING;
   const i = lines.findIndex(({ text }) => text === "violation of I6 (total order)");
   expect(Math.floor(lines[i]!.at / 1000)).toBe(report.violation!.at);
   expect(lines[i - 1]!.at).toBeLessThanOrEqual(lines[i]!.at);
@@ -91,9 +94,10 @@ test("identical failed requests are collapsed into one line, except in a full ti
   const busy = scenario({ clients: [{ steps: [...creates, ...reads] }] });
   const texts = (full: boolean): string[] => timelineOf(busy, { full }).lines.map(({ text }) => text);
   expect(texts(false)).toContainEqual(expect.stringMatching(/^clients make .*9 reads$/));
-  expect(texts(true).filter((text) => text.startsWith("client1 creates /a: NODEEXISTS"))).toHaveLength(7);
-  expect(texts(true).filter((text) => text.startsWith("client1 reads /a: "))).toHaveLength(9);
-  expect(texts(true).join("\n")).not.toContain("clients make");
+  const full = texts(true);
+  expect(full.filter((text) => text.startsWith("client1 creates /a: NODEEXISTS"))).toHaveLength(7);
+  expect(full.filter((text) => text.startsWith("client1 reads /a: "))).toHaveLength(9);
+  expect(full.join("\n")).not.toContain("clients make");
   const { lines } = timelineOf(scenario({ clients: [{ steps: creates }] }));
   expect(lines.map(({ text }) => text)).toContain("client1 creates /a: NODEEXISTS, 7 times");
 });
@@ -145,6 +149,6 @@ test("text helpers turn clauses into sentences and wrap lines", () => {
   expect([list([]), list(["a"]), list(["a", "b", "c"])]).toEqual(["none", "a", "a, b and c"]);
   expect([sentence("server1 stops"), sentence("nothing passes")]).toEqual(["server1 stops.", "Nothing passes."]);
   expect(wrap("one two three four", 9)).toEqual(["one two", "three", "four"]);
-  const text = formatTimeline(timelineOf(ALONE), 60).split("\n");
+  const text = formatTimeline(PASSING, 60).split("\n");
   expect(Math.max(...text.map((line) => line.length))).toBeLessThanOrEqual(60);
 });

@@ -3,7 +3,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { Chroot } from "../../../core/client/paths.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import type { ClientPlan, Scenario, Step } from "../../../sim/index.ts";
-import { readScenario, runScenario, scenario } from "../../../sim/index.ts";
+import { runScenario, scenario } from "../../../sim/index.ts";
 import { runWithHistory } from "../../support/simulated.ts";
 
 afterEach(() => void vi.restoreAllMocks());
@@ -20,6 +20,8 @@ function moving(plan: Partial<ClientPlan>, more: readonly Step[] = []): Scenario
   return scenario({ clients: [clientAt("server1", [...STEPS, ...more], plan)], calmAt: 500, phases: [] });
 }
 
+const USUAL_MODES = runScenario(moving({})).crossed;
+
 test.each<[Partial<ClientPlan>, string]>([
   [{ dialect: { protocolVersion: 7 } }, "other protocol version"],
   [{ dialect: { omitsReadOnly: true } }, "handshake without readOnly"],
@@ -35,7 +37,7 @@ test.each<[Partial<ClientPlan>, string]>([
   expect(violation).toBeUndefined();
   expect(crossed).toContain(mode);
   expect(history.connections.at(-1)!.heard).toContainEqual(expect.objectContaining({ kind: "event", path: "/app/a" }));
-  expect(runScenario(moving({})).crossed).not.toContain(mode);
+  expect(USUAL_MODES).not.toContain(mode);
 });
 
 test("a wrong password is refused, and the session lives on", () => {
@@ -59,13 +61,4 @@ test("chroot: a step outside it runs in a new session", () => {
   const { violation, history } = runWithHistory(moving({ library: true, chroot: "/app" }, [outside]));
   expect(violation).toBeUndefined();
   expect(history.calls.at(-1)!.session).not.toBe(history.calls[0]!.session);
-});
-
-test.each([
-  [{ clients: [{ chroot: "/app" }] }, 'needs "library"'],
-  [{ clients: [{ library: true, dialect: {} }] }, 'cannot be combined with "dialect"'],
-  [{ clients: [{ readOnly: true, dialect: { omitsReadOnly: true } }] }, 'cannot be combined with "omitsReadOnly"'],
-  [{ limits: { turnWork: 1 } }, "expected 128 or more"],
-])("the scenario file %j is refused with the reason", (file, reason) => {
-  expect(() => readScenario(JSON.stringify(file))).toThrow(reason);
 });

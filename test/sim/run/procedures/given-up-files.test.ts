@@ -1,9 +1,10 @@
 /** What an accepted loss gives up is set aside, where no purge removes it. */
 import { expect, test } from "vitest";
 import { HISTORY_SET_ASIDE } from "../../../../core/storage/set-aside.ts";
-import type { Scenario, Simulator } from "../../../../sim/index.ts";
-import { runScenario, scenario } from "../../../../sim/index.ts";
+import type { Scenario } from "../../../../sim/index.ts";
+import { scenario } from "../../../../sim/index.ts";
 import type { ProcedureStep } from "../../../../sim/scenario/procedure.ts";
+import { runWithLog } from "../../../support/simulated.ts";
 
 const ALL = ["server1", "server2", "server3"];
 const on = (...ids: number[]) => ({ servers: ids.map((id) => `server${id}`) });
@@ -25,20 +26,12 @@ const lossBeside = (id: number): ProcedureStep[] => [
 
 /** The logs that `host` no longer reads, without the times in their names, and the fields that it logged about them. */
 function keptBy(host: string, steps: ProcedureStep[], more: Partial<Scenario> = {}) {
-  let world!: Simulator;
-  const logged: object[] = [];
-  const { violation } = runScenario(scenario({ oneVolume: false, procedure: { kind: "test", steps }, ...more }), {
-    attach: (attached) => (world = attached),
-    listeners: [
-      {
-        hears: [],
-        fact() {},
-        log: (from, _level, message, fields) =>
-          void (from === host && message === HISTORY_SET_ASIDE && logged.push(fields!)),
-      },
-    ],
-  });
+  const given = scenario({ oneVolume: false, procedure: { kind: "test", steps }, ...more });
+  const { violation, world, log } = runWithLog(given);
   expect(violation).toBeUndefined();
+  const logged = log
+    .filter((line) => line.host === host && line.message === HISTORY_SET_ASIDE)
+    .map(({ fields }) => fields);
   const names = world.host(host).disk.names();
   const logs = names.filter((name) => /(set-aside.*\/|-)log\./.test(name));
   return { logs: logs.map((name) => name.replace(/[.-]\d{10,}/g, "")), logged };

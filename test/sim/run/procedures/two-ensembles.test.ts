@@ -7,6 +7,7 @@ import type { Scenario } from "../../../../sim/index.ts";
 import { runScenario, scenario } from "../../../../sim/index.ts";
 import type { ProcedureStep } from "../../../../sim/scenario/procedure.ts";
 import { around, violationWith } from "../../../support/planted-bugs.ts";
+import { runWithLog } from "../../../support/simulated.ts";
 import { sample } from "../../../support/size.ts";
 
 const ALL = ["server1", "server2", "server3"];
@@ -36,14 +37,10 @@ function meeting(before: ProcedureStep[], written: number, keeps?: "oldest", mor
 }
 
 function logOf(given: Scenario, reasons: string[] = []): string[] {
-  const lines: string[] = [];
-  const log = (host, _level, message, fields) => {
-    lines.push(`${host} ${message}`);
-    if (message.includes("wait") || message.includes("choose")) reasons.push(fields?.reason ?? "");
-  };
-  const listeners = [{ hears: [], fact() {}, log }];
-  expect(runScenario(given, { listeners }).violation).toBeUndefined();
-  return lines;
+  const { violation, log } = runWithLog(given);
+  expect(violation).toBeUndefined();
+  for (const { message, fields } of log) if (/wait|choose/.test(message)) reasons.push(fields?.reason ?? "");
+  return log.map(({ host, message }) => `${host} ${message}`);
 }
 const hostsThat = (lines: string[], said: string) =>
   [...new Set(lines.filter((line) => line.includes(said)).map((line) => line.split(" ")[0]!))].sort();
