@@ -35,6 +35,8 @@ const SCRIPTS = (
 /** A new working directory for each page, with the files that the page creates and an npx that finds the build. */
 let place: string;
 let port = 0;
+/** A page with such a block gets a server. */
+const USES_SERVER = /(localhost|127\.0\.0\.1):2181|vivarium (shell|data)\b/;
 
 test("README begins with the commands to start and to test", () => {
   const lines = blocksIn("README.md")[0]!.text.split("\n");
@@ -50,10 +52,11 @@ for (const page of PAGES) {
       place = realpathSync(mkdtempSync(path.join(tmpdir(), "vivarium-docs-")));
       writeFileSync(path.join(place, "npx"), `#!/bin/sh\nshift\nexec "${process.execPath}" "${COMMAND}" "$@"\n`);
       chmodSync(path.join(place, "npx"), 0o755);
-      const started = await serve(["--port", "0", "--data", "data"]);
-      port = started.port;
+      const needsServer = runnable.some(({ text }) => USES_SERVER.test(text));
+      const started = needsServer ? await serve(["--port", "0", "--data", "data"]) : undefined;
+      port = started?.port ?? 2181;
       return async () => {
-        await stop(started.server);
+        if (started !== undefined) await stop(started.server);
         rmSync(place, { recursive: true });
       };
     });
