@@ -1,9 +1,8 @@
 /** The option `backup`. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { gzipSync } from "node:zlib";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import type { SessionId } from "../../core/base/ids.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -17,11 +16,11 @@ import { simulate } from "../../testing/index.ts";
 import { fullTest } from "../support/size.ts";
 import { failureOf, ONCE } from "./failure.ts";
 import { buffer } from "node:stream/consumers";
+import { directoryForFile } from "../support/file-directory.ts";
 
 const backup = new URL("../compat/fixtures/00d93169/backup", import.meta.url);
 const BYTES = readFileSync(backup);
-const directory = mkdtempSync(path.join(tmpdir(), "vivarium-backup-"));
-afterAll(() => rmSync(directory, { recursive: true }));
+const directory = directoryForFile("vivarium-backup-");
 
 function fileOf(name: string, bytes: Uint8Array | string): string {
   writeFileSync(path.join(directory, name), bytes);

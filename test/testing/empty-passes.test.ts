@@ -1,21 +1,16 @@
 /** Broken code must not pass, and a pass says what it exercised. */
 import assert from "node:assert/strict";
 import timers from "node:timers/promises";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { expect, test, vi } from "vitest";
 import { register } from "../../check/index.ts";
 import type { Environment, Main, ProcessOptions, World } from "../../testing/index.ts";
 import { converges, exclusive, linearizable, noOrphans, simulate, sometimes } from "../../testing/index.ts";
-import { failureOf, ONCE } from "./failure.ts";
+import { messageOf, muteConsole, ONCE } from "./failure.ts";
 
-beforeEach(() => void vi.spyOn(console, "warn").mockReturnValue());
-afterEach(() => {
-  vi.restoreAllMocks();
-  vi.unstubAllEnvs();
-});
+muteConsole("warn");
 
 const run = (main: Main, options: ProcessOptions = { restartAfter: 100 }) =>
   simulate({ ...ONCE, faultPeriod: 500, doneWithin: 3000 }, (world) => void world.process("ann", main, options));
-const messageOf = async (test: Promise<unknown>) => (await failureOf(test)).message;
 
 test.each<[string, Main]>([
   ["node:assert", () => assert.equal(1, 2)],

@@ -1,10 +1,9 @@
 /** The fast-check arbitraries: a failure shrinks to few and simple faults. */
-import { rmSync } from "node:fs";
 import * as fc from "fast-check";
-import { afterEach, expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import type { ScheduledFault } from "../../sim/index.ts";
 import { readScenario, writeScenario } from "../../sim/index.ts";
-import { ONCE } from "./failure.ts";
+import { ONCE, replayOf, savedFailureOf } from "./failure.ts";
 import { simulate } from "../../testing/index.ts";
 import { faults, forAll, scenarios, steps } from "../../testing/fast-check.ts";
 
@@ -36,8 +35,6 @@ test("a property over fault schedules shrinks to the one fault that breaks it", 
   expect(schedule.map(({ fault }) => fault)).toContainEqual(expect.objectContaining({ kind: "crash", host: "ann" }));
 });
 
-afterEach(() => vi.unstubAllEnvs());
-
 test("a fast-check property can return simulate(), skip with fc.pre, and have faults that never trigger", async () => {
   const schedules = fc
     .nat(9)
@@ -55,17 +52,8 @@ test("a fast-check property can return simulate(), skip with fc.pre, and have fa
 
 /** Fails, replays the saved run, and returns both violations. */
 async function failTwice(test: (isReplay: boolean) => Promise<unknown>) {
-  const first = await test(false).then(
-    () => expect.unreachable(),
-    (error) => error,
-  );
-  vi.stubEnv("VIVARIUM_REPLAY", first.file);
-  const second = await test(true)
-    .then(
-      () => expect.unreachable(),
-      (error) => error,
-    )
-    .finally(() => rmSync(first.file));
+  const first = await savedFailureOf(test(false));
+  const second = await replayOf(first, () => test(true));
   return [first.violation.what, second.violation.what];
 }
 

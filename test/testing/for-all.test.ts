@@ -1,12 +1,12 @@
 /** `forAll` follows fast-check's conventions, or refuses them by name. */
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { forAll } from "../../testing/fast-check.ts";
 import type { SimulationError } from "../../testing/index.ts";
 import { simulate } from "../../testing/index.ts";
 import { ROOT } from "../support/project.ts";
-import { failureOf } from "./failure.ts";
+import { failAndReplay, failureOf } from "./failure.ts";
 
 const QUICK = { faults: [], servers: 1 } as const;
 const isVersion4 = fc.__version.startsWith("4.");
@@ -23,17 +23,6 @@ async function drawn(options: object, arbitrary: fc.Arbitrary<unknown> = fc.nat(
   const seen: unknown[] = [];
   await forAll({ ...QUICK, ...options }, arbitrary, (_, value) => void seen.push(value));
   return seen;
-}
-
-/** Fails, and then replays the saved run. */
-async function failAndReplay(run: () => Promise<unknown>) {
-  const first = (await run().then(expect.unreachable, (error) => error)) as SimulationError;
-  onTestFinished(() => ["json", "html"].forEach((type) => rmSync(first.file!.replace(/json$/, type), { force: true })));
-  expect(first.message).not.toContain("behaved differently");
-  vi.stubEnv("VIVARIUM_REPLAY", first.file);
-  expect((await failureOf(run())).message).toContain("The run is identical to the recorded one.");
-  vi.unstubAllEnvs();
-  return first;
 }
 
 test.each([false, null, 0, ""])("result: a body that returns %j fails, at once or later", async (result) => {

@@ -1,22 +1,21 @@
 /** From a finding to a regression test: the options `regressions` and `known`, and replays whose faults miss. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
 import * as fc from "fast-check";
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
+import { beforeAll, expect, test, vi } from "vitest";
 import { connect as connectOnNode } from "../../net/client.ts";
 import { forAll } from "../../testing/fast-check.ts";
 import type { SimulationError, World } from "../../testing/index.ts";
 import { never, simulate } from "../../testing/index.ts";
 import { readSettings } from "../../testing/settings.ts";
-import { failureOf, ONCE } from "./failure.ts";
+import { failAndReplay, failureOf, messageOf, muteConsole, ONCE, savedFailureOf } from "./failure.ts";
 import { ignore, retry } from "./reported-bugs.ts";
+import { directoryForFile } from "../support/file-directory.ts";
 
 const SEARCH = { name: "jobs", servers: 1, faults: ["cut"], runs: 20 };
-const folder = mkdtempSync(path.join(tmpdir(), "vivarium-regressions-"));
+const folder = directoryForFile("vivarium-regressions-");
 const file = path.join(folder, "job-twice.json");
-const messageOf = async (run: Promise<unknown>) => (await failureOf(run)).message;
 
 /** Queues a job with a retry, which is safe only if the node has a fixed name. */
 const queue =
@@ -35,12 +34,7 @@ beforeAll(async () => {
   writeFileSync(file, readFileSync(found.file!));
   await failureOf(Promise.reject(found));
 });
-afterAll(() => rmSync(folder, { recursive: true }));
-beforeEach(() => void vi.spyOn(console, "warn").mockReturnValue());
-afterEach(() => {
-  vi.restoreAllMocks();
-  vi.unstubAllEnvs();
-});
+muteConsole("warn");
 
 test("regressions: a saved run runs first, and fails with its timeline while the bug is there", async () => {
   const error = await simulate({ ...ONCE, servers: 1, regressions: [file] }, buggy).catch((thrown) => thrown);
@@ -110,7 +104,7 @@ test.each([
 });
 
 test("regressions: a new failure with the same seed does not overwrite a file in .vivarium", async () => {
-  const first = await simulate(ONCE, (world) => world.reportViolation("old", "x")).catch((error) => error);
+  const first = await savedFailureOf(simulate(ONCE, (world) => world.reportViolation("old", "x")));
   const before = readFileSync(first.file, "utf8");
   let runs = 0;
   const second = simulate({ ...ONCE, regressions: [path.resolve(first.file)] }, (world) => {
@@ -118,7 +112,6 @@ test("regressions: a new failure with the same seed does not overwrite a file in
   });
   expect((await failureOf(second)).file).toBe(first.file.replace(".json", "-2.json"));
   expect(readFileSync(first.file, "utf8")).toBe(before);
-  await failureOf(Promise.reject(first));
 });
 
 test("known: a match must begin in the first line, so the data in an assertion hides nothing", async () => {
@@ -147,9 +140,8 @@ test("replay: a fault that no longer strikes gives a warning, which fails a stri
 
 test("saved run: a fault that did not strike in the failure is saved as optional", async () => {
   const faults = [{ when: { at: 2000 }, fault: { kind: "stop", host: "server1" } }] as const;
-  const found = await simulate({ ...ONCE, faults }, (world) => world.reportViolation("p", "x")).catch((error) => error);
+  const found = await savedFailureOf(simulate({ ...ONCE, faults }, (world) => world.reportViolation("p", "x")));
   expect(JSON.parse(readFileSync(found.file, "utf8")).faults).toEqual([{ ...faults[0], optional: true }]);
-  await failureOf(Promise.reject(found));
 });
 
 test("known: the search counts a known finding, and goes on to the next bug", async () => {
@@ -192,11 +184,7 @@ test.each([
       const data = () => Array.from(world.tree("/").values(), (node) => node.data);
       never(world, "a job twice", () => new Set(data()).size < data().length);
     });
-  const found = (await run().catch((error: unknown) => error)) as SimulationError;
-  expect(found.message).toContain("Values: [6]\n");
-  vi.stubEnv("VIVARIUM_REPLAY", found.file);
-  expect(await messageOf(run())).toContain("The run is identical to the recorded one");
-  await failureOf(Promise.reject(found));
+  expect((await failAndReplay(run)).message).toContain("Values: [6]\n");
 });
 
 test("regressions: clients of a saved run of format 4 wait before they fail over, and those of later runs do not", async () => {

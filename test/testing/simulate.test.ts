@@ -2,7 +2,7 @@
 import { rmSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import net from "node:net";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { ScheduledFault } from "../../sim/index.ts";
 import { isZooKeeperError } from "../../core/client/index.ts";
 import type { Environment, World } from "../../testing/index.ts";
@@ -16,10 +16,12 @@ import {
   noOrphans,
   simulate,
 } from "../../testing/index.ts";
-import { failureOf } from "./failure.ts";
+import { failureOf, messageOf, muteConsole } from "./failure.ts";
 import { running } from "../../testing/runtime/process-actor.ts";
 import { saveRun } from "../../testing/report/saved-run.ts";
 import { register } from "../../check/index.ts";
+
+muteConsole("warn");
 
 /** A lock that treats every error except session expiry as "held by another process". */
 async function naive({ connect, sleep }: Environment, held: () => Promise<void>): Promise<void> {
@@ -61,15 +63,9 @@ test("a naive lock fails when its session expires, and the timeline shows the pa
 test("replaying the saved run of another test prints a warning", async () => {
   const file = saveRun({ test: "as it was called", property: "p", seed: 1, faults: [] });
   vi.stubEnv("VIVARIUM_REPLAY", file);
-  const warned = vi.spyOn(console, "warn").mockReturnValue();
-  try {
-    await simulate({ name: "as it is called", runs: 1, faults: [] }, (world) => twoWith(world, 100));
-    expect(warned.mock.calls).toEqual([[expect.stringContaining('a run of "as it was called"')]]);
-  } finally {
-    vi.unstubAllEnvs();
-    warned.mockRestore();
-    rmSync(file);
-  }
+  onTestFinished(() => rmSync(file));
+  await simulate({ name: "as it is called", runs: 1, faults: [] }, (world) => twoWith(world, 100));
+  expect(vi.mocked(console.warn).mock.calls).toEqual([[expect.stringContaining('a run of "as it was called"')]]);
 });
 
 test("the saved runs of different tests get different file names", () => {
@@ -84,11 +80,7 @@ test("the saved runs of different tests get different file names", () => {
 test("VIVARIUM_RUNS does not override runs: 1", async () => {
   vi.stubEnv("VIVARIUM_RUNS", "3");
   const seeds: number[] = [];
-  try {
-    for (const runs of [1, 2]) await simulate({ runs, faults: [] }, ({ seed }) => void seeds.push(seed));
-  } finally {
-    vi.unstubAllEnvs();
-  }
+  for (const runs of [1, 2]) await simulate({ runs, faults: [] }, ({ seed }) => void seeds.push(seed));
   expect(seeds).toEqual([1, 1, 2, 3]);
 });
 
@@ -245,30 +237,25 @@ test("a thrown value that is not an Error fails the test, and is printed", async
   expect((await failureOf(run)).message).toMatch(/^ann fails: { code: -101, path: '\/a' }/);
 });
 
-test("an unhandled rejection fails the test", async () => {
-  const failure = await failureOf(
-    simulate({ name: "rejects", runs: 1 }, (world) => {
-      world.process("ann", async ({ sleep }) => {
-        void Promise.reject(new TypeError("unhandled"));
-        await sleep(100);
-      });
-    }),
-  );
-  expect(failure.message).toMatch(/^ann fails: TypeError: unhandled/);
-});
+function throws(message: string): never {
+  throw new TypeError(message);
+}
 
-test("an error in an event listener fails the test", async () => {
-  const failure = await failureOf(
-    simulate({ name: "listens", runs: 1 }, (world) => {
-      world.process("ann", async ({ sleep }) => {
-        AbortSignal.timeout(10).addEventListener("abort", () => {
-          throw new TypeError("in a listener");
-        });
-        await sleep(100);
-      });
-    }),
-  );
-  expect(failure.message).toMatch(/^ann fails: TypeError: in a listener/);
+test.each<[string, (message: string) => unknown]>([
+  ["an unhandled rejection", (message) => Promise.reject(new TypeError(message))],
+  [
+    "an error in an event listener",
+    (message) => AbortSignal.timeout(10).addEventListener("abort", () => throws(message)),
+  ],
+  ["an error in a microtask", (message) => queueMicrotask(() => throws(message))],
+])("%s fails the test", async (name, fail) => {
+  const run = simulate({ name, runs: 1 }, (world) => {
+    world.process("ann", async ({ sleep }) => {
+      void fail("uncaught");
+      await sleep(100);
+    });
+  });
+  expect(await messageOf(run)).toMatch(/^ann fails: TypeError: uncaught/);
 });
 
 test("an error in a watch callback fails the test, even after main has returned", async () => {
@@ -276,9 +263,7 @@ test("an error in a watch callback fails the test, even after main has returned"
     simulate({ name: "late", runs: 1, faults: [], shrinkFor: 0 }, async (world) => {
       const ann = world.process("ann", async ({ connect }) => {
         const zk = await connect();
-        const watch = (): void => {
-          throw new TypeError("in a watch");
-        };
+        const watch = () => throws("in a watch");
         setTimeout(() => void zk.exists("/a", { watch }).then(() => zk.create("/a")), 10);
       });
       await ann.done;
@@ -286,20 +271,6 @@ test("an error in a watch callback fails the test, even after main has returned"
     }),
   );
   expect(failure.message).toMatch(/^ann fails: TypeError: in a watch/);
-});
-
-test("an error in a microtask fails the test", async () => {
-  const failure = await failureOf(
-    simulate({ name: "microtask", runs: 1, shrinkFor: 0 }, (world) => {
-      world.process("ann", async ({ sleep }) => {
-        queueMicrotask(() => {
-          throw new TypeError("in a microtask");
-        });
-        await sleep(100);
-      });
-    }),
-  );
-  expect(failure.message).toMatch(/^ann fails: TypeError: in a microtask/);
 });
 
 test("a test's setup code runs without faults, and generated faults then reach the processes it starts", async () => {

@@ -1,27 +1,17 @@
 /** The files that chaos keeps from a failing run, its reports for CI, and its checks of `--set`. */
-import {
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  truncateSync,
-  utimesSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, symlinkSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { writeReport } from "../../../cli/chaos/report-files.ts";
 import { KeptFiles } from "../../../real/chaos/kept-files.ts";
 import type { ChaosReport } from "../../../real/chaos/report.ts";
 import { junitOf } from "../../../real/chaos/report.ts";
 import { DEFAULTS } from "../../../real/chaos/schedule.ts";
 import { serverLines } from "../../../real/chaos/workload.ts";
+import { directoryForFile } from "../../support/file-directory.ts";
 
-const directory = mkdtempSync(path.join(tmpdir(), "vivarium-files-"));
+const directory = directoryForFile("vivarium-files-");
 const file = (...names: string[]) => path.join(directory, ...names);
-afterAll(() => rmSync(directory, { recursive: true }));
 
 test("a failing run's saved files are only regular files that it wrote, up to a size limit", () => {
   mkdirSync(file("results"));

@@ -1,12 +1,11 @@
 /** Schedule files of `vivarium chaos`. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import path from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { DEFAULTS, formatSchedule, readSchedule } from "../../../real/chaos/schedule.ts";
+import { directoryForFile } from "../../support/file-directory.ts";
 
-const directory = mkdtempSync(path.join(tmpdir(), "vivarium-schedule-"));
-afterAll(() => rmSync(directory, { recursive: true }));
+const directory = directoryForFile("vivarium-schedule-");
 
 function read(text: string | Buffer, given = {}, others = 0) {
   writeFileSync(path.join(directory, "s.json"), text);

@@ -1,8 +1,5 @@
 /** The checks of `vivarium replay --real` find violations in the events of real servers. */
-import fs from "node:fs";
-import os from "node:os";
-import path from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { Logs } from "../../../real/observe/txn-logs.ts";
 import { slowed } from "../../../real/adapt-scenario.ts";
 import { OrderedEvents } from "../../../real/observe/ordered-events.ts";
@@ -10,9 +7,9 @@ import { scenario } from "../../../sim/scenario/scenario.ts";
 import { ClientHistory } from "../../../sim/workload/history.ts";
 import type { FactName } from "../../../sim/faults/when.ts";
 import { deliverFact } from "../../../real/servers/messages.ts";
+import { directoryForFile } from "../../support/file-directory.ts";
 
-const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-testimony-"));
-afterAll(() => fs.rmSync(root, { recursive: true }));
+const root = directoryForFile("vivarium-testimony-");
 
 /** The facts are listed in order of arrival; `at` is when each happened. */
 function violationsIn(

@@ -1,15 +1,14 @@
 /** A native addon that can open sockets is refused in a simulated process. The addons here are mocks. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { tmpdir } from "node:os";
 import path from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { simulate } from "../../../testing/index.ts";
 import { failureOf, ONCE } from "../failure.ts";
+import { directoryForFile } from "../../support/file-directory.ts";
 
 const require = createRequire(import.meta.url);
-const project = mkdtempSync(path.join(tmpdir(), "vivarium-addons-"));
-afterAll(() => rmSync(project, { recursive: true }));
+const project = directoryForFile("vivarium-addons-");
 
 /** A 64-bit ELF file with only a table of symbols, whose one entry is imported. */
 function binaryThatImports(symbol: string): Buffer {

@@ -1,15 +1,14 @@
 /** Processes that start from a module, with fresh state at each start. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { tmpdir } from "node:os";
 import path from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { simulate } from "../../../testing/index.ts";
 import { resolveEntry } from "../../../testing/runtime/modules/registry.ts";
 import { failureOf, ONCE } from "../failure.ts";
+import { directoryForFile } from "../../support/file-directory.ts";
 
-const folder = mkdtempSync(path.join(tmpdir(), "vivarium modules "));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = directoryForFile("vivarium modules ");
 
 function write(name: string, text: string) {
   const file = path.join(folder, name);

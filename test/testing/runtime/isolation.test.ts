@@ -2,19 +2,17 @@
 import "../../../testing/register.ts";
 import fs from "node:fs";
 import { createServer } from "node:http";
-import { tmpdir } from "node:os";
 import path from "node:path";
 import type * as Undici from "undici";
-import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Environment, Main, World } from "../../../testing/index.ts";
 import { simulate } from "../../../testing/index.ts";
 import { wrap } from "../../../testing/runtime/patch.ts";
-import { failureOf, ONCE } from "../failure.ts";
+import { failureOf, muteConsole, ONCE } from "../failure.ts";
+import { directoryForFile } from "../../support/file-directory.ts";
 
-const folder = fs.mkdtempSync(path.join(tmpdir(), "vivarium-isolation-"));
-afterAll(() => fs.rmSync(folder, { recursive: true }));
-beforeEach(() => void vi.spyOn(console, "warn").mockReturnValue());
-afterEach(() => void vi.restoreAllMocks());
+const folder = directoryForFile("vivarium-isolation-");
+muteConsole("warn");
 
 const warningsOf = async (body: (world: World) => unknown, runs = 1) =>
   (await simulate({ ...ONCE, servers: 1, runs }, body)).warnings.join("\n");
@@ -95,7 +93,7 @@ test("a module's top-level read of an earlier run's file fails a strict test, al
   fs.writeFileSync(module, `import fs from "node:fs"; if (!fs.existsSync(${marker})) fs.writeFileSync(${marker}, "");`);
   vi.stubEnv("VIVARIUM_SHARD", "1/2");
   const run = simulate({ ...ONCE, runs: 4, strict: true }, (world) => world.process("ann", module));
-  expect((await failureOf(run.finally(vi.unstubAllEnvs))).message).toContain("top, which an earlier run wrote");
+  expect((await failureOf(run)).message).toContain("top, which an earlier run wrote");
 });
 
 test.each(["crash", "pause"] as const)("a process changes no file after a %s", (kind) =>

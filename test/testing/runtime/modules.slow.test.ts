@@ -14,12 +14,18 @@ import { promisify } from "node:util";
 import { expect, test } from "vitest";
 import type { ZooKeeper } from "../../../core/client/index.ts";
 import { connect } from "../../../net/index.ts";
-import type { Environment } from "../../../testing/index.ts";
+import type { Environment, World } from "../../../testing/index.ts";
 import { simulate } from "../../../testing/index.ts";
 import { zookeeper } from "../../support/node-zookeeper-client.ts";
 
 type Fill = (into: Uint16Array, done: (error: Error | null, filled: Uint16Array) => void) => void;
 const FEW = { runs: 5, faults: [] };
+const ONE = { ...FEW, runs: 1 };
+
+/** Runs `main` to its end in the simulated process ann. */
+function asAnn(options: object, main: (world: World) => Promise<void>): Promise<unknown> {
+  return simulate(options, (world) => world.process("ann", () => main(world)).done);
+}
 
 test("the unmodified node-zookeeper-client package connects to the simulated ensemble", async () => {
   await simulate(FEW, async (world) => {
@@ -112,7 +118,7 @@ test("each start of a process has its own pid and listeners, which receive its u
   const before = listeners();
   const pids = new Set([process.pid]);
   const heard: unknown[] = [];
-  await simulate({ ...FEW, runs: 1 }, (world) => {
+  await simulate(ONE, (world) => {
     const main = async ({ sleep, run }: Environment): Promise<void> => {
       pids.add(process.pid);
       process.once("SIGTERM", () => heard.push("SIGTERM"));
@@ -135,7 +141,7 @@ test("each start of a process has its own pid and listeners, which receive its u
 
 test("an uncaughtException listener gets rejections, timer errors and microtask errors; if it throws, the process fails", async () => {
   const heard: unknown[] = [];
-  const run = simulate({ ...FEW, runs: 1, shrinkFor: 0 }, (world) => {
+  const run = simulate({ ...ONE, shrinkFor: 0 }, (world) => {
     world.process("ann", async ({ sleep }) => {
       process.on("uncaughtException", (error, origin) => {
         heard.push([error.message, origin]);
@@ -185,18 +191,15 @@ test("sockets: a refused connection and an unknown host give Node's errors", asy
 });
 
 test("sockets: the close event says whether there was an error", async () => {
-  await simulate(FEW, async (world) => {
-    const events = world.process("ann", async () => {
-      const closeOf = (port: number): Promise<unknown> =>
-        new Promise((resolve) => {
-          const socket = net.connect(port, "server1", () => void socket.destroy());
-          const heard: unknown[] = [];
-          socket.on("error", () => heard.push("error"));
-          socket.on("close", (hadError) => resolve([...heard, hadError]));
-        });
-      return [await closeOf(2181), await closeOf(80)];
-    });
-    expect(await events.done).toEqual([[false], ["error", true]]);
+  await asAnn(FEW, async () => {
+    const closeOf = (port: number): Promise<unknown> =>
+      new Promise((resolve) => {
+        const socket = net.connect(port, "server1", () => void socket.destroy());
+        const heard: unknown[] = [];
+        socket.on("error", () => heard.push("error"));
+        socket.on("close", (hadError) => resolve([...heard, hadError]));
+      });
+    expect([await closeOf(2181), await closeOf(80)]).toEqual([[false], ["error", true]]);
   });
 });
 
@@ -208,56 +211,47 @@ test("sockets: the reply to a four-letter word arrives after end()", async () =>
 });
 
 test("sockets: end() after a ZooKeeper connect request closes the connection at once", async () => {
-  await simulate(FEW, async (world) => {
-    const ann = world.process("ann", async () => {
-      // A ConnectRequest of 45 bytes, with a timeout and 16 bytes of password.
-      const greeting = Buffer.alloc(49);
-      greeting[3] = 45;
-      greeting.writeInt32BE(20_000, 16);
-      greeting[31] = 16;
-      const began = Date.now();
-      await once(net.connect(2181, "server1").end(greeting).resume(), "close");
-      return Date.now() - began;
-    });
-    expect(await ann.done).toBeLessThan(100);
+  await asAnn(FEW, async () => {
+    // A ConnectRequest of 45 bytes, with a timeout and 16 bytes of password.
+    const greeting = Buffer.alloc(49);
+    greeting[3] = 45;
+    greeting.writeInt32BE(20_000, 16);
+    greeting[31] = 16;
+    const began = Date.now();
+    await once(net.connect(2181, "server1").end(greeting).resume(), "close");
+    expect(Date.now() - began).toBeLessThan(100);
   });
 });
 
 test("sockets: a closed socket can connect again, and an abort signal destroys a socket", async () => {
-  await simulate(FEW, async (world) => {
-    const ann = world.process("ann", async () => {
-      const socket = new net.Socket();
-      const answers: string[] = [];
-      for (let i = 0; i < 2; i++) {
-        socket.connect(2181, "server1").end("srvr");
-        let answer = "";
-        socket.removeAllListeners("data").on("data", (bytes: Buffer) => (answer += bytes.toString()));
-        await once(socket, "close");
-        answers.push(answer.slice(0, 9));
-      }
-      const abandoned = net.connect({ port: 2181, host: "server1", signal: AbortSignal.timeout(50) } as ConnectOptions);
-      const [error] = (await once(abandoned, "error")) as [Error];
-      return [...answers, error.name];
-    });
-    expect(await ann.done).toEqual(["Zookeeper", "Zookeeper", "AbortError"]);
+  await asAnn(FEW, async () => {
+    const socket = new net.Socket();
+    const answers: string[] = [];
+    for (let i = 0; i < 2; i++) {
+      socket.connect(2181, "server1").end("srvr");
+      let answer = "";
+      socket.removeAllListeners("data").on("data", (bytes: Buffer) => (answer += bytes.toString()));
+      await once(socket, "close");
+      answers.push(answer.slice(0, 9));
+    }
+    const abandoned = net.connect({ port: 2181, host: "server1", signal: AbortSignal.timeout(50) } as ConnectOptions);
+    const [error] = (await once(abandoned, "error")) as [Error];
+    expect([...answers, error.name]).toEqual(["Zookeeper", "Zookeeper", "AbortError"]);
   });
 });
 
 test("sockets: the pending close of an earlier connection does not close the next one", async () => {
-  await simulate(FEW, async (world) => {
-    const ann = world.process("ann", async () => {
-      const socket = net.connect(2181, "server1");
-      await once(socket, "connect");
-      world.partition([["ann"], ["server1"]], 100);
-      socket.end("not a word");
-      await sleep(10);
-      socket.destroy();
-      await once(socket, "close");
-      socket.connect(2181, "server2");
-      await sleep(300);
-      return socket.readyState;
-    });
-    expect(await ann.done).toBe("open");
+  await asAnn(FEW, async (world) => {
+    const socket = net.connect(2181, "server1");
+    await once(socket, "connect");
+    world.partition([["ann"], ["server1"]], 100);
+    socket.end("not a word");
+    await sleep(10);
+    socket.destroy();
+    await once(socket, "close");
+    socket.connect(2181, "server2");
+    await sleep(300);
+    expect(socket.readyState).toBe("open");
   });
 });
 
@@ -333,14 +327,15 @@ test("dns: simulated hosts have A records with every resolver, and no other reco
 });
 
 test("hrtime, DNS aliases and the host name come from the simulation", async () => {
-  await simulate({ ...FEW, names: { "zk1.example.com": "server1" } }, async (world) => {
-    const seen = world.process("ann", async () => {
-      const before = process.hrtime.bigint();
-      await sleep(20_000);
-      const { address } = await dns.promises.lookup("zk1.example.com");
-      return [Number(process.hrtime.bigint() - before) / 1e6, address, os.hostname()];
-    });
-    expect(await seen.done).toEqual([20_000, "10.0.0.1", "ann"]);
+  await asAnn({ ...FEW, names: { "zk1.example.com": "server1" } }, async () => {
+    const before = process.hrtime.bigint();
+    await sleep(20_000);
+    const { address } = await dns.promises.lookup("zk1.example.com");
+    expect([Number(process.hrtime.bigint() - before) / 1e6, address, os.hostname()]).toEqual([
+      20_000,
+      "10.0.0.1",
+      "ann",
+    ]);
   });
 });
 
@@ -387,7 +382,7 @@ test("world.rename points a DNS name at another server", async () => {
 });
 
 test("timers: a cleared timer does not fire, even if it was due together with the one that cleared it", async () => {
-  await simulate({ ...FEW, runs: 1 }, (world) => {
+  await simulate(ONE, (world) => {
     const ann = world.process("ann", async () => {
       const fired: string[] = [];
       const timers: NodeJS.Timeout[] = [];
@@ -408,59 +403,51 @@ test("timers: a cleared timer does not fire, even if it was due together with th
 });
 
 test("process.nextTick callbacks run before promise callbacks", async () => {
-  await simulate({ ...FEW, runs: 1 }, (world) => {
-    world.process("ann", async () => {
-      const order: string[] = [];
-      setTimeout(() => {
-        void Promise.resolve().then(() => order.push("promise"));
-        process.nextTick(() => order.push("tick"));
-      }, 5);
-      await sleep(20);
-      expect(order).toEqual(["tick", "promise"]);
-    });
+  await asAnn(ONE, async () => {
+    const order: string[] = [];
+    setTimeout(() => {
+      void Promise.resolve().then(() => order.push("promise"));
+      process.nextTick(() => order.push("tick"));
+    }, 5);
+    await sleep(20);
+    expect(order).toEqual(["tick", "promise"]);
   });
 });
 
 test("sockets: after end() during a partition, close waits until the partition heals", async () => {
-  await simulate({ ...FEW, runs: 1 }, (world) => {
-    world.process("ann", async () => {
-      const socket = net.connect(2181, "server1");
-      await once(socket, "connect");
-      world.partition([["ann"], world.servers], 2000);
-      const asked = performance.now();
-      socket.resume().end();
-      await once(socket, "close");
-      expect(performance.now() - asked).toBeGreaterThan(1900);
-    });
+  await asAnn(ONE, async (world) => {
+    const socket = net.connect(2181, "server1");
+    await once(socket, "connect");
+    world.partition([["ann"], world.servers], 2000);
+    const asked = performance.now();
+    socket.resume().end();
+    await once(socket, "close");
+    expect(performance.now() - asked).toBeGreaterThan(1900);
   });
 });
 
 test("sockets: a write before a failed connect gets an error", async () => {
-  await simulate({ ...FEW, runs: 1 }, (world) => {
-    world.process("ann", async () => {
-      const socket = net.connect(80, "server1").on("error", () => {});
-      const written = new Promise((done) => void socket.write("x", done));
-      expect(await written).toMatchObject({ code: "ERR_SOCKET_CLOSED_BEFORE_CONNECTION" });
-    });
+  await asAnn(ONE, async () => {
+    const socket = net.connect(80, "server1").on("error", () => {});
+    const written = new Promise((done) => void socket.write("x", done));
+    expect(await written).toMatchObject({ code: "ERR_SOCKET_CLOSED_BEFORE_CONNECTION" });
   });
 });
 
 test("dns.lookup and a socket's lookup option behave as in Node", async () => {
-  await simulate({ ...FEW, runs: 1 }, (world) => {
-    world.process("ann", async () => {
-      expect(await promisify(dns.lookup)("server2")).toEqual({ address: "10.0.0.2", family: 4 });
-      const { address } = await promisify(dns.lookup)("server3");
-      for (const found of [address, [{ address, family: 4 }]]) {
-        const lookup: net.TcpNetConnectOpts["lookup"] = (_host, _options, done) => done(null, found, 4);
-        const socket = net.connect({ host: "mine", port: 2181, lookup });
-        await once(socket, "connect");
-        expect(socket.remoteAddress).toBe("10.0.0.3");
-        socket.destroy();
-      }
-      expect(() => net.connect({ host: "server1", port: Number("x") })).toThrow(
-        expect.objectContaining({ code: "ERR_SOCKET_BAD_PORT" }),
-      );
-    });
+  await asAnn(ONE, async () => {
+    expect(await promisify(dns.lookup)("server2")).toEqual({ address: "10.0.0.2", family: 4 });
+    const { address } = await promisify(dns.lookup)("server3");
+    for (const found of [address, [{ address, family: 4 }]]) {
+      const lookup: net.TcpNetConnectOpts["lookup"] = (_host, _options, done) => done(null, found, 4);
+      const socket = net.connect({ host: "mine", port: 2181, lookup });
+      await once(socket, "connect");
+      expect(socket.remoteAddress).toBe("10.0.0.3");
+      socket.destroy();
+    }
+    expect(() => net.connect({ host: "server1", port: Number("x") })).toThrow(
+      expect.objectContaining({ code: "ERR_SOCKET_BAD_PORT" }),
+    );
   });
 });
 
@@ -469,20 +456,18 @@ test("TLS and HTTP clients cannot reach a real port from a simulation", async ()
   real.listen(0, "127.0.0.1");
   await once(real, "listening");
   const { port } = real.address() as net.AddressInfo;
-  await simulate({ ...FEW, runs: 1 }, (world) => {
-    world.process("ann", async () => {
-      const refused = { code: "ECONNREFUSED" };
-      await expect(once(tls.connect(port, "127.0.0.1"), "secureConnect")).rejects.toMatchObject(refused);
-      for (const { get } of [http, https]) {
-        await expect(once(get({ port, host: "127.0.0.1" }), "response")).rejects.toMatchObject(refused);
-      }
-    });
+  await asAnn(ONE, async () => {
+    const refused = { code: "ECONNREFUSED" };
+    await expect(once(tls.connect(port, "127.0.0.1"), "secureConnect")).rejects.toMatchObject(refused);
+    for (const { get } of [http, https]) {
+      await expect(once(get({ port, host: "127.0.0.1" }), "response")).rejects.toMatchObject(refused);
+    }
   });
   real.close();
 });
 
 test("a busy-wait on the clock fails the test instead of hanging", async () => {
-  const run = simulate({ ...FEW, runs: 1, shrinkFor: 0 }, (world) => {
+  const run = simulate({ ...ONE, shrinkFor: 0 }, (world) => {
     world.process("ann", () => {
       const began = Date.now();
       while (Date.now() === began);

@@ -1,21 +1,15 @@
 /** The options `runFor` and `nearRegressions`. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { expect, test, vi } from "vitest";
 import { forAll } from "../../../testing/fast-check.ts";
-import type { Environment, SimulationError, World } from "../../../testing/index.ts";
+import type { Environment, World } from "../../../testing/index.ts";
 import { simulate, sometimes } from "../../../testing/index.ts";
-import { failureOf } from "../failure.ts";
+import { failureOf, muteConsole, savedFailureOf } from "../failure.ts";
 
 const HOUR = 3_600_000;
 
-beforeEach(() => {
-  for (const method of ["warn", "log"] as const) vi.spyOn(console, method).mockReturnValue();
-});
-afterEach(() => {
-  vi.restoreAllMocks();
-  vi.unstubAllEnvs();
-});
+muteConsole("warn", "log");
 
 /** Writes, and gives up after so many lost connections. */
 const writer =
@@ -26,11 +20,7 @@ const writer =
       for (let lost = 0; !(await zk.setData(path, "").catch(() => false)); lost++) assert.ok(lost < retries);
     });
 
-async function savedRunOf(run: Promise<unknown>): Promise<string> {
-  const found = (await run.catch((error: unknown) => error)) as SimulationError;
-  onTestFinished(async () => void (await failureOf(Promise.reject(found))));
-  return found.file!;
-}
+const savedRunOf = async (run: Promise<unknown>): Promise<string> => (await savedFailureOf(run)).file!;
 
 test.each([false, true])("runFor: the search stops, and says how far it got (exhaustive: %s)", async (exhaustive) => {
   const { runs, warnings } = await simulate({ runFor: 1, servers: 1, exhaustive }, (world) => {

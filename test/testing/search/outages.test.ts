@@ -2,20 +2,16 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import timers from "node:timers/promises";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { open } from "../../../net/client.ts";
-import type { Environment, Main, SimulateOptions, SimulationError, World } from "../../../testing/index.ts";
+import type { Environment, Main, SimulateOptions, World } from "../../../testing/index.ts";
 import { eventually, simulate } from "../../../testing/index.ts";
 import { fullOnly, sized } from "../../support/size.ts";
-import { failureOf, ONCE } from "../failure.ts";
+import { failAndReplay, failureOf, muteConsole, ONCE } from "../failure.ts";
 
 const QUICK = { runs: 10, servers: 1, shrinkFor: 0, faults: ["partition"] };
 
-beforeEach(() => void vi.spyOn(console, "warn").mockReturnValue());
-afterEach(() => {
-  vi.restoreAllMocks();
-  vi.unstubAllEnvs();
-});
+muteConsole("warn");
 
 type Wait = (its: Environment) => Promise<unknown>;
 const TEN_SECONDS: Wait = () => new Promise((resolve) => setTimeout(resolve, 10_000));
@@ -54,18 +50,11 @@ test("timeouts: a process that tries again gets an outage that uses up its attem
 });
 
 test("timeouts: the finding replays, and is a regression that the fix passes", async () => {
-  const found = (await simulate(QUICK, (world) => startHelper(world)).catch(
-    (error: unknown) => error,
-  )) as SimulationError;
+  const found = await failAndReplay(() => simulate(QUICK, (world) => startHelper(world)));
   const fixed = await simulate({ ...QUICK, regressions: [found.file!] }, (world) =>
     startHelper(world, undefined, true),
   );
   expect(fixed.warnings).toEqual([]);
-  vi.stubEnv("VIVARIUM_REPLAY", found.file);
-  expect((await failureOf(simulate(QUICK, (world) => startHelper(world)))).message).toContain(
-    "identical to the recorded one",
-  );
-  await failureOf(Promise.reject(found));
 });
 
 test.each<[string, SimulateOptions<undefined>]>([

@@ -2,23 +2,18 @@
 import assert from "node:assert/strict";
 import net from "node:net";
 import timers from "node:timers/promises";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { Environment, SimulationError, World } from "../../../testing/index.ts";
+import { expect, test, vi } from "vitest";
+import type { Environment, World } from "../../../testing/index.ts";
 import { never, simulate } from "../../../testing/index.ts";
-import { failureOf } from "../failure.ts";
+import { failAndReplay, messageOf, muteConsole } from "../failure.ts";
 import { DAEMON, JOB } from "../reported-bugs.ts";
 import { TIMING_BUGS } from "./timing-bugs.ts";
 
 const QUICK = { runs: 10, servers: 1, shrinkFor: 0, strict: true };
-const messageOf = async (run: Promise<unknown>) => (await failureOf(run)).message;
 const bug = (words: string) => (world: World) =>
   TIMING_BUGS.find(({ name }) => name.includes(words))!.body(world, false);
 
-beforeEach(() => void vi.spyOn(console, "warn").mockReturnValue());
-afterEach(() => {
-  vi.restoreAllMocks();
-  vi.unstubAllEnvs();
-});
+muteConsole("warn");
 
 /** Two services do a periodic job, with no lock. */
 const periodic = (every: number, reads: boolean) => (world: World) => {
@@ -33,12 +28,8 @@ const periodic = (every: number, reads: boolean) => (world: World) => {
 };
 
 test("fault period: a failure after the default period is saved with the learned one, and replays", async () => {
-  const run = () => simulate({ servers: 1, shrinkFor: 0 }, bug("after seconds of work"));
-  const found = (await run().catch((error: unknown) => error)) as SimulationError;
+  const found = await failAndReplay(() => simulate({ servers: 1, shrinkFor: 0 }, bug("after seconds of work")));
   expect(found.violation.at).toBeGreaterThan(5000);
-  vi.stubEnv("VIVARIUM_REPLAY", found.file);
-  expect(await messageOf(run())).toContain("The run is identical to the recorded one");
-  await failureOf(Promise.reject(found));
 });
 
 test("fault period: one that the test sets is kept, and a warning names the work after it", async () => {

@@ -5,14 +5,13 @@ import { createServer } from "node:http";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { LeaderLatch, Mutex, Sessions } from "../../../recipes/index.ts";
-import type { Environment, SimulationError, World } from "../../../testing/index.ts";
+import type { Environment, World } from "../../../testing/index.ts";
 import { eventually, exclusive, simulate } from "../../../testing/index.ts";
 import { kindOfText } from "../../../testing/runtime/points.ts";
-import { failureOf, ONCE } from "../failure.ts";
+import { failAndReplay, messageOf, ONCE } from "../failure.ts";
 
 const DAEMON = { daemon: true, restartAfter: 100 };
 const DEFAULTS = { shrinkFor: 0 };
-const messageOf = async (test: Promise<unknown>) => (await failureOf(test)).message;
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -42,12 +41,9 @@ function unfenced(world: World) {
 }
 
 test("the search catches an unfenced leader by pausing it between two HTTP calls, and the run replays", async () => {
-  const found = (await simulate(DEFAULTS, unfenced).catch((error: unknown) => error)) as SimulationError;
+  const found = await failAndReplay(() => simulate(DEFAULTS, unfenced));
   expect(found.violation.property).toBe("unique numbers");
   expect(fs.readFileSync(found.file!, "utf8")).toMatch(/"passes":"[^"]*(GET|POST) \//);
-  vi.stubEnv("VIVARIUM_REPLAY", found.file);
-  expect(await messageOf(simulate(DEFAULTS, unfenced))).toContain("The run is identical to the recorded one");
-  await failureOf(Promise.reject(found));
 });
 
 test("the search catches a SIGTERM handler that releases its lock before its work has finished", async () => {
