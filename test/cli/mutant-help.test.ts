@@ -1,12 +1,9 @@
-import { spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
 import { MUTANTS } from "../../core/mutants.ts";
-import { COMMAND } from "../support/project.ts";
+import { runVivarium } from "../support/launch.ts";
 
 test.each(["explore", "replay", "shrink"])("%s --mutant help describes each planted bug, and exits with 0", (name) => {
-  const { status, stdout, stderr } = spawnSync(process.execPath, [COMMAND, name, "--mutant", "help"], {
-    encoding: "utf8",
-  });
+  const { status, stdout, stderr } = runVivarium([name, "--mutant", "help"]);
   expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
   const rows = stdout
     .trimEnd()

@@ -3,11 +3,11 @@ import { spawn } from "node:child_process";
 import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import fs from "node:fs";
 import net from "node:net";
-import os from "node:os";
-import path from "node:path";
 import { expect, test } from "vitest";
 import { connect } from "../../net/client.ts";
 import { COMMAND } from "../support/project.ts";
+import { listen } from "../net/loopback.ts";
+import { ADMIN, Site } from "../net/site.ts";
 
 /** Resolves with what `server` has written from now on, once `text` is in it. */
 function heard({ stdout }: ChildProcessWithoutNullStreams, text: string): Promise<string> {
@@ -17,47 +17,34 @@ function heard({ stdout }: ChildProcessWithoutNullStreams, text: string): Promis
   });
 }
 
+/** Starts `vivarium serve`. `ended` resolves with its exit code, or the signal that ended it. */
+function serve(...words: string[]) {
+  const server = spawn(process.execPath, [COMMAND, "serve", ...words], { stdio: "pipe" });
+  return { server, ended: new Promise((resolve) => server.on("close", (code, signal) => resolve(code ?? signal))) };
+}
+
 test("a server that is still waiting for its busy port can be stopped", { timeout: 30_000 }, async () => {
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-serve-"));
-  const holder = net.createServer().listen(0, "127.0.0.1");
-  await new Promise((resolve) => holder.once("listening", resolve));
-  const taken = (holder.address() as net.AddressInfo).port;
-  const lines = ["initLimit=5", "syncLimit=2", "electionPortBindRetry=0", `dataDir=${directory}`];
-  const members = [`server.1=127.0.0.1:1:${taken}`, "server.2=127.0.0.1:2:3"];
-  fs.writeFileSync(path.join(directory, "myid"), "1");
-  fs.writeFileSync(path.join(directory, "zoo.cfg"), [...lines, ...members].join("\n"));
-  const server = spawn(process.execPath, [COMMAND, "serve", path.join(directory, "zoo.cfg")], { stdio: "pipe" });
-  const ended = new Promise((resolve) => server.on("close", (code, signal) => resolve(code ?? signal)));
-  await new Promise<void>((resolve) => {
-    server.stdout.on("data", (text: Buffer) => text.includes("trying again") && resolve());
-  });
+  const members = [`server.1=127.0.0.1:1:${await listen(net.createServer())}`, "server.2=127.0.0.1:2:3"];
+  const { server, ended } = serve(new Site("electionPortBindRetry=0", ...members).withoutClientPort().withId(1).file);
+  await heard(server, "trying again");
   server.kill("SIGTERM");
   expect(await ended).toBe(0);
-  holder.close();
-  fs.rmSync(directory, { recursive: true });
 });
 
 test("on SIGQUIT the server logs a line and keeps running", { timeout: 30_000 }, async () => {
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-serve-"));
-  const server = spawn(process.execPath, [COMMAND, "serve", "--port", "0", "--data", directory], { stdio: "pipe" });
-  const ended = new Promise((resolve) => server.on("close", (code, signal) => resolve(code ?? signal)));
+  const { server, ended } = serve("--port", "0", "--data", new Site().root);
   await heard(server, '"listening"');
   server.kill("SIGQUIT");
   expect(await heard(server, "process diagnostics")).toMatch(/"rss":\d+/);
   server.kill("SIGTERM");
   expect(await ended).toBe(0);
-  fs.rmSync(directory, { recursive: true });
 });
 
 test("leaked connections leave file descriptors for logs, snapshots, health checks", { timeout: 30_000 }, async () => {
   // Only on Linux can a server read its descriptor limit.
   if (!fs.existsSync("/proc/self/limits")) return;
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-serve-"));
-  const file = path.join(directory, "zoo.cfg");
-  const lines = ["clientPort=0", "clientPortAddress=127.0.0.1", "maxClientCnxns=0", "snapCount=4"];
-  const admin = ["admin.serverAddress=127.0.0.1", "admin.serverPort=0"];
-  fs.writeFileSync(file, [`dataDir=${directory}`, ...lines, ...admin].join("\n"));
-  const command = `ulimit -n 256; exec "${process.execPath}" "${COMMAND}" serve "${file}"`;
+  const site = new Site("maxClientCnxns=0", "snapCount=4", ...ADMIN);
+  const command = `ulimit -n 256; exec "${process.execPath}" "${COMMAND}" serve "${site.file}"`;
   const server = spawn("sh", ["-c", command], { stdio: "pipe" });
   const ended = new Promise((resolve) => server.on("close", resolve));
   const listening = await heard(server, '"listening"');
@@ -79,21 +66,20 @@ test("leaked connections leave file descriptors for logs, snapshots, health chec
   for (let i = 0; i < 256; i++) leaked.push(net.connect(portOf("adminPort"), "127.0.0.1").on("error", () => {}));
   await heard(server, '"kind":"http"');
   for (let i = 0; i < 30; i++) await zk.setData("/", "x");
-  expect(fs.readdirSync(`${directory}/version-2`).filter((name) => name.startsWith("log.")).length).toBeGreaterThan(2);
+  expect(fs.readdirSync(site.path("data/version-2")).filter((name) => name.startsWith("log.")).length).toBeGreaterThan(
+    2,
+  );
   await zk.close();
   for (const socket of leaked) socket.destroy();
   server.kill("SIGTERM");
   expect(await ended).toBe(0);
-  fs.rmSync(directory, { recursive: true });
 });
 
 test(
   "a server whose log is not read still serves and stops, and reports the dropped lines",
   { timeout: 30_000 },
   async () => {
-    const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-serve-"));
-    const file = path.join(directory, "zoo.cfg");
-    fs.writeFileSync(file, `dataDir=${directory}\nclientPort=0\nclientPortAddress=127.0.0.1\naudit.enable=true`);
+    const { file } = new Site("audit.enable=true");
     const server = spawn(process.execPath, [COMMAND, "serve", file], { stdio: "pipe", env: {} });
     const exited = new Promise((resolve) => server.on("exit", resolve));
     const port = /"clientPort":(\d+)/.exec(await heard(server, '"listening"'))![1];
@@ -104,21 +90,16 @@ test(
     server.kill("SIGTERM");
     expect((await server.stderr.toArray()).join("")).toMatch(/did not take the last \d+ log lines and [1-9]\d* audit/);
     expect(await exited).toBe(0);
-    fs.rmSync(directory, { recursive: true });
   },
 );
 
 test("without a terminal, as under nohup, a server survives SIGHUP", { timeout: 30_000 }, async () => {
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-serve-"));
-  const server = spawn(process.execPath, [COMMAND, "serve", "--port", "0", "--data", directory], { stdio: "pipe" });
-  const ended = new Promise((resolve) => server.on("close", (code, signal) => resolve(code ?? signal)));
+  const { server, ended } = serve("--port", "0", "--data", new Site().root);
+  await heard(server, "listening");
   let said = "";
-  await new Promise<void>((resolve) => {
-    server.stdout.on("data", (text: Buffer) => (said += text.toString()).includes("listening") && resolve());
-  });
+  server.stdout.on("data", (text: Buffer) => (said += text.toString()));
   server.kill("SIGHUP");
   server.kill("SIGTERM");
   expect(await ended).toBe(0);
   expect(said).toContain('"signal":"SIGTERM"');
-  fs.rmSync(directory, { recursive: true });
 });

@@ -1,7 +1,6 @@
 /** Ports that are busy for a while, and a quorum port that members share. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import fs from "node:fs";
 import net from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { readConfigFile } from "../../net/config/file.ts";
@@ -11,20 +10,13 @@ import { freePort } from "../../real/servers/free-port.ts";
 import { testWith } from "../support/features.ts";
 import { COMMAND } from "../support/project.ts";
 import { fullTest, sized } from "../support/size.ts";
-import { eventually, leaderFirst, PROMETHEUS, Site } from "./site.ts";
+import { eventually, leaderFirst, PROMETHEUS, Site, startAll } from "./site.ts";
+import { isOpen, listen } from "./loopback.ts";
 
 async function hold(port: number): Promise<net.Server> {
-  const holder = net.createServer((socket) => socket.destroy()).listen(port, "127.0.0.1");
-  onTestFinished(() => void holder.close());
-  await once(holder, "listening");
+  const holder = net.createServer((socket) => socket.destroy());
+  await listen(holder, port);
   return holder;
-}
-
-async function isOpen(port: number): Promise<boolean> {
-  const socket = net.connect(port, "127.0.0.1");
-  const connected = await once(socket, "connect").then(Boolean, () => false);
-  socket.destroy();
-  return connected;
 }
 
 interface Member {
@@ -49,14 +41,10 @@ async function ensemble(sharedPort?: number, ...lines: string[]): Promise<Map<Si
   return new Map(
     members.map((member) => {
       const site = new Site(...members.map(lineOf), "reconfigEnabled=true", "skipACL=yes", ...lines);
-      fs.writeFileSync(site.file, fs.readFileSync(site.file, "utf8").replaceAll(/^clientPort.*\n/gm, ""));
-      site.write("data/myid", String(member.id));
-      return [site, member];
+      return [site.withoutClientPort().withId(member.id), member];
     }),
   );
 }
-const startAll = async (sites: Iterable<Site>): Promise<Site[]> =>
-  leaderFirst(await Promise.all([...sites].map((site) => site.start())));
 
 test("busy ports: a member binds the ports of a reconfig once they are free, and can then lead", async () => {
   const members = await ensemble();
@@ -99,8 +87,7 @@ test("busy ports: an old quorum port stays open while the new address is not thi
   const [quorum, election, client] = [await freePort(), await freePort(), await freePort()];
   const rest = `:${quorum}:${election};127.0.0.1:${client}`;
   const site = new Site(`server.1=127.0.0.1${rest}`, "standaloneEnabled=false", "reconfigEnabled=true", "skipACL=yes");
-  site.add(`clientPort=${client}`).write("data/myid", "1");
-  await site.start();
+  await site.add(`clientPort=${client}`).withId(1).start();
   // An address for documentation. It is only bound, because a single member dials no one.
   await (await site.connect()).reconfig({ joining: [`server.1=192.0.2.1${rest}`] });
   await eventually(async () => expect(await site.word("srvr why")).toMatch(/quorum port .* not an address of this/));
@@ -199,7 +186,6 @@ test.each([
   ["0.0.0.0:2888:3888", "192.0.2.1:2888:3889", false],
   ["0.0.0.0:2888:3888", "zk2:2888:3888", false],
 ])("shared quorum port: %s beside %s is %s", async (own, other, isShared) => {
-  const site = new Site(`server.1=${own}`, `server.2=${other}`);
-  site.write("data/myid", "1");
+  const site = new Site(`server.1=${own}`, `server.2=${other}`).withId(1);
   expect(await startsWithSharedPort(readConfigFile(site.file))).toBe(isShared);
 });

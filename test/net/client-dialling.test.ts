@@ -11,8 +11,8 @@ import type { ConnectOptions } from "../../net/client.ts";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
 import { connectResponse } from "../support/client-bench.ts";
+import { certificate, Site } from "./site.ts";
 
-const certificate = (name: string): string => path.join(import.meta.dirname, "certificates", name);
 const directory = mkdtempSync(path.join(tmpdir(), "vivarium-dialling-"));
 const cleanups: (() => unknown)[] = [];
 let server: RunningServer;
@@ -212,19 +212,11 @@ test("a client certificate becomes the client's x509 identity", async () => {
 });
 
 test("a client certificate becomes the x509 identity on a port that also accepts plaintext", async () => {
-  const dataDir = mkdtempSync(path.join(tmpdir(), "vivarium-unified-"));
-  const unified = await startServer({
-    clientPort: 0,
-    clientPortAddress: "127.0.0.1",
-    dataDir,
-    "client.portUnification": true,
-    "ssl.keyStore.location": certificate("server.pem"),
-    "ssl.trustStore.location": certificate("ca.pem"),
-  });
-  cleanups.push(async () => {
-    await unified.stop();
-    rmSync(dataDir, { recursive: true });
-  });
+  const { server: unified } = await new Site(
+    "client.portUnification=true",
+    `ssl.keyStore.location=${certificate("server.pem")}`,
+    `ssl.trustStore.location=${certificate("ca.pem")}`,
+  ).start();
   const schemes = async (options: ConnectOptions): Promise<string[]> => {
     const zk = await client(`localhost:${unified.clientPort}`, options);
     return (await zk.whoAmI()).map(({ scheme }) => scheme);

@@ -1,55 +1,20 @@
 /** The client's support for AbortSignal, `for await` and `await using`, over TCP against Vivarium's server. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import path from "node:path";
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import type { ZooKeeper } from "../../core/client/zookeeper.ts";
+import { expect, onTestFinished, test } from "vitest";
 import { connect, open } from "../../net/client.ts";
-import type { ConnectOptions } from "../../net/client.ts";
-import { startServer } from "../../net/server.ts";
-import type { RunningServer } from "../../net/server.ts";
+import { TestServer } from "../recipes/server.ts";
+import { until } from "../support/until.ts";
 
-const directory = mkdtempSync(path.join(tmpdir(), "vivarium-iterations-"));
-const clients: ZooKeeper[] = [];
 /** On a slow machine a restart can take longer than the usual timeout of these tests. */
 const OUTLASTS_RESTART = { sessionTimeout: 60_000 };
-let server: RunningServer;
-let port = 0;
-
-async function start(): Promise<void> {
-  server = await startServer({
-    clientPort: port,
-    clientPortAddress: "127.0.0.1",
-    dataDir: directory,
-    tickTime: 200,
-    maxSessionTimeout: OUTLASTS_RESTART.sessionTimeout,
-    forceSync: "no",
-  });
-  port = server.clientPort!;
-}
-
-async function client(options: ConnectOptions = {}): Promise<ZooKeeper> {
-  const zk = await connect(`127.0.0.1:${port}`, { sessionTimeout: 4000, reconnectDelayMax: 20, ...options });
-  clients.push(zk);
-  return zk;
-}
+const server = new TestServer({ clientPortAddress: "127.0.0.1", maxSessionTimeout: OUTLASTS_RESTART.sessionTimeout });
 
 const text = (state: { readonly data: Uint8Array | null } | null | undefined): string | null | undefined =>
   state?.data ? new TextDecoder().decode(state.data) : (state as null | undefined);
 
-beforeAll(start);
-afterEach(async () => {
-  await Promise.all(clients.splice(0).map((zk) => zk.close()));
-});
-afterAll(async () => {
-  await server.stop();
-  rmSync(directory, { recursive: true });
-});
-
 test("`await using` closes the client at the end of the block, which deletes its ephemeral nodes", async () => {
-  const other = await client();
+  const other = await server.client();
   {
-    await using zk = await connect(`127.0.0.1:${port}`);
+    await using zk = await connect(server.hosts);
     await zk.create("/used", "", { mode: "ephemeral" });
     expect(await other.exists("/used")).not.toBe(null);
   }
@@ -57,7 +22,7 @@ test("`await using` closes the client at the end of the block, which deletes its
 });
 
 test("an already aborted AbortSignal rejects every call with its reason, and nothing is sent", async () => {
-  const zk = await client();
+  const zk = await server.client();
   const reason = new Error("changed my mind");
   const signal = AbortSignal.abort(reason);
   const calls = [
@@ -90,7 +55,7 @@ test("an already aborted AbortSignal rejects every call with its reason, and not
 });
 
 test("an aborted call that was not yet sent is cancelled; one that was sent may have taken effect", async () => {
-  const zk = await client(OUTLASTS_RESTART);
+  const zk = await server.client(OUTLASTS_RESTART);
   const sent = new AbortController();
   const gone = zk.create("/sent", "", { mode: "ephemeral", signal: sent.signal });
   sent.abort();
@@ -98,18 +63,18 @@ test("an aborted call that was not yet sent is cancelled; one that was sent may 
   expect(await zk.exists("/sent")).not.toBe(null);
 
   await server.stop();
-  await until(() => zk.state === "connecting");
+  await until("the client notices", () => zk.state === "connecting");
   const waiting = new AbortController();
   const withdrawn = zk.create("/withdrawn", "", { signal: waiting.signal });
   waiting.abort();
   await expect(withdrawn).rejects.toBe(waiting.signal.reason);
-  await start();
-  await until(() => zk.state === "connected");
+  await server.start();
+  await until("the client is back", () => zk.state === "connected");
   expect(await zk.exists("/withdrawn")).toBe(null);
 });
 
 test("a watch whose call was aborted gets no event", async () => {
-  const [zk, other] = [await client(), await client()];
+  const [zk, other] = [await server.client(), await server.client()];
   const { signal } = new AbortController();
   const controller = new AbortController();
   const heard: string[] = [];
@@ -124,7 +89,7 @@ test("a watch whose call was aborted gets no event", async () => {
 });
 
 test("watchData() yields a node's state as it is created, changed, deleted and created again", async () => {
-  const [zk, other] = [await client(), await client()];
+  const [zk, other] = [await server.client(), await server.client()];
   const states = zk.watchData("/followed");
   expect((await states.next()).value).toBe(null);
   await other.create("/followed", "one");
@@ -141,7 +106,7 @@ test("watchData() yields a node's state as it is created, changed, deleted and c
 });
 
 test("a slowly consumed watch iterator yields only the newest state, and never the same one twice", async () => {
-  const [zk, other] = [await client(), await client()];
+  const [zk, other] = [await server.client(), await server.client()];
   await other.create("/slow", "0");
   const seen: (string | null | undefined)[] = [];
   for await (const state of zk.watchData("/slow")) {
@@ -155,7 +120,7 @@ test("a slowly consumed watch iterator yields only the newest state, and never t
 });
 
 test("watch iterators yield each change of a node's children and of its existence", async () => {
-  const [zk, other] = [await client(), await client()];
+  const [zk, other] = [await server.client(), await server.client()];
   const children = zk.watchChildren("/family");
   const stats = zk.watch("/family");
   expect([(await children.next()).value, (await stats.next()).value]).toEqual([null, null]);
@@ -173,22 +138,22 @@ test("watch iterators yield each change of a node's children and of its existenc
 });
 
 test("a watch iterator survives a server restart, and yields what changed meanwhile", async () => {
-  const zk = await client(OUTLASTS_RESTART);
+  const zk = await server.client(OUTLASTS_RESTART);
   await zk.create("/over", "before");
   const states = zk.watchData("/over");
   expect(text((await states.next()).value)).toBe("before");
   const next = states.next();
   await server.stop();
-  await until(() => zk.state === "connecting");
-  await start();
-  const other = await client();
+  await until("the client notices", () => zk.state === "connecting");
+  await server.start();
+  const other = await server.client();
   await other.setData("/over", "after");
   expect(text((await next).value)).toBe("after");
   await other.delete("/over");
 });
 
 test("a watch iterator ends when its client closes, its signal aborts, or return() is called", async () => {
-  const zk = await client();
+  const zk = await server.client();
   const controller = new AbortController();
   const [aborted, returned, closed] = [zk.watch("/", controller), zk.watchChildren("/"), zk.watchData("/")];
   await Promise.all([aborted.next(), returned.next(), closed.next()]);
@@ -204,7 +169,7 @@ test("a watch iterator ends when its client closes, its signal aborts, or return
 });
 
 test("a watch iterator throws when the session expires or a read fails", async () => {
-  const zk = await client();
+  const zk = await server.client();
   await expect(zk.watch("no-slash").next()).rejects.toMatchObject({ code: "BADARGUMENTS" });
   await zk.create("/closed", "", { acl: [{ perms: 4, scheme: "digest", id: "a:b" }], mode: "ephemeral" });
   await expect(zk.watchData("/closed").next()).rejects.toMatchObject({ code: "NOAUTH" });
@@ -212,14 +177,14 @@ test("a watch iterator throws when the session expires or a read fails", async (
   await states.next();
   // The read can fail before close() resolves.
   const failure = states.next().catch((error: unknown) => error);
-  const thief = await client({ session: zk.session });
+  const thief = await server.client({ session: zk.session });
   await thief.close();
   expect(await failure).toMatchObject({ code: "SESSIONEXPIRED" });
   expect(zk.state).toBe("expired");
 });
 
 test("a watch iterator that has ended leaves no watch behind", async () => {
-  const zk = await client();
+  const zk = await server.client();
   for await (const _ of zk.watch("/")) break;
   await zk.sync("/");
   await expect(zk.removeAllWatches("/")).rejects.toMatchObject({ code: "NOWATCHER" });
@@ -232,13 +197,9 @@ test("with no server reachable, a watch iterator ends when the client stops reco
 
 test("with no server reachable, return() ends a watch iterator, even if its client retries forever", async () => {
   const zk = open("127.0.0.1:1", { connectTimeout: Infinity, retry: true });
-  clients.push(zk);
+  onTestFinished(() => zk.close());
   const states = zk.watchData("/");
   const next = states.next();
   expect(await states.return!()).toEqual({ done: true, value: undefined });
   expect(await next).toEqual({ done: true, value: undefined });
 });
-
-async function until(met: () => boolean): Promise<void> {
-  while (!met()) await new Promise((resolve) => setImmediate(resolve));
-}

@@ -2,42 +2,15 @@
  * Misuse of the client, and the resulting errors. Invalid arguments are in client.test.ts, connect strings in
  * client-dialling.
  */
-import { mkdtempSync, rmSync } from "node:fs";
 import { getEventListeners } from "node:events";
-import { tmpdir } from "node:os";
-import path from "node:path";
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import type { ZooKeeper } from "../../core/client/zookeeper.ts";
+import { expect, onTestFinished, test } from "vitest";
 import { connect } from "../../net/client.ts";
-import type { ConnectOptions } from "../../net/client.ts";
-import { startServer } from "../../net/server.ts";
-import type { RunningServer } from "../../net/server.ts";
-import { LossyProxy } from "../support/lossy-proxy.ts";
+import { TestServer } from "../recipes/server.ts";
 
-const directory = mkdtempSync(path.join(tmpdir(), "vivarium-misuse-"));
-const cleanups: (() => unknown)[] = [];
-let server: RunningServer;
-
-beforeAll(async () => {
-  const times = { tickTime: 200, maxSessionTimeout: 60_000 };
-  server = await startServer({ clientPort: 0, dataDir: directory, ...times, forceSync: "no" });
-});
-afterEach(async () => {
-  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
-});
-afterAll(async () => {
-  await server.stop();
-  rmSync(directory, { recursive: true });
-});
-
-async function client(options: ConnectOptions = {}, port = server.clientPort): Promise<ZooKeeper> {
-  const zk = await connect(`127.0.0.1:${port}`, { sessionTimeout: 4000, reconnectDelayMax: 20, ...options });
-  cleanups.push(() => zk.close());
-  return zk;
-}
+const server = new TestServer({ maxSessionTimeout: 60_000 });
 
 test("the client itself refuses a request that would make the server close the connection", async () => {
-  const zk = await client();
+  const zk = await server.client();
   const other = zk.getData("/");
   await expect(zk.create("/large", new Uint8Array(1024 * 1024))).rejects.toMatchObject({
     code: "BADARGUMENTS",
@@ -47,13 +20,13 @@ test("the client itself refuses a request that would make the server close the c
   await other;
   await zk.create("/large", new Uint8Array(1024 * 1024 - 200));
   await zk.delete("/large");
-  const modest = await client({ requestBytesMax: 100 });
+  const modest = await server.client({ requestBytesMax: 100 });
   await expect(modest.setData("/", "x".repeat(100))).rejects.toMatchObject({ code: "BADARGUMENTS" });
   await expect(connect("127.0.0.1", { requestBytesMax: 0 })).rejects.toThrow(/requestBytesMax must be a positive/);
 });
 
 test("the client refuses options that it would ignore, and a connect string that is not a string", async () => {
-  const zk = await client();
+  const zk = await server.client();
   const three = 3 as unknown as object;
   await expect(zk.create("/x", "", "ephemeral" as unknown as object)).rejects.toThrow(
     /options must be an object.*not a string$/,
@@ -80,14 +53,14 @@ test("the client refuses options that it would ignore, and a connect string that
 });
 
 test("a call that the client refuses leaves no listener on its AbortSignal", async () => {
-  const zk = await client();
+  const zk = await server.client();
   const { signal } = new AbortController();
   await expect(zk.getData("a/", { signal })).rejects.toMatchObject({ code: "BADARGUMENTS" });
   expect(getEventListeners(signal, "abort")).toEqual([]);
 });
 
 test("reconfig refuses a string as its server list, and removeWatches an undefined listener", async () => {
-  const zk = await client();
+  const zk = await server.client();
   await expect(zk.reconfig({ joining: "server.4=h:1:2;3" as unknown as string[] })).rejects.toThrow(
     "joining must be an array",
   );
@@ -99,7 +72,7 @@ test("reconfig refuses a string as its server list, and removeWatches an undefin
 });
 
 test("a state listener that another one has removed is not called again", async () => {
-  const zk = await client();
+  const zk = await server.client();
   const heard: string[] = [];
   zk.onState(() => stop());
   const stop = zk.onState((state) => heard.push(state));
@@ -109,7 +82,7 @@ test("a state listener that another one has removed is not called again", async 
 });
 
 test("the error message for a create without a parent does not say that the node itself is missing", async () => {
-  const zk = await client();
+  const zk = await server.client();
   await expect(zk.create("/none/x")).rejects.toThrow("NONODE for /none/x: its parent does not exist");
   await expect(zk.getData("/none/x")).rejects.toThrow("NONODE for /none/x: the node does not exist");
 });
@@ -118,7 +91,7 @@ test("a listener's exception becomes an unhandled rejection, and harms neither c
   const unhandled: unknown[] = [];
   const keep = process.rawListeners("unhandledRejection") as NodeJS.UnhandledRejectionListener[];
   process.removeAllListeners("unhandledRejection").on("unhandledRejection", (reason) => unhandled.push(reason));
-  cleanups.push(() => {
+  onTestFinished(() => {
     process.removeAllListeners("unhandledRejection");
     for (const listener of keep) process.on("unhandledRejection", listener);
   });
@@ -126,7 +99,7 @@ test("a listener's exception becomes an unhandled rejection, and harms neither c
     throw new Error(what);
   };
   const heard: string[] = [];
-  const zk = await client({ onState: thrown("state") });
+  const zk = await server.client({ onState: thrown("state") });
   zk.onState((state) => heard.push(state));
   await zk.exists("/thrown", { watch: thrown("watch") });
   await zk.exists("/thrown", { watch: ({ type }) => heard.push(type) });
@@ -139,7 +112,7 @@ test("a listener's exception becomes an unhandled rejection, and harms neither c
 });
 
 test("close() may be called twice, even concurrently, and later calls fail as closed", async () => {
-  const zk = await client();
+  const zk = await server.client();
   const before = zk.getData("/");
   const closing = [zk.close(), zk.close()];
   await expect(zk.getData("/")).rejects.toMatchObject({ code: "SESSIONEXPIRED", detail: "the client is closing" });
@@ -154,7 +127,7 @@ test("close() may be called twice, even concurrently, and later calls fail as cl
 });
 
 test("a retry loop on a closed client does not starve the event loop", async () => {
-  const zk = await client();
+  const zk = await server.client();
   await zk.close();
   let isOver = false;
   setTimeout(() => (isOver = true), 10);
@@ -163,9 +136,7 @@ test("a retry loop on a closed client does not starve the event loop", async () 
 });
 
 test("100,000 calls that are pending when the server is lost all settle in bounded time", async () => {
-  const link = await LossyProxy.to(server.clientPort!);
-  cleanups.push(() => link.close());
-  const zk = await client({ sessionTimeout: 60_000 }, link.port);
+  const { zk, link } = await server.deafClient({ sessionTimeout: 60_000 });
   const { signal } = new AbortController();
   const before = process.cpuUsage();
   link.loseAnswerTo("/");

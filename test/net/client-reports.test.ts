@@ -13,6 +13,7 @@ import { simulate } from "../../testing/index.ts";
 import { TestServer } from "../recipes/server.ts";
 import { warningsOf } from "../support/warnings.ts";
 import { ROOT } from "../support/project.ts";
+import { listen } from "./loopback.ts";
 
 const server = new TestServer();
 const FAST = { reconnectDelayMax: 5 };
@@ -20,9 +21,8 @@ const closedPort = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
 
 /** Accepts connections and never answers. */
 async function silentServer(): Promise<{ hosts: string; request: Promise<net.Socket> }> {
-  const listener = net.createServer({ allowHalfOpen: true }).listen(0, "127.0.0.1");
-  onTestFinished(() => void listener.close());
-  await once(listener, "listening");
+  const listener = net.createServer({ allowHalfOpen: true });
+  const port = await listen(listener);
   const request = once(listener, "connection").then(async ([socket]: net.Socket[]) => {
     onTestFinished(() => void socket!.destroy());
     await once(
@@ -31,7 +31,7 @@ async function silentServer(): Promise<{ hosts: string; request: Promise<net.Soc
     );
     return socket!;
   });
-  return { hosts: `127.0.0.1:${(listener.address() as net.AddressInfo).port}`, request };
+  return { hosts: `127.0.0.1:${port}`, request };
 }
 
 test("logger: each failed attempt and the end are logged with their cause, also to facts that have only log", async () => {

@@ -1,35 +1,17 @@
 /** The client's retries, over a TCP proxy that drops requests and replies. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import path from "node:path";
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
-import { connect } from "../../net/client.ts";
-import { startServer } from "../../net/server.ts";
-import type { RunningServer } from "../../net/server.ts";
-import { LossyProxy } from "../support/lossy-proxy.ts";
+import type { LossyProxy } from "../support/lossy-proxy.ts";
+import { TestServer } from "../recipes/server.ts";
 
-const directory = mkdtempSync(path.join(tmpdir(), "vivarium-retry-"));
-let server: RunningServer;
+const server = new TestServer();
 let link: LossyProxy;
 let zk: ZooKeeper;
 
-beforeAll(async () => {
-  server = await startServer({ clientPort: 0, dataDir: directory, tickTime: 200, forceSync: "no" });
-});
 beforeEach(async () => {
-  link = await LossyProxy.to(server.clientPort!);
-  zk = await connect(`127.0.0.1:${link.port}`, { sessionTimeout: 4000, reconnectDelayMax: 5, retry: true });
+  ({ zk, link } = await server.deafClient({ reconnectDelayMax: 5, retry: true }));
   // From here on the client knows the server's last zxid.
   await zk.create("/jobs", "0").catch(() => zk.getData("/jobs"));
-});
-afterEach(async () => {
-  await zk.close();
-  link.close();
-});
-afterAll(async () => {
-  await server.stop();
-  rmSync(directory, { recursive: true });
 });
 
 test("a read whose reply is lost is retried, unless the call opts out", async () => {

@@ -1,47 +1,19 @@
 /** The promise API over TCP, against our own server in this process. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import path from "node:path";
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import type { WatchEvent } from "../../core/client/events.ts";
 import type { ClientState } from "../../core/client/events.ts";
 import { TransactionError } from "../../core/client/errors.ts";
-import type { ClientOptions } from "../../core/client/options.ts";
-import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import { Perms } from "../../core/protocol/data.ts";
 import { connect, open } from "../../net/client.ts";
-import { startServer } from "../../net/server.ts";
-import type { RunningServer } from "../../net/server.ts";
 import { freePort } from "../../real/servers/free-port.ts";
+import { TestServer } from "../recipes/server.ts";
+import { until } from "../support/until.ts";
 
 const text = (data: Uint8Array | null): string | null => (data === null ? null : new TextDecoder().decode(data));
-const directory = mkdtempSync(path.join(tmpdir(), "vivarium-client-"));
-const clients: ZooKeeper[] = [];
-let server: RunningServer;
-let port = 0;
-
-async function start(): Promise<void> {
-  server = await startServer({ clientPort: port, dataDir: directory, tickTime: 200, forceSync: "no" });
-  port = server.clientPort!;
-}
-
-async function client(options: ClientOptions = {}, chroot = ""): Promise<ZooKeeper> {
-  const zk = await connect(`127.0.0.1:${port}${chroot}`, { sessionTimeout: 4000, reconnectDelayMax: 20, ...options });
-  clients.push(zk);
-  return zk;
-}
-
-beforeAll(start);
-afterEach(async () => {
-  await Promise.all(clients.splice(0).map((zk) => zk.close()));
-});
-afterAll(async () => {
-  await server.stop();
-  rmSync(directory, { recursive: true });
-});
+const server = new TestServer({ extendedTypesEnabled: false });
 
 test("a node is created, read, changed and deleted", async () => {
-  const zk = await client();
+  const zk = await server.client();
   expect(zk.state).toBe("connected");
   expect(await zk.create("/a", "one")).toBe("/a");
   const first = await zk.getData("/a");
@@ -59,7 +31,7 @@ test("a node is created, read, changed and deleted", async () => {
 });
 
 test("each create mode makes the matching kind of node", async () => {
-  const zk = await client();
+  const zk = await server.client();
   await zk.create("/modes", null);
   expect((await zk.getData("/modes")).data).toBe(null);
   expect(await zk.create("/modes/s-", "", { mode: "persistent_sequential" })).toBe("/modes/s-0000000000");
@@ -78,7 +50,7 @@ test("each create mode makes the matching kind of node", async () => {
 });
 
 test("children, access lists, identities and the configuration can be read", async () => {
-  const zk = await client();
+  const zk = await server.client();
   await zk.create("/acl", "", { acl: [{ perms: Perms.READ | Perms.ADMIN, scheme: "world", id: "anyone" }] });
   await expect(zk.setData("/acl", "x")).rejects.toMatchObject({ code: "NOAUTH" });
   await zk.setACL("/acl", [{ perms: Perms.ALL, scheme: "world", id: "anyone" }], { version: 0 });
@@ -99,7 +71,7 @@ test("children, access lists, identities and the configuration can be read", asy
 });
 
 test("a transaction is atomic, and its error names the operation that failed", async () => {
-  const zk = await client();
+  const zk = await server.client();
   const results = await zk
     .transaction()
     .create("/tx", "1")
@@ -124,14 +96,14 @@ test("a transaction is atomic, and its error names the operation that failed", a
 });
 
 test("concurrent calls of one session are answered in order", async () => {
-  const zk = await client();
+  const zk = await server.client();
   const made = Array.from({ length: 200 }, () => zk.create("/order-", "", { mode: "ephemeral_sequential" }));
   const paths = await Promise.all(made);
   expect(paths).toEqual(paths.toSorted((a, b) => (a < b ? -1 : 1)));
 });
 
 test("a value larger than any buffer chunk is written and read intact", async () => {
-  const zk = await client();
+  const zk = await server.client();
   const data = Uint8Array.from({ length: 900_000 }, (_, i) => (i * 31) & 0xff);
   await zk.create("/large", data);
   const reads = await Promise.all([zk.getData("/large"), zk.getData("/large"), zk.getData("/large")]);
@@ -139,7 +111,7 @@ test("a value larger than any buffer chunk is written and read intact", async ()
 });
 
 test("a watch fires before the reply that shows the change", async () => {
-  const [zk, other] = [await client(), await client()];
+  const [zk, other] = [await server.client(), await server.client()];
   await zk.create("/w");
   const order: string[] = [];
   await zk.getData("/w", { watch: (event) => order.push(event.type) });
@@ -151,7 +123,7 @@ test("a watch fires before the reply that shows the change", async () => {
 });
 
 test("a persistent watch fires for every change until it is removed", async () => {
-  const [zk, other] = [await client(), await client()];
+  const [zk, other] = [await server.client(), await server.client()];
   const events: string[] = [];
   const listener = (event: WatchEvent): void => void events.push(`${event.type} ${event.path}`);
   await zk.addWatch("/pw", "persistentRecursive", listener);
@@ -174,9 +146,9 @@ test("a persistent watch fires for every change until it is removed", async () =
 });
 
 test("a chroot is transparent to its client", async () => {
-  const outside = await client();
+  const outside = await server.client();
   await outside.create("/home");
-  const zk = await client({}, "/home");
+  const zk = await server.client({}, `${server.hosts}/home`);
   const events: WatchEvent[] = [];
   await zk.exists("/x", { watch: (event) => events.push(event) });
   expect(await zk.create("/x", "", { mode: "ephemeral" })).toBe("/x");
@@ -187,7 +159,7 @@ test("a chroot is transparent to its client", async () => {
 });
 
 test("invalid arguments reject with the reason, and nothing is sent", async () => {
-  const zk = await client();
+  const zk = await server.client();
   const seen = zk.lastZxidSeen;
   const bad: Promise<unknown>[] = [
     zk.getData("no-slash"),
@@ -210,19 +182,19 @@ test("invalid arguments reject with the reason, and nothing is sent", async () =
 
 test("a session survives its server's restart: watches are set again and report missed changes", async () => {
   const states: ClientState[] = [];
-  const zk = await client({ onState: (state) => states.push(state) });
+  const zk = await server.client({ onState: (state) => states.push(state) });
   await zk.create("/restart", "", { mode: "ephemeral" });
   const session = zk.session.id;
   const events: string[] = [];
   await zk.exists("/later", { watch: (event) => events.push(`${event.type} ${event.path}`) });
   await server.stop();
-  await until(() => zk.state === "connecting");
+  await until("the client notices", () => zk.state === "connecting");
   const waiting = zk.getData("/restart").catch((error: unknown) => error);
-  await start();
+  await server.start();
   await waiting;
-  const other = await client();
+  const other = await server.client();
   await other.create("/later", "", { mode: "ephemeral" });
-  await until(async () => (await zk.exists("/later").catch(() => null)) !== null);
+  await until("the client is back", async () => (await zk.exists("/later").catch(() => null)) !== null);
   expect(events).toEqual(["nodeCreated /later"]);
   expect(zk.session.id).toBe(session);
   expect((await zk.exists("/restart"))?.ephemeralOwner).toBe(session);
@@ -230,18 +202,18 @@ test("a session survives its server's restart: watches are set again and report 
 });
 
 test("another client can take over a session, and close it permanently", async () => {
-  const zk = await client();
+  const zk = await server.client();
   await zk.create("/mine", "", { mode: "ephemeral" });
-  const heir = await client({ session: zk.session, lastZxidSeen: zk.lastZxidSeen });
+  const heir = await server.client({ session: zk.session, lastZxidSeen: zk.lastZxidSeen });
   expect(heir.session.id).toBe(zk.session.id);
   await heir.close();
-  const late = connect(`127.0.0.1:${port}`, { session: heir.session });
+  const late = connect(server.hosts, { session: heir.session });
   await expect(late).rejects.toMatchObject({ code: "SESSIONEXPIRED" });
-  expect(await (await client()).exists("/mine")).toBe(null);
+  expect(await (await server.client()).exists("/mine")).toBe(null);
 });
 
 test("the client shuts down if the server refuses its credentials", async () => {
-  const zk = await client();
+  const zk = await server.client();
   await expect(zk.addAuth("nonsense", "x")).rejects.toMatchObject({ code: "AUTHFAILED" });
   expect(zk.state).toBe("authFailed");
   await expect(zk.getData("/")).rejects.toMatchObject({ code: "AUTHFAILED" });
@@ -256,7 +228,3 @@ test("with no server reachable, connecting times out, and every call fails too",
   await zk.close();
   await expect(zk.getData("/")).rejects.toMatchObject({ code: "SESSIONEXPIRED" });
 });
-
-async function until(met: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await met())) await new Promise((resolve) => setImmediate(resolve));
-}

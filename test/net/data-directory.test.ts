@@ -9,9 +9,9 @@ import type { Settings } from "../../net/config/file.ts";
 import { openDirectories } from "../../net/data-directory.ts";
 import type { DataDirectories } from "../../net/data-directory.ts";
 import { startServer } from "../../net/server.ts";
-import { StartError } from "../../net/start-error.ts";
 import { has, testWith } from "../support/features.ts";
 import { until } from "../support/until.ts";
+import { startErrorOf } from "./start-error.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-directories-"));
 let count = 0;
@@ -29,15 +29,7 @@ function open(settings: Settings): DataDirectories {
   opened.push(directories);
   return directories;
 }
-function complaint(settings: Settings): StartError {
-  try {
-    open(settings);
-  } catch (error) {
-    expect(error).toBeInstanceOf(StartError);
-    return error as StartError;
-  }
-  throw new Error("accepted");
-}
+const complaint = (settings: Settings) => startErrorOf(() => open(settings));
 
 /** The file with which a process claims a directory. */
 function claimOf(directory: string, pid: number, began: number): string {

@@ -1,6 +1,5 @@
 /** A member's listeners follow its own name, and the client addresses in its member line. */
 import dns from "node:dns/promises";
-import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -13,10 +12,12 @@ import { freePort } from "../../real/servers/free-port.ts";
 import { found, testWith } from "../support/features.ts";
 import { fullTest } from "../support/size.ts";
 import { certificate, eventually, leaderFirst, Site } from "./site.ts";
+import { isOpen, listen } from "./loopback.ts";
 
-const STORES = ["ssl.keyStore.location=", "ssl.trustStore.location="].map(
-  (key, i) => key + certificate(i === 0 ? "server.pem" : "ca.pem").replaceAll("\\", "/"),
-);
+const STORES = [
+  `ssl.keyStore.location=${certificate("server.pem")}`,
+  `ssl.trustStore.location=${certificate("ca.pem")}`,
+];
 const pem = fs.readFileSync(certificate("client.pem"));
 const tls = { ca: fs.readFileSync(certificate("ca.pem")), cert: pem, key: pem };
 
@@ -32,19 +33,11 @@ function zone(names: Record<string, string[]>): Map<string, string[]> {
   return map;
 }
 
-async function isOpen(port: number, host = "127.0.0.1"): Promise<boolean> {
-  const socket = net.connect(port, host);
-  const connected = await once(socket, "connect").then(Boolean, () => false);
-  socket.destroy();
-  return connected;
-}
-
 /** Without a client port of its own in zoo.cfg. */
 function member(id: number, ...lines: string[]): Site {
-  const site = new Site("standaloneEnabled=false", "reconfigEnabled=true", "skipACL=yes", ...lines);
-  fs.writeFileSync(site.file, fs.readFileSync(site.file, "utf8").replaceAll(/^clientPort.*\n/gm, ""));
-  site.write("data/myid", String(id));
-  return site;
+  return new Site("standaloneEnabled=false", "reconfigEnabled=true", "skipACL=yes", ...lines)
+    .withoutClientPort()
+    .withId(id);
 }
 
 /** macOS has only 127.0.0.1. */
@@ -78,9 +71,7 @@ testWith(found("all of 127.0.0.0/8", canBindOthers))(
     expect(await openAfter(undefined)).toEqual([true, false]);
     expect(await openAfter(["127.0.0.2", "127.0.0.1"])).toEqual([true, false]);
     expect(lines).toEqual([]);
-    const busy = net.createServer().listen(tcpPort, "127.0.0.3");
-    onTestFinished(() => void busy.close());
-    await once(busy, "listening");
+    await listen(net.createServer(), tcpPort, "127.0.0.3");
     expect(await openAfter(["127.0.0.3"])).toEqual([true, false]);
     expect(await openAfter(["127.0.0.2"])).toEqual([false, true]);
     expect(await openAfter(["127.0.0.1"])).toEqual([true, false]);

@@ -33,12 +33,9 @@ test.each([false, true])(
       "standaloneEnabled=false",
       `sslQuorum=${isTls}`,
       "ssl.quorum.handshakeDetectionTimeoutMillis=100",
-      ...["key", "trust"].map(
-        (kind) => `ssl.quorum.${kind}Store.location=${certificate("server.pem").replaceAll("\\", "/")}`,
-      ),
+      ...["key", "trust"].map((kind) => `ssl.quorum.${kind}Store.location=${certificate("server.pem")}`),
     );
-    site.write("data/myid", "1");
-    await site.start();
+    await site.withId(1).start();
     await eventually(async () => expect(await site.word("srvr")).toContain("Mode: leader"));
     const { quorumAddresses, electionAddresses } = readConfigFile(site.file).ensemble!;
     const ports = [

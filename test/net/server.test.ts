@@ -30,13 +30,7 @@ async function start(settings: Settings, facts: Facts = NO_FACTS): Promise<Runni
 const fresh = (): string => path.join(root, String(count++));
 
 /** Sends a four-letter word, half-closes and reads the reply, as `nc -N` and Apache's client do. */
-function ask(port: number, word: string): Promise<string> {
-  const socket = net.connect(port, "127.0.0.1");
-  socket.end(word);
-  let text = "";
-  socket.on("data", (bytes) => (text += bytes.toString()));
-  return new Promise((resolve, reject) => socket.on("end", () => resolve(text)).on("error", reject));
-}
+const ask = (port: number, word: string): Promise<string> => textOf(net.connect(port, "127.0.0.1").end(word));
 
 test("a server answers, stops gracefully with code 0, and releases its data directory", async () => {
   const dataDir = fresh();

@@ -1,6 +1,7 @@
 /** Real servers in this process, on loopback, configured through files as an operator would. Cleans up after each test. */
 import { execFile } from "node:child_process";
 import fs from "node:fs";
+import https from "node:https";
 import net from "node:net";
 import os from "node:os";
 import path from "node:path";
@@ -66,6 +67,15 @@ export class Site {
     );
     return this;
   }
+  withId(id: number): this {
+    this.write("data/myid", String(id));
+    return this;
+  }
+  /** For a member whose own line decides its client ports. */
+  withoutClientPort(): this {
+    this.write("zoo.cfg", fs.readFileSync(this.file, "utf8").replaceAll(/^clientPort.*\n/gm, ""));
+    return this;
+  }
 
   async start(options?: ReadOptions): Promise<this> {
     const log = (level: string, message: string, fields?: unknown) =>
@@ -86,6 +96,17 @@ export class Site {
   http(command: string, init?: RequestInit): Promise<Response> {
     return fetch(`http://127.0.0.1:${this.server.adminPort}/commands/${command}`, init);
   }
+  /** The HTTP status of a snapshot for a caller with this certificate, or "refused". */
+  snapshotAs(identity: https.RequestOptions): Promise<unknown> {
+    const url = `https://127.0.0.1:${this.server.adminPort}/commands/snapshot`;
+    return new Promise((resolve) => {
+      https
+        .get(url, { ...identity, headers: { authorization: "x509" } }, (response) =>
+          response.resume().on("end", () => resolve(response.statusCode)),
+        )
+        .on("error", () => resolve("refused"));
+    });
+  }
   word(word: string): Promise<string> {
     return text(net.connect(this.server.clientPort!, "127.0.0.1").end(word));
   }
@@ -99,16 +120,17 @@ export async function threeSites(lines: string[] = [], { ids = [1, 2, 3], addres
     while (own.length < addresses) own.push(`127.0.0.1:${await freePort()}:${await freePort()}`);
     members.push(`server.${id}=${own.join("|")}`);
   }
-  return ids.map((id) => {
-    const site = new Site(...members, ...lines);
-    site.write("data/myid", String(id));
-    return site;
-  });
+  return ids.map((id) => new Site(...members, ...lines).withId(id));
 }
 
 /** Three members that serve, the leader first. */
 export async function startThree(...lines: string[]): Promise<Site[]> {
-  return leaderFirst(await Promise.all((await threeSites(lines)).map((site) => site.start())));
+  return startAll(await threeSites(lines));
+}
+
+/** Starts them together, waits until all serve, and returns them with the leader first. */
+export async function startAll(sites: Iterable<Site>): Promise<Site[]> {
+  return leaderFirst(await Promise.all([...sites].map((site) => site.start())));
 }
 
 /** Waits until all serve, and returns them with the leader first. */

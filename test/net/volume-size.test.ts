@@ -58,11 +58,7 @@ test("doctor and the start compare with the real volume", async () => {
 });
 
 /** It is never started. */
-function member(...lines: string[]): Site {
-  const site = new Site(PURGE, ...MEMBERS, ...lines);
-  site.write("data/myid", "1");
-  return site;
-}
+const member = (...lines: string[]): Site => new Site(PURGE, ...MEMBERS, ...lines).withId(1);
 
 test("a member also needs room for kept files and a repair", async () => {
   const site = member();

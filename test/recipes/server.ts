@@ -7,49 +7,58 @@ import type { ZooKeeper } from "../../core/client/index.ts";
 import { connect } from "../../net/client.ts";
 import type { ConnectOptions } from "../../net/client.ts";
 import { startServer } from "../../net/server.ts";
-import type { RunningServer } from "../../net/server.ts";
+import type { RunningServer, Settings } from "../../net/server.ts";
 import { LossyProxy } from "../support/lossy-proxy.ts";
 
 export class TestServer {
   readonly #clients: ZooKeeper[] = [];
   readonly #links: LossyProxy[] = [];
+  readonly #settings: Settings;
   #server: RunningServer | undefined;
+  #port = 0;
 
-  constructor() {
-    const dataDir = mkdtempSync(path.join(tmpdir(), "vivarium-recipes-"));
-    beforeAll(async () => {
-      this.#server = await startServer({
-        clientPort: 0,
-        dataDir,
-        tickTime: 200,
-        forceSync: "no",
-        extendedTypesEnabled: true,
-      });
-    });
+  constructor(settings: Settings = {}) {
+    const dataDir = mkdtempSync(path.join(tmpdir(), "vivarium-test-server-"));
+    this.#settings = { dataDir, tickTime: 200, forceSync: "no", extendedTypesEnabled: true, ...settings };
+    beforeAll(() => this.start());
     afterEach(async () => {
       await Promise.all(this.#clients.splice(0).map((zk) => zk.close()));
       for (const link of this.#links.splice(0)) link.close();
     });
     afterAll(async () => {
-      await this.#server?.stop();
+      await this.stop();
       rmSync(dataDir, { recursive: true });
     });
   }
 
-  get hosts(): string {
-    return `127.0.0.1:${this.#server!.clientPort}`;
+  /** After a stop, it starts on the same port and data. */
+  async start(): Promise<void> {
+    this.#server = await startServer({ clientPort: this.#port, ...this.#settings });
+    this.#port = this.#server.clientPort!;
   }
 
-  async client(options: ConnectOptions = {}, port: number = this.#server!.clientPort!): Promise<ZooKeeper> {
-    const zk = await connect(`127.0.0.1:${port}`, { sessionTimeout: 4000, reconnectDelayMax: 20, ...options });
+  async stop(): Promise<void> {
+    await this.#server?.stop();
+  }
+
+  get port(): number {
+    return this.#port;
+  }
+
+  get hosts(): string {
+    return `127.0.0.1:${this.#port}`;
+  }
+
+  async client(options: ConnectOptions = {}, hosts: string = this.hosts): Promise<ZooKeeper> {
+    const zk = await connect(hosts, { sessionTimeout: 4000, reconnectDelayMax: 20, ...options });
     this.#clients.push(zk);
     return zk;
   }
 
-  async deafClient(): Promise<{ zk: ZooKeeper; link: LossyProxy }> {
-    const link = await LossyProxy.to(this.#server!.clientPort!);
+  async deafClient(options?: ConnectOptions): Promise<{ zk: ZooKeeper; link: LossyProxy }> {
+    const link = await LossyProxy.to(this.#port);
     this.#links.push(link);
-    return { zk: await this.client({}, link.port), link };
+    return { zk: await this.client(options, `127.0.0.1:${link.port}`), link };
   }
 
   /** Ends the session from another client, as an expiry would. */

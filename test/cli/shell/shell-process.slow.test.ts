@@ -10,9 +10,10 @@ import { startServer } from "../../../net/server.ts";
 import type { RunningServer } from "../../../net/server.ts";
 import { Process } from "../../interop/support/processes.ts";
 import { COMMAND } from "../../support/project.ts";
+import { listen } from "../../net/loopback.ts";
+import { certificate } from "../../net/site.ts";
 
 const dataDir = mkdtempSync(path.join(tmpdir(), "vivarium-shell-process-"));
-const certificate = (name: string): string => path.join(import.meta.dirname, "../../net/certificates", name);
 let server: RunningServer;
 
 beforeAll(async () => {
@@ -114,9 +115,7 @@ test("shell on a terminal: shows controls as text, joins lines, and obeys Ctrl-C
       .pipe(client);
     client.on("data", (bytes) => bytes.includes("/held") && (held ??= upstream.pause()));
   });
-  onTestFinished(() => void proxy.close());
-  await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
-  const shell = onTerminal("-server", `127.0.0.1:${(proxy.address() as net.AddressInfo).port}`);
+  const shell = onTerminal("-server", `127.0.0.1:${await listen(proxy)}`);
   await shell.type("", "(CONNECTED)");
 
   await shell.type("get /t\t", '"/t t"');
@@ -154,9 +153,7 @@ test("shell on a terminal: shows controls as text, joins lines, and obeys Ctrl-C
 
 test("shell on a terminal: Ctrl-C ends -waitforconnection", { timeout: 30_000 }, async () => {
   const silent = net.createServer((socket) => socket.on("error", () => {}).resume());
-  onTestFinished(() => void silent.close());
-  await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
-  const shell = onTerminal("-server", `127.0.0.1:${(silent.address() as net.AddressInfo).port}`, "-waitforconnection");
+  const shell = onTerminal("-server", `127.0.0.1:${await listen(silent)}`, "-waitforconnection");
   await new Promise((resolve) => silent.once("connection", resolve));
   shell.child.stdin!.write("\x03");
   expect(await shell.ended).toBe(130);

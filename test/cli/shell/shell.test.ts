@@ -1,22 +1,17 @@
 /** The shell's commands against our own server in this process: what is printed, and with which exit code. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import path from "node:path";
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test } from "vitest";
 import { complete } from "../../../cli/shell/complete.ts";
 import { Shell } from "../../../cli/shell/session.ts";
 import { open } from "../../../net/client.ts";
-import { startServer } from "../../../net/server.ts";
-import type { RunningServer } from "../../../net/server.ts";
+import { TestServer } from "../../recipes/server.ts";
 
-const directory = mkdtempSync(path.join(tmpdir(), "vivarium-shell-"));
-let server: RunningServer;
+const server = new TestServer();
 let shell: Shell;
 let out: string[];
 let err: string[];
 let events: string[];
 
-function newShell(json = false, hosts = `127.0.0.1:${server.clientPort!}`): Shell {
+function newShell(json = false, hosts = server.hosts): Shell {
   return new Shell({
     server: hosts,
     client: { sessionTimeout: 4000 },
@@ -47,9 +42,6 @@ async function told(...lines: readonly string[]): Promise<string[]> {
   return all;
 }
 
-beforeAll(async () => {
-  server = await startServer({ clientPort: 0, dataDir: directory, tickTime: 200, forceSync: "no" });
-});
 beforeEach(async () => {
   [out, err, events] = [[], [], []];
   shell = newShell();
@@ -60,10 +52,6 @@ beforeEach(async () => {
   events.length = 0;
 });
 afterEach(() => shell.close());
-afterAll(async () => {
-  await server.stop();
-  rmSync(directory, { recursive: true });
-});
 
 test("nodes are created, listed, read, changed and deleted as zkCli does it", async () => {
   expect(
@@ -272,10 +260,10 @@ test("the shell's history is numbered, and its commands can be repeated", async 
 });
 
 test("after close the shell reports that it is not connected, can reconnect, and its prompt says which", async () => {
-  expect(shell.prompt).toBe(`[zk: 127.0.0.1:${server.clientPort!}(CONNECTED) 0] `);
+  expect(shell.prompt).toBe(`[zk: ${server.hosts}(CONNECTED) 0] `);
   expect(await told("close", "ls /")).toEqual(["! Not connected", "exit 1"]);
   expect(shell.prompt).toMatch(/\(CLOSED\) 2\] $/);
-  expect(await told(`connect 127.0.0.1:${server.clientPort!}`, "ls /", "quit")).toEqual(["[zookeeper]"]);
+  expect(await told(`connect ${server.hosts}`, "ls /", "quit")).toEqual(["[zookeeper]"]);
   expect(shell.finished).toBe(true);
   expect(events).toEqual([
     "state:Closed type:None path:null",

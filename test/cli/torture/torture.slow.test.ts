@@ -1,7 +1,4 @@
 /** `vivarium torture`: its output for our client and for another library, and its errors for bad input. */
-import { rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
 import { beforeEach, expect, test } from "vitest";
@@ -9,6 +6,7 @@ import { tryClient } from "../../../cli/torture/trial.ts";
 import { register, runTorture } from "../../../cli/torture/command.ts";
 import { MODES } from "../../../torture/index.ts";
 import { runVivarium } from "../../support/launch.ts";
+import { Site } from "../../net/site.ts";
 
 const OTHERS = fileURLToPath(new URL("../../torture/node-zookeeper-client.mjs", import.meta.url));
 
@@ -66,34 +64,24 @@ test("torture: a worker thread reports its verdict even if the client's error ca
 });
 
 test("torture: a client adapter that throws on connect is an error, not the naive client's failure", async () => {
-  const file = path.join(tmpdir(), `vivarium-adapter-${process.pid}.cjs`);
-  writeFileSync(
-    file,
+  const file = new Site().write(
+    "adapter.cjs",
     "module.exports = { adapter: { name: 'bad', recipes: {}, connect() { throw new Error('no'); } } }",
   );
-  try {
-    expect(await run([16], { client: file })).toBe(1);
-    expect(out).toContain("16, a naive client: ann fails: Error: no\n");
-  } finally {
-    rmSync(file);
-  }
+  expect(await run([16], { client: file })).toBe(1);
+  expect(out).toContain("16, a naive client: ann fails: Error: no\n");
 });
 
 test("torture: long output reaches a pipe in full, even if the client adapter keeps a timer running", () => {
-  const file = path.join(tmpdir(), `vivarium-adapter-${process.pid}.mjs`);
   const long = "x".repeat(900_000);
-  writeFileSync(
-    file,
+  const file = new Site().write(
+    "adapter.mjs",
     `setInterval(() => {}, 1000);
     const connect = () => { throw new Error("${long}"); };
     export const adapter = { name: "bad", recipes: {}, connect };`,
   );
-  try {
-    const { status, stdout } = runVivarium(["torture", "--only", "16", "--client", file], { timeout: 20_000 });
-    expect([status, stdout.includes(`${long}\n`)]).toEqual([1, true]);
-  } finally {
-    rmSync(file);
-  }
+  const { status, stdout } = runVivarium(["torture", "--only", "16", "--client", file], { timeout: 20_000 });
+  expect([status, stdout.includes(`${long}\n`)]).toEqual([1, true]);
 });
 
 test("torture: exits with 2 and names a client module that is missing or exports no adapter", async () => {

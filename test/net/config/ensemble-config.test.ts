@@ -4,7 +4,7 @@ import path from "node:path";
 import { afterEach, expect, test } from "vitest";
 import { readConfigFile } from "../../../net/config/file.ts";
 import type { ServeConfig } from "../../../net/config/file.ts";
-import { StartError } from "../../../net/start-error.ts";
+import { startErrorOf } from "../start-error.ts";
 
 const root = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-ensemble-config-")));
 let count = 0;
@@ -32,15 +32,10 @@ function read(lines: readonly string[], place?: Place): ServeConfig {
 }
 function complaint(lines: readonly string[], place?: Place): string {
   const file = write(lines, place);
-  try {
-    readConfigFile(file, { strict: true });
-  } catch (error) {
-    expect(error).toBeInstanceOf(StartError);
-    expect(error).toMatchObject({ exitCode: 2 });
-    expect((error as StartError).message).not.toContain("\n");
-    return (error as StartError).message.replaceAll(path.dirname(file), "PLACE").replaceAll(path.sep, "/");
-  }
-  return "accepted";
+  const { message, exitCode } = startErrorOf(() => readConfigFile(file, { strict: true }));
+  expect(exitCode).toBe(2);
+  expect(message).not.toContain("\n");
+  return message.replaceAll(path.dirname(file), "PLACE").replaceAll(path.sep, "/");
 }
 
 test("server lines, myid, initLimit and syncLimit configure a member of an ensemble", () => {

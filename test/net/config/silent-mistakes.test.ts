@@ -1,5 +1,4 @@
 /** Lines that are accepted, and do not do what they seem to. */
-import fs from "node:fs";
 import { expect, test } from "vitest";
 import { readConfigFile } from "../../../net/config/file.ts";
 import { diagnose } from "../../../net/doctor/doctor.ts";
@@ -8,11 +7,7 @@ import { Site } from "../site.ts";
 
 const THREE = ["server.1=a:2888:3888", "server.2=b:2888:3888", "server.3=c:2888:3888"];
 
-function siteWith(...lines: string[]): Site {
-  const site = new Site(...lines);
-  site.write("data/myid", "1");
-  return site;
-}
+const siteWith = (...lines: string[]): Site => new Site(...lines).withId(1);
 const warningsOf = (...lines: string[]): string => readConfigFile(siteWith(...lines).file).warnings.join("\n");
 
 test.each([
@@ -78,7 +73,7 @@ test("member lines: an empty dynamic file gets a warning", () => {
 
 test("member lines: a member without a client port starts, with a warning in the log and in doctor", async () => {
   const site = siteWith(`server.1=127.0.0.1:${await freePort()}:${await freePort()}:;`, "standaloneEnabled=false");
-  fs.writeFileSync(site.file, fs.readFileSync(site.file, "utf8").replaceAll(/^clientPort.*\n/gm, ""));
+  site.withoutClientPort();
   const message = expect.stringContaining("server.1: this server has no client port");
   expect((await diagnose(site.file, {})).findings).toContainEqual({
     check: "configuration",

@@ -40,15 +40,13 @@ test.each([
 });
 
 test("encodings: a dynamic configuration file may be in UTF-16", () => {
-  const site = new Site("dynamicConfigFile=zoo.cfg.dynamic");
-  site.write("data/myid", "2");
+  const site = new Site("dynamicConfigFile=zoo.cfg.dynamic").withId(2);
   site.write("zoo.cfg.dynamic", utf16(THREE.join("\r\n")));
   expect(readConfigFile(site.file).server.ensemble?.members).toContain("server.3=c:");
 });
 
 test("encodings: with reconfigEnabled, a zoo.cfg that the rewrite would damage is refused", () => {
-  const site = new Site(...THREE, "reconfigEnabled=true");
-  site.write("data/myid", "2");
+  const site = new Site(...THREE, "reconfigEnabled=true").withId(2);
   const text = `# café\n${fs.readFileSync(site.file, "utf8")}`;
   const read = (name: string, bytes: Buffer) => (): unknown => readConfigFile(site.write(name, bytes));
   expect(read("zoo.cfg", utf16(text))).toThrow("save it as UTF-8");

@@ -1,16 +1,13 @@
 /** What the host contract does not show: when a connection has a `net.Socket`, and how a burst of them is batched. */
-import fs from "node:fs";
 import net from "node:net";
-import os from "node:os";
-import path from "node:path";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
 import type { Actor, CloseCause, ConnId, Facts } from "../../../core/actor.ts";
 import { BareSocket } from "../../../net/host/bare-socket.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
-import { startServer } from "../../../net/server.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
+import { Site } from "../site.ts";
 
 const onWindows = process.platform === "win32";
 /** The `error` of each warning, and the detail of each close. */
@@ -159,9 +156,7 @@ test.each([true, false])(
   "bareSockets=%s: a server serves, with bare sockets only if it is true",
   async (bareSockets) => {
     const reading = vi.spyOn(BareSocket.prototype, "startReading");
-    const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-bare-"));
-    const server = await startServer({ dataDir, clientPort: 0, clientPortAddress: "127.0.0.1", bareSockets });
-    onTestFinished(() => server.stop().then(() => fs.rmSync(dataDir, { recursive: true })));
+    const { server } = await new Site(`bareSockets=${bareSockets}`).start();
     const socket = net.connect(server.clientPort!, "127.0.0.1");
     socket.write("srvr");
     expect((await socket.toArray()).join("")).toContain("Mode: standalone");

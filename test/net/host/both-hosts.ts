@@ -26,7 +26,6 @@ export interface Running {
 }
 
 export interface World {
-  readonly name: string;
   /** `disk`: actors given the same name, one after the other, have the same files. */
   start(script: Script, disk?: string): Promise<Running>;
   /** Runs until `condition` holds, and fails after a timeout. */
@@ -37,7 +36,6 @@ export interface World {
 }
 
 export class SimWorld implements World {
-  readonly name = "sim";
   readonly #simulator: Simulator;
   readonly #disks: Map<string, { host: SimHost; next: Actor }> = new Map();
   #hosts = 0;
@@ -88,7 +86,6 @@ export class SimWorld implements World {
 }
 
 export class NetWorld implements World {
-  readonly name = "net";
   readonly #tls: QuorumTls | undefined;
   readonly #bareSockets: boolean;
   readonly #directory: string = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-contract-"));

@@ -10,6 +10,7 @@ import { quorumTls } from "../../../net/tls/quorum.ts";
 import { NetWorld, SimWorld } from "./both-hosts.ts";
 import type { Running, World } from "./both-hosts.ts";
 import type { Script } from "./probe.ts";
+import { ascii as bytes } from "../../support/bytes.ts";
 
 const DIRECTORY = "log/version-2" as DirectoryName;
 const A = "log/version-2/a" as FileName;
@@ -20,9 +21,6 @@ const CERTIFICATES = path.join(import.meta.dirname, "../certificates");
 const SETTINGS = { keyStore: `${CERTIFICATES}/server.pem`, trustStore: `${CERTIFICATES}/ca.pem` };
 const TLS = quorumTls(SETTINGS, false, ["localhost"], (key) => key);
 
-function bytes(text: string): Uint8Array {
-  return Uint8Array.from(text, (letter) => letter.charCodeAt(0));
-}
 function textOf(outcome: DiskOutcome | undefined): string {
   return outcome?.kind === "read" ? String.fromCharCode(...outcome.bytes) : `not read: ${JSON.stringify(outcome)}`;
 }

@@ -1,8 +1,7 @@
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
-import os from "node:os";
 import path from "node:path";
-import { afterEach, expect, test, vi } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import type { DirectoryName, DiskOp, DiskOutcome, FileName } from "../../../core/actor.ts";
 import { Disk } from "../../../net/host/disk.ts";
 import type { Volumes } from "../../../net/host/disk.ts";
@@ -16,7 +15,7 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 /** A disk, and its outcomes in the order in which they came. */
 class Bench {
-  readonly directory: string = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-disk-"));
+  readonly directory: string = new Site().root;
   readonly outcomes: string[] = [];
   readonly disk: Disk;
   #missing = 0;
@@ -60,17 +59,11 @@ function describe(outcome: DiskOutcome): string {
   return `read ${Buffer.from(outcome.bytes).toString("latin1")} ${outcome.endOfFile}`;
 }
 
-const benches: Bench[] = [];
-afterEach(async () => {
-  vi.restoreAllMocks();
-  for (const { disk, directory } of benches.splice(0)) {
-    await new Promise<void>((resolve) => disk.close(resolve));
-    fs.rmSync(directory, { recursive: true });
-  }
-});
+afterEach(() => void vi.restoreAllMocks());
+
 function start(options: Partial<Volumes> = {}): Bench {
   const bench = new Bench(options);
-  benches.push(bench);
+  onTestFinished(() => new Promise<void>((resolve) => bench.disk.close(resolve)));
   return bench;
 }
 

@@ -1,26 +1,20 @@
-import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
-import os from "node:os";
 import path from "node:path";
-import { afterEach, expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { diskOn } from "../../../net/host/disk.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
 import type { Actor, Address, ConnId, FileName } from "../../../core/actor.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
 import { JournalActor } from "./journal-actor.ts";
-
-const cleanups: (() => void | Promise<unknown>)[] = [];
-afterEach(async () => {
-  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
-});
+import { listen } from "../loopback.ts";
+import { Site } from "../site.ts";
 
 function makeVolumes(): { data: string; log: string } {
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-host-"));
-  cleanups.push(() => fs.rmSync(directory, { recursive: true }));
-  fs.mkdirSync(path.join(directory, "version-2"));
-  return { data: directory, log: directory };
+  const { root } = new Site();
+  fs.mkdirSync(path.join(root, "version-2"));
+  return { data: root, log: root };
 }
 
 async function start(actor: Actor, volumes = makeVolumes()): Promise<NetHost> {
@@ -29,7 +23,7 @@ async function start(actor: Actor, volumes = makeVolumes()): Promise<NetHost> {
     bareSockets: true,
     listeners: [{ port: "client", host: "127.0.0.1", tcpPort: 0 }],
   });
-  cleanups.push(() => host.kill());
+  onTestFinished(() => host.kill());
   return host;
 }
 
@@ -48,7 +42,7 @@ class Peer {
     });
     this.socket.on("error", () => {});
     this.closed = new Promise((resolve) => this.socket.on("close", () => resolve()));
-    cleanups.push(() => void this.socket.destroy());
+    onTestFinished(() => void this.socket.destroy());
   }
   async until(done: (text: string) => boolean): Promise<void> {
     while (!done(this.text)) await new Promise<void>((resolve) => (this.#wake = resolve));
@@ -163,28 +157,6 @@ test("the peer of a closed connection gets all bytes sent before, even if its ow
   await peer.closed;
   expect(peer.text).toBe("bye");
   expect(causes).toEqual(["local"]);
-});
-
-test("a paused connection delivers nothing until it is resumed", async () => {
-  let conn: ConnId | undefined;
-  let received = 0;
-  const host = await start({
-    ...idle,
-    onReceived(cx, from, bytes) {
-      conn = from;
-      if (received === 0) cx.pause(from);
-      received += bytes.length;
-      if (received >= 2) cx.send(from, Buffer.from("done"));
-    },
-  });
-  const peer = new Peer(host);
-  peer.socket.write("1");
-  while (conn === undefined) await turns(1);
-  peer.socket.write("2");
-  await turns(20);
-  expect(received).toBe(1);
-  host.run((cx) => cx.resume(conn!));
-  await peer.until((text) => text === "done");
 });
 
 test("a slow reader grows the send queue, and onDrained fires once", async () => {
@@ -333,14 +305,12 @@ test("a port in use rejects with the system's error and leaves nothing open", as
 });
 
 test("a turn writes to other servers first, then to the disk, and then to clients", async () => {
-  const other = net.createServer((socket) => socket.on("error", () => {}).resume()).listen(0, "127.0.0.1");
-  cleanups.push(() => void other.close());
-  await once(other, "listening");
+  const port = await listen(net.createServer((socket) => socket.on("error", () => {}).resume()));
   const log = "log/version-2/log.1" as FileName;
   let server: ConnId | undefined;
   const host = await start({
     ...idle,
-    onStarted: (cx) => void cx.connect(`127.0.0.1:${(other.address() as net.AddressInfo).port}` as Address),
+    onStarted: (cx) => void cx.connect(`127.0.0.1:${port}` as Address),
     onConnected: (_cx, conn) => void (server = conn),
     onReceived(cx, conn) {
       cx.send(conn, Buffer.from("C"));
@@ -351,7 +321,7 @@ test("a turn writes to other servers first, then to the disk, and then to client
   // oxlint-disable-next-line no-unmodified-loop-condition
   while (server === undefined) await turns(1);
   const writes = vi.spyOn(fs, "writeSync");
-  cleanups.push(() => writes.mockRestore());
+  onTestFinished(() => writes.mockRestore());
   const peer = new Peer(host);
   peer.socket.write("go");
   await peer.until((text) => text === "C");

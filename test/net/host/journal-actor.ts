@@ -1,20 +1,9 @@
 /** A sample actor for tests of the real host: logs every byte it gets and echoes it when it is durable. */
-import type {
-  Actor,
-  Address,
-  CloseCause,
-  ConnId,
-  Context,
-  DiskOp,
-  DiskOutcome,
-  FileName,
-} from "../../../core/actor.ts";
-import type { Port } from "../../../core/actor.ts";
+import type { Actor, ConnId, Context, DiskOp, DiskOutcome, FileName } from "../../../core/actor.ts";
 
 const JOURNAL: FileName = "log/version-2/journal" as FileName;
 
 export class JournalActor implements Actor {
-  readonly events: string[] = [];
   /** What was read back at start. */
   recovered = "";
   readonly #reading: Set<DiskOp> = new Set();
@@ -24,19 +13,14 @@ export class JournalActor implements Actor {
   onStarted(cx: Context): void {
     this.#reading.add(cx.readAt(JOURNAL, 0, 1 << 20));
   }
-  onAccepted(_cx: Context, _conn: ConnId, port: Port, from: Address, subject?: string): void {
-    this.events.push(`accepted ${port} ${from.slice(0, from.lastIndexOf(":"))} ${subject ?? "-"}`);
-  }
+  onAccepted(): void {}
   onConnected(): void {}
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void {
-    this.events.push(`received ${Buffer.from(bytes).toString()}`);
     cx.append(JOURNAL, bytes);
     this.#waiting.push({ conn, bytes: bytes.slice() });
   }
   onDrained(): void {}
-  onClosed(_cx: Context, _conn: ConnId, cause: CloseCause): void {
-    this.events.push(`closed ${cause}`);
-  }
+  onClosed(): void {}
   onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): void {
     if (this.#reading.has(op)) {
       if (outcome.kind === "read") this.recovered = Buffer.from(outcome.bytes).toString();

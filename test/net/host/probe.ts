@@ -12,17 +12,7 @@ import type {
 } from "../../../core/actor.ts";
 import { invariant } from "../../../core/invariant.ts";
 
-export interface Script {
-  onStarted?(cx: Context): void;
-  onAccepted?(cx: Context, conn: ConnId, port: Port, from: Address): void;
-  onConnected?(cx: Context, conn: ConnId): void;
-  onReceived?(cx: Context, conn: ConnId, bytes: Uint8Array): void;
-  onDrained?(cx: Context, conn: ConnId): void;
-  onClosed?(cx: Context, conn: ConnId, cause: CloseCause): void;
-  onDiskDone?(cx: Context, op: DiskOp, outcome: DiskOutcome): void;
-  onDeadline?(cx: Context): void;
-  onStopRequested?(cx: Context): void;
-}
+export type Script = Partial<Omit<Actor, "deadline">>;
 
 export class Probe implements Actor {
   /** `started`, `accepted 1`, `connected 1`, `drained 1`, `closed 1 peer`, `done 1 synced`, `deadline`, `stop`. */

@@ -1,7 +1,6 @@
 /** The AdminServer, the Prometheus endpoint and the audit log. */
 import { once } from "node:events";
 import fs from "node:fs";
-import https from "node:https";
 import net from "node:net";
 import { expect, test } from "vitest";
 import { digestId } from "../../../core/auth/providers.ts";
@@ -84,21 +83,10 @@ test.each(["forceHttps", "portUnification"])("admin.%s serves HTTPS with x509 au
   ];
   const site = await new Site(...ADMIN, ...stores, `admin.${key}=true`, "admin.needClientAuth=true").start();
   await (await site.connect()).setACL("/", [{ perms: 31, scheme: "x509", id: "CN=localhost,O=Vivarium tests" }]);
-  const status = (name: string) =>
-    new Promise((resolve) => {
-      const pem = fs.readFileSync(certificate(name));
-      const options = {
-        ca: fs.readFileSync(certificate("ca.pem")),
-        key: pem,
-        cert: pem,
-        headers: { authorization: "x509" },
-      };
-      https
-        .get(`https://127.0.0.1:${site.server.adminPort}/commands/snapshot`, options, (response) =>
-          resolve(response.resume().statusCode),
-        )
-        .on("error", () => resolve("refused"));
-    });
+  const status = (name: string) => {
+    const pem = fs.readFileSync(certificate(name));
+    return site.snapshotAs({ ca: fs.readFileSync(certificate("ca.pem")), key: pem, cert: pem });
+  };
   expect([await status("server.pem"), await status("client.pem"), await status("stranger.pem")]).toEqual([
     200,
     403,

@@ -1,16 +1,16 @@
 /** A CA and its renewal have one name, and the certificates do not say which key signed them. */
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto";
-import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
 import { setImmediate } from "node:timers/promises";
 import tls from "node:tls";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { quorumTls } from "../../../net/tls/quorum.ts";
 import { sample, sized } from "../../support/size.ts";
 import { Site } from "../site.ts";
 import { issue, keyStoreOf, pemOf } from "./issue.ts";
 import type { Issued, Traits } from "./issue.ts";
+import { listen } from "../loopback.ts";
 
 const authority = (traits?: Traits, name = "CA", issuer?: Issued) => issue(name, issuer, { isCa: true, ...traits });
 const OLD = authority();
@@ -50,11 +50,6 @@ function member(trusted: readonly Issued[] | string, protocol = "TLSv1.3", own =
       });
     });
   });
-  const listen = async (server: net.Server): Promise<number> => {
-    onTestFinished(() => void server.close());
-    await once(server.listen(0, "127.0.0.1"), "listening");
-    return (server.address() as net.AddressInfo).port;
-  };
   const peer: { session?: Buffer | undefined; sawIssuer?: string | undefined } = {};
   async function meet(direction: Direction, chain: readonly Issued[], how?: "resuming" | "in pieces"): Promise<string> {
     const identity = chain.length === 0 ? {} : { key: keyStoreOf(chain), cert: pemOf(chain) };

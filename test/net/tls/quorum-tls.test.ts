@@ -2,11 +2,10 @@ import { lookupService } from "node:dns/promises";
 import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
-import os from "node:os";
 import path from "node:path";
-import { afterEach, expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
-import type { Actor, Address, Context, Facts } from "../../../core/actor.ts";
+import type { Actor, Address, Facts } from "../../../core/actor.ts";
 import type { TlsSettings } from "../../../net/config/rows.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
@@ -15,6 +14,9 @@ import { quorumTls } from "../../../net/tls/quorum.ts";
 import type { QuorumTls } from "../../../net/tls/quorum.ts";
 import { tlsListener } from "../../../net/tls/context.ts";
 import { found, testWith } from "../../support/features.ts";
+import { idle } from "../../../sim/world/idle-actor.ts";
+import { listen } from "../loopback.ts";
+import { Site } from "../site.ts";
 
 const file = (name: string): string => path.join(import.meta.dirname, "../certificates", name);
 const where = (key: string): string => `zoo.cfg: ${key}`;
@@ -27,34 +29,21 @@ const ELSEWHERE: TlsSettings = { ...TRUST, keyStore: file("elsewhere.pem") };
 /** Not in any trust store. */
 const STRANGER: TlsSettings = { ...TRUST, keyStore: file("stranger.pem") };
 
-const cleanups: (() => unknown)[] = [];
-afterEach(async () => {
-  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
-});
-
-const SILENT: Actor = {
-  onStarted() {},
-  onAccepted() {},
-  onConnected() {},
-  onReceived() {},
-  onDrained() {},
-  onClosed() {},
-  onDiskDone() {},
-  onDeadline() {},
-  onStopRequested() {},
-  deadline: () => Infinity,
-};
-
 const between = (settings: TlsSettings, plainToo = false, hosts: readonly string[] = []): QuorumTls =>
   quorumTls(settings, plainToo, hosts, where);
 
-/** A server that echoes, on its quorum port. */
-async function accepting(given: QuorumTls, facts: Facts = NO_FACTS): Promise<number> {
-  const actor = { ...SILENT, onReceived: (cx: Context, conn: never, bytes: Uint8Array) => cx.send(conn, bytes) };
+async function start(actor: Partial<Actor>, options: Parameters<typeof startNetHost>[1]): Promise<NetHost> {
+  const host = await startNetHost({ ...idle, ...actor }, options);
+  onTestFinished(() => host.kill());
+  return host;
+}
+
+const ECHO: Partial<Actor> = { onReceived: (cx, conn, bytes) => cx.send(conn, bytes) };
+
+/** A server on its quorum port. */
+async function accepting(given: QuorumTls, facts: Facts = NO_FACTS, actor = ECHO): Promise<number> {
   const listeners = [{ port: "quorum" as const, host: "127.0.0.1", tcpPort: 0, tls: given.listener }];
-  const host = await startNetHost(actor, { facts, listeners });
-  cleanups.push(() => host.kill());
-  return host.portOf("quorum")!;
+  return (await start(actor, { facts, listeners })).portOf("quorum")!;
 }
 
 /** Wine 8 lacks the option TCP_KEEPALIVE, and so fails a connection that asks for keep-alive before it is made. */
@@ -70,8 +59,7 @@ function dial(
 ): Promise<string> {
   return new Promise((resolve) => {
     let heard = "";
-    const actor: Actor = {
-      ...SILENT,
+    const actor: Partial<Actor> = {
       onStarted: (cx) => void cx.connect(to as Address),
       onConnected: (cx, conn) => cx.send(conn, Buffer.from(words)),
       onReceived(_cx, _conn, bytes) {
@@ -80,9 +68,7 @@ function dial(
       },
       onClosed: (_cx, _conn, cause) => resolve(cause),
     };
-    void startNetHost(actor, { facts, dialling: { tls: given?.dialler, timeout: 5000, keepAlive } }).then(
-      (host: NetHost) => cleanups.push(() => host.kill()),
-    );
+    void start(actor, { facts, dialling: { tls: given?.dialler, timeout: 5000, keepAlive } });
   });
 }
 
@@ -99,24 +85,19 @@ test("bytes sent over quorum TLS just before a close still arrive", async () => 
   const tls = between(SERVER);
   let got = 0;
   const ended = new Promise((resolve) => {
-    const reader: Actor = {
-      ...SILENT,
+    const reader: Partial<Actor> = {
       onReceived: (_cx, _conn, bytes) => void (got += bytes.length),
       onClosed: (_cx, _conn, cause) => resolve(cause),
     };
-    const listeners = [{ port: "quorum" as const, host: "127.0.0.1", tcpPort: 0, tls: tls.listener }];
-    void startNetHost(reader, { listeners }).then(async (host) => {
-      cleanups.push(() => host.kill());
-      const writer: Actor = {
-        ...SILENT,
-        onStarted: (cx) => void cx.connect(`127.0.0.1:${host.portOf("quorum")}` as Address),
+    void accepting(tls, NO_FACTS, reader).then((port) => {
+      const writer: Partial<Actor> = {
+        onStarted: (cx) => void cx.connect(`127.0.0.1:${port}` as Address),
         onConnected(cx, conn) {
           cx.send(conn, new Uint8Array(length));
           cx.close(conn);
         },
       };
-      const other = await startNetHost(writer, { dialling: { tls: tls.dialler } });
-      cleanups.push(() => other.kill());
+      return start(writer, { dialling: { tls: tls.dialler } });
     });
   });
   expect(await ended).toBe("peer");
@@ -127,9 +108,7 @@ test("a TLS-only port refuses plaintext, and a plaintext port refuses TLS", asyn
   const port = await accepting(between(SERVER));
   expect(await dial(undefined, `127.0.0.1:${port}`, "words that are no handshake")).toMatch(/^(peer|reset)$/);
   const plain = net.createServer((socket) => socket.on("error", () => {}).end("no handshake"));
-  await new Promise<void>((resolve) => plain.listen(0, "127.0.0.1", resolve));
-  cleanups.push(() => plain.close());
-  expect(await dial(between(SERVER), `127.0.0.1:${(plain.address() as net.AddressInfo).port}`)).toBe("unreachable");
+  expect(await dial(between(SERVER), `127.0.0.1:${await listen(plain)}`)).toBe("unreachable");
 });
 
 test("a unified port accepts both TLS and plaintext", async () => {
@@ -200,18 +179,13 @@ test("an untrusted certificate is refused on either side", async () => {
 });
 
 test("a TLS connection that is not established in time counts as unreachable", async () => {
-  const mute = net.createServer(() => {});
-  await new Promise<void>((resolve) => mute.listen(0, "127.0.0.1", resolve));
-  cleanups.push(() => mute.close());
+  const port = await listen(net.createServer(() => {}));
   const closed = new Promise((resolve) => {
-    const actor: Actor = {
-      ...SILENT,
-      onStarted: (cx) => void cx.connect(`127.0.0.1:${(mute.address() as net.AddressInfo).port}` as Address),
+    const actor: Partial<Actor> = {
+      onStarted: (cx) => void cx.connect(`127.0.0.1:${port}` as Address),
       onClosed: (_cx, _conn, cause) => resolve(cause),
     };
-    void startNetHost(actor, { dialling: { tls: between(SERVER).dialler, timeout: 30 } }).then((host) =>
-      cleanups.push(() => host.kill()),
-    );
+    void start(actor, { dialling: { tls: between(SERVER).dialler, timeout: 30 } });
   });
   expect(await closed).toBe("unreachable");
 });
@@ -256,10 +230,7 @@ test("a member dials with its client key store, and checks callers against its s
 });
 
 test("a changed client key store is used for the next connection", async () => {
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-reload-"));
-  cleanups.push(() => fs.rmSync(directory, { recursive: true }));
-  const clientKeyStore = path.join(directory, "client.pem");
-  fs.copyFileSync(file("stranger.pem"), clientKeyStore);
+  const clientKeyStore = new Site().write("client.pem", fs.readFileSync(file("stranger.pem")));
   const [port, dialler] = [await accepting(between(SERVER)), between({ ...SERVER, clientKeyStore, reload: true })];
   expect(await dial(dialler, `localhost:${port}`)).toMatch(/^(peer|reset)$/);
   fs.copyFileSync(file("server.pem"), clientKeyStore);

@@ -1,6 +1,5 @@
 /** Every port and command works while a CA and its renewal are both trusted. namesakes.slow.test.ts has the refusals. */
 import { execFile } from "node:child_process";
-import https from "node:https";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
 import { COMMAND } from "../../support/project.ts";
@@ -38,20 +37,12 @@ test("the secure client port and the admin port know callers of both CAs, and no
     const pem = keyStoreOf([issue("caller", ca)]);
     return { key: pem, cert: pem, ca: BOTH[0].pem };
   };
-  const snapshot = (ca: Issued) =>
-    new Promise((resolve) => {
-      const url = `https://127.0.0.1:${site.server.adminPort}/commands/snapshot`;
-      const options = { ...identity(ca), headers: { authorization: "x509" } };
-      https
-        .get(url, options, (response) => response.resume().on("end", () => resolve(response.statusCode)))
-        .on("error", () => resolve("refused"));
-    });
   for (const ca of BOTH) {
     const zk = await site.connect({ tls: identity(ca) });
     expect(JSON.stringify(await zk.whoAmI())).toContain("CN=caller");
-    expect(await snapshot(ca)).toBe(200);
+    expect(await site.snapshotAs(identity(ca))).toBe(200);
   }
-  expect(await snapshot(authority())).toBe("refused");
+  expect(await site.snapshotAs(identity(authority()))).toBe("refused");
 });
 
 test.each([0, 1])("status and the shell trust a server of CA %i", async (i) => {

@@ -1,13 +1,14 @@
 /** Proxies route TLS by the server name in the handshake. */
 import { once } from "node:events";
 import fs from "node:fs";
-import type { AddressInfo, LookupFunction } from "node:net";
+import type { LookupFunction } from "node:net";
 import tls from "node:tls";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { clientDialling } from "../../../net/client-dialling.ts";
 import { quorumTls } from "../../../net/tls/quorum.ts";
 import { serverName } from "../../../net/tls/server-name.ts";
 import { certificate } from "../site.ts";
+import { listen } from "../loopback.ts";
 
 const lookup: LookupFunction = (_name, _options, done) =>
   setImmediate(done, null, [{ address: "127.0.0.1", family: 4 }]);
@@ -15,10 +16,8 @@ const lookup: LookupFunction = (_name, _options, done) =>
 /** The name that arrives when `dial` connects to the port that it is given. */
 async function nameFrom(dial: (port: number) => tls.TLSSocket): Promise<unknown> {
   const pem = fs.readFileSync(certificate("server.pem"));
-  const server = tls.createServer({ key: pem, cert: pem }).listen(0, "127.0.0.1");
-  onTestFinished(() => void server.close());
-  await once(server, "listening");
-  const socket = dial((server.address() as AddressInfo).port).on("error", () => {});
+  const server = tls.createServer({ key: pem, cert: pem });
+  const socket = dial(await listen(server)).on("error", () => {});
   const [accepted] = (await once(server, "secureConnection")) as [tls.TLSSocket];
   for (const each of [accepted, socket]) each.destroy();
   return accepted.servername;

@@ -1,50 +1,38 @@
 import fs from "node:fs";
 import net from "node:net";
-import path from "node:path";
 import tls from "node:tls";
 import { X509Certificate } from "node:crypto";
-import { afterEach, expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { NO_FACTS } from "../../../core/actor.ts";
 import type { Actor, Facts } from "../../../core/actor.ts";
 import type { TlsSettings } from "../../../net/config/rows.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
-import { StartError } from "../../../net/start-error.ts";
 import { subjectName } from "../../../net/tls/subject-name.ts";
 import { openSslName, tlsListener } from "../../../net/tls/context.ts";
+import { idle } from "../../../sim/world/idle-actor.ts";
+import { certificate as file } from "../site.ts";
+import { startErrorOf } from "../start-error.ts";
 
-const file = (name: string): string => path.join(import.meta.dirname, "../certificates", name);
 const read = (name: string): Buffer => fs.readFileSync(file(name));
 const where = (key: string): string => `zoo.cfg: ${key}`;
 /** Printed by java.security.cert.X509Certificate.getSubjectX500Principal().getName(). */
 const CLIENT_SUBJECT =
   'UID=u1+CN=Müller \\\\\\, Jörg,DC=example,1.2.840.113549.1.9.1=#160b6140622e6578616d706c65,OU=Gruppe Ä,O=\\ \\ A\\+B\\;C\\<D\\>\\=E\\ \\ ,L=\\#1 \\"Elbe\\",ST=Ham\\, burg,C=DE';
 
-const cleanups: (() => unknown)[] = [];
-afterEach(async () => {
-  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
-});
-
 /** Sends the peer's identity, then echoes. */
 async function start(settings: TlsSettings, plainToo = false, facts: Facts = NO_FACTS): Promise<NetHost> {
   const actor: Actor = {
-    onStarted() {},
+    ...idle,
     onAccepted: (cx, conn, port, _from, subject) => cx.send(conn, Buffer.from(`${port} ${subject ?? "anonymous"}\n`)),
-    onConnected() {},
     onReceived: (cx, conn, bytes) => cx.send(conn, bytes),
-    onDrained() {},
-    onClosed() {},
-    onDiskDone() {},
-    onDeadline() {},
-    onStopRequested() {},
-    deadline: () => Infinity,
   };
   const listener = { port: "secureClient" as const, host: "127.0.0.1", tcpPort: 0 };
   const host = await startNetHost(actor, {
     facts,
     listeners: [{ ...listener, tls: tlsListener(settings, plainToo, where) }],
   });
-  cleanups.push(() => host.kill());
+  onTestFinished(() => host.kill());
   return host;
 }
 
@@ -55,7 +43,7 @@ function talk(host: NetHost, options: tls.ConnectionOptions | undefined, bytes: 
     options === undefined
       ? net.connect(port, "127.0.0.1")
       : tls.connect({ port, host: "127.0.0.1", ca: read("ca.pem"), servername: "localhost", ...options });
-  cleanups.push(() => socket.destroy());
+  onTestFinished(() => socket.destroy());
   let text = "";
   return new Promise((resolve) => {
     socket.on("data", (chunk: Buffer) => {
@@ -186,14 +174,9 @@ test("only the trust store decides trust, not the CA in the key store's chain", 
 
 test("an unusable TLS setting is a one-line error with the remedy", () => {
   const complaint = (settings: TlsSettings): string => {
-    try {
-      tlsListener(settings, false, where);
-    } catch (error) {
-      expect(error).toBeInstanceOf(StartError);
-      expect((error as StartError).message).not.toContain("\n");
-      return (error as StartError).message;
-    }
-    return "accepted";
+    const { message } = startErrorOf(() => tlsListener(settings, false, where));
+    expect(message).not.toContain("\n");
+    return message;
   };
   expect(complaint({ keyStore: "/nowhere.pem" })).toMatch(/cannot be read/);
   expect(complaint({ keyStore: file("server.p12"), keyStorePassword: "wrong" })).toMatch(

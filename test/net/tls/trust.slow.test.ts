@@ -1,6 +1,5 @@
 /** Which certificates a server trusts. test/interop/trust.interop.ts compares that with Java. */
 import fs from "node:fs";
-import https from "node:https";
 import tls from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import type { TlsSettings } from "../../../net/config/rows.ts";
@@ -98,12 +97,6 @@ test.each([
     "X509AuthenticationProvider.superUser=CN=localhost,O=Vivarium tests",
     ...lines,
   ).start();
-  const options = { ca: read("ca.pem"), key: read("server.pem"), cert: read("server.pem") };
-  const status = await new Promise((resolve, reject) => {
-    const url = `https://127.0.0.1:${site.server.adminPort}/commands/snapshot`;
-    https
-      .get(url, { ...options, headers: { authorization: "x509" } }, (response) => resolve(response.resume().statusCode))
-      .on("error", reject);
-  });
+  const status = await site.snapshotAs({ ca: read("ca.pem"), key: read("server.pem"), cert: read("server.pem") });
   expect([status, site.log.includes("does not trust this certificate")]).toEqual([expected, expected === 401]);
 });
