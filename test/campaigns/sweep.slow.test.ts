@@ -9,6 +9,7 @@ import { instrument } from "./mutation/sweep/guards.ts";
 import { report } from "./mutation/sweep/report.ts";
 import type { Verdict } from "./mutation/sweep/sweep.ts";
 import { sweep } from "./mutation/sweep/sweep.ts";
+import { tryTogether } from "./mutation/sweep/together.ts";
 
 const CODE = `
 export function price(count: number, isMember: boolean): number {
@@ -86,6 +87,20 @@ test("sweep: finds the survivors, resumes, and does not reuse results of changed
   const changed = await run();
   expect(changed.all.map(({ id }) => id)).toEqual(all.map(({ id }) => id));
   expect(survivors(changed.verdicts)).toContain("always isBroken");
+});
+
+test("sweep: a group hides no mutation that fails alone, and only such a mutation is caught", async () => {
+  // 7 fails alone, 2 and 12 fail only together, and 7 is never reached while 3 is active.
+  const fails = (group) => (group.includes(7) && !group.includes(3)) || (group.includes(2) && group.includes(12));
+  const outcomes = Array.from({ length: 16 }, () => "untried");
+  const suspects = await tryTogether([...outcomes.keys()], {
+    together: async (group) => (fails(group) ? undefined : group.filter((one) => one !== 7)),
+    alone: async (one) => void (outcomes[one] = fails([one]) ? "caught" : "passed"),
+    passed: (one) => (outcomes[one] = "passed"),
+    isOver: () => false,
+  });
+  expect(outcomes).toEqual(Array.from({ length: 16 }, (_, one) => (one === 7 ? "caught" : "passed")));
+  expect(suspects).toEqual([12, 7]);
 });
 
 test("sweep: mutates syncs and loops, and leaves out planted bugs, assertions and reports", () => {

@@ -80,5 +80,5 @@ export async function buildAll(root: string, out: string, entries: readonly stri
     for (const file of reached) for (const next of imports.get(file)!) reached.add(next);
     return digest(common, ...[...reached].toSorted().map((file) => hashes.get(file)!));
   }
-  return { mutations, worker, versionOf };
+  return { mutations, worker, common, versionOf };
 }

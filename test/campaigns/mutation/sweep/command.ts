@@ -25,11 +25,14 @@ type Selection = (mutation: Pick<Mutation, "file" | "line" | "lastLine">) => boo
 
 const LIST = "test/campaigns/mutation/without-effect.json";
 const VERDICTS = ".vivarium/mutation/verdicts.txt";
-/** The tests that run core in their own process, on no real socket or clock. */
+/** The tests that run core in their own process. A test that pins a trace would fail for a harmless mutation too. */
 const TESTS = [
   "core",
   "properties",
   ...["config-file", "ensemble-config"].map((name) => `net/config/${name}.test.ts`),
+  ...["", "-dialling", "-iterations", "-misuse.slow", "-reports", "-retry"].map((name) => `net/client${name}.test.ts`),
+  ...["server", "http/monitoring.slow", "sasl/sasl.slow"].map((name) => `net/${name}.test.ts`),
+  ...["data-types", "names", "sessions", "signals", "tree-cache"].map((name) => `recipes/${name}.test.ts`),
   ...["recovery", "regressions", "replaced-leader"].map((name) => `sim/${name}.test.ts`),
   ...["found-bugs", "lost-lineage", "procedures/given-up-files", "procedures/two-ensembles"].map(
     (name) => `sim/run/${name}.test.ts`,

@@ -1,6 +1,6 @@
 /**
  * Runs each check (a test, a named scenario or a seed) once to record which mutations would change a value in it. Then runs
- * each mutation against those checks, until one fails.
+ * each mutation against those checks, until one fails: alone against the cheapest, and in groups against the others.
  */
 import path from "node:path";
 import { V8_FLAGS } from "../../../../cli/workers/start-process.ts";
@@ -8,7 +8,8 @@ import { Child } from "../child.ts";
 import { buildAll, filesIn } from "./build.ts";
 import type { Mutation } from "./guards.ts";
 import { digest } from "./guards.ts";
-import { Store } from "./store.ts";
+import { Passes, Store } from "./store.ts";
+import { tryTogether } from "./together.ts";
 import type { Result, Task } from "./worker.ts";
 
 export interface Plan {
@@ -33,14 +34,14 @@ export interface Verdict extends Mutation {
 type Target = Pick<Task, "kind" | "file" | "index">;
 /** `key` changes with the code that the check runs. `clean` is its result without a mutation. */
 type Check = Target & { name: string; key: string; clean: Result; bits: Buffer };
-/** The keys of the checks that a mutation has passed, and the check that caught it. */
-type Tried = { passed: string[]; by?: { name: string; key: string; failure: string } | undefined };
+/** The check that has caught a mutation. */
+type Catch = { name: string; key: string; failure: string };
 type Worker = Child<Task, Result>;
 
 const [SCENARIOS, EXPLORE] = ["scenarios/catalogue.ts", "sim/explore/explore-seed.ts"];
 const LOAD: Target = { kind: "load", file: "all.ts" };
-/** All mutations get each of these budgets in turn, so that a short sweep decides the most. */
-const ROUNDS = [100, 1000, 10_000];
+/** The milliseconds of each kind of check that a mutation gets alone. They catch most mutations. */
+const ALONE = 100;
 const COMPARE_EVERY = 10;
 const MEMORY_MAX = 2 ** 31;
 const changes = ({ bits }: Pick<Check, "bits">, { slot }: Mutation): boolean =>
@@ -58,7 +59,8 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
   const built = await buildAll(root, build, entries, ["package-lock.json", ...filesIn(root, "test", /\.txt$/)]);
   const selected = built.mutations.filter(select);
   const recorded = new Store<{ key: string; result: Result }>(path.join(directory, "checks.jsonl"));
-  const tried = new Store<Tried>(path.join(directory, "mutations.jsonl"));
+  const caught = new Store<Catch>(path.join(directory, "caught.jsonl"));
+  const passed = new Passes(path.join(directory, "passed.jsonl"), built.common);
   const unreliable = new Store<string>(path.join(directory, "unreliable.jsonl"));
   const failed = (failure: string): Result => ({ failure, ms: 0, steps: 0, differs: "", memory: 0 });
   const forking = {
@@ -70,14 +72,14 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
   const checks: Check[] = [];
   let runs = 0;
 
-  /** `loadSlot` is the mutation with which a new process loads core. */
-  async function run(worker: Worker, target: Target & Partial<Check>, slot = -1, loadSlot = -1, from = build) {
+  async function run(worker: Worker, target: Target & Partial<Check>, active: readonly Mutation[] = [], from = build) {
     const { kind, file, index, clean } = target;
+    const slots = active.map(({ slot }) => slot);
     const timeout = clean ? 2000 + 10 * clean.ms : 60_000;
-    const stepsMax = clean && slot >= 0 ? 2e6 + 30 * clean.steps : Number.MAX_SAFE_INTEGER;
-    const task = { root, build: from, kind, file, ...(index !== undefined && { index }), slot, stepsMax, timeout };
+    const stepsMax = clean && slots.length > 0 ? 2e6 + 30 * clean.steps : Number.MAX_SAFE_INTEGER;
+    const task = { root, build: from, kind, file, ...(index !== undefined && { index }), slots, stepsMax, timeout };
     if (!worker.isRunning && kind !== "load") {
-      const loaded = await worker.run({ ...task, ...LOAD, build, slot: loadSlot });
+      const loaded = await worker.run({ ...task, ...LOAD, build });
       if (loaded.failure !== undefined) return loaded;
     }
     const result = await worker.run(task, timeout + 3000);
@@ -107,7 +109,7 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
     if (result === undefined) {
       result = await run(worker, target);
       if (result.hash !== undefined && target.index! % COMPARE_EVERY === 1) {
-        const plain = await run(worker, target, -1, -1, path.join(root, "dist"));
+        const plain = await run(worker, target, [], path.join(root, "dist"));
         if (plain.hash !== result.hash)
           throw new Error(`${name} has another trace in the instrumented build than in dist`);
       }
@@ -146,8 +148,8 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
       .filter(({ kind }) => kind !== "seed" || seeds++ < simulator!.tries);
   }
 
-  function catcherOf({ id }: Mutation): Tried["by"] {
-    const by = tried.get(id)?.by;
+  function catcherOf({ id }: Mutation): Catch | undefined {
+    const by = caught.get(id);
     return by && keys.has(by.key) && isReliable(by) ? by : undefined;
   }
 
@@ -160,7 +162,7 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
     isRetry = false,
   ): Promise<string | undefined> {
     const isAtLoad = changes(atLoad, mutation);
-    const mutated = async () => (await run(worker, check, mutation.slot, isAtLoad ? mutation.slot : -1)).failure;
+    const mutated = async () => (await run(worker, check, [mutation])).failure;
     const passes = async (): Promise<boolean> => {
       if (isAtLoad) worker.close();
       const { failure, hash } = await run(worker, check);
@@ -189,37 +191,70 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
 
   /** How many mutations of a file each check has caught. Such a check counts as cheaper, as does a test of its folder. */
   const catches = new Map<string, number>();
-  async function judge(mutation: Mutation, worker: Worker, msMax: number): Promise<void> {
-    if (catcherOf(mutation)) return;
-    const before = tried.get(mutation.id);
-    const passed = new Set(before?.passed.filter((key) => keys.has(key)));
+  /** The checks within this budget that the mutation has not passed yet, cheapest first. */
+  function dueFor(mutation: Mutation, msMax: number): Check[] {
+    if (catcherOf(mutation)) return [];
     const folder = [`test/${mutation.file.split("/", 2).join("/")}`];
-    const isFree = ({ name, file }: Check): boolean => name === before?.by?.name || isIn(exempt, file);
+    const isFree = ({ name, file }: Check): boolean =>
+      name === caught.get(mutation.id)?.name || (msMax === budget && isIn(exempt, file));
     const cost = (check: Check): number =>
       isFree(check)
         ? 0
         : check.clean.ms / (isIn(folder, check.file) ? 10 : 1) / (1 + (catches.get(mutation.file + check.key) ?? 0));
     const spent = { load: 0, test: 0, scenario: 0, seed: 0 };
-    const due = checksOf(mutation)
+    return checksOf(mutation)
       .map((check) => ({ check, cost: cost(check) }))
       .toSorted((a, b) => a.cost - b.cost)
       .map(({ check }) => check)
-      .filter((check) => (isFree(check) || (spent[check.kind] += check.clean.ms) <= msMax) && !passed.has(check.key));
-    if (due.length === 0) return;
-    let by = before?.by;
-    if (changes(atLoad, mutation)) worker.close();
-    for (const check of due) {
-      if (isTimeUp()) break;
-      const failure = await attempt(worker, check, mutation);
-      if (failure === undefined) passed.add(check.key);
-      else {
-        by = { name: check.name, key: check.key, failure };
-        catches.set(mutation.file + check.key, (catches.get(mutation.file + check.key) ?? 0) + 1);
-        break;
-      }
+      .filter(
+        (check) => (isFree(check) || (spent[check.kind] += check.clean.ms) <= msMax) && !passed.has(mutation, check),
+      );
+  }
+
+  async function tryAlone(worker: Worker, check: Check, mutation: Mutation): Promise<void> {
+    const failure = await attempt(worker, check, mutation);
+    if (failure === undefined) return passed.add(mutation, check);
+    caught.set(mutation.id, { name: check.name, key: check.key, failure });
+    catches.set(mutation.file + check.key, (catches.get(mutation.file + check.key) ?? 0) + 1);
+  }
+
+  async function judgeAlone(mutation: Mutation, worker: Worker, msMax: number): Promise<void> {
+    const due = dueFor(mutation, msMax);
+    const isAtLoad = due.length > 0 && changes(atLoad, mutation);
+    if (isAtLoad) worker.close();
+    for (const check of due) if (!isTimeUp() && !catcherOf(mutation)) await tryAlone(worker, check, mutation);
+    if (isAtLoad) worker.close();
+  }
+
+  /** A mutation with which a group has failed moves to the next group, so that the same failure does not recur. */
+  const groupOf = new Map<Mutation, number>();
+  async function judgeTogether([check, mutations]: [Check, Mutation[]], worker: Worker): Promise<void> {
+    const groups: Mutation[][] = [];
+    for (const one of mutations) if (!catcherOf(one)) (groups[groupOf.get(one) ?? 0] ??= []).push(one);
+    for (const members of Object.values(groups)) {
+      const suspects = await tryTogether(members, {
+        async together(group) {
+          const { failure, differs } = await run(worker, check, group);
+          const bits = Buffer.from(differs, "base64");
+          return failure === undefined ? group.filter((one) => changes({ bits }, one)) : undefined;
+        },
+        alone: (mutation) => tryAlone(worker, check, mutation),
+        passed: (mutation) => passed.add(mutation, check),
+        isOver: () => isTimeUp() || !isReliable(check),
+      });
+      for (const one of suspects) groupOf.set(one, (groupOf.get(one) ?? 0) + 1);
     }
-    if (changes(atLoad, mutation)) worker.close();
-    tried.set(mutation.id, { passed: [...passed], by });
+  }
+
+  async function judgeAll(): Promise<void> {
+    await forEach(selected, "mutations alone", (one, worker) => judgeAlone(one, worker, Math.min(ALONE, budget)));
+    const pending = new Map(checks.map((check): [Check, Mutation[]] => [check, []]));
+    const loading = selected.filter((one) => changes(atLoad, one));
+    for (const one of selected)
+      if (!loading.includes(one)) for (const check of dueFor(one, budget)) pending.get(check)!.push(one);
+    const work = [...pending].filter(([, due]) => due.length > 0).toSorted(([a], [b]) => a.clean.ms - b.clean.ms);
+    await forEach(work, "checks with groups of mutations", judgeTogether);
+    await forEach(loading, "mutations that act as core loads", (one, worker) => judgeAlone(one, worker, budget));
   }
 
   let isRecorded = false;
@@ -231,8 +266,7 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
     // A mutation gets the shortest seeds. Steps, unlike times, do not depend on the machine.
     checks.sort((a, b) => a.clean.steps - b.clean.steps);
     keys = new Set(checks.map(({ key }) => key));
-    for (const ms of isRecorded ? [...ROUNDS.filter((limit) => limit < budget), budget] : [])
-      await forEach(selected, `a budget of ${ms} ms`, (mutation, worker) => judge(mutation, worker, ms));
+    if (isRecorded) await judgeAll();
   } finally {
     for (const worker of workers) worker.close();
   }
@@ -240,8 +274,8 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
   const verdicts = selected.map((mutation): Verdict => {
     const by = catcherOf(mutation);
     if (by) return { ...mutation, state: "caught", detail: `${by.name}: ${by.failure}` };
-    const [due, passed] = [checksOf(mutation), new Set(tried.get(mutation.id)?.passed)];
-    const state = isRecorded && due.every(({ key }) => passed.has(key)) ? "survived" : "open";
+    const due = checksOf(mutation);
+    const state = isRecorded && due.every((check) => passed.has(mutation, check)) ? "survived" : "open";
     return {
       ...mutation,
       state,

@@ -1,13 +1,16 @@
-/** The global functions that instrumented code calls. They apply the active mutation, and record what others would change. */
+/** The global functions that instrumented code calls. They apply the active mutations, and record what others would change. */
 import type { Context } from "../../../../core/actor.ts";
 
 const differs = new Uint8Array(1 << 16);
 const caches: { clear(): void }[] = [];
-const state = { active: -1, steps: 0, stepsMax: Infinity };
+const active = new Uint8Array(differs.length);
+const state = { steps: 0, stepsMax: Infinity };
 
-/** Starts a run with the mutation in this slot, or with none for -1. After `stepsMax` guards, every guard throws. */
-export function begin(slot: number, stepsMax: number): void {
-  Object.assign(state, { active: slot, steps: 0, stepsMax });
+/** Starts a run with the mutations in these slots. After `stepsMax` guards, every guard throws. */
+export function begin(slots: readonly number[], stepsMax: number): void {
+  Object.assign(state, { steps: 0, stepsMax });
+  active.fill(0);
+  for (const slot of slots) active[slot] = 1;
   differs.fill(0);
   for (const cache of caches) cache.clear();
 }
@@ -25,7 +28,7 @@ Object.assign(globalThis, {
     if (++state.steps > state.stepsMax) throw new Error("the run does not end");
     const opposite = value ? slot + 1 : slot;
     differs[opposite] = 1;
-    return state.active === opposite ? !value : value;
+    return active[opposite] ? !value : value;
   },
   $bound(slot: number, count: number, pick: (...values: number[]) => number, ...values: number[]): number {
     const original = pick(...values);
@@ -34,12 +37,12 @@ Object.assign(globalThis, {
     const without = pick(...values.toSpliced(i, 1));
     if (without === original) return original;
     differs[slot + 2 * i] = 1;
-    return state.active === slot + 2 * i ? without : original;
+    return active[slot + 2 * i] ? without : original;
   },
   /** The caller waits for an operation, so it gets one that leaves the bytes or the names unsynced. */
   $sync(slot: number, cx: Context, method: "sync" | "syncDirectory", name: string): unknown {
     differs[slot] = 1;
-    if (state.active !== slot) return cx[method](name as never);
+    if (!active[slot]) return cx[method](name as never);
     return method === "sync" ? cx.syncDirectory(name.slice(0, name.lastIndexOf("/")) as never) : cx.list(name as never);
   },
   $cache<T extends { clear(): void }>(cache: T): T {

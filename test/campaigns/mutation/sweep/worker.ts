@@ -1,4 +1,4 @@
-/** A process that stays warm, and runs one test, scenario or seed at a time with one mutation switched on. */
+/** A process that stays warm, and runs one test, scenario or seed at a time with some mutations switched on. */
 import { readFileSync } from "node:fs";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
@@ -19,7 +19,7 @@ export interface Task {
   readonly file: string;
   /** The seed, or the position of the test or scenario. Absent: only list their names. */
   readonly index?: number;
-  readonly slot: number;
+  readonly slots: readonly number[];
   readonly stepsMax: number;
   readonly timeout: number;
 }
@@ -84,7 +84,7 @@ async function run(task: Task): Promise<Partial<Result>> {
 }
 
 async function work(task: Task): Promise<Result> {
-  begin(task.slot, task.stepsMax);
+  begin(task.slots, task.stepsMax);
   const began = performance.now();
   const outcome = await run(task).catch((error: unknown) => ({ failure: String(error) }));
   const ms = performance.now() - began;
