@@ -7,6 +7,7 @@ import { InvalidArgumentError, Option } from "commander";
 import { whole } from "../../../../cli/options/integer.ts";
 import { ROOT } from "../../../support/project.ts";
 import type { Checked, Runner } from "../../runner.ts";
+import { filesIn } from "./build.ts";
 import type { Mutation } from "./guards.ts";
 import { formatVerdict, report } from "./report.ts";
 import { isIn, sweep } from "./sweep.ts";
@@ -28,7 +29,7 @@ const VERDICTS = ".vivarium/mutation/verdicts.txt";
 /** The tests that run core in their own process. A test that pins a trace would fail for a harmless mutation too. */
 const TESTS = [
   "core",
-  "properties",
+  ...filesIn(path.join(ROOT, "test"), "properties", /(?<!transcripts)\.test\.ts$/),
   ...["config-file", "ensemble-config"].map((name) => `net/config/${name}.test.ts`),
   ...["", "-dialling", "-iterations", "-misuse.slow", "-reports", "-retry"].map((name) => `net/client${name}.test.ts`),
   ...["server", "http/monitoring.slow", "sasl/sasl.slow"].map((name) => `net/${name}.test.ts`),

@@ -192,11 +192,10 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
   /** How many mutations of a file each check has caught. Such a check counts as cheaper, as does a test of its folder. */
   const catches = new Map<string, number>();
   /** The checks within this budget that the mutation has not passed yet, cheapest first. */
-  function dueFor(mutation: Mutation, msMax: number): Check[] {
+  function dueFor(mutation: Mutation, msMax: number, free: readonly string[]): Check[] {
     if (catcherOf(mutation)) return [];
     const folder = [`test/${mutation.file.split("/", 2).join("/")}`];
-    const isFree = ({ name, file }: Check): boolean =>
-      name === caught.get(mutation.id)?.name || (msMax === budget && isIn(exempt, file));
+    const isFree = ({ name, file }: Check): boolean => name === caught.get(mutation.id)?.name || isIn(free, file);
     const cost = (check: Check): number =>
       isFree(check)
         ? 0
@@ -218,8 +217,7 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
     catches.set(mutation.file + check.key, (catches.get(mutation.file + check.key) ?? 0) + 1);
   }
 
-  async function judgeAlone(mutation: Mutation, worker: Worker, msMax: number): Promise<void> {
-    const due = dueFor(mutation, msMax);
+  async function judgeAlone(mutation: Mutation, worker: Worker, due: readonly Check[]): Promise<void> {
     const isAtLoad = due.length > 0 && changes(atLoad, mutation);
     if (isAtLoad) worker.close();
     for (const check of due) if (!isTimeUp() && !catcherOf(mutation)) await tryAlone(worker, check, mutation);
@@ -247,14 +245,16 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
   }
 
   async function judgeAll(): Promise<void> {
-    await forEach(selected, "mutations alone", (one, worker) => judgeAlone(one, worker, Math.min(ALONE, budget)));
+    const first = (mutation: Mutation): Check[] => dueFor(mutation, Math.min(ALONE, budget), []);
+    const rest = (mutation: Mutation): Check[] => dueFor(mutation, budget, exempt);
+    await forEach(selected, "mutations alone", (one, worker) => judgeAlone(one, worker, first(one)));
     const pending = new Map(checks.map((check): [Check, Mutation[]] => [check, []]));
     const loading = selected.filter((one) => changes(atLoad, one));
     for (const one of selected)
-      if (!loading.includes(one)) for (const check of dueFor(one, budget)) pending.get(check)!.push(one);
+      if (!loading.includes(one)) for (const check of rest(one)) pending.get(check)!.push(one);
     const work = [...pending].filter(([, due]) => due.length > 0).toSorted(([a], [b]) => a.clean.ms - b.clean.ms);
     await forEach(work, "checks with groups of mutations", judgeTogether);
-    await forEach(loading, "mutations that act as core loads", (one, worker) => judgeAlone(one, worker, budget));
+    await forEach(loading, "mutations that act as core loads", (one, worker) => judgeAlone(one, worker, rest(one)));
   }
 
   let isRecorded = false;
