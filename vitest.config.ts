@@ -1,6 +1,10 @@
 import { existsSync } from "node:fs";
 import path from "node:path";
 import { defineConfig, type Plugin } from "vitest/config";
+import { tuneForSimulations } from "./cli/workers/v8-flags.ts";
+
+// The tests run in threads of this process, and most of their time goes to simulations.
+tuneForSimulations();
 
 const ROOT = import.meta.dirname;
 const DIST = path.join(ROOT, "dist");

@@ -15,8 +15,10 @@ import type { ExploreOptions } from "./options.ts";
 import { addOptions, choicesOf, formatEmptyShard, HANG_SECONDS, seedsOf } from "./options.ts";
 import { list } from "../../sim/base/text.ts";
 import { Exploration } from "./run.ts";
+import { tuneForSimulations } from "../workers/v8-flags.ts";
 
 export function register(command: Command): void {
+  tuneForSimulations();
   addOptions(command).action(async (options: ExploreOptions) => {
     process.exitCode = await withErrorExit(() => explore(options));
   });

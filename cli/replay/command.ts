@@ -40,6 +40,7 @@ import type { RealReplay } from "./real.ts";
 import type { Stop } from "./steps.ts";
 import { walk } from "./steps.ts";
 import { formatUntested } from "./untested.ts";
+import { tuneForSimulations } from "../workers/v8-flags.ts";
 
 export interface ReplayOptions extends PageOptions {
   readonly servers?: Choices["servers"];
@@ -79,6 +80,7 @@ export const TERMINAL: Terminal = {
 };
 
 export function register(command: Command): void {
+  tuneForSimulations();
   command
     .argument("[what]", "a seed, a scenario file (JSON, JS or TS), a run page, or a name from the catalogue")
     .addOption(seedOption())

@@ -5,6 +5,7 @@
 import { fork } from "node:child_process";
 import { existsSync } from "node:fs";
 import { createInterface } from "node:readline";
+import { V8_FLAGS } from "./v8-flags.ts";
 import type { PoolWorker, Reply } from "./worker.ts";
 
 export type Order = { readonly task: unknown } | "stop";
@@ -16,17 +17,6 @@ const STATUS_CONTROL_C_EXIT = 0xc000_013a;
 /** The first line of what V8 prints before it aborts. */
 const ABORT = /^(<--- Last few GCs|FATAL ERROR|# Fatal )/;
 const OUT_OF_MEMORY = /out of memory|invalid size error/;
-
-/**
- * Most simulated runs end before their objects leave a young generation of this size. The other cores have workers of
- * their own, so the collector uses no helper threads. A run's time is spread over thousands of functions, and deep
- * inlining costs the compiler more time than it saves.
- */
-export const V8_FLAGS: readonly string[] = [
-  "--max-semi-space-size=32",
-  "--no-parallel-scavenge",
-  "--max-inlined-bytecode-size-cumulative=300",
-];
 
 /** One of `PARENT_SIGNALS` ended a process that did not ignore it yet. Its task is not at fault. */
 export class InterruptedError extends Error {}

@@ -3,7 +3,7 @@
  * each mutation against those checks, until one fails: alone against the cheapest, and in groups against the others.
  */
 import path from "node:path";
-import { V8_FLAGS } from "../../../../cli/workers/start-process.ts";
+import { V8_FLAGS } from "../../../../cli/workers/v8-flags.ts";
 import { Child } from "../child.ts";
 import { buildAll, filesIn } from "./build.ts";
 import type { Mutation } from "./guards.ts";
