@@ -10,6 +10,7 @@ import { Script } from "../../workload/program.ts";
 import type { Step } from "../../workload/steps.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 import { finding } from "../../base/finding.ts";
+import { afterDelays } from "../shared.ts";
 
 /** How long other servers may take for a client's requests. A learner is paused for twice as long. */
 const REPLY_WITHIN: Millis = 300;
@@ -18,7 +19,7 @@ const EVENT_WITHIN: Millis = 100;
 
 /** Once half-open connections have timed out, every client writes and reads. */
 export function serveClients(run: EnsembleRun): void {
-  run.runTo(run.now + aftereffectsOf(run.scenario));
+  run.runTo(run.now + afterDelays(run.ensemble.world, aftereffectsOf(run.scenario)));
   const recoveryLimit = run.limitAfterDelays;
   run.expect("L1", finding`a server with a half-open connection does not rejoin`, recoveryLimit, () =>
     run.ensemble.united(),

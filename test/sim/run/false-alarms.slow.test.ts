@@ -52,6 +52,11 @@ test("L1: servers converge in an epoch that begins with a high counter and has n
   expect(runScenario(given).violation).toBeUndefined();
 });
 
+test("L5: a follower that is still busy after the heal may lose its leader", () => {
+  const faults = [faultAt(500, { kind: "slowProcess", host: "server1", by: 4000, lasts: Infinity })];
+  expect(runScenario(scenario({ clients: [{}], faults, calmAt: 3000 })).violation).toBeUndefined();
+});
+
 test("D6: the final comparison waits for a learner that is in the middle of a TRUNC", () => {
   // server1 truncates a txn that the leader commits meanwhile, so both show the same zxid while server1 has no tree.
   const report = runScenario(
