@@ -216,7 +216,7 @@ export class AcceptedLoss {
 
   /** A command that names no ensemble chooses none. */
   #isNamed({ ensemble }: Copy): boolean {
-    return this.#standings.some((one) => one.acceptsLossAfter >= 0 && one.ensemble?.acceptedId === ensemble!.id);
+    return this.#standings.some((one) => one.acceptsLossAfter >= 0 && one.ensemble?.acceptedId === (ensemble?.id ?? 0));
   }
 
   /** The copy for `recoverFromBestCopy`. Only an operator chooses between two histories, or starts empty beside data. */

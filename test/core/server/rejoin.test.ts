@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { packZxid as z } from "../../../core/base/zxid.ts";
 import { EARLY_LEARNER_HOLD, EARLY_LEARNERS_MAX } from "../../../core/limits.ts";
+import { REPAIR_REQUESTED } from "../../../core/storage/repair-files.ts";
 import { ask, RawClient } from "../../support/raw-client.ts";
 import {
   AHEAD,
@@ -27,10 +28,13 @@ const led = (more = {}) => [
   intact(AHEAD, { state: leading, ...more }),
 ];
 
+const sessionsOnly = () => new MemberBench().withData([]).boot();
+
 test.each([
   ["new members", "1 2 3", {}, [NEW], 0],
   ["members that have never had it as a member", "1 2 3 4 5", {}, [intact(0, { joined: [2, 3] })], 0],
   ["a member that has had it as a member", "1 2 3", {}, [intact(LAST)], -1],
+  ["a voter with data that has never had it as a member", "1 2 3 4 5", {}, [intact(LAST, { joined: [2] })], LAST],
   ["an Apache server with a history", "1 2 3", {}, [intact(LAST, APACHE)], -1],
   ["an Apache server without one", "1 2 3", {}, [{ ...NEW, ...APACHE }], 0],
   ["a member with an implausible epoch", "1 2 3 4 5", {}, [intact(0, { acceptedEpoch: 2 ** 30 })], 0],
@@ -76,12 +80,9 @@ test.each([
 );
 
 test("an emptied member accepts the highest epoch of the voters, and not that of an observer", () => {
-  const bench = emptied("1 2 3 4o").meet(
-    intact(LAST, { acceptedEpoch: 7 }),
-    undefined,
-    intact(LAST, { acceptedEpoch: 9 }),
-  );
-  expect(bench.meet(undefined, intact(LAST, { acceptedEpoch: 5 })).says.acceptedEpoch).toBe(7);
+  const bench = Object.assign(emptied("1 2 3 4o"), { diskHeld: true });
+  bench.meet(...[7, 5, 9].map((acceptedEpoch) => intact(LAST, { acceptedEpoch }))).releaseDisk();
+  expect(bench.meet().says.acceptedEpoch).toBe(7);
 });
 
 test.each([
@@ -190,7 +191,7 @@ test("a member without a quorum refuses a restore", () => {
 
 test.each([
   ["data", withData, { isOther: false, ensemble: { isFork: true } }],
-  ["only sessions", () => new MemberBench().withData([]).boot(), { isOther: true }],
+  ["only sessions", sessionsOnly, { isOther: true }],
 ])(
   "beside a quorum that has used its epoch under another leader, a member waits only if it has data: %s",
   (_, start, says) => {
@@ -198,3 +199,52 @@ test.each([
     expect(bench.says).toMatchObject(says);
   },
 );
+
+const OTHER = { ensemble: { ...OURS, id: 0xb, spanIds: [7] } };
+const OTHER_EMPTY = { ensemble: { ...OTHER.ensemble, hasData: false } };
+const UPGRADED = { ensemble: { ...OURS, id: 0, beganEmpty: false, since: 0, spanIds: [7] } };
+const FOR_IT = { leader: 1, zxid: LAST, peerEpoch: 1 };
+test.each([
+  ["a voter that has not noticed its loss", { ...NEW, ...FOR_IT }, undefined, "data"],
+  ["a member of another ensemble, for this member", intact(LAST, { ...OTHER, ...FOR_IT }), undefined, "ensemble"],
+  ["a member of an upgraded ensemble, for itself", intact(AHEAD, UPGRADED), undefined, "ensemble"],
+  ["a member of an empty ensemble, for itself", intact(AHEAD, OTHER_EMPTY), undefined, "ensemble"],
+  ["a member of an empty ensemble, for this member", intact(0, { ...OTHER_EMPTY, ...FOR_IT }), "leading", undefined],
+])("a vote counts only if it cannot cost a member its data: that of %s", (_, said, role, waitsFor) => {
+  const { member, votesFor } = withData().meet(said);
+  expect([votesFor, member.role?.kind, member.waiting?.kind]).toEqual([1, role, waitsFor]);
+});
+
+test("while a voter is absent, a damaged member follows a leader, and an emptied one that has restarted does not", () => {
+  const benches = [withDamage("1 2 3 4 5"), emptied("1 2 3 4 5").meet(intact(LAST)).boot("1 2 3 4 5")];
+  for (const bench of benches) bench.meet(...led(), led()[0]).meet(...led());
+  expect(benches.map(({ followed }) => followed)).toEqual([["h3"], []]);
+});
+
+test("a damaged member that is the only one exits", () => expect(withDamage("1").halted).toMatch(/^3 /));
+
+const inRepair = (start) => () => start().put("rewriting", REPAIR_REQUESTED).boot();
+const promising = () => withDamage().put("acceptedEpoch", "50000").boot();
+const CHOICE_OF_0_2 = { ...EMPTIED, ensemble: undefined, acceptsLossAfter: AHEAD };
+const CHOICE_OF_SEEDED = intact(LAST, { acceptsLossAfter: z(5, 1) });
+test.each([
+  ["its last txn after a restart in a repair", inRepair(withData), [EMPTIED], { zxid: -1, lastZxid: LAST }],
+  ["its last readable txn after such a restart", inRepair(withDamage), [EMPTIED], { lastZxid: z(1, 2) }],
+  ["no lower promise after a loss", promising, [CHOICE_OF_0_2, intact(AHEAD)], { leader: 3, acceptedEpoch: 50_000 }],
+  ["a vote for another ensemble if it has no data", sessionsOnly, [intact(AHEAD, OTHER)], { leader: 2 }],
+  ["its history beside a minority that serves", sessionsOnly, [led({ servedSpanId: 77 })[0]], { isOther: false }],
+  ["its history if a command names no ensemble", withData, [intact(AHEAD, UPGRADED), CHOICE_OF_0_2], { zxid: LAST }],
+  ["no history once a seeded voter of 0.2.0 is chosen", withData, [SEEDED, CHOICE_OF_SEEDED], { isOther: true }],
+])("a member reports %s", (_, start, others, says) => expect(start().meet(...others).says).toMatchObject(says));
+
+test.each(["full", "io"])("a member whose last fsync fails as its role ends exits with an error: %s", (failure) => {
+  const bench = withData("1").meet();
+  const client = new RawClient(bench);
+  client.created("/durable");
+  bench.diskHeld = true;
+  client.sendCreate("/pending");
+  for (const [name, file] of bench.files) if (name.startsWith("log/")) file.failure = failure;
+  bench.requestStop();
+  bench.releaseDisk();
+  expect(bench.halted).toMatch(/^1 the transaction log can no longer be trusted/);
+});
