@@ -34,10 +34,10 @@ export function editStaticConfig(
     if (securePortMoved && SECURE_CLIENT_PORT_KEY.test(key)) continue;
     for (let i = start; i < end; i++) kept.push(bytes[i]!);
   }
-  // An unfinished last line would swallow what follows.
-  if (kept.length > 0 && kept.at(-1) !== LF && kept.at(-1) !== CR) kept.push(LF);
-  kept.push(...encodeUtf8(`dynamicConfigFile=${dynamicFile.replaceAll("\\", "\\\\")}\n`));
-  return Uint8Array.from(kept);
+  const line = encodeUtf8(`dynamicConfigFile=${dynamicFile.replaceAll("\\", "\\\\")}\n`);
+  // A last line that is unfinished, or ends with a backslash, would swallow the new one.
+  while (entriesOf(Uint8Array.from([...kept, ...line])).at(-1)!.start < kept.length) kept.push(LF);
+  return Uint8Array.from([...kept, ...line]);
 }
 
 interface Entry {
@@ -53,9 +53,9 @@ function entriesOf(bytes: Uint8Array): Entry[] {
   const entries: Entry[] = [];
   let start = 0;
   while (start < bytes.length) {
-    let end = lineEnd(bytes, start);
+    let [last, end] = [start, lineEnd(bytes, start)];
     const key = keyAt(bytes, start, end);
-    if (key !== "") while (end < bytes.length && isContinued(bytes, start, end)) end = lineEnd(bytes, end);
+    if (key !== "") while (isContinued(bytes, last, end)) [last, end] = [end, lineEnd(bytes, end)];
     entries.push({ key, start, end });
     start = end;
   }
@@ -71,14 +71,12 @@ function lineEnd(bytes: Uint8Array, start: number): number {
   return bytes.length;
 }
 
+/** Whether the physical line `bytes[start..end)` ends with an odd number of backslashes. An empty one does not. */
 function isContinued(bytes: Uint8Array, start: number, end: number): boolean {
   let at = end - 1;
   while (at >= start && (bytes[at] === LF || bytes[at] === CR)) at--;
   let backslashes = 0;
-  while (at >= start && bytes[at] === BACKSLASH) {
-    backslashes++;
-    at--;
-  }
+  while (at - backslashes >= start && bytes[at - backslashes] === BACKSLASH) backslashes++;
   return backslashes % 2 === 1;
 }
 

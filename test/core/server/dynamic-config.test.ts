@@ -53,7 +53,10 @@ class ConfigDisk extends MemoryDisk {
 }
 
 function start(ensemble: Partial<EnsembleConfig> = {}) {
-  return { disk: new ConfigDisk(), files: new DynamicConfigFiles(configured(ensemble), runner) };
+  const [disk, files] = [new ConfigDisk(), new DynamicConfigFiles(configured(ensemble), runner)];
+  const reconfigure = (proposed: QuorumConfig, active: QuorumConfig): void =>
+    run(disk, (cx) => (files.propose(cx, proposed), files.activate(cx, active)));
+  return { disk, files, reconfigure };
 }
 
 function run(disk: ConfigDisk, ...steps: ((cx: never) => void)[]): void {
@@ -76,12 +79,8 @@ test("dynamic config: a proposed configuration is stored with its version until 
 });
 
 test("dynamic config: the active configuration gets its own file, and the static file points to it", () => {
-  const { disk, files } = start();
-  run(
-    disk,
-    (cx) => files.propose(cx, servers(3, V1)),
-    (cx) => files.activate(cx, servers(3, V1)),
-  );
+  const { disk, files, reconfigure } = start();
+  reconfigure(servers(3, V1), servers(3, V1));
   expect(disk.text("zoo.cfg.dynamic.100000000")).toBe(
     "server.1=a:2888:3888:participant;0.0.0.0:2181\nserver.2=b:2888:3888:participant;0.0.0.0:2181\n" +
       "server.3=c:2888:3888:participant;0.0.0.0:2181\n",
@@ -111,12 +110,8 @@ test("dynamic config: clientPort stays in the static file while this server's en
 });
 
 test("dynamic config: nothing is written if the server has no configuration file", () => {
-  const { disk, files } = start({ configFile: undefined });
-  run(
-    disk,
-    (cx) => files.propose(cx, servers(3, V1)),
-    (cx) => files.activate(cx, servers(3, V1)),
-  );
+  const { disk, files, reconfigure } = start({ configFile: undefined });
+  reconfigure(servers(3, V1), servers(3, V1));
   expect([disk.trace, files.idle]).toEqual([[], true]);
 });
 
@@ -145,12 +140,10 @@ test("dynamic config: a crash at any point leaves a complete configuration on di
 });
 
 test("dynamic config: activating an older configuration keeps a newer proposed one", () => {
-  const { disk, files } = start();
-  run(
-    disk,
-    (cx) => files.propose(cx, servers(4, V2)),
-    (cx) => files.activate(cx, servers(3, V1)),
-  );
+  const { disk, reconfigure } = start();
+  reconfigure(servers(4, V2), servers(3, V1));
+  const restarted = new DynamicConfigFiles(configured({ proposedMembers: servers(4, V2).text() }), runner);
+  run(disk, (cx) => restarted.activate(cx, servers(3, V1)));
   expect(disk.text("zoo.cfg.dynamic.next")).toBe(servers(4, V2).text());
   expect(disk.shortNames()).toContain("zoo.cfg.dynamic.100000000");
 });
@@ -163,10 +156,11 @@ test("dynamic config: if the disk is slower than the reconfigs, only the newest 
       files.propose(cx, config);
       files.activate(cx, config);
     }
+    files.propose(cx, servers(3, V2));
   });
   disk.settle(runner);
   // The first was under way already.
-  expect(disk.shortNames()).toEqual(["zoo.cfg", "zoo.cfg.bak", "zoo.cfg.dynamic.100000005"]);
+  expect(disk.shortNames()).toEqual(["zoo.cfg", "zoo.cfg.bak", "zoo.cfg.dynamic.100000005", "zoo.cfg.dynamic.next"]);
 });
 
 test("dynamic config: a disk error is logged, and the next configuration is written again", () => {
@@ -196,14 +190,14 @@ test("dynamic config: the static file's other lines are preserved byte for byte"
     0xef,
     0xbb,
     0xbf,
-    ...encodeUtf8("server.1=a:1:2\r\n!x\\\r\nserver.2=b:1:2\r\n# \n"),
+    ...encodeUtf8("server.1=a:\\\r\n1:2\r\n!x\\\r\nserver.2=b:1:2\r\nsecureClientPort=1\n# \n"),
     0xe9,
   );
   const path = "C:\\zk\\zoo.cfg.dynamic.1";
   const edited = editStaticConfig(bytes, path, true);
   expect(edited).toEqual(
     Uint8Array.of(
-      ...encodeUtf8("!x\\\r\n# \n"),
+      ...encodeUtf8("!x\\\r\nsecureClientPort=1\n# \n"),
       0xe9,
       ...encodeUtf8("\ndynamicConfigFile=C:\\\\zk\\\\zoo.cfg.dynamic.1\n"),
     ),
@@ -216,6 +210,11 @@ test("dynamic config: the static file's other lines are preserved byte for byte"
 });
 
 test("dynamic config: a secure client port that the member's line has is dropped from the static file", () => {
-  const edited = editStaticConfig(encodeUtf8("secureClientPort=1\rclientPort=2\r"), "d", false, true);
+  const edited = editStaticConfig(encodeUtf8("secureClientPort=1\rclientPort=2\rpeerType=\\"), "d", false, true);
   expect(decodeUtf8(edited, 0, edited.length)).toBe("clientPort=2\rdynamicConfigFile=d\n");
+});
+
+test.each(["", "\n", "\n\nserver.1=a:1:2"])("dynamic config: a backslash before %j swallows no key", (rest) => {
+  const edited = editStaticConfig(encodeUtf8(`a=b\\${rest}`), "d", false);
+  expect(edited).toEqual(encodeUtf8("a=b\\\n\ndynamicConfigFile=d\n"));
 });
