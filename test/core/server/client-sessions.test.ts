@@ -222,6 +222,7 @@ test("sessions: a learner ignores requests after closeSession, and sends its rep
   server.slow = true;
   const xid = client.send(OpCode.closeSession);
   client.sendCreate("/late");
+  expect(server.outstanding).toMatchObject([{ type: OpCode.closeSession }]);
   server.commitAll();
   expect(client.take()).toMatchObject([{ xid, err: 0 }]);
   expect(client.closed).toBe(true);

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { RawClient } from "../../support/raw-client.ts";
 import { ScriptedLeader, ScriptedServer } from "../../support/scripted-server.ts";
 
@@ -21,6 +22,7 @@ test.each([
 ])("%i ms after its last contact with a quorum, a server with %j has disconnected %j", (time, ensemble, closed) => {
   const { server, bench, clients } = follower([900, 3000, 300], ensemble);
   server.confirmedAt = () => 0;
+  bench.accept();
   for (let passed = 0; passed < time; passed++) {
     if (passed % 90 === 0) for (const client of clients) if (!client.closed) client.ping();
     bench.pass(1);
@@ -42,3 +44,11 @@ test.each([
     expect(resets).toEqual(graces);
   },
 );
+
+test("a client that has closed its session is not reset, and one whose session has expired is reset at once", () => {
+  const { server, resets, clients } = follower([3000, 3000]);
+  clients[0].closeSession();
+  const expiry = { session: clients[1].session, xid: 0, type: OpCode.closeSession, ids: [] };
+  server.act((cx) => server.hear(cx, server.leader.take(cx, expiry, new Uint8Array(0), server)));
+  expect(resets).toEqual([undefined, 0]);
+});

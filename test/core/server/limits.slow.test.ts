@@ -35,7 +35,7 @@ test("maxClientCnxns: a connection over the limit is closed at once, and other h
   expect(bench.accept("10.0.0.8:1").closed).toBe(false);
   expect(bench.accept("[::1]:1").closed).toBe(false);
   first!.cut();
-  expect(bench.accept("10.0.0.9:4").closed).toBe(false);
+  expect([4, 5].map((port) => bench.accept(`10.0.0.9:${port}`).closed)).toEqual([false, true]);
 });
 
 test("maxCnxns counts connections from all hosts, but not refused ones", () => {
@@ -112,9 +112,11 @@ test("backpressure: input is paused for a client that sends a large burst and ne
   const chunk = new Uint8Array(2000 * request.length);
   for (let i = 0; i < 2000; i++) chunk.set(request, i * request.length);
   for (let i = 0; i < 5; i++) client.peer.send(chunk);
+  // The kernel takes the queue once. The server answers more, and still reads none of the last three chunks.
+  client.peer.unreadBytes = 0;
+  client.bench.drained(client.peer);
   expect(client.peer.unreadBytes).toBeLessThan(SEND_QUEUE_HIGH_BYTES + 128 * 1024);
-  expect(client.peer.paused).toBe(true);
-  expect(client.peer.waiting.length).toBeGreaterThan(0);
+  expect([client.peer.paused, client.peer.waiting.length]).toEqual([true, 3]);
   expect(chunk.length).toBeLessThan(2 * HELD_INPUT_BYTES);
   client.peer.readAgain();
   expect(client.take().length).toBe(10_000);
@@ -178,11 +180,8 @@ test("getEphemerals handles a prefix of many blanks quickly", () => {
 });
 
 test("backpressure: reads blocked on a slow client do not delay other clients", () => {
-  const bench = new ServerBench({ globalOutstandingLimit: 5 });
-  const deaf = new RawClient(bench, { timeout: 60_000 });
+  const { bench, client: deaf } = deafClient(900_000, { globalOutstandingLimit: 5 });
   const other = new RawClient(bench, { timeout: 60_000 });
-  deaf.created("/big", "x".repeat(900_000));
-  deaf.peer.stopReading();
   bench.diskHeld = true;
   deaf.send(OpCode.setData, setDataBody("/big", "y".repeat(900_000)));
   for (let i = 0; i < 5; i++) deaf.send(OpCode.getData, readBody("/big"));
@@ -212,12 +211,13 @@ test("backpressure: reads blocked on a slow client after an answered write do no
 test.each([0, 10])(
   "backpressure: blocked reads are answered before the same client's later write (throttle %s)",
   (limit) => {
-    const { bench, client } = deafClient(900_000, { requestThrottleLimit: limit });
+    const { bench, client } = deafClient(0, { requestThrottleLimit: limit });
     bench.diskHeld = true;
-    const sent = [client.sendCreate("/first")];
+    const sent = [client.send(OpCode.setData, setDataBody("/big", "y".repeat(900_000)))];
     for (let i = 0; i < 5; i++) sent.push(client.send(OpCode.getData, readBody("/big")));
     sent.push(client.send(OpCode.delete, (w) => (w.string("/big"), w.int(-1))));
     bench.releaseDisk();
+    expect(client.peer.unreadBytes).toBeLessThan(2 * SEND_QUEUE_HIGH_BYTES);
     client.peer.readAgain();
     expect(client.take()).toMatchObject(sent.map((xid) => ({ xid, err: 0 })));
   },
@@ -258,12 +258,12 @@ test("request_throttle_max_requests: a client that does not read takes no slots 
 });
 
 test("globalOutstandingLimit: above the limit, connections with a pending request are not read", () => {
-  const bench = new ServerBench({ globalOutstandingLimit: 10 });
-  const busy = new RawClient(bench);
+  const { bench, client: busy } = serverWithClient({ globalOutstandingLimit: 10 });
   const other = new RawClient(bench);
   bench.diskHeld = true;
   for (let i = 0; i < 50; i++) busy.sendCreate(`/a${i}`);
   expect(bench.state.stats.inProcess).toBe(11);
+  expect([other.ping().err, other.ping().err]).toEqual([0, 0]);
   // Everyone may have one in, whatever the others do.
   other.sendCreate("/b");
   expect(bench.state.stats.inProcess).toBe(12);
@@ -410,20 +410,20 @@ test.each([
 ])(
   "largeRequestMaxBytes: a large request above the in-flight limit closes its connection%s",
   (_, requestThrottleLimit) => {
-    const bench = new ServerBench({ largeRequestThreshold: 1000, largeRequestMaxBytes: 8000, requestThrottleLimit });
-    const clients = [1, 2, 3, 4].map(() => new RawClient(bench));
+    const bench = new ServerBench({ largeRequestThreshold: 1000, largeRequestMaxBytes: 6050, requestThrottleLimit });
+    const clients = [1, 2, 3, 4, 5].map(() => new RawClient(bench));
     clients[0]!.created("/a");
     bench.diskHeld = true;
     const data = "x".repeat(3000);
     for (const [i, client] of clients.entries())
-      client.send(OpCode.setData, setDataBody("/a", i === 3 ? "small" : data));
+      client.send(OpCode.setData, setDataBody("/a", i % 4 === 0 ? "small" : data));
     bench.releaseDisk();
     bench.pass(1000);
-    expect(clients.map(({ closed }) => closed)).toEqual([false, false, true, false]);
-    expect(clients.map(errs)).toEqual([[0], [0], [], [0]]);
+    expect(clients.map(({ closed }) => closed)).toEqual([false, false, false, true, false]);
+    expect(clients.map(errs)).toEqual([[0], [0], [0], [], [0]]);
     // What is through counts no more.
     for (let i = 0; i < 3; i++) expect(clients[0]!.setData("/a", data).err).toBe(0);
-    expect(clients[2]!.resume().setData("/a", data).err).toBe(0);
+    expect(clients[3]!.resume().setData("/a", data).err).toBe(0);
   },
 );
 

@@ -16,10 +16,13 @@ function follower(upgrading = true, leader = leaderOf()): ScriptedServer {
   const ensemble = { ...LOCAL, localSessionsUpgradingEnabled: upgrading };
   return new ScriptedServer({ mode: "follower", leader, ensemble });
 }
+function followerWithClient(options = {}, upgrading = true) {
+  const server = follower(upgrading);
+  return { server, client: new RawClient(server.bench, options) };
+}
 
 test("local sessions: creating one logs no txn, and other servers do not know it", () => {
-  const server = follower();
-  const client = new RawClient(server.bench, { timeout: 7000 });
+  const { server, client } = followerWithClient({ timeout: 7000 });
   expect(client.welcome).toMatchObject({ timeOut: 7000, readOnly: false });
   expect(client.ping().err).toBe(0);
   expect(server.leader!.proposals).toEqual([]);
@@ -28,15 +31,13 @@ test("local sessions: creating one logs no txn, and other servers do not know it
 });
 
 test("local sessions: writes are forwarded, and the leader accepts them without knowing the session", () => {
-  const server = follower();
-  const client = new RawClient(server.bench);
+  const { server, client } = followerWithClient();
   expect([client.created("/a"), client.setData("/a", "1").err, client.delete("/a").err]).toEqual(["/a", 0, 0]);
   expect(server.leader!.state.sessions.size).toBe(0);
 });
 
 test("local sessions: one expires on its own server, which closes its connection", () => {
-  const server = follower();
-  const client = new RawClient(server.bench, { timeout: 7000 });
+  const { server, client } = followerWithClient({ timeout: 7000 });
   server.bench.pass(6000);
   client.ping();
   client.peer.stopReading();
@@ -62,8 +63,7 @@ test("local sessions: one can be resumed only on its own server, without asking 
 });
 
 test("local sessions: the first ephemeral create upgrades the session, with a createSession of cxid 0 and the same id", () => {
-  const server = follower();
-  const client = new RawClient(server.bench);
+  const { server, client } = followerWithClient();
   server.slow = true;
   client.sendCreate("/e", "", EPHEMERAL);
   expect(server.outstanding).toMatchObject([
@@ -82,15 +82,13 @@ test("local sessions: the first ephemeral create upgrades the session, with a cr
 });
 
 test("local sessions: an ephemeral create inside a multi also upgrades the session", () => {
-  const server = follower();
-  const client = new RawClient(server.bench);
+  const { server, client } = followerWithClient();
   expect(client.multi([createOp("/e", EPHEMERAL)]).results).toMatchObject([{ type: OpCode.create, path: "/e" }]);
   expect(server.leader!.state.tree.ephemeralsOf(client.session)).toEqual(["/e"]);
 });
 
 test("local sessions: during an upgrade, the session neither expires locally nor is dropped when its client disconnects", () => {
-  const server = follower();
-  const client = new RawClient(server.bench, { timeout: 7000 });
+  const { server, client } = followerWithClient({ timeout: 7000 });
   server.slow = true;
   client.sendCreate("/e", "", EPHEMERAL);
   client.peer.cut();
@@ -107,8 +105,7 @@ test("local sessions: during an upgrade, the session neither expires locally nor
 });
 
 test("local sessions: with upgrading off, an ephemeral create is refused in order and the session stays local", () => {
-  const server = follower(false);
-  const client = new RawClient(server.bench);
+  const { server, client } = followerWithClient({}, false);
   server.slow = true;
   client.sendCreate("/a");
   client.sendCreate("/e", "", EPHEMERAL);
@@ -124,8 +121,7 @@ test("local sessions: with upgrading off, an ephemeral create is refused in orde
 });
 
 test("local sessions: close waits for pending writes, replies, closes the connection and logs no txn", () => {
-  const server = follower();
-  const client = new RawClient(server.bench);
+  const { server, client } = followerWithClient();
   server.slow = true;
   client.sendCreate("/a");
   client.send(OpCode.closeSession);
@@ -167,8 +163,7 @@ test("local sessions: the leader refuses unknown sessions with its own server id
 });
 
 test("local sessions: they end when their server stops leading or following", () => {
-  const server = follower();
-  const client = new RawClient(server.bench);
+  const { server, client } = followerWithClient();
   server.become("leader");
   expect([client.closed, server.state.sessions.local.size]).toEqual([true, 0]);
 });

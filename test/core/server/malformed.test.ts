@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { OpCode, READS, WRITES } from "../../../core/protocol/op-codes.ts";
 import {
   bytesOf,
   connectFrame,
@@ -110,30 +110,8 @@ test.each([0, 10, 23, 99, 108, 1000, -1, -10, -12, 0x7fff_ffff, -0x8000_0000, Op
 
 test("a body that does not decode gets MARSHALLINGERROR, and the connection stays open", () => {
   const client = new RawClient(new ServerBench());
-  const undecodable = [
-    OpCode.create,
-    OpCode.delete,
-    OpCode.setData,
-    OpCode.setACL,
-    OpCode.multi,
-    OpCode.exists,
-    OpCode.getData,
-    OpCode.getACL,
-    OpCode.getChildren,
-    OpCode.getChildren2,
-    OpCode.sync,
-    OpCode.createTTL,
-    OpCode.setWatches,
-    OpCode.setWatches2,
-    OpCode.addWatch,
-    OpCode.checkWatches,
-    OpCode.removeWatches,
-    OpCode.createContainer,
-    OpCode.create2,
-    OpCode.getAllChildrenNumber,
-    OpCode.getEphemerals,
-  ];
-  for (const type of undecodable) {
+  const others = [OpCode.ping, OpCode.whoAmI, OpCode.multiRead, OpCode.reconfig, OpCode.deleteContainer];
+  for (const type of [...READS, ...WRITES, OpCode.sync].filter((type) => !others.includes(type))) {
     expect([type, client.err(type)]).toEqual([type, -5]);
     expect([type, client.err(type, (w) => w.int(1000))]).toEqual([type, -5]);
     expect([type, client.err(type, (w) => w.int(-7))]).toEqual([type, -5]);

@@ -5,6 +5,7 @@ import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { ask, createOp, RawClient } from "../../support/raw-client.ts";
 import { ServerBench, serverWithClient } from "../../support/server-bench.ts";
 
+const LONG = { timeout: 60_000 };
 /** Creates a container that has had a child. */
 function createEmptied(client: RawClient, path: string): void {
   client.createContainer(path);
@@ -95,7 +96,7 @@ test("each operation updates the expected Stat fields", () => {
 
 test("ephemerals are deleted when their session closes or expires, but not on disconnect", () => {
   const bench = new ServerBench();
-  const watcher = new RawClient(bench, { timeout: 60_000 });
+  const watcher = new RawClient(bench, LONG);
   const [closer, expirer, mover] = [1, 2, 3].map(() => new RawClient(bench, { timeout: 20_000 }));
   closer!.created("/closed", "", 1);
   expirer!.created("/expired", "", 1);
@@ -104,7 +105,7 @@ test("ephemerals are deleted when their session closes or expires, but not on di
   expect(watcher.children("/")).toEqual(["expired", "moved", "zookeeper"]);
   expirer!.peer.cut();
   mover!.peer.cut();
-  const again = mover!.resume({ timeout: 60_000 });
+  const again = mover!.resume(LONG);
   bench.pass(25_000);
   expect(watcher.children("/")).toEqual(["moved", "zookeeper"]);
   expect(again.stat("/moved")!.ephemeralOwner).toBe(mover!.session);
@@ -121,7 +122,7 @@ test("an ephemeral whose create is still pending is deleted when its session clo
 });
 
 test("a container is deleted only after its last child is deleted", () => {
-  const { bench, client } = serverWithClient({ containerCheckInterval: 1000 }, { timeout: 60_000 });
+  const { bench, client } = serverWithClient({ containerCheckInterval: 1000 }, LONG);
   for (const path of ["/used", "/unused", "/full"]) expect(client.createContainer(path).err).toBe(0);
   client.created("/used/x");
   client.created("/full/x");
@@ -133,7 +134,7 @@ test("a container is deleted only after its last child is deleted", () => {
 });
 
 test("with containerCheckInterval=0, an empty container stays and no timer is set", () => {
-  const { bench, client } = serverWithClient({ containerCheckInterval: 0 }, { timeout: 60_000 });
+  const { bench, client } = serverWithClient({ containerCheckInterval: 0 }, LONG);
   createEmptied(client, "/used");
   bench.pass(30_000);
   expect(client.children("/")).toEqual(["used", "zookeeper"]);
@@ -141,7 +142,7 @@ test("with containerCheckInterval=0, an empty container stays and no timer is se
 
 test("a container that never had children is deleted after the configured interval", () => {
   const bench = new ServerBench({ containerCheckInterval: 1000, containerMaxNeverUsedInterval: 5000 });
-  const client = new RawClient(bench, { timeout: 60_000 });
+  const client = new RawClient(bench, LONG);
   client.createContainer("/unused");
   bench.pass(4900);
   expect(client.stat("/unused")).toMatchObject({ ephemeralOwner: 0n });
@@ -150,7 +151,7 @@ test("a container that never had children is deleted after the configured interv
 });
 
 test("a container is kept if a child is created after it was selected for deletion", () => {
-  const { bench, client } = serverWithClient({ containerCheckInterval: 1000 }, { timeout: 60_000 });
+  const { bench, client } = serverWithClient({ containerCheckInterval: 1000 }, LONG);
   createEmptied(client, "/c");
   bench.diskHeld = true;
   client.sendCreate("/c/y");
@@ -161,8 +162,7 @@ test("a container is kept if a child is created after it was selected for deleti
 });
 
 test("a TTL node is deleted when it has no children and was not modified for its TTL", () => {
-  const bench = new ServerBench({ containerCheckInterval: 1000, extendedTypesEnabled: true });
-  const client = new RawClient(bench, { timeout: 60_000 });
+  const { bench, client } = serverWithClient({ containerCheckInterval: 1000, extendedTypesEnabled: true }, LONG);
   for (const path of ["/written", "/parent", "/idle"]) expect(client.createTtl(path, 5, 3000).err).toBe(0);
   client.created("/parent/x");
   bench.pass(2500);
@@ -176,7 +176,7 @@ test("a TTL node is deleted when it has no children and was not modified for its
 
 test("a container or TTL node that is used or recreated after it was selected for deletion is kept", () => {
   const config = { containerCheckInterval: 5000, containerMaxPerMinute: 60, extendedTypesEnabled: true };
-  const { bench, client } = serverWithClient(config, { timeout: 60_000 });
+  const { bench, client } = serverWithClient(config, LONG);
   for (const path of ["/a", "/b", "/c"]) createEmptied(client, path);
   expect(client.createTtl("/ttl", 5, 4000).err).toBe(0);
   bench.pass(5100);
@@ -194,10 +194,10 @@ test("a container or TTL node that is used or recreated after it was selected fo
 
 test("containers and TTL nodes created before a restart are still cleaned up, within the rate limit", () => {
   const config = { containerCheckInterval: 1000, containerMaxPerMinute: 60 };
-  const { bench, client } = serverWithClient(config, { timeout: 60_000 });
+  const { bench, client } = serverWithClient(config, LONG);
   for (const path of ["/a", "/b", "/c"]) createEmptied(client, path);
   bench.crashAndRestart();
-  const again = client.resume({ timeout: 60_000 });
+  const again = client.resume(LONG);
   bench.pass(1500);
   expect(again.children("/").length).toBe(3);
   bench.pass(1000);
@@ -205,8 +205,7 @@ test("containers and TTL nodes created before a restart are still cleaned up, wi
 });
 
 test("a shorter container check interval does not raise the deletion rate", () => {
-  const bench = new ServerBench({ containerCheckInterval: 200, containerMaxPerMinute: 60 });
-  const client = new RawClient(bench, { timeout: 60_000 });
+  const { bench, client } = serverWithClient({ containerCheckInterval: 200, containerMaxPerMinute: 60 }, LONG);
   for (let i = 0; i < 9; i++) createEmptied(client, `/c${i}`);
   bench.pass(3500);
   // One at once, and one in each second after that.

@@ -58,8 +58,7 @@ test("replies are in request order, so a read waits for its session's earlier wr
 });
 
 test("sync waits for the earlier writes of all sessions", () => {
-  const bench = new ServerBench();
-  const writer = new RawClient(bench);
+  const { bench, client: writer } = serverWithClient();
   const reader = new RawClient(bench);
   bench.diskHeld = true;
   writer.sendCreate("/a");

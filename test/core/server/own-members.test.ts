@@ -68,7 +68,7 @@ test("a reconfig in data copied from another ensemble is ignored, and this ensem
   expect(start(disk, members("x y z")).counts).toBe(false);
   const second = start(disk, members("x y z"));
   expect(second.counts).toBe(false);
-  second.serve(2);
+  for (const epoch of [2, 3]) second.serve(epoch);
   const third = start(disk, members("x y z"));
   expect([third.counts, third.record.counts(z(2, 7))]).toEqual([false, true]);
 });
@@ -80,4 +80,5 @@ test.each([
 ])("without ownMembers, a logged reconfig applies only if zoo.cfg shares a host with it (%s: %s)", (hosts, counts) => {
   const logged = members("0.0.0.0 b c d e", LOGGED.version);
   expect(start(new MemoryDisk(), members(hosts), { wasMember: true, logged }).counts).toBe(counts);
+  expect(start(new MemoryDisk(), members(hosts), { wasMember: false, logged }).counts).toBe(false);
 });

@@ -10,7 +10,7 @@ import { emptied, NEW } from "./member-bench.ts";
 const [IN_PROGRESS, SUCCESS, ERROR] = [0, 1, -1];
 const GREETING = bytesFrom((w) => writeGreeting(w, 3, "h3:3888"));
 const packet = (token: string, status = IN_PROGRESS): Uint8Array =>
-  bytesFrom((w) => (w.int64(0x5f24_3501_3501_edccn), w.int(status), w.buffer(bytesOf(token))));
+  bytesFrom((w) => (w.int64(0x5f24_3501_3501_edccn), w.int(status), w.buffer(token ? bytesOf(token) : null)));
 
 /** "more" asks for another token, "slow" takes some polls, "kdc" never ends, "bad" fails, and other text is a host. */
 function* exchange(token: Uint8Array) {
@@ -22,7 +22,7 @@ function* exchange(token: Uint8Array) {
   }
 }
 function start(required = true, first = "more", ids = "1 2 3") {
-  const auth = { accept: exchange, required, initiate: () => exchange(bytesOf(first)) };
+  const auth = { accept: exchange, required, initiate: first ? () => exchange(bytesOf(first)) : undefined };
   return emptied(ids, {}, {}, (peer) => new AuthenticatedPeer(peer, auth));
 }
 /** The status of each SASL packet in `bytes`, and "data" for what follows them. */
@@ -43,6 +43,7 @@ test.each([
     [SUCCESS, "data"],
     undefined,
   ],
+  ["a null token, and the start of a vote", true, [packet(""), bytesOf("\0\0\0\x2c")], [SUCCESS, "data"], undefined],
   ["the principal of a member's host", true, [packet("@H2")], [SUCCESS, "data"], undefined],
   ["the principal of another host", true, [packet("@h9")], [ERROR], "does not name the host of a member"],
   ["a wrong password", true, [packet("bad")], [ERROR], "wrong password"],
@@ -76,6 +77,7 @@ test.each([
   ["cannot prove who it is", "more", [packet("bad", SUCCESS)], "wrong password"],
   ["claims success too early", "more", [packet("more", SUCCESS)], "broke off"],
   ["does not say that it has succeeded", "more", [packet("ok")], "broke off"],
+  ["is sent it at once without learnerRequireSasl", "", [], undefined],
   ["is not asked, because the KDC is silent", "kdc", [], "check that the KDC answers"],
 ])("a learner sends its first packet only after a successful login: the leader %s", (_, first, replies, reason) => {
   const bench = start(false, first).meet(undefined, NEW);
@@ -88,6 +90,14 @@ test.each([
   bench.pass(reason === undefined ? 50 : 500);
   expect([statusesIn(dial.sent.takeBytes()).includes("data"), dial.closed === true]).toEqual([!reason, !!reason]);
   expect(warnings(bench)).toEqual(reason ? [expect.stringContaining(reason)] : []);
+});
+
+test("a learner whose role ends during its login closes the connection without its first packet", () => {
+  const bench = start(false).meet(undefined, NEW);
+  const dial = bench.dials.findLast(({ to }) => to === "h3:2888")!;
+  bench.act("onConnected", dial.conn);
+  bench.hear(3, { ...NEW, round: 2 }).act("onReceived", dial.conn, packet("ok", SUCCESS));
+  expect([statusesIn(dial.sent.takeBytes()), dial.closed]).toEqual([[IN_PROGRESS], true]);
 });
 
 test("a member that waits tells a failed login or TLS handshake from a server that is silent or down", () => {

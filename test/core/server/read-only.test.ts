@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { SessionId } from "../../../core/base/ids.ts";
 import { Code } from "../../../core/protocol/codes.ts";
-import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { OpCode, WRITES } from "../../../core/protocol/op-codes.ts";
 import { sessionPassword } from "../../../core/session/password.ts";
 import { ask, RawClient } from "../../support/raw-client.ts";
 import { ScriptedServer } from "../../support/scripted-server.ts";
@@ -31,18 +31,7 @@ test("read-only mode: reads and watches are served, and other requests get NOTRE
   const zxid = server.state.tree.lastProcessedZxid;
   const client = new RawClient(server.bench, READ_ONLY);
   expect([client.dataOf("/a"), client.exists("/b", true).err, client.ping().err]).toEqual(["kept", Code.NONODE, 0]);
-  for (const type of [
-    OpCode.create,
-    OpCode.create2,
-    OpCode.createContainer,
-    OpCode.createTTL,
-    OpCode.delete,
-    OpCode.setData,
-    OpCode.setACL,
-    OpCode.multi,
-    OpCode.reconfig,
-    OpCode.sync,
-  ]) {
+  for (const type of [...WRITES, OpCode.sync]) {
     expect(client.call(type)).toMatchObject({ err: Code.NOTREADONLY, zxid });
   }
   expect(client.dataOf("/a")).toBe("kept");

@@ -44,8 +44,7 @@ test("a client whose connect request lacks the readOnly byte is answered without
 });
 
 test("sessions: a session is resumed with its password, and takes the newly requested timeout", () => {
-  const bench = new ServerBench();
-  const first = new RawClient(bench, { timeout: 20_000 });
+  const { bench, client: first } = serverWithClient({}, { timeout: 20_000 });
   first.peer.cut();
   const second = first.resume({ timeout: 7000 });
   expect(second.welcome).toMatchObject({ timeOut: 7000, sessionId: first.session, passwd: first.welcome!.passwd });
@@ -56,17 +55,16 @@ test("sessions: a session is resumed with its password, and takes the newly requ
 });
 
 test("resuming a session on a second connection closes the first connection", () => {
-  const bench = new ServerBench();
-  const first = new RawClient(bench);
+  const { client: first } = serverWithClient();
   const second = first.resume();
   expect(first.closed).toBe(true);
   expect(first.take()).toEqual([]);
   expect(second.ping().err).toBe(0);
+  expect([first.resume().closed, second.closed]).toEqual([false, true]);
 });
 
 test("sessions: a wrong password is answered like an unknown session, and still closes the session's connection", () => {
-  const bench = new ServerBench();
-  const rightful = new RawClient(bench);
+  const { client: rightful } = serverWithClient();
   for (const passwd of [new Uint8Array(16), new Uint8Array(3), null]) {
     const impostor = rightful.resume({ passwd });
     expect(impostor.welcome).toMatchObject(REFUSED);
@@ -98,8 +96,7 @@ test("sessions: a client that has seen a later zxid than the server is disconnec
 });
 
 test("sessions: a session expires no earlier than its timeout and at most a tick later, and its ephemerals are deleted", () => {
-  const bench = new ServerBench();
-  const watcher = new RawClient(bench, { timeout: 60_000 });
+  const { bench, client: watcher } = serverWithClient({}, { timeout: 60_000 });
   const client = new RawClient(bench, { timeout: 6000 });
   client.created("/mine", "", 1);
   watcher.exists("/mine", true);
@@ -149,8 +146,7 @@ test("sessions: a request that arrives more slowly than the session timeout is s
 });
 
 test("sessions: closeSession replies, deletes the ephemerals and closes the connection, and the session cannot be resumed", () => {
-  const bench = new ServerBench();
-  const watcher = new RawClient(bench);
+  const { bench, client: watcher } = serverWithClient();
   const client = new RawClient(bench);
   client.created("/a", "", 1);
   client.created("/b", "", 1);

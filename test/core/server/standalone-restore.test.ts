@@ -79,3 +79,14 @@ test("standalone restore: a server whose pending write finds the disk full stops
   bench.releaseDisk();
   expect(bench.halted).toContain("no room for the transaction log before a restore");
 });
+
+test("standalone restore: waits for a purge that has begun, which then removes no file", () => {
+  const bench = new ServerBench({ purgeInterval: 1000 });
+  bench.pass(100);
+  for (const zxid of [1, 2, 3]) bench.write(`data/version-2/snapshot.${zxid}`, bench.read("data/version-2/snapshot.0"));
+  Object.assign(bench, { diskHeld: true }).pass(1000);
+  const [files, outcomes] = [bench.names(), restore(bench, 0, "the caller has gone")];
+  expect(outcomes).toEqual([]);
+  while (outcomes.length === 0) bench.completeDisk();
+  expect([outcomes, bench.names()]).toEqual([refused("has gone"), files]);
+});

@@ -181,19 +181,22 @@ test("a client that keeps reading gets all watch events of a txn that exceeds th
   watcher.peer.stopReading();
   const xid = watcher.send(OpCode.exists, readBody("/"));
   owner.closeSession();
+  // This request is so long that the server stops reading, and gets no more pings.
+  watcher.send(OpCode.exists, readBody("/".padEnd(2 * SMALL_QUEUES.batchBytes, "x")));
   watcher.send(OpCode.closeSession);
   // Each read comes late, but within the limit.
   for (let reads = 0; !watcher.closed && reads < 200; reads++) {
-    expect(watcher.peer.unreadBytes).toBeLessThan(2 * SMALL_QUEUES.queueBytes);
     bench.pass(10_000);
     watcher.send(OpCode.ping, undefined, -2);
+    expect(watcher.peer.unreadBytes).toBeLessThan(2 * SMALL_QUEUES.queueBytes);
     watcher.peer.readAgain();
     watcher.peer.stopReading();
     bench.drained(watcher.peer);
   }
+  expect(watcher.peer.unreadBytes).toBeLessThan(2 * SMALL_QUEUES.queueBytes);
   watcher.peer.readAgain();
   const received = watcher.take().map((packet) => (isEvent(packet) ? "event" : packet.xid));
-  expect(received).toEqual([xid, ...Array.from({ length: count }, () => "event"), xid + 1]);
+  expect(received).toEqual([xid, ...Array.from({ length: count }, () => "event"), xid + 1, xid + 2]);
 });
 
 test("fairness: the watch events of one txn for many clients are sent over many event loop turns", () => {
@@ -205,7 +208,7 @@ test("fairness: the watch events of one txn for many clients are sent over many 
   bench.holdTurns();
   owner.send(OpCode.closeSession);
   expect(Math.max(...bench.turns())).toBeLessThan(3 * TURN_WORK);
-  expect(watchers.map((watcher) => watcher.takeEvents().length)).toEqual(watchers.map(() => 2000));
+  expect(watchers.map((one) => [one.takeEvents().length, one.closed])).toEqual(watchers.map(() => [2000, false]));
 });
 
 function deafWatcher() {
@@ -282,6 +285,16 @@ test.each([
         .match(/\/stays-.*/g),
     ).size,
   ).toBe(lines);
+});
+
+test("a connection that does not read the long answer to its four-letter word is closed after a minute", () => {
+  const bench = new TurnBench({ sizes: SMALL_QUEUES });
+  watchMany(new RawClient(bench, LONG), 10, (i) => `/${i}`.padEnd(SMALL_QUEUES.queueBytes, "x"));
+  const asking = bench.accept();
+  asking.stopReading();
+  asking.send(Buffer.from("wchc"));
+  bench.pass(BACKLOG_UNREAD_MAX + 1000);
+  expect([asking.closed, asking.unreadBytes < 4 * SMALL_QUEUES.queueBytes]).toEqual([true, true]);
 });
 
 test("fairness: a closed connection's watches are removed over several event loop turns, and no longer fire", () => {

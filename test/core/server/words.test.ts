@@ -3,9 +3,10 @@ import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { FOUR_LETTER_WORDS } from "../../../core/protocol/words.ts";
 import { ask, bytesOf, metricsOf, RawClient } from "../../support/raw-client.ts";
 import type { BenchOptions } from "../../support/server-bench.ts";
-import { ServerBench } from "../../support/server-bench.ts";
+import { ServerBench, serverWithClient } from "../../support/server-bench.ts";
 
-const open = (options: BenchOptions = {}): ServerBench => new ServerBench({ fourLetterWords: ["*"] }, options);
+const ALL_WORDS = { fourLetterWords: ["*"] };
+const open = (options: BenchOptions = {}): ServerBench => new ServerBench(ALL_WORDS, options);
 const NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n";
 const MASK = new Uint8Array([0, 0, 0, 0, 0, 0, 2, 1]);
 
@@ -15,12 +16,14 @@ test("four-letter words: only srvr is answered, unless the whitelist names the w
   for (const word of FOUR_LETTER_WORDS.filter((word) => word !== "srvr" && word !== "telnet close")) {
     expect(ask(strict, word)).toBe(`${word} is not executed because it is not in the whitelist.\n`);
   }
-  expect(ask(new ServerBench({ fourLetterWords: ["ruok"] }), "ruok")).toBe("imok");
+  const named = new ServerBench({ fourLetterWords: ["ruok"] });
+  expect([ask(named, "ruok"), ask(named, "srvr")]).toEqual(["imok", expect.stringMatching(/^Zookeeper version: /)]);
 });
 
 test("four-letter words: with read-only mode enabled, isro is answered regardless of the whitelist", () => {
   for (const fourLetterWords of [["srvr"], ["srvr", "ruok"]]) {
-    expect(ask(new ServerBench({ readOnlyModeEnabled: true, fourLetterWords }), "isro")).toBe("rw");
+    const bench = new ServerBench({ readOnlyModeEnabled: true, fourLetterWords });
+    expect([ask(bench, "isro"), ask(bench, "dump")]).toEqual(["rw", expect.stringContaining("not in the whitelist")]);
     expect(ask(new ServerBench({ fourLetterWords }), "isro")).toMatch(/not in the whitelist/);
   }
 });
@@ -47,8 +50,7 @@ test("four-letter words: telnet's interrupt closes the connection, or is refused
 });
 
 test("four-letter words: on a connection with a session, they are read as a frame length, not a command", () => {
-  const bench = open();
-  const client = new RawClient(bench);
+  const { client } = serverWithClient(ALL_WORDS);
   client.peer.send(bytesOf("ruok"));
   expect(client.closed).toBe(true);
   expect(client.peer.takeBytes().length).toBe(0);
@@ -80,21 +82,7 @@ test("four-letter words: during recovery, most words answer that the server is n
   const bench = open({ asleep: true });
   bench.diskHeld = true;
   bench.start();
-  for (const word of [
-    "srvr",
-    "stat",
-    "conf",
-    "cons",
-    "crst",
-    "srst",
-    "dump",
-    "wchs",
-    "wchc",
-    "wchp",
-    "mntr",
-    "dirs",
-    "hash",
-  ])
+  for (const word of FOUR_LETTER_WORDS.filter((word) => !/ruok|isro|gtmk|envi|stmk|telnet/.test(word)))
     expect([word, ask(bench, word)]).toEqual([word, NOT_SERVING]);
   expect(["ruok", "isro", "gtmk"].map((word) => ask(bench, word))).toEqual(["imok", "null", "306"]);
   expect(ask(bench, "envi")).toMatch(/^Environment:\n/);
@@ -102,8 +90,7 @@ test("four-letter words: during recovery, most words answer that the server is n
 });
 
 test("four-letter words: srvr and stat report the server's statistics", () => {
-  const bench = open();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient(ALL_WORDS);
   client.created("/a");
   expect(ask(bench, "srvr")).toMatch(
     /^Zookeeper version: \S.*\nLatency min\/avg\/max: \d+\/[\d.]+\/\d+\nReceived: 3\nSent: 2\nConnections: 2\nOutstanding: 0\nZxid: 0x2\nMode: standalone\nNode count: 6\n$/,
@@ -114,29 +101,26 @@ test("four-letter words: srvr and stat report the server's statistics", () => {
 });
 
 test("four-letter words: cons lists each connection, and crst and srst reset the statistics", () => {
-  const bench = open();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient(ALL_WORDS);
   client.created("/a");
   expect(ask(bench, "cons")).toMatch(
     new RegExp(`sid=0x${client.session.toString(16)},lop=CREA,est=\\d+,to=10000,lcxid=0x1,lzxid=0x2,lresp=\\d+,llat=0`),
   );
   expect(ask(bench, "crst")).toBe("Connection stats reset.\n");
   expect(ask(bench, "srst")).toBe("Server stats reset.\n");
-  expect(ask(bench, "cons")).toMatch(/recved=0,sent=0,sid=0x\w+,lop=NA/);
+  expect(ask(bench, "cons")).toMatch(/recved=0,sent=0,sid=0x\w+,lop=NA,.*,to=10000,lzxid=0xf{16},.*\n.*sent=0\)\n/);
   expect(ask(bench, "srvr")).toMatch(/Received: 2\n/);
 });
 
 test("four-letter words: cons reports the last operation, ignoring logins", () => {
-  const bench = open();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient(ALL_WORDS);
   client.created("/a");
   client.auth("digest", "a:b");
   expect(ask(bench, "cons")).toMatch(/recved=3,sent=3,sid=0x\w+,lop=CREA,.*,lzxid=0x2,/);
 });
 
 test("four-letter words: dump lists sessions, their ephemerals and connections", () => {
-  const bench = open();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient(ALL_WORDS);
   client.created("/mine", "", 1);
   const sid = `0x${client.session.toString(16)}`;
   const text = ask(bench, "dump")!;
@@ -146,8 +130,7 @@ test("four-letter words: dump lists sessions, their ephemerals and connections",
 });
 
 test("four-letter words: wchs, wchc and wchp report data watches", () => {
-  const bench = open();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient(ALL_WORDS);
   client.getData("/", true);
   client.exists("/none", true);
   client.getChildren("/", true);
@@ -158,8 +141,7 @@ test("four-letter words: wchs, wchc and wchp report data watches", () => {
 });
 
 test("four-letter words: dirs and conf report the directory sizes", () => {
-  const bench = open();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient(ALL_WORDS);
   const sizes = (): number[] =>
     /datadir_size: (\d+)\nlogdir_size: (\d+)\n$/.exec(ask(bench, "dirs")!)!.slice(1).map(Number);
   const [data, log] = sizes();
@@ -190,8 +172,7 @@ test("four-letter words: a client that disconnects while dirs waits for the disk
 });
 
 test("four-letter words: mntr prints tab-separated keys and values, including the basic metrics", () => {
-  const bench = open();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient(ALL_WORDS);
   client.created("/mine", "12345", 1);
   client.getData("/mine", true);
   expect(ask(bench, "mntr")).toMatch(/^(zk_\w+\t\S.*\n)+$/);
@@ -202,7 +183,7 @@ test("four-letter words: mntr prints tab-separated keys and values, including th
 
 test("four-letter words: mntr counts refused, accepted and dropped connections", () => {
   const connectionThrottle = { ...DEFAULT_SERVER_CONFIG.connectionThrottle, tokens: 2 };
-  const bench = new ServerBench({ fourLetterWords: ["*"], connectionThrottle });
+  const bench = new ServerBench({ ...ALL_WORDS, connectionThrottle });
   const clients = [1, 2, 3].map(() => new RawClient(bench));
   clients[0]!.closeSession();
   clients[1]!.peer.cut();
@@ -214,8 +195,7 @@ test("four-letter words: mntr counts refused, accepted and dropped connections",
 });
 
 test("four-letter words: mntr reports read, write, disk and snapshot latencies, and the bytes of watch events", () => {
-  const bench = open();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient(ALL_WORDS);
   client.getData("/", true);
   client.ping();
   client.setData("/", "x");
@@ -229,16 +209,14 @@ test("four-letter words: mntr reports read, write, disk and snapshot latencies, 
 });
 
 test("four-letter words: hash lists a digest for every 128th zxid", () => {
-  const bench = open();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient(ALL_WORDS);
   expect(ask(bench, "hash")).toBe("");
   for (let i = 0; i < 260; i++) client.sendCreate("/s-", "", 2);
   expect(ask(bench, "hash")).toMatch(/^80: -?\d+\n100: -?\d+\n$/);
 });
 
 test("four-letter words: cons reports a connection's latencies and its last cxid, which a ping leaves", () => {
-  const bench = open();
-  const client = new RawClient(bench);
+  const { bench, client } = serverWithClient(ALL_WORDS);
   ask(bench, "crst");
   expect(ask(bench, "cons")).toContain("minlat=0,avglat=0,maxlat=0");
   for (const latency of [20, 50, 5, 25]) {
