@@ -332,6 +332,73 @@ export const PROCEDURES: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
+      name: "clone-from-a-whole-directory",
+      about:
+        "One member of a clone gets a copy of a whole directory. Its empty peer votes, although the source knew its id.",
+      voters: 6,
+      procedure: {
+        kind: "clone",
+        clones: CLONES,
+        steps: [
+          ...FIRST_HISTORY,
+          { op: "backup", servers: OLD },
+          { op: "configure", servers: CLONES, members: CLONES },
+          { op: "restore", servers: ["server4"], part: "directory", from: "server1" },
+          { op: "start", servers: ["server4", "server5"] },
+          { op: "awaitLeader", servers: ["server4", "server5"], keeps: "best" },
+          { op: "start", servers: ["server6"] },
+          { op: "awaitLeader", servers: CLONES, keeps: "best" },
+        ],
+      },
+    }),
+    shows: [],
+    never: ["loss accepted", "history set aside"],
+  },
+  {
+    scenario: scenario({
+      name: "former-member-grows-again",
+      about: "A member runs as a standalone server, and then gets two empty peers with the old ids. They vote at once.",
+      procedure: {
+        kind: "resize-static",
+        steps: [
+          ...FIRST_HISTORY,
+          { op: "stop", servers: THREE },
+          { op: "empty", servers: OTHERS },
+          { op: "configure", servers: OLD, members: OLD },
+          ...serve(OLD, 2),
+          { op: "stop", servers: OLD },
+          { op: "configure", servers: THREE, members: THREE },
+          ...serve(["server1", "server2"], 2),
+          { op: "start", servers: ["server3"] },
+          { op: "awaitLeader", servers: THREE, keeps: "all" },
+        ],
+      },
+    }),
+    shows: [],
+    never: ["loss accepted", "history set aside"],
+  },
+  {
+    scenario: scenario({
+      name: "damaged-copy-meets-empty-ensemble",
+      about: "Two emptied members serve an empty tree. The third has corrupt snapshots, and is not repaired from them.",
+      procedure: {
+        kind: "old-member",
+        steps: [
+          ...FIRST_HISTORY,
+          { op: "stop", servers: THREE },
+          { op: "empty", servers: OTHERS },
+          { op: "damage", servers: OLD },
+          ...serve(OTHERS, 2),
+          { op: "start", servers: OLD },
+          { op: "awaitReason", servers: THREE, after: 1000 },
+        ],
+      },
+    }),
+    shows: [],
+    never: ["repaired from a leader", "history set aside"],
+  },
+  {
+    scenario: scenario({
       name: "lost-quorum-accepted",
       about:
         "Two of three members lose their volumes. All wait until the operator accepts the loss, then serve the copy.",
