@@ -4,17 +4,19 @@ import net from "node:net";
 import type { LookupFunction } from "node:net";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import { connect } from "../../net/client.ts";
 import type { ConnectOptions } from "../../net/client.ts";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
 import { connectResponse } from "../support/client-bench.ts";
+import { listen } from "./loopback.ts";
 import { certificate, Site } from "./site.ts";
 
 const directory = mkdtempSync(path.join(tmpdir(), "vivarium-dialling-"));
-const cleanups: (() => unknown)[] = [];
+const ca = readFileSync(certificate("ca.pem"));
+const identity = (name: string, key = readFileSync(certificate(name))) => ({ ca, key, cert: key });
 let server: RunningServer;
 let port: number;
 
@@ -32,9 +34,6 @@ beforeAll(async () => {
   });
   port = server.clientPort!;
 }, 30_000);
-afterEach(async () => {
-  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
-});
 afterAll(async () => {
   await server.stop();
   rmSync(directory, { recursive: true });
@@ -42,7 +41,7 @@ afterAll(async () => {
 
 async function client(hosts: string, options: ConnectOptions = {}): Promise<ZooKeeper> {
   const zk = await connect(hosts, { connectTimeout: 2000, reconnectDelayMax: 5, ...options });
-  cleanups.push(() => zk.close());
+  onTestFinished(() => zk.close());
   return zk;
 }
 
@@ -71,24 +70,20 @@ function forward(ports: Readonly<Record<string, number>>): void {
   const spy = vi.spyOn(handles, "connect").mockImplementation(function (this: object, request, address, asked) {
     return dial.call(this, request, address in ports ? "127.0.0.1" : address, ports[address] ?? asked);
   });
-  cleanups.push(() => spy.mockRestore());
+  onTestFinished(() => spy.mockRestore());
 }
 /** A port on which nothing listens. */
 const CLOSED = 1;
 
 /** Returns its port. By default it accepts connections, and sends nothing. */
-async function otherServer(accepted: (socket: net.Socket) => unknown = () => {}): Promise<number> {
+function otherServer(accepted: (socket: net.Socket) => unknown = () => {}): Promise<number> {
   const sockets = new Set<net.Socket>();
   const other = net.createServer((socket) => {
     sockets.add(socket.on("error", () => {}));
     accepted(socket);
   });
-  await new Promise<void>((resolve) => other.listen(0, "127.0.0.1", resolve));
-  cleanups.push(() => {
-    for (const socket of sockets) socket.destroy();
-    other.close();
-  });
-  return (other.address() as net.AddressInfo).port;
+  onTestFinished(() => sockets.forEach((socket) => socket.destroy()));
+  return listen(other);
 }
 
 test("the client resolves a host name at every attempt, and so finds a server that has moved", async () => {
@@ -169,15 +164,13 @@ test("the client tries the servers and ports of an SRV record in turn", async ()
 
 test("the client connects to an IPv6 address that is written in brackets", async () => {
   const probe = await startServer({ clientPort: 0, clientPortAddress: "::1", dataDir: path.join(directory, "six") });
-  cleanups.push(() => probe.stop());
+  onTestFinished(() => probe.stop());
   await client(`[::1]:${probe.clientPort}`);
 });
 
 test("TLS takes Node's options: the server must be trusted, and the client can present a certificate", async () => {
-  const ca = readFileSync(certificate("ca.pem"));
-  const key = readFileSync(certificate("client.pem"));
   const secure = server.secureClientPort;
-  const known = { ca, key, cert: key };
+  const known = identity("client.pem");
   await client(`localhost:${secure}`, { tls: known });
   const resolveSrv: ConnectOptions["resolveSrv"] = async () => [
     { name: "localhost", port: secure!, weight: 0, priority: 0 },
@@ -200,9 +193,7 @@ test("TLS takes Node's options: the server must be trusted, and the client can p
 });
 
 test("a client certificate becomes the client's x509 identity", async () => {
-  const key = readFileSync(certificate("server.pem"));
-  const tls = { ca: readFileSync(certificate("ca.pem")), key, cert: key };
-  const zk = await client(`localhost:${server.secureClientPort}`, { tls });
+  const zk = await client(`localhost:${server.secureClientPort}`, { tls: identity("server.pem") });
   const user = "CN=localhost,O=Vivarium tests";
   expect(await zk.whoAmI()).toContainEqual({ scheme: "x509", user });
   await zk.create("/mine", "", { acl: [{ perms: 31, scheme: "x509", id: user }] });
@@ -221,8 +212,7 @@ test("a client certificate becomes the x509 identity on a port that also accepts
     const zk = await client(`localhost:${unified.clientPort}`, options);
     return (await zk.whoAmI()).map(({ scheme }) => scheme);
   };
-  const key = readFileSync(certificate("server.pem"));
-  expect(await schemes({ tls: { ca: readFileSync(certificate("ca.pem")), key, cert: key } })).toContain("x509");
+  expect(await schemes({ tls: identity("server.pem") })).toContain("x509");
   expect(await schemes({})).toEqual(["ip"]);
 });
 

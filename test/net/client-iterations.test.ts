@@ -1,5 +1,6 @@
 /** The client's support for AbortSignal, `for await` and `await using`, over TCP against Vivarium's server. */
-import { expect, onTestFinished, test } from "vitest";
+import { beforeEach, expect, onTestFinished, test } from "vitest";
+import type { ZooKeeper } from "../../core/client/index.ts";
 import { connect, open } from "../../net/client.ts";
 import { TestServer } from "../recipes/server.ts";
 import { until } from "../support/until.ts";
@@ -7,22 +8,22 @@ import { until } from "../support/until.ts";
 /** On a slow machine a restart can take longer than the usual timeout of these tests. */
 const OUTLASTS_RESTART = { sessionTimeout: 60_000 };
 const server = new TestServer({ clientPortAddress: "127.0.0.1", maxSessionTimeout: OUTLASTS_RESTART.sessionTimeout });
+let zk: ZooKeeper, other: ZooKeeper;
+beforeEach(async () => void ([zk, other] = [await server.client(), await server.client()]));
 
 const text = (state: { readonly data: Uint8Array | null } | null | undefined): string | null | undefined =>
   state?.data ? new TextDecoder().decode(state.data) : (state as null | undefined);
 
 test("`await using` closes the client at the end of the block, which deletes its ephemeral nodes", async () => {
-  const other = await server.client();
   {
-    await using zk = await connect(server.hosts);
-    await zk.create("/used", "", { mode: "ephemeral" });
+    await using own = await connect(server.hosts);
+    await own.create("/used", "", { mode: "ephemeral" });
     expect(await other.exists("/used")).not.toBe(null);
   }
   expect(await other.exists("/used")).toBe(null);
 });
 
 test("an already aborted AbortSignal rejects every call with its reason, and nothing is sent", async () => {
-  const zk = await server.client();
   const reason = new Error("changed my mind");
   const signal = AbortSignal.abort(reason);
   const calls = [
@@ -49,13 +50,14 @@ test("an already aborted AbortSignal rejects every call with its reason, and not
     zk.whoAmI({ signal }),
     zk.getConfig({ signal }),
     zk.reconfig({ signal }),
+    zk.watch("/", { signal }).next(),
   ];
   for (const call of calls) await expect(call).rejects.toBe(reason);
   expect(await zk.exists("/never")).toBe(null);
 });
 
 test("an aborted call that was not yet sent is cancelled; one that was sent may have taken effect", async () => {
-  const zk = await server.client(OUTLASTS_RESTART);
+  zk = await server.client(OUTLASTS_RESTART);
   const sent = new AbortController();
   const gone = zk.create("/sent", "", { mode: "ephemeral", signal: sent.signal });
   sent.abort();
@@ -74,7 +76,6 @@ test("an aborted call that was not yet sent is cancelled; one that was sent may 
 });
 
 test("a watch whose call was aborted gets no event", async () => {
-  const [zk, other] = [await server.client(), await server.client()];
   const { signal } = new AbortController();
   const controller = new AbortController();
   const heard: string[] = [];
@@ -89,7 +90,6 @@ test("a watch whose call was aborted gets no event", async () => {
 });
 
 test("watchData() yields a node's state as it is created, changed, deleted and created again", async () => {
-  const [zk, other] = [await server.client(), await server.client()];
   const states = zk.watchData("/followed");
   expect((await states.next()).value).toBe(null);
   await other.create("/followed", "one");
@@ -106,7 +106,6 @@ test("watchData() yields a node's state as it is created, changed, deleted and c
 });
 
 test("a slowly consumed watch iterator yields only the newest state, and never the same one twice", async () => {
-  const [zk, other] = [await server.client(), await server.client()];
   await other.create("/slow", "0");
   const seen: (string | null | undefined)[] = [];
   for await (const state of zk.watchData("/slow")) {
@@ -120,7 +119,6 @@ test("a slowly consumed watch iterator yields only the newest state, and never t
 });
 
 test("watch iterators yield each change of a node's children and of its existence", async () => {
-  const [zk, other] = [await server.client(), await server.client()];
   const children = zk.watchChildren("/family");
   const stats = zk.watch("/family");
   expect([(await children.next()).value, (await stats.next()).value]).toEqual([null, null]);
@@ -138,7 +136,7 @@ test("watch iterators yield each change of a node's children and of its existenc
 });
 
 test("a watch iterator survives a server restart, and yields what changed meanwhile", async () => {
-  const zk = await server.client(OUTLASTS_RESTART);
+  zk = await server.client(OUTLASTS_RESTART);
   await zk.create("/over", "before");
   const states = zk.watchData("/over");
   expect(text((await states.next()).value)).toBe("before");
@@ -146,18 +144,19 @@ test("a watch iterator survives a server restart, and yields what changed meanwh
   await server.stop();
   await until("the client notices", () => zk.state === "connecting");
   await server.start();
-  const other = await server.client();
+  other = await server.client();
   await other.setData("/over", "after");
   expect(text((await next).value)).toBe("after");
   await other.delete("/over");
 });
 
 test("a watch iterator ends when its client closes, its signal aborts, or return() is called", async () => {
-  const zk = await server.client();
   const controller = new AbortController();
   const [aborted, returned, closed] = [zk.watch("/", controller), zk.watchChildren("/"), zk.watchData("/")];
   await Promise.all([aborted.next(), returned.next(), closed.next()]);
   const [a, b, c] = [aborted.next(), returned.next(), closed.next()];
+  // The end of one call does not unsubscribe the others from their signal.
+  await zk.exists("/", { signal: controller.signal });
   const reason = new Error("enough");
   controller.abort(reason);
   await expect(a).rejects.toBe(reason);
@@ -169,7 +168,6 @@ test("a watch iterator ends when its client closes, its signal aborts, or return
 });
 
 test("a watch iterator throws when the session expires or a read fails", async () => {
-  const zk = await server.client();
   await expect(zk.watch("no-slash").next()).rejects.toMatchObject({ code: "BADARGUMENTS" });
   await zk.create("/closed", "", { acl: [{ perms: 4, scheme: "digest", id: "a:b" }], mode: "ephemeral" });
   await expect(zk.watchData("/closed").next()).rejects.toMatchObject({ code: "NOAUTH" });
@@ -184,19 +182,18 @@ test("a watch iterator throws when the session expires or a read fails", async (
 });
 
 test("a watch iterator that has ended leaves no watch behind", async () => {
-  const zk = await server.client();
   for await (const _ of zk.watch("/")) break;
   await zk.sync("/");
   await expect(zk.removeAllWatches("/")).rejects.toMatchObject({ code: "NOWATCHER" });
 });
 
 test("with no server reachable, a watch iterator ends when the client stops reconnecting", async () => {
-  const zk = open("127.0.0.1:1", { connectTimeout: 50, reconnectDelayMax: 5 });
+  zk = open("127.0.0.1:1", { connectTimeout: 50, reconnectDelayMax: 5 });
   await expect(zk.watch("/").next()).rejects.toMatchObject({ code: "CONNECTIONLOSS" });
 });
 
 test("with no server reachable, return() ends a watch iterator, even if its client retries forever", async () => {
-  const zk = open("127.0.0.1:1", { connectTimeout: Infinity, retry: true });
+  zk = open("127.0.0.1:1", { connectTimeout: Infinity, retry: true });
   onTestFinished(() => zk.close());
   const states = zk.watchData("/");
   const next = states.next();

@@ -44,6 +44,15 @@ test("logger: each failed attempt and the end are logged with their cause, also 
   expect(logger.error).toHaveBeenCalledWith(expect.stringContaining("no server could be reached in time"));
 });
 
+test("logger: a lost connection is no failed attempt, and close is no error", async () => {
+  const lines: string[] = [];
+  const { zk, link } = await server.deafClient({ retry: true, facts: { log: (_, line) => void lines.push(line) } });
+  link.loseAnswerTo("/lost");
+  await zk.exists("/lost");
+  await zk.close();
+  expect(lines).toEqual(["session established", "connection lost", "session established"]);
+});
+
 test("onError: recipes hear once per round why no server is reachable, whether or not open passes carried on", async () => {
   const hosts = [await closedPort(), await closedPort()];
   const opens: ConstructorParameters<typeof Sessions>[0][] = [

@@ -1,9 +1,8 @@
 /** The promise API over TCP, against our own server in this process. */
-import { expect, test } from "vitest";
-import type { WatchEvent } from "../../core/client/events.ts";
-import type { ClientState } from "../../core/client/events.ts";
-import { TransactionError } from "../../core/client/errors.ts";
-import { Perms } from "../../core/protocol/data.ts";
+import { beforeEach, expect, test } from "vitest";
+import { type ClientState, isFinal, type WatchEvent } from "../../core/client/events.ts";
+import { TransactionError, type ZooKeeper } from "../../core/client/index.ts";
+import { OPEN_ACL_UNSAFE, Perms } from "../../core/protocol/data.ts";
 import { connect, open } from "../../net/client.ts";
 import { freePort } from "../../real/servers/free-port.ts";
 import { TestServer } from "../recipes/server.ts";
@@ -11,9 +10,10 @@ import { until } from "../support/until.ts";
 
 const text = (data: Uint8Array | null): string | null => (data === null ? null : new TextDecoder().decode(data));
 const server = new TestServer({ extendedTypesEnabled: false });
+let zk: ZooKeeper;
+beforeEach(async () => void (zk = await server.client()));
 
 test("a node is created, read, changed and deleted", async () => {
-  const zk = await server.client();
   expect(zk.state).toBe("connected");
   expect(await zk.create("/a", "one")).toBe("/a");
   const first = await zk.getData("/a");
@@ -31,7 +31,6 @@ test("a node is created, read, changed and deleted", async () => {
 });
 
 test("each create mode makes the matching kind of node", async () => {
-  const zk = await server.client();
   await zk.create("/modes", null);
   expect((await zk.getData("/modes")).data).toBe(null);
   expect(await zk.create("/modes/s-", "", { mode: "persistent_sequential" })).toBe("/modes/s-0000000000");
@@ -50,7 +49,6 @@ test("each create mode makes the matching kind of node", async () => {
 });
 
 test("children, access lists, identities and the configuration can be read", async () => {
-  const zk = await server.client();
   await zk.create("/acl", "", { acl: [{ perms: Perms.READ | Perms.ADMIN, scheme: "world", id: "anyone" }] });
   await expect(zk.setData("/acl", "x")).rejects.toMatchObject({ code: "NOAUTH" });
   await zk.setACL("/acl", [{ perms: Perms.ALL, scheme: "world", id: "anyone" }], { version: 0 });
@@ -71,7 +69,6 @@ test("children, access lists, identities and the configuration can be read", asy
 });
 
 test("a transaction is atomic, and its error names the operation that failed", async () => {
-  const zk = await server.client();
   const results = await zk
     .transaction()
     .create("/tx", "1")
@@ -96,14 +93,12 @@ test("a transaction is atomic, and its error names the operation that failed", a
 });
 
 test("concurrent calls of one session are answered in order", async () => {
-  const zk = await server.client();
   const made = Array.from({ length: 200 }, () => zk.create("/order-", "", { mode: "ephemeral_sequential" }));
   const paths = await Promise.all(made);
   expect(paths).toEqual(paths.toSorted((a, b) => (a < b ? -1 : 1)));
 });
 
 test("a value larger than any buffer chunk is written and read intact", async () => {
-  const zk = await server.client();
   const data = Uint8Array.from({ length: 900_000 }, (_, i) => (i * 31) & 0xff);
   await zk.create("/large", data);
   const reads = await Promise.all([zk.getData("/large"), zk.getData("/large"), zk.getData("/large")]);
@@ -111,7 +106,7 @@ test("a value larger than any buffer chunk is written and read intact", async ()
 });
 
 test("a watch fires before the reply that shows the change", async () => {
-  const [zk, other] = [await server.client(), await server.client()];
+  const other = await server.client();
   await zk.create("/w");
   const order: string[] = [];
   await zk.getData("/w", { watch: (event) => order.push(event.type) });
@@ -123,7 +118,7 @@ test("a watch fires before the reply that shows the change", async () => {
 });
 
 test("a persistent watch fires for every change until it is removed", async () => {
-  const [zk, other] = [await server.client(), await server.client()];
+  const other = await server.client();
   const events: string[] = [];
   const listener = (event: WatchEvent): void => void events.push(`${event.type} ${event.path}`);
   await zk.addWatch("/pw", "persistentRecursive", listener);
@@ -146,20 +141,18 @@ test("a persistent watch fires for every change until it is removed", async () =
 });
 
 test("a chroot is transparent to its client", async () => {
-  const outside = await server.client();
-  await outside.create("/home");
-  const zk = await server.client({}, `${server.hosts}/home`);
+  await zk.create("/home");
+  const inside = await server.client({}, `${server.hosts}/home`);
   const events: WatchEvent[] = [];
-  await zk.exists("/x", { watch: (event) => events.push(event) });
-  expect(await zk.create("/x", "", { mode: "ephemeral" })).toBe("/x");
-  expect(await zk.getEphemerals()).toEqual(["/x"]);
+  await inside.exists("/x", { watch: (event) => events.push(event) });
+  expect(await inside.create("/x", "", { mode: "ephemeral" })).toBe("/x");
+  expect(await inside.getEphemerals()).toEqual(["/x"]);
   expect(events.map((event) => event.path)).toEqual(["/x"]);
-  expect(await outside.getChildren("/home")).toEqual(["x"]);
-  expect(await zk.getChildren("/")).toEqual(["x"]);
+  expect(await zk.getChildren("/home")).toEqual(["x"]);
+  expect(await inside.getChildren("/")).toEqual(["x"]);
 });
 
 test("invalid arguments reject with the reason, and nothing is sent", async () => {
-  const zk = await server.client();
   const seen = zk.lastZxidSeen;
   const bad: Promise<unknown>[] = [
     zk.getData("no-slash"),
@@ -173,6 +166,11 @@ test("invalid arguments reject with the reason, and nothing is sent", async () =
     zk.addWatch("/a", "forever" as "persistent", () => {}),
     zk.getData("/a", { watch: true as unknown as () => void }),
     zk.removeAllWatches("/a", "every" as "any"),
+    ...[0, 1.5, 2 ** 40].map((ttl) => zk.create("/a", "", { ttl })),
+    ...["perms", "scheme", "id"].map((field) => zk.setACL("/a", [{ ...OPEN_ACL_UNSAFE[0]!, [field]: null }])),
+    zk.multiRead([{ type: "exists" as "getData", path: "/a" }]),
+    zk.reconfig({ version: 1.5 }),
+    zk.addAuth(7 as unknown as string, "a:b"),
   ];
   for (const call of bad) await expect(call).rejects.toMatchObject({ code: "BADARGUMENTS", outcomeUnknown: false });
   expect(zk.lastZxidSeen).toBe(seen);
@@ -182,7 +180,7 @@ test("invalid arguments reject with the reason, and nothing is sent", async () =
 
 test("a session survives its server's restart: watches are set again and report missed changes", async () => {
   const states: ClientState[] = [];
-  const zk = await server.client({ onState: (state) => states.push(state) });
+  zk = await server.client({ onState: (state) => states.push(state) });
   await zk.create("/restart", "", { mode: "ephemeral" });
   const session = zk.session.id;
   const events: string[] = [];
@@ -202,7 +200,6 @@ test("a session survives its server's restart: watches are set again and report 
 });
 
 test("another client can take over a session, and close it permanently", async () => {
-  const zk = await server.client();
   await zk.create("/mine", "", { mode: "ephemeral" });
   const heir = await server.client({ session: zk.session, lastZxidSeen: zk.lastZxidSeen });
   expect(heir.session.id).toBe(zk.session.id);
@@ -213,9 +210,8 @@ test("another client can take over a session, and close it permanently", async (
 });
 
 test("the client shuts down if the server refuses its credentials", async () => {
-  const zk = await server.client();
   await expect(zk.addAuth("nonsense", "x")).rejects.toMatchObject({ code: "AUTHFAILED" });
-  expect(zk.state).toBe("authFailed");
+  expect([zk.state, isFinal(zk.state)]).toEqual(["authFailed", true]);
   await expect(zk.getData("/")).rejects.toMatchObject({ code: "AUTHFAILED" });
 });
 
@@ -223,7 +219,7 @@ test("with no server reachable, connecting times out, and every call fails too",
   const free = await freePort();
   await expect(connect(`127.0.0.1:${free}`, { connectTimeout: 50 })).rejects.toMatchObject({ code: "CONNECTIONLOSS" });
   await expect(connect("nowhere:0")).rejects.toMatchObject({ code: "BADARGUMENTS" });
-  const zk = open(`127.0.0.1:${free}`, { connectTimeout: 50 });
+  zk = open(`127.0.0.1:${free}`, { connectTimeout: 50 });
   await expect(zk.getData("/")).rejects.toMatchObject({ code: "CONNECTIONLOSS", outcomeUnknown: false });
   await zk.close();
   await expect(zk.getData("/")).rejects.toMatchObject({ code: "SESSIONEXPIRED" });

@@ -1,9 +1,9 @@
-import { expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
 import type { Address } from "../../../core/actor.ts";
 import type { SessionId } from "../../../core/base/ids.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { Calls } from "../../../core/client/calls.ts";
-import { create, exists, getData, setData } from "../../../core/client/operations.ts";
+import { create, exists, getData, remove, setData } from "../../../core/client/operations.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { writeStat } from "../../../core/protocol/data.ts";
 import { Xids } from "../../../core/protocol/headers.ts";
@@ -27,9 +27,13 @@ const nodeData = (w: Writer): void => {
 };
 const THREE = ["a:1", "b:2", "c:3"] as Address[];
 
+/** Connected, with a session timeout of 9000 ms. */
+let bench: ClientBench;
+beforeEach(() => void (bench = connectedBench()));
+
 test("client: the first handshake requests a new session and adopts the server's id and timeout", () => {
-  const bench = new ClientBench();
-  expect(bench.peer.server).toBe("a:2181");
+  bench = new ClientBench();
+  expect([bench.peer.server, bench.client.server]).toEqual(["a:2181", undefined]);
   const request = bench.establish({ timeOut: 6000 });
   expect(request).toMatchObject({ sessionId: 0n, lastZxidSeen: 0, timeOut: 9000, readOnly: false, hasReadOnly: true });
   expect(request.passwd).toEqual(new Uint8Array(16));
@@ -39,7 +43,7 @@ test("client: the first handshake requests a new session and adopts the server's
 });
 
 test("client: only the handshake is sent until the server answers it", () => {
-  const bench = new ClientBench();
+  bench = new ClientBench();
   const early = bench.call(getData("/early"));
   bench.connected();
   bench.call(getData("/late"));
@@ -53,7 +57,7 @@ test("client: only the handshake is sent until the server answers it", () => {
 });
 
 test("client: changing a buffer after the call does not change the data that is sent", () => {
-  const bench = new ClientBench();
+  bench = new ClientBench();
   const data = ascii("before");
   bench.call(setData("/a", data));
   data.fill(0);
@@ -70,8 +74,8 @@ test("client: replies are decoded wherever the stream is split", () => {
     reply(3, 9),
   );
   for (let cut = 0; cut <= stream.length; cut++) {
-    const bench = connectedBench();
-    const calls = [bench.call(getData("/a")), bench.call(getData("/b")), bench.call(setDataLike())];
+    bench = connectedBench();
+    const calls = [bench.call(getData("/a")), bench.call(getData("/b")), bench.call(remove("/c"))];
     bench.deliver(stream.subarray(0, cut));
     bench.deliver(stream.subarray(cut));
     expect(calls.map((call) => call.settled)).toEqual([true, true, true]);
@@ -82,7 +86,7 @@ test("client: replies are decoded wherever the stream is split", () => {
 });
 
 test("client: replies that arrive byte by byte are decoded correctly", () => {
-  const bench = new ClientBench();
+  bench = new ClientBench();
   bench.connected();
   for (const byte of connectResponse({})) bench.deliver(Uint8Array.of(byte));
   const call = bench.call(getData("/a"));
@@ -91,15 +95,10 @@ test("client: replies that arrive byte by byte are decoded correctly", () => {
 });
 
 test("client: an out-of-order reply closes the connection, and pending calls have an unknown outcome", () => {
-  const bench = connectedBench();
   const first = bench.call(create("/a"));
   const second = bench.call(create("/b"));
-  bench.deliver(
-    joined(
-      reply(2, 5, 0, (w) => w.string("/b")),
-      reply(1, 6, 0, (w) => w.string("/a")),
-    ),
-  );
+  const replies = [reply(2, 5, 0, (w) => w.string("/b")), reply(1, 6, 0, (w) => w.string("/a"))];
+  bench.deliver(joined(...replies, notification("nodeCreated", "/a", 6)));
   expect(bench.peer.closed).toBe(true);
   for (const call of [first, second])
     expect(call.error).toMatchObject({ code: "CONNECTIONLOSS", outcomeUnknown: true });
@@ -109,6 +108,8 @@ test("client: an out-of-order reply closes the connection, and pending calls hav
 
 test.each([
   ["shorter than its header", frame((w) => w.int(1))],
+  ["that is a ping reply cut short", frame((w) => w.int(Xids.ping))],
+  ["that is a notification without a path", notification("nodeCreated", null as never)],
   ["of a negative length", Uint8Array.of(0xff, 0xff, 0xff, 0xff)],
   ["of a length beyond the bound", Uint8Array.of(0x7f, 0xff, 0xff, 0xff)],
   ["without a body where there must be one", reply(1, 5)],
@@ -116,10 +117,10 @@ test.each([
   ["to credentials that were never sent", reply(Xids.auth, 0)],
   ["that is a notification cut short", reply(Xids.notification, -1, 0, (w) => w.int(1))],
 ])("client: a packet %s closes the connection, and the client keeps running", (_, bytes) => {
-  const bench = connectedBench();
   const call = bench.call(getData("/a"));
-  bench.deliver(bytes);
-  expect(bench.peer.closed).toBe(true);
+  bench.deliver(bytes.subarray(0, 2));
+  bench.deliver(joined(bytes.subarray(2), notification("nodeCreated", "/unread", 77)));
+  expect([bench.peer.closed, bench.client.lastZxidSeen < 77]).toEqual([true, true]);
   expect(call.settled).toBe(true);
   expect(bench.client.state).toBe("connecting");
   bench.advance(1000);
@@ -128,7 +129,6 @@ test.each([
 });
 
 test("client: on connection loss pending calls fail in order, and later calls wait for the next connection", () => {
-  const bench = connectedBench();
   bench.call(getData("/a"), "a");
   bench.call(getData("/b"), "b");
   bench.drop();
@@ -145,7 +145,7 @@ test("client: on connection loss pending calls fail in order, and later calls wa
 });
 
 test("client: an unsent call fails as not executed once every server has been tried", () => {
-  const bench = connectedBench({ servers: THREE });
+  bench = connectedBench({ servers: THREE });
   bench.drop();
   const call = bench.call(create("/a"));
   // Two attempts without delay, and then one for each server.
@@ -155,12 +155,13 @@ test("client: an unsent call fails as not executed once every server has been tr
     bench.drop("refused");
   }
   expect(call.error).toMatchObject({ code: "CONNECTIONLOSS", outcomeUnknown: false, path: "/a" });
+  expect(call.error?.message).toMatch(/refused the connection$/);
 });
 
 test("client: servers are tried round-robin, in an order that the seed decides", () => {
   const orders = new Set<string>();
   for (let seed = 1; seed <= 40; seed++) {
-    const bench = new ClientBench({ servers: THREE }, seed);
+    bench = new ClientBench({ servers: THREE }, seed);
     for (let i = 0; i < 5; i++) {
       bench.drop("refused");
       bench.advance(1000);
@@ -174,7 +175,7 @@ test("client: servers are tried round-robin, in an order that the seed decides",
 });
 
 test("client: the reconnect backoff grows until a connection stays up", () => {
-  const bench = new ClientBench({ connectTimeout: Infinity });
+  bench = new ClientBench({ connectTimeout: Infinity });
   /** Milliseconds until the next attempt. */
   const wait = (): number => {
     const attempts = bench.peers.length;
@@ -202,7 +203,7 @@ test("client: the reconnect backoff grows until a connection stays up", () => {
 });
 
 test("client: gives up on an unresponsive server after the session timeout divided by the server count", () => {
-  const bench = new ClientBench({ servers: THREE });
+  bench = new ClientBench({ servers: THREE });
   bench.advance(2999);
   expect(bench.peer.closed).toBe(false);
   bench.advance(1);
@@ -217,8 +218,6 @@ test("client: gives up on an unresponsive server after the session timeout divid
 });
 
 test("client: an idle connection is pinged, and closed after two thirds of the timeout without a reply", () => {
-  const bench = new ClientBench();
-  bench.establish({ timeOut: 9000 });
   bench.advance(1999);
   expect(bench.requests()).toEqual([]);
   bench.advance(1);
@@ -233,7 +232,6 @@ test("client: an idle connection is pinged, and closed after two thirds of the t
 });
 
 test("client: shuts down when a server reports the session as expired", () => {
-  const bench = connectedBench();
   bench.call(getData("/a", bench.listener("watch")), "read");
   bench.deliver(reply(1, 4, 0, nodeData));
   bench.drop();
@@ -255,8 +253,6 @@ test("client: shuts down when a server reports the session as expired", () => {
 });
 
 test("client: the session expires locally after four thirds of its timeout without server contact", () => {
-  const bench = new ClientBench();
-  bench.establish({ timeOut: 9000 });
   bench.advance(11_999);
   expect(bench.client.state).toBe("connecting");
   bench.advance(1);
@@ -264,14 +260,12 @@ test("client: the session expires locally after four thirds of its timeout witho
 });
 
 test("client: with expireLocally off, only a server can expire the session", () => {
-  const bench = connectedBench({ expireLocally: false });
+  bench = connectedBench({ expireLocally: false });
   bench.advance(60_000);
   expect(bench.client.state).toBe("connecting");
 });
 
 test("client: after a pause longer than the session timeout, the session expires before any reconnect", () => {
-  const bench = new ClientBench();
-  bench.establish({ timeOut: 9000 });
   bench.now += 3_600_000;
   bench.run((cx) => bench.client.onDeadline(cx));
   bench.advance(0);
@@ -281,27 +275,24 @@ test("client: after a pause longer than the session timeout, the session expires
 
 test("client: resumes another client's session, or is refused for a wrong password", () => {
   const session = { id: SESSION, password: PASSWORD };
-  const bench = new ClientBench({ session, lastZxidSeen: 77 as Zxid });
+  bench = new ClientBench({ session, lastZxidSeen: 77 as Zxid });
   expect(bench.connected()).toMatchObject({ sessionId: SESSION, passwd: PASSWORD, lastZxidSeen: 77 });
   bench.deliver(connectResponse({ timeOut: 0, sessionId: 0n as SessionId }));
   expect(bench.client.state).toBe("expired");
 });
 
 test("client: the next handshake carries the highest zxid seen, including those of notifications", () => {
-  const bench = connectedBench();
   bench.call(getData("/a"));
   bench.call(create("/b"));
   bench.deliver(reply(1, 0x5_0000_0002, 0, nodeData));
   bench.deliver(reply(2, 0x5_0000_0003, Code.NODEEXISTS));
   bench.deliver(notification("nodeCreated", "/zzz", 0x5_0000_0009));
   bench.deliver(reply(Xids.ping, 0x5_0000_0008));
-  bench.drop();
-  bench.advance(1000);
-  expect(bench.connected().lastZxidSeen).toBe(0x5_0000_0009);
+  expect(bench.reconnect().lastZxidSeen).toBe(0x5_0000_0009);
 });
 
 test("client: shuts down if the first connection times out, and later calls fail with SESSIONEXPIRED", () => {
-  const bench = new ClientBench({ connectTimeout: 5000 });
+  bench = new ClientBench({ connectTimeout: 5000 });
   const call = bench.call(getData("/a"));
   bench.advance(4999);
   expect(bench.client.state).toBe("connecting");
@@ -313,7 +304,7 @@ test("client: shuts down if the first connection times out, and later calls fail
 });
 
 test("client: a request timeout fails that request and closes its connection", () => {
-  const bench = connectedBench({ requestTimeout: 1000 });
+  bench = connectedBench({ requestTimeout: 1000 });
   const first = bench.call(getData("/a"));
   bench.advance(400);
   const second = bench.call(getData("/b"));
@@ -321,11 +312,12 @@ test("client: a request timeout fails that request and closes its connection", (
   expect(first.settled).toBe(false);
   bench.advance(1);
   expect(first.error).toMatchObject({ code: "REQUESTTIMEOUT", outcomeUnknown: true });
+  expect(first.error?.message).toContain("may have been carried out");
   expect(second.error).toMatchObject({ code: "CONNECTIONLOSS", outcomeUnknown: true });
 });
 
 test("client: the request timeout starts when the request is sent, not while it waits for a connection", () => {
-  const bench = new ClientBench({ requestTimeout: 1000 });
+  bench = new ClientBench({ requestTimeout: 1000 });
   const call = bench.call(getData("/a"));
   bench.advance(900);
   bench.establish();
@@ -336,20 +328,19 @@ test("client: the request timeout starts when the request is sent, not while it 
 });
 
 test("client: close finishes earlier calls, then closes the session, and rejects later calls", () => {
-  const bench = connectedBench();
   bench.call(getData("/a"), "a");
   bench.close();
-  const late = bench.call(getData("/b"));
-  expect(late.error?.code).toBe("SESSIONEXPIRED");
+  const late = [bench.call(getData("/b")), bench.removeWatches("/b", "any")];
+  expect(late.map(({ error }) => error?.code)).toEqual(["SESSIONEXPIRED", "SESSIONEXPIRED"]);
   expect(bench.requests().map((request) => request.name)).toEqual(["getData", "closeSession"]);
   bench.deliver(joined(reply(1, 4, 0, nodeData), reply(2, 5)));
-  expect(bench.log).toEqual(["connected", "a: ok", "closed", "close: ok"]);
   expect(bench.peer.closed).toBe(true);
-  expect(bench.close().settled).toBe(true);
+  bench.close();
+  expect(bench.log).toEqual(["connected", "a: ok", "closed", "close: ok", "close: ok"]);
 });
 
 test("client: close during the handshake closes the session that the handshake creates", () => {
-  const bench = new ClientBench();
+  bench = new ClientBench();
   bench.connected();
   const close = bench.close();
   bench.deliver(connectResponse({}));
@@ -362,9 +353,10 @@ test("client: close during the handshake closes the session that the handshake c
 });
 
 test("client: close does not wait for an unresponsive server or for a connection", () => {
-  const silent = connectedBench();
-  const close = silent.close();
-  silent.advance(9000);
+  const close = bench.close();
+  bench.advance(5000);
+  bench.deliver(reply(Xids.ping, 1));
+  bench.advance(4000);
   expect(close.settled).toBe(true);
   const alone = new ClientBench();
   expect(alone.close().settled).toBe(true);
@@ -372,7 +364,7 @@ test("client: close does not wait for an unresponsive server or for a connection
 });
 
 test("client: close does not wait for a read-only server, which cannot close a session", () => {
-  const bench = new ClientBench({ readOnly: true });
+  bench = new ClientBench({ readOnly: true });
   bench.establish({ readOnly: true });
   const close = bench.close();
   bench.deliver(reply(bench.request().xid, 4, Code.NOTREADONLY));
@@ -380,12 +372,31 @@ test("client: close does not wait for a read-only server, which cannot close a s
 });
 
 test("client: a stop request from the hosting process closes the session before the client halts", () => {
-  const bench = connectedBench();
   bench.run((cx) => bench.client.onStopRequested(cx));
   expect(bench.request().name).toBe("closeSession");
   expect(bench.halted).toBe(undefined);
   bench.deliver(reply(1, 3));
   expect(bench.halted).toBe(0);
+});
+
+test("client: late events of an earlier connection, and all events after the end, change nothing", () => {
+  const old = bench.peer;
+  bench.drop();
+  bench.advance(1000);
+  bench.run((cx) => bench.client.onConnected(cx, old.conn));
+  bench.establish();
+  bench.deliver(reply(9, 5), old);
+  for (const event of ["abandon", "abandon", "onStopRequested", "onStarted", "onDeadline"] as const)
+    bench.run((cx) => bench.client[event](cx));
+  expect(bench.states).toEqual(["connected", "connecting", "connected", "closed"]);
+  expect([bench.peer.closed, bench.halted, bench.client.deadline()]).toEqual([true, 0, Infinity]);
+});
+
+test("client: a handshake reply that is cut short does not expire the session", () => {
+  bench = new ClientBench();
+  bench.connected();
+  bench.deliver(frame((w) => w.int(0)));
+  expect([bench.peer.closed, bench.client.state]).toEqual([true, "connecting"]);
 });
 
 test("client: xids wrap around without becoming negative or zero", () => {
@@ -396,29 +407,19 @@ test("client: xids wrap around without becoming negative or zero", () => {
 });
 
 test("client: a missing node is a normal result for exists, and an error for other calls", () => {
-  const bench = connectedBench();
   const found = bench.call(exists("/a"));
   const missing = bench.call(exists("/b"));
-  const denied = bench.call(exists("/c"));
-  bench.deliver(
-    joined(
-      reply(1, 4, 0, (w) => writeStat(w, STAT)),
-      reply(2, 4, Code.NONODE),
-      reply(3, 4, Code.NOAUTH),
-    ),
-  );
+  const denied = bench.call(exists("/c", bench.listener()));
+  bench.deliver(reply(1, 4, 0, (w) => writeStat(w, STAT)));
+  bench.deliver(reply(2, 4, Code.NONODE));
+  bench.deliver(reply(3, 4, Code.NOAUTH));
   expect(found.value).toEqual(STAT);
   expect(missing.value).toBe(null);
-  expect(denied.error?.code).toBe("NOAUTH");
+  expect(denied.error).toMatchObject({ code: "NOAUTH", detail: undefined });
 });
 
 test("client: an unknown error code is reported like any other error", () => {
-  const bench = connectedBench();
   const call = bench.call(getData("/a"));
   bench.deliver(reply(1, 4, -999));
   expect(call.error).toMatchObject({ code: "code -999", errno: -999 });
 });
-
-function setDataLike(): ReturnType<typeof exists> {
-  return { ...exists("/c"), read: () => null };
-}

@@ -5,7 +5,7 @@ import { create, getData } from "../../../core/client/operations.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { readAuthPacket, Xids } from "../../../core/protocol/headers.ts";
 import { ascii, joined } from "../../support/bytes.ts";
-import { ClientBench, connectedBench, connectResponse, reply, SESSION } from "../../support/client-bench.ts";
+import { ClientBench, connectedBench, reply, SESSION } from "../../support/client-bench.ts";
 
 test("client: credentials are sent on every connection, in order, before watches and requests", () => {
   const bench = new ClientBench({ credentials: [{ scheme: "digest", auth: ascii("a:1") }] });
@@ -36,6 +36,8 @@ test("client: duplicate credentials are sent once, and already accepted ones suc
   expect([first.settled, same.settled]).toEqual([true, true]);
   expect(bench.addCredentials("digest", "a:1").settled).toBe(true);
   expect(bench.requests()).toEqual([]);
+  for (const other of [bench.addCredentials("ip", "a:1"), bench.addCredentials("digest", "a:12")])
+    expect(other.settled).toBe(false);
 });
 
 test("client: rejected credentials shut the client down and fail all pending calls", () => {
@@ -52,12 +54,12 @@ test("client: rejected credentials shut the client down and fail all pending cal
 });
 
 const TWO = ["a:1", "b:2"] as Address[];
+const READ_ONLY = { readOnly: true, sessionId: 7n as SessionId };
 
 test("client: on a read-only server, the other servers are probed with backoff for a read-write one", () => {
   const bench = new ClientBench({ servers: TWO, readOnly: true });
-  expect(bench.connected().readOnly).toBe(true);
+  expect(bench.establish(READ_ONLY).readOnly).toBe(true);
   const main = bench.peer;
-  bench.deliver(readOnlyAnswer());
   expect(bench.states).toEqual(["connectedReadOnly"]);
   const asked: number[] = [];
   const began = bench.now;
@@ -73,13 +75,13 @@ test("client: on a read-only server, the other servers are probed with backoff f
     expect(probe.closed).toBe(true);
   }
   expect(asked).toEqual([1, 101, 301, 701, 1501, 3101]);
+  expect(bench.requests(main).map(({ name }) => name)).toEqual(["ping", "ping"]);
 });
 
 test("client: moves from a read-only to a read-write server, and replaces a read-only session with a new one", () => {
   const bench = new ClientBench({ servers: TWO, readOnly: true });
-  bench.connected();
+  bench.establish(READ_ONLY);
   const first = bench.peer;
-  bench.deliver(readOnlyAnswer());
   bench.advance(1);
   const call = bench.call(getData("/a"));
   const probe = bench.peer;
@@ -101,9 +103,8 @@ test("client: moves from a read-only to a read-write server, and replaces a read
 
 test("client: an unresponsive server does not block the search for a read-write server", () => {
   const bench = new ClientBench({ servers: TWO, readOnly: true });
-  bench.connected();
+  bench.establish(READ_ONLY);
   const main = bench.peer;
-  bench.deliver(readOnlyAnswer());
   for (let i = 0; i < 13; i++) {
     bench.advance(100);
     bench.deliver(reply(Xids.ping, 1), main);
@@ -111,9 +112,13 @@ test("client: an unresponsive server does not block the search for a read-write 
   expect(bench.peers.length).toBe(3);
   expect(bench.peers[1]!.closed).toBe(true);
   bench.drop("refused", bench.peers[2]);
-  expect(bench.client.state).toBe("connectedReadOnly");
+  bench.advance(200);
+  expect([bench.client.state, bench.peers.length]).toEqual(["connectedReadOnly", 4]);
 });
 
-function readOnlyAnswer(): Uint8Array {
-  return connectResponse({ readOnly: true, sessionId: 7n as SessionId });
-}
+test("client: a session of a read-only server does not expire without contact", () => {
+  const bench = new ClientBench({ readOnly: true });
+  bench.establish(READ_ONLY);
+  bench.advance(60_000);
+  expect(bench.client.state).toBe("connecting");
+});

@@ -29,6 +29,7 @@ test("failover: the client tries each other server without delay while they are 
 test("failover: the first connection skips servers that are down without delay", () => {
   const bench = new ClientBench({ servers: serversOf(3) });
   expect([1, 2, 3].map(() => waitAfter(bench, "refused") > 0)).toEqual([false, false, true]);
+  expect(waitAfter(new ClientBench({ servers: serversOf(3) }), "peer")).toBeGreaterThan(0);
 });
 
 test("failover: during an election, attempts and waiting calls take the same course as with a delay", () => {
@@ -113,6 +114,12 @@ test.each([3, 300])("failover: the known server is tried first, and between %i m
   expect(call.settled).toBe(false);
   bench.drop("refused");
   expect(call.error?.code).toBe("CONNECTIONLOSS");
+});
+
+test("failover: a new member is tried without delay if the known server is down, in the first four attempts", () => {
+  const delays = (cause: "refused" | "peer", bench = withMembers(3)): boolean[] =>
+    Array.from({ length: 6 }, () => waitAfter(bench, cause) > 0);
+  expect([delays("refused"), delays("peer")]).toEqual([[true, false, true, false, true, true], Array(6).fill(true)]);
 });
 
 test("failover: if a server goes silent under two names, another member is tried within the session timeout", () => {

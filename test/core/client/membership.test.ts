@@ -17,23 +17,23 @@ server.7=0.0.0.0:2888:3888:participant;0.0.0.0:2187
 version=100000000`;
 
 test("membership: the servers are the members' client addresses, and those given that never were members", () => {
-  const membership = new Membership(["balancer:2181", "a:2181"] as Address[], false);
-  expect(membership.configured("")).toBeUndefined();
+  const membership = new Membership(["localhost:2181", "a:2181"] as Address[], false);
   expect(membership.configured(CONFIG)).toEqual([
     "a:2181",
     "[fd00::2]:2182",
     "front:2183",
     "d:2184",
     "f:2186",
-    "balancer:2181",
+    "localhost:2181",
   ]);
-  expect(membership.configured(CONFIG)).toBeUndefined();
-  expect(membership.configured("server.6=f:1:2:participant;2186")).toEqual(["f:2186", "balancer:2181"]);
+  for (const config of [CONFIG, ""]) expect(membership.configured(config)).toBeUndefined();
+  expect(membership.configured("server.6=f:1:2:participant;fd00::6:1")).toEqual(["[fd00::6]:1", "localhost:2181"]);
 });
 
 test("membership: with TLS every member has the port of the connect string", () => {
   const servers = new Membership(["a:2281"] as Address[], true).configured(CONFIG);
   expect(servers).toEqual(["a", "[fd00::2]", "front", "d", "e", "f"].map((host) => `${host}:2281`));
+  expect(new Membership(["_zk._tcp.a:0"] as Address[], true).configured(CONFIG)).toBeUndefined();
 });
 
 test("membership: a listed TLS address is used with TLS, and only then", () => {
@@ -82,7 +82,9 @@ test.each(["127.0.1.1", "::1"])(
   "membership: a name that resolves to %s allows members on loopback only at a member's port",
   (ip) => {
     const membership = new Membership(["zk:9"] as Address[], false, new Map([["zk", ip]]));
-    expect(membership.configured("server.1=localhost:1:2;3")).toBeUndefined();
+    expect(membership.configured("server.1=localhost:1:2;3\nserver.2=b:1:2;9")).toEqual(["b:9", "zk:9"]);
+    const remote = new Membership(["zk:9"] as Address[], false, new Map([["zk", "10.0.0.1"]]));
+    expect(remote.configured("server.1=localhost:1:2;9")).toBeUndefined();
     expect(membership.configured("server.1=localhost:1:2;3\nserver.2=localhost:7:8;9")).toEqual([
       "localhost:3",
       "localhost:9",

@@ -65,11 +65,11 @@ test("a chroot maps paths in both directions, and leaves paths outside it unchan
     "/app/",
     "/app/a",
   ]);
-  expect([app.toClient("/app"), app.toClient("/app/a"), app.toClient("/apple"), app.toClient("/x")]).toEqual([
+  expect([app.toClient("/app"), app.toClient("/app/a"), app.toClient("/apple"), app.toClient("/xyz")]).toEqual([
     "/",
     "/a",
     "/apple",
-    "/x",
+    "/xyz",
   ]);
 });
 
@@ -113,10 +113,11 @@ test("frames are reassembled wherever the stream is split", () => {
 
 test("a large frame length allocates no memory before the bytes arrive", () => {
   const reader = new FrameReader(0x7fff_ffff);
+  const start = new Uint8Array(70_000);
   const before = process.memoryUsage().arrayBuffers;
   const readers = Array.from({ length: 100 }, () => new FrameReader(0x7fff_ffff));
-  for (const each of readers) each.push(Uint8Array.of(0x7f, 0xff, 0xff, 0xff, 1), () => true);
-  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(16 * 1024 * 1024);
+  for (const each of readers) each.push(joined(Uint8Array.of(0x7f, 0xff, 0xff, 0xff), start), () => true);
+  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(64 * 1024 * 1024);
   expect(reader.push(Uint8Array.of(0x80, 0, 0, 0), () => true)).toBe(false);
 });
 
@@ -129,6 +130,7 @@ test("the client's copy of a Node Buffer does not share the original's memory", 
 
 test.each([
   [1000, 333, 666],
+  [4000, 1000, 2666],
   [6000, 1000, 4000],
   [10_000, 2333, 6666],
   [30_000, 9000, 20_000],
@@ -148,6 +150,8 @@ test("invalid client options are rejected", () => {
     { connectTimeout: -1 },
     { replyBytesMax: 1.5 },
     { lastZxidSeen: 5n },
+    { lastZxidSeen: -1 },
+    { sessionTimeout: 2 ** 31 },
     { session: { id: 5, password: new Uint8Array(16) } },
     { session: { id: 5n, password: "secret" } },
   ]) {
@@ -211,9 +215,11 @@ test("the caller may reuse the array of a transaction or multi-read right after 
 });
 
 test("a transaction reply whose result count differs from its operation count fails to decode", () => {
-  const reply = replyWith([{ type: OpCode.delete }]);
-  multi([]).read(reply);
-  expect(reply.reader.failed).toBe(true);
+  for (const operation of [multi([]), multiRead([])]) {
+    const reply = replyWith([{ type: OpCode.delete }]);
+    operation.read(reply);
+    expect(reply.reader.failed).toBe(true);
+  }
 });
 
 test("a listener with two matching watches is notified once", () => {
@@ -229,4 +235,21 @@ test("a listener with two matching watches is notified once", () => {
   expect([...registry.takeListeners(3, "/a")]).toEqual([listener]);
   expect([...registry.takeAll()]).toEqual([listener]);
   expect(registry.batches()).toEqual([]);
+});
+
+// On the wire, type 1 is children, 2 data and 4 persistent. A star marks the watch of another listener.
+test.each([
+  ["data child", "data", [2]],
+  ["exist child", "data", [2]],
+  ["data child", "children", [1]],
+  ["data child child*", "children", []],
+  ["data exist*", "data", []],
+  ["data persistentRecursive", "data", []],
+  ["persistent persistent* data", "persistent", []],
+  ["persistent persistentRecursive", "persistent", [4]],
+] as const)("of the watches %s, a removal of %s takes only types %j from the server", (watches, type, serverTypes) => {
+  const [registry, listener] = [new WatchRegistry(), (): void => {}];
+  for (const name of watches.split(" "))
+    registry.add(name.replace("*", "") as never, "/a", name.endsWith("*") ? () => {} : listener);
+  expect(registry.planRemoval("/a", type, listener)).toMatchObject({ serverTypes, toSetAgain: [] });
 });

@@ -1,5 +1,5 @@
 /** `create` and `delete` with `recursive`. */
-import { expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
 import {
   CREATOR_ALL_ACL,
   isZooKeeperError,
@@ -17,13 +17,15 @@ const server = new TestServer();
 const recursive = true;
 const anyone = (perms: number): Acl[] => [{ scheme: "world", id: "anyone", perms }];
 
+let zk: ZooKeeper;
+beforeEach(async () => void (zk = await server.client()));
+
 async function plant(zk: ZooKeeper, root: string, children: number, name = "n"): Promise<void> {
   await zk.create(`${root}/deep/er/still`, "", { recursive });
   await Promise.all(Array.from({ length: children }, (_, i) => zk.create(`${root}/${name}${i}`)));
 }
 
 test("create: parents are empty and persistent, whatever the node's mode", async () => {
-  const zk = await server.client();
   const modes = [
     { mode: "ephemeral" },
     { mode: "ephemeral_sequential" },
@@ -35,13 +37,14 @@ test("create: parents are empty and persistent, whatever the node's mode", async
   expect(made.map(({ path }) => path)).toEqual(["/modes/0/n", "/modes/1/n0000000000", "/modes/2/n", "/modes/3/n"]);
   expect(made.map(({ stat }) => stat.ephemeralOwner === owner.session.id)).toEqual([true, true, false, false]);
   expect(await zk.create("/modes/q/", "", { mode: "persistent_sequential", recursive })).toBe("/modes/q/0000000000");
+  for (const mode of [{ mode: "ephemeral_sequential" }, { mode: "persistent_sequential", ttl: 60_000 }] as const)
+    expect(await zk.create("/modes/q/", "", { ...mode, recursive })).toMatch(/^\/modes\/q\/\d{10}$/);
   await owner.close();
   expect(await zk.getData("/modes/0")).toMatchObject({ data: null, stat: { ephemeralOwner: 0n, numChildren: 0 } });
   await expect(zk.create("/modes/2/n", "", { recursive })).rejects.toMatchObject({ code: "NODEEXISTS" });
 });
 
 test("create: the data is that of the call, and bad arguments create no parent", async () => {
-  const zk = await server.client();
   const data = Buffer.from("first");
   const created = zk.create("/copied/n", data, { recursive });
   data.fill(0);
@@ -59,6 +62,7 @@ test("create: parents get parentAcl or else the node's ACL, and an error names t
     "NOAUTH for /fixed/a/n: its parent /fixed/a cannot be created; new parents get parentAcl",
   );
   await zk.create("/fixed/a/n", "", { recursive, acl: READ_ACL_UNSAFE, parentAcl: OPEN_ACL_UNSAFE });
+  await expect(zk.create("/fixed/a/n/b/c", "", { recursive })).rejects.toThrow(/^NOAUTH.* cannot be created$/);
   await zk.create("/dropbox", "", { acl: anyone(Perms.CREATE) });
   await zk.create("/dropbox/a/n", "", { recursive });
   await zk.create("/mortal", "", { mode: "ephemeral" });
@@ -66,8 +70,8 @@ test("create: parents get parentAcl or else the node's ACL, and an error names t
 });
 
 test("a chroot is created and deleted like any node, but its own parents are out of reach", async () => {
-  const zk = await server.client();
   await using app = await connect(`${server.hosts}/app`);
+  for (const chroot of ["", "/app"]) await app.updateServerList(server.hosts + chroot);
   expect(await app.create("/a/b", "", { recursive })).toBe("/a/b");
   expect(await zk.getChildren("/app/a")).toEqual(["b"]);
   await app.create("/zookeeper/quota", "", { recursive });
@@ -79,11 +83,12 @@ test("a chroot is created and deleted like any node, but its own parents are out
 });
 
 test("delete: nothing is deleted if the node is ZooKeeper's, protected, or has another version", async () => {
-  const zk = await server.client();
   await plant(zk, "/guarded/tree", 2);
   const count = await zk.getAllChildrenNumber("/");
   for (const path of ["/", "/zookeeper", "/zookeeper/quota", "/guarded/"])
     await expect(zk.delete(path, { recursive })).rejects.toMatchObject({ code: "BADARGUMENTS", path });
+  const inside = await server.client({}, `${server.hosts}/zookeeper`);
+  for (const path of ["/", "/quota"]) await expect(inside.delete(path, { recursive })).rejects.toThrow("belongs to");
   await expect(zk.delete("/missing", { recursive })).rejects.toMatchObject({ code: "NONODE" });
   await expect(zk.delete("/guarded/tree", { recursive, version: 1 })).rejects.toMatchObject({ code: "BADVERSION" });
   await zk.setACL("/guarded", anyone(Perms.ALL & ~Perms.DELETE));
@@ -92,7 +97,6 @@ test("delete: nothing is deleted if the node is ZooKeeper's, protected, or has a
 });
 
 test('delete: the text "false" as recursive deletes no subtree, and warns', async () => {
-  const zk = await server.client();
   await plant(zk, "/kept", 0);
   const warnings = await warningsOf(() =>
     expect(zk.delete("/kept", { recursive: "false" as never })).rejects.toMatchObject({ code: "NOTEMPTY" }),
@@ -112,18 +116,23 @@ test("delete: a version that changes on the way stops it", async () => {
 });
 
 test("delete: an unreadable node is deleted unless it has children", async () => {
-  const zk = await server.client();
   const acl = anyone(Perms.CREATE | Perms.DELETE);
   await zk.create("/hidden/leaf", "", { recursive, acl, parentAcl: OPEN_ACL_UNSAFE });
   await zk.create("/hidden/leaf/child");
-  await expect(zk.delete("/hidden", { recursive })).rejects.toMatchObject({ code: "NOAUTH", path: "/hidden/leaf" });
+  for (const path of ["/hidden", "/hidden/leaf"])
+    await expect(zk.delete(path, { recursive })).rejects.toMatchObject({ code: "NOAUTH", path: "/hidden/leaf" });
   await zk.delete("/hidden/leaf/child");
   await zk.delete("/hidden", { recursive });
   expect(await zk.exists("/hidden")).toBeNull();
 });
 
+test("delete: a descendant that its parent's ACL protects is named in the error", async () => {
+  await plant(zk, "/partly", 0);
+  await zk.setACL("/partly/deep/er", READ_ACL_UNSAFE);
+  await expect(zk.delete("/partly", { recursive })).rejects.toThrow(/^NOAUTH for \/partly\/deep\/er\/still: the node/);
+});
+
 test("delete: a subtree that takes many requests is deleted, and a signal stops that", async () => {
-  const zk = await server.client();
   await plant(zk, "/large", 600, "n".repeat(200));
   const stop = new AbortController();
   await zk.exists("/large/deep/er/still", { watch: () => stop.abort("enough") });
@@ -161,6 +170,9 @@ test.for([1, 2, 3])("delete: after the reply to write %i is lost, it succeeds an
       // Paused while it is disconnected, so that the new node exists by its next request.
       own.onState((state) => state === "connecting" && world.pause("ann", 300));
       await own.delete("/t", { recursive });
+      await plant(own, "/not-created-again", 2);
+      world.loseReply("ann", nth);
+      await own.delete("/not-created-again", { recursive });
     });
     await Promise.all([ann.done, again]);
     await zk.sync("/");

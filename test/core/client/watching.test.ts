@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
 import { addWatch, create, exists, getChildren, getConfig, getData } from "../../../core/client/operations.ts";
 import type { Writer } from "../../../core/jute/writer.ts";
 import { Code } from "../../../core/protocol/codes.ts";
@@ -16,44 +16,39 @@ const nodeData = (w: Writer): void => {
 const noChildren = (w: Writer): void => w.int(0);
 const ok = (w: Writer): void => w.int(0);
 
+let bench: ClientBench;
+beforeEach(() => watching());
+
 /** A connected client that watches /d (data), /e (exists, missing), /c (children), /p and /r (persistent). */
-function watching(zxidSeen = 50, chroot = "/"): ClientBench {
-  const bench = connectedBench({ chroot });
+function watching(zxidSeen = 50, chroot = "/"): void {
+  bench = connectedBench({ chroot });
   bench.call(getData("/d", bench.listener("d")));
   bench.call(exists("/e", bench.listener("e")));
   bench.call(getChildren("/c", bench.listener("c")));
   bench.call(addWatch("/p", "persistent", bench.listener("p")));
   bench.call(addWatch("/r", "persistentRecursive", bench.listener("r")));
-  bench.deliver(
-    joined(
-      reply(1, zxidSeen, 0, nodeData),
-      reply(2, zxidSeen, Code.NONODE),
-      reply(3, zxidSeen, 0, noChildren),
-      reply(4, zxidSeen, 0, ok),
-      reply(5, zxidSeen, 0, ok),
-    ),
-  );
+  bench.deliver(reply(1, zxidSeen, 0, nodeData));
+  bench.deliver(reply(2, zxidSeen, Code.NONODE));
+  bench.deliver(reply(3, zxidSeen, 0, noChildren));
+  bench.deliver(reply(4, zxidSeen, 0, ok));
+  bench.deliver(reply(5, zxidSeen, 0, ok));
   bench.requests();
   bench.log.length = 0;
-  return bench;
 }
 
 test("client watches: a one-shot watch fires once, with the zxid if the server sends it", () => {
-  const bench = watching();
   bench.deliver(notification("nodeDataChanged", "/d", 60));
   bench.deliver(notification("nodeDataChanged", "/d", 61));
   expect(bench.events).toEqual([{ type: "nodeDataChanged", state: "connected", path: "/d", zxid: 60 }]);
 });
 
 test("client watches: a notification is delivered before the reply that follows it", () => {
-  const bench = watching();
   bench.call(getData("/d"), "read");
   bench.deliver(joined(notification("nodeDataChanged", "/d"), reply(6, 60, 0, nodeData)));
   expect(bench.log).toEqual(["d: nodeDataChanged /d", "read: ok"]);
 });
 
 test("client watches: a watch on a missing node fires on creation, and the watch of a failed call never fires", () => {
-  const bench = watching();
   bench.call(getData("/x", bench.listener("x")));
   bench.deliver(reply(6, 60, Code.NONODE));
   bench.deliver(joined(notification("nodeCreated", "/e"), notification("nodeCreated", "/x")));
@@ -61,7 +56,6 @@ test("client watches: a watch on a missing node fires on creation, and the watch
 });
 
 test("client watches: a delete consumes data and child watches, and notifies a listener of both once", () => {
-  const bench = watching();
   const both = bench.listener("both");
   bench.call(getData("/b", both));
   bench.call(getChildren("/b", both));
@@ -72,7 +66,6 @@ test("client watches: a delete consumes data and child watches, and notifies a l
 });
 
 test("client watches: data watches ignore child changes, and child watches ignore data changes", () => {
-  const bench = watching();
   bench.deliver(joined(notification("nodeChildrenChanged", "/d"), notification("nodeDataChanged", "/c")));
   expect(bench.log).toEqual([]);
   bench.deliver(joined(notification("nodeChildrenChanged", "/c"), notification("nodeDeleted", "/d")));
@@ -80,19 +73,15 @@ test("client watches: data watches ignore child changes, and child watches ignor
 });
 
 test("client watches: persistent watches keep firing; recursive ones fire for descendants, but not with child events", () => {
-  const bench = watching();
-  bench.deliver(
-    joined(
-      notification("nodeCreated", "/p"),
-      notification("nodeChildrenChanged", "/p"),
-      notification("nodeDeleted", "/p"),
-      notification("nodeDataChanged", "/p/below"),
-      notification("nodeCreated", "/r/a/b"),
-      notification("nodeChildrenChanged", "/r"),
-      notification("nodeDeleted", "/r"),
-      notification("nodeCreated", "/rother"),
-    ),
-  );
+  bench.deliver(notification("nodeCreated", "/p"));
+  bench.deliver(notification("nodeChildrenChanged", "/p"));
+  bench.deliver(notification("nodeDeleted", "/p"));
+  bench.deliver(notification("nodeDataChanged", "/p/below"));
+  bench.deliver(notification("none", "/p"));
+  bench.deliver(notification("nodeCreated", "/r/a/b"));
+  bench.deliver(notification("nodeChildrenChanged", "/r"));
+  bench.deliver(notification("nodeDeleted", "/r"));
+  bench.deliver(notification("nodeCreated", "/rother"));
   expect(bench.log).toEqual([
     "p: nodeCreated /p",
     "p: nodeChildrenChanged /p",
@@ -103,7 +92,6 @@ test("client watches: persistent watches keep firing; recursive ones fire for de
 });
 
 test("client watches: a recursive watch on the root fires for every path", () => {
-  const bench = watching();
   bench.call(addWatch("/", "persistentRecursive", bench.listener("root")));
   bench.deliver(reply(6, 60, 0, ok));
   bench.deliver(joined(notification("nodeCreated", "/"), notification("nodeCreated", "/a/b")));
@@ -111,7 +99,6 @@ test("client watches: a recursive watch on the root fires for every path", () =>
 });
 
 test("client watches: after a reconnect, all watches are re-registered before any other request", () => {
-  const bench = watching(50);
   // More of the same change may have been under way.
   bench.deliver(notification("nodeChildrenChanged", "/p", 51));
   bench.call(getData("/d", bench.listener("lost")));
@@ -135,19 +122,14 @@ test("client watches: after a reconnect, all watches are re-registered before an
 });
 
 test("client watches: a change missed while disconnected is delivered first and consumes its watch", () => {
-  const bench = watching();
   bench.reconnect();
   bench.call(getData("/d"), "read");
   bench.log.length = 0;
-  bench.deliver(
-    joined(
-      notification("nodeDataChanged", "/d"),
-      notification("nodeCreated", "/e"),
-      notification("nodeDeleted", "/c"),
-      reply(Xids.setWatches, 70),
-      reply(6, 70, 0, nodeData),
-    ),
-  );
+  bench.deliver(notification("nodeDataChanged", "/d"));
+  bench.deliver(notification("nodeCreated", "/e"));
+  bench.deliver(notification("nodeDeleted", "/c"));
+  bench.deliver(reply(Xids.setWatches, 70));
+  bench.deliver(reply(6, 70, 0, nodeData));
   expect(bench.log).toEqual(["d: nodeDataChanged /d", "e: nodeCreated /e", "c: nodeDeleted /c", "read: ok"]);
   bench.reconnect();
   expect(readSetWatches2Request(bench.request().body)).toMatchObject({
@@ -161,19 +143,15 @@ test("client watches: a change missed while disconnected is delivered first and 
 });
 
 test("client watches: a reconnect tells persistent watches, but not one-shot ones, that events may be lost", () => {
-  const bench = watching();
   bench.reconnect();
   expect(bench.log).toEqual(["connecting", "connected", "p: none connected", "r: none connected"]);
 });
 
 test("client watches: without persistent watches, the setWatches request of servers before 3.6 is used", () => {
-  const bench = connectedBench();
+  bench = connectedBench();
   bench.call(getData("/d", bench.listener()));
   bench.deliver(reply(1, 9, 0, nodeData));
-  bench.drop();
-  bench.advance(1000);
-  bench.requests();
-  bench.establish();
+  bench.reconnect();
   const request = bench.request();
   expect(request.name).toBe("setWatches");
   expect(readSetWatchesRequest(request.body)).toMatchObject({
@@ -181,10 +159,11 @@ test("client watches: without persistent watches, the setWatches request of serv
     existWatches: [],
     childWatches: [],
   });
+  expect(request.body.remaining).toBe(0);
 });
 
 test("client watches: many watches are re-registered in packets of bounded size, all with the same zxid", () => {
-  const bench = connectedBench();
+  bench = connectedBench({ requestBytesMax: 1000 });
   const paths = Array.from({ length: 3000 }, (_, i) => `/${String(i).padStart(99, "0")}`);
   for (const path of paths) bench.call(exists(path, bench.listener()));
   for (let i = 1; i <= paths.length; i++) bench.deliver(reply(i, 40, 0, stat));
@@ -199,7 +178,6 @@ test("client watches: many watches are re-registered in packets of bounded size,
 });
 
 test("client watches: a missed change is still delivered if the connection breaks again before re-registration", () => {
-  const bench = watching(50);
   const again = (): number => {
     bench.reconnect();
     return readSetWatches2Request(bench.request().body).relativeZxid;
@@ -212,7 +190,6 @@ test("client watches: a missed change is still delivered if the connection break
 });
 
 test("client watches: the client disconnects from a server that fails to re-register its watches", () => {
-  const bench = watching();
   bench.reconnect();
   bench.deliver(reply(Xids.setWatches, 70, Code.MARSHALLINGERROR));
   expect(bench.peer.closed).toBe(true);
@@ -220,7 +197,7 @@ test("client watches: the client disconnects from a server that fails to re-regi
 });
 
 test("client watches: with a chroot, paths are prefixed on the wire and unprefixed in the API", () => {
-  const bench = watching(50, "/app");
+  watching(50, "/app");
   bench.deliver(joined(notification("nodeDataChanged", "/app/d"), notification("nodeCreated", "/app/r/x")));
   bench.deliver(joined(notification("nodeChildrenChanged", "/c"), notification("nodeChildrenChanged", "/apple")));
   expect(bench.log).toEqual(["d: nodeDataChanged /d", "r: nodeCreated /r/x"]);
@@ -228,16 +205,13 @@ test("client watches: with a chroot, paths are prefixed on the wire and unprefix
   const root = bench.call(getData("/", bench.listener("root")));
   const requests = bench.requests();
   expect(requests.map((request) => request.body.string())).toEqual(["/app/n", "/app"]);
-  bench.deliver(
-    joined(
-      reply(6, 60, 0, (w) => w.string("/app/n")),
-      reply(7, 60, 0, nodeData),
-    ),
-  );
+  bench.deliver(reply(6, 60, 0, (w) => w.string("/app/n")));
+  bench.deliver(reply(7, 60, 0, nodeData));
   expect(made.value).toBe("/n");
   expect(root.settled).toBe(true);
   bench.deliver(notification("nodeDataChanged", "/app"));
   expect(bench.log.at(-1)).toBe("root: nodeDataChanged /");
+  expect(bench.removeWatches("/app/e", "any").error?.code).toBe("NOWATCHER");
   bench.reconnect();
   expect(readSetWatches2Request(bench.request().body)).toMatchObject({
     existWatches: ["/app/e"],
@@ -246,7 +220,7 @@ test("client watches: with a chroot, paths are prefixed on the wire and unprefix
 });
 
 test("client watches: /zookeeper/config and its watch ignore the chroot", () => {
-  const bench = connectedBench({ chroot: "/app" });
+  bench = connectedBench({ chroot: "/app" });
   const listener = bench.listener("config");
   bench.call(getConfig(listener));
   expect(bench.request().body.string()).toBe("/zookeeper/config");
@@ -263,10 +237,11 @@ test("client watches: /zookeeper/config and its watch ignore the chroot", () => 
 });
 
 test("client watches: removing the last watch of a path removes the path's watches on the server", () => {
-  const bench = connectedBench();
+  bench = connectedBench();
   const listener = bench.listener("w");
   bench.call(getData("/a", listener));
-  bench.deliver(reply(1, 2, 0, nodeData));
+  bench.call(getData("/a"));
+  bench.deliver(joined(reply(1, 2, 0, nodeData), reply(2, 2, 0, nodeData)));
   bench.requests();
   const removal = bench.removeWatches("/a", "data", listener);
   const request = bench.request();
@@ -280,7 +255,7 @@ test("client watches: removing the last watch of a path removes the path's watch
 });
 
 test("client watches: removing one of several listeners keeps the watch on the server", () => {
-  const bench = connectedBench();
+  bench = connectedBench();
   const [one, other] = [bench.listener("one"), bench.listener("other")];
   bench.call(getData("/a", one));
   bench.call(getData("/a", other));
@@ -293,11 +268,11 @@ test("client watches: removing one of several listeners keeps the watch on the s
 });
 
 test("client watches: removing a listener keeps a watch that a concurrent call is setting", () => {
-  const bench = connectedBench();
+  bench = connectedBench();
   const one = bench.listener("one");
   bench.call(getData("/a", one));
-  bench.deliver(reply(1, 2, 0, nodeData));
   bench.call(getData("/a", bench.listener("other")));
+  bench.deliver(reply(1, 2, 0, nodeData));
   bench.requests();
   expect(bench.removeWatches("/a", "data", one)).toMatchObject({ settled: true, error: undefined });
   expect(bench.requests()).toEqual([]);
@@ -306,11 +281,12 @@ test("client watches: removing a listener keeps a watch that a concurrent call i
 });
 
 test("client watches: a persistent watch cancelled while being set is removed, unless the path has other listeners", () => {
-  const bench = watching();
   bench.call(addWatch("/x", "persistentRecursive", bench.listener("x"))).withdrawn = true;
   bench.call(addWatch("/d", "persistent", bench.listener("d"))).withdrawn = true;
+  bench.call(addWatch("/y", "persistent", bench.listener("y"))).withdrawn = true;
+  bench.call(exists("/y", bench.listener("y")));
   bench.requests();
-  bench.deliver(joined(reply(6, 60, 0, ok), reply(7, 60, 0, ok)));
+  bench.deliver(joined(...[6, 7, 8].map((xid) => reply(xid, 60, 0, ok)), reply(9, 60, Code.NONODE)));
   const request = bench.request();
   expect([request.name, request.body.string(), request.body.int()]).toEqual(["removeWatches", "/x", 3]);
   bench.deliver(joined(reply(request.xid, 60), notification("nodeCreated", "/x/y")));
@@ -318,7 +294,6 @@ test("client watches: a persistent watch cancelled while being set is removed, u
 });
 
 test("client watches: removing a one-shot watch keeps a persistent watch on the same path", () => {
-  const bench = watching();
   bench.call(getData("/p", bench.listener("once")));
   bench.deliver(reply(6, 60, 0, nodeData));
   bench.requests();
@@ -332,7 +307,7 @@ test("client watches: removing a one-shot watch keeps a persistent watch on the 
 });
 
 test("client watches: a one-shot watch is not sent if a persistent one covers it, which 3.8 would drop", () => {
-  const bench = watching(60);
+  watching(60);
   bench.call(getData("/p", bench.listener("data")));
   bench.call(getChildren("/p", bench.listener("children")));
   bench.call(exists("/r", bench.listener("node")));
@@ -364,18 +339,20 @@ test("client watches: a one-shot watch is not sent if a persistent one covers it
 });
 
 test("client watches: a one-shot watch is sent if the persistent watch on its path is being removed", () => {
-  const bench = watching(60);
-  const removal = bench.removeWatches("/p", "persistent");
-  bench.call(getData("/p", bench.listener("data")));
-  const { xid, body } = bench.requests()[1]!;
-  expect([body.string(), body.boolean()]).toEqual(["/p", true]);
-  bench.deliver(joined(reply(xid - 1, 60), reply(xid, 61, 0, nodeData)));
-  expect(removal.settled).toBe(true);
-  expect(bench.requests()).toEqual([]);
+  watching(60);
+  for (const path of ["/p", "/r"]) {
+    const removal = bench.removeWatches(path, path === "/p" ? "persistent" : "persistentRecursive");
+    bench.call(getData(path, bench.listener("data")));
+    const { xid, body } = bench.requests()[1]!;
+    expect([body.string(), body.boolean()]).toEqual([path, true]);
+    bench.deliver(joined(reply(xid - 1, 60), reply(xid, 61, 0, nodeData)));
+    expect(removal.settled).toBe(true);
+    expect(bench.requests()).toEqual([]);
+  }
 });
 
 test("client watches: a persistent watch is sent again after a concurrent one-shot watch on the same path", () => {
-  const bench = watching(60);
+  watching(60);
   bench.call(addWatch("/x", "persistent", bench.listener("x")));
   bench.call(getData("/x", bench.listener("once")));
   bench.call(addWatch("/y", "persistentRecursive", bench.listener("y")));
@@ -403,7 +380,7 @@ test("client watches: a persistent watch is sent again after a concurrent one-sh
 });
 
 test("client watches: a recursive and a child watch are sent in the order that makes Apache 3.8 keep both", () => {
-  const bench = watching(60);
+  watching(60);
   bench.call(getChildren("/r", bench.listener("children")));
   bench.requests();
   bench.deliver(reply(6, 60, 0, noChildren));
@@ -421,7 +398,6 @@ test("client watches: a recursive and a child watch are sent in the order that m
 });
 
 test("client watches: a removal interrupted by connection loss succeeds, since the server dropped the watch", () => {
-  const bench = watching();
   const removal = bench.removeWatches("/d", "any");
   bench.drop();
   expect(removal).toMatchObject({ settled: true, error: undefined });
@@ -432,7 +408,6 @@ test("client watches: a removal interrupted by connection loss succeeds, since t
 });
 
 test("client watches: removing an unknown watch fails without a request to the server", () => {
-  const bench = watching();
   expect(bench.removeWatches("/d", "children").error?.code).toBe("NOWATCHER");
   expect(bench.removeWatches("/nowhere", "any").error?.code).toBe("NOWATCHER");
   expect(bench.removeWatches("/d", "any", bench.listener()).error?.code).toBe("NOWATCHER");
@@ -440,19 +415,15 @@ test("client watches: removing an unknown watch fails without a request to the s
 });
 
 test("client watches: a watch that fires during its removal is delivered, and the removal finds no watch", () => {
-  const bench = watching();
   const removal = bench.removeWatches("/d", "data");
-  const { xid } = bench.request();
-  bench.deliver(joined(notification("nodeDataChanged", "/d"), reply(xid, 60, Code.NOWATCHER)));
+  bench.deliver(joined(notification("nodeDataChanged", "/d"), reply(bench.request().xid, 60, Code.NOWATCHER)));
   expect(removal.error?.code).toBe("NOWATCHER");
   expect(bench.log).toEqual(["d: nodeDataChanged /d"]);
 });
 
 test("client watches: closing the client sends every watch one end event", () => {
-  const bench = watching();
   bench.close();
-  const { xid } = bench.request();
-  bench.deliver(reply(xid, 70));
+  bench.deliver(reply(bench.request().xid, 70));
   expect(bench.log.toSorted((a, b) => (a < b ? -1 : 1))).toEqual([
     "c: none closed",
     "close: ok",
@@ -465,7 +436,6 @@ test("client watches: closing the client sends every watch one end event", () =>
 });
 
 test("client watches: a watch that the server refuses rejects with the limit's name, and never fires", () => {
-  const bench = watching();
   const calls = [bench.call(exists("/x", bench.listener("x"))), bench.call(exists("/x"))];
   bench.deliver(joined(reply(6, 60, Code.SYSTEMERROR), reply(7, 60, Code.SYSTEMERROR)));
   expect(calls.map(({ error }) => error?.message)).toEqual([
@@ -474,4 +444,24 @@ test("client watches: a watch that the server refuses rejects with the limit's n
   ]);
   bench.deliver(joined(notification("nodeCreated", "/x"), notification("nodeCreated", "/e")));
   expect(bench.log).toEqual(["e: nodeCreated /e"]);
+});
+
+const [DATA, CHILDREN] = ["nodeDataChanged", "nodeChildrenChanged"] as const;
+
+// From 3.9 on, only the events that a SetWatches causes have no zxid.
+test.each([
+  ["the same change of data", notification(DATA, "/x", 61), notification(DATA, "/x"), 1],
+  ["the same change of children", notification(CHILDREN, "/x", 61), notification(CHILDREN, "/x"), 1],
+  ["data, then missed children", notification(DATA, "/x", 61), notification(CHILDREN, "/x"), 2],
+  ["data, then a missed delete", notification(DATA, "/x", 61), notification("nodeDeleted", "/x"), 2],
+  ["another node, then missed data", notification(DATA, "/p", 61), notification(DATA, "/x"), 2],
+  ["data, then another node", notification(DATA, "/x", 61), notification(DATA, "/p"), 2],
+  ["two changes", notification(DATA, "/x", 61), notification(DATA, "/x", 62), 2],
+  ["two changes on Apache 3.8", notification(DATA, "/x"), notification(DATA, "/x"), 2],
+])("client watches: while watches are set again, each change is reported once: %s", (_, first, second, count) => {
+  bench.call(getChildren("/x", () => {}));
+  bench.call(addWatch("/x", "persistent", bench.listener()));
+  bench.call(getData("/x", () => {}));
+  bench.deliver(joined(reply(6, 60, 0, noChildren), reply(7, 60, 0, ok), reply(8, 60, 0, nodeData), first, second));
+  expect([bench.requests().at(-1)!.name, bench.events.length]).toEqual(["setWatches2", count]);
 });

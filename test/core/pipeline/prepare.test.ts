@@ -35,7 +35,7 @@ import { MemoryDisk } from "../../support/memory-disk.ts";
 import { stateOf } from "../../support/scripted-server.ts";
 import { secondsOf } from "../../support/seconds-of.ts";
 import type { Body } from "../../support/raw-client.ts";
-import { bytesFrom, createOp } from "../../support/raw-client.ts";
+import { bytesFrom, createOp, setDataBody } from "../../support/raw-client.ts";
 
 const LEARNER = { learner: 2 };
 const SESSION = 0x0200_0000_0000_0001n as SessionId;
@@ -52,6 +52,7 @@ let apply: ApplyStage;
 let outstanding: Request[];
 let disk: MemoryDisk;
 
+/** A new leader, on which LEARNER is opening SESSION. */
 function begin(config: Partial<ServerConfig> = {}, reconfig?: ReconfigGate): void {
   const base = stateOf({ ...DEFAULT_SERVER_CONFIG, ensemble: DEFAULT_ENSEMBLE_CONFIG, ...config });
   state = reconfig === undefined ? base : { ...base, reconfig };
@@ -66,6 +67,7 @@ function begin(config: Partial<ServerConfig> = {}, reconfig?: ReconfigGate): voi
     },
   });
   apply = new ApplyStage(state, prepare.pending, new Replies(state.stats));
+  openSession(LEARNER);
 }
 beforeEach(() => begin());
 
@@ -100,7 +102,6 @@ function errorOf(request: Request): number {
 }
 
 test("prepare: a session opened through a learner is valid at once and owned by that learner", () => {
-  openSession(LEARNER);
   expect(state.sessions.get(SESSION)).toMatchObject({ committed: false, owner: LEARNER, timeout: 10_000 });
   expect(errorOf(create("/a"))).toBe(Code.OK);
   expect(errorOf(create("/b", 0, LOCAL_OWNER))).toBe(Code.SESSIONMOVED);
@@ -110,20 +111,17 @@ test("prepare: a session opened through a learner is valid at once and owned by 
 });
 
 test("prepare: writes are refused with an unknown session, a closing session or no session", () => {
-  expect(errorOf(create("/a"))).toBe(Code.SESSIONEXPIRED);
-  expect(errorOf(create("/a", 0, LEARNER, SESSION_NONE))).toBe(Code.SESSIONEXPIRED);
-  openSession(LEARNER);
+  for (const id of [UNKNOWN, SESSION_NONE]) expect(errorOf(create("/a", 0, LEARNER, id))).toBe(Code.SESSIONEXPIRED);
   from(LEARNER, OpCode.closeSession, () => {});
   expect(errorOf(create("/a"))).toBe(Code.SESSIONEXPIRED);
 });
 
 test("prepare: a refused write still consumes a zxid", () => {
-  const first = create("/a");
+  const first = create("/no/a");
   expect(create("/a").zxid).toBe(first.zxid + 1);
 });
 
 test("prepare: under a new leader, the first server to use a session becomes its owner", () => {
-  openSession(LEARNER);
   applyAll();
   state.sessions.beginRole("leader", 0);
   expect(errorOf(create("/a", 0, "another"))).toBe(Code.OK);
@@ -131,7 +129,6 @@ test("prepare: under a new leader, the first server to use a session becomes its
 });
 
 test("prepare: closeSession includes pending ephemeral creates and excludes pending deletes", () => {
-  openSession(LEARNER);
   create("/kept", 1);
   create("/gone", 1);
   applyAll();
@@ -146,7 +143,6 @@ test("prepare: closeSession includes pending ephemeral creates and excludes pend
 
 test("prepare: an oversized closeSession txn lists one ephemeral per parent, and still deletes them all", () => {
   begin({ juteMaxBuffer: 100 });
-  openSession(LEARNER);
   for (const parent of ["/a", "/b"]) create(parent);
   applyAll();
   const before = state.tree.nodeCount;
@@ -163,7 +159,7 @@ test("prepare: an oversized closeSession txn lists one ephemeral per parent, and
 
 test("prepare: later requests do not see the ephemerals of a session whose closeSession is pending", () => {
   const other = (SESSION + 1n) as SessionId;
-  for (const session of [SESSION, other]) openSession(LEARNER, session);
+  openSession(LEARNER, other);
   for (const parent of ["/a", "/b"]) create(parent);
   for (const path of ["/a/1", "/a/2", "/b/1"]) create(path, 1);
   applyAll();
@@ -184,7 +180,6 @@ test("prepare: later requests do not see the ephemerals of a session whose close
 });
 
 test("prepare: closing many sessions at once does not scan all pending changes for each", () => {
-  openSession(LEARNER);
   const ops = Array.from({ length: 20_000 }, (_, i) => createOp(`/${i}`, 1));
   expect(errorOf(from(LEARNER, OpCode.multi, (w) => writeMultiRequest(w, ops)))).toBe(Code.OK);
   const end = (count: number): void => {
@@ -194,7 +189,6 @@ test("prepare: closing many sessions at once does not scan all pending changes f
 });
 
 test("prepare: closeSession of an unknown session is still a txn, which deletes orphaned ephemerals", () => {
-  openSession(LEARNER);
   create("/orphan", 1);
   applyAll();
   state.sessions.replaceAll([], 0);
@@ -207,20 +201,17 @@ test("prepare: closeSession of an unknown session is still a txn, which deletes 
 });
 
 test("prepare: a check outside a multi is refused, since its txn could not be decoded", () => {
-  openSession(LEARNER);
   const request = from(LEARNER, OpCode.check, (w) => writeCheckVersionRequest(w, { path: "/", version: -1 }));
   expect(request.txn).toEqual({ type: OpCode.error, err: Code.UNIMPLEMENTED });
 });
 
 test("prepare: a request that is not a write is turned into an error txn", () => {
-  openSession(LEARNER);
   for (const type of [OpCode.getData, OpCode.ping, OpCode.setWatches, 77, -5]) {
     expect(errorOf(from(LEARNER, type, (w) => writePathRequest(w, { path: "/" })))).toBe(Code.BADARGUMENTS);
   }
 });
 
 test("prepare: deleteContainer is accepted only from the server itself", () => {
-  openSession(LEARNER);
   const container = { path: "/c", data: null, acl: OPEN_ACL_UNSAFE, flags: 4 };
   from(LEARNER, OpCode.createContainer, (w) => writeCreateRequest(w, container));
   create("/c/x");
@@ -229,10 +220,13 @@ test("prepare: deleteContainer is accepted only from the server itself", () => {
   const body = (w: Writer): void => writePathRequest(w, { path: "/c" });
   expect(errorOf(from(LEARNER, OpCode.deleteContainer, body))).toBe(Code.BADARGUMENTS);
   expect(from(LOCAL_OWNER, OpCode.deleteContainer, body, SESSION_NONE).txn).toMatchObject({ path: "/c" });
+  // A persistent node that has taken the container's name stays.
+  for (const path of ["/c", "/c/x"]) create(path);
+  from(LEARNER, OpCode.delete, (w) => writeDeleteRequest(w, { path: "/c/x", version: -1 }));
+  expect(errorOf(from(LOCAL_OWNER, OpCode.deleteContainer, body, SESSION_NONE))).toBe(Code.BADVERSION);
 });
 
 test("prepare: a forwarded request is authorized with the ids that the learner sends", () => {
-  openSession(LEARNER);
   const [type, body] = creating({ acl: [{ perms: 31, scheme: "auth", id: "" }] });
   const ask = (ids: Request["ids"]): Txn => from(LEARNER, type, body, SESSION, { ids }).txn!;
   expect(ask([])).toEqual({ type: OpCode.error, err: Code.INVALIDACL });
@@ -240,7 +234,6 @@ test("prepare: a forwarded request is authorized with the ids that the learner s
 });
 
 test("prepare: proposal sizes are recorded for monitoring", () => {
-  openSession(LEARNER);
   const first = state.stats.proposalSizeLast;
   create("/a");
   expect(state.stats.proposalSizeMin).toBe(first);
@@ -250,9 +243,9 @@ test("prepare: proposal sizes are recorded for monitoring", () => {
 
 const RECONFIG = { type: OpCode.reconfig, path: CONFIG_PATH, data: encodeUtf8("server.1=…"), version: -1 } as const;
 
-function reconfig(ids: Request["ids"] = []): Request {
+function reconfig(ids: Request["ids"] = [], session = SESSION): Request {
   const request = { joiningServers: null, leavingServers: null, newMembers: null, curConfigId: -1 as Request["zxid"] };
-  return from(LEARNER, OpCode.reconfig, (w) => writeReconfigRequest(w, request), SESSION, { ids });
+  return from(LEARNER, OpCode.reconfig, (w) => writeReconfigRequest(w, request), session, { ids });
 }
 
 test("prepare: reconfig checks reconfigEnabled, then the session, then the new configuration, then the ACL", () => {
@@ -260,21 +253,17 @@ test("prepare: reconfig checks reconfigEnabled, then the session, then the new c
   begin({}, gate);
   expect(errorOf(reconfig())).toBe(Code.RECONFIGDISABLED);
   begin({ reconfigEnabled: true }, gate);
-  expect(errorOf(reconfig())).toBe(Code.SESSIONEXPIRED);
-  openSession(LEARNER);
+  expect(errorOf(reconfig([], UNKNOWN))).toBe(Code.SESSIONEXPIRED);
   expect(errorOf(reconfig())).toBe(Code.NEWCONFIGNOQUORUM);
   begin({ reconfigEnabled: true }, { prepare: () => RECONFIG });
-  openSession(LEARNER);
   expect(errorOf(reconfig())).toBe(Code.NOAUTH);
   expect(reconfig(SUPER).txn).toBe(RECONFIG);
   begin({ reconfigEnabled: true });
-  openSession(LEARNER);
   expect(errorOf(reconfig(SUPER))).toBe(Code.UNIMPLEMENTED);
 });
 
 test("prepare: requests after a pending reconfig see the new text of the config node", () => {
   begin({ reconfigEnabled: true }, { prepare: () => RECONFIG });
-  openSession(LEARNER);
   const { zxid } = reconfig(SUPER);
   expect(prepare.pending.get(CONFIG_PATH)).toMatchObject({ version: -1, mzxid: zxid });
   applyAll();
@@ -286,6 +275,7 @@ test("prepare: requests after a pending reconfig see the new text of the config 
 
 type Write = readonly [type: number, body: (w: Writer) => void];
 const NODE = { path: "/a", data: null, acl: OPEN_ACL_UNSAFE, flags: 0, version: -1 };
+const TTL_NODE = { ...NODE, flags: 5, ttl: 9 };
 const creating = (more = {}): Write => [OpCode.create, (w) => writeCreateRequest(w, { ...NODE, ...more })];
 const withTtl = (ttl: number, flags = 5): Write => [
   OpCode.createTTL,
@@ -302,14 +292,13 @@ test.each<[string, Write, keyof typeof Code, SessionId?]>([
   ["a TTL beyond the maximum", withTtl(2 ** 40), "BADARGUMENTS"],
   ["a create that is cut short", [OpCode.create, (w) => w.string("/a")], "MARSHALLINGERROR"],
   ["a delete that is cut short", [OpCode.delete, (w) => w.string("/a")], "MARSHALLINGERROR"],
-  [
-    "a setData without a path",
-    [OpCode.setData, (w) => writeSetDataRequest(w, { ...NODE, path: null })],
-    "BADARGUMENTS",
-  ],
+  ["a setData without a path", [OpCode.setData, setDataBody(null, "")], "BADARGUMENTS"],
+  ["a setData without a session", [OpCode.setData, setDataBody("/", "")], "SESSIONEXPIRED", SESSION_NONE],
+  ["a long ACL", creating({ acl: [{ perms: 1, scheme: "digest", id: `${"u".repeat(600_000)}:h` }] }), "OK"],
   ["a setACL without a path", settingAcl({ path: null }), "BADARGUMENTS"],
   ["a setACL of the present version", settingAcl({ version: 0 }), "OK"],
-  ["a TTL create in a multi", multi({ type: OpCode.createTTL, request: { ...NODE, flags: 5, ttl: 9 } }), "OK"],
+  ["a TTL create in a multi", multi({ type: OpCode.createTTL, request: TTL_NODE }), "OK"],
+  ["one without an ACL", multi({ type: OpCode.createTTL, request: { ...TTL_NODE, acl: null } }), "INVALIDACL"],
   ["a check without a path", multi(checking(null)), "MARSHALLINGERROR"],
   ["a local session's persistent node", creating(), "OK", UNKNOWN],
   ["a local session's sequential ephemeral", creating({ flags: 3 }), "SESSIONEXPIRED", UNKNOWN],
@@ -317,7 +306,6 @@ test.each<[string, Write, keyof typeof Code, SessionId?]>([
   ["a check of a session that has ended", multi(checking("/")), "SESSIONEXPIRED", (UNKNOWN + 1n) as SessionId],
 ])("prepare: the result of %s", (_, [type, body], code, session) => {
   begin({ extendedTypesEnabled: true, ensemble: { ...DEFAULT_ENSEMBLE_CONFIG, localSessionsEnabled: true } });
-  openSession(LEARNER);
   state.sessions.ended.turn();
   state.sessions.ended.add((UNKNOWN + 1n) as SessionId);
   const { txn } = from(LEARNER, type, body, session);
@@ -347,7 +335,6 @@ test.each<[Write, ...string[]]>([
 ])("audit: a write of this server's own client is logged (%#)", ([type, body], ...expected) => {
   const lines: string[] = [];
   begin({ extendedTypesEnabled: true, audit: { user: "", write: (line) => void lines.push(line) } });
-  openSession(LEARNER);
   create("/e", 1);
   from(LEARNER, type, body, SESSION, { origin: { closed: true, ids: [] } as never });
   applyAll();
@@ -357,20 +344,19 @@ test.each<[Write, ...string[]]>([
 
 test.each([true, false])("prepare: txns have digests, and closeSession its paths, only if enabled (%s)", (isOn) => {
   begin({ digestEnabled: isOn, closeSessionTxnEnabled: isOn });
-  openSession(LEARNER);
   const [created, refused, closed] = [create("/e", 1), create("/e"), from(LEARNER, OpCode.closeSession, () => {})];
   expect([created.digest >= 0, refused.digest >= 0, closed.txn]).toMatchObject([
     isOn,
     false,
     { paths: isOn ? ["/e"] : undefined },
   ]);
-  expect([created.failedPath, refused.failedPath]).toEqual([undefined, "/e"]);
+  expect([created.txn?.type, created.failedPath, refused.failedPath]).toEqual([OpCode.create, undefined, "/e"]);
   applyAll();
   if (isOn) expect(closed.digest).toBe(state.tree.treeDigest.to53());
 });
 
 test("prepare: a request sees every pending change, while earlier ones are applied and others are rolled back", () => {
-  for (const session of [SESSION, UNKNOWN]) openSession(LEARNER, session);
+  openSession(LEARNER, UNKNOWN);
   create("/mine", 1);
   create("/theirs", 1, LEARNER, UNKNOWN);
   applyAll();
@@ -390,7 +376,6 @@ test("prepare: a request sees every pending change, while earlier ones are appli
 
 test.each([true, false])("prepare: a hard quota refuses a write only with enforceQuota (%s)", (enforceQuota) => {
   begin({ enforceQuota });
-  openSession(LEARNER);
   const limits = {
     path: "/zookeeper/quota/a/zookeeper_limits",
     data: encodeUtf8("count=-1,bytes=-1=;countHardLimit=1"),

@@ -5,6 +5,8 @@ import { ServerStats } from "../../../core/pipeline/stats.ts";
 import { NamespaceCounter, NamespaceSummaries, quantile, Summary } from "../../../core/pipeline/summary.ts";
 import { NO_NODE } from "../../../core/tree/data-tree.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { createOp, deleteOp, metricsOf } from "../../support/raw-client.ts";
+import { serverWithClient } from "../../support/server-bench.ts";
 import { History } from "../zab/scripted-leader.ts";
 
 test("a summary has exact extremes, quantiles within 3.2 %, and no times from a clock that is ahead", () => {
@@ -22,11 +24,12 @@ test("reads are counted by the first component of their path, for at most 256 na
   const counter = new NamespaceCounter(summaries, history.tree);
   const read = (path: string): void => counter.add(path, history.tree.find(path), 0);
   for (const path of ["/a", "/a/x", "/b"]) history.create(path);
-  for (const path of ["/a/x", "/a", "/", "/b", "/c/y", "/cd", "/e/y", `/${"n".repeat(129)}`]) read(path);
+  for (const path of ["/zookeeper", "/a/x", "/a", "/", "/b", "/a", "/c/y", "/cd", "/e/y", `/${"n".repeat(129)}`])
+    read(path);
   history.txn({ type: OpCode.delete, path: "/b" });
   history.create("/f");
   read("/f");
-  expect(counts()).toEqual({ a: 2, b: 1, c: 1, cd: 1, e: 1, f: 1 });
+  expect(counts()).toEqual({ zookeeper: 1, a: 3, b: 1, c: 1, cd: 1, e: 1, f: 1 });
   for (let i = 0; i < 300; i++) counter.add(`/n${i}`, NO_NODE, 0);
   expect(summaries.all.size).toBe(256);
 });
@@ -63,4 +66,25 @@ test("each exceeded quota is logged in Apache's words, at most once in ten secon
     "Quota exceeded: /a [current bytes=8, softByteLimit=1]",
     "Quota exceeded: /a [current count=10000, hardCountLimit=1]",
   ]);
+});
+
+test("the metrics count the writes that were applied, the txns that were logged, and the fsyncs that were slow", () => {
+  const { bench, client } = serverWithClient({ fsyncWarningThreshold: 50, fourLetterWords: ["*"] });
+  for (const path of ["/a", "/missing"]) client.multi([createOp("/a"), deleteOp(path)]);
+  bench.diskHeld = true;
+  client.sendCreate("/a");
+  client.send(OpCode.sync, (w) => w.string("/"));
+  bench.pass(60);
+  bench.releaseDisk();
+  const keys = ["cnt_a_write_per_namespace", "cnt_proposal_ack_creation_latency"];
+  expect(keys.map((key) => metricsOf(bench).get(`zk_${key}`))).toEqual(["3", "4"]);
+  expect(bench.state.stats.counters.get("fsync_threshold_exceed_count")).toBe(1);
+});
+
+test.each([0, 20_480])("a log of 30 KB causes a snapshot only if snapSizeLimit is on (%i)", (snapSizeLimit) => {
+  const { bench, client } = serverWithClient({ snapSizeLimit });
+  bench.pass(100);
+  client.created("/a", "x".repeat(30_000));
+  bench.pass(100);
+  expect(bench.names().some((name) => /\/snapshot\.[1-9]/.test(name))).toBe(snapSizeLimit > 0);
 });

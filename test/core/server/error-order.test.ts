@@ -7,7 +7,7 @@ import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { writeReconfigRequest } from "../../../core/protocol/requests.ts";
 import type { Body } from "../../support/raw-client.ts";
-import { createBody, RawClient } from "../../support/raw-client.ts";
+import { createBody, RawClient, readBody } from "../../support/raw-client.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 
 const reconfigBody: Body = (w) => {
@@ -156,4 +156,15 @@ test("reads of a null path fail with a marshalling error, and only exists() reje
   expect([client.getData(null).err, client.getChildren(null).err, client.exists(null).err]).toEqual([-5, -5, -5]);
   expect([client.getData("/\0").err, client.exists("/\0").err]).toEqual([Code.NONODE, Code.BADARGUMENTS]);
   expect([client.getData("/none").err, client.getChildren("/none").err]).toEqual([Code.NOAUTH, Code.NOAUTH]);
+  for (const type of [OpCode.getACL, OpCode.getAllChildrenNumber])
+    expect([null, "/none"].map((path) => client.err(type, readBody(path)))).toEqual([-5, Code.NOAUTH]);
+});
+
+test.each([1, 16])("getACL shows a password's hash only with the ADMIN permission (permissions %i)", (perms) => {
+  const client = furnished();
+  client.setAcl("/node", [
+    { ...NONE[0]!, perms },
+    { perms: 1, scheme: "digest", id: "bob:hash" },
+  ]);
+  expect(Buffer.from(client.call(OpCode.getACL, readBody("/node")).body).includes("bob:hash")).toBe(perms === 16);
 });

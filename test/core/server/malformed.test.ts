@@ -12,7 +12,7 @@ import {
   setDataBody,
 } from "../../support/raw-client.ts";
 import { ServerBench, serverWithClient } from "../../support/server-bench.ts";
-import { writeMultiRequest } from "../../../core/protocol/multi.ts";
+import { writeMultiReadRequest, writeMultiRequest } from "../../../core/protocol/multi.ts";
 import { writeSaslRequest } from "../../../core/protocol/requests.ts";
 
 const MAX = 0xfffff;
@@ -116,6 +116,13 @@ test("a body that does not decode gets MARSHALLINGERROR, and the connection stay
     expect([type, client.err(type, (w) => w.int(1000))]).toEqual([type, -5]);
     expect([type, client.err(type, (w) => w.int(-7))]).toEqual([type, -5]);
   }
+  for (const type of [OpCode.exists, OpCode.getData, OpCode.getChildren, OpCode.addWatch])
+    expect([type, client.err(type, (w) => w.string("/"))]).toEqual([type, -5]);
+  for (const type of [OpCode.addWatch, OpCode.checkWatches])
+    expect([type, client.err(type, (w) => (w.string(null), w.int(1)))]).toEqual([type, -5]);
+  expect(client.addWatch("/", 2 as never).err).toBe(-5);
+  const nullPath = [{ type: OpCode.getData, request: { path: null, watch: false } }] as const;
+  expect(client.err(OpCode.multiRead, (w) => writeMultiReadRequest(w, nullPath))).toBe(-5);
   expect(client.closed).toBe(false);
 });
 

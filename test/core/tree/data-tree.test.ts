@@ -75,15 +75,13 @@ test("data tree: an iterator tolerates removal of its next node, and skips new n
   apply(create("/c/new"));
   apply(create("/b"));
   expect(tree.path(cursor.next())).toBe("/a");
-  cursor.close();
-  expect(cursor.next()).toBe(NO_NODE);
-  expect(tree.cursors.size).toBe(0);
+  const other = new PreorderCursor(tree);
+  for (let i = 0; i < 2; i++) cursor.close();
+  expect([cursor.next(), other.next(), tree.cursors.size]).toEqual([NO_NODE, tree.find("/"), 1]);
 });
 
 test("data tree: two creates and one delete give the parent a cversion of 3", () => {
-  apply(create("/p"));
-  apply(create("/p/a"));
-  apply(create("/p/b"));
+  for (const path of ["/p", "/p/a", "/p/b"]) apply(create(path));
   apply({ type: OpCode.delete, path: "/p/a" });
   expect(tree.stat(tree.find("/p"))).toMatchObject({ cversion: 3, numChildren: 1, version: 0, mzxid: 1, pzxid: 4 });
   expect(tree.cversion(tree.find("/p"))).toBe(2);
@@ -126,11 +124,12 @@ test("data tree: each operation of a multi reports the Stat as of that operation
 test("data tree: a multi with an error applies nothing and has a result for every operation", () => {
   const failure = { type: OpCode.error, err: Code.BADVERSION } as const;
   const after = { type: OpCode.error, err: Code.RUNTIMEINCONSISTENCY } as const;
-  const { err, results } = apply({ type: OpCode.multi, txns: [create("/a"), failure, after] });
+  const { err, results } = apply({ type: OpCode.multi, txns: [create("/a"), failure, after, create("/b")] });
   expect(err).toBe(Code.BADVERSION);
   expect(results.map((result) => [result.type, result.err])).toEqual([
     [-1, 0],
     [-1, Code.BADVERSION],
+    [-1, Code.RUNTIMEINCONSISTENCY],
     [-1, Code.RUNTIMEINCONSISTENCY],
   ]);
   expect(tree.find("/a")).toBe(NO_NODE);
@@ -139,8 +138,7 @@ test("data tree: a multi with an error applies nothing and has a result for ever
 
 test("data tree: closeSession deletes the listed paths and any other ephemerals of the session", () => {
   apply(create("/p"));
-  apply(create("/p/listed", null, true));
-  apply(create("/p/unlisted", null, true));
+  for (const path of ["/p/listed", "/p/unlisted"]) apply(create(path, null, true));
   expect(tree.ephemeralsOf(SESSION)).toEqual(["/p/listed", "/p/unlisted"]);
   expect(tree.stat(tree.find("/p/listed")).ephemeralOwner).toBe(SESSION);
   apply({ type: OpCode.closeSession, paths: ["/p/listed", "/p/never-there"] });
@@ -226,10 +224,10 @@ test("data tree: loading a snapshot replaces all nodes and recounts quotas", () 
   expect(tree.insertRaw("", bytesOf("root"), -1, { ...STAT, cversion: 7 })).toBe(true);
   expect(tree.insertRaw("/a", bytesOf("four"), 4, { ...STAT, ephemeralOwner: SESSION })).toBe(true);
   for (const path of ["/zookeeper", "/zookeeper/quota", "/zookeeper/quota/a"]) tree.insertRaw(path, null, -1, STAT);
-  tree.insertRaw("/zookeeper/quota/a/zookeeper_limits", null, -1, STAT);
-  tree.insertRaw("/zookeeper/quota/a/zookeeper_stats", null, -1, STAT);
+  for (const path of ["a/zookeeper_limits", "a/zookeeper_stats", "b", "b/zookeeper_limits"])
+    tree.insertRaw(`/zookeeper/quota/${path}`, null, -1, STAT);
   tree.finishLoad();
-  expect(tree.nodeCount).toBe(7);
+  expect(tree.nodeCount).toBe(9);
   expect(tree.cversion(tree.find("/"))).toBe(7);
   expect(tree.ephemeralsOf(SESSION)).toEqual(["/a"]);
   expect(textAt(tree, "/zookeeper/quota/a/zookeeper_stats")).toBe("count=1,bytes=4");
@@ -287,7 +285,7 @@ test("data tree: twenty thousand nodes are found, and after deleting half, the r
   const path = (i: number): string => `/dir-${i % 100}/node-${i}`;
   for (let i = 0; i < 100; i++) apply(create(`/dir-${i}`));
   for (let i = 0; i < 20_000; i++) apply(create(path(i), "data"));
-  expect(tree.nodeCount).toBe(20_104);
+  expect([tree.nodeCount, tree.path(tree.find(path(1000)))]).toEqual([20_104, path(1000)]);
   for (let i = 0; i < 20_000; i += 2) apply({ type: OpCode.delete, path: path(i) });
   let wrong = 0;
   for (let i = 0; i < 20_000; i++) {
@@ -332,10 +330,9 @@ test("data tree: a listing of ephemerals or containers skips those that are dele
   for (const path of ["/a", "/b", "/c"]) apply({ ...create(path), type: OpCode.createContainer });
   const [ephemerals, containers] = [tree.listEphemerals(SESSION), tree.containers()];
   expect([ephemerals.next().value, tree.path(containers.next().value)]).toEqual(["/e2", "/c"]);
-  for (const path of ["/e1", "/e3", "/e4"]) apply({ type: OpCode.delete, path });
+  for (const path of ["/b", "/e3", "/e4", "/e1"]) apply({ type: OpCode.delete, path });
   // This node reuses a deleted node's record.
   apply(create("/new"));
-  apply({ type: OpCode.delete, path: "/b" });
   expect([...ephemerals]).toEqual([...paths.slice(5), "/e0"]);
   expect(Array.from(containers, (n) => tree.path(n))).toEqual(["/a"]);
 });

@@ -51,6 +51,7 @@ test("AdHash adds and subtracts modulo 2^64", () => {
       expect(hash.toBigInt()).toBe(expected);
       expect(BigInt(hash.to53())).toBe(BigInt.asUintN(53, expected));
       expect(hash.copy().equals(hash)).toBe(true);
+      expect(hash.equals({ high: hash.high + 1, low: hash.low })).toBe(false);
     }),
     { seed: 1, numRuns: 200 },
   );

@@ -15,7 +15,7 @@ test("slab allocator: a block keeps its bytes while other blocks are allocated a
         if (isFree && held.length > 0) slab.free(held.splice(pick % held.length, 1)[0]!.block);
         else {
           const bytes = new Uint8Array(length).fill(i);
-          held.push({ block: slab.store(bytes, 0, length), bytes });
+          held.push({ block: slab.store(Buffer.concat([Buffer.of(255), bytes]), 1, length + 1), bytes });
         }
       });
       for (const { block, bytes } of held) {
@@ -56,7 +56,7 @@ test("slab allocator: a value is updated in place exactly when it needs the same
 
 test("slab allocator: a large block is released at once, and a slab is sparse when most of its blocks are free", () => {
   const slab = new Slab();
-  slab.free(slab.allocate(20_000));
+  slab.free(slab.allocate(20_000_000));
   expect(slab.reservedBytes).toBe(0);
   const blocks = Array.from({ length: 1000 }, () => slab.allocate(16_384));
   for (const block of blocks.filter((_, i) => i % 4 > 0)) slab.free(block);
