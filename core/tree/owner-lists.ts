@@ -25,8 +25,6 @@ export class OwnerLists {
   /** The next node of each iteration of {@link slicesOf} that is in progress. */
   readonly #sliceCursors: { at: NodeRef }[] = [];
   ephemeralCount = 0;
-  containerCount = 0;
-  ttlCount = 0;
 
   constructor(table: NodeTable, options: OwnerOptions) {
     this.#table = table;
@@ -40,7 +38,7 @@ export class OwnerLists {
   add(n: NodeRef): void {
     const kind = this.kindOf(n);
     if (kind === OwnerKind.none) return;
-    this.#count(kind, 1);
+    if (kind === OwnerKind.session) this.ephemeralCount++;
     const first = this.#first(n, kind);
     this.#table.setInt(n, OWNER_NEXT, first);
     this.#table.setInt(n, OWNER_PREVIOUS, NO_NODE);
@@ -51,7 +49,7 @@ export class OwnerLists {
   remove(n: NodeRef): void {
     const kind = this.kindOf(n);
     if (kind === OwnerKind.none) return;
-    this.#count(kind, -1);
+    if (kind === OwnerKind.session) this.ephemeralCount--;
     const next = this.#table.ref(n, OWNER_NEXT);
     const previous = this.#table.ref(n, OWNER_PREVIOUS);
     if (this.#cursor === n) this.#cursor = next;
@@ -122,11 +120,5 @@ export class OwnerLists {
     else if (kind === OwnerKind.ttl) this.#firstTtl = first;
     else if (first === NO_NODE) this.#sessions.delete(this.#owner(n));
     else this.#sessions.set(this.#owner(n), first);
-  }
-
-  #count(kind: OwnerKind, change: number): void {
-    if (kind === OwnerKind.session) this.ephemeralCount += change;
-    else if (kind === OwnerKind.container) this.containerCount += change;
-    else this.ttlCount += change;
   }
 }
