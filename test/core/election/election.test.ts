@@ -31,6 +31,11 @@ function votesWithin(server: Harness, ms: number): [number, number][] {
     return server.heard(2).map(({ leader }): [number, number] => [10 * (i + 1), leader]);
   }).flat();
 }
+/** The results of its elections once `ms` have passed. */
+function electedWithin(server: Harness, ms: number) {
+  server.pass(ms);
+  return server.elected;
+}
 const timesWithin = (server: Harness, ms: number): number[] => votesWithin(server, ms).map(([time]) => time);
 
 test("a better vote is adopted and broadcast, and wins once every voter has cast it", () => {
@@ -39,20 +44,16 @@ test("a better vote is adopted and broadcast, and wins once every voter has cast
   expect(server.heard(3)).toMatchObject([{ state: looking, leader: 2, round: 1 }]);
   server.vote(3, 3);
   expect(server.heard(2)).toMatchObject([{ leader: 2 }, { leader: 3 }]);
-  server.pass(0);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 0)).toEqual([]);
   server.vote(2, 3);
-  server.pass(0);
-  expect(server.elected).toEqual([{ leader: 3, zxid: 0, round: 1, peerEpoch: 0 }]);
+  expect(electedWithin(server, 0)).toEqual([{ leader: 3, zxid: 0, round: 1, peerEpoch: 0 }]);
 });
 
 test("a quorum waits finalizeWait while a reachable voter could still cast a better vote", () => {
   const server = lookingServer();
   server.vote(2, 2);
-  server.pass(199);
-  expect(server.elected).toEqual([]);
-  server.pass(1);
-  expect(server.elected).toMatchObject([{ leader: 2 }]);
+  expect(electedWithin(server, 199)).toEqual([]);
+  expect(electedWithin(server, 1)).toMatchObject([{ leader: 2 }]);
 });
 
 test("a better vote that arrives during finalizeWait restarts that wait", () => {
@@ -60,21 +61,17 @@ test("a better vote that arrives during finalizeWait restarts that wait", () => 
   server.vote(2, 2);
   server.pass(150);
   server.vote(3, 3);
-  server.pass(199);
-  expect(server.elected).toEqual([]);
-  server.pass(1);
-  expect(server.elected).toMatchObject([{ leader: 3 }]);
+  expect(electedWithin(server, 199)).toEqual([]);
+  expect(electedWithin(server, 1)).toMatchObject([{ leader: 3 }]);
 });
 
 test("finalizeWait ends early when the last undecided voter goes down", () => {
   const server = lookingServer();
   server.pass(5000);
   server.vote(2, 2);
-  server.pass(0);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 0)).toEqual([]);
   server.kill(3);
-  server.pass(0);
-  expect(server.elected).toMatchObject([{ leader: 2 }]);
+  expect(electedWithin(server, 0)).toMatchObject([{ leader: 2 }]);
 });
 
 test("without answers the vote is sent again, at intervals that double up to the maximum", () => {
@@ -92,8 +89,7 @@ test("votes of an earlier round are answered with the current vote and not count
   server.vote(2, 2, { round: 1 });
   server.vote(3, 3, { round: 1 });
   expect(server.heard(2)).toMatchObject([{ state: looking, leader: 1, round: 2 }]);
-  server.pass(1000);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 1000)).toEqual([]);
 });
 
 test("a server that sees a later round clears its received votes, and votes for the better candidate", () => {
@@ -105,8 +101,7 @@ test("a server that sees a later round clears its received votes, and votes for 
   expect(server.heard(2)).toMatchObject([{ leader: 1, zxid: z(1, 5), round: 7 }]);
   server.vote(3, 3, { round: 9, zxid: z(1, 6), peerEpoch: 1 });
   expect(server.heard(2)).toMatchObject([{ leader: 3, zxid: z(1, 6), round: 9 }]);
-  server.pass(1000);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 1000)).toEqual([]);
 });
 
 test("a voter that sends a worse vote is sent this server's vote again, once", () => {
@@ -134,8 +129,7 @@ test("fail-over: the two survivors of a dead leader elect a new one in one round
   // It answers a worse vote of its round.
   server.vote(2, 2, { round: 2, zxid: z(1, 7), peerEpoch: 1 });
   expect(server.heard(2)).toMatchObject([{ state: looking, leader: 2, round: 2 }]);
-  server.pass(0);
-  expect(server.elected).toEqual([{ leader: 2, zxid: z(1, 7), round: 2, peerEpoch: 1 }]);
+  expect(electedWithin(server, 0)).toEqual([{ leader: 2, zxid: z(1, 7), round: 2, peerEpoch: 1 }]);
 });
 
 test("a leader or follower answers a looking server with its final vote, election round and epoch", () => {
@@ -160,8 +154,7 @@ test("votes from observers, for observers and for non-members are ignored", () =
   server.say(8, { state: looking, leader: 8, zxid: z(9, 9) });
   server.say(3, { state: leading, leader: 9 });
   expect(server.heard(3)).toEqual([]);
-  server.pass(1000);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 1000)).toEqual([]);
 });
 
 test("a non-voter's notification is answered at once, and it is also sent the election's result", () => {
@@ -178,6 +171,7 @@ test("a non-voter's notification is answered at once, and it is also sent the el
   server.vote(2, 3);
   server.vote(3, 3);
   server.pass(0);
+  expect(server.lines.join()).not.toContain("cannot connect");
   expect(server.heard(8)).toMatchObject([{ state: following, leader: 3 }]);
   server.say(8, question);
   expect(server.heard(8)).toMatchObject([{ state: following, leader: 3 }]);
@@ -194,6 +188,7 @@ test("a looking server answers a non-voter with its current vote, not with the p
   server.heard(8);
   server.say(8, { leader: LONG_MIN, zxid: LONG_MIN as Zxid, peerEpoch: LONG_MIN, round: 9 });
   expect(server.heard(8)).toMatchObject([{ state: looking, leader: 1, round: 2 }]);
+  expect(server.log).toHaveBeenCalledWith("info", "looking for a leader", { round: 2, zxid: "0x0", epoch: 0 });
 });
 
 test("an observer never becomes a candidate, and follows the leader that a quorum reports", () => {
@@ -201,15 +196,14 @@ test("an observer never becomes a candidate, and follows the leader that a quoru
   server.pass(200);
   const nothing = { leader: LONG_MIN, zxid: LONG_MIN, peerEpoch: LONG_MIN };
   expect(server.heard(3)).toMatchObject([{ ...nothing, state: looking, round: 1 }]);
+  expect(server.log).toHaveBeenCalledWith("info", "looking for a leader", { round: 1 });
   // Votes of an open election, even a quorum of them, are not for it.
   for (const id of [2, 3, 4]) server.vote(id, 4, { round: 6 });
-  server.pass(1000);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 1000)).toEqual([]);
   expect(server.dialed()).not.toContain(electionAddressOf(1));
   server.say(3, { state: following, leader: 4, round: 6 });
   server.say(4, { state: leading, leader: 4, round: 6 });
-  server.pass(0);
-  expect(server.elected).toMatchObject([{ leader: 4, round: 6 }]);
+  expect(electedWithin(server, 0)).toMatchObject([{ leader: 4, round: 6 }]);
   server.heard(2);
   server.vote(2, 2, { round: 7 });
   expect(server.heard(2)).toMatchObject([{ state: observing, leader: 4, round: 6 }]);
@@ -230,16 +224,13 @@ test("a server without data (zxid -1) counts no votes, and the others do not cou
   const empty = lookingServer({ zxid: -1 });
   empty.vote(2, 2, { zxid: z(1, 1), peerEpoch: 1 });
   empty.vote(3, 2, { zxid: z(1, 1), peerEpoch: 1 });
-  empty.pass(1000);
-  expect(empty.elected).toEqual([]);
+  expect(electedWithin(empty, 1000)).toEqual([]);
   empty.say(2, { state: leading, leader: 2 });
   empty.say(3, { state: following, leader: 2 });
-  empty.pass(0);
-  expect(empty.elected).toMatchObject([{ leader: 2 }]);
+  expect(electedWithin(empty, 0)).toMatchObject([{ leader: 2 }]);
   const server = lookingServer();
   server.vote(2, 2, { zxid: -1 as Zxid, peerEpoch: 9 });
-  server.pass(1000);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 1000)).toEqual([]);
 });
 
 test("every vote carries the configuration, and a newer configuration restarts the election", () => {
@@ -278,12 +269,10 @@ test("while a reconfig is pending, an election needs a quorum of both configurat
   server.vote(2, 2);
   server.vote(3, 2);
   server.pass(0);
-  server.pass(1000);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 1000)).toEqual([]);
   const { round } = server.heard(3).at(-1)!;
   for (const id of [2, 3, 4]) server.vote(id, 2, { round });
-  server.pass(1000);
-  expect(server.elected).toMatchObject([{ leader: 2 }]);
+  expect(electedWithin(server, 1000)).toMatchObject([{ leader: 2 }]);
 });
 
 test("during a reconfig, a voter that is only in the new configuration can be elected in even rounds", () => {
@@ -310,8 +299,7 @@ test("while a reconfig is pending, an undecided election round ends after three 
 test("while a reconfig is pending, a round never times out during finalizeWait", () => {
   const server = lookingServer({ pending: PROMOTED.pending, ensemble: { minNotificationInterval: 10 } });
   server.vote(2, 2);
-  server.pass(200);
-  expect(server.elected).toMatchObject([{ leader: 2, round: 1 }]);
+  expect(electedWithin(server, 200)).toMatchObject([{ leader: 2, round: 1 }]);
 });
 
 test("while a reconfig is pending, joining a later round restarts the round's timeout", () => {
@@ -341,8 +329,7 @@ test.each<[string, Said, number[], number?]>([
   for (const id of [1, 2]) server.say(id, { state: following, leader: 3, round: 3, ...said });
   server.pass(1000);
   for (const id of [2, 3]) server.vote(id, 2, { round: 5, zxid: z(3, 1), peerEpoch: 3 });
-  server.pass(1000);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 1000)).toEqual([]);
 });
 
 test("a server that is between two roles does not answer election notifications", () => {
@@ -411,11 +398,9 @@ test("a server that abstains from voting polls every two seconds, and follows a 
   server.say(2, { state: following, leader: 3, round: 7 });
   // An abstaining server also tries a demoted leader.
   server.failedLeaders.add(3);
-  server.pass(0);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 0)).toEqual([]);
   server.say(3, { state: leading, leader: 3, round: 7 });
-  server.pass(0);
-  expect(server.elected).toMatchObject([{ leader: 3, round: 7 }]);
+  expect(electedWithin(server, 0)).toMatchObject([{ leader: 3, round: 7 }]);
   expect(server.heard(2)).toEqual([]);
 });
 
@@ -457,8 +442,7 @@ test.each<[string, string, Record<number, Said>, HarnessOptions?]>([
 ])("a looking server %s %s", (verb, _, reports, options) => {
   const server = lookingServer({ config: FIVE, zxid: z(4, 2), epoch: 4, ...options });
   for (const [id, said] of Object.entries(reports)) server.say(Number(id), said);
-  server.pass(0);
-  expect(server.elected).toMatchObject(verb === "follows" ? [{ leader: 5 }] : []);
+  expect(electedWithin(server, 0)).toMatchObject(verb === "follows" ? [{ leader: 5 }] : []);
 });
 
 test.each<[string, string, HarnessOptions, number, number[]]>([
@@ -472,8 +456,7 @@ test.each<[string, string, HarnessOptions, number, number[]]>([
   const server = lookingServer({ config: FIVE, ...options });
   server.pass(wait);
   for (const id of followers) server.say(id, { state: following, leader: 5 });
-  server.pass(0);
-  expect(server.elected).toMatchObject(verb === "follows" ? [{ leader: 5 }] : []);
+  expect(electedWithin(server, 0)).toMatchObject(verb === "follows" ? [{ leader: 5 }] : []);
 });
 
 test("a server rejoins the leader it left only on a quorum's word, in a later epoch, or after a timeout", () => {
@@ -484,24 +467,20 @@ test("a server rejoins the leader it left only on a quorum's word, in a later ep
     server.pass(0);
     server.event((cx) => server.election.lookForLeader(cx));
     server.say(5, said);
-    server.pass(100);
-    expect(server.elected).toHaveLength(1);
+    expect(electedWithin(server, 100)).toHaveLength(1);
     return server;
   };
   const [others, later] = [left(), left()];
   for (const id of [3, 4]) others.say(id, { ...said, state: following });
-  others.pass(0);
-  expect(others.elected).toHaveLength(2);
+  expect(electedWithin(others, 0)).toHaveLength(2);
   for (const news of [{ peerEpoch: 3 }, { round: 5 }, { leader: 4 }]) {
     const further = left();
     further.say(news.leader ?? 5, { ...said, ...news });
-    further.pass(0);
-    expect(further.elected).toHaveLength(2);
+    expect(electedWithin(further, 0)).toHaveLength(2);
   }
   later.pass(10_000);
   later.say(5, said);
-  later.pass(0);
-  expect(later.elected).toHaveLength(2);
+  expect(electedWithin(later, 0)).toHaveLength(2);
 });
 
 const SEVEN = { config: configOf([1, 2, 3, 4, 5, 6, 7]) };
@@ -552,8 +531,7 @@ test("split vote: a voter does not choose again while a quorum agrees with it", 
   for (const id of [5, 2]) server.vote(id, 5);
   server.vote(4, 4);
   server.failedLeaders.add(5);
-  server.pass(200);
-  expect(server.elected).toMatchObject([{ leader: 5 }]);
+  expect(electedWithin(server, 200)).toMatchObject([{ leader: 5 }]);
 });
 
 test("split vote: a candidate that the others reject never votes for a server with a shorter history", () => {
@@ -568,15 +546,13 @@ test("the only voter of an ensemble stops abstaining from voting after one check
   server.pass(0);
   server.event(() => server.election.left());
   server.event((cx) => server.election.abstain(cx));
-  server.pass(400);
-  expect(server.elected).toMatchObject([{ round: 1 }, { round: 2 }]);
+  expect(electedWithin(server, 400)).toMatchObject([{ round: 1 }, { round: 2 }]);
 });
 
 test("ZOOKEEPER-1270: a server counts its own vote", () => {
   const server = lookingServer({ id: 3, down: [2] });
   server.vote(1, 3);
-  server.pass(0);
-  expect(server.elected).toMatchObject([{ leader: 3 }]);
+  expect(electedWithin(server, 0)).toMatchObject([{ leader: 3 }]);
   server.vote(1, 1);
   expect(server.heard(1)).toMatchObject([{ state: leading, leader: 3 }]);
 });
@@ -584,22 +560,18 @@ test("ZOOKEEPER-1270: a server counts its own vote", () => {
 test("ZOOKEEPER-975: stale votes for this server from before its restart do not make it the leader", () => {
   const server = lookingServer({ config: FIVE, zxid: z(2, 9), epoch: 2 });
   for (const id of [2, 3, 4, 5]) server.say(id, { state: following, leader: 1, round: 5, zxid: z(1, 3), peerEpoch: 2 });
-  server.pass(1000);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 1000)).toEqual([]);
   // The same in a round that happens to be its own: the vote is from before the restart.
   for (const id of [2, 3, 4, 5]) server.say(id, { state: following, leader: 1, round: 1, zxid: z(1, 3), peerEpoch: 2 });
-  server.pass(1000);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 1000)).toEqual([]);
 });
 
 test("ZOOKEEPER-975: a reachable leader is followed only after it has itself said that it leads", () => {
   const server = lookingServer({ config: FIVE });
   for (const id of [2, 3, 4]) server.say(id, { state: following, leader: 5, round: 5 });
-  server.pass(1000);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 1000)).toEqual([]);
   server.say(5, { state: leading, leader: 5, round: 5 });
-  server.pass(0);
-  expect(server.elected).toMatchObject([{ leader: 5 }]);
+  expect(electedWithin(server, 0)).toMatchObject([{ leader: 5 }]);
 });
 
 test("ZOOKEEPER-1514: a server leads if the others have elected it in its current round", () => {
@@ -607,11 +579,9 @@ test("ZOOKEEPER-1514: a server leads if the others have elected it in its curren
   const vote = { state: following, leader: 3, zxid: z(1, 3), peerEpoch: 1 };
   server.say(1, { ...vote, round: 2 });
   server.say(2, { ...vote, round: 2 });
-  server.pass(1000);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 1000)).toEqual([]);
   server.say(1, { ...vote, round: 1 });
-  server.pass(0);
-  expect(server.elected).toMatchObject([{ leader: 3, round: 1 }]);
+  expect(electedWithin(server, 0)).toMatchObject([{ leader: 3, round: 1 }]);
 });
 
 test("ZOOKEEPER-1732: notifications for one leader count together, although their rounds and zxids differ", () => {
@@ -619,8 +589,7 @@ test("ZOOKEEPER-1732: notifications for one leader count together, although thei
   server.say(2, { state: following, leader: 5, round: 3, zxid: z(6, 1), peerEpoch: 7 });
   server.say(3, { state: following, leader: 5, round: 9, zxid: z(5, 2), peerEpoch: 7 });
   server.say(5, { state: leading, leader: 5, round: 4, zxid: z(6, 8), peerEpoch: 7 });
-  server.pass(0);
-  expect(server.elected).toMatchObject([{ leader: 5, round: 4 }]);
+  expect(electedWithin(server, 0)).toMatchObject([{ leader: 5, round: 4 }]);
 });
 
 test("ZOOKEEPER-3109: if a voter changes its vote during finalizeWait, its old vote no longer counts", () => {
@@ -630,21 +599,17 @@ test("ZOOKEEPER-3109: if a voter changes its vote during finalizeWait, its old v
   server.pass(100);
   server.vote(2, 5);
   server.vote(5, 5);
-  server.pass(150);
-  expect(server.elected).toEqual([]);
-  server.pass(50);
-  expect(server.elected).toMatchObject([{ leader: 5 }]);
+  expect(electedWithin(server, 150)).toEqual([]);
+  expect(electedWithin(server, 50)).toMatchObject([{ leader: 5 }]);
 });
 
 test("ZOOKEEPER-3537: votes in this election and reports from an earlier one are never counted together", () => {
   const server = lookingServer({ config: FIVE });
   server.vote(5, 5);
   server.say(2, { state: following, leader: 5, round: 8 });
-  server.pass(1000);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 1000)).toEqual([]);
   server.say(3, { state: following, leader: 5, round: 8 });
-  server.pass(1000);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 1000)).toEqual([]);
 });
 
 test("ZOOKEEPER-3769: a malformed notification is dropped, and the next one counts", () => {
@@ -665,7 +630,7 @@ test("ZOOKEEPER-3769: a malformed notification is dropped, and the next one coun
   for (const bytes of [...broken, negative, long]) server.give(wire, bytes);
   expect(wire.open).toBe(true);
   expect(server.heard(2)).toEqual([]);
-  for (const config of ["version=zz", "server.x=1", "\u0000", "server.1=a:1:2;3;4;5"]) {
+  for (const config of ["version=zz", "server.x=1", "server.x=1", "\u0000", "server.1=a:1:2;3;4;5"]) {
     server.vote(2, 2, { config });
   }
   expect(server.newerConfigs).toEqual([]);
@@ -673,8 +638,7 @@ test("ZOOKEEPER-3769: a malformed notification is dropped, and the next one coun
   expect(server.lines.filter((line) => line.startsWith("warn unreadable configuration"))).toHaveLength(4);
   server.vote(2, 3);
   server.vote(3, 3, { config: "server.x=1" });
-  server.pass(0);
-  expect(server.elected).toMatchObject([{ leader: 3 }]);
+  expect(electedWithin(server, 0)).toMatchObject([{ leader: 3 }]);
 });
 
 test("ZOOKEEPER-498: a server of weight 0 votes, but is never elected", () => {
@@ -684,8 +648,7 @@ test("ZOOKEEPER-498: a server of weight 0 votes, but is never elected", () => {
   expect(server.heard(2)).toEqual([]);
   expect(server.heard(3)).toEqual([]);
   server.vote(2, 2);
-  server.pass(0);
-  expect(server.elected).toMatchObject([{ leader: 2 }]);
+  expect(electedWithin(server, 0)).toMatchObject([{ leader: 2 }]);
 });
 
 test("ZOOKEEPER-498: a server of weight 0 beats neither a demoted candidate nor a voter of a pending reconfig", () => {
@@ -709,8 +672,7 @@ test("stale notifications and changes of links change nothing once a leader is e
   server.kill(2);
   server.accept();
   server.event((cx) => server.election.viewChanged(cx));
-  server.pass(5000);
-  expect(server.elected).toHaveLength(1);
+  expect(electedWithin(server, 5000)).toHaveLength(1);
   expect(server.election.vote.leader).toBe(3);
   expect(server.election.deadline()).toBe(Infinity);
 });
@@ -720,6 +682,10 @@ test("a server that leads without an election, as after a reconfig, tells lookin
   server.event(() => server.election.settled("leading", { ...server.election.vote, leader: 1, round: 4 }));
   server.vote(2, 2, { round: 5 });
   expect(server.heard(2)).toMatchObject([{ state: leading, leader: 1, round: 4 }]);
+  // A new report goes to the other voters unasked.
+  server.event((cx) => server.election.announceReport(cx));
+  expect(server.heard(3)).toMatchObject([{ state: leading, leader: 1, round: 4 }]);
+  expect(server.dialed()).not.toContain(electionAddressOf(1));
 });
 
 const proxy = (leader: number) => ({ host: { proxyVote: () => ({ leader, zxid: z(2, 1), peerEpoch: 2 }) } });
@@ -739,8 +705,7 @@ test.each<[string, HarnessOptions]>([
   ["the best copy is an observer's", proxy(8)],
 ])("the only voter elects no leader if %s", (_, options) => {
   const server = lookingServer({ config: configOf([1], [8]), ...options });
-  server.pass(5000);
-  expect(server.elected).toEqual([]);
+  expect(electedWithin(server, 5000)).toEqual([]);
 });
 
 test.each<[string, Said, HarnessOptions]>([
@@ -778,10 +743,8 @@ test.each([
   const server = lookingServer({ config: OBSERVED, down: how.endsWith("refuses") ? [8] : [] });
   for (const id of [2, 3]) server.vote(id, 3);
   if (how.endsWith("answers")) server.vote(8, LONG_MIN);
-  server.pass(wait - 1);
-  expect(server.elected).toEqual([]);
-  server.pass(1);
-  expect(server.elected).toMatchObject([{ leader: 3 }]);
+  expect(electedWithin(server, wait - 1)).toEqual([]);
+  expect(electedWithin(server, 1)).toMatchObject([{ leader: 3 }]);
 });
 
 test.each<[string, HarnessOptions, number, Said, object[]]>([
@@ -822,8 +785,7 @@ test("an election that waits for a pending configuration ends when that is withd
   for (const id of [2, 3]) server.vote(id, 3);
   server.view.lastSeen = server.view.current;
   server.event((cx) => server.election.viewChanged(cx));
-  server.pass(0);
-  expect(server.elected).toMatchObject([{ leader: 3 }]);
+  expect(electedWithin(server, 0)).toMatchObject([{ leader: 3 }]);
 });
 
 test("after a vote in the highest round, later elections use a round that the others still accept", () => {

@@ -2,6 +2,7 @@
  * One server's election, with the test acting as the other servers. A larger id has a link only after
  * {@link Harness.connect}; the servers in `down` refuse connections.
  */
+import { vi } from "vitest";
 import type { Address, CloseCause, ConnId, Facts } from "../../../core/actor.ts";
 import { NO_FACTS } from "../../../core/actor.ts";
 import { Prng } from "../../../core/base/prng.ts";
@@ -59,6 +60,7 @@ export class Harness implements ElectionHost {
   readonly election: Election;
   readonly elected: Vote[] = [];
   readonly lines: string[] = [];
+  readonly log = vi.fn<Facts["log"]>((level, message) => void this.lines.push(`${level} ${message}`));
   readonly wires: Map<ConnId, Wire> = new Map();
   /** The connection that each of the others has now. */
   readonly #current: Map<number, Wire> = new Map();
@@ -82,8 +84,7 @@ export class Harness implements ElectionHost {
     this.ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, ...options.ensemble };
     this.view = new QuorumView(this.myId, options.config ?? configOf([1, 2, 3]), options.pending);
     Object.assign(this, options.host);
-    const facts: Facts = { ...NO_FACTS, log: (level, message) => void this.lines.push(`${level} ${message}`) };
-    this.#outbox = new Outbox(facts, () => this.queued);
+    this.#outbox = new Outbox({ ...NO_FACTS, log: this.log }, () => this.queued);
     this.#sink = this.#makeSink();
     this.election = new Election(this, new Prng(1));
   }

@@ -123,9 +123,8 @@ test("election links: the initial message may arrive in pieces, with frames righ
 test("election links: the legacy initial message, which is only a server id, is accepted", () => {
   const server = settledServer(1);
   const wire = server.accept();
-  server.give(wire, bytesOf("0000000000000003"));
-  server.give(wire, frameOf({ leader: 3 }));
-  expect(notificationsIn(wire.sent)).toHaveLength(2);
+  server.give(wire, Uint8Array.of(...bytesOf("0000000000000003"), ...frameOf({ leader: 3 }), ...frameOf({})));
+  expect(notificationsIn(wire.sent)).toHaveLength(3);
 });
 
 test.each([
@@ -231,6 +230,7 @@ test("a peer that closes every link without a byte is dialed with backoff, and l
   server.dialed();
   server.lose(server.wireOf(2));
   expect(server.dialed()).toEqual(["server2:3888"]);
+  expect(server.lines).toContain("debug an election link broke");
 });
 
 test("election links: a leader or follower does not redial a broken link", () => {
@@ -330,8 +330,10 @@ test("election links: events of connections that are not election links are igno
 });
 
 test("election links: a member's link that stays silent for five seconds is redialed, and closed if that fails", () => {
-  const server = new Harness({ id: 4, config: configOf([1, 2, 3, 4, 5]), ensemble: { maxNotificationInterval: 200 } });
+  const config = configOf([1, 2, 3, 4, 5], [8]);
+  const server = new Harness({ id: 4, config, zxid: 5, ensemble: { maxNotificationInterval: 200 } });
   const wires = [server.start().wireOf(1), server.wireOf(2), server.wireOf(3), server.connect(5), server.connect(9)];
+  server.lose(server.connect(8));
   server.dialed();
   server.down.add(2);
   server.pass(4900);
@@ -364,21 +366,22 @@ test("election links: a new election redials at once a voter that was down, but 
   expect(server.dialed()).toEqual(["server3:3888"]);
 });
 
-const HANGING = configFrom("server.1=silent:2888:3888,server.3=server3:2888:3888");
+const hanging = (id: number) => ({ id, config: configFrom(`server.2=silent:2888:3888,server.${id}=own:2888:3888`) });
 
 test.each([
-  ["is kept at first", CALLBACK_WAIT - 1, false],
-  ["is replaced after a second", CALLBACK_WAIT, true],
-])("election links: a hanging attempt to reach a peer that sends its initial message %s", (_, age, isReplaced) => {
-  const server = new Harness({ id: 3, config: HANGING }).start();
+  ["is kept at first", 3, CALLBACK_WAIT - 1, [false, 1]],
+  ["is replaced after a second", 3, CALLBACK_WAIT, [true, 2]],
+  ["is closed if the peer has the larger id", 1, 0, [true, 1]],
+])("election links: a hanging attempt to reach a peer that sends its initial message %s", (_, id, age, outcome) => {
+  const server = new Harness(hanging(id)).start();
   const [attempt] = server.wires.values();
   server.pass(age);
-  server.connect(1);
-  expect([attempt!.closed, server.dialed().length]).toEqual([isReplaced, isReplaced ? 2 : 1]);
+  server.connect(2);
+  expect([attempt!.closed, server.dialed().length]).toEqual(outcome);
 });
 
 test("election links: an attempt to reach a removed member is closed, and its late events are ignored", () => {
-  const server = new Harness({ id: 3, config: HANGING }).start();
+  const server = new Harness(hanging(3)).start();
   const [attempt] = server.wires.values();
   server.view.current = server.view.lastSeen = configOf([3, 4]);
   server.event((cx) => {

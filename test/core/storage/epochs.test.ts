@@ -10,6 +10,7 @@ import { MemoryDisk } from "../../support/memory-disk.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import type { EventHost } from "../../support/disk-jobs.ts";
 import { runJob } from "../../support/disk-jobs.ts";
+import { configWith } from "../../support/storage-history.ts";
 import { diskOf, filesOf } from "./disks.ts";
 
 const ACCEPTED = "data/version-2/acceptedEpoch";
@@ -22,7 +23,7 @@ const diskWith = (acceptedEpoch?: string, currentEpoch?: string, temporary?: str
 let runner: DiskRunner;
 function load(host: EventHost, lastZxid: number) {
   runner = new DiskRunner();
-  const epochs = new Epochs(runner);
+  const epochs = new Epochs(runner, { ...configWith().description, dataDir: "/zk" });
   function* recovery(io: DiskIo) {
     yield* io.all([]);
     return { lastZxid: lastZxid as Zxid };
@@ -91,7 +92,7 @@ test("epoch files: inconsistent files are refused, with advice", () => {
     /acceptedEpoch holds 3, but there are transactions of epoch 4\. .*every other member.*or 4 if that is larger/,
   );
   expect(failure(diskWith(undefined, "4"), packZxid(3, 1))).toMatch(
-    /acceptedEpoch is missing, but the currentEpoch beside it is 4\. .*or 4 if that is larger/,
+    /^\/zk\/version-2\/acceptedEpoch is missing, but the currentEpoch beside it is 4\. .*or 4 if that is larger/,
   );
   expect(failure(diskWith("", "4"), packZxid(3, 1))).toMatch(
     /acceptedEpoch is unusable \(it is empty\).*every other member.*Write the largest/,
@@ -164,6 +165,7 @@ test("epoch files: an epoch is refused while a later one is being written, so th
   });
   disk.settle(runner);
   expect(answers).toEqual(["8 true", "6 false"]);
+  expect(epochs.writeFailure).toBe("epoch 8 has come after epoch 6");
   expect([epochs.accepted, disk.text(ACCEPTED)]).toEqual([8, "8"]);
 });
 

@@ -68,6 +68,12 @@ test.each([
   }
 });
 
+test("a SNAP that keeps files in version-2 warns of them", () => {
+  const disk = diskOf({}, new Map(OLD));
+  runJob(disk, (io) => replaceKeeping(io, configWith(), SNAPSHOT, "replaced", false));
+  expect(disk.said).toEqual([expect.stringMatching(/^warn: kept transactions .* truncated-\d+-\*$/)]);
+});
+
 test("set aside: the log names the directories that hold files, and no other", () => {
   const disk = diskOf({ "log/set-aside.9/version-2/log.1": "x", "data/set-aside.7/version-2/snapshot.0": "x" });
   const description = { ...configWith().description, dataLogDir: "/logs" };

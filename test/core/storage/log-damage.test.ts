@@ -8,7 +8,8 @@ import { Writer } from "../../../core/jute/writer.ts";
 import { NO_BUGS } from "../../../core/mutants.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { writeTxnEntry } from "../../../core/protocol/txns.ts";
-import { intactEntries } from "../../../core/storage/log-scan.ts";
+import { copyLog } from "../../../core/storage/kept-files.ts";
+import { intactEntries, valuesEnd } from "../../../core/storage/log-scan.ts";
 import { LogTail } from "../../../core/storage/log-tail.ts";
 import { planTruncation } from "../../../core/storage/truncation.ts";
 import { filledEnd, firstFilled } from "../../../core/storage/zeros.ts";
@@ -218,27 +219,31 @@ test("log damage: a zeroed gap in a log is tolerated only if the snapshot covers
   }
 });
 
-/** Three txns in log.1, and one in the next epoch. */
-function twoEpochs(): { disk: MemoryDisk; log: Uint8Array; ends: number[] } {
+/** Three txns in log.1, and one in the next log, which begins an epoch unless `last` is the zxid before it. */
+function twoLogs(last = 2 ** 32): { disk: MemoryDisk; log: Uint8Array; ends: number[] } {
   const writer = new HistoryWriter();
   const { log, ends } = written([0, 0, 0], 0, writer);
   writer.roll();
-  writer.nextEpoch();
+  writer.last = last;
   writer.write();
   writer.commit();
   return { disk: writer.disk, log, ends };
 }
 
 test("log damage: an incomplete last entry in an older log is a torn tail only if the next epoch continued without it", () => {
-  const { disk, log, ends } = twoEpochs();
+  const { disk, log, ends } = twoLogs();
   disk.write(LOG, new Uint8Array(Buffer.concat([log, new Uint8Array(50), log.subarray(-50)])));
   expect(recovered(disk).txnsReplayed).toBe(4);
+  const sameEpoch = twoLogs(4).disk;
+  sameEpoch.write(LOG, disk.read(LOG));
+  disk.write(LOG, Buffer.concat([log, log.subarray(ends[2]).with(50, 1)]));
+  expect([recover(sameEpoch), recover(disk)]).toEqual([DAMAGED, DAMAGED]);
   disk.write(LOG, log.slice().fill(0, ends[2], ends[2]! + 50));
-  expect(recover(disk, configFor(true))).toEqual(DAMAGED);
+  expect(recover(disk, configFor(true))).toEqual({ fatal: expect.stringMatching(/is damaged at offset(?!.*a copy)/) });
 });
 
 test("log damage: a learner is not sent txns across a hole in an older log", () => {
-  const { disk, log, ends } = twoEpochs();
+  const { disk, log, ends } = twoLogs();
   disk.write(LOG, log.slice().fill(0, ends[1], ends[2]));
   const tail = new LogTail(configWith(), 1 as Zxid);
   runJob(disk, (io) => tail.open(io));
@@ -265,6 +270,26 @@ test("log damage: entries in the values of a half-written multi are not taken fo
   const { log, diskWith } = written([], 0, writer);
   for (const chunk of [128, MiB])
     expect(recovered(diskWith(log.slice(0, -9)), configFor(false, chunk)).lastZxid).toBe(0);
+});
+
+test.each([
+  ["a setData", 99, [OpCode.setData, 4, 1, 4, 1, 4, 1], 60],
+  ["a setData with a null value", 99, [OpCode.setData, 4, 1, -1], 52],
+  ["a setData whose value is longer than the entry", 99, [OpCode.setData, 4, 1, 999], 52],
+  ["a multi that is cut off before its operations", 99, [OpCode.multi, 9], 48],
+  ["a delete, which has no value", 99, [OpCode.delete, 4, 1, 4, 1], 0],
+  ["an entry that is shorter than a txn header", 8, [OpCode.setData, 4, 1], 0],
+])("log damage: where the search for intact entries may begin in %s", (_, length, txn, begin) => {
+  const w = new Writer();
+  // The frame and the txn header take 44 bytes, and end with the type.
+  for (const int of [0, 1, length, 0, 0, 0, 0, 0, 0, 0, ...txn]) w.int(int);
+  expect(valuesEnd(w.take(), 0)).toBe(begin);
+});
+
+test("log damage: the copy of a large log is synced on the way, so that not all of it waits in memory", () => {
+  const disk = diskOf({ [LOG]: new Uint8Array(40 * MiB) });
+  runJob(disk, (io) => copyLog(io, LOG, `${LOG}.copy`));
+  expect([disk.read(`${LOG}.copy`).length, disk.unsyncedBytesMax < 40 * MiB]).toEqual([40 * MiB, true]);
 });
 
 test("log damage: recovery, DIFF and TRUNC pass a torn end that the next log continues, but no changed entry", () => {

@@ -69,6 +69,7 @@ describe.each(["recorded", "unknown", "unrecorded"] as const)(
       const fuzzyUntil = history.last;
       const withoutLog = diskOf({ "log.100000001": undefined }, history.files()).withoutMarks();
       if (fuzzyEnd !== "unrecorded") expect(recovered(withoutLog).fuzzyUntil).toBeGreaterThanOrEqual(fuzzyUntil);
+      expect(withoutLog.said.join().includes("the logs end before")).toBe(fuzzyEnd === "recorded");
       history.write();
       const found = recovered(new SimStorage(history.files()));
       expect(found).toMatchObject({ lastZxid: history.last, digestMismatches: 0, fuzzyUntil });

@@ -67,6 +67,11 @@ class Keeper {
     if (!this.disk.event((cx) => this.log.sync(cx))) this.disk.settle(this.log);
   }
 
+  createDurably(path: string, data?: string): void {
+    this.create(path, data);
+    this.commit();
+  }
+
   snapshot(between: () => void = () => {}, nodes = 1000) {
     this.log.roll();
     const writer = new SnapshotWriter(this.tree, this.sessions, this.tree.lastProcessedZxid, this.config);
@@ -82,6 +87,7 @@ function fatal(disk: MemoryDisk, config: ServerConfig = configWith()): string {
 function start(disk = new MemoryDisk(), config = configWith()): Keeper {
   return new Keeper(disk, config, recovered(disk, config));
 }
+const warningsOn = ({ said }: ReturnType<typeof diskOf>) => said.filter((line) => line.startsWith("warn"));
 function flip(disk: MemoryDisk, name: string, offset: number): void {
   const bytes = disk.read(name);
   bytes[offset]! ^= 0x10;
@@ -97,6 +103,7 @@ function paths(tree: DataTree): string[] {
   walk("/");
   return found.filter((path) => !path.startsWith("/zookeeper"));
 }
+const SOME_PATHS = ["/", "/a", "/b", "/b/c"];
 /** Session, /a, /b with a child, everything committed. */
 function withSomeData(config = configWith(), disk = new MemoryDisk()): Keeper {
   const keeper = start(disk, config);
@@ -162,7 +169,7 @@ test("recovery: committed txns and sessions survive a crash, and uncommitted one
   keeper.create("/lost");
   keeper.disk.crash();
   const again = recovered(keeper.disk);
-  expect(paths(again.tree)).toEqual(["/", "/a", "/b", "/b/c"]);
+  expect(paths(again.tree)).toEqual(SOME_PATHS);
   expect(again.lastZxid).toBe(4);
   expect([...again.sessions]).toEqual([[SESSION, 30_000]]);
   expect(again.committed.map(({ zxid }) => zxid)).toEqual([1, 2, 3, 4]);
@@ -179,9 +186,8 @@ test("recovery: a log torn anywhere after the last commit does not prevent a sta
     keeper.disk.crash((name, unsynced) => (name === LOG_1 ? Math.min(kept, unsynced) : 0));
     const next = start(keeper.disk, keeper.config);
     const survived = paths(next.tree);
-    expect(survived.slice(0, 4)).toEqual(["/", "/a", "/b", "/b/c"]);
-    next.create("/next");
-    next.commit();
+    expect(survived.slice(0, 4)).toEqual(SOME_PATHS);
+    next.createDurably("/next");
     expect(next.tree.lastProcessedZxid).toBe(survived.length + 1);
     keeper.disk.crash();
     expect(paths(recovered(keeper.disk, keeper.config).tree)).toEqual([...survived, "/next"].sort());
@@ -197,8 +203,7 @@ test("recovery: the server starts after a crash at any point while the first log
     disk.settle({ onDiskDone() {} });
     disk.crash((name) => (name === LOG_1 ? kept : 0));
     const next = start(disk);
-    next.create("/x");
-    next.commit();
+    next.createDurably("/x");
     disk.crash();
     expect(paths(recovered(disk).tree)).toEqual(["/", "/x"]);
   }
@@ -208,8 +213,7 @@ test("recovery: starts from the snapshot without the logs before it, and replays
   const keeper = withSomeData();
   const writer = keeper.snapshot();
   expect(writer.file).toBe("data/version-2/snapshot.4");
-  keeper.create("/b/d");
-  keeper.commit();
+  keeper.createDurably("/b/d");
   keeper.disk.crash();
   expect(keeper.disk.historyNames()).toEqual([SNAPSHOT_0, writer.file, LOG_1, "log/version-2/log.5"]);
   const again = recovered(keeper.disk);
@@ -244,15 +248,18 @@ for (const snapshotCompression of ["none", "gz", "snappy"] as const) {
   });
 
   test(`recovery: a snapshot truncated anywhere falls back to the previous one plus the logs (${snapshotCompression})`, () => {
-    const keeper = withSomeData(configWith({ snapshotCompression }));
+    const disk = diskOf();
+    const keeper = withSomeData(configWith({ snapshotCompression }), disk);
     const { file } = keeper.snapshot();
-    keeper.create("/b/d");
-    keeper.commit();
+    keeper.createDurably("/b/d");
     const whole = keeper.disk.read(file);
     for (let length = 0; length < whole.length; length += 7) {
       keeper.disk.write(file, whole.slice(0, length));
       expect(paths(recovered(keeper.disk, keeper.config).tree)).toEqual(["/", "/a", "/b", "/b/c", "/b/d"]);
     }
+    disk.write(file, new Uint8Array(whole.length));
+    recovered(disk, keeper.config);
+    expect(disk.said.join()).toContain(snapshotCompression === "none" ? "its end is missing" : "magic number is wrong");
   });
 }
 
@@ -291,19 +298,13 @@ test("recovery: logs without a snapshot are fatal unless snapshot.trust.empty is
   const keeper = withSomeData();
   keeper.disk.delete(SNAPSHOT_0);
   expect(fatal(keeper.disk)).toMatch(/log\.1 holds transactions \(0x1 .*snapshot\.trust\.empty=true/);
-  expect(paths(recovered(keeper.disk, configWith({ snapshotTrustEmpty: true })).tree)).toEqual([
-    "/",
-    "/a",
-    "/b",
-    "/b/c",
-  ]);
+  expect(paths(recovered(keeper.disk, configWith({ snapshotTrustEmpty: true })).tree)).toEqual(SOME_PATHS);
 });
 
 test("recovery: logs that start mid-history are reported as damage, without suggesting snapshot.trust.empty", () => {
   const keeper = withSomeData();
   const { file } = keeper.snapshot();
-  keeper.create("/later");
-  keeper.commit();
+  keeper.createDurably("/later");
   for (const name of [SNAPSHOT_0, LOG_1, file]) keeper.disk.delete(name);
   expect(fatal(keeper.disk)).toMatch(/Put the snapshots back\. Run "vivarium data repair"/);
   // If the operator trusts them all the same, only a digest can show the loss.
@@ -353,8 +354,7 @@ test("recovery: an unreadable entry followed only by a later epoch is damage, no
   const keeper = withSomeData();
   keeper.tree.lastProcessedZxid = 0x1_0000_0000 as Zxid;
   keeper.create("/later");
-  keeper.create("/latest");
-  keeper.commit();
+  keeper.createDurably("/latest");
   const whole = keeper.disk.read(LOG_1);
   // Of epoch 0 the last entry, and of epoch 1 the first.
   const [last, first] = entryOffsets(whole).slice(3);
@@ -386,8 +386,7 @@ test("recovery: a damaged log entry is skipped if the next log has another txn w
   const bytes = keeper.disk.read(LOG_1);
   keeper.disk.write(LOG_1, bytes.slice(0, afterFirst));
   const next = start(keeper.disk);
-  next.create("/z");
-  next.commit();
+  next.createDurably("/z");
   keeper.disk.write(LOG_1, bytes);
   const again = recovered(keeper.disk);
   expect(paths(again.tree)).toEqual(["/", "/z"]);
@@ -421,8 +420,7 @@ test("recovery: a log file with a wrong header, or an older log without a header
   expect(fatal(keeper.disk)).toMatch(/log\.5 is damaged at offset 0: .*ZKLG/);
   keeper.disk.delete("log/version-2/log.5");
   keeper.log.roll();
-  keeper.create("/later");
-  keeper.commit();
+  keeper.createDurably("/later");
   keeper.disk.write("log/version-2/log.2", Uint8Array.of(0x5a, 0x4b));
   expect(fatal(keeper.disk)).toMatch(/log\.2 is damaged at offset 0: the file ends inside its header/);
 });
@@ -432,8 +430,7 @@ test("recovery: a missing log is fatal, and the error names the zxids around the
     const keeper = withSomeData(configWith({ digestEnabled }));
     for (const path of ["/lost", "/later", "/latest"]) {
       keeper.log.roll();
-      keeper.create(path);
-      keeper.commit();
+      keeper.createDurably(path);
     }
     keeper.disk.delete("log/version-2/log.5");
     expect(fatal(keeper.disk, keeper.config)).toMatch(
@@ -452,19 +449,19 @@ test("recovery: zxids that Apache's leader never used are not reported as lost t
   keeper.snapshot();
   keeper.tree.lastProcessedZxid = 8 as Zxid;
   keeper.create("/latest");
+  keeper.tree.lastProcessedZxid = 10 as Zxid;
+  keeper.write({ type: OpCode.error, err: -101 });
   keeper.commit();
-  expect(recovered(disk).lastZxid).toBe(9);
+  expect(recovered(disk).lastZxid).toBe(11);
+  expect(disk.names().filter((name) => /newestLog|reached/.test(name))).toEqual(["data/version-2/reached.b"]);
   disk.delete("data/version-2/snapshot.6");
   const again = recovered(disk);
   expect([paths(again.tree), again.digestMismatches]).toEqual([["/", "/a", "/b", "/b/c", "/later", "/latest"], 0]);
-  expect(disk.said.filter((line) => line.startsWith("warn"))).toEqual([
-    "warn: the log skips zxids 1",
-    "warn: the log skips zxids 2",
-  ]);
+  expect(warningsOn(disk)).toEqual(["warn: the log skips zxids 2", "warn: the log skips zxids 3"]);
   // Without digests nothing tells about a hole between two files. Within one there is no file that could be missing.
   expect(fatal(disk, configWith({ digestEnabled: false }))).toMatch(/log\.9, at offset 16, 0x9 comes after 0x6/);
   disk.delete("log/version-2/log.9");
-  expect(fatal(disk)).toMatch(/the history ends with 0x6, but this server had reached 0x9/);
+  expect(fatal(disk)).toMatch(/the history ends with 0x6, but this server had reached 0xb/);
   expect(recovered(disk.withoutMarks(), configWith({ digestEnabled: false })).lastZxid).toBe(6);
 });
 
@@ -485,10 +482,17 @@ test("recovery: a warning is logged if the logs end before the end of a fuzzy sn
   const { file } = keeper.snapshot(() => keeper.create(`/during${i++}`), 5);
   keeper.commit();
   recovered(disk);
-  expect(disk.said.filter((line) => line.startsWith("warn"))).toEqual([]);
+  expect(warningsOn(disk)).toEqual([]);
   for (const name of disk.names()) if (name !== file) disk.delete(name);
   expect(recovered(disk).lastZxid).toBe(24);
   expect(disk.said.at(-1)).toMatch(/^warn: the logs end before the snapshot does: .* may be missing/);
+});
+
+test("recovery: no txn is reported as missing if an epoch began while the snapshot was written", () => {
+  const disk = diskOf();
+  const keeper = withSomeData(configWith(), disk);
+  keeper.snapshot(() => (keeper.tree.lastProcessedZxid = packZxid(1, 0)));
+  expect([recovered(disk).lastZxid, warningsOn(disk)]).toEqual([4, []]);
 });
 
 test("recovery: an older copy of a log in the same directory has no effect, whatever its name", () => {
@@ -512,8 +516,7 @@ test("recovery: an older copy of a log in the same directory has no effect, what
 test("recovery: damage in a log that the snapshot fully covers does not prevent a start", () => {
   const keeper = withSomeData();
   keeper.snapshot();
-  keeper.create("/later");
-  keeper.commit();
+  keeper.createDurably("/later");
   const bytes = keeper.disk.read(LOG_1);
   keeper.disk.write(LOG_1, bytes.fill(0, 16, 200));
   expect(keeper.disk.names()).toContain("log/version-2/log.5");
@@ -538,8 +541,7 @@ test("recovery: if the only snapshot is truncated, no empty database is created 
 
 test("recovery: a txn larger than jute.maxbuffer is reported as too large, not as damaged", () => {
   const keeper = withSomeData();
-  keeper.create("/big", "x".repeat(5000));
-  keeper.commit();
+  keeper.createDurably("/big", "x".repeat(5000));
   const config = configWith({ juteMaxBuffer: 1000, juteMaxBufferExtra: 1000 });
   expect(fatal(keeper.disk, config)).toMatch(
     /^log\/version-2\/log\.1 is intact, but .* 0x5 is larger .*: write jute\.maxbuffer=50\d\d, .* into zoo\.cfg$/,
@@ -566,8 +568,7 @@ test("recovery: a gap in the log is fine if a snapshot covers it, and fatal if t
   const keeper = withSomeData();
   keeper.tree.lastProcessedZxid = 0x1_0000_0000 as Zxid;
   const { file } = keeper.snapshot();
-  keeper.create("/later");
-  keeper.commit();
+  keeper.createDurably("/later");
   expect(recovered(keeper.disk).lastZxid).toBe(0x1_0000_0001);
   // Without the snapshot the zxids alone, 4 and then 1 of the next epoch, would not tell that anything is missing.
   flip(keeper.disk, file, 100);
@@ -587,14 +588,16 @@ test("recovery: there is no fallback to an older snapshot if the logs do not rea
 });
 
 test("recovery: txns that were logged twice are replayed and cached for learners only once", () => {
-  const keeper = withSomeData();
+  const disk = diskOf();
+  const keeper = withSomeData(configWith(), disk);
   const log = keeper.disk.read(LOG_1);
   const [first, second] = entryOffsets(log);
   keeper.disk.write("log/version-2/log.2", joined(log.subarray(0, first), log.subarray(second)));
   const { committed, tree, txnsReplayed } = recovered(keeper.disk);
   expect(committed.map(({ zxid }) => zxid)).toEqual([1, 2, 3, 4]);
+  expect(disk.said.filter((line) => line.startsWith("warn: a log repeats"))).toHaveLength(1);
   expect(txnsReplayed).toBe(4);
-  expect(paths(tree)).toEqual(["/", "/a", "/b", "/b/c"]);
+  expect(paths(tree)).toEqual(SOME_PATHS);
 });
 
 test("recovery: a txn too large for learners is replayed, and the committed log in memory starts after it", () => {
@@ -621,14 +624,12 @@ test("recovery: leftovers of an interrupted snapshot are removed, and a snapshot
 
 test("recovery: a snapshot that runs out of space is removed, and the server continues", () => {
   const keeper = withSomeData();
-  keeper.create("/big", "x".repeat(100_000));
-  keeper.commit();
+  keeper.createDurably("/big", "x".repeat(100_000));
   keeper.disk.capacity = 150_000;
   const writer = keeper.snapshot();
   expect(writer.failure).toContain("full");
   expect(keeper.disk.historyNames()).toEqual([SNAPSHOT_0, LOG_1]);
-  keeper.create("/c");
-  keeper.commit();
+  keeper.createDurably("/c");
   expect(recovered(keeper.disk).tree.find("/c")).not.toBe(NO_NODE);
 });
 
@@ -653,8 +654,7 @@ test("recovery: a missing log between two epochs, or before the first, is detect
   for (const epoch of [1, 2, 3]) {
     const keeper = start(disk);
     keeper.tree.lastProcessedZxid = packZxid(epoch, 0);
-    keeper.create(`/n${epoch}`);
-    keeper.commit();
+    keeper.createDurably(`/n${epoch}`);
   }
   expect(recovered(disk).lastZxid).toBe(packZxid(3, 1));
   disk.delete("log/version-2/log.200000001");
@@ -674,24 +674,25 @@ test("recovery: a missing log between two epochs is detected by the lineage, whe
     spans = withSpan(spans, keeper.tree.lastProcessedZxid, packZxid(epoch, 0), epoch);
     keeper.tree.lastProcessedZxid = packZxid(epoch, 0);
     keeper.create(`/n${epoch}`);
-    keeper.commit();
+    // Within one file, a gap is no sign of a lost log.
+    keeper.tree.lastProcessedZxid = packZxid(epoch, 2);
+    keeper.createDurably(`/m${epoch}`);
   }
   const text = formatSpans(spans);
   disk.write("data/version-2/lineage", ascii(`${text}crc ${(crc32(ascii(text)) >>> 0).toString(16)}\n`));
   disk.write("data/version-2/currentEpoch", ascii("3"));
-  expect(recovered(disk, config).lastZxid).toBe(packZxid(3, 1));
+  expect(recovered(disk, config).lastZxid).toBe(packZxid(3, 3));
   disk.delete("log/version-2/log.200000001");
-  expect(fatal(disk, config)).toMatch(/transactions are missing: .*0x300000001 comes after 0x100000001/);
+  expect(fatal(disk, config)).toMatch(/transactions are missing: .*0x300000001 comes after 0x100000003/);
   // Without epoch files the data was copied in, and the lineage describes other data.
   disk.delete("data/version-2/currentEpoch");
-  expect(recovered(disk, config).lastZxid).toBe(packZxid(3, 1));
+  expect(recovered(disk, config).lastZxid).toBe(packZxid(3, 3));
 });
 
 test("recovery: the configuration that the last logged reconfig replaced is returned", () => {
   const keeper = start();
   for (const text of ["old", "new"])
     keeper.write({ type: OpCode.reconfig, path: "/zookeeper/config", data: ascii(text), version: -1 });
-  keeper.create("/later");
-  keeper.commit();
+  keeper.createDurably("/later");
   expect(recovered(keeper.disk).replacedConfig).toEqual(ascii("old"));
 });

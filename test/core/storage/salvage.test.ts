@@ -80,6 +80,7 @@ test.each([
   const disk = new SimStorage(files);
   const result = runJob(disk, (io) => salvage(io, () => recoveryJob(io, configWith({ digestEnabled: false })), 1));
   expect(result).toMatchObject({ recovered: { lastZxid: 0 } });
+  expect([...disk.files().keys()]).toContain("data/version-2/damaged-1-currentEpoch");
   expect(hex(disk.files())).toEqual(expect.arrayContaining(hex(files)));
 });
 

@@ -1,5 +1,5 @@
 import fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { adler32 } from "../../../core/base/checksums.ts";
 import type { SessionId } from "../../../core/base/ids.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
@@ -10,12 +10,14 @@ import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { SnappyCompressor, snappyBound, snappyDecompress, snappyHeader } from "../../../core/storage/snappy.ts";
 import { PieceJoiner } from "../../../core/storage/snapshot-body.ts";
 import { decoderFor } from "../../../core/storage/snapshot-codecs.ts";
+import { hasValidChecksum } from "../../../core/storage/snapshot-loading.ts";
 import { SnapshotReader } from "../../../core/storage/snapshot-reader.ts";
 import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
 import { DataTree, NO_LISTENER } from "../../../core/tree/data-tree.ts";
 import { runJob, snapshotSteps, writeSnapshot } from "../../support/disk-jobs.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
+import { diskOf } from "./disks.ts";
 
 const SESSIONS: readonly (readonly [SessionId, number])[] = [
   [0x100000000000001n as SessionId, 4000],
@@ -77,6 +79,8 @@ for (const snapshotCompression of ["none", "gz", "snappy"] as const) {
   test(`snapshots: a tree round-trips with any read size (${snapshotCompression})`, () => {
     const tree = someTree();
     const bytes = written(tree, { snapshotCompression });
+    expect(bytes.length < tree.approximateDataSize / 4).toBe(snapshotCompression !== "none");
+    expect(Buffer.from(bytes).indexOf("SNAPPY", 2), "a second stream header").toBe(-1);
     for (const piece of [29, 1000, 4096, 5000, 1 << 20]) {
       const copy = newTree();
       const reader = new SnapshotReader(copy, snapshotCompression, 1 << 20);
@@ -139,15 +143,11 @@ test("snapshots: the writer has at most two chunks in flight, however slow the d
 test("snapshots: the writer's and the reader's buffers do not grow with the tree", () => {
   const tree = newTree();
   for (let i = 0; i < 80; i++) create(tree, `/n${i}`, new Uint8Array(100_000).fill(i));
-  const buffers = new Set<ArrayBufferLike>();
   const disk = new MemoryDisk();
-  const append = disk.append.bind(disk);
-  disk.append = (file, bytes, start, end) => {
-    buffers.add(bytes.buffer);
-    append(file, bytes, start, end);
-  };
+  const append = disk.event((cx) => vi.spyOn(cx, "append"));
   const writer = new SnapshotWriter(tree, [], tree.lastProcessedZxid, DEFAULT_SERVER_CONFIG);
   writeSnapshot(disk, writer, 1000);
+  const buffers = new Set(append.mock.calls.map(([, bytes]) => bytes.buffer));
   const total = (): number => [...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0);
   expect(total()).toBeGreaterThan(0);
   expect(total()).toBeLessThan(3_000_000);
@@ -176,7 +176,8 @@ test("snapshots: snappy blocks round-trip, and garbage is rejected", () => {
       const output = new Uint8Array(snappyBound(bytes.length));
       const end = compressor.compress(bytes, 0, bytes.length, output, 0);
       expect(snappyDecompress(output, 0, end)).toEqual(bytes);
-      if (end === 0) return;
+      if (bytes.length <= 60) expect(end).toBeLessThanOrEqual(bytes.length + 2);
+      expect(snappyDecompress(output, 0, spot % end), "a truncated block").toBeUndefined();
       output[spot % end]! ^= 1 + (spot % 255);
       snappyDecompress(output, 0, end);
     }),
@@ -189,6 +190,10 @@ test("snapshots: snappy blocks round-trip, and garbage is rejected", () => {
     }),
     { seed: 1, numRuns: 300 },
   );
+  expect(
+    snappyDecompress(bytesOf("05 0061 0101"), 0, 4),
+    "a copy whose distance lies behind the block",
+  ).toBeUndefined();
 });
 
 const bytesOf = (hex: string) => Buffer.from(hex.replaceAll(" ", ""), "hex");
@@ -215,7 +220,7 @@ test.each([
   ["a digest of a later version", [`${LAST_ZXID} 00000003 0000000100000002`]],
 ])("snapshots: with %s, the nodes and the last zxid are read, and no digest is used", (_, sections) => {
   const loaded = load(sealed(BODY, ...sections, LAST_ZXID), "none", 7);
-  expect(loaded).toMatchObject({ step: "loaded", lastZxid: 5, digest: undefined });
+  expect(loaded).toMatchObject({ step: "loaded", lastZxid: 5, digest: undefined, isOldOrCut: false });
   expect(loaded.tree.dataLength(loaded.tree.find("/large"))).toBe(30_000);
 });
 
@@ -250,6 +255,7 @@ test("snapshots: undecodable bytes fail a compressed file at once, unless they f
 test("snapshots: one that is named after the start of an epoch has no digest, because no txn has that zxid", () => {
   const tree = Object.assign(someTree(), { lastProcessedZxid: 2 ** 32 });
   expect(load(written(tree))).toMatchObject({ lastZxid: 2 ** 32, digest: undefined });
+  expect(Buffer.from(written(tree)).includes(bytesOf("0000000000000000 00000002 0000000000000000"), -54)).toBe(true);
 });
 
 const HEADER = Buffer.from(snappyHeader()).toString("hex");
@@ -270,6 +276,18 @@ test.each([
   const sink = (bytes: Uint8Array) => void (text += new TextDecoder().decode(bytes));
   const isValid = bytesOf(HEADER + blocks).every((byte) => decoder.decode(Uint8Array.of(byte), false, sink));
   expect(isValid && text).toBe(expected);
+});
+
+const GZ = written(newTree(), { snapshotCompression: "gz" });
+test.each([
+  ["a complete file", GZ, "gz", false, true],
+  ["a complete file, once the caller has given up", GZ, "gz", true, false],
+  ["a compressed stream that lacks its end", GZ.subarray(0, -9), "gz", false, false],
+  ["a file with nothing but the checksum of no bytes", bytesOf("0000000000000001"), "none", false, false],
+])("snapshots: whether the check before a purge accepts %s", (_, bytes, compression, isAbandoned, isValid) => {
+  const file = "data/version-2/snapshot.1";
+  const check = (io) => hasValidChecksum(io, { file, compression }, () => isAbandoned);
+  expect(runJob(diskOf({ [file]: bytes }), check)).toBe(isValid);
 });
 
 test("snapshots: a sync that fails in the middle fails the snapshot, although the last sync succeeds", () => {

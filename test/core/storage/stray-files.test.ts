@@ -130,7 +130,11 @@ test.each([
 test("misplaced files: a member takes a snapshot with its epoch file, and snapshot.trust.empty takes logs alone", () => {
   const member = { ...CONFIG, ensemble: DEFAULT_ENSEMBLE_CONFIG };
   expect(startAsAdvised(filesOf({ ...SEED, ...EPOCH }), member)).toEqual([1, 2, 3]);
-  expect(startAsAdvised(filesOf({ "data/log.1": LOG_1 }), { ...CONFIG, snapshotTrustEmpty: true })).toEqual([1, 2, 3]);
+  for (const files of [
+    { "data/log.1": LOG_1 },
+    { "log.1": LOG_1!.subarray(0, 200), "data/snapshot.100000000": BACKUP },
+  ])
+    expect(startAsAdvised(filesOf(files), { ...CONFIG, snapshotTrustEmpty: true })).toEqual([1, 2, 3]);
 });
 
 test("misplaced files: a text file named log.1 does not stop a first start, unless it cannot be read", () => {

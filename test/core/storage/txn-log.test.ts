@@ -288,6 +288,7 @@ test("txn log: an oversized entry is accepted if it is intact, and an oversized 
   for (const offset of [69 + 8, 69 + 9]) {
     const flipped = logWith(40, 40, 40);
     flipped[offset]! ^= 0x40;
+    expect(entriesOf(flipped, 100).reader.wantedLength, "the bytes that are read at once").toBeLessThan(2 ** 29);
     expect(entriesOf(flipped)).toMatchObject({ end: "damaged" });
     expect(entriesOf(flipped).reader.damage).toMatch(/claims a length of \d+ bytes, and 2097150 is the most/);
   }
@@ -297,7 +298,7 @@ test("txn log: a header truncated by a crash means an empty file, and a wrong he
   const bytes = logWith(40);
   for (let length = 0; length < 16; length++) {
     const cut = entriesOf(bytes.slice(0, length));
-    expect([cut.end, cut.reader.lacksHeader]).toEqual(["end", true]);
+    expect([cut.end, cut.reader.lacksHeader, cut.reader.endedCleanly]).toEqual(["end", true, length === 0]);
     const padded = new Uint8Array(600);
     padded.set(bytes.subarray(0, length));
     expect(entriesOf(padded).reader.lacksHeader).toBe(length < 8);
@@ -405,11 +406,12 @@ test("txn log: in a log that is being written, only a frame of zeros marks the c
   const zeroed = logWith(40, 40, 40).fill(0, 69, 81);
   const ends = [zeroed, zeroed.with(70, 1), zeroed.with(75, 1)].map((bytes) => entriesOf(bytes, 999, true).end);
   expect(ends).toEqual(["end", "damaged", "damaged"]);
+  expect(entriesOf(logWith(2000).fill(0, 0, 999), 999, true).end).toBe("end");
 });
 
 test("txn log: a reader that has reached a half-written entry finds it once it is complete", () => {
   const bytes = logWith(40, 40);
-  const { reader } = entriesOf(bytes.subarray(0, 100));
+  const { reader } = entriesOf(Buffer.concat([bytes.subarray(0, 100)], 3_000_000));
   reader.resume();
   reader.feed(bytes.subarray(reader.wantedOffset), true);
   expect([reader.wantedOffset, reader.next(), reader.lastZxid]).toEqual([69, "entry", 2]);

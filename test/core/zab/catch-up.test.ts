@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Zxid } from "../../../core/base/zxid.ts";
-import type { ScriptedLearner } from "./leader-bench.ts";
+import type { JoinOptions, ScriptedLearner } from "./leader-bench.ts";
 import { LeaderBench, TICK, show, stretch, z } from "./leader-bench.ts";
 
 const LONG = stretch(1, 1, 1300);
@@ -16,9 +16,10 @@ function established(...[options]: ConstructorParameters<typeof LeaderBench>): L
   return bench;
 }
 
-function withHistory(bench: LeaderBench, id: number, history: readonly Zxid[]): ScriptedLearner {
-  const learner = bench.accept(id);
-  learner.history = [...history];
+/** Server 2 joins with `history`. */
+function joinWith(bench: LeaderBench, history: readonly Zxid[], options?: Partial<JoinOptions>): ScriptedLearner {
+  const learner = Object.assign(bench.accept(2), { history: [...history] });
+  learner.join(options);
   return learner;
 }
 
@@ -33,28 +34,27 @@ function inSnap(bench: LeaderBench, id: number, { stalled = false } = {}): Scrip
 describe("synchronizing a learner", () => {
   test("a learner that is far behind gets txns from the log on disk, then from memory", () => {
     const bench = established({ history: LONG });
-    const learner = withHistory(bench, 2, LONG.slice(0, 100));
-    learner.join();
+    bench.create("/uncommitted");
+    const learner = joinWith(bench, LONG.slice(0, 100));
     const heard = learner.takeHeard();
     expect(heard.slice(0, 4)).toEqual(["LEADERINFO 2:0", "DIFF 1:1300", "PROPOSAL 1:101", "COMMIT 1:101"]);
-    expect(heard.slice(-4)).toEqual(["PROPOSAL 1:1300", "COMMIT 1:1300", "NEWLEADER 2:0", "UPTODATE -1"]);
-    expect([learner.history, show(learner.committed)]).toEqual([LONG, "1:1300"]);
+    expect(heard.slice(-5).join()).toBe("PROPOSAL 1:1300,COMMIT 1:1300,NEWLEADER 2:0,PROPOSAL 2:1,UPTODATE -1");
+    expect([learner.history, show(learner.committed)]).toEqual([[...LONG, z("2:1")], "1:1300"]);
   });
 
   test("a learner gets a snapshot if log sync is off or the log is too large relative to the snapshot", () => {
     for (const ensemble of [{ snapshotSizeFactor: -1 }, { snapshotSizeFactor: 0.0001 }]) {
       const bench = established({ history: LONG, ensemble });
-      const learner = withHistory(bench, 2, LONG.slice(0, 100));
-      learner.join();
+      const learner = joinWith(bench, LONG.slice(0, 100));
       expect(learner.takeHeard().slice(1, 3)).toEqual(["SNAP 2:0", "tree of 1300"]);
     }
   });
 
   test("a learner gets a snapshot if the log on disk cannot be read", () => {
     const bench = established({ history: LONG });
-    const learner = withHistory(bench, 2, LONG.slice(0, 100));
     bench.diskHeld = true;
-    learner.join({ until: "promised" });
+    const learner = joinWith(bench, LONG.slice(0, 100), { until: "promised" });
+    bench.drained(learner.conn);
     bench.pass(5 * TICK - 1);
     expect(learner.takeHeard()).not.toContain("SNAP 2:0");
     bench.pass(1);
@@ -63,16 +63,14 @@ describe("synchronizing a learner", () => {
 
   test("a learner with txns that the leader lacks gets a TRUNC and then the later txns", () => {
     const bench = established({ history: [...stretch(1, 1, 5), ...stretch(2, 1, 2)] });
-    const learner = withHistory(bench, 2, stretch(1, 1, 8));
-    learner.join();
+    const learner = joinWith(bench, stretch(1, 1, 8));
     expect(learner.takeHeard().slice(1, 4)).toEqual(["TRUNC 1:5", "PROPOSAL 2:1", "COMMIT 2:1"]);
     expect(learner.history).toEqual([...stretch(1, 1, 5), ...stretch(2, 1, 2)]);
   });
 
   test("ZOOKEEPER-2832, 1549: a Java learner gets a snapshot instead of a TRUNC", () => {
     const bench = established({ history: stretch(1, 1, 5) });
-    const learner = withHistory(bench, 2, stretch(1, 1, 8));
-    learner.join({ info: { isVivarium: false } });
+    const learner = joinWith(bench, stretch(1, 1, 8), { info: { isVivarium: false } });
     expect(learner.takeHeard().slice(1, 3)).toEqual(["SNAP 2:0", "tree of 5"]);
     expect(learner.history).toEqual(stretch(1, 1, 5));
   });
@@ -181,8 +179,8 @@ test("from any starting history, a learner has the leader's history when it is s
       for (const { shared, extra, foreign, isVivarium } of learners) {
         const kept = history.slice(0, shared);
         const last = kept.at(-1) ?? z("0:0");
-        const learner = withHistory(bench, 2, [...kept, ...beyond(last, history, extra, foreign)]);
-        learner.join({ accepted: 4, current: 0, info: { isVivarium } });
+        const own = [...kept, ...beyond(last, history, extra, foreign)];
+        const learner = joinWith(bench, own, { accepted: 4, current: 0, info: { isVivarium } });
         expect(learner.takeHeard().at(-1)).toBe("UPTODATE -1");
         expect(learner.history).toEqual(history);
         expect(isVivarium || !learner.wasCut).toBe(true);

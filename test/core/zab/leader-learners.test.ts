@@ -62,6 +62,16 @@ test("leader: a tree that is ahead of its log is written to a snapshot, and the 
   expect(bench.names()).toContain("data/version-2/snapshot.10000000a");
 });
 
+test("leader: if it steps down while the snapshot of its tree gets its name, it accepts no new epoch", () => {
+  const bench = new LeaderBench({ voters: [3], history: TEN });
+  bench.committedLog.add(z("1:11"), new Uint8Array(0));
+  bench.lead();
+  while (!bench.names().includes("data/version-2/snapshot.10000000a")) bench.step();
+  bench.happen((cx) => bench.leader.abort(cx, "over"));
+  bench.run().settle(bench.disk);
+  expect([bench.left, bench.epochs.accepted]).toEqual(["over", 1]);
+});
+
 test("leader: it takes the close of a learner's connection, and leaves any other to the election or client port", () => {
   const bench = new LeaderBench().lead();
   const close = (conn) => [
@@ -69,6 +79,8 @@ test("leader: it takes the close of a learner's connection, and leaves any other
     bench.leader.describe().learners,
   ];
   const { conn } = bench.join(1);
+  expect(bench.event((cx) => bench.leader.onReceived(cx, 999, Uint8Array.of(0)))).toBe(false);
+  expect(bench.event((cx) => bench.leader.onDrained(cx, 999))).toBe(false);
   expect(close(999)).toMatchObject([false, [{ id: 1 }]]);
   expect(close(conn)).toEqual([true, []]);
 });
@@ -238,6 +250,9 @@ test.each(["0:0", "1:1", "1:31"])("catch-up: a stalled learner at %s gets little
   const [reading, stalled] = [bench.accept(1), Object.assign(bench.accept(2), { stalled: true })];
   for (const learner of [stalled, reading]) learner.join({ last: z(last), until: "promised" });
   expect([stalled.unread < 2000, reading.takeHeard().at(-1)]).toEqual([true, "NEWLEADER 2:0"]);
+  // Its ACK does not make it look as if it had caught up.
+  stalled.ack(z("1:60"));
+  expect(bench.leader.describe().learners[1]).toMatchObject({ id: 2, acknowledged: 0 });
   stalled.unread = bench.ensemble.learnerQueueBytes + 1;
   bench.pass(TICK);
   expect(stalled.closed).toBe(true);
@@ -311,6 +326,15 @@ test("leader: once it is about to step down, it proposes nothing and does not ha
   expect([bench.left, bench.unapplied]).toEqual(["over", []]);
 });
 
+test("leader: a request to lead changes nothing once the epoch has run out of zxids", () => {
+  const bench = new LeaderBench({ voters: [3], ensemble: { initialCounter: 2 ** 32 - 2 } }).lead().run();
+  bench.happen((cx) => {
+    bench.leader.submitCreateSession(cx, Request.internal(OpCode.createSession, 0), 4000);
+    bench.leader.requestLead(cx);
+  });
+  expect(bench.left).toBe("the epoch has run out of zxids");
+});
+
 /** It leads after a handover, to restore a backup of epoch 7. Its follower has the first zxid of the last epoch. */
 function restoring() {
   const bench = new LeaderBench({ epoch: 1 });
@@ -336,6 +360,14 @@ test("leader: learners wait for a restored tree as long as its write makes progr
   expect(one.takeHeard().join()).toMatch(/^LEADERINFO 8:0,(PING -1,)+SNAP 8:1,/);
   expect([apache.takeHeard()[1], invited.takeHeard(), invited.closed]).toEqual(["SNAP 8:1", ["LEADERINFO 8:0"], true]);
   expect([bench.serving, show(bench.create("/a").zxid)]).toEqual([true, "8:2"]);
+});
+
+test("leader: if it steps down while a restored tree gets its name, it sends that tree to no learner", () => {
+  const { bench, one } = restoring();
+  bench.diskHeld = false;
+  while (!bench.names().includes("data/version-2/snapshot.800000001")) bench.step();
+  bench.happen((cx) => bench.leader.abort(cx, "over"));
+  expect([bench.run().left, one.takeHeard()]).toEqual(["over", ["LEADERINFO 8:0"]]);
 });
 
 test("leader: if a restored tree cannot be written, the restore fails and it leads with its own history", () => {

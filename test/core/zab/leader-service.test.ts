@@ -403,7 +403,11 @@ describe("reconfiguration", () => {
   });
 
   test("a reconfig is refused while another is pending, or without a connected quorum of the new configuration", () => {
-    const { bench } = prepared();
+    const { bench, one, two } = prepared();
+    // It gets proposals, but has been silent for longer than syncLimit.
+    chat(bench, 8, one, two, bench.join(6, { until: "promised" }));
+    chat(bench, 8, one, two);
+    expect(codeOf(reconfig(bench, "server.6=10.0.0.6:2888:3888;2181", "1,2"))).toBe(Code.NEWCONFIGNOQUORUM);
     // Neither gets proposals.
     bench.join(4, { until: "announced" });
     bench.join(5, { observer: true });

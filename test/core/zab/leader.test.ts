@@ -62,6 +62,7 @@ describe("discovery", () => {
     const newer = bench.join(2, { last: z("1:1"), current: 2, accepted: 1, until: "promised" });
     expect([longer.closed, newer.closed, bench.left]).toEqual([true, true, undefined]);
     expect(bench.journal.at(-1)).toBe("closing a learner's connection: it is ahead of this leader");
+    expect(new LeaderBench({ epoch: 1 }).lead().join(1, { last: z("1:0") }).closed).toBe(true);
     bench.join(1, { last: z("1:2") });
     expect(bench.serving).toBe(true);
   });

@@ -304,8 +304,8 @@ test("learner: matching a revalidation reply does not scan the other pending rev
   bench.ask((cx, learner) => {
     for (const id of ids) learner.revalidate(cx, id, 4000, () => void valid++);
   });
-  const answers = ids.map((id) => revalidated(id, true));
-  expect(secondsOf(() => bench.say(...answers))).toBeLessThan(10);
+  const answers = Buffer.concat(ids.map((id) => revalidated(id, true)));
+  expect(secondsOf(() => bench.say(answers))).toBeLessThan(10);
   expect(valid).toBe(ids.length);
 });
 
@@ -421,6 +421,9 @@ test("learner: a proposed configuration is used at once, and on commit is applie
   bench.say(proposal(next), activate(next, 2));
   expect(bench.lastZxid).toBe("0x100000003");
   expect(bench.left).toBe("the configuration changed, 2 leads");
+  const unproposed = follower().bench;
+  unproposed.say(activate(next, 2));
+  expect(unproposed.left).toBe("the leader committed 0x100000003, which it had not proposed");
 });
 
 test("learner: an observer applies and activates a configuration in one step", () => {

@@ -43,8 +43,10 @@ test("zxid gaps: without digests, a learner disconnects at a gap in a DIFF, and 
   bench.say(...pair(a), ...pair(b));
   expect([bench.left, bench.lastZxid]).toEqual(["the leader's txns do not continue 0x100000001", "0x100000001"]);
   bench.settleRole();
-  introduced(bench);
-  bench.say(leaderInfo(1));
+  // The next leader is lost before it gets the request.
+  introduced(bench).say(leaderInfo(2));
+  betweenRoles(bench).settle(bench.disk);
+  introduced(bench).say(leaderInfo(2));
   expect(bench.heardLines()).toEqual([expect.stringMatching(/^ACKEPOCH 0x0\b/)]);
 });
 

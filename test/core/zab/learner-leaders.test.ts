@@ -75,10 +75,11 @@ test.each<[string, string, string, { initialCounter?: number; after?: string; ho
 });
 
 test("diverged history: proposals are logged only as far as commits have checked them, until a digest matches", () => {
-  for (const isSame of [true, false]) {
+  for (const how of ["same", "same, without digests to wait for", "other"]) {
+    const isSame = how !== "other";
     const theirs = isSame ? MINE.forkAt(MINE.last) : new History(1).fill(2, "/theirs");
     const txns = [theirs.error(-5), theirs.create("/a"), theirs.create("/b")] as const;
-    const bench = asked(after(1), 2);
+    const bench = asked(after(1, { config: { digestEnabled: !how.includes("without") } }), 2);
     bench.say(leader.diff(txns[1].zxid), ...txns.map(proposal), leader.commit(txns[0]));
     expect(show(bench.log.appendedZxid)).toBe("1:3");
     bench.say(leader.commit(txns[1]));
@@ -198,7 +199,9 @@ test("learner: reading resumes when no reason for a pause is left, and only an o
     link.ack(z("1:1"));
     link.flush(cx);
     for (const reason of [installing, backlog]) link.resume(cx, reason);
+    link.onConnected(cx, 5);
     link.start(cx);
+    expect(link.deadline(), "the time to connect, not the old read timeout").toBe(99);
   }
   expect(calls.join(" ")).toBe("connect pause send resume close connect");
 });
@@ -238,6 +241,7 @@ test.each([1, 0])("learner sync: only our leader gets the progress of a snapshot
 
 test.each([
   ["at the snapshot's zxid", "1:2", true, [false, false]],
+  ["at the snapshot's zxid and without a digest", "1:2", false, [false, false]],
   ["with a later zxid and its digest", "1:3", true, [true, false]],
   ["with a later zxid and no digest", "1:3", false, [true, true]],
 ])("learner sync: how long a tree stays fuzzy after a SNAPEND %s, in pieces", (_, end, hasDigest, fuzzy) => {
@@ -336,12 +340,17 @@ test("SNAP: nothing is written until the configuration files are up to date", ()
 });
 
 const treeAt = (zxid: string) => (bench: LearnerBench) => (bench.tree.lastProcessedZxid = z(zxid));
+function receiveFuzzy(bench: LearnerBench): void {
+  asked(bench, 1).say(NEXT.snap());
+  betweenRoles(bench.run());
+}
 const needSnapshot = (bench: LearnerBench) => (bench.repair.needsSnapshot = true);
 
 test.each<[string, Change[], string, BenchOptions?]>([
   ["the lineage that a digest has disproved", [other, needSnapshot], "lineage"],
   ["no other lineage", [other], ""],
   ["a tree that is ahead of its log", [treeAt("1:3")], "snapshot"],
+  ["a fuzzy tree, which stays fuzzy", [receiveFuzzy, treeAt("1:4")], "snapshot"],
   ["no tree at the start of an epoch", [treeAt("2:0")], ""],
   ["no damaged tree", [treeAt("1:3"), damage], ""],
   ["no tree that a snapshot is to replace", [treeAt("1:3"), needSnapshot], ""],
@@ -351,7 +360,8 @@ test.each<[string, Change[], string, BenchOptions?]>([
   for (const change of changes) change(bench);
   bench.trace.length = 0;
   const reported = askedByOurs(bench, 1).heard()[1]!.zxid;
-  expect([written(bench), reported === 0, bench.isTreeFuzzy]).toEqual([files, changes.includes(needSnapshot), false]);
+  expect([written(bench), reported === 0]).toEqual([files, changes.includes(needSnapshot)]);
+  expect(bench.isTreeFuzzy).toBe(changes.includes(receiveFuzzy));
 });
 
 const reconfig = (text: string | null, type: number = OpCode.reconfig) =>

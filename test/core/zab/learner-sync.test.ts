@@ -233,17 +233,16 @@ test("learner sync: the leader does not time out while the learner waits for its
 
 // TRUNC
 
-/** Logged in epoch 1, the last two by no other server. */
-function diverged(): { readonly mine: History; readonly theirs: History } {
+/** Logged in epoch 1, the last two by no other server. The leader has sent the TRUNC for them. */
+function truncating(bench = new LearnerBench()) {
   const mine = new History(1).fill(5);
   const theirs = mine.forkAt(packZxid(1, 3));
-  return { mine, theirs };
+  withHistory(mine, 2, bench).say(trunc(theirs.last));
+  return { bench, mine, theirs };
 }
 
 test("learner sync: TRUNC permanently removes later txns from memory, log and snapshots", () => {
-  const { mine, theirs } = diverged();
-  const bench = withHistory(mine);
-  bench.say(trunc(theirs.last));
+  const { bench, theirs } = truncating();
   expect(bench.paused).toBe(true);
   bench.run();
   expect(bench.paused).toBe(false);
@@ -254,9 +253,7 @@ test("learner sync: TRUNC permanently removes later txns from memory, log and sn
 });
 
 test("learner sync: a large tree is freed before the log is reloaded after a TRUNC", () => {
-  const { mine, theirs } = diverged();
-  const bench = withHistory(mine, 2, freeing());
-  bench.say(trunc(theirs.last));
+  const { bench, mine, theirs } = truncating(freeing());
   const counts = new Set([bench.tree.nodeCount]);
   while (bench.step()) counts.add(bench.tree.nodeCount);
   expect([...counts]).toEqual([mine, new History(1), theirs].map(({ tree }) => tree.nodeCount));
@@ -264,8 +261,8 @@ test("learner sync: a large tree is freed before the log is reloaded after a TRU
 });
 
 test("ZOOKEEPER-1489: txns logged after a TRUNC directly follow the remaining ones", () => {
-  const { mine, theirs } = diverged();
-  const bench = withHistory(mine);
+  const mine = new History(1).fill(5);
+  const [bench, theirs] = [withHistory(mine), mine.forkAt(packZxid(1, 3))];
   theirs.beginEpoch(2);
   const [a, b] = [theirs.create("/a"), theirs.create("/b")];
   bench.say(trunc(packZxid(1, 3)), ...pair(a), newLeader(2), proposal(b));
@@ -280,9 +277,7 @@ test("learner sync: a role change or power failure at any step of a TRUNC leaves
   for (const power of [false, true]) {
     const outcomes = new Set<string>();
     for (let steps = 0, isDone = false; !isDone; steps++) {
-      const { mine, theirs } = diverged();
-      const bench = withHistory(mine);
-      bench.say(trunc(theirs.last));
+      const { bench, mine, theirs } = truncating();
       isDone = bench.finishesWithin(steps);
       if (!power) {
         bench.cut();
@@ -346,9 +341,7 @@ test("learner sync: a learner that requested a snapshot refuses any other kind o
 });
 
 test("ZOOKEEPER-3701: a disk error during a TRUNC stops the server", () => {
-  const { mine, theirs } = diverged();
-  const bench = withHistory(mine);
-  bench.say(trunc(theirs.last));
+  const { bench, theirs } = truncating();
   while (!bench.trace.some((line) => line.startsWith("truncate log"))) expect(bench.step()).toBe(true);
   for (const [name, file] of bench.files) if (name.startsWith("log/")) file.failure = "io";
   bench.run();

@@ -233,47 +233,30 @@ test("reconfig: the designated leader is the old leader, or a voter of the new c
   );
 });
 
+/** Server 1 has led until this change. */
+const roleChange = (before: QuorumConfig, after: QuorumConfig) => (id: number, kind, designated: number) =>
+  roleAfterReconfig(id, kind, 1, before, after, designated);
+
 test("reconfig: a server stops leading or following if the reconfig changes its role or the leader", () => {
   const before = servers(4, 1, 4);
   const after = servers(4, 2, 3);
-  expect(roleAfterReconfig(2, "following", 1, before, after, 1)).toEqual({
-    membership: "participant",
-    ends: false,
-    leader: 1,
-  });
-  expect(roleAfterReconfig(3, "following", 1, before, after, 1)).toEqual({
-    membership: "observer",
-    ends: true,
-    leader: 1,
-  });
-  expect(roleAfterReconfig(4, "observing", 1, before, after, 1)).toMatchObject({ membership: "observer", ends: false });
-  expect(roleAfterReconfig(2, "following", 1, before, after, 2)).toEqual({
-    membership: "participant",
-    ends: true,
-    leader: 2,
-  });
-  expect(roleAfterReconfig(1, "leading", 1, before, after, 2)).toMatchObject({ ends: true, leader: 2 });
-  expect(roleAfterReconfig(1, "leading", 1, before, after, 1)).toMatchObject({ ends: false });
-  const five = servers(5, 2);
-  expect(roleAfterReconfig(4, "observing", 1, before, five, 1)).toEqual({
-    membership: "participant",
-    ends: true,
-    leader: 1,
-  });
+  const change = roleChange(before, after);
+  expect(change(2, "following", 1)).toEqual({ membership: "participant", ends: false, leader: 1 });
+  expect(change(3, "following", 1)).toEqual({ membership: "observer", ends: true, leader: 1 });
+  expect(change(4, "observing", 1)).toMatchObject({ membership: "observer", ends: false });
+  expect(change(2, "following", 2)).toEqual({ membership: "participant", ends: true, leader: 2 });
+  expect(change(1, "leading", 2)).toMatchObject({ ends: true, leader: 2 });
+  expect(change(1, "leading", 1)).toMatchObject({ ends: false });
+  const promotion = roleChange(before, servers(5, 2));
+  expect(promotion(4, "observing", 1)).toEqual({ membership: "participant", ends: true, leader: 1 });
 });
 
 test("reconfig: a removed server continues as a non-voter, and an added one takes its configured role", () => {
-  const before = servers(4, 1, 4);
   const after = servers(2, 2);
+  const change = roleChange(servers(4, 1, 4), after);
   expect(membershipOf(3, after)).toBe("participant");
-  expect(roleAfterReconfig(3, "following", 1, before, after, 1)).toMatchObject({
-    membership: "participant",
-    ends: false,
-  });
-  expect(roleAfterReconfig(4, "observing", 1, before, after, 1)).toMatchObject({
-    membership: "participant",
-    ends: true,
-  });
+  expect(change(3, "following", 1)).toMatchObject({ membership: "participant", ends: false });
+  expect(change(4, "observing", 1)).toMatchObject({ membership: "participant", ends: true });
 });
 
 test("reconfig: an uncommitted config makes a learner leave only if its leader was removed or moved", () => {
