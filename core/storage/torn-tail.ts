@@ -75,7 +75,9 @@ export function* findTornTail(
     if (before !== undefined) return undefined;
     end = at + filledEnd(bytes);
   }
-  const isTorn = lacksSector(tail, offset) && (before === undefined || timeSpan(tail, before) <= UNSYNCED_TIME_MAX);
+  // Half a header counts only with syncs, where the newestLog mark shows whether the log had a durable txn.
+  const hasHole = offset === 0 && before !== undefined ? tail[0] === 0 : lacksSector(tail, offset);
+  const isTorn = hasHole && (before === undefined || timeSpan(tail, before) <= UNSYNCED_TIME_MAX);
   return isTorn ? { file, offset, end } : undefined;
 }
 
@@ -100,8 +102,7 @@ export function* cutTornTail(io: DiskIo, description: ServerDescription, { file,
 /** Whether an unwritten sector explains the first entry of `tail`, which begins at `offset` of its file. */
 function lacksSector(tail: Uint8Array, offset: number): boolean {
   const isZero = (from: number, to: number): boolean => tail.subarray(from, to).every((byte) => byte === 0);
-  if (offset === 0) return isZero(0, 1);
-  // The checksum is never zero.
+  // The checksum is never zero, and neither are the magic number and the version that begin a file.
   if (isZero(0, 8)) return true;
   if (!isZero(0, 4) || intAt(tail, 8) < 0 || hasIntactPayload(tail, 0)) return false;
   const sector = SECTOR_BYTES - (offset % SECTOR_BYTES);

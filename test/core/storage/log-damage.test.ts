@@ -308,10 +308,6 @@ test("log damage: recovery, DIFF and TRUNC pass a torn end that the next log con
       runJob(disk, (io) => tail.next(io)),
       runJob(disk, (io) => planTruncation(io, configWith(), 4, NO_BUGS)),
     ];
-    expect(["fatal" in recover(disk), ...jobs.map((one) => one instanceof Error)]).toEqual([
-      isDamage,
-      isDamage,
-      isDamage,
-    ]);
+    expect(["fatal" in recover(disk), ...jobs.map((one) => one instanceof Error)]).toEqual(Array(3).fill(isDamage));
   }
 });

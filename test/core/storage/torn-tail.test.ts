@@ -116,6 +116,7 @@ test("torn tail: wherever a sector ends in an entry's frame, its loss is a torn 
       expect(verdictOn(changed(lose)), `${start}`).toBe("a torn tail");
     expect(verdictOn(changed((log) => (log[700]! ^= 3))), `${start}`).toBe("damage");
     if (start < 512) expect(verdictOn(changed((log) => (log.fill(0, 512, 1024)[start] = 1)))).toBe("damage");
+    if (start < 504) expect(verdictOn(changed((log) => (log.fill(0, 512, 1024)[start + 8] = 0x80)))).toBe("damage");
   }
 });
 
@@ -150,6 +151,12 @@ test("torn tail: one flipped bit or checksum byte is damage, even beside zeros t
     [19, 3],
   ] as const)
     expect(verdictOn(history([value]).changed((log) => (log[at]! ^= bits))), `${at}`).toBe("damage");
+});
+
+test("torn tail: a log whose first byte alone is zero counts as never synced only with forceSync and no mark", () => {
+  const disks = [0, 1].map(() => history([0, 0]).changed((log) => (log[0] = 0)));
+  expect(verdictOn(disks[0]!)).toBe("a torn tail");
+  expect(() => recovered(disks[1]!, { ...AFTER_POWER_LOSS, forceSync: false })).toThrow("damaged at offset 0");
 });
 
 test("torn tail: the times of entries inside a value are not those of the log", () => {
