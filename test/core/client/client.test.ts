@@ -117,15 +117,18 @@ test.each([
   ["to credentials that were never sent", reply(Xids.auth, 0)],
   ["that is a notification cut short", reply(Xids.notification, -1, 0, (w) => w.int(1))],
 ])("client: a packet %s closes the connection, and the client keeps running", (_, bytes) => {
-  const call = bench.call(getData("/a"));
-  bench.deliver(bytes.subarray(0, 2));
-  bench.deliver(joined(bytes.subarray(2), notification("nodeCreated", "/unread", 77)));
-  expect([bench.peer.closed, bench.client.lastZxidSeen < 77]).toEqual([true, true]);
-  expect(call.settled).toBe(true);
-  expect(bench.client.state).toBe("connecting");
-  bench.advance(1000);
-  bench.establish();
-  expect(bench.client.state).toBe("connected");
+  for (const cut of [0, 2]) {
+    bench = connectedBench();
+    const call = bench.call(getData("/a"));
+    bench.deliver(bytes.subarray(0, cut));
+    bench.deliver(joined(bytes.subarray(cut), notification("nodeCreated", "/unread", 77)));
+    expect([bench.peer.closed, bench.client.lastZxidSeen < 77]).toEqual([true, true]);
+    expect(call.settled).toBe(true);
+    expect(bench.client.state).toBe("connecting");
+    bench.advance(1000);
+    bench.establish();
+    expect(bench.client.state).toBe("connected");
+  }
 });
 
 test("client: on connection loss pending calls fail in order, and later calls wait for the next connection", () => {
@@ -353,11 +356,14 @@ test("client: close during the handshake closes the session that the handshake c
 });
 
 test("client: close does not wait for an unresponsive server or for a connection", () => {
-  const close = bench.close();
-  bench.advance(5000);
-  bench.deliver(reply(Xids.ping, 1));
-  bench.advance(4000);
-  expect(close.settled).toBe(true);
+  for (const answersPing of [false, true]) {
+    bench = connectedBench();
+    const close = bench.close();
+    bench.advance(5000);
+    if (answersPing) bench.deliver(reply(Xids.ping, 1));
+    bench.advance(4000);
+    expect(close.settled).toBe(true);
+  }
   const alone = new ClientBench();
   expect(alone.close().settled).toBe(true);
   expect(alone.peer.closed).toBe(true);

@@ -82,6 +82,7 @@ test.each(["127.0.1.1", "::1"])(
   "membership: a name that resolves to %s allows members on loopback only at a member's port",
   (ip) => {
     const membership = new Membership(["zk:9"] as Address[], false, new Map([["zk", ip]]));
+    expect(membership.configured("server.1=localhost:1:2;3")).toBeUndefined();
     expect(membership.configured("server.1=localhost:1:2;3\nserver.2=b:1:2;9")).toEqual(["b:9", "zk:9"]);
     const remote = new Membership(["zk:9"] as Address[], false, new Map([["zk", "10.0.0.1"]]));
     expect(remote.configured("server.1=localhost:1:2;9")).toBeUndefined();

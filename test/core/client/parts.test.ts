@@ -65,12 +65,8 @@ test("a chroot maps paths in both directions, and leaves paths outside it unchan
     "/app/",
     "/app/a",
   ]);
-  expect([app.toClient("/app"), app.toClient("/app/a"), app.toClient("/apple"), app.toClient("/xyz")]).toEqual([
-    "/",
-    "/a",
-    "/apple",
-    "/xyz",
-  ]);
+  const outside = ["/apple", "/x", "/xyz"];
+  expect(["/app", "/app/a", ...outside].map((path) => app.toClient(path))).toEqual(["/", "/a", ...outside]);
 });
 
 test("the client tries a preferred server next, and its round-robin continues from there", () => {
@@ -111,13 +107,13 @@ test("frames are reassembled wherever the stream is split", () => {
   );
 });
 
-test("a large frame length allocates no memory before the bytes arrive", () => {
+test.each([1, 70_000])("a large frame length allocates little memory while only %i bytes have arrived", (count) => {
   const reader = new FrameReader(0x7fff_ffff);
-  const start = new Uint8Array(70_000);
+  const start = new Uint8Array(count);
   const before = process.memoryUsage().arrayBuffers;
   const readers = Array.from({ length: 100 }, () => new FrameReader(0x7fff_ffff));
   for (const each of readers) each.push(joined(Uint8Array.of(0x7f, 0xff, 0xff, 0xff), start), () => true);
-  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(64 * 1024 * 1024);
+  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(16 * 1024 * 1024 + 400 * count);
   expect(reader.push(Uint8Array.of(0x80, 0, 0, 0), () => true)).toBe(false);
 });
 

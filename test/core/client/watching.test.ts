@@ -73,15 +73,19 @@ test("client watches: data watches ignore child changes, and child watches ignor
 });
 
 test("client watches: persistent watches keep firing; recursive ones fire for descendants, but not with child events", () => {
-  bench.deliver(notification("nodeCreated", "/p"));
-  bench.deliver(notification("nodeChildrenChanged", "/p"));
-  bench.deliver(notification("nodeDeleted", "/p"));
-  bench.deliver(notification("nodeDataChanged", "/p/below"));
-  bench.deliver(notification("none", "/p"));
-  bench.deliver(notification("nodeCreated", "/r/a/b"));
-  bench.deliver(notification("nodeChildrenChanged", "/r"));
-  bench.deliver(notification("nodeDeleted", "/r"));
-  bench.deliver(notification("nodeCreated", "/rother"));
+  bench.deliver(
+    joined(
+      notification("nodeCreated", "/p"),
+      notification("nodeChildrenChanged", "/p"),
+      notification("nodeDeleted", "/p"),
+      notification("nodeDataChanged", "/p/below"),
+      notification("none", "/p"),
+      notification("nodeCreated", "/r/a/b"),
+      notification("nodeChildrenChanged", "/r"),
+      notification("nodeDeleted", "/r"),
+      notification("nodeCreated", "/rother"),
+    ),
+  );
   expect(bench.log).toEqual([
     "p: nodeCreated /p",
     "p: nodeChildrenChanged /p",
@@ -125,11 +129,15 @@ test("client watches: a change missed while disconnected is delivered first and 
   bench.reconnect();
   bench.call(getData("/d"), "read");
   bench.log.length = 0;
-  bench.deliver(notification("nodeDataChanged", "/d"));
-  bench.deliver(notification("nodeCreated", "/e"));
-  bench.deliver(notification("nodeDeleted", "/c"));
-  bench.deliver(reply(Xids.setWatches, 70));
-  bench.deliver(reply(6, 70, 0, nodeData));
+  bench.deliver(
+    joined(
+      notification("nodeDataChanged", "/d"),
+      notification("nodeCreated", "/e"),
+      notification("nodeDeleted", "/c"),
+      reply(Xids.setWatches, 70),
+      reply(6, 70, 0, nodeData),
+    ),
+  );
   expect(bench.log).toEqual(["d: nodeDataChanged /d", "e: nodeCreated /e", "c: nodeDeleted /c", "read: ok"]);
   bench.reconnect();
   expect(readSetWatches2Request(bench.request().body)).toMatchObject({

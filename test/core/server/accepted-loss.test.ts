@@ -149,11 +149,12 @@ test.each([
   ["the observer is absent", [{ ...EMPTIED, ...UNATTENDED }, EMPTIED], {}, false],
   ["the observer has data", [{ ...EMPTIED, ...UNATTENDED }, EMPTIED, OLD], {}, false],
   ["an Apache observer has data", [{ ...EMPTIED, ...UNATTENDED }, EMPTIED, { ...OLD, hasReport: false }], {}, false],
-  ["a voter's data is unreadable", [{ ...UNREADABLE, ...UNATTENDED }, EMPTIED, EMPTIED], {}, false],
+  ["a voter's data is unreadable", [{ ...EMPTIED, ...UNATTENDED }, UNREADABLE, EMPTIED], {}, false],
+  ["the voter with the setting has unreadable data", [{ ...UNREADABLE, ...UNATTENDED }, EMPTIED, EMPTIED], {}, false],
 ])("recoverFromBestCopy goes on only if no better copy can exist: %s", (_, others, settings, goesOn) => {
   // Of empty members, the one with the highest id leads.
   const bench = emptied("1 2 3 4o", {}, settings).meet(...others);
-  if (others[0].lastZxid === 0) bench.meet(undefined, intact(0, { ensemble: NO_DATA }));
+  if (others[0].lastZxid === 0 && others[1] !== UNREADABLE) bench.meet(undefined, intact(0, { ensemble: NO_DATA }));
   expect(bench.votesFor > 0).toBe(goesOn !== false);
 });
 

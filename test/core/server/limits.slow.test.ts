@@ -112,6 +112,7 @@ test("backpressure: input is paused for a client that sends a large burst and ne
   const chunk = new Uint8Array(2000 * request.length);
   for (let i = 0; i < 2000; i++) chunk.set(request, i * request.length);
   for (let i = 0; i < 5; i++) client.peer.send(chunk);
+  expect(client.peer.unreadBytes).toBeLessThan(SEND_QUEUE_HIGH_BYTES + 128 * 1024);
   // The kernel takes the queue once. The server answers more, and still reads none of the last three chunks.
   client.peer.unreadBytes = 0;
   client.bench.drained(client.peer);

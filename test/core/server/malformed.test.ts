@@ -111,7 +111,9 @@ test.each([0, 10, 23, 99, 108, 1000, -1, -10, -12, 0x7fff_ffff, -0x8000_0000, Op
 test("a body that does not decode gets MARSHALLINGERROR, and the connection stays open", () => {
   const client = new RawClient(new ServerBench());
   const others = [OpCode.ping, OpCode.whoAmI, OpCode.multiRead, OpCode.reconfig, OpCode.deleteContainer];
-  for (const type of [...READS, ...WRITES, OpCode.sync].filter((type) => !others.includes(type))) {
+  const types = [...READS, ...WRITES, OpCode.sync].filter((type) => !others.includes(type));
+  expect(types).toHaveLength(21);
+  for (const type of types) {
     expect([type, client.err(type)]).toEqual([type, -5]);
     expect([type, client.err(type, (w) => w.int(1000))]).toEqual([type, -5]);
     expect([type, client.err(type, (w) => w.int(-7))]).toEqual([type, -5]);

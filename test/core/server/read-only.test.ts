@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { SessionId } from "../../../core/base/ids.ts";
 import { Code } from "../../../core/protocol/codes.ts";
-import { OpCode, WRITES } from "../../../core/protocol/op-codes.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { sessionPassword } from "../../../core/session/password.ts";
 import { ask, RawClient } from "../../support/raw-client.ts";
 import { ScriptedServer } from "../../support/scripted-server.ts";
@@ -31,9 +31,9 @@ test("read-only mode: reads and watches are served, and other requests get NOTRE
   const zxid = server.state.tree.lastProcessedZxid;
   const client = new RawClient(server.bench, READ_ONLY);
   expect([client.dataOf("/a"), client.exists("/b", true).err, client.ping().err]).toEqual(["kept", Code.NONODE, 0]);
-  for (const type of [...WRITES, OpCode.sync]) {
-    expect(client.call(type)).toMatchObject({ err: Code.NOTREADONLY, zxid });
-  }
+  const refused = "create create2 createContainer createTTL delete deleteContainer setData setACL multi reconfig sync";
+  for (const name of refused.split(" "))
+    expect(client.call(OpCode[name])).toMatchObject({ err: Code.NOTREADONLY, zxid });
   expect(client.dataOf("/a")).toBe("kept");
   expect(server.outstanding).toEqual([]);
 });

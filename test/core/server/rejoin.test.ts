@@ -82,7 +82,9 @@ test.each([
 test("an emptied member accepts the highest epoch of the voters, and not that of an observer", () => {
   const bench = Object.assign(emptied("1 2 3 4o"), { diskHeld: true });
   bench.meet(...[7, 5, 9].map((acceptedEpoch) => intact(LAST, { acceptedEpoch }))).releaseDisk();
-  expect(bench.meet().says.acceptedEpoch).toBe(7);
+  const [first, second, observer] = [7, 5, 9].map((acceptedEpoch) => intact(LAST, { acceptedEpoch }));
+  const inTurn = emptied("1 2 3 4o").meet(first, undefined, observer).meet(undefined, second);
+  expect([bench.meet().says.acceptedEpoch, inTurn.says.acceptedEpoch]).toEqual([7, 7]);
 });
 
 test.each([

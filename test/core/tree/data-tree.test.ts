@@ -331,8 +331,8 @@ test("data tree: a listing of ephemerals or containers skips those that are dele
   const [ephemerals, containers] = [tree.listEphemerals(SESSION), tree.containers()];
   expect([ephemerals.next().value, tree.path(containers.next().value)]).toEqual(["/e2", "/c"]);
   for (const path of ["/b", "/e3", "/e4", "/e1"]) apply({ type: OpCode.delete, path });
-  // This node reuses a deleted node's record.
-  apply(create("/new"));
+  // These reuse the records of /e1, which is in the next slice, and of /e4, which is in this one.
+  for (const path of ["/new", "/newer"]) apply(create(path));
   expect([...ephemerals]).toEqual([...paths.slice(5), "/e0"]);
   expect(Array.from(containers, (n) => tree.path(n))).toEqual(["/a"]);
 });
