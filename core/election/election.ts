@@ -114,6 +114,13 @@ export class Election implements ElectionParts {
     for (const id of this.host.view.voters()) if (id !== this.host.myId) this.#answer(cx, id);
   }
 
+  /** The leader's reports need a link, which a settled server would otherwise leave broken. */
+  keepLinkToLeader(cx: Context): void {
+    const { leader } = this.vote;
+    if (this.#phase.kind === "settled" && leader !== this.host.myId && !this.links.isUp(leader))
+      this.#answer(cx, leader);
+  }
+
   viewChanged(cx: Context): void {
     this.links.viewChanged(cx);
     if (this.looking) this.#algorithm.checkQuorum(cx);

@@ -54,6 +54,11 @@ export class JoinedMembers {
     return [...this.#ids].filter((id) => this.#view.has(id)).sort((a, b) => a - b);
   }
 
+  /** Some voter is not known to have joined. */
+  get isIncomplete(): boolean {
+    return this.#view.current.voters.some((id) => !this.#ids.has(id));
+  }
+
   has(id: number): boolean {
     return this.#ids.has(id) && this.#view.has(id);
   }

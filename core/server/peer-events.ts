@@ -161,7 +161,7 @@ export class PeerEvents implements Omit<Actor, "onStarted"> {
       if (joined.hasNews) {
         joined.hasNews = false;
         life.election.announceReport(cx);
-      }
+      } else if (joined.isIncomplete) life.election.keepLinkToLeader(cx);
     }
     this.#replies.flush(cx);
   }

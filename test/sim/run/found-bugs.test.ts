@@ -31,6 +31,10 @@ test("Z1: a learner whose role ends during quorum SASL does not send its FOLLOWE
   expect(run("role-ends-during-quorum-sasl").violation).toBeUndefined();
 });
 
+test("R4: a follower without an election link to its leader still learns which voters have joined", () => {
+  expect(run("report-is-sent-on-a-half-open-link").violation).toBeUndefined();
+});
+
 test("H3: a clone's leader that restarts before it serves does not send the source's configuration in a SNAP", () => {
   const given = read("seeded-leader-of-a-clone-restarts");
   for (const seed of [given.seed, 1, 2, 3]) expect(runScenario({ ...given, seed }).violation).toBeUndefined();
