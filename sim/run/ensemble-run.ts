@@ -59,6 +59,7 @@ export class EnsembleRun {
   readonly crossings: Crossings;
   readonly verdict: Verdict;
   readonly report: ReportViolation;
+  readonly #peers = new Map<string, Peer>();
   readonly #phases: readonly PhaseName[];
   /** Servers that stay faulty in the last phase. */
   faulty: readonly string[] = [];
@@ -83,8 +84,7 @@ export class EnsembleRun {
     const report = (this.report = this.verdict.report);
     this.probes = createProbes(scenario, report);
     this.crossings = new Crossings(scenario);
-    const peers = new Map<string, Peer>();
-    this.checkers = runCheckers(this, (host) => peers.get(host), options);
+    this.checkers = runCheckers(this, (host) => this.#peers.get(host), options);
     this.operator = new Operator(this.waivers, this.checkers.truth, this.marks, report);
     this.admin.onStored = (zxid, backup) => this.checkers.states.onStored(zxid, backup);
     this.ensemble = new Ensemble({
@@ -102,7 +102,7 @@ export class EnsembleRun {
       boot: (config, seed, _run, host) => {
         this.operator.onBoot(host, config);
         const peer = new Peer(config, seed, mutants === undefined ? {} : { mutants });
-        peers.set(host, peer);
+        this.#peers.set(host, peer);
         return this.admin.register(peer, withQuorumAuth(scenario, peer, seed));
       },
     });
@@ -191,9 +191,13 @@ export class EnsembleRun {
 
   /** No quorum is left without the servers that wait for a repair. A power loss alone does not count as damage. */
   #isBeyondRepair(): boolean {
-    const { repairs, truth, commits } = this.checkers;
+    const { repairs, truth, commits, epochs } = this.checkers;
     if (this.operator.refusing.size > 0) return true;
-    if (![...repairs.waiting].some((host) => truth.mayBeDamaged(host))) return false;
+    const damaged = [...repairs.waiting].filter((host) => truth.mayBeDamaged(host));
+    if (damaged.length === 0) return false;
+    // A member whose first epoch was never established has another identity, and cannot tell that it had no data.
+    const waitsForChoice = (host: string): boolean => this.#peers.get(host)?.waiting?.kind === "ensemble";
+    if (damaged.some((host) => waitsForChoice(host) && !epochs.established.has(epochs.of(host)))) return true;
     const usable = this.ensemble.names.filter((host) => !repairs.waiting.has(host) && !this.faulty.includes(host));
     // A reconfiguration that is logged and not committed needs a quorum of its voters too.
     const pending = [...truth.payloads].flatMap(([zxid, txn]) => (zxid > commits.newest && votersIn(txn)) || []);

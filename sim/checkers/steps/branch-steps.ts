@@ -281,6 +281,8 @@ export class BranchSteps extends ZabSteps implements Observer {
   }
 
   #isKnown(config: QuorumConfig, host: string, branch: Branch = this.state): boolean {
+    // The first configuration may have the same voters as one that is newer than all of this branch's.
+    if (branch.configs.length > 1 && config.version > branch.configs.at(-1)!.version) return false;
     return configAt(branch, config.version).voters.toSorted().join() === this.#votersOf(config, host).join();
   }
 

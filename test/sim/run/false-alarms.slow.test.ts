@@ -30,6 +30,7 @@ test.each([
   "choice-is-refused-during-an-election",
   "vote-for-a-member-of-a-new-zoo-cfg",
   "empty-server-repeats-a-vote",
+  "later-configuration-has-the-first-voters",
 ])("the shrunk run %s violates nothing", (name) => {
   const text = readFileSync(new URL(`${name}.json`, import.meta.url), "utf8");
   expect(runScenario(readScenario(text)).violation).toBeUndefined();
@@ -50,6 +51,15 @@ test("F3: a server skips the snapshots that come due while it syncs the name of 
 test("L1: servers converge in an epoch that begins with a high counter and has no txn", () => {
   const given = scenario({ ensemble: { initialCounter: 5000, localSessionsEnabled: true }, clients: [{}], phases: [] });
   expect(runScenario(given).violation).toBeUndefined();
+});
+
+test("L1: a damaged leader of an epoch that was never established waits for its operator", () => {
+  const when = { says: "NEWLEADER", from: "server3", nth: 1 };
+  const lost = { kind: "loseFiles", host: "server3", files: "history", down: 10 };
+  const crashes = ["server1", "server2"].map((host) => ({ when, fault: { kind: "crash", host, down: 10, seed: 0 } }));
+  const faults = [...crashes, { when: { host: "server3", fact: "adopted", nth: 2 }, fault: lost }];
+  const { violation, marks } = runScenario(scenario({ faults, calmAt: 3000, phases: [] }));
+  expect([violation, marks.has("too many damaged to repair")]).toEqual([undefined, true]);
 });
 
 test("L5: a follower that is still busy after the heal may lose its leader", () => {
