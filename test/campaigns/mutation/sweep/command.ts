@@ -33,7 +33,8 @@ const TESTS = [
   ...["config-file", "ensemble-config"].map((name) => `net/config/${name}.test.ts`),
   ...["", "-dialling", "-iterations", "-misuse.slow", "-reports", "-retry"].map((name) => `net/client${name}.test.ts`),
   ...["server", "http/monitoring.slow", "sasl/sasl.slow"].map((name) => `net/${name}.test.ts`),
-  ...["data-types", "names", "sessions", "signals", "tree-cache"].map((name) => `recipes/${name}.test.ts`),
+  ...["data-types", "mutex", "names", "sessions", "signals", "tree-cache"].map((name) => `recipes/${name}.test.ts`),
+  "cli/shell/shell.test.ts",
   ...["recovery", "regressions", "replaced-leader"].map((name) => `sim/${name}.test.ts`),
   ...["found-bugs", "lost-lineage", "procedures/given-up-files", "procedures/two-ensembles"].map(
     (name) => `sim/run/${name}.test.ts`,

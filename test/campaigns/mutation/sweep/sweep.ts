@@ -192,10 +192,10 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
   /** How many mutations of a file each check has caught. Such a check counts as cheaper, as does a test of its folder. */
   const catches = new Map<string, number>();
   /** The checks within this budget that the mutation has not passed yet, cheapest first. */
-  function dueFor(mutation: Mutation, msMax: number, free: readonly string[]): Check[] {
+  function dueFor(mutation: Mutation, msMax: number): Check[] {
     if (catcherOf(mutation)) return [];
     const folder = [`test/${mutation.file.split("/", 2).join("/")}`];
-    const isFree = ({ name, file }: Check): boolean => name === caught.get(mutation.id)?.name || isIn(free, file);
+    const isFree = ({ name, file }: Check): boolean => name === caught.get(mutation.id)?.name || isIn(exempt, file);
     const cost = (check: Check): number =>
       isFree(check)
         ? 0
@@ -245,8 +245,8 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
   }
 
   async function judgeAll(): Promise<void> {
-    const first = (mutation: Mutation): Check[] => dueFor(mutation, Math.min(ALONE, budget), []);
-    const rest = (mutation: Mutation): Check[] => dueFor(mutation, budget, exempt);
+    const first = (mutation: Mutation): Check[] => dueFor(mutation, Math.min(ALONE, budget));
+    const rest = (mutation: Mutation): Check[] => dueFor(mutation, budget);
     await forEach(selected, "mutations alone", (one, worker) => judgeAlone(one, worker, first(one)));
     const pending = new Map(checks.map((check): [Check, Mutation[]] => [check, []]));
     const loading = selected.filter((one) => changes(atLoad, one));
