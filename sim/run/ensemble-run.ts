@@ -191,13 +191,13 @@ export class EnsembleRun {
 
   /** No quorum is left without the servers that wait for a repair. A power loss alone does not count as damage. */
   #isBeyondRepair(): boolean {
-    const { repairs, truth, commits, epochs } = this.checkers;
+    const { repairs, truth, commits, epochs, terms } = this.checkers;
     if (this.operator.refusing.size > 0) return true;
     const damaged = [...repairs.waiting].filter((host) => truth.mayBeDamaged(host));
     if (damaged.length === 0) return false;
     // A member whose first epoch was never established has another identity, and cannot tell that it had no data.
     const waitsForChoice = (host: string): boolean => this.#peers.get(host)?.waiting?.kind === "ensemble";
-    if (damaged.some((host) => waitsForChoice(host) && !epochs.established.has(epochs.of(host)))) return true;
+    if (damaged.some((host) => waitsForChoice(host) && !terms.leaders.has(epochs.of(host)))) return true;
     const usable = this.ensemble.names.filter((host) => !repairs.waiting.has(host) && !this.faulty.includes(host));
     // A reconfiguration that is logged and not committed needs a quorum of its voters too.
     const pending = [...truth.payloads].flatMap(([zxid, txn]) => (zxid > commits.newest && votersIn(txn)) || []);

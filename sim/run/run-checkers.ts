@@ -111,8 +111,6 @@ export function runCheckers(
 /** Each server's currentEpoch. */
 class Epochs implements Observer {
   readonly #epochs: Map<string, number> = new Map();
-  /** The epochs in which a server has served. */
-  readonly established: Set<number> = new Set();
   newest = 0;
   of(server: string): number {
     return this.#epochs.get(server) ?? 0;
@@ -120,8 +118,5 @@ class Epochs implements Observer {
   onAdopted(host: string, epoch: number): void {
     this.#epochs.set(host, epoch);
     this.newest = Math.max(this.newest, epoch);
-  }
-  onRole(_host: string, _role: unknown, epoch: number): void {
-    this.established.add(epoch);
   }
 }
