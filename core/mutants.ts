@@ -523,7 +523,6 @@ export const STORAGE_MUTANTS: readonly StorageMutant[] = STORAGE.map(({ name }) 
 
 /** The planted bugs as a caller names them. */
 export type Mutants = ReadonlySet<MutantName>;
-export const NO_MUTANTS: Mutants = new Set<MutantName>();
 
 type CamelCase<Name> = Name extends `${infer Head}-${infer Tail}` ? `${Head}${Capitalize<CamelCase<Tail>>}` : Name;
 /** The planted bugs as core reads them: a flag for each name. */
@@ -531,15 +530,15 @@ export type Bugs = Readonly<Record<CamelCase<MutantName>, boolean>>;
 
 const FLAGS = MUTANT_NAMES.map((name) => name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase()));
 
-export function bugsOf(mutants: Mutants = NO_MUTANTS): Bugs {
-  return mutants.size === 0 ? NO_BUGS : flagsOf(mutants);
+export function bugsOf(mutants?: Mutants): Bugs {
+  return mutants?.size ? flagsOf(mutants) : NO_BUGS;
 }
 
 function flagsOf(mutants: Mutants): Bugs {
   return Object.freeze(Object.fromEntries(MUTANT_NAMES.map((name, i) => [FLAGS[i], mutants.has(name)])) as Bugs);
 }
 
-export const NO_BUGS: Bugs = flagsOf(NO_MUTANTS);
+export const NO_BUGS: Bugs = flagsOf(new Set());
 
 /** The form that `server.state` had in earlier releases. Core does not read it. */
 export interface BugsByName {

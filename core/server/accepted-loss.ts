@@ -214,7 +214,7 @@ export class AcceptedLoss {
     return true;
   }
 
-  /** A command that names no ensemble chooses none. */
+  /** A command that names no ensemble chooses only a copy whose ensemble is not known. */
   #isNamed({ ensemble }: Copy): boolean {
     return this.#standings.some((one) => one.acceptsLossAfter >= 0 && one.ensemble?.acceptedId === (ensemble?.id ?? 0));
   }

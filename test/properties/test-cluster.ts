@@ -5,8 +5,6 @@ import { Client } from "../../core/client/client.ts";
 import { configOf } from "../../core/client/options.ts";
 import type { Operation } from "../../core/client/operations.ts";
 import type { WatchEvent } from "../../core/client/events.ts";
-import type { Mutants } from "../../core/mutants.ts";
-import { NO_MUTANTS } from "../../core/mutants.ts";
 import { Peer } from "../../core/server/peer.ts";
 import { StepChecker } from "../../sim/checkers/steps/step-checker.ts";
 import type { EnsembleCheckers } from "../../sim/checkers/all.ts";
@@ -25,7 +23,6 @@ export interface TestClusterOptions {
   readonly faults?: readonly ScheduledFault[];
   readonly config?: Partial<ServerConfig>;
   readonly ensemble?: Partial<EnsembleConfig>;
-  readonly mutants?: Mutants;
 }
 
 /** A client's call. `value` or `error` is set once it has settled. */
@@ -49,7 +46,7 @@ export class TestCluster {
   #clients = 0;
 
   constructor(options: TestClusterOptions = {}) {
-    const { servers = 3, observers = 0, seed = 1, faults = [], mutants = NO_MUTANTS } = options;
+    const { servers = 3, observers = 0, seed = 1, faults = [] } = options;
     const names = Array.from({ length: servers + observers }, (_, i) => `server${i + 1}`);
     const voters = majorityOf(names.slice(0, servers));
     const report = (invariant, { text }) => void this.violations.push(`${invariant}: ${text}`);
@@ -72,7 +69,7 @@ export class TestCluster {
         { fact() {}, log: (host, _, text) => void this.logLines.push(`${host}: ${text}`) },
         { fact() {}, log: (host, _level, _text, fields = {}) => void this.logFields.push([host, fields]) },
       ],
-      boot: (config, bootSeed) => new Peer(config, bootSeed, { mutants }),
+      boot: (config, bootSeed) => new Peer(config, bootSeed),
     });
     StepChecker.attach(this.ensemble, this.checkers.truth, report);
   }
