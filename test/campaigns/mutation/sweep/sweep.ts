@@ -173,7 +173,8 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
     if (failure === undefined && !isRetry) return undefined;
     // A mutation can damage the state of a module. So a second attempt has a new process for each side.
     if (isRetry) worker.close();
-    const isExact = check.kind !== "test" && failure !== "hung" && failure !== "crashed";
+    const isRepeat = !isRetry && caught.get(mutation.id)?.name === check.name;
+    const isExact = isRepeat || (check.kind !== "test" && failure !== "hung" && failure !== "crashed");
     // Before its first catch, a quick test must pass many times.
     const isKnown = trusted.has(check.key) && !isRetry;
     let passesDue = isExact ? 1 : isKnown ? 2 : Math.max(2, Math.min(20, 500 / check.clean.ms));
