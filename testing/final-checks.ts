@@ -4,7 +4,7 @@
  */
 import { types } from "node:util";
 import type { Millis } from "../core/actor.ts";
-import { describeError } from "./violation.ts";
+import { describeError } from "./errors.ts";
 import type { Evidence } from "./report/evidence.ts";
 import type { FinalCheck, Runner } from "./runner.ts";
 

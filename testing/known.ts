@@ -1,6 +1,7 @@
 /** The option `known`: findings that end their run without failing the test, so that the search goes on. */
 import type { Violation } from "./violation.ts";
-import { headlineOf, isPrecondition } from "./violation.ts";
+import { isPrecondition } from "./errors.ts";
+import { headlineOf } from "./violation.ts";
 
 /** Text or a regular expression that matches the report's error, beginning in its first line. */
 export type KnownFinding = string | RegExp;

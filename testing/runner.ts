@@ -36,7 +36,8 @@ import type { Main, ProcessControl, ProcessOptions } from "./simulated-process.t
 import { SimulatedProcess, TEST } from "./simulated-process.ts";
 import type { NodeSeen } from "./tree.ts";
 import type { ReportViolation, Violation } from "./violation.ts";
-import { describeError, LIVENESS, TreeUnavailable } from "./violation.ts";
+import { describeError } from "./errors.ts";
+import { LIVENESS, TreeUnavailable } from "./violation.ts";
 
 export interface FinalCheck {
   readonly property: string;

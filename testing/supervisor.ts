@@ -16,7 +16,7 @@ import { kindOfText } from "./runtime/points.ts";
 import { ProcessActor } from "./runtime/process-actor.ts";
 import { variablesOf } from "./runtime/process.ts";
 import type { Main, SimulatedProcess } from "./simulated-process.ts";
-import { describeError, isBug, isError, ProcessExit } from "./violation.ts";
+import { describeError, isBug, isError, ProcessExit } from "./errors.ts";
 import { TEST } from "./simulated-process.ts";
 import type { RunView } from "./run-view.ts";
 import type { RunCoverage } from "./coverage.ts";

@@ -2,7 +2,8 @@
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { EventLog } from "../../sim/timeline/event-log.ts";
 import type { Coverage, RunCoverage } from "../coverage.ts";
-import { adviceFor, headlineOf, isPrecondition } from "../violation.ts";
+import { isPrecondition } from "../errors.ts";
+import { adviceFor, headlineOf } from "../violation.ts";
 import { cutAtAnyServer } from "../../real/any-server.ts";
 import type { PlannedFault } from "../faults.ts";
 import { CLIENT_FAULTS } from "../faults.ts";

@@ -4,7 +4,7 @@ import { Prng } from "../../core/base/prng.ts";
 import { isSameFailure } from "../report/shrink.ts";
 import type { Outcome } from "../run.ts";
 import type { Draw, Found, ValueSource } from "../search/values.ts";
-import { isPrecondition } from "../violation.ts";
+import { isPrecondition } from "../errors.ts";
 import type { Library } from "./library.ts";
 import { fixSchedulerCopies, randomnessOf, unusedCopy, withHooks } from "./library.ts";
 import type { FastCheckParameters } from "./parameters.ts";

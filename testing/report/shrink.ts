@@ -3,7 +3,7 @@ import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { kindOf } from "../../sim/faults/table.ts";
 import type { Body, Outcome } from "../run.ts";
 import type { RunPlan } from "../plan.ts";
-import { isPrecondition } from "../violation.ts";
+import { isPrecondition } from "../errors.ts";
 import { muted } from "./console-output.ts";
 import { dropFaults } from "../../real/drop-faults.ts";
 import { runOnce } from "../run.ts";

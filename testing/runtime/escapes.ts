@@ -4,7 +4,7 @@ import dgram from "node:dgram";
 import dns from "node:dns";
 import net from "node:net";
 import threads from "node:worker_threads";
-import { NotSimulatedError } from "../violation.ts";
+import { NotSimulatedError } from "../errors.ts";
 import { put, wrap } from "./patch.ts";
 import { callers } from "./platform.ts";
 import type { ProcessActor } from "./process-actor.ts";

@@ -1,7 +1,7 @@
 /** Patches `Date`, timers, `performance.now`, `Math.random` and `crypto`, for code in simulated processes only. */
 import timersPromises from "node:timers/promises";
 import { promisify } from "node:util";
-import { SHARED_MODULE } from "../violation.ts";
+import { SHARED_MODULE } from "../errors.ts";
 import { callers, isUserSite, userLine } from "./platform.ts";
 import { bound } from "./runtime.ts";
 import type { ProcessActor } from "./process-actor.ts";

@@ -22,7 +22,7 @@ import { ZooKeeperCalls } from "./zookeeper-calls.ts";
 import { outOfSimulation } from "./runtime.ts";
 import type { Addresses } from "./addresses.ts";
 import { Sessions } from "../sessions.ts";
-import { describeError, isAssertion, isBug, NotSimulatedError, ProcessExit, SHARED_CLIENT } from "../violation.ts";
+import { describeError, isAssertion, isBug, NotSimulatedError, ProcessExit, SHARED_CLIENT } from "../errors.ts";
 import type { Runtime } from "./runtime.ts";
 import { RUNNING } from "./context.ts";
 import type { Micros } from "../../sim/base/time.ts";

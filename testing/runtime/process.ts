@@ -10,7 +10,7 @@ import { running } from "./process-actor.ts";
 import type { ProcessActor } from "./process-actor.ts";
 import { systemError } from "./system-error.ts";
 import { UNCAUGHT } from "./uncaught.ts";
-import { ProcessExit } from "../violation.ts";
+import { ProcessExit } from "../errors.ts";
 
 /** Methods of an EventEmitter, but for `emit`. */
 const LISTENING = [

@@ -3,7 +3,7 @@
  * microtasks.
  */
 import { AsyncResource } from "node:async_hooks";
-import { NotSimulatedError } from "../violation.ts";
+import { NotSimulatedError } from "../errors.ts";
 import type { Addresses } from "./addresses.ts";
 import { PendingImports } from "./pending-imports.ts";
 import type { FileHistory } from "./file-history.ts";

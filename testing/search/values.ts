@@ -11,7 +11,7 @@ import { isSameFailure } from "../report/shrink.ts";
 import type { Body, Outcome, RunObserver } from "../run.ts";
 import type { RunPlan } from "../plan.ts";
 import { runOnce } from "../run.ts";
-import { isPrecondition } from "../violation.ts";
+import { isPrecondition } from "../errors.ts";
 import type { Runner } from "../runner.ts";
 import { remember } from "./unchanged.ts";
 import type { World } from "../world.ts";

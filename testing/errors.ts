@@ -1,0 +1,84 @@
+/** Classifies and describes the errors of the code under test. */
+import { inspect, types } from "node:util";
+
+/** What a simulated process throws when it calls `process.exit`. */
+export class ProcessExit extends Error {
+  readonly code: number;
+
+  constructor(code: number) {
+    super(`process.exit(${code})`);
+    this.code = code;
+  }
+}
+
+export const SHARED_CLIENT =
+  "this client was opened by another process or run: open one in each process, or give each its own modules with the option freshModules or by starting it from a module";
+export const SHARED_MODULE =
+  "The module is shared by all processes and runs: start each process from a module, or import it with load";
+/** The assertion that the Node client hits when it is used with another process's clock. */
+const OTHER_CLOCK = "the monotonic clock never goes back";
+
+/** The code under test tried to leave the simulation. */
+export class NotSimulatedError extends Error {
+  override readonly name = "NotSimulatedError";
+}
+
+/** Also an error from another realm, as Node's own are under jest. */
+export function isError(value: unknown): value is Error & { readonly code?: unknown } {
+  return value instanceof Error || types.isNativeError(value);
+}
+
+/** The error with its causes and aggregated errors. */
+export function chainOf(error: unknown): (Error & { readonly code?: unknown })[] {
+  const chain = new Set([error]);
+  for (const one of chain)
+    if (isError(one)) for (const inner of [one.cause, (one as AggregateError).errors].flat()) chain.add(inner);
+  return [...chain].filter(isError);
+}
+
+/** `fc.pre` rejected the generated values. */
+export function isPrecondition(error: unknown): boolean {
+  return Object(error).footprint === Symbol.for("fast-check/PreconditionFailure");
+}
+
+/** From node:assert, chai, vitest, jest or fast-check. */
+export function isAssertion(error: unknown): boolean {
+  return chainOf(error).some(
+    (one) =>
+      /Assertion|JestExtend/.test(`${one.name} ${one.constructor.name}`) ||
+      "matcherResult" in one ||
+      ("actual" in one && "expected" in one) ||
+      isPrecondition(one) ||
+      one.message.startsWith("Property failed ") ||
+      // A command of a model may report a mismatch with a plain Error.
+      (one.name === "Error" &&
+        one.code === undefined &&
+        one.cause === undefined &&
+        /[mM]odelRun .*fast-check/.test(one.stack ?? "")),
+  );
+}
+
+const BUG_NAMES = ["TypeError", "ReferenceError", "SyntaxError", "RangeError", "URIError", "NotSimulatedError"];
+const BUG_CODES = /^BADARGUMENTS$|MODULE_NOT_FOUND$/;
+/** fetch reports network errors as TypeErrors. */
+const NETWORK_ERRORS = ["fetch failed", "terminated"];
+
+/** A failed assertion or a programming error, which a restart would only hide. */
+export function isBug(error: unknown): boolean {
+  return (
+    isAssertion(error) ||
+    chainOf(error).some(
+      ({ name, message, code }) =>
+        (BUG_NAMES.includes(name) && !NETWORK_ERRORS.includes(message)) ||
+        BUG_CODES.test(String(code)) ||
+        [SHARED_CLIENT, OTHER_CLOCK].includes(message),
+    )
+  );
+}
+
+export function describeError(error: unknown): string {
+  if (!isError(error)) return typeof error === "string" ? error : inspect(error, { breakLength: Infinity });
+  // "fetch failed" does not say why.
+  const why = error.message === OTHER_CLOCK ? SHARED_CLIENT : isError(error.cause) ? error.cause.message : "";
+  return `${error.name}: ${error.message}${why === "" ? "" : ` (${why})`}`;
+}
