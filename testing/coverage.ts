@@ -13,6 +13,8 @@ import type { Coverage as PointCoverage } from "../sim/search/coverage.ts";
 import type { RunPlan } from "./plan.ts";
 import type { KnownFinding } from "./known.ts";
 import { DEFAULT_SESSION } from "./faults.ts";
+import type { SaveRun } from "./findings.ts";
+import { Findings, RunFindings } from "./findings.ts";
 import { Timing } from "./timing.ts";
 import { Contacts } from "./unconnected.ts";
 
@@ -76,6 +78,7 @@ export class RunCoverage {
   readonly notes: Set<string> = new Set();
   /** Warnings that a sound test may get too, by a key that is the same for similar ones. */
   readonly advisories: Map<string, string> = new Map();
+  readonly findings: RunFindings = new RunFindings();
   /** The warning that a fault of the test did not last as written. */
   cutShort: string | undefined;
   contacts: Contacts | undefined;
@@ -181,6 +184,7 @@ const ALL_KNOWN = "Every run ended with a known finding, so nothing after it was
 export class Coverage {
   /** `runFor` ended the search before the test had its runs, so what did not happen may need no change to the test. */
   isCutShort = false;
+  readonly findings: Findings;
   readonly #goals = new Map<string, { readonly goal: Goal; runs: number; misses: number }>();
   readonly #notes = new Set<string>();
   readonly #totals = {
@@ -199,7 +203,8 @@ export class Coverage {
   readonly #contacts = new Contacts();
   readonly #known: Map<string, number>;
 
-  constructor(known: readonly KnownFinding[] = []) {
+  constructor(known: readonly KnownFinding[] = [], intended: readonly KnownFinding[] = []) {
+    this.findings = new Findings(intended);
     this.#known = new Map(known.map((pattern) => [String(pattern), 0]));
   }
 
@@ -215,7 +220,8 @@ export class Coverage {
     }
   }
 
-  add(run: RunCoverage): void {
+  add(run: RunCoverage, save?: SaveRun): void {
+    this.findings.add(run.findings, save);
     const totals = this.#totals;
     totals.runs++;
     totals.faults += run.faults.length;
@@ -310,6 +316,7 @@ export class Coverage {
     const isWorthSaying = unconnected !== undefined && (unconnected.hasTried || this.#hasGeneratedFaults);
     const warnings = [
       ...new Set([...this.strictWarnings, ...(isWorthSaying ? [unconnected.text] : []), ...this.#advisories.values()]),
+      ...this.findings.warnings,
     ];
     return {
       ...this.#totals,

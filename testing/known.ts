@@ -9,13 +9,16 @@ export type KnownFinding = string | RegExp;
 /** The first pattern that matches, as text. */
 export function matchKnown(known: readonly KnownFinding[], violation: Violation): string | undefined {
   if (isPrecondition(violation.error)) return undefined;
-  // The further lines of a failed assertion quote data, which may contain any text.
-  const whole = headlineOf(violation);
+  const text = headlineOf(violation);
+  return known.find((one) => matchFirstLine(one, text))?.toString();
+}
+
+/** The match must begin in the first line. The further lines of a failed assertion quote data, which may contain any text. */
+export function matchFirstLine(pattern: KnownFinding, whole: string): boolean {
   const line = whole.split("\n", 1)[0]!;
-  const matches = (one: KnownFinding, text: string): boolean => {
+  return [line, whole].some((text) => {
     // Unlike `test`, `search` keeps no state in a global expression.
-    const at = typeof one === "string" ? text.indexOf(one) : text.search(one);
+    const at = typeof pattern === "string" ? text.indexOf(pattern) : text.search(pattern);
     return at >= 0 && at < line.length;
-  };
-  return known.find((one) => matches(one, line) || matches(one, whole))?.toString();
+  });
 }

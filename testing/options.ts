@@ -12,6 +12,7 @@ import type { PlannedFault } from "./faults.ts";
 import { scaled } from "./faults.ts";
 import type { ProcessOptions } from "./simulated-process.ts";
 import { findFakeTimers } from "./runtime/real-work.ts";
+import type { KnownFinding } from "./known.ts";
 import type { RunPlan } from "./plan.ts";
 import type { RealKind } from "./settings.ts";
 
@@ -53,6 +54,11 @@ export interface SimulateOptions<Values = unknown> extends Omit<
   readonly nearRegressions?: number;
   /** Fails a test that tested nothing, or has warnings other than those that a sound test may get too. */
   readonly strict?: boolean;
+  /**
+   * Silences warnings about an error that no fault explains, unfinished work, or a condition that is not boolean: text in
+   * the warning, or a pattern for it.
+   */
+  readonly intended?: readonly KnownFinding[];
   /** Tries every single fault at every point of one seed, in at most `runs` runs (then by default 10000). */
   readonly exhaustive?: boolean;
   /** Generated data. It is passed to the body, saved with a failure, and restored on replay. */
@@ -77,6 +83,10 @@ export const plannedFaultSchema: Schema<PlannedFault> = v.lazy((input): Schema<P
   );
 });
 const schedule = v.array(plannedFaultSchema, "expected kinds of fault, or a list of { when, fault }");
+const patterns = v.array(
+  v.pipe(v.string("expected text or a regular expression"), v.nonEmpty("empty text would match every finding")),
+  "expected a list of texts or regular expressions",
+);
 const OPTIONS = {
   name: v.exactOptional(text),
   runs: v.exactOptional(count),
@@ -102,12 +112,8 @@ const OPTIONS = {
   runFor: v.exactOptional(count),
   nearRegressions: v.exactOptional(natural),
   backup: v.exactOptional(v.string("expected a path or URL")),
-  known: v.exactOptional(
-    v.array(
-      v.pipe(v.string("expected text or a regular expression"), v.nonEmpty("empty text would match every finding")),
-      "expected a list of texts or regular expressions",
-    ),
-  ),
+  known: v.exactOptional(patterns),
+  intended: v.exactOptional(patterns),
   allowAddons: v.exactOptional(v.array(text, "expected a list of package names")),
   names: v.exactOptional(v.record(v.string(), text, "expected names and servers")),
 } satisfies Record<keyof SimulateOptions, unknown>;

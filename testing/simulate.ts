@@ -92,6 +92,7 @@ export async function runTest<Values>(
     nearRegressions = 0,
     runFor = Infinity,
     backup,
+    intended,
     ...rest
   } = options;
   const began = performance.now();
@@ -107,17 +108,22 @@ export async function runTest<Values>(
   // Not an import, which jest would replace by a test's mock.
   if (settings.startedFile !== undefined)
     realProcess.getBuiltinModule("node:fs").writeFileSync(settings.startedFile, "");
+  const { nth, of } = settings.shard;
   const from = settings.seed ?? toSeed(first);
   const requested = options.runs === 1 ? undefined : settings.runs;
   const limit = requested ?? (runFor < Infinity ? (options.runs ?? Infinity) : undefined);
   const kind = settings.real ?? real;
-  const coverage = new Coverage(plan.known);
+  const coverage = new Coverage(plan.known, intended);
   const subject = { body, source, given };
   const regressions = readRegressions(files);
   const examples = Array.from({ length: source?.examples ?? 0 }, (_, example) => ({ ...subject, example }));
 
   const finish = (hasAllRuns: boolean): Summary => {
     for (const warning of source?.warnings ?? []) coverage.advise(warning);
+    for (const pattern of hasAllRuns && !isExample && of === 1 ? coverage.findings.unmatched : [])
+      coverage.advise(
+        `No warning matched ${pattern} in the option intended. If that warning is gone, remove the entry.`,
+      );
     const { summary } = coverage;
     if (runFor < Infinity) console.log(`vivarium: ${name}: ${describeProgress(summary, performance.now() - began)}`);
     const failure = failureOf(coverage, {
@@ -128,7 +134,11 @@ export async function runTest<Values>(
       isOutOfTime: isOutOfTime(),
     });
     if (failure !== undefined) throw errorOf(failure, summary, from);
-    warn(name, isExample && kind === undefined ? coverage.notes : summary.warnings);
+    if (!isExample || kind !== undefined) warn(name, summary.warnings);
+    else {
+      warn(name, coverage.notes);
+      for (const { key, text } of coverage.findings.certain) warnOnce(name, text, key);
+    }
     return summary;
   };
 
@@ -180,7 +190,6 @@ export async function runTest<Values>(
   const origin = options.name === undefined ? test : test && { ...test, name: undefined };
   const keep = regressions.map(({ file }) => file);
   const prepared: Test<Values> = { name, origin, plan, subject, isExample, shrinkFor, keep, coverage };
-  const { nth, of } = settings.shard;
   const shareOf = (count: number): number => Math.max(0, Math.ceil((count - nth + 1) / of));
   for (const { file, saved } of regressions) {
     const plans = runsNear(saved, plan, shareOf(nearRegressions), new Prng(from + nth).fork("near"));
@@ -226,10 +235,12 @@ function savedRunToReplay(file: string | undefined, name: string, formerName: st
 
 /** Prints each warning once for a test. */
 function warn(name: string, warnings: readonly string[]): void {
-  for (const line of warnings.map((warning) => `vivarium: ${name}: ${warning}`)) {
-    if (!warned.has(line)) console.warn(line);
-    warned.add(line);
-  }
+  for (const warning of warnings) warnOnce(name, warning, warning);
+}
+
+function warnOnce(name: string, warning: string, key: string): void {
+  if (!warned.has(`${name} ${key}`)) console.warn(`vivarium: ${name}: ${warning}`);
+  warned.add(`${name} ${key}`);
 }
 
 function* seedsOfShard(

@@ -1,0 +1,84 @@
+/**
+ * A finding is something that went wrong in a run without failing it: an error that a restart hid, work that the end of
+ * the run dropped, or a condition that cannot be false. It could be innocent, so it is a warning that does not fail a
+ * strict test. The option `intended` silences it.
+ */
+import { plural } from "../sim/base/text.ts";
+import type { KnownFinding } from "./known.ts";
+import { matchFirstLine } from "./known.ts";
+
+const REPORTED_MAX = 10;
+
+export interface Finding {
+  /** The same for all findings with one cause, in any run. */
+  readonly key: string;
+  /** What happened, where, and the remedy. */
+  readonly text: string;
+  /** It is reported only if no run refutes its key. */
+  readonly isSuspicion: boolean;
+  /** The description of an error, at which a replay of the run stops. */
+  readonly error?: string;
+}
+
+/** The findings of one run. */
+export class RunFindings {
+  readonly raised: Map<string, Finding> = new Map();
+  readonly refuted: Set<string> = new Set();
+
+  raise(key: string, text: string, error?: string): void {
+    if (!this.raised.has(text)) this.raised.set(text, { key, text, isSuspicion: false, ...(error && { error }) });
+  }
+  /** As `raise`, unless this or another run calls `refute` with the key. */
+  suspect(key: string, text: string): void {
+    if (!this.raised.has(text)) this.raised.set(text, { key, text, isSuspicion: true });
+  }
+  refute(key: string): void {
+    this.refuted.add(key);
+  }
+}
+
+/** Saves the run that has shown `error`, and returns a sentence on how to replay it. */
+export type SaveRun = (error: string) => string;
+
+/** The findings of all runs of a test: the first one of each key. */
+export class Findings {
+  readonly #first = new Map<string, Finding>();
+  readonly #refuted = new Set<string>();
+  readonly #intended: readonly KnownFinding[];
+  readonly #matched = new Set<string>();
+
+  constructor(intended: readonly KnownFinding[]) {
+    this.#intended = intended;
+  }
+
+  add({ raised, refuted }: RunFindings, save?: SaveRun): void {
+    for (const key of refuted) this.#refuted.add(key);
+    for (const finding of raised.values()) {
+      const { key, text, error } = finding;
+      const patterns = this.#intended.filter((pattern) => matchFirstLine(pattern, text));
+      for (const pattern of patterns) this.#matched.add(String(pattern));
+      if (patterns.length > 0 || this.#first.has(key)) continue;
+      const replay = error !== undefined && this.#reported.length < REPORTED_MAX ? save?.(error) : undefined;
+      this.#first.set(key, { ...finding, text: [`${text} ${DECLARE}`, ...(replay ? [replay] : [])].join("\n") });
+    }
+  }
+
+  get #reported(): Finding[] {
+    return [...this.#first.values()].filter(({ key }) => !this.#refuted.has(key));
+  }
+  /** Those that further runs cannot refute. */
+  get certain(): Finding[] {
+    return this.#reported.filter(({ isSuspicion }) => !isSuspicion).slice(0, REPORTED_MAX);
+  }
+  get warnings(): string[] {
+    const texts = this.#reported.map(({ text }) => text);
+    const more = texts.splice(REPORTED_MAX).length;
+    return more === 0 ? texts : [...texts, `${plural(more, "more warning")} will show once these are resolved.`];
+  }
+  /** The entries of `intended` that matched nothing. */
+  get unmatched(): string[] {
+    return this.#intended.map(String).filter((pattern) => !this.#matched.has(pattern));
+  }
+}
+
+const DECLARE = "If this is intended, quote a part of this warning in the option intended.";
