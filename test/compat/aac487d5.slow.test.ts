@@ -7,7 +7,6 @@ import { QuorumConfig } from "../../core/quorum/config.ts";
 import { OwnMembers } from "../../core/server/own-members.ts";
 import { DiskRunner } from "../../core/storage/disk-runner.ts";
 import { Lineage } from "../../core/storage/lineage-file.ts";
-import { readScenario, writeScenario } from "../../sim/index.ts";
 import { ADMIN, certificate, eventually, leaderFirst, Site } from "../net/site.ts";
 import { runJob } from "../support/disk-jobs.ts";
 import { runNode, runVivarium } from "../support/launch.ts";
@@ -199,8 +198,7 @@ test("simulate and world.process accept every option of 0.3.0, and the Summary k
 });
 
 test.each(["scenario.json", "procedure.json"])("the scenario %s of 0.3.0 keeps every field, and replays", (file) => {
-  expect(JSON.parse(writeScenario(readScenario(release.read(file))))).toMatchObject(JSON.parse(release.read(file)));
-  expect(runVivarium(["replay", release.path(file)]).status).toBe(0);
+  release.expectScenarioReplays(file);
 });
 
 test.each(["failed-campaign/commit-without-quorum-seed-1.json", "commit-without-quorum-seed-1.shrunk.json"])(

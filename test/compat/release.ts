@@ -5,7 +5,7 @@ import { expect } from "vitest";
 import { formatSchedule, readSchedule } from "../../real/chaos/schedule.ts";
 import { freePort } from "../../real/servers/free-port.ts";
 import { readFailure } from "../../sim/explore/failure-file.ts";
-import { writeScenario } from "../../sim/index.ts";
+import { readScenario, writeScenario } from "../../sim/index.ts";
 import { ADMIN, leaderFirst, Site, threeSites } from "../net/site.ts";
 import { runNode, runVivarium } from "../support/launch.ts";
 import { MemoryDisk } from "../support/memory-disk.ts";
@@ -92,6 +92,12 @@ export class Release {
     const { status, stdout } = runVivarium(["data", "verify", data, "--log-dir", log]);
     expect(stdout).toContain("Recovery succeeds");
     expect(status).toBe(0);
+  }
+
+  /** A scenario file is read with every field, and its replay passes. */
+  expectScenarioReplays(file: string): void {
+    expect(JSON.parse(writeScenario(readScenario(this.read(file))))).toMatchObject(JSON.parse(this.read(file)));
+    expect(runVivarium(["replay", this.path(file)]).status).toBe(0);
   }
 
   /** A failure file is read with every field, and its replay violates `invariant`. */
