@@ -55,6 +55,10 @@ export function userLine(): string | undefined {
   Error.stackTraceLimit = 20;
   const { stack = "" } = new Error("caller");
   Error.stackTraceLimit = stackTraceLimit;
-  const sites = stack.split("\n").map((frame) => /^\s+at (?:async )?(?:.*? \()?(.*:\d+:\d+)\)?$/.exec(frame)?.[1]);
-  return sites.find(isUserSite);
+  return sitesOf(stack).find(isUserSite);
+}
+
+/** `file:line:column` of each frame of a formatted stack. */
+export function sitesOf(stack: string): string[] {
+  return stack.split("\n").flatMap((frame) => /^\s+at (?:async )?(?:.*? \()?(.*:\d+:\d+)\)?$/.exec(frame)?.[1] ?? []);
 }

@@ -1,0 +1,42 @@
+/** The place in the code under test where something was started. Its stack is formatted only if a report needs it. */
+import path from "node:path";
+import { fileURLToPath } from "node:url";
+import { isOwnFile, isUserSite, sitesOf } from "./platform.ts";
+
+const FRAMES = 10;
+/** The frames between the caller and the kit's timer. */
+const KIT_FILE = /[/\\](testing[/\\](runtime[/\\])?[\w-]+|tripwires)\.[cjt]+s:/;
+const NODE_WRAPPER = /^node:(internal\/)?(process|async_hooks|async_local_storage|util|timers)/;
+
+export class Origin {
+  /** What was started, if the timer is only its means, as for `world.until`. */
+  readonly label: string | undefined;
+  readonly #error: Error;
+
+  constructor(label?: string) {
+    const { stackTraceLimit } = Error;
+    Error.stackTraceLimit = FRAMES;
+    this.#error = new Error("origin");
+    Error.stackTraceLimit = stackTraceLimit;
+    this.label = label;
+  }
+
+  get stack(): string {
+    return this.#error.stack ?? "";
+  }
+  /** Node, the client and the recipes start timers for themselves, as in `fetch` or for a lease. */
+  get isOfUser(): boolean {
+    const site = sitesOf(this.stack).find((one) => !(isOwnFile(one) ? KIT_FILE : NODE_WRAPPER).test(one));
+    return site === undefined || !(site.startsWith("node:") || isOwnFile(site));
+  }
+}
+
+/** `file:line:column` of the innermost frame of the user's code, from the working directory. Libraries come last. */
+export function placeIn(stack: string): string | undefined {
+  const sites = sitesOf(stack).filter(isUserSite);
+  const site = sites.find((one) => !one.includes("node_modules")) ?? sites[0];
+  if (site === undefined) return undefined;
+  const file = site.startsWith("file:") ? fileURLToPath(site) : site;
+  const relative = path.relative("", file);
+  return (relative.startsWith("..") ? file : relative).replaceAll(path.sep, "/");
+}
