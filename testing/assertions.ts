@@ -2,27 +2,16 @@
  * Lets a condition state its claim with `expect` and return nothing, as in vitest. A condition that returns nothing for
  * another reason, such as a missing `return` or a missing node, must not pass, so the calls of `expect` are counted.
  */
+import { types } from "node:util";
 import type { Goal } from "./coverage.ts";
+import { canCountExpects, countOfExpects, isResultOfExpect, isUntrackedOfJest } from "./runners/expect-calls.ts";
+import type { Expectation } from "./runners/expectation.ts";
+import { collectExpectations } from "./runners/expectation.ts";
+import { reportInCondition } from "./runners/unused-expects.ts";
 import type { World } from "./world.ts";
 
-const VITEST_STATES = Symbol.for("matchers-object");
-const JEST_STATE = Symbol.for("$$jest-matchers-object");
 /** A `return` of anything but `true` or an assertion. */
 const RETURNS_RESULT = /\breturn\b(?![ \t]*([;}\r\n]|true\b)|[\w \t(),.]*\bexpect\b)/;
-const counted = new WeakSet<object>();
-let vitestCalls = 0;
-
-/** A number that grows with each call of vitest's or jest's `expect`. */
-function countOfExpects(): number {
-  const states: unknown = Reflect.get(globalThis, VITEST_STATES);
-  if (!(states instanceof WeakMap)) return Object(Reflect.get(globalThis, JEST_STATE)).state?.assertionCalls ?? 0;
-  // In vitest, a test's context has an `expect` with a count of its own. Each call of any of them updates this map.
-  if (!counted.has(states)) {
-    counted.add(states);
-    states.set = (key, state) => (vitestCalls++, WeakMap.prototype.set.call(states, key, state) as typeof states);
-  }
-  return vitestCalls;
-}
 
 function sourceOf(condition: () => unknown): string {
   return String(condition).replace(/\/\*[^]*?\*\/|(?<!:)\/\/.*/g, "");
@@ -55,17 +44,38 @@ export class Condition {
     this.returnsResult = RETURNS_RESULT.test(source);
   }
 
-  /** Calls the condition. Once its result is there, `hasAsserted` says whether it called `expect`. */
+  /**
+   * Calls the condition. Once its result is there, `hasAsserted` says whether it called `expect`. What `expect` or a
+   * matcher returns becomes true.
+   */
   call(): { readonly result: unknown; readonly hasAsserted: () => boolean } {
     const before = countOfExpects();
-    const result = this.#holds();
-    const atOnce = countOfExpects() > before;
+    const returned = types.isAsyncFunction(this.#holds) ? this.#holds() : this.#callAndCheckMatchers();
+    const result = types.isPromise(returned) ? returned.then((value) => this.#plain(value)) : this.#plain(returned);
+    const atOnce = countOfExpects() > before || (this.#usesExpect && !canCountExpects());
     this.#usesExpect ||= atOnce;
     // While an async condition waits, other code may call `expect` too.
     return {
       result,
       hasAsserted: () => !this.returnsResult && (atOnce || (this.#usesExpect && countOfExpects() > before)),
     };
+  }
+
+  #callAndCheckMatchers(): unknown {
+    const open = new Set<Expectation>();
+    const result = collectExpectations(open, this.#holds);
+    // After an `await` in a function that it calls, a matcher may still follow.
+    if (!types.isPromise(result)) for (const { matcher } of open) this.#reportUnused(matcher);
+    return result;
+  }
+
+  #plain(value: unknown): unknown {
+    if (isUntrackedOfJest(value)) this.#reportUnused();
+    return isResultOfExpect(value) || value;
+  }
+
+  #reportUnused(matcher?: string): void {
+    reportInCondition(this.#world.runner.coverage.findings, this.#property, matcher);
   }
 
   /**

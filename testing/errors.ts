@@ -1,5 +1,6 @@
 /** Classifies and describes the errors of the code under test. */
 import { inspect, types } from "node:util";
+import { isRunnerFailure } from "./runners/failures.ts";
 
 /** What a simulated process throws when it calls `process.exit`. */
 export class ProcessExit extends Error {
@@ -49,6 +50,7 @@ export function isAssertion(error: unknown): boolean {
       "matcherResult" in one ||
       ("actual" in one && "expected" in one) ||
       isPrecondition(one) ||
+      isRunnerFailure(one) ||
       one.message.startsWith("Property failed ") ||
       // A command of a model may report a mismatch with a plain Error.
       (one.name === "Error" &&

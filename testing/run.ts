@@ -20,6 +20,7 @@ import { SimulatedBackend } from "./backend/simulated.ts";
 import type { Violation } from "./violation.ts";
 import { LIVENESS } from "./violation.ts";
 import { Runner } from "./runner.ts";
+import { checkExpectations } from "./runners/unused-expects.ts";
 import { World } from "./world.ts";
 import type { FactListener, Observer } from "../sim/faults/fact-listener.ts";
 import type { RunPlan } from "./plan.ts";
@@ -123,6 +124,7 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   if (plan.jobsOnly !== true && (hasServices() || runner.finalChecks.length > 0))
     await outlastAbandonedSessions(runner);
   if (runner.violation === undefined && hasServices()) await recover(runner, doneWithin);
+  if (runner.violation === undefined) checkExpectations(runner);
   if (runner.violation === undefined) {
     runner.requireHosts();
     const services = runner.clients.filter((name) => runner.supervisorOf(name).isService);

@@ -1,4 +1,4 @@
-/** The `VIVARIUM_*` environment variables, and the test runner's current test. */
+/** The `VIVARIUM_*` environment variables, and how a test is identified. */
 import { toSeed } from "./seeds.ts";
 
 export type RealKind = "vivarium" | "apache";
@@ -90,22 +90,6 @@ export interface RunningTest {
   readonly runner?: "vitest" | "jest";
   readonly name: string | undefined;
   readonly file: string | undefined;
-}
-
-interface Expect {
-  getState?(): { readonly currentTestName?: string; readonly testPath?: string };
-}
-/** Where vitest keeps the `expect` of the test that is running. */
-const EXPECT = Symbol.for("expect-global");
-
-/** Undefined if the test runner does not report it. With concurrent tests, the result may be another running test. */
-export function currentTest(): RunningTest | undefined {
-  const vitest = (Reflect.get(globalThis, EXPECT) as Expect | undefined)?.getState?.();
-  const jest = (Reflect.get(globalThis, Symbol.for("$$jest-matchers-object")) as { state?: typeof vitest } | undefined)
-    ?.state;
-  const { currentTestName: name, testPath: file } = vitest ?? jest ?? {};
-  const runner = vitest === undefined ? "jest" : "vitest";
-  return name === undefined ? undefined : { name: withoutSeed(name), file, runner };
 }
 
 /** @fast-check/vitest and @fast-check/jest add a new seed to a test's name each time, but a saved run must find its test. */

@@ -18,7 +18,9 @@ import type { Regression } from "./regressions.ts";
 import { bodyOf, describeUnstruck, planOf, readRegressions, runRegression, subjectOf, toPath } from "./regressions.ts";
 import type { Test } from "./run-all.ts";
 import { runAll } from "./run-all.ts";
-import { simulateVitestTimers } from "./runtime/vitest-timers.ts";
+import { currentTest } from "./runners/current-test.ts";
+import { prepareTestRunner } from "./runners/prepare.ts";
+import { warnIfTestEnds } from "./runners/test-end.ts";
 import { isDrawn } from "./search/schedule.ts";
 import { Search } from "./search/search.ts";
 import type { ValueSource } from "./search/values.ts";
@@ -34,7 +36,7 @@ import { callers, realProcess } from "./runtime/platform.ts";
 import { running } from "./runtime/process-actor.ts";
 import { toSeed } from "./seeds.ts";
 import type { Settings } from "./settings.ts";
-import { currentTest, readSettings, withoutSeed } from "./settings.ts";
+import { readSettings, withoutSeed } from "./settings.ts";
 import { describeProgress, errorOf, failureOf } from "./verdict.ts";
 import type { World } from "./world.ts";
 
@@ -72,12 +74,25 @@ interface Call<Values> {
 export async function runTest<Values>(
   options: SimulateOptions<Values>,
   body: (world: World, values: Values) => unknown,
-  { caller, isExample = false, source }: Call<Values>,
+  call: Call<Values>,
 ): Promise<Summary> {
   if (running() !== undefined) throw new Error("a simulation cannot run in a process of another one");
   keepDate();
-  validateOptions(options, body, FAULT_PERIOD, caller);
-  simulateVitestTimers();
+  validateOptions(options, body, FAULT_PERIOD, call.caller);
+  prepareTestRunner();
+  const ended = warnIfTestEnds(options.name ?? currentTest()?.name ?? "simulation", call.caller.name);
+  try {
+    return await runValidated(options, body, call);
+  } finally {
+    ended();
+  }
+}
+
+async function runValidated<Values>(
+  options: SimulateOptions<Values>,
+  body: (world: World, values: Values) => unknown,
+  { isExample = false, source }: Call<Values>,
+): Promise<Summary> {
   const test = currentTest();
   const {
     name = test?.name ?? "simulation",

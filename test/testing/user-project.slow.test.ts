@@ -1,33 +1,13 @@
 /** The built package in a user's project: the examples, jest, TypeScript files and text seeds. */
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync } from "node:fs";
 import path from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { toSeed } from "../../testing/seeds.ts";
-import { runNode } from "../support/launch.ts";
 import { ROOT } from "../support/project.ts";
 import { fullOnly, sized } from "../support/size.ts";
+import { userProject } from "../support/user-project.ts";
 
-const project = mkdtempSync(path.join(tmpdir(), "vivarium-project-"));
-const write = (name: string, text: string) => writeFileSync(path.join(project, name), text);
-
-beforeAll(() => {
-  const modules = path.join(project, "node_modules");
-  mkdirSync(modules);
-  for (const name of readdirSync(path.join(ROOT, "node_modules")))
-    symlinkSync(path.join(ROOT, "node_modules", name), path.join(modules, name));
-  for (const name of ["package.json", "dist", "examples"])
-    cpSync(path.join(ROOT, name), path.join(modules, "vivarium", name), { recursive: true });
-  write("package.json", "{}");
-});
-afterAll(() => rmSync(project, { recursive: true }));
-
-/** Runs Node, expects the exit code, and returns the output. */
-function node(words: string, code = 0) {
-  const { status, stdout, stderr } = runNode(words.split(" "), { cwd: project, timeout: 110_000 });
-  expect(status, stdout + stderr).toBe(code);
-  return stdout + stderr;
-}
+const { project, write, node } = userProject();
 const vivarium = (words: string, code = 0) => node(`node_modules/vivarium/dist/cli/main.js ${words}`, code);
 
 test.each(["lock", "model", ...fullOnly("fencing/fencing")])("the example %s finds its bug and passes", (name) => {
@@ -137,7 +117,7 @@ test("fast-check type-checks and runs in a CommonJS project, and virtual time wa
   write(
     "property.ts",
     `import assert from "node:assert";
-    import fc from "fast-check";
+    import * as fc from "fast-check";
     import { simulate } from "vivarium/testing";
     import { faults, forAll } from "vivarium/testing/fast-check";
     const property = fc.asyncProperty(faults({ clients: [] }), (faults) => simulate({ runs: 1, faults }, () => {}));
@@ -198,7 +178,7 @@ test("forAll obeys the global settings of the fast-check that a CommonJS test ha
 test("forAll runs inside fast-check's global plugins, and names their limits", () => {
   write(
     "plugins.mjs",
-    `import fc from "fast-check";
+    `import * as fc from "fast-check";
     import { forAll } from "vivarium/testing/fast-check";
     let hooks = 0;
     fc.installGlobalPlugin(fc.beforeEach(() => void hooks++));

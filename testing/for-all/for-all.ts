@@ -2,6 +2,7 @@
 import * as imported from "fast-check";
 import { plural } from "../../sim/base/text.ts";
 import type { Summary } from "../coverage.ts";
+import { isPrecondition } from "../errors.ts";
 import { failingOn } from "../properties.ts";
 import { runTest } from "../simulate.ts";
 import type { World } from "../world.ts";
@@ -18,6 +19,8 @@ const OTHER_COPY =
   "The arbitraries come from another copy of fast-check than Vivarium's, so their global settings have no effect in forAll. Install one version of fast-check.";
 const ONE_VALUE =
   "exhaustive tries its faults with the generated values of one seed. To try many values, run the test without it as well.";
+const UNKNOWN_PRECONDITION =
+  "The kit does not recognize the error of fc.pre in this version of fast-check, so a rejected value fails the test. Use fast-check 4 or 5, or upgrade Vivarium.";
 const RUNS = 100;
 
 /**
@@ -48,6 +51,7 @@ export async function forAll(...args: unknown[]): Promise<Summary> {
   const runs = options.runs ?? (options.runFor !== undefined || options.exhaustive === true ? Infinity : RUNS);
   const source = new DrawnValues(fc, arbitrary, examples, parameters, runs);
   for (const warning of [...warnings, ...(library === undefined ? [OTHER_COPY] : [])]) source.warnings.add(warning);
+  if (!isPrecondition(new fc.PreconditionFailure())) source.warnings.add(UNKNOWN_PRECONDITION);
   if (options.exhaustive === true) source.warnings.add(ONE_VALUE);
 
   const spread = (world: World, values: unknown): unknown => {

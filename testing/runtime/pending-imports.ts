@@ -3,6 +3,7 @@
  * Node's loader has a file request open or holds the port to its hooks thread, and vitest lists the modules that it is
  * fetching.
  */
+import { vitestWorker } from "../runners/vitest.ts";
 import { realProcess } from "./platform.ts";
 
 const FILE_REQUESTS = new Set(["FSReqCallback", "FSReqPromise", "CloseReq", "FileHandleCloseReq"]);
@@ -10,8 +11,7 @@ const FILE_REQUESTS = new Set(["FSReqCallback", "FSReqPromise", "CloseReq", "Fil
 let stuckRequests = 0;
 
 function countPending(): { requests: number; ports: number } {
-  const vitest = Reflect.get(globalThis, "__vitest_worker__") as { resolvingModules?: Set<string> } | undefined;
-  const counts = { requests: vitest?.resolvingModules?.size ?? 0, ports: 0 };
+  const counts = { requests: vitestWorker()?.resolvingModules?.size ?? 0, ports: 0 };
   for (const resource of realProcess.getActiveResourcesInfo()) {
     if (resource === "MessagePort") counts.ports++;
     else if (FILE_REQUESTS.has(resource)) counts.requests++;

@@ -4,6 +4,8 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { reportMissing } from "../../runners/vitest.ts";
+import { outOfSimulation } from "../runtime.ts";
 import { nativePath } from "../platform.ts";
 import type { ProcessActor } from "../process-actor.ts";
 
@@ -42,7 +44,14 @@ export function isMockedByVitest(file: string): boolean {
 
 /** False outside vitest, and before its version 4. */
 export function canVitestLoad(file: string): boolean {
-  return mocker()?.moduleRunner?.fetchModule !== undefined && !file.startsWith("node:");
+  const runner = mocker()?.moduleRunner;
+  const has = (owner: object | undefined, method: string): boolean => typeof Object(owner)[method] === "function";
+  const canRun =
+    has(runner, "fetchModule") && has(runner, "cachedRequest") && has(runner?.evaluator, "runInlinedModule");
+  if (canRun && has(mocker(), "getDependencyMock")) return !file.startsWith("node:");
+  const consequence = "the kit loads the modules of a process itself, without vitest's aliases, plugins and mocks";
+  outOfSimulation(() => reportMissing("module runner that the kit can use", consequence));
+  return false;
 }
 
 /** vitest would run a CommonJS file as an ES module, and does not handle its `require` calls. */

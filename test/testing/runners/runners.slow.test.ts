@@ -1,0 +1,130 @@
+/** What only a test runner of its own can show: the end of a test or a file, a file's first wait, and missing internals. */
+import { expect, test } from "vitest";
+import { fullOnly } from "../../support/size.ts";
+import { userProject } from "../../support/user-project.ts";
+
+const { write, node } = userProject();
+const VITEST = "node_modules/vitest/vitest.mjs run --no-color --testTimeout 60000";
+const JEST = "node_modules/jest/bin/jest.js --preset vivarium --cacheDirectory cache --no-watchman --testTimeout 60000";
+
+const HELPERS = `
+  const run = (name, runs, body = () => {}) => simulate({ name, runs, servers: 1, faults: [] }, body);
+  const short = (name, body) => run(name, 1, body);
+  const endless = (name) => run(name, 1e6);`;
+/** Needs `test` and `before`. Only the simulations named "forgotten …" may get a warning. */
+const ENDINGS = `${HELPERS}
+  const atTop = short("top level");
+  let inHook;
+  before(() => void (inHook = short("hook")));
+  test("an earlier test", () => {});
+  test("awaits them", async () => void (await Promise.all([atTop, inHook])));
+  test("returns it", () => short("returned"));
+  test("forgets it", () => void endless("forgotten in a test"));`;
+const CONCURRENT = `
+  test.concurrent("slow", async () => { await new Promise((go) => setTimeout(go, 5)); await run("concurrent", 5); });
+  test.concurrent("quick", () => new Promise((go) => setTimeout(go, 10)));`;
+
+const warnedOf = (output: string) =>
+  Array.from(output.matchAll(/vivarium: (.*): The (test|test file) ended while/g), (match) => match.slice(1)).sort(
+    ([a], [b]) => a!.localeCompare(b!),
+  );
+const BOTH = [
+  ["forgotten in a suite", "test file"],
+  ["forgotten in a test", "test"],
+];
+
+test.each(["forks", ...fullOnly("threads")])(
+  "vitest with %s: a simulation that outlasts its test gets a warning",
+  (pool) => {
+    write(
+      "endings.test.mjs",
+      `import { beforeAll as before, test } from "vitest";
+    import { simulate } from "vivarium/testing";
+    ${CONCURRENT} ${ENDINGS}
+    void endless("forgotten in a suite");`,
+    );
+    expect(warnedOf(node(`${VITEST} --pool ${pool} endings.test.mjs`))).toEqual(BOTH);
+  },
+);
+
+test("jest: a simulation that outlasts its test gets a warning, and so does an expect that checks nothing", () => {
+  write(
+    "jest.test.cjs",
+    `const { always, simulate } = require("vivarium/testing");
+    const before = beforeAll;
+    test("expect", async () => {
+      const warningsOf = async (body) => (await short("expect", body)).warnings.join();
+      const imported = require("@jest/globals").expect;
+      expect(await warningsOf((world) => always(world, "p", () => imported(1)))).toContain("has no matcher");
+      expect(await warningsOf(() => void expect(0).toBeTruthy)).toMatch(/jest.test.cjs:7:\\d+ does not call/);
+      expect(await warningsOf(() => void expect(new Promise(() => {})).resolves.toBe(1))).toContain("not awaited");
+      expect(await warningsOf(() => expect(Promise.resolve(1)).resolves.not.toBe(2))).not.toContain("expect");
+      await expect(short("false", (world) => (expect(Promise.resolve(1)).resolves.toBe(2), world.sleep(9)))).rejects.toThrow("test fails");
+    });
+    ${CONCURRENT} ${ENDINGS}
+    void endless("forgotten in a suite");`,
+  );
+  expect(warnedOf(node(`${JEST} --forceExit jest.test.cjs`))).toEqual(BOTH);
+});
+
+test("node:test: a simulation that outlasts its test gets a warning, and t.waitFor waits in virtual time", () => {
+  write(
+    "node.test.mjs",
+    `import assert from "node:assert";
+    import { before, test } from "node:test";
+    import { simulate } from "vivarium/testing";
+    const failsWith = (main, text) => assert.rejects(short("t", (world) => void world.process("ann", main, { restartAfter: 100 })), text);
+    test("t.assert", (t) => failsWith(({ run }) => t.assert.equal(run, 2), /ann fails: AssertionError/));
+    // Node 20 has no t.waitFor.
+    test("t.waitFor passes", (t) => t.waitFor && short("t", (world) => t.waitFor(() => assert(world.now > 20000), { timeout: 25000 })));
+    test("t.waitFor fails", (t) => t.waitFor && failsWith(({ run }) => t.waitFor(() => run > 1 || JSON.parse("")), /timed out/));
+    ${ENDINGS}
+    void endless("forgotten in a suite");`,
+  );
+  expect(warnedOf(node("--test-force-exit node.test.mjs"))).toEqual(BOTH);
+});
+
+test("vitest: a file's first vi.waitFor repeats exactly, and a condition may use expect outside a test", () => {
+  write(
+    "first.test.mjs",
+    `import { beforeAll, expect, test, vi } from "vitest";
+    import { always, simulate } from "vivarium/testing";
+    const check = () => void expect(1).toBe(1);
+    beforeAll(() => simulate({ runs: 1, faults: [] }, (world) => always(world, "p", () => { check(); })), 60000);
+    test("waits", () => simulate({ runs: 10, servers: 1, strict: true }, (world) => {
+      world.process("ann", async ({ connect }) => {
+        const zk = await connect();
+        await vi.waitFor(check);
+        await zk.close();
+      }, { restartAfter: 100 });
+    }));`,
+  );
+  expect(node(`${VITEST} first.test.mjs`)).not.toContain("behaved differently");
+});
+
+test("vitest: a missing internal is named, and a true condition still passes", () => {
+  write("main.mjs", "export default ({ sleep }) => sleep(1);");
+  write(
+    "internals.test.mjs",
+    `import { chai, test } from "vitest";
+    import { always, simulate } from "vivarium/testing";
+    test("passes", async ({ expect }) => {
+      // vitest itself goes on using these, so they are hidden only while the kit looks for them.
+      const { withTest } = chai.Assertion.prototype;
+      const { onCleanup } = __vitest_worker__;
+      chai.Assertion.prototype.withTest = __vitest_worker__.onCleanup = undefined;
+      const mocker = __vitest_mocker__;
+      globalThis.__vitest_mocker__ = {};
+      const running = simulate({ runs: 1, faults: [] }, (world) => {
+        always(world, "p", () => { expect(1).toBe(1); });
+        world.process("ann", "./main.mjs");
+      });
+      chai.Assertion.prototype.withTest = withTest;
+      __vitest_worker__.onCleanup = onCleanup;
+      await running;
+      globalThis.__vitest_mocker__ = mocker;
+    });`,
+  );
+  const output = node(`${VITEST} internals.test.mjs`);
+  for (const name of ["withTest", "worker state", "module runner"]) expect(output).toContain(`vitest has no ${name}`);
+});

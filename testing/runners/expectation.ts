@@ -1,0 +1,150 @@
+/** Follows one call of `expect` in a simulated process, until its matcher has run. */
+import { Origin } from "../runtime/origin.ts";
+import type { ProcessActor } from "../runtime/process-actor.ts";
+import { isThenable } from "../violation.ts";
+import { markFailure } from "./failures.ts";
+
+/** What differs between vitest and jest. */
+export interface Dialect {
+  /** Whether the value is an assertion of chai. */
+  readonly isAssertion: (value: unknown) => boolean;
+  /** Makes vitest's test forget this assertion. Returns the checks that vitest would make when the test ends. */
+  readonly detach?: (assertion: object) => readonly (() => void)[];
+}
+
+/** The properties that only qualify a matcher. Any other property of chai, such as `to.be.true`, is a matcher itself. */
+const QUALIFIERS = new Set(
+  `not resolves rejects to be been is and has have with that which at of same but does still also
+  deep nested own ordered any all itself`.split(/\s+/),
+);
+const TRACKED = Symbol("tracked");
+const openByRun = new WeakMap<object, Set<Expectation>>();
+let collected: Set<Expectation> | undefined;
+
+/** The expectations of a run whose matcher has not been called, or has not finished. */
+export function openExpectations(runId: object): Set<Expectation> {
+  if (!openByRun.has(runId)) openByRun.set(runId, new Set());
+  return openByRun.get(runId)!;
+}
+
+/**
+ * Calls `condition`. Its open expectations go to `open` instead of the run's, and have no stack, which would be slow in
+ * a condition that is called after every step.
+ */
+export function collectExpectations<T>(open: Set<Expectation>, condition: () => T): T {
+  const outer = collected;
+  collected = open;
+  try {
+    return condition();
+  } finally {
+    collected = outer;
+  }
+}
+
+export function isTracked(value: object): boolean {
+  return Reflect.has(value, TRACKED);
+}
+
+export class Expectation {
+  readonly process: ProcessActor;
+  /** Undefined in a synchronous condition. */
+  readonly origin: Origin | undefined;
+  /** The matcher that has been read from it. */
+  matcher: string | undefined;
+  /** "resolves" or "rejects". */
+  promise: string | undefined;
+  /** Its matcher has been called, and waits for the promise. */
+  isPending = false;
+  /** For `expect.poll`: one function for each call of a matcher, which throws unless that call was awaited. */
+  pollChecks: readonly (() => void)[] | undefined;
+  readonly #dialect: Dialect;
+  #open: Set<Expectation>;
+  #isSoft = false;
+
+  constructor(process: ProcessActor, dialect: Dialect) {
+    this.process = process;
+    this.origin = collected === undefined ? new Origin() : undefined;
+    this.#dialect = dialect;
+    this.#open = (collected ?? openExpectations(process.runId)).add(this);
+  }
+
+  /** The runner would have waited for it at the end of the test. */
+  get isDetached(): boolean {
+    return this.#dialect.detach !== undefined;
+  }
+
+  /** Returns a proxy of a part of the chain `expect(x).not.toBe`. A function was read from `owner`, as `name`. */
+  track(part: object, owner?: object, name?: string): object {
+    return new Proxy(part, {
+      has: (target, key) => key === TRACKED || Reflect.has(target, key),
+      get: (target, key) => (typeof key === "string" ? this.#read(target, key) : Reflect.get(target, key)),
+      apply: (target, _self, args) =>
+        name === "withContext"
+          ? this.#withContext(owner!, args[0])
+          : this.#match(() => Reflect.apply(target as () => unknown, owner, args)),
+    });
+  }
+
+  #read(target: object, key: string): unknown {
+    if (key === "resolves" || key === "rejects") {
+      this.promise = key;
+      this.#dialect.detach?.(target);
+    }
+    let value: unknown;
+    try {
+      value = Reflect.get(target, key);
+    } catch (error) {
+      this.#open.delete(this);
+      throw error;
+    }
+    if (QUALIFIERS.has(key) && Object(value) === value) return this.track(value as object);
+    if (typeof value !== "function" || key === "constructor") {
+      if (this.#dialect.isAssertion(value)) this.#open.delete(this);
+      return value;
+    }
+    if (key !== "withContext") this.matcher = key;
+    if (!key.endsWith("InlineSnapshot")) return this.track(value, target, key);
+    // An inline snapshot finds its place in the source by counting stack frames, so the kit must add none.
+    this.#open.delete(this);
+    return value;
+  }
+
+  /** vitest makes `expect.soft` and `expect.poll` this way. */
+  #withContext(assertion: object, { soft, ...context }: { readonly soft?: boolean; readonly poll?: boolean }): object {
+    const result = (assertion as { withContext(context: object): object }).withContext(context);
+    // vitest would add the failure to its test, and the run would go on as if it had passed.
+    this.#isSoft ||= soft === true;
+    if (context.poll !== true) return this.track(result);
+    this.pollChecks = this.#dialect.detach?.(result);
+    this.#keepUntilRunEnds();
+    return result;
+  }
+
+  #match(call: () => unknown): unknown {
+    this.#open.delete(this);
+    let result: unknown;
+    try {
+      result = call();
+    } catch (error) {
+      return this.#fail(error);
+    }
+    if (!isThenable(result) || (this.promise === undefined && !this.#isSoft)) return result;
+    this.isPending = true;
+    this.#keepUntilRunEnds();
+    return Promise.resolve(result)
+      .catch((error: unknown) => this.#fail(error))
+      .finally(() => this.#open.delete(this));
+  }
+
+  /** Only the end of the run shows whether an async assertion was awaited. */
+  #keepUntilRunEnds(): void {
+    this.#open.delete(this);
+    this.#open = openExpectations(this.process.runId).add(this);
+  }
+
+  /** A soft assertion does not throw, so it fails the run directly. A condition handles its own errors. */
+  #fail(error: unknown): void {
+    if (!this.#isSoft || this.origin === undefined) throw error;
+    this.process.threw(markFailure(error));
+  }
+}

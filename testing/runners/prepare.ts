@@ -1,0 +1,18 @@
+/** Adapts the test runner to simulated processes. */
+import { observeExpects } from "./expect-calls.ts";
+import { simulateNodeWaits } from "./node-test.ts";
+import { isVitest, reportMissing, vitestExports, vitestWorker } from "./vitest.ts";
+import { simulateVitestWaits } from "./vitest-waits.ts";
+
+/** Idempotent. Call it outside the simulation, before the first `await`. */
+export function prepareTestRunner(): void {
+  observeExpects();
+  if (!isVitest()) return simulateNodeWaits();
+  simulateVitestWaits();
+  if (vitestExports() === undefined) {
+    const consequence = "the kit sees neither the test's name nor the calls of expect and vi.waitFor";
+    reportMissing("__vitest_index__", consequence);
+  }
+  if (vitestWorker()?.resolvingModules === undefined)
+    reportMissing("resolvingModules", "virtual time may not wait for an import() in a process");
+}

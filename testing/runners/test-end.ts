@@ -1,0 +1,87 @@
+/** Warns of a simulation that is still running when its test ends, usually because nothing awaits it. */
+import { realProcess } from "../runtime/platform.ts";
+import { jestListeners, jestState } from "./jest.ts";
+import { nodeTestContext } from "./node-test.ts";
+import type { Task } from "./vitest.ts";
+import { isVitest, reportMissing, vitestWorker } from "./vitest.ts";
+
+interface Simulation {
+  readonly name: string;
+  /** "simulate" or "forAll". */
+  readonly caller: string;
+  /** The test of jest that has started it. */
+  readonly jestTest: object | undefined;
+}
+
+/** The running simulations that have had no warning. */
+const unfinished = new Set<Simulation>();
+/** The objects of the test runner to which a listener has been added. */
+const observed = new WeakSet<object>();
+
+/**
+ * Call it before the simulation's first `await`, and call the result when the simulation ends. A simulation that starts
+ * outside a test, as in `beforeAll`, may go on until the file ends.
+ */
+export function warnIfTestEnds(name: string, caller: string): () => void {
+  const simulation = { name, caller, jestTest: jestState()?.currentTestIdentity?.() };
+  if (unfinished.size === 0) realProcess.off("exit", onExit).on("exit", onExit);
+  unfinished.add(simulation);
+  const onTestEnd = (): void => warn(simulation, "test", console.warn);
+  const signal = nodeTestContext()?.signal;
+  signal?.addEventListener("abort", onTestEnd);
+  observeVitest(onTestEnd);
+  observeJest();
+  return () => {
+    signal?.removeEventListener("abort", onTestEnd);
+    unfinished.delete(simulation);
+    if (unfinished.size === 0) realProcess.off("exit", onExit);
+  };
+}
+
+function warn(simulation: Simulation, ended: "test" | "test file", print: (line: string) => void): void {
+  if (!unfinished.delete(simulation)) return;
+  const { name, caller } = simulation;
+  print(
+    `vivarium: ${name}: The ${ended} ended while ${caller} was still running, so a failure may go unnoticed. Await or return the promise of ${caller}. If the test timed out, raise its timeout.`,
+  );
+}
+
+function onExit(code: number): void {
+  if (code === 0) onTeardown();
+}
+
+/** The runner's console no longer prints. */
+function onTeardown(): void {
+  const print = (line: string): void => void realProcess.getBuiltinModule("node:fs").writeSync(2, `${line}\n`);
+  for (const simulation of unfinished) warn(simulation, "test file", print);
+}
+
+function observeVitest(onTestEnd: () => void): void {
+  if (!isVitest()) return;
+  const worker = vitestWorker();
+  if (worker?.onCleanup === undefined)
+    return reportMissing("worker state", "a simulation that outlasts its test may get no warning");
+  if (!observed.has(worker)) worker.onCleanup(onTeardown);
+  observed.add(worker);
+  // vitest cannot tell which of several concurrent tests is the caller, so all of them must have ended.
+  const tests = runningTestsIn(worker.current?.file);
+  let left = tests.length;
+  for (const { context } of tests) context!.onTestFinished(() => void (--left === 0 && onTestEnd()));
+}
+
+function runningTestsIn(task: Task | undefined): Task[] {
+  if (task?.type === "test") return task.result?.state === "run" ? [task] : [];
+  return task?.tasks?.flatMap(runningTestsIn) ?? [];
+}
+
+function observeJest(): void {
+  const listeners = jestListeners();
+  if (listeners === undefined || observed.has(listeners)) return;
+  observed.add(listeners);
+  listeners.push(({ name, test }) => {
+    for (const simulation of unfinished) {
+      if (name === "test_done" && test === simulation.jestTest) warn(simulation, "test", console.warn);
+      else if (name === "run_finish") warn(simulation, "test file", console.warn);
+    }
+  });
+}

@@ -1,0 +1,79 @@
+/** Reports each `expect` that has checked nothing: it has no matcher, or the run has ended before it. */
+import { readFileSync } from "node:fs";
+import type { RunFindings } from "../findings.ts";
+import type { Runner } from "../runner.ts";
+import { mapStack } from "../runtime/modules/compile.ts";
+import { placeIn } from "../runtime/origin.ts";
+import { outOfSimulation } from "../runtime/runtime.ts";
+import type { Expectation } from "./expectation.ts";
+import { openExpectations } from "./expectation.ts";
+
+const REMEDY = "so it checks nothing. Call a matcher, as in expect(value).toBe(true).";
+
+/** For a condition that has returned. `matcher`: the one that it has read and not called. */
+export function reportInCondition(findings: RunFindings, property: string, matcher?: string): void {
+  const text = `An expect in the condition of "${property}" ${describeLack(matcher)}, ${REMEDY}`;
+  findings.raise(`expect in ${property}`, text);
+}
+
+/** Call it at the end of a run that has passed so far. */
+export function checkExpectations(runner: Runner): void {
+  for (const expectation of openExpectations(runner.backend.runtime.id)) {
+    const { process, matcher, pollChecks = [], isPending } = expectation;
+    try {
+      for (const check of pollChecks) check();
+    } catch (error) {
+      runner.fail(`${process.name} fails`, error);
+    }
+    if (isPending) reportPending(runner, expectation);
+    if (isPending || pollChecks.length > 0) continue;
+    const place = placeOf(expectation);
+    if (matcher !== undefined && mayBeCalledAt(place, matcher)) continue;
+    const text = `An expect of ${process.name}${at(place)} ${describeLack(matcher)}, ${REMEDY}`;
+    runner.coverage.findings.raise(`expect ${place ?? process.name}`, text);
+  }
+}
+
+/** A process that was killed, or a service, may have been awaiting the assertion. */
+function reportPending(runner: Runner, expectation: Expectation): void {
+  const { process, promise = "soft", matcher, isDetached } = expectation;
+  const supervisor = runner.supervisorOf(process.name);
+  if (!process.alive || !supervisor.process.ended || supervisor.isService) return;
+  const place = placeOf(expectation);
+  const text = `expect(…).${promise}.${matcher}(…)${at(place)} was not awaited, and the run ended before its promise settled. Await it.`;
+  // Such a test fails under vitest without the kit too, but passes under jest.
+  if (isDetached) runner.fail(`${process.name} fails`, new Error(text));
+  else runner.coverage.findings.raise(`expect ${place ?? process.name}`, text);
+}
+
+function describeLack(matcher: string | undefined): string {
+  return matcher === undefined ? "has no matcher" : `does not call its matcher ${matcher}`;
+}
+
+function at(place: string | undefined): string {
+  return place === undefined ? "" : ` at ${place}`;
+}
+
+/** `file:line:column` of the call. */
+function placeOf({ origin }: Expectation): string | undefined {
+  return placeIn(mapStack(origin?.stack ?? ""));
+}
+
+/**
+ * In `expect(a).toBe(await b)` the matcher is not called if the argument throws, or if the process is killed meanwhile.
+ * Only the source tells that from a matcher without parentheses.
+ */
+function mayBeCalledAt(place: string | undefined, matcher: string): boolean {
+  const [, file, line, column] = /^(.*):(\d+):(\d+)$/.exec(place ?? "") ?? [];
+  if (file === undefined) return true;
+  try {
+    const source = outOfSimulation(() => readFileSync(file, "utf8"));
+    const lines = source.split("\n").slice(Number(line) - 1);
+    const rest = lines.join("\n").slice(Number(column) - 1);
+    const use = new RegExp(`\\.${matcher.replaceAll("$", "\\$")}\\b(\\s*[(<])?`).exec(rest);
+    return use === null || use[1] !== undefined;
+  } catch {
+    // Code that was evaluated has no file.
+    return true;
+  }
+}

@@ -1,0 +1,57 @@
+/**
+ * Finds the vitest that runs this file. An import could resolve to another copy, so the kit reads two of vitest's
+ * globals. One of them holds vitest's public exports.
+ */
+
+/** A file, a suite or a test. */
+export interface Task {
+  readonly type: string;
+  readonly file?: Task;
+  readonly tasks?: readonly Task[];
+  readonly result?: { readonly state: string };
+  readonly context?: { onTestFinished(listener: () => void): void };
+}
+
+export interface ExpectState {
+  readonly assertionCalls?: number;
+  readonly currentTestName?: string;
+  readonly testPath?: string;
+}
+
+/** The exports of "vitest" that the kit uses. */
+export interface VitestExports {
+  readonly expect: { getState(): ExpectState };
+  readonly vi: { isFakeTimers(): boolean };
+  readonly chai: { readonly Assertion: new () => object };
+}
+
+interface WorkerState {
+  readonly current?: Task;
+  readonly resolvingModules?: ReadonlySet<string>;
+  onCleanup?(listener: () => void): void;
+}
+
+/** Any of these shows that vitest is running. Its environment variables do not, because child processes inherit them. */
+const GLOBALS = ["__vitest_index__", "__vitest_worker__", "__vitest_mocker__", Symbol.for("expect-global")];
+const reported = new Set<string>();
+
+export function isVitest(): boolean {
+  return GLOBALS.some((name) => name in globalThis);
+}
+
+export function vitestExports(): VitestExports | undefined {
+  return Reflect.get(globalThis, "__vitest_index__") as VitestExports | undefined;
+}
+
+export function vitestWorker(): WorkerState | undefined {
+  return Reflect.get(globalThis, "__vitest_worker__") as WorkerState | undefined;
+}
+
+/** Says once that this vitest lacks an internal, and what follows from that. Does nothing under another runner. */
+export function reportMissing(internal: string, consequence: string): void {
+  if (!isVitest() || reported.has(internal)) return;
+  reported.add(internal);
+  console.warn(
+    `vivarium: This version of vitest has no ${internal}, so ${consequence}. Use vitest 4 or 5, or upgrade Vivarium.`,
+  );
+}
