@@ -36,8 +36,6 @@ const POSIX_ONLY = process.platform === "win32" ? ["test/real/{chaos,control}/**
 // What `npm test` runs: needs nothing but Node. The tests with real Java, Python and C peers have a configuration of
 // their own (vitest.interop.config.ts), because they install those peers first.
 export default defineConfig({
-  // .ci/versions names the folder of another version of fast-check.
-  resolve: { alias: process.env["FAST_CHECK"] ? { "fast-check": process.env["FAST_CHECK"] } : {} },
   test: {
     testTimeout: 30_000,
     pool: "threads",

@@ -1,7 +1,7 @@
 // A model-based test of a counter, with fast-check's commands. Run: node examples/model.test.js
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isZooKeeperError } from "vivarium/client";
 import { Counter } from "vivarium/recipes";
 import { forAll } from "vivarium/testing/fast-check";

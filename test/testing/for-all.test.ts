@@ -65,9 +65,7 @@ test.each([
 });
 
 test("parameters: each one that fast-check declares works, or is refused with an alternative", async () => {
-  const declarations = readFileSync(
-    `${process.env["FAST_CHECK"] ?? `${ROOT}/node_modules/fast-check`}/lib/fast-check.d.ts`,
-  );
+  const declarations = readFileSync(`${ROOT}/node_modules/fast-check/lib/fast-check.d.ts`);
   const members = /interface Parameters<[^]*?^}/m.exec(String(declarations))![0];
   const names = Array.from(members.matchAll(/^ {2}(\w+)\?/gm), (match) => match[1]!);
   expect(names).toContain("numRuns");

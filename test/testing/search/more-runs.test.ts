@@ -1,6 +1,6 @@
 /** The options `runFor` and `nearRegressions`. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { forAll } from "../../../testing/fast-check.ts";
 import type { Environment, World } from "../../../testing/index.ts";
