@@ -12,6 +12,7 @@ import type { Call } from "../workload/history.ts";
 import { errorOf, firstError, isWrite } from "../workload/history.ts";
 import { formatAct } from "../workload/steps.ts";
 import type { ClientEvents, ReusedZxid } from "./event-log.ts";
+import { printable } from "./node-values.ts";
 import { sessionText } from "../base/finding.ts";
 
 export interface Operation {
@@ -35,6 +36,8 @@ export interface Operation {
 }
 
 const DATA_SHOWN = 24;
+/** The data of a multi's later operations is left out. */
+const VALUES_MAX = 8;
 
 export class Operations {
   readonly #byCall: Map<Call, Operation> = new Map();
@@ -130,8 +133,14 @@ function callOf(zxid: number, candidates: readonly Call[], taken: ReadonlyMap<Ca
   );
 }
 
-function clauseOf({ client, request }: Call): string {
-  return `${client} ${formatAct(request)}`;
+function clauseOf(call: Call): string {
+  return `${call.client} ${formatRequest(call)}`;
+}
+
+/** With its data, if that was recorded: `sets /a to "x"`. */
+export function formatRequest({ request, written = [] }: Call): string {
+  const values = written.slice(0, VALUES_MAX).map((value) => value?.format());
+  return printable(formatAct(request, values));
 }
 
 /** The reply in short: "OK", "NONODE", `"x", version 3`. */
@@ -144,7 +153,12 @@ export function answerOf(call: Call): string {
   switch (request.op) {
     case "getData": {
       const data = r.buffer();
-      return `${formatData(data)}, version ${readStat(r).version}, ${asOf}`;
+      return `${call.read?.[0]?.format() ?? formatData(data)}, version ${readStat(r).version}, ${asOf}`;
+    }
+    case "multiRead": {
+      const values = (call.read ?? []).flatMap((value) => value ?? []);
+      const shown = values.slice(0, VALUES_MAX).map((value) => value.format());
+      return `${shown.join(", ") || "OK"}${values.length > VALUES_MAX ? ", …" : ""}, ${asOf}`;
     }
     case "create": {
       const name = request.mode?.includes("Sequential") === true ? r.string()?.split("/").at(-1) : undefined;

@@ -1,9 +1,10 @@
 /** Decodes the ZooKeeper traffic of simulated processes for the timeline, so that it works with any client library. */
 import type { ConnId } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import type { Reader } from "../../core/jute/reader.ts";
+import { Reader } from "../../core/jute/reader.ts";
+import { Code } from "../../core/protocol/codes.ts";
 import type { MultiOp } from "../../core/protocol/multi.ts";
-import { readMultiRequest } from "../../core/protocol/multi.ts";
+import { readMultiReadRequest, readMultiRequest, readMultiResponse } from "../../core/protocol/multi.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import {
   readAddWatchRequest,
@@ -14,13 +15,15 @@ import {
   readSetAclRequest,
   readSetDataRequest,
 } from "../../core/protocol/requests.ts";
-import type { Call, ClientHistory, Connection } from "../workload/history.ts";
-import type { MultiStep, Request, StepData } from "../workload/steps.ts";
+import type { Call, ClientHistory, Connection, NodeValue } from "../workload/history.ts";
+import type { MultiStep, Request } from "../workload/steps.ts";
 import { CREATE_MODES } from "../workload/steps.ts";
 import { ClientDecoder } from "../wire/client-decoder.ts";
 import { serverAt } from "../wire/tap.ts";
+import { NodeValues } from "./node-values.ts";
 
-const SHOWN_MAX = 60;
+/** Notes the data of the next operation of a request; undefined if it writes none. */
+type OnData = (path: string, data: Uint8Array | null | undefined) => void;
 
 export interface TrafficListener {
   /** A process starts or restarts; its connection ids start over. */
@@ -34,8 +37,12 @@ export class TrafficLog implements TrafficListener {
   newest: Zxid = 0 as Zxid;
   readonly #history: ClientHistory;
   readonly #decoders: Map<string, Map<ConnId, ClientDecoder>> = new Map();
+  readonly #values: NodeValues = new NodeValues();
+  readonly #placeOf: ((call: Call) => string | undefined) | undefined;
 
-  constructor(history: ClientHistory) {
+  /** `placeOf` is called while a request is being sent, for its {@link Call.place}. */
+  constructor(history: ClientHistory, placeOf?: (call: Call) => string | undefined) {
+    this.#placeOf = placeOf;
     this.#history = history;
   }
 
@@ -63,9 +70,17 @@ export class TrafficLog implements TrafficListener {
         if (timeOut > 0) connection = history.connected(process, sessionId, server);
       },
       // Requests that are pipelined behind the handshake are rare, and are skipped.
-      request({ xid, type }, body) {
-        const request = readRequest(type, body);
-        if (request && connection) outstanding.set(xid, history.ask(connection, xid, type, request, []));
+      request: ({ xid, type }, body) => {
+        if (connection === undefined) return;
+        const written: (NodeValue | undefined)[] = [];
+        const request = readRequest(type, body, (path, data) =>
+          written.push(data === undefined ? undefined : this.#values.add(path, data)),
+        );
+        if (request === undefined) return;
+        const call = history.ask(connection, xid, type, request, []);
+        call.written = written;
+        call.place = this.#placeOf?.(call);
+        outstanding.set(xid, call);
       },
       notification: ({ type, path }, { zxid }) => {
         if (zxid > this.newest) this.newest = zxid;
@@ -77,27 +92,41 @@ export class TrafficLog implements TrafficListener {
         if (call === undefined) return;
         outstanding.delete(xid);
         history.answer(call, zxid, err, body.bytes.slice(body.offset, body.end));
+        if (err === Code.OK) call.read = this.#valuesIn(call);
         connection!.heard.push({ kind: "reply", at: history.now, zxid, call });
       },
     });
   }
+
+  #valuesIn({ request, body }: Call): (NodeValue | undefined)[] {
+    if (request.op === "getData") return [this.#values.add(request.path, new Reader(body).buffer())];
+    if (request.op !== "multiRead") return [];
+    return (readMultiResponse(new Reader(body)) ?? []).map((result, i) =>
+      result.type === OpCode.getData ? this.#values.add(request.paths[i] ?? "", result.data) : undefined,
+    );
+  }
 }
 
-function readRequest(type: number, r: Reader): Request | undefined {
+function readRequest(type: number, r: Reader, onData: OnData): Request | undefined {
   switch (type) {
     case OpCode.create:
     case OpCode.create2:
     case OpCode.createContainer:
     case OpCode.createTTL:
-      return readWrite({ type, request: readCreateRequest(r) } as MultiOp) as Request;
+      return readWrite({ type, request: readCreateRequest(r) } as MultiOp, onData) as Request;
     case OpCode.delete:
-      return readWrite({ type, request: readDeleteRequest(r) }) as Request;
+      return readWrite({ type, request: readDeleteRequest(r) }, onData) as Request;
     case OpCode.setData:
-      return readWrite({ type, request: readSetDataRequest(r) }) as Request;
+      return readWrite({ type, request: readSetDataRequest(r) }, onData) as Request;
     case OpCode.setACL:
       return { op: "setACL", path: readSetAclRequest(r).path ?? "", acl: "open" };
     case OpCode.multi:
-      return { op: "multi", ops: (readMultiRequest(r) ?? []).map(readWrite) };
+      return { op: "multi", ops: (readMultiRequest(r) ?? []).map((op) => readWrite(op, onData)) };
+    case OpCode.multiRead: {
+      const ops = readMultiReadRequest(r) ?? [];
+      const children = ops.every((op) => op.type === OpCode.getChildren);
+      return { op: "multiRead", paths: ops.map(({ request }) => request.path ?? ""), children };
+    }
     case OpCode.exists:
       return { op: "exists", ...readPath(r) };
     case OpCode.getData:
@@ -124,22 +153,17 @@ function readPath(r: Reader): { path: string; watch?: true } {
   return watch ? { path: path ?? "", watch } : { path: path ?? "" };
 }
 
-function readWrite(op: MultiOp): MultiStep {
+function readWrite(op: MultiOp, onData: OnData): MultiStep {
   const path = op.request.path ?? "";
   if (op.type === OpCode.delete || op.type === OpCode.check) {
+    onData(path, undefined);
     return { op: op.type === OpCode.delete ? "delete" : "check", path, ...ofVersion(op.request.version) };
   }
-  const data = shown(op.request.data);
-  if (op.type === OpCode.setData) return { op: "setData", path, ...data, ...ofVersion(op.request.version) };
-  return { op: "create", path, ...data, mode: CREATE_MODES[op.request.flags] ?? "persistent" };
+  onData(path, op.type === OpCode.setData ? op.request.data : (op.request.data ?? undefined));
+  if (op.type === OpCode.setData) return { op: "setData", path, ...ofVersion(op.request.version) };
+  return { op: "create", path, mode: CREATE_MODES[op.request.flags] ?? "persistent" };
 }
 
 function ofVersion(version: number): { version?: number } {
   return version === -1 ? {} : { version };
-}
-
-function shown(data: Uint8Array | null): { data?: StepData } {
-  if (data === null) return {};
-  const isText = data.length <= SHOWN_MAX && data.every((byte) => byte >= 0x20 && byte < 0x7f);
-  return { data: isText ? String.fromCharCode(...data) : data.length };
 }

@@ -12,6 +12,11 @@ import { Reader } from "../../core/jute/reader.ts";
 import { readMultiResponse } from "../../core/protocol/multi.ts";
 import { hasClass } from "./steps.ts";
 
+/** The data of a node, for a report. */
+export interface NodeValue {
+  format(): string;
+}
+
 /** One request, sent at `asked`. Without a reply its result fields keep their initial values; it ran at most once. */
 export interface Call {
   readonly client: string;
@@ -32,6 +37,12 @@ export interface Call {
   readonly known: readonly number[];
   /** The server's epoch at the request. It is the same at the reply, because a role change closes connections. */
   epoch: number;
+  /** Of decoded traffic: the data that the request writes, for each operation of a multi. */
+  written?: readonly (NodeValue | undefined)[];
+  /** Of decoded traffic: the data in the reply, for each operation of a multiRead. */
+  read?: readonly (NodeValue | undefined)[];
+  /** In a recorded test: `file:line` of the user's code that made the request. */
+  place?: string | undefined;
 }
 
 /** A setWatches request: the watches, and the last zxid that the client had seen. */

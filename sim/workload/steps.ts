@@ -261,23 +261,24 @@ const READS = {
   sync: "syncs",
 } as const;
 
-/** For example `creates /a (ephemeral)`. */
-export function formatAct(act: Act | MultiStep): string {
+/** For example `creates /a (ephemeral)`. `values`: the formatted data that each of its operations writes. */
+export function formatAct(act: Act | MultiStep, values: readonly (string | undefined)[] = []): string {
+  const data = (word: string): string => (values[0] === undefined ? "" : ` ${word} ${values[0]}`);
   switch (act.op) {
     case "create": {
       const { path, mode = "persistent", acl = "open" } = act;
       const more = [...(mode === "persistent" ? [] : [mode]), ...(acl === "open" ? [] : [`acl ${acl}`])];
-      return `creates ${path}${more.length === 0 ? "" : ` (${more.join(", ")})`}`;
+      return `creates ${path}${data("with")}${more.length === 0 ? "" : ` (${more.join(", ")})`}`;
     }
     case "delete":
     case "setData":
     case "check":
     case "setACL": {
       const verb = { delete: "deletes", setData: "sets", check: "checks", setACL: "sets the ACL of" }[act.op];
-      return `${verb} ${act.path}${act.version === undefined ? "" : ` if it has version ${act.version}`}`;
+      return `${verb} ${act.path}${data("to")}${act.version === undefined ? "" : ` if it has version ${act.version}`}`;
     }
     case "multi":
-      return `runs multi [${act.ops.map(formatAct).join("; ")}]`;
+      return `runs multi [${act.ops.map((op, i) => formatAct(op, [values[i]])).join("; ")}]`;
     case "multiRead":
       return `runs multiRead on ${act.children === true ? "the children of " : ""}${act.paths.join(", ")}`;
     case "getData":

@@ -214,7 +214,9 @@ test("a failure that is not deterministic is reported as such, with its timeline
       });
     }),
   );
-  expect(failure.message).toMatch(/behaved differently when repeated.*ann creates \/a: OK.*VIVARIUM_REPLAY=/is);
+  expect(failure.message).toMatch(
+    /behaved differently when repeated.*ann creates \/a with "1": OK.*VIVARIUM_REPLAY=/is,
+  );
 });
 
 test("an error thrown by a process fails the test, with the process's name and the error as cause", async () => {
@@ -378,7 +380,7 @@ test("the timeline of a long run includes the write whose reply was lost", async
     });
     eventually(world, "a wish", () => false, 0);
   });
-  expect((await failureOf(run)).message).toMatch(/ann sets \/sum at server\d; /);
+  expect((await failureOf(run)).message).toMatch(/ann sets \/sum to "\d+" at server\d; /);
 });
 
 test("world.arm(): a fault can be triggered by a logged line, or by entering a critical section", async () => {

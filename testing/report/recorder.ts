@@ -7,17 +7,19 @@ import { dirname } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
+import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import { DiskTruth } from "../../sim/checkers/disk-truth.ts";
 import type { Simulator } from "../../sim/faults/simulator.ts";
+import { hostsOf } from "../../sim/faults/table.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import type { Weight } from "../../sim/timeline/interval.ts";
-import { EventLog } from "../../sim/timeline/event-log.ts";
-import { answerOf } from "../../sim/timeline/operations.ts";
+import { ERROR_EXITS, EventLog } from "../../sim/timeline/event-log.ts";
+import { answerOf, formatRequest } from "../../sim/timeline/operations.ts";
 import { formatTimeline, missedOf, buildTimeline } from "../../sim/timeline/timeline.ts";
 import { ClientHistory } from "../../sim/workload/history.ts";
-import { formatAct } from "../../sim/workload/steps.ts";
 import { renderPage } from "../../viewer/html.ts";
+import type { UnsentCall } from "../../viewer/record/candidates.ts";
 import { causesOf } from "../../viewer/record/causes.ts";
 import { Probe } from "../../viewer/record/probe.ts";
 import type { Run } from "../../viewer/record/run.ts";
@@ -26,14 +28,17 @@ import type { RunObserver, Outcome } from "../run.ts";
 import { LIVENESS, lostIn, ONE_AT_A_TIME, wordingOf } from "../violation.ts";
 import { captureOutput } from "./console-output.ts";
 import { causesIn } from "./evidence.ts";
+import type { Strike } from "./nearby-requests.ts";
+import { candidatesIn } from "./nearby-requests.ts";
 import { refusedAmong } from "./refused-calls.ts";
+import { RequestPlaces } from "./request-places.ts";
 import { readSettings } from "../settings.ts";
 import { TEST } from "../simulated-process.ts";
 import type { SimulatedBackend } from "../backend/simulated.ts";
 import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
 import type { Runner } from "../runner.ts";
 import type { Observer } from "../../sim/faults/fact-listener.ts";
-import { withSubjects } from "../../sim/timeline/subjects-in-text.ts";
+import { hostsIn, withSubjects } from "../../sim/timeline/subjects-in-text.ts";
 
 /** How many client requests a timeline shows in full. */
 const FULL_REQUESTS_MAX = 12;
@@ -48,6 +53,7 @@ export class Recorder implements RunObserver {
   );
   readonly listeners: readonly Observer[] = [this.#eventLog, this.#diskContents];
   #probe: Probe | undefined;
+  #places: RequestPlaces | undefined;
   #runner: Runner | undefined;
   #simulator: Simulator | undefined;
 
@@ -67,6 +73,7 @@ export class Recorder implements RunObserver {
 
   detach(): void {
     this.#output.detach!();
+    this.#places?.stop();
   }
 
   attach(runner: Runner, backend: SimulatedBackend): void {
@@ -81,14 +88,17 @@ export class Recorder implements RunObserver {
     );
     this.#eventLog.attach(simulator, history, this.#diskContents);
     this.#probe = new Probe(simulator, this.#diskContents);
-    runtime.traffic = new TrafficLog(history);
+    this.#places = new RequestPlaces(() => simulator.now);
+    runtime.withPlace = this.#places.withPlace;
+    runtime.traffic = new TrafficLog(history, this.#places.placeOf);
     runner.onLog((process, text) => this.#eventLog.said(process, text));
   }
 
   report(file: string | undefined, name: string, outcome: Outcome): RunReport {
     const { events, lasted, violation } = outcome;
     const end = `${events} events in ${lasted} ms of virtual time`;
-    const { timeline, page } = reportRun(file, name, this.#runner!, this.#eventLog, { ...outcome, end }, this.#probe);
+    const ending = { ...outcome, end, unsent: this.#places!.unsent };
+    const { timeline, page } = reportRun(file, name, this.#runner!, this.#eventLog, ending, this.#probe);
     const hung = violation?.property === LIVENESS ? this.#runner!.unfinished : [];
     return { timeline: [timeline, ...hung.flatMap((process) => this.#formatLastReply(process))].join("\n"), page };
   }
@@ -102,13 +112,14 @@ export class Recorder implements RunObserver {
     const node = "path" in request ? this.#runner!.backend.tree(request.path).get(request.path) : undefined;
     const isOwn = connections.some(({ client, session }) => client === process && session === node?.ephemeralOwner);
     const owner = isOwn ? `, and the node is ${process}'s own` : "";
-    return [`Last reply to ${process}: ${process} ${formatAct(request)}: ${answerOf(call)}${owner}.`];
+    return [`Last reply to ${process}: ${process} ${formatRequest(call)}: ${answerOf(call)}${owner}.`];
   }
 }
 
 interface Ending extends Pick<Outcome, "violation" | "faults"> {
   /** Summarizes the size of the run. */
   readonly end: string;
+  readonly unsent?: readonly UnsentCall[];
 }
 
 interface RunReport {
@@ -130,7 +141,7 @@ export function reportRun(
   let page = `Run page: ${file}`;
   try {
     const run = runOf(name, runner, eventLog, { ...ending, end: "no violation" }, true);
-    const recording = recordRun({ ...run, probe, causes: knownCausesOf(runner, eventLog) });
+    const recording = recordRun({ ...run, probe, causes: knownCausesOf(runner, eventLog, ending) });
     timeline = { ...timeline, causes: causesOf(recording) };
     if (file === undefined) return { timeline: formatTimeline(timeline), page: "" };
     mkdirSync(dirname(file), { recursive: true });
@@ -141,12 +152,20 @@ export function reportRun(
   return { timeline: formatTimeline(timeline), page };
 }
 
-function knownCausesOf({ evidence, violation, clients }: Runner, { history }: EventLog): Run["causes"] {
+function knownCausesOf(runner: Runner, eventLog: EventLog, { unsent = [] }: Ending): Run["causes"] {
+  const { evidence, violation, clients } = runner;
+  const { history } = eventLog;
   if (evidence === undefined || violation === undefined) return undefined;
   const { property } = violation;
   // These violations name their processes, whose last requests explain them.
   const namesProcesses =
     property === LIVENESS || property.startsWith(ONE_AT_A_TIME) || clients.some((name) => property === `${name} fails`);
+  const { reads, ran, at } = evidence;
+  const named = hostsIn(`${property} ${violation.what}`, clients);
+  // A final check that reads only variables points at no process and no node.
+  const hasNoClue = ran.length === 0 && reads.roots.size + reads.nodes.size === 0;
+  const processes = namesProcesses ? named : hasNoClue ? clients : [];
+  const faults = injectedFaults(runner, eventLog);
   const disconnected = lostIn(violation)?.process;
   return (operations) => ({
     ...causesIn(
@@ -156,7 +175,18 @@ function knownCausesOf({ evidence, violation, clients }: Runner, { history }: Ev
       disconnected,
     ),
     isComplete: !namesProcesses,
+    candidates: candidatesIn({ history, operations, unsent, faults, processes, at }),
   });
+}
+
+/** Without the crashes that stand for a process's own exit, and those of the final checks. */
+function injectedFaults({ exits, healedAt }: Runner, eventLog: EventLog): Strike[] {
+  return eventLog
+    .events()
+    .filter((event) => event.kind === "fault")
+    .filter(({ fault, scheduled }) => fault.kind !== "heal" && !ERROR_EXITS.has(scheduled) && !exits.has(scheduled))
+    .filter(({ at }) => at < healedAt * MICROS_PER_MILLI)
+    .map(({ at, fault }) => ({ at, hosts: hostsOf({ when: { at }, fault }) }));
 }
 
 /** The healings that follow another one, with no fault between them. */

@@ -13,9 +13,9 @@ export class Origin {
   readonly label: string | undefined;
   readonly #error: Error;
 
-  constructor(label?: string) {
+  constructor(label?: string, frames: number = FRAMES) {
     const { stackTraceLimit } = Error;
-    Error.stackTraceLimit = FRAMES;
+    Error.stackTraceLimit = frames;
     this.#error = new Error("origin");
     Error.stackTraceLimit = stackTraceLimit;
     this.label = label;

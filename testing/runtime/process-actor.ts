@@ -354,7 +354,8 @@ export class ProcessActor implements Actor {
     if (accepted !== undefined) this.#owners.set(accepted, child);
     const run = (f: (cx: Context) => void): void => {
       if ((running() ?? this) !== this) throw new Error(SHARED_CLIENT);
-      if (this.alive) this.host.run((cx) => this.#enter(child, cx, f));
+      const event = this.#runtime.withPlace?.(f) ?? f;
+      if (this.alive) this.host.run((cx) => this.#enter(child, cx, event));
     };
     run((cx) => actor.onStarted(cx));
     // `yield` takes virtual time, so that a retry loop cannot stall the run.

@@ -96,6 +96,8 @@ export class Runtime<Process extends RunningProcess> {
   #hasHandledEvent = false;
   #pid = PID_MAX;
   traffic: TrafficListener | undefined;
+  /** In a recorded run: makes an event of a client or a socket remember the line that has caused it. */
+  withPlace: (<T>(event: (cx: T) => void) => (cx: T) => void) | undefined;
   /** The run has ended; late callbacks have no effect. */
   over = false;
   readonly names: Addresses;

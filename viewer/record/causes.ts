@@ -7,6 +7,7 @@ import { formatZxid } from "../../sim/base/names.ts";
 import type { Operation } from "../../sim/timeline/operations.ts";
 import type { Call } from "../../sim/workload/history.ts";
 import type { Item, Recording } from "../recording.ts";
+import type { Candidates } from "./candidates.ts";
 import type { Subjects } from "../../sim/base/finding.ts";
 
 /** What a checker knows about the causes of its violation. */
@@ -19,6 +20,8 @@ export interface KnownCauses {
   readonly ranAt: number;
   /** No other request is a cause. */
   readonly isComplete: boolean;
+  /** Listed as far as there is room. */
+  readonly candidates: Candidates;
 }
 
 const FAULTS_MAX = 3;
@@ -118,12 +121,6 @@ export function markKnownCauses(
 ): void {
   const past = items.filter((item) => item.at <= at);
   const steps = [...requests];
-  const isCommitted = ({ zxid }: Item): boolean =>
-    past.some((item) => item.zxid === zxid && item.label.startsWith("commits "));
-  for (const request of requests) {
-    if (request.zxid !== undefined && open.has(request) && isCommitted(request))
-      request.label = request.label.replace(/no reply (?=\S+$)/, "committed, without a reply ");
-  }
   for (const { zxid, what } of serverTxns) {
     const commit = past.find((item) => item.kind === "event" && item.zxid === formatZxid(zxid));
     if (commit !== undefined && !commit.label.includes(what)) commit.label += `: ${what}`;
@@ -152,6 +149,16 @@ export function markKnownCauses(
   const expiries = past.filter(({ kind, label }) => kind === "event" && /'s session \S+ expires/.test(label));
   for (const item of expiries.slice(-EXPIRIES_MAX)) item.cause = "step";
   markFaults(past, lanes);
+}
+
+/** Says which of the listed writes without a reply had been committed by `at`. */
+export function markCommitted(items: readonly Item[], at: number): void {
+  const isCommitted = ({ zxid }: Item): boolean =>
+    items.some((item) => item.at <= at && item.zxid === zxid && item.label.startsWith("commits "));
+  for (const item of items) {
+    if (item.cause === "step" && item.kind === "operation" && item.zxid !== undefined && isCommitted(item))
+      item.label = item.label.replace(/no reply (?=\S+$)/, "committed, without a reply ");
+  }
 }
 
 /** The connection was lost before the reply. A request that is still under way at `at` does not count. */

@@ -8,14 +8,14 @@ import { labelOf } from "../../sim/base/invariants.ts";
 import type { Violation } from "../../sim/run/report.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import type { EventLog } from "../../sim/timeline/event-log.ts";
-import { answerOf, Operations } from "../../sim/timeline/operations.ts";
+import { answerOf, formatRequest, Operations } from "../../sim/timeline/operations.ts";
 import { errorOf } from "../../sim/workload/history.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
 import { clauseOf } from "../../sim/timeline/timeline.ts";
-import { formatAct } from "../../sim/workload/steps.ts";
 import type { Item, Recording, StateChange } from "../recording.ts";
 import type { KnownCauses } from "./causes.ts";
-import { markCauses, markKnownCauses } from "./causes.ts";
+import { markCandidates } from "./candidates.ts";
+import { markCauses, markCommitted, markKnownCauses } from "./causes.ts";
 import { HostItems } from "./hosts.ts";
 import type { Probe } from "./probe.ts";
 import type { Change } from "./watches.ts";
@@ -43,7 +43,10 @@ export function recordRun(run: Run): Recording {
   const hosts = new HostItems(operations, standalone);
   for (const event of events) hosts.on(event);
   const changes = changesOf(commitTimes(events, truth.payloads, standalone), truth.payloads);
-  nameDeletedNodes(hosts.items, changes.changes);
+  nameDeletedNodes(
+    hosts.items.filter(({ label }) => label.endsWith(" expires")),
+    changes.changes,
+  );
   const requests = operationItems(log, operations);
   const items = [
     ...hosts.items,
@@ -68,7 +71,11 @@ export function recordRun(run: Run): Recording {
     timeline: timeline.lines.map((line) => ({ at: line.at, text: clauseOf(line) })),
     verdict: [...timeline.verdict.slice(violation ? 1 : 0), ...timeline.opening.slice(1)],
   };
-  if (violation === undefined) return recording;
+  const addPlaces = (): void =>
+    history.calls.forEach(({ place }, i) => {
+      if (place !== undefined) requests[i]!.label += `, at ${place}`;
+    });
+  if (violation === undefined) return (addPlaces(), recording);
 
   const { invariant, what, subjects = {} } = violation;
   const owners = (subjects.sessions ?? []).map((session) => operations.ownerOf(session));
@@ -95,8 +102,13 @@ export function recordRun(run: Run): Recording {
   else {
     const blamed = requests.filter((_, i) => known.calls.has(history.calls[i]!));
     markKnownCauses(items, at, known, blamed, named, open);
+    const certain = new Set(items.filter(({ cause }) => cause === "step"));
     if (!known.isComplete) markCauses(items, at, subjects, named, servers);
+    markCandidates(items, known.candidates, new Map(history.calls.map((call, i) => [call, requests[i]!])), certain);
+    markCommitted(items, at);
+    nameDeletedNodes(requests.filter(isListedClose), changes.changes);
   }
+  addPlaces();
   return { ...recording, violation: shown };
 }
 
@@ -115,12 +127,17 @@ function commitTimes(
   return times;
 }
 
-/** An expiry matters because of the ephemeral nodes that it deletes. */
+function isListedClose({ cause, label }: Item): boolean {
+  return cause === "step" && label.startsWith("closes its session");
+}
+
+/** The end of a session matters because of the ephemeral nodes that it deletes. */
 function nameDeletedNodes(items: readonly Item[], changes: readonly Change[]): void {
   for (const item of items) {
-    if (item.zxid === undefined || !item.label.endsWith(" expires")) continue;
+    if (item.zxid === undefined) continue;
     const deleted = changes.filter(
-      ({ at, type, zxid }) => at <= item.at && type === EventType.nodeDeleted && formatZxid(zxid) === item.zxid,
+      ({ at, type, zxid }) =>
+        at <= (item.end ?? item.at) && type === EventType.nodeDeleted && formatZxid(zxid) === item.zxid,
     );
     if (deleted.length > 0)
       item.label += `, deleting ${deleted.length > 2 ? `${deleted.length} nodes` : deleted.map(({ path }) => path).join(", ")}`;
@@ -129,11 +146,11 @@ function nameDeletedNodes(items: readonly Item[], changes: readonly Change[]): v
 
 function operationItems({ history }: EventLog, operations: Operations): Item[] {
   return history.calls.map((call): Item => {
-    const { client: lane, asked: at, answered, request } = call;
+    const { client: lane, asked: at, answered } = call;
     const { zxid } = operations.ofCall(call);
     const base = { kind: "operation", lane, at, ...(zxid > 0 && { zxid: formatZxid(zxid) }) } as const;
     const label = (result: string): string =>
-      `${formatAct(request)}: ${result}${zxid > 0 ? ` (${formatZxid(zxid)})` : ""}`;
+      `${formatRequest(call)}: ${result}${zxid > 0 ? ` (${formatZxid(zxid)})` : ""}`;
     if (answered !== Infinity)
       return { ...base, end: answered, label: label(answerOf(call)), ...(errorOf(call) && { tone: "idle" }) };
     const end = history.connections.find(({ client, began }) => client === lane && began > at)?.began ?? Infinity;

@@ -58,7 +58,7 @@ test("a session's expiry that removes a node", async () => {
     ann.pause(1000);
     await world.sleep(1000);
   });
-  expect(causes).toEqual(matching(/ann.*pause/i, /ann's session \S+ expires, deleting \/ann/));
+  expect(causes).toEqual(matching(/^ann creates \/ann/, /ann.*pause/i, /ann's session \S+ expires, deleting \/ann/));
 });
 
 test.each([
@@ -89,8 +89,8 @@ test("eventually: the last write to the node that it reads, or the write that wa
     world.process("ann", async ({ connect }) => (await connect()).create(path, "old").catch(() => {}));
     eventually(world, "new", () => world.tree().get(path)?.data === "new", 100);
   };
-  expect(await causesOf(writing("/a"))).toEqual(matching(/^ann creates \/a: OK/));
-  expect(await causesOf(writing("/missing/a"))).toEqual(matching(/^ann creates \/missing\/a: NONODE/));
+  expect(await causesOf(writing("/a"))).toEqual(matching(/^ann creates \/a with "old": OK/));
+  expect(await causesOf(writing("/missing/a"))).toEqual(matching(/^ann creates \/missing\/a with "old": NONODE/));
 });
 
 test("an assertion of the body: the write to the node that it read", async () => {
@@ -100,7 +100,7 @@ test("an assertion of the body: the write to the node that it read", async () =>
     await world.sleep(20);
     expect(world.tree().get("/a")!.data).toBe("new");
   });
-  expect(causes).toEqual(matching(/^ann creates \/a: OK/, /^test runs after a timer/));
+  expect(causes).toEqual(matching(/^ann creates \/a with "old": OK/, /^test runs after a timer/));
 });
 
 test("an uncaught CONNECTIONLOSS suggests handling it, or restartAfter; another error does not", async () => {
@@ -126,7 +126,7 @@ test("a process that reports what it has read: the read, and the last write to t
       world.reportViolation("fresh", "it is old");
     });
   });
-  expect(causes).toEqual(matching(/^test creates \/a: OK/, /^ann reads \/a: "old"/));
+  expect(causes).toEqual(matching(/^test creates \/a with "old": OK/, /^ann reads \/a: "old"/));
 });
 
 test("a lost connection in the body: the request that lost it", async () => {
