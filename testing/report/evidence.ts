@@ -29,7 +29,7 @@ export function causesIn(
   operations: Operations,
   calls: readonly Call[],
   disconnected: string | undefined,
-): Omit<KnownCauses, "isComplete" | "candidates"> {
+): Omit<KnownCauses, "isComplete" | "processes" | "candidates"> {
   const committed =
     zxid === Infinity
       ? calls.filter(({ answered }) => answered !== Infinity).map((call) => operations.ofCall(call))

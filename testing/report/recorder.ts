@@ -42,6 +42,7 @@ import { hostsIn, withSubjects } from "../../sim/timeline/subjects-in-text.ts";
 
 /** How many client requests a timeline shows in full. */
 const FULL_REQUESTS_MAX = 12;
+const EXPLAINED = "every error is explained";
 const PRINTS = "prints ";
 const PRINTED_MAX = 200;
 
@@ -159,9 +160,16 @@ function knownCausesOf(runner: Runner, eventLog: EventLog, { unsent = [] }: Endi
   const { property } = violation;
   // These violations name their processes, whose last requests explain them.
   const namesProcesses =
-    property === LIVENESS || property.startsWith(ONE_AT_A_TIME) || clients.some((name) => property === `${name} fails`);
+    property === LIVENESS ||
+    property === EXPLAINED ||
+    property.startsWith(ONE_AT_A_TIME) ||
+    clients.some((name) => property === `${name} fails`);
   const { reads, ran, at } = evidence;
-  const named = hostsIn(`${property} ${violation.what}`, clients);
+  // The text of a hidden error lacks its process, which is the one that has just run.
+  const named =
+    property === EXPLAINED
+      ? clients.filter((name) => ran.includes(name))
+      : hostsIn(`${property} ${violation.what}`, clients);
   // A final check that reads only variables points at no process and no node.
   const hasNoClue = ran.length === 0 && reads.roots.size + reads.nodes.size === 0;
   const processes = namesProcesses ? named : hasNoClue ? clients : [];
@@ -175,6 +183,7 @@ function knownCausesOf(runner: Runner, eventLog: EventLog, { unsent = [] }: Endi
       disconnected,
     ),
     isComplete: !namesProcesses,
+    processes: named,
     candidates: candidatesIn({ history, operations, unsent, faults, processes, at }),
   });
 }

@@ -20,6 +20,8 @@ export interface KnownCauses {
   readonly ranAt: number;
   /** No other request is a cause. */
   readonly isComplete: boolean;
+  /** The processes that the violation concerns, whether or not its text names them. */
+  readonly processes: readonly string[];
   /** Listed as far as there is room. */
   readonly candidates: Candidates;
 }

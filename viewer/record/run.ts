@@ -103,7 +103,7 @@ export function recordRun(run: Run): Recording {
     const blamed = requests.filter((_, i) => known.calls.has(history.calls[i]!));
     markKnownCauses(items, at, known, blamed, named, open);
     const certain = new Set(items.filter(({ cause }) => cause === "step"));
-    if (!known.isComplete) markCauses(items, at, subjects, named, servers);
+    if (!known.isComplete) markCauses(items, at, subjects, [...new Set([...named, ...known.processes])], servers);
     markCandidates(items, known.candidates, new Map(history.calls.map((call, i) => [call, requests[i]!])), certain);
     markCommitted(items, at);
     nameDeletedNodes(requests.filter(isListedClose), changes.changes);

@@ -54,7 +54,9 @@ test("torture: exits with 2 if the client has a recipe for none of the selected 
 
 test("the timeline attributes requests correctly for a client whose xids start at 0", async () => {
   await run([1], { client: OTHERS, timeline: true });
-  expect(out).toMatch(/ann creates \/lock\/lock- \(ephemeralSequential\) at server1; server3 proposes it as 1:\d;/);
+  expect(out).toMatch(
+    /ann creates \/lock\/lock- with "" \(ephemeralSequential\) at server1; server3 proposes it as 1:\d;/,
+  );
 });
 
 test("torture: a worker thread reports its verdict even if the client's error cannot be cloned", async () => {
