@@ -86,6 +86,8 @@ export class RunCoverage {
   known: string | undefined;
   readonly timing: Timing = new Timing();
   expiries = 0;
+  /** Of all processes, restarts included. */
+  starts = 0;
   restarts = 0;
   hash = 0;
   hasGeneratedFaults = false;

@@ -104,7 +104,8 @@ function openOnHost(process: ProcessActor, hosts: string, { logger, ...options }
       },
       run(event) {
         process.hasNewWork = true;
-        host.run(event);
+        process.queuedCalls++;
+        host.run((cx) => (process.queuedCalls--, event(cx)));
       },
     };
   });

@@ -29,11 +29,27 @@ export function isError(value: unknown): value is Error & { readonly code?: unkn
   return value instanceof Error || types.isNativeError(value);
 }
 
-/** The error with its causes and aggregated errors. */
+/**
+ * Where JavaScript and Node keep an error inside another value: `cause`, AggregateError, SuppressedError, an ErrorEvent,
+ * ERR_UNHANDLED_ERROR, and a result of `Promise.allSettled`.
+ */
+const WRAPPER_KEYS = ["cause", "errors", "error", "suppressed", "context", "reason"];
+
+/** What a thrown value wraps directly. */
+export function wrappedIn(value: unknown): unknown[] {
+  if (typeof value !== "object" || value === null) return [];
+  const inner = Array.isArray(value) ? value : WRAPPER_KEYS.flatMap((key) => Reflect.get(value, key) as unknown);
+  // Other values under these keys describe their error. Only an AggregateError is made of them.
+  const isWrapped = (one: unknown): boolean =>
+    isError(one) || Object(one).status === "rejected" || isError(Object(one).cause);
+  const listed = isError(value) && value.name === "AggregateError" ? [(value as AggregateError).errors].flat() : [];
+  return inner.filter((one) => isWrapped(one) || (one !== undefined && listed.includes(one)));
+}
+
+/** The error with all errors that it wraps. */
 export function chainOf(error: unknown): (Error & { readonly code?: unknown })[] {
   const chain = new Set([error]);
-  for (const one of chain)
-    if (isError(one)) for (const inner of [one.cause, (one as AggregateError).errors].flat()) chain.add(inner);
+  for (const one of chain) for (const inner of wrappedIn(one)) chain.add(inner);
   return [...chain].filter(isError);
 }
 
@@ -78,9 +94,12 @@ export function isBug(error: unknown): boolean {
   );
 }
 
+const WRAPPED_SHOWN = 3;
+
 export function describeError(error: unknown): string {
   if (!isError(error)) return typeof error === "string" ? error : inspect(error, { breakLength: Infinity });
   // "fetch failed" does not say why.
-  const why = error.message === OTHER_CLOCK ? SHARED_CLIENT : isError(error.cause) ? error.cause.message : "";
+  const inner = wrappedIn(error).map((one) => (isError(one) ? one.message : describeError(one)));
+  const why = error.message === OTHER_CLOCK ? SHARED_CLIENT : [...new Set(inner)].slice(0, WRAPPED_SHOWN).join("; ");
   return `${error.name}: ${error.message}${why === "" ? "" : ` (${why})`}`;
 }

@@ -6,7 +6,8 @@ import { running } from "./runtime/process-actor.ts";
 import { TEST } from "./simulated-process.ts";
 import { ENTERS } from "../sim/faults/when.ts";
 import { overlapOf } from "../sim/checkers/mutual-exclusion.ts";
-import { ask, ONE_AT_A_TIME } from "./violation.ts";
+import { Truth } from "./truth.ts";
+import { ONE_AT_A_TIME } from "./violation.ts";
 import type { World } from "./world.ts";
 import { warnOfUnknownOptions } from "../core/base/warnings.ts";
 
@@ -59,12 +60,21 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
     name,
     `"${name}" was never exercised: it was not entered twice in any run`,
   );
+  const { findings } = world.runner.coverage;
   let entries = 0;
+  let first: string | undefined;
   const enter = (kind = ""): (() => void) => {
     const process = running();
     if (process === undefined) throw new Error(`${name}: enter() must be called from a simulated process`);
     const holder: Holder = { process, kind, since: world.now };
     goal.reached ||= ++entries > 1;
+    if ((first ??= process.name) !== process.name || [...inside].some((one) => one.process.alive))
+      findings.refute(`alone in ${name}`);
+    else if (entries === 2 && world.clients.length > 1)
+      findings.suspect(
+        `alone in ${name}`,
+        `Only ${first} ever entered "${name}". Processes that exclude each other must share one result of exclusive.`,
+      );
     inside.add(holder);
     world.log(process.name, `${ENTERS} ${name}`);
     checkOverlap();
@@ -75,6 +85,7 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
       if (inside.delete(holder)) world.log(process.name, `leaves ${name}`);
     };
   };
+  const truth = new Truth(findings, `the option fits of "${name}"`);
   const checkOverlap = (): void => {
     if (inside.size === 0) return;
     for (const holder of inside) if (!holder.process.alive) inside.delete(holder);
@@ -83,7 +94,7 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
       const { paused, resumedAt } = process.host;
       return { name: process.name, kind, since, paused, awake: (now - resumedAt) / MICROS_PER_MILLI };
     });
-    const overlap = overlapOf(holders, grace, (kinds) => world.observe(() => ask(() => fits(kinds))));
+    const overlap = overlapOf(holders, grace, (kinds) => world.observe(() => truth.of(fits(kinds))));
     if (overlap !== undefined) world.reportViolation(fits === isAlone ? ONE_AT_A_TIME + name : name, overlap);
   };
   world.watch(checkOverlap);

@@ -78,6 +78,8 @@ class PolledCheck {
   readonly #since: string;
   readonly #deadline: Millis;
   #missing: string | undefined = PENDING;
+  /** What the last call threw. Test runners print the diff and the line of an assertion from it. */
+  #error: unknown;
   /** Of the last time that it stopped holding, or else of the last call. */
   #evidence: Evidence | undefined;
   #holdsSince: Millis = Infinity;
@@ -116,15 +118,21 @@ class PolledCheck {
       const missing = runner.observe(this.#check.missing);
       if (!types.isPromise(missing)) return this.#record(missing);
       this.#calledAt = runner.now;
-      void missing.catch(describeError).then((what) => {
+      const settle = (what: string | undefined, error?: unknown): void => {
         this.#calledAt = undefined;
         this.#callAt = runner.now + ASYNC_POLL;
         runner.treeReads.current.addAll(reads);
-        this.#record(what);
-      });
+        this.#record(what, error);
+      };
+      void missing
+        .catch((error: unknown) => ({ error }))
+        .then((result) => {
+          if (typeof result === "object") settle(describeError(result.error), result.error);
+          else settle(result);
+        });
     } catch (error) {
       // A condition may throw until the nodes that it reads exist.
-      this.#record(describeError(error));
+      this.#record(describeError(error), error);
     }
   }
 
@@ -142,11 +150,14 @@ class PolledCheck {
     const limit = within === 0 ? "" : `, ${within} ms ${this.#since}`;
     const breaks = this.#breaks === 0 ? "" : `; it held before, but never for ${staysFor} ms`;
     const what = `${this.#missing}${limit}${breaks}`;
-    this.#runner.violate({ property, what }, isHistory ? undefined : this.#evidence);
+    this.#runner.violate(
+      { property, what, ...(this.#error !== undefined && { error: this.#error }) },
+      isHistory ? undefined : this.#evidence,
+    );
     return true;
   }
 
-  #record(missing: string | undefined): void {
+  #record(missing: string | undefined, error?: unknown): void {
     const { now } = this.#runner;
     // After the time limit, a check that has broken must not start over.
     if (this.#breaks > 0 && !this.isHolding && now > this.#deadline) return;
@@ -156,6 +167,7 @@ class PolledCheck {
     } else if (missing !== undefined && this.#breaks === 0)
       this.#evidence = { ...this.#runner.gatherEvidence(), followsCommit: false, ran: [] };
     this.#missing = missing;
+    this.#error = error;
     this.#answeredAt = now;
     this.#holdsSince = missing === undefined ? Math.min(this.#holdsSince, now) : Infinity;
   }

@@ -24,13 +24,18 @@ export interface Finding {
 export class RunFindings {
   readonly raised: Map<string, Finding> = new Map();
   readonly refuted: Set<string> = new Set();
+  readonly #suspected = new Set<string>();
 
   raise(key: string, text: string, error?: string): void {
     if (!this.raised.has(text)) this.raised.set(text, { key, text, isSuspicion: false, ...(error && { error }) });
   }
   /** As `raise`, unless this or another run calls `refute` with the key. */
   suspect(key: string, text: string): void {
+    this.#suspected.add(key);
     if (!this.raised.has(text)) this.raised.set(text, { key, text, isSuspicion: true });
+  }
+  isSuspected(key: string): boolean {
+    return this.#suspected.has(key);
   }
   refute(key: string): void {
     this.refuted.add(key);

@@ -30,6 +30,8 @@ export interface SimulateOptions<Values = unknown> extends Omit<
   | "delaysFailover"
   | "learnedPeriod"
   | "search"
+  | "fatalError"
+  | "expectsChecks"
   | "around"
   | "serverFiles"
   | "wallOrigin"
@@ -46,7 +48,7 @@ export interface SimulateOptions<Values = unknown> extends Omit<
   readonly seed?: number | string;
   /** Use real server processes and real time. `VIVARIUM_REAL` overrides it. */
   readonly real?: RealKind;
-  /** Real milliseconds to spend on shrinking the faults of a failure, and as long again on generated values. Default 1500. */
+  /** Real milliseconds to spend on shrinking the faults of a failure, and as long again on generated values. By default shrinking is limited by simulated work, and so ends alike on any machine. */
   readonly shrinkFor?: Millis;
   /** Saved runs to run first, by path from the working directory or URL. Each must pass, and its faults must strike. */
   readonly regressions?: readonly (string | URL)[];

@@ -8,7 +8,10 @@ import type { Micros } from "../sim/base/time.ts";
 import { Condition, lacksResult } from "./assertions.ts";
 import type { FinalCheck } from "./runner.ts";
 import { running } from "./runtime/process-actor.ts";
-import { ask, describeValue, isThenable, valueOf } from "./violation.ts";
+import { TreeUse } from "./tree-use.ts";
+import type { ReportViolation } from "./violation.ts";
+import { Truth } from "./truth.ts";
+import { describeValue, isThenable, valueOf } from "./violation.ts";
 import { TEST } from "./simulated-process.ts";
 import type { World } from "./world.ts";
 
@@ -38,12 +41,37 @@ export function failingOn<Values>(
  */
 export function always(world: World, property: string, holds: () => boolean | void): void {
   const condition = new Condition(world, property, holds);
-  world.watchClosely((report) => {
+  const truth = truthOf(world, property);
+  checkCallbacks(world, property, holds);
+  watchCondition(world, property, (report) => {
     const { result, hasAsserted } = condition.call();
     const value = valueOf(() => result);
-    if (value === undefined ? condition.passesWithoutResult(hasAsserted()) : value) return;
+    if (value === undefined ? condition.passesWithoutResult(hasAsserted()) : truth.of(value)) return;
     report(property, `the condition became false${value === false ? "" : ` (${describeResult(value, condition)})`}`);
-  }, property);
+  });
+}
+
+function truthOf(world: World, property: string): Truth {
+  return new Truth(world.runner.coverage.findings, `"${property}"`);
+}
+
+/** Calls `check` as `watchClosely` does, and notices a condition that cannot see what the processes do. */
+function watchCondition(world: World, property: string, check: (report: ReportViolation) => void): void {
+  const { runner } = world;
+  const use = new TreeUse(runner.coverage.findings, property);
+  const isOver = runner.supervisors.every(
+    ({ role, process, isService }) => role === TEST || (process.ended && !isService),
+  );
+  runner.checks.noteDeclared(property, isOver);
+  world.watchClosely((report) => use.around(() => check(report)), property);
+}
+
+/** `every` and `some` take the promise of an async callback for true. */
+function checkCallbacks(world: World, property: string, condition: () => unknown): void {
+  const [, method] = /\.(every|some|filter|find)\(\s*async\b/.exec(String(condition)) ?? [];
+  if (method === undefined) return;
+  const text = `The condition of "${property}" passes an async function to ${method}, which takes its promise for true. Use a function that is not async.`;
+  world.runner.coverage.findings.raise(`async callback ${property}`, text);
 }
 
 function describeResult(value: unknown, { returnsResult }: Condition): string {
@@ -52,12 +80,15 @@ function describeResult(value: unknown, { returnsResult }: Condition): string {
 
 /** The negation of {@link always}: fails the run as soon as `happens` is true. */
 export function never(world: World, property: string, happens: () => boolean): void {
-  if (lacksResult(happens))
+  const truth = lacksResult(happens) ? undefined : truthOf(world, property);
+  if (truth === undefined)
     world.runner.coverage.goal("property", property, `The condition of "${property}" has no return`);
-  world.watchClosely((report) => {
+  checkCallbacks(world, property, happens);
+  watchCondition(world, property, (report) => {
     const value = valueOf(happens);
+    truth?.ofNever(value, happens);
     if (value) report(property, `the condition became true${value === true ? "" : ` (${describeValue(value)})`}`);
-  }, property);
+  });
 }
 
 /**
@@ -66,8 +97,9 @@ export function never(world: World, property: string, happens: () => boolean): v
  */
 export function sometimes(world: World, property: string, reached: boolean | (() => boolean)): void {
   const goal = world.runner.coverage.goal("sometimes", property, `"${property}" was never reached`);
-  if (typeof reached === "function") world.watchClosely(() => (goal.reached ||= ask(reached)), property);
-  else goal.reached ||= ask(() => reached);
+  const truth = truthOf(world, property);
+  if (typeof reached === "function") world.watchClosely(() => (goal.reached ||= truth.of(reached())), property);
+  else goal.reached ||= truth.of(reached);
 }
 
 /** A property about nodes is vacuous unless they exist at some time. */
@@ -107,10 +139,13 @@ export function eventually(
   if (!(within >= 0 && staysFor >= 0 && staysFor < Infinity) || Object.keys(unknown).length > 0)
     throw new TypeError(`${property}: expected milliseconds, or { within, staysFor } in milliseconds`);
   const condition = new Condition(world, property, holds);
+  const truth = truthOf(world, property);
+  const use = new TreeUse(world.runner.coverage.findings, property);
+  checkCallbacks(world, property, holds);
   const missing = (): ReturnType<FinalCheck["missing"]> => {
-    const { result, hasAsserted } = condition.call();
+    const { result, hasAsserted } = use.around(() => condition.call());
     return mapMaybeAsync(result, (value) =>
-      (value === undefined ? hasAsserted() : value)
+      (value === undefined && hasAsserted()) || truth.of(value)
         ? undefined
         : `it does not hold (${describeResult(value, condition)})`,
     );

@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { formatFault } from "../sim/faults/table.ts";
 import type { RunCoverage } from "./coverage.ts";
 import type { PlannedFault } from "./faults.ts";
+import { EXPLAINED } from "./hidden-errors.ts";
 import { muted } from "./report/console-output.ts";
 import { findLatencySeed, replay } from "./report/explain.ts";
 import type { SavedRun } from "./report/saved-run.ts";
@@ -41,10 +42,16 @@ export function planOf(plan: Omit<RunPlan, "seed">, saved: SavedRun): RunPlan & 
   return { ...plan, ...saved, ...worldOf(saved) };
 }
 
-function worldOf({ version = 1, learnedPeriod }: SavedRun): Omit<RunPlan, "seed" | "faults" | "drawn"> {
+function worldOf({
+  version = 1,
+  learnedPeriod,
+  property,
+  failure,
+}: SavedRun): Omit<RunPlan, "seed" | "faults" | "drawn"> {
   const isBefore4 = version < 4;
   return {
     learnedPeriod,
+    fatalError: property === EXPLAINED ? failure?.what : undefined,
     jobsOnly: version === 1,
     keepsContainers: version < 3,
     earlierTcp: isBefore4,
@@ -68,7 +75,7 @@ export async function bodyOf<Values>(plan: RunPlan, subject: Subject<Values>, sa
   const original = { ...plan, ...(saved && worldOf(saved)), jobsOnly: false, ...found };
   const mayShrink = (runs: number): boolean => runs < (saved?.shrinkRuns ?? SHRINK_RUNS);
   const drawn = saved === undefined ? subject : subjectOf(subject, saved);
-  const { values } = await runSeed(original, drawn, () => [muted()], mayShrink, saved && (saved.version ?? 1));
+  const { values } = await runSeed(original, drawn, () => [muted()], { mayShrink }, saved && (saved.version ?? 1));
   return bodyWith(subject, values);
 }
 

@@ -8,6 +8,8 @@ import { muted } from "./report/console-output.ts";
 import { explain } from "./report/explain.ts";
 import { decodeValues, encodeValues } from "./report/saved-run.ts";
 import { runChecks, selfCheck } from "./report/self-check.ts";
+import { saveWarning } from "./report/saved-warning.ts";
+import { ShrinkLimit } from "./report/shrink-limit.ts";
 import { isSameFailure, shrinkFaults } from "./report/shrink.ts";
 import type { Outcome, RunObserver } from "./run.ts";
 import type { RunPlan } from "./plan.ts";
@@ -25,9 +27,9 @@ export interface Test<Values> {
   readonly subject: Subject<Values>;
   /** It is one example of a fast-check property. */
   readonly isExample: boolean;
-  readonly shrinkFor: Millis;
-  /** The files of its regressions, which a saved run must not replace. */
-  readonly keep: readonly string[];
+  readonly shrinkFor: Millis | undefined;
+  /** The files of its regressions and warnings, which a saved run must not replace. */
+  readonly keep: string[];
   readonly coverage: Coverage;
 }
 
@@ -52,11 +54,13 @@ export async function runAll<Values>(
     const hasSlowChecks = isExample ? !watched.has(name) : nth <= WATCHED_FIRST || nth % WATCHED_EVERY === 0;
     if (isExample) watched.add(name);
     const observers = (): RunObserver[] => [runChecks(fileHistory), ...(hasSlowChecks ? [selfCheck()] : [])];
-    let until: number | undefined;
-    const mayShrink = (runs: number): boolean =>
-      performance.now() < (until ??= performance.now() + test.shrinkFor) || runs < SHRINK_RUNS;
-    const result = await runSeed({ ...plan, ...next.value }, subject, observers, mayShrink);
-    coverage.add(result.outcome.coverage);
+    const limit = new ShrinkLimit(test.shrinkFor);
+    const mayShrink = (runs: number): boolean => !limit.isReached || runs < SHRINK_RUNS;
+    const result = await runSeed({ ...plan, ...next.value }, subject, observers, { mayShrink, spend: limit.spend });
+    // An example of a fast-check property has values that the kit cannot save.
+    const isSaved = result.outcome.violation === undefined && !isExample;
+    const save = (error: string): string => saveWarning(test, { seed, learnedPeriod }, result, error);
+    coverage.add(result.outcome.coverage, isSaved ? save : () => `It occurred with seed ${seed}.`);
     if (result.outcome.violation !== undefined)
       throw await report(test, { ...plan, seed, learnedPeriod }, result, nameOf(nth));
     next = plans.next(result.outcome);
@@ -71,7 +75,7 @@ async function report<Values>(
   where: string,
 ): Promise<Error> {
   const { source } = subject;
-  const small = await shrinkFaults(plan, bodyWith(subject, values), outcome, performance.now() + shrinkFor);
+  const small = await shrinkFaults(plan, bodyWith(subject, values), outcome, new ShrinkLimit(shrinkFor));
   const hasValues = source !== undefined || values !== undefined;
   const shrunk = { ...plan, faults: small.faults, drawn: small.drawn };
   let encoded = hasValues ? encodeValues(values) : undefined;
@@ -91,7 +95,7 @@ async function report<Values>(
     `Found in ${where}, with seed ${plan.seed}${small.tries === 0 ? "" : `; ${shrunkFrom}`}.`,
     ...(hasValues ? [`Values: ${source?.describe(shown) ?? inspect(values, { depth: 5 })}`] : []),
     ...(shrinking?.tried.length ? [["Values that were tried:", ...shrinking.tried].join("\n")] : []),
-    ...describeCutShort(shrinking?.isCutShort === true, small.isCutShort && shrinkFor > 0),
+    ...describeCutShort(shrinking?.isCutShort === true, small.isCutShort && shrinkFor !== 0),
     ...(source?.warnings ?? []),
     ...outcome.coverage.notes,
   ];
@@ -124,6 +128,6 @@ async function report<Values>(
 
 function describeCutShort(values: boolean, faults: boolean): string[] {
   const what = [...(values ? ["values"] : []), ...(faults ? ["faults"] : [])].join(" and ");
-  const advice = "To go on, raise the option shrinkFor (milliseconds), or set it to Infinity.";
-  return what === "" ? [] : [`Shrinking stopped at its time limit, so the ${what} may not be the smallest. ${advice}`];
+  const advice = "To go on, give it more real time with the option shrinkFor (milliseconds), or set that to Infinity.";
+  return what === "" ? [] : [`Shrinking stopped at its limit, so the ${what} may not be the smallest. ${advice}`];
 }

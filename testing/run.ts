@@ -14,6 +14,7 @@ import { scaled } from "./faults.ts";
 import { checkHistories, outlastAbandonedSessions, runFinalChecks } from "./final-checks.ts";
 import { matchKnown } from "./known.ts";
 import { Contacts } from "./unconnected.ts";
+import { reportUnfinished } from "./unfinished.ts";
 import { armSchedule, isDrawn } from "./search/schedule.ts";
 import { catchUncaught } from "./runtime/uncaught.ts";
 import { SimulatedBackend } from "./backend/simulated.ts";
@@ -120,6 +121,7 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   }
   timing.noteEnd(runner, runner.scaled(FAULT_PERIOD));
   // The final checks come before the recovery period, which would otherwise add to their time limits.
+  const checked = runner.finalChecks.length;
   await runFinalChecks(runner);
   if (plan.jobsOnly !== true && (hasServices() || runner.finalChecks.length > 0))
     await outlastAbandonedSessions(runner);
@@ -129,6 +131,8 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
     runner.requireHosts();
     const services = runner.clients.filter((name) => runner.supervisorOf(name).isService);
     coverage.cutShort ??= runner.writtenFaults.describeUnfinished(runner.now, timing.from, services);
+    reportUnfinished(runner, { lateChecks: runner.finalChecks.slice(checked), hasSearch: drawn });
+    if (plan.expectsChecks === true) runner.checks.report(checked > 0);
   }
   timing.noteTimers(runner);
   coverage.expiries += runner.backend.expiries;

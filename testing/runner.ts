@@ -26,6 +26,7 @@ import { outOfSimulation } from "./runtime/runtime.ts";
 import { running } from "./runtime/process-actor.ts";
 import { CallTriggers } from "./search/triggers.ts";
 import { isTimerPoint, Timeouts } from "./search/timeouts.ts";
+import { Checks } from "./unchecked.ts";
 import { WrittenFaults } from "./written-faults.ts";
 import { Directories } from "./directories.ts";
 import { Supervisor } from "./supervisor.ts";
@@ -62,6 +63,7 @@ export class Runner implements ProcessControl {
   readonly coverage: RunCoverage = new RunCoverage();
   readonly calls: CallTriggers = new CallTriggers(this);
   readonly treeReads: TreeReads = new TreeReads();
+  readonly checks: Checks = new Checks(this.coverage.findings);
   readonly timeouts: Timeouts = new Timeouts(this);
   readonly writtenFaults: WrittenFaults = new WrittenFaults();
   /** The crashes that stand for an exit that the test has not asked for with `stop`. */
@@ -92,6 +94,7 @@ export class Runner implements ProcessControl {
     runtime.onLog = this.log;
     runtime.allowedAddons = plan.allowAddons ?? [];
     runtime.onWarning = (text) => this.coverage.notes.add(text);
+    runtime.onFinding = (key, text) => this.coverage.findings.raise(key, text);
     runtime.onStop = ({ name }) => this.#processes.get(name)!.stop();
     runtime.onSignal = (pid, signal) => {
       const target = this.supervisors.find(({ process: { actor } }) => actor?.pid === pid && actor.alive);
@@ -104,8 +107,10 @@ export class Runner implements ProcessControl {
       this.#followsCommit = false;
     };
     runtime.onPoint = ({ name }, passed) => {
-      if (name !== TEST && this.#healedAt === Infinity && ["request", "send"].includes(passed.type))
-        this.coverage.hasCalls = true;
+      if (passed.type === "request" || passed.type === "send") {
+        this.coverage.hasCalls ||= name !== TEST && this.#healedAt === Infinity;
+        this.checks.noteRequest();
+      }
       this.timeouts.reached(name, passed);
       return (name !== TEST || passed.call !== undefined) && this.calls.reached(name, passed);
     };

@@ -4,7 +4,6 @@
  * requests.
  */
 import { KINDS_BY_NAME } from "./search/point-faults.ts";
-import type { Millis } from "../core/actor.ts";
 import "./register.ts";
 import { Prng } from "../core/base/prng.ts";
 import { readBackup } from "./backup.ts";
@@ -37,12 +36,12 @@ import { running } from "./runtime/process-actor.ts";
 import { toSeed } from "./seeds.ts";
 import type { Settings } from "./settings.ts";
 import { readSettings, withoutSeed } from "./settings.ts";
+import { hasOnlyCountedChecks } from "./unchecked.ts";
 import { describeProgress, errorOf, failureOf } from "./verdict.ts";
 import type { World } from "./world.ts";
 
 const RUNS = 100;
 const EXHAUSTIVE_RUNS = 10_000;
-const SHRINK_FOR: Millis = 1500;
 const warned = new Set<string>();
 
 /**
@@ -60,12 +59,18 @@ export async function simulate<Values = undefined>(
     GENERATED.has(options?.faults as object) ||
     callers(30).some((site) => /node_modules.*fast-check[/\\]lib/.test(site));
   const judged = typeof body === "function" ? failingOn((result) => result === false, body) : body;
-  const summary = await runTest(options, judged, { isExample, caller: { name: "simulate", options: [] } });
+  const summary = await runTest(options, judged, {
+    isExample,
+    written: body,
+    caller: { name: "simulate", options: [] },
+  });
   return (isExample ? undefined : summary) as Summary & void;
 }
 
 interface Call<Values> {
   readonly caller: Caller;
+  /** The body as the test wrote it. */
+  readonly written: unknown;
   /** The call is one example of a fast-check property, so its coverage says little. */
   readonly isExample?: boolean;
   readonly source?: ValueSource<Values>;
@@ -91,7 +96,7 @@ export async function runTest<Values>(
 async function runValidated<Values>(
   options: SimulateOptions<Values>,
   body: (world: World, values: Values) => unknown,
-  { isExample = false, source }: Call<Values>,
+  { written, isExample = false, source }: Call<Values>,
 ): Promise<Summary> {
   const test = currentTest();
   const {
@@ -99,7 +104,7 @@ async function runValidated<Values>(
     exhaustive = false,
     runs = exhaustive ? EXHAUSTIVE_RUNS : RUNS,
     seed: first = 1,
-    shrinkFor = SHRINK_FOR,
+    shrinkFor,
     real,
     strict = false,
     values: given,
@@ -115,6 +120,7 @@ async function runValidated<Values>(
   const plan = {
     ...rest,
     around: source?.around,
+    expectsChecks: hasOnlyCountedChecks(written),
     ...(backup !== undefined && (await readBackup(toPath(backup), rest.config))),
   };
   if (typeof plan.faults?.[0] === "string")

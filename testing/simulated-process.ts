@@ -13,8 +13,9 @@ export interface ProcessOptions {
   /** A service: it runs through the whole fault period, and need not finish. */
   readonly daemon?: boolean;
   /**
-   * Restarts the process so many milliseconds after an operational error or a non-zero exit, which otherwise fail the test. Its
-   * session is left to expire. A failed assertion or a programming error fails the test regardless.
+   * Restarts the process so many milliseconds after an error or a non-zero exit, which otherwise fail the test. Its session
+   * is left to expire. A failed assertion or a programming error fails the test regardless. Any other error that no fault
+   * explains gives a warning.
    */
   readonly restartAfter?: Millis;
   /** Added to its copy of `process.env`; undefined removes a variable. */
@@ -46,6 +47,8 @@ export class SimulatedProcess<T = unknown> {
   failure: string | undefined;
   /** @internal The test has asked for {@link done}. */
   isAwaited = false;
+  /** @internal {@link done} has its result. */
+  isSettled = false;
   /** @internal The current or latest start. */
   actor: ProcessActor | undefined;
 
@@ -102,7 +105,7 @@ export class SimulatedProcess<T = unknown> {
   }
   /** @internal */
   finish(result: { readonly value: T } | { readonly error: unknown }): void {
-    this.#ended = true;
+    this.#ended = this.isSettled = true;
     if ("value" in result) this.#settle!.resolve(result.value);
     else this.#settle!.reject(result.error);
   }

@@ -10,9 +10,10 @@ import type { Boot } from "./backend/backend.ts";
 import { DEFAULT_SESSION } from "./faults.ts";
 import type { Environment } from "./environment.ts";
 import { environmentOf } from "./environment.ts";
+import { unexplainedIn } from "./explained.ts";
+import { describeHidden, EXPLAINED, isSameError } from "./hidden-errors.ts";
 import { mapStack } from "./runtime/modules/compile.ts";
 import { modulesOf, resolveEntry } from "./runtime/modules/registry.ts";
-import { kindOfText } from "./runtime/points.ts";
 import { ProcessActor } from "./runtime/process-actor.ts";
 import { variablesOf } from "./runtime/process.ts";
 import type { Main, SimulatedProcess } from "./simulated-process.ts";
@@ -20,6 +21,7 @@ import { describeError, isBug, isError, ProcessExit } from "./errors.ts";
 import { TEST } from "./simulated-process.ts";
 import type { RunView } from "./run-view.ts";
 import type { RunCoverage } from "./coverage.ts";
+import type { Checks } from "./unchecked.ts";
 import type { RunPlan } from "./plan.ts";
 import type { Fault } from "../sim/faults/table.ts";
 
@@ -32,6 +34,7 @@ const REDEPLOY_DOWN: Millis = 100;
 interface Run extends RunView {
   readonly plan: RunPlan;
   readonly coverage: RunCoverage;
+  readonly checks: Checks;
   readonly connectString: string;
   readonly supervisors: readonly Supervisor[];
   readonly exits: WeakSet<Fault>;
@@ -89,6 +92,9 @@ export class Supervisor {
   get isService(): boolean {
     return !this.#isDownForGood && (this.process.options.daemon === true || this.#isBackground);
   }
+  get isFinishedJob(): boolean {
+    return this.#isFinishedJob;
+  }
   /**
    * Whether this is a service in a crash loop: it has thrown, and since `since` it has not stayed up clearly longer
    * than its shortest failed start.
@@ -110,6 +116,8 @@ export class Supervisor {
     const actor: ProcessActor = new ProcessActor(host, prng, runner.backend.runtime, () => {
       // A job that had finished before it was killed does not run again.
       if (this.process.ended && (!this.isService || this.#isFinishedJob || runner.plan.jobsOnly === true)) return;
+      runner.coverage.starts++;
+      if (name !== TEST) runner.checks.noteStart();
       if (run > 1) runner.coverage.restarts++;
       const longestSession = runner.plan.config?.maxSessionTimeout ?? runner.plan.sessionTimeout ?? DEFAULT_SESSION;
       void this.#run(
@@ -158,6 +166,7 @@ export class Supervisor {
       if (value === result || this.#isBackground || actor.hasNewWork || isListening) this.#phase = "returned";
       this.#isFinishedJob = value !== result && !isListening && this.process.options.daemon !== true;
       if (value === false && actor.name !== TEST) this.hasReturnedFalse = true;
+      if (typeof value === "function" && !actor.hasActed) this.#reportUncalled(actor.name);
       this.process.finish({ value });
     } catch (error) {
       this.threw(actor, error);
@@ -251,7 +260,10 @@ export class Supervisor {
         return this.#exit(actor, down);
       }
     }
+    // An exit that follows the listener stands for the error that the listener has received.
+    const reason = isExit ? (actor.handledError ?? error) : error;
     if (this.#isRedeploying && !isBug(error)) {
+      if (!(reason instanceof ProcessExit)) this.#account(actor, reason);
       runner.log(actor.name, `throws ${describeError(error)}`);
       return this.#exit(actor, this.downAfterStop, true);
     }
@@ -263,18 +275,32 @@ export class Supervisor {
       this.lastFailedAt = runner.now;
       this.#shortestFailedStart = Math.min(this.#shortestFailedStart, runner.now - this.#startedAt);
       process.failure = describeError(error);
-      if (!runner.coverage.hasFaults) {
-        runner.coverage.advisories.set(
-          `${this.role} ${kindOfText(process.failure)}`,
-          `${actor.name} died without any fault, and restartAfter hid it: ${process.failure}`,
-        );
-      }
+      this.#account(actor, reason);
       runner.log(actor.name, `throws ${process.failure}`);
       return this.#exit(actor, restartAfter, true);
     }
     if (isError(error) && error.stack !== undefined) Reflect.set(error, "stack", mapStack(error.stack));
     process.finish({ error });
     runner.fail(`${actor.name} fails`, error);
+  }
+
+  #reportUncalled(name: string): void {
+    const text = `${name === TEST ? "The body" : `main of ${name}`} did nothing but return a function, which the kit does not call. Pass that function itself.`;
+    if (name !== TEST || this.#runner.clients.length === 0)
+      this.#runner.coverage.findings.raise(`${this.role} uncalled`, text);
+  }
+
+  /** The process is about to be restarted after `thrown`. */
+  #account({ name, calls }: ProcessActor, thrown: unknown): void {
+    const { coverage, plan } = this.#runner;
+    const { hasFaults } = coverage;
+    const wasDisturbed = calls.wasCutOff || this.#phase === "stopping";
+    const isCutOff = calls.isCutOff || this.#phase === "stopping";
+    for (const culprit of unexplainedIn(thrown, { hasFaults, wasDisturbed, isCutOff, ephemerals: calls.ephemerals })) {
+      const { key, text, error } = describeHidden({ process: name, role: this.role, thrown, culprit, hasFaults });
+      if (isSameError(error, plan.fatalError)) this.#runner.fail(EXPLAINED, thrown);
+      else coverage.findings.raise(key, text, error);
+    }
   }
 
   #exit(actor: ProcessActor, down: Millis, hasThrown: boolean = false): void {

@@ -79,12 +79,11 @@ export function valueOf(condition: () => unknown): unknown {
   return answer;
 }
 
-export function ask(condition: () => boolean): boolean {
-  return Boolean(valueOf(condition));
+export function formatValue(value: unknown): string {
+  return inspect(value, { depth: 2, breakLength: Infinity, maxArrayLength: 10, maxStringLength: 200 });
 }
 
 /** For a report: "the condition last returned 0". */
 export function describeValue(value: unknown): string {
-  const shown = inspect(value, { depth: 2, breakLength: Infinity, maxArrayLength: 10, maxStringLength: 200 });
-  return `the condition last returned ${shown}`;
+  return `the condition last returned ${formatValue(value)}`;
 }

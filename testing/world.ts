@@ -11,10 +11,13 @@ import type { When } from "../sim/faults/when.ts";
 import type { ConnectOptions } from "./environment.ts";
 import type { PlannedFault } from "./faults.ts";
 import { callers } from "./runtime/platform.ts";
-import { running } from "./runtime/process-actor.ts";
+import { Origin } from "./runtime/origin.ts";
+import { POLL_MAX, running } from "./runtime/process-actor.ts";
 import { randomStream } from "./seeds.ts";
 import type { ActiveWatch, Backend, OpenSession } from "./backend/backend.ts";
 import type { Main, ProcessOptions, SimulatedProcess } from "./simulated-process.ts";
+import { TreeUse } from "./tree-use.ts";
+import { Truth } from "./truth.ts";
 import type { NodeSeen } from "./tree.ts";
 import type { ReportViolation, Violation } from "./violation.ts";
 import { describeValue, TreeUnavailable, valueOf } from "./violation.ts";
@@ -98,10 +101,14 @@ export class World {
   }
   /** Waits for `delay` virtual milliseconds, on the calling process's timer. */
   sleep(delay: Millis): Promise<void> {
+    return this.#sleep(delay, new Origin());
+  }
+  #sleep(delay: Millis, origin: Origin): Promise<void> {
     // A process that sleeps on the test's timer would wake up although it was killed or paused.
-    const caller = running();
-    const isProcess = caller !== undefined && caller !== this.runner.testActor;
-    return isProcess ? caller.sleep(delay) : this.runner.environment.sleep(delay);
+    const { testActor } = this.runner;
+    const caller = running() ?? testActor;
+    if (caller === testActor) caller.hasNewWork = true;
+    return caller.sleep(delay, origin);
   }
   /** Polls `condition` until it holds. Rejects with an AssertionError after `within` (default 30 s). */
   async until(condition: () => boolean, within?: Millis): Promise<void> {
@@ -109,12 +116,14 @@ export class World {
     const isDefault = within === undefined;
     within ??= this.scaled(30_000) + (this.runner.plan.learnedPeriod ?? 0);
     const began = this.now;
-    for (let value = valueOrFalseIfNoTree(condition); !value; value = valueOrFalseIfNoTree(condition)) {
+    const origin = new Origin("a world.until");
+    const truth = new Truth(this.runner.coverage.findings, `world.until(${String(condition).replace(/\s+/g, " ")})`);
+    for (let value = valueOrFalseIfNoTree(condition); !truth.of(value); value = valueOrFalseIfNoTree(condition)) {
       if (this.now >= within + (isDefault ? Math.max(began, this.runner.timeouts.outageUntil) : began))
         throw new AssertionError({
           message: `world.until: the condition was not met within ${within} ms: ${String(condition)} (${describeValue(value)})`,
         });
-      await this.sleep(5);
+      await this.#sleep(POLL_MAX, origin);
     }
   }
   /** Waits until one server leads and all others follow. Rejects as `until`. */
@@ -181,7 +190,10 @@ export class World {
 
   /** The committed subtree at `below`, by path, without `/` and `/zookeeper`. Throws for an invalid path. */
   tree(below: string = "/"): ReadonlyMap<string, NodeSeen> {
-    return this.runner.tree(below);
+    const nodes = this.runner.tree(below);
+    const { committed } = this.backend;
+    TreeUse.observe(nodes, () => this.backend.committed !== committed);
+    return nodes;
   }
   /** The sessions that the servers hold open, of one process (all its starts) or of all. */
   sessions(process?: string): readonly OpenSession[] {
@@ -204,10 +216,12 @@ export class World {
   readonly reportViolation: ReportViolation = (property, what) => this.runner.reportViolation(property, what);
   /** Calls `check` whenever code under test has run. It reports through its argument; a throw violates `property`. */
   watch(check: (report: ReportViolation) => void, property: string = "a property"): void {
+    this.runner.checks.hasWatcher = true;
     this.runner.watch(check, property);
   }
   /** As `watch`, and also after each change of the tree, inside a server's event. So `check` must only read. */
   watchClosely(check: (report: ReportViolation) => void, property?: string): void {
+    this.runner.checks.hasWatcher = true;
     this.runner.watchClosely(check, property);
   }
   /** Runs a callback of the test on the test's host, so that its clocks, timers and randomness are simulated. */

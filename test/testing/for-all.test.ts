@@ -200,9 +200,7 @@ test("shrinking: a report says when it stopped, and shrinkFor lets it reach fast
   const lists = fc.array(fc.integer(), { maxLength: 30, size: "max" });
   const holds = (_: unknown, list: number[]) => list.filter((n) => n > 1000).length < 3;
   const stopped = await failureOf(forAll({ ...QUICK, shrinkFor: 0 }, lists, holds));
-  expect(stopped.message).toMatch(
-    /Shrinking stopped .* the values may not be the smallest.* raise the option shrinkFor/,
-  );
+  expect(stopped.message).toMatch(/Shrinking stopped .* the values may not be the smallest.* the option shrinkFor/);
   const finished = await failureOf(forAll({ ...QUICK, shrinkFor: Infinity }, lists, holds));
   expect([valuesOf(finished), finished.message.includes("Shrinking stopped")]).toEqual(["[1001,1001,1001]", false]);
 });

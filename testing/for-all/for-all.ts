@@ -61,7 +61,11 @@ export async function forAll(...args: unknown[]): Promise<Summary> {
   };
   // fast-check also fails on a true value other than `true`, but a body often returns the process that it has started.
   const judged = failingOn((result) => !result && result !== undefined, spread);
-  return runTest<unknown>(options, judged, { source, caller: { name: "forAll", options: PARAMETER_NAMES } });
+  return runTest<unknown>(options, judged, {
+    source,
+    written: body,
+    caller: { name: "forAll", options: PARAMETER_NAMES },
+  });
 }
 
 function isArbitrary(value: unknown): value is imported.Arbitrary<unknown> {

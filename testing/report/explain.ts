@@ -118,7 +118,7 @@ export async function explain(
       ...(plan.learnedPeriod !== undefined && { learnedPeriod: plan.learnedPeriod }),
       ...values,
       faults,
-      failure: failureOf(again),
+      failure: failureOf(again.violation!, again.hash),
     },
     test?.file,
     keep,

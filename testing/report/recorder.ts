@@ -26,6 +26,7 @@ import type { Run } from "../../viewer/record/run.ts";
 import { recordRun } from "../../viewer/record/run.ts";
 import type { RunObserver, Outcome } from "../run.ts";
 import { LIVENESS, lostIn, ONE_AT_A_TIME, wordingOf } from "../violation.ts";
+import { EXPLAINED } from "../hidden-errors.ts";
 import { captureOutput } from "./console-output.ts";
 import { causesIn } from "./evidence.ts";
 import type { Strike } from "./nearby-requests.ts";
@@ -42,7 +43,6 @@ import { hostsIn, withSubjects } from "../../sim/timeline/subjects-in-text.ts";
 
 /** How many client requests a timeline shows in full. */
 const FULL_REQUESTS_MAX = 12;
-const EXPLAINED = "every error is explained";
 const PRINTS = "prints ";
 const PRINTED_MAX = 200;
 

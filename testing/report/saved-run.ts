@@ -12,7 +12,9 @@ import { scenario } from "../../sim/scenario/scenario.ts";
 import { parseJson } from "../../sim/base/json.ts";
 import { plannedFaultSchema } from "../options.ts";
 import type { PlannedFault } from "../faults.ts";
+import { EXPLAINED } from "../hidden-errors.ts";
 import type { Outcome } from "../run.ts";
+import type { Violation } from "../violation.ts";
 import { exactly, millis, natural, plain, read, text, whole } from "../../sim/base/schema.ts";
 import { execute } from "../../sim/run/execute.ts";
 import { noProbes } from "../../sim/run/probe-runner.ts";
@@ -92,8 +94,11 @@ function build(): string {
   return `${VERSION}+${fingerprint}`;
 }
 
-export function failureOf({ violation, hash }: Outcome): NonNullable<SavedRun["failure"]> {
-  return { build: build(), what: violation!.what, at: violation!.at, hash: hash.toString(16) };
+export function failureOf(
+  { what, at }: Pick<Violation, "what" | "at">,
+  hash: number,
+): NonNullable<SavedRun["failure"]> {
+  return { build: build(), what, at, hash: hash.toString(16) };
 }
 
 /** Returns the file's path, which is none of `keep`. */
@@ -156,7 +161,8 @@ export function isOfOtherBuild({ failure }: SavedRun): boolean {
 /** Says whether the saved failure reproduced, and whether and why the run differs. */
 export function compareWithSaved({ property, failure }: SavedRun, { violation, hash }: Outcome): string {
   const outcome = `The recorded failure ${violation?.property === property ? "reproduced" : "did NOT reproduce"}: ${property}.`;
-  if (failure === undefined) return outcome;
+  // The run of a warning was recorded to its end, and its replay stops at the error.
+  if (failure === undefined || property === EXPLAINED) return outcome;
   if (failure.hash === hash.toString(16)) return `${outcome} The run is identical to the recorded one.`;
   const why =
     failure.build === build()

@@ -5,28 +5,29 @@ import type { Body, Outcome } from "../run.ts";
 import type { RunPlan } from "../plan.ts";
 import { isPrecondition } from "../errors.ts";
 import { muted } from "./console-output.ts";
+import type { ShrinkLimit } from "./shrink-limit.ts";
 import { dropFaults } from "../../real/drop-faults.ts";
 import { runOnce } from "../run.ts";
 
-/** `until`: when to stop looking, by `performance.now()`. Returns the smallest failing run that was found. */
+/** Returns the smallest failing run that was found. */
 export async function shrinkFaults(
   plan: RunPlan,
   body: Body,
   failed: Outcome,
-  until: number,
+  limit: ShrinkLimit,
 ): Promise<Outcome & { readonly tries: number; readonly isCutShort: boolean }> {
   let best = failed;
   let runs = 0;
   const attempt = async (faults: readonly ScheduledFault[]): Promise<boolean> => {
     runs++;
-    const outcome = await runOnce({ ...plan, faults, drawn: failed.drawn }, body, muted());
+    const outcome = limit.spend(await runOnce({ ...plan, faults, drawn: failed.drawn }, body, muted()));
     if (!isSameFailure(outcome, failed)) return false;
     best = outcome;
     return true;
   };
   let isCutShort = false;
   // Asked only before a run.
-  const isOver = (): boolean => (isCutShort ||= performance.now() >= until);
+  const isOver = (): boolean => (isCutShort ||= limit.isReached);
   await dropFaults(best.faults, attempt, isOver);
   for (let i = 0; i < best.faults.length; i++) {
     for (let simpler = true; simpler;) {

@@ -43,7 +43,7 @@ function observeVitest(): void {
       withTest.call(target, Object.assign(Object.create(test), { promises: [], onFinished }));
       return onFinished;
     };
-    return new Expectation(process, { isAssertion, detach }).track(assertion);
+    return new Expectation(process, { isAssertion, detach }, Reflect.get(this, "_obj")).track(assertion);
   };
 }
 
@@ -56,7 +56,7 @@ function observeJest(): void {
     apply(target, self, args) {
       const matchers = Reflect.apply(target, self, args) as object;
       const process = running();
-      return process === undefined ? matchers : new Expectation(process, JEST).track(matchers);
+      return process === undefined ? matchers : new Expectation(process, JEST, args[0]).track(matchers);
     },
   });
   const inProcesses = { expect };

@@ -1,5 +1,7 @@
 /** Follows one call of `expect` in a simulated process, until its matcher has run. */
-import { Origin } from "../runtime/origin.ts";
+import { types } from "node:util";
+import { mapStack } from "../runtime/modules/compile.ts";
+import { Origin, placeIn } from "../runtime/origin.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
 import { isThenable } from "../violation.ts";
 import { markFailure } from "./failures.ts";
@@ -17,6 +19,8 @@ const QUALIFIERS = new Set(
   `not resolves rejects to be been is and has have with that which at of same but does still also
   deep nested own ordered any all itself`.split(/\s+/),
 );
+/** The matchers that give the same result for every promise. */
+const TRUTHINESS = /^toBe(Truthy|Falsy|Defined|Undefined|Null|Nullable)$/;
 const TRACKED = Symbol("tracked");
 const openByRun = new WeakMap<object, Set<Expectation>>();
 let collected: Set<Expectation> | undefined;
@@ -59,9 +63,11 @@ export class Expectation {
   pollChecks: readonly (() => void)[] | undefined;
   readonly #dialect: Dialect;
   #open: Set<Expectation>;
+  readonly #isOfPromise: boolean;
   #isSoft = false;
 
-  constructor(process: ProcessActor, dialect: Dialect) {
+  constructor(process: ProcessActor, dialect: Dialect, subject: unknown) {
+    this.#isOfPromise = types.isPromise(subject);
     this.process = process;
     this.origin = collected === undefined ? new Origin() : undefined;
     this.#dialect = dialect;
@@ -122,6 +128,7 @@ export class Expectation {
 
   #match(call: () => unknown): unknown {
     this.#open.delete(this);
+    if (this.#isOfPromise && this.promise === undefined && TRUTHINESS.test(this.matcher!)) this.#reportPromise();
     let result: unknown;
     try {
       result = call();
@@ -134,6 +141,12 @@ export class Expectation {
     return Promise.resolve(result)
       .catch((error: unknown) => this.#fail(error))
       .finally(() => this.#open.delete(this));
+  }
+
+  #reportPromise(): void {
+    const place = placeIn(mapStack((this.origin ?? new Origin()).stack)) ?? this.process.name;
+    const text = `The expect at ${place} tests a promise with ${this.matcher}, and so does not depend on its result. Await the promise first.`;
+    this.process.raise(`expect of a promise ${place}`, text);
   }
 
   /** Only the end of the run shows whether an async assertion was awaited. */

@@ -1,4 +1,6 @@
 /** Makes `vi.waitFor`, `vi.waitUntil` and `expect.poll` wait in virtual time, and fail the test when they time out. */
+import { mapStack } from "../runtime/modules/compile.ts";
+import { Origin, placeIn } from "../runtime/origin.ts";
 import { wrapIfPresent } from "../runtime/patch.ts";
 import { running } from "../runtime/process-actor.ts";
 import { markFailure } from "./failures.ts";
@@ -18,9 +20,16 @@ export function simulateVitestWaits(): void {
   // The first call starts a timer. Each wait calls this, so the first run with a wait would differ from its repetition.
   vi.isFakeTimers();
   // At its timeout, `vi.waitFor` rejects with the last error of its callback, which may be any error.
-  wrapIfPresent(vi, "waitFor", (_process, real, args) =>
-    (real(...args) as Promise<unknown>).catch((error: unknown) => Promise.reject(markFailure(error))),
-  );
+  wrapIfPresent(vi, "waitFor", (process, real, args) => {
+    const origin = new Origin();
+    const check = (value: unknown): unknown => {
+      const place = value === false ? (placeIn(mapStack(origin.stack)) ?? process.name) : undefined;
+      const text = `vi.waitFor at ${place} has stopped waiting although its callback returned false, because it waits only while the callback throws. Use vi.waitUntil.`;
+      if (place !== undefined) process.raise(`waitFor ${place}`, text);
+      return value;
+    };
+    return (real(...args) as Promise<unknown>).then(check, (error: unknown) => Promise.reject(markFailure(error)));
+  });
 }
 
 /** vitest keeps the real timers for its waits, and replaces them for each test file. */

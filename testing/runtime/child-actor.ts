@@ -9,28 +9,29 @@ import { RUNNING } from "./context.ts";
 /** The host of the process, which knows the address to dial. */
 type Dialer = { addressOf(address: Address): Address };
 
+/** What a child does with the connections that it has dialed. */
+export interface ChildListener {
+  dialed(conn: ConnId, to: Address): void;
+  sent(conn: ConnId, to: Address, bytes: Uint8Array): void;
+  closing(conn: ConnId): void;
+}
+
 export class ChildActor implements Context {
   readonly actor: Actor;
   readonly #host: Dialer;
   readonly #owners: Map<ConnId, ChildActor>;
   readonly #names: Addresses;
-  readonly #sent: (conn: ConnId, to: Address, bytes: Uint8Array) => void;
+  readonly #listener: ChildListener;
   /** The remote address of each of its connections. */
   readonly #addresses: Map<ConnId, Address> = new Map();
   #cx: Context | undefined;
 
-  constructor(
-    actor: Actor,
-    host: Dialer,
-    owners: Map<ConnId, ChildActor>,
-    names: Addresses,
-    sent: (conn: ConnId, to: Address, bytes: Uint8Array) => void,
-  ) {
+  constructor(actor: Actor, host: Dialer, owners: Map<ConnId, ChildActor>, names: Addresses, listener: ChildListener) {
     this.actor = actor;
     this.#host = host;
     this.#owners = owners;
     this.#names = names;
-    this.#sent = sent;
+    this.#listener = listener;
   }
   with(cx: Context): this {
     this.#cx = cx;
@@ -59,17 +60,19 @@ export class ChildActor implements Context {
     const conn = this.#outer.connect(this.#host.addressOf(to));
     this.#owners.set(conn, this);
     this.#addresses.set(conn, to);
+    this.#listener.dialed(conn, to);
     return conn;
   }
   send(conn: ConnId, bytes: Uint8Array, start?: number, end?: number): void {
     const to = this.#addresses.get(conn);
-    if (to !== undefined) this.#sent(conn, to, bytes.subarray(start, end));
+    if (to !== undefined) this.#listener.sent(conn, to, bytes.subarray(start, end));
     this.#outer.send(conn, bytes, start, end);
   }
   queued(conn: ConnId): number {
     return this.#outer.queued(conn);
   }
   close(conn: ConnId, within?: Millis): void {
+    this.#listener.closing(conn);
     this.#outer.close(conn, within);
   }
   pause(conn: ConnId): void {

@@ -2,6 +2,7 @@
 import timersPromises from "node:timers/promises";
 import { promisify } from "node:util";
 import { SHARED_MODULE } from "../errors.ts";
+import { Origin } from "./origin.ts";
 import { callers, isUserSite, userLine } from "./platform.ts";
 import { bound } from "./runtime.ts";
 import type { ProcessActor } from "./process-actor.ts";
@@ -20,6 +21,7 @@ class SimulatedTimer {
   readonly #callback: () => void;
   readonly #delay: number;
   readonly #every: number | undefined;
+  readonly #origin = new Origin();
   #id: number;
   #isClosed = false;
   #hasRef = true;
@@ -30,7 +32,7 @@ class SimulatedTimer {
     this.#callback = callback;
     this.#delay = delay;
     this.#every = every;
-    this.#id = process.setTimer(callback, delay, every);
+    this.#id = process.setTimer(callback, delay, every, this.#origin);
   }
   ref(): this {
     return this.#setRef(true);
@@ -56,7 +58,7 @@ class SimulatedTimer {
         `${caller.name} restarts a timer of a process that has ended, at ${userLine()}. It never fires. ${SHARED_MODULE}.`,
       );
     this.#process.clearTimer(this.#id);
-    this.#id = this.#process.setTimer(this.#callback, this.#delay, this.#every);
+    this.#id = this.#process.setTimer(this.#callback, this.#delay, this.#every, this.#origin);
     return this.#setRef(this.#hasRef);
   }
   close(): void {
@@ -172,6 +174,7 @@ export function installGlobals(): void {
     const process = running();
     return process === undefined ? random() : randomOf(process);
   });
+  installRaces();
   installCrypto();
   installAbortSignal();
   // Lets recipes/instants.ts find the running simulated process without importing this package.
@@ -181,6 +184,17 @@ export function installGlobals(): void {
 /** After `vi.setSystemTime` vitest puts back the `Date` that was there before the test kit was. */
 export function keepDate(): void {
   if (Date === REAL_DATE) replace(globalThis, "Date", SIMULATED_DATE);
+}
+
+function installRaces(): void {
+  for (const name of ["race", "any"] as const) {
+    const real = Reflect.get(Promise, name) as AnyFunction;
+    replace(Promise, name, function (this: unknown, promises: unknown): unknown {
+      const result: unknown = Reflect.apply(real, this, [promises]);
+      running()?.noteRace();
+      return result;
+    });
+  }
 }
 
 function installAbortSignal(): void {

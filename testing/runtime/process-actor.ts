@@ -16,6 +16,7 @@ import type { Acceptor, Link, LinkEvents } from "./link.ts";
 import { hostLink } from "./link.ts";
 import type { FileUse } from "./file-history.ts";
 import { Files } from "./files.ts";
+import { Origin } from "./origin.ts";
 import { userLine } from "./platform.ts";
 import type { Passed } from "./points.ts";
 import { ZooKeeperCalls } from "./zookeeper-calls.ts";
@@ -85,6 +86,11 @@ export interface Timer {
   /** Milliseconds between one call and the next; undefined: once. */
   readonly every: Millis | undefined;
   at: Millis;
+  /** Where the code under test has set it. The kit's own timers have none. */
+  readonly origin: Origin | undefined;
+  hasFired?: boolean;
+  /** It was set for a `Promise.race`, most likely as its timeout. */
+  isRaced?: boolean;
 }
 
 export class ProcessActor implements Actor {
@@ -110,11 +116,15 @@ export class ProcessActor implements Actor {
   exiting = false;
   /** The process has started a call or sleep since its last event. If `main` returns now, it was not awaited. */
   hasNewWork = false;
+  /** The calls of the kit's clients that their host has not run yet. */
+  queuedCalls = 0;
   /** The last error that went to its `uncaughtException` or `unhandledRejection` listener. */
   handledError: unknown;
   exitCode: number | undefined;
   /** When, on its own clock, a timer last fired that kept it running and was no mere poll. */
   wokeAt: Millis = -Infinity;
+  /** The longest delay of a timer that has fired or was cleared. */
+  longestEndedTimer: Millis = 0;
   /** The process was killed at a synchronous call, which has thrown. Its code may still run `catch` blocks. */
   isInterrupted = false;
   readonly files: Files = new Files(this);
@@ -173,6 +183,7 @@ export class ProcessActor implements Actor {
     return runtime === this.#runtime;
   }
   notePause(): void {
+    this.calls.noteSilence();
     if (this.alive && !this.isPaused) this.#frozenAt = this.now;
   }
   get instant(): { readonly monotonic: Millis; readonly wall: Millis } {
@@ -231,6 +242,10 @@ export class ProcessActor implements Actor {
   }
   warn(text: string): void {
     this.#runtime.onWarning(text);
+  }
+  /** As `warn`, for something that could be intended. */
+  raise(key: string, text: string): void {
+    this.#runtime.onFinding(key, text);
   }
   /** Returns true if the console output must not be printed. */
   output(text: string): boolean {
@@ -345,10 +360,14 @@ export class ProcessActor implements Actor {
 
   /** Runs a child actor. `accepted`: an incoming connection that it takes over. */
   launch(actor: Actor, accepted?: ConnId): ClientHost {
-    const child = new ChildActor(actor, this.host, this.#owners, this.names, (conn, to, bytes) => {
-      this.sessions.sent(conn, to, bytes, actor);
-      this.#runtime.traffic?.sent(this.name, conn, to, bytes);
-      this.calls.sent(conn, to, bytes);
+    const child = new ChildActor(actor, this.host, this.#owners, this.names, {
+      dialed: (conn, to) => this.calls.dialed(conn, to),
+      sent: (conn, to, bytes) => {
+        this.sessions.sent(conn, to, bytes, actor);
+        this.#runtime.traffic?.sent(this.name, conn, to, bytes);
+        this.calls.sent(conn, to, bytes);
+      },
+      closing: (conn) => this.calls.ended(conn),
     });
     this.#children.add(child);
     if (accepted !== undefined) this.#owners.set(accepted, child);
@@ -363,9 +382,9 @@ export class ProcessActor implements Actor {
   }
 
   /** Returns the timer's id, from 1. */
-  setTimer(callback: () => void, delay: Millis, every?: Millis): number {
+  setTimer(callback: () => void, delay: Millis, every?: Millis, origin?: Origin): number {
     const id = ++this.#timerId;
-    this.#timers.set(id, { id, callback, every, delay, ref: true, at: this.now + delay });
+    this.#timers.set(id, { id, callback, every, delay, ref: true, at: this.now + delay, origin });
     // Run an empty event, because a host reads its actor's next deadline only after an event.
     if (this.alive) this.host.run(() => {});
     return id;
@@ -376,9 +395,14 @@ export class ProcessActor implements Actor {
     return counts ? this.#runtime.onTimer(this, Math.ceil(delay)) : undefined;
   }
   /** As with setTimeout, an invalid delay counts as none. */
-  sleep(delay: Millis): Promise<void> {
+  sleep(delay: Millis, origin: Origin = new Origin()): Promise<void> {
     this.noteTimer(delay);
-    return new Promise((resolve) => void this.setTimer(resolve, Math.max(0, Number(delay) || 0)));
+    return new Promise((resolve) => void this.setTimer(resolve, Math.max(0, Number(delay) || 0), undefined, origin));
+  }
+  /** The code under test races promises, so the one-time timers that it has just set may be left to lose. */
+  noteRace(): void {
+    for (const timer of this.#timers.values())
+      if (timer.every === undefined && timer.at === this.now + timer.delay) timer.isRaced = true;
   }
   refTimer(id: number, ref: boolean, isBackground: boolean = false): void {
     const timer = this.#timers.get(id);
@@ -387,6 +411,7 @@ export class ProcessActor implements Actor {
     timer.isBackground = isBackground;
   }
   clearTimer(id: number): void {
+    this.longestEndedTimer = Math.max(this.longestEndedTimer, this.#timers.get(id)?.delay ?? 0);
     this.#timers.delete(id);
   }
 
@@ -407,6 +432,7 @@ export class ProcessActor implements Actor {
     this.#dispatch(cx, conn, (actor, own) => actor.onDrained(own, conn));
   }
   onClosed(cx: Context, conn: ConnId, cause: CloseCause): void {
+    this.calls.ended(conn);
     this.#dispatch(cx, conn, (actor, own) => actor.onClosed(own, conn, cause));
     this.#owners.delete(conn);
     this.calls.closed(conn);
@@ -436,6 +462,8 @@ export class ProcessActor implements Actor {
         // The callback before may have cleared it.
         if (!this.#timers.has(timer.id)) return;
         if (timer.every === undefined) this.#timers.delete(timer.id);
+        timer.hasFired = true;
+        this.longestEndedTimer = Math.max(this.longestEndedTimer, timer.delay);
         if (timer.ref && timer.delay > POLL_MAX) this.wokeAt = this.now;
         timer.callback();
       });

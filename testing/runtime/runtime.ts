@@ -71,6 +71,7 @@ export class Runtime<Process extends RunningProcess> {
   readonly #imports = new PendingImports();
   onListen: (process: Process) => void = () => {};
   onWarning: (text: string) => void = () => {};
+  onFinding: (key: string, text: string) => void = () => {};
   onLog: (process: string, text: string) => void = () => {};
   onStop: (process: Process) => void = () => {};
   onSignal: (pid: number, signal: string | number) => boolean = () => false;

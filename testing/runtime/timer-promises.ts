@@ -1,5 +1,6 @@
 /** `node:timers/promises` for simulated processes, built on their timers. */
 import { delayOf } from "./globals.ts";
+import { Origin } from "./origin.ts";
 import type { ProcessActor } from "./process-actor.ts";
 
 export interface SleepOptions {
@@ -20,10 +21,11 @@ export function sleep(
       const error = new Error("The operation was aborted", { cause: signal?.reason });
       reject(Object.assign(error, { name: "AbortError", code: "ABORT_ERR" }));
     };
-    const timer = process.setTimer(() => {
+    const wake = (): void => {
       signal?.removeEventListener("abort", abort);
       resolve(value);
-    }, delay);
+    };
+    const timer = process.setTimer(wake, delay, undefined, new Origin());
     process.noteTimer(delay);
     process.hasNewWork ||= ref;
     process.refTimer(timer, ref, !ref);

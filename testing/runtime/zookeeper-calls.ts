@@ -26,6 +26,7 @@ const READS: ReadonlySet<number> = new Set([
   OpCode.removeWatches,
 ]);
 
+const REPLY_TO = "reply to ";
 /** Of `ephemeral` and `ephemeral_sequential`. */
 const EPHEMERAL_FLAGS = [1, 3];
 
@@ -34,9 +35,20 @@ interface Connection {
   readonly decoder: ClientDecoder;
   /** A fault has lost some of its data, so none after that may arrive. */
   isLost: boolean;
+  /** The fault point to report when each awaited reply arrives, by xid. */
+  readonly replies: ReadonlyMap<number, Passed>;
 }
 
 export class ZooKeeperCalls {
+  /** The process has lost a connection to a server, or has been paused. */
+  wasCutOff = false;
+  /** It has had no reply since then. */
+  isCutOff = false;
+  hasHadEvent = false;
+  /** The paths of its requests that have created an ephemeral node. */
+  readonly ephemerals: Set<string> = new Set();
+  /** The connections whose end would be a loss: their client has not closed its session. */
+  readonly #needed = new Set<ConnId>();
   readonly #connections = new Map<ConnId, Connection>();
   readonly #onPoint: PointListener;
 
@@ -47,6 +59,24 @@ export class ZooKeeperCalls {
   /** The server of each open connection. */
   get servers(): string[] {
     return Array.from(this.#connections.values(), ({ server }) => server);
+  }
+
+  /** The requests that wait for their reply, as in "create /a". */
+  get unanswered(): string[] {
+    return [...this.#connections].flatMap(([conn, { replies }]) =>
+      this.#needed.has(conn) ? Array.from(replies.values(), ({ text }) => text.slice(REPLY_TO.length)) : [],
+    );
+  }
+
+  dialed(conn: ConnId, to: Address): void {
+    if (serverAt(to, "client") !== undefined) this.#needed.add(conn);
+  }
+  /** Either side has begun to close the connection. */
+  ended(conn: ConnId): void {
+    if (this.#needed.delete(conn)) this.noteSilence();
+  }
+  noteSilence(): void {
+    this.wasCutOff = this.isCutOff = true;
   }
 
   sent(conn: ConnId, to: Address, bytes: Uint8Array): void {
@@ -66,7 +96,6 @@ export class ZooKeeperCalls {
   }
 
   #open(conn: ConnId, peer: string): Connection {
-    /** The fault point to report when each awaited reply arrives, by xid. */
     const replies = new Map<number, Passed>();
     const ephemerals = new Set<number>();
     const arrives = (point: Passed | undefined): void => {
@@ -76,29 +105,36 @@ export class ZooKeeperCalls {
       connectResponse: ({ timeOut }) => arrives(timeOut > 0 ? { type: "connected", text: "session", peer } : undefined),
       request: ({ xid, type }, body) => {
         if (type === OpCode.ping) return void this.#onPoint({ type: "idle", text: "ping", peer });
-        if (type === OpCode.closeSession) return void this.#onPoint({ type: "close", text: "close", peer });
+        if (type === OpCode.closeSession) {
+          this.#needed.delete(conn);
+          return void this.#onPoint({ type: "close", text: "close", peer });
+        }
         if (!WRITES.has(type) && !READS.has(type)) return;
         const { text, path } = describeCall(type, body);
         if ((CREATES as number[]).includes(type) && isEphemeralCreate(body)) ephemerals.add(xid);
         const call = { path, isWrite: WRITES.has(type), isMulti: type === OpCode.multi || type === OpCode.multiRead };
-        replies.set(xid, { type: call.isWrite ? "written" : "read", text: `reply to ${text}`, peer, call });
+        replies.set(xid, { type: call.isWrite ? "written" : "read", text: `${REPLY_TO}${text}`, peer, call });
         this.#onPoint({ type: "request", text, peer, call });
       },
-      reply({ xid, err }) {
+      reply: ({ xid, err }) => {
         const point = replies.get(xid);
+        if (point !== undefined) this.isCutOff = false;
         const isEphemeral = ephemerals.delete(xid) && err === 0;
+        if (isEphemeral) this.ephemerals.add(point!.call!.path);
         arrives(isEphemeral ? { ...point!, call: { ...point!.call!, isEphemeral } } : point);
         replies.delete(xid);
       },
-      notification: ({ type, path }) =>
+      notification: ({ type, path }) => {
+        this.hasHadEvent = true;
         arrives({
           type: "event",
           text: `event ${eventName(type)} ${path}`,
           peer,
           call: { path: path ?? "", isWrite: false },
-        }),
+        });
+      },
     });
-    const connection = { server: peer, decoder, isLost: false };
+    const connection = { server: peer, decoder, isLost: false, replies };
     this.#connections.set(conn, connection);
     return connection;
   }

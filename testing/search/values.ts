@@ -58,6 +58,11 @@ export interface Subject<Values> {
 /** Values are shrunk for at least so many runs, however slow the machine is. Saved runs before format 6 had no more. */
 export const SHRINK_RUNS = 300;
 
+interface Shrinking extends Pick<Draw, "mayShrink"> {
+  /** Called with each run that shrinking makes. */
+  readonly spend?: (outcome: Outcome) => Outcome;
+}
+
 /** What the processes did in a run without faults. */
 interface Calls {
   readonly hosts: readonly string[];
@@ -88,7 +93,7 @@ export async function runSeed<Values>(
   plan: RunPlan,
   subject: Subject<Values>,
   observers: () => readonly RunObserver[],
-  mayShrink: Draw["mayShrink"],
+  { mayShrink, spend = (outcome) => outcome }: Shrinking,
   version: number = Infinity,
 ): Promise<Found<Values> & { readonly foundWith: readonly ScheduledFault[] | undefined }> {
   const movesFaults = version >= 4;
@@ -103,7 +108,7 @@ export async function runSeed<Values>(
   const original = (values: Values): Body => bodyWith({ ...subject, source: undefined }, values);
   const copied = version < 6 ? original : (values: Values): Body => bodyWith(subject, values);
   const runWith = (body: Body, faults: typeof fixed, ...more: RunObserver[]): Promise<Outcome> =>
-    runOnce({ ...again, ...(faults && { faults, drawn: true }) }, body, muted(), ...more);
+    runOnce({ ...again, ...(faults && { faults, drawn: true }) }, body, muted(), ...more).then(spend);
   const callsOf = async (values: Values): Promise<Calls> => {
     const counter = new CallCounter();
     await runWith(copied(values), [], counter);

@@ -30,7 +30,7 @@ test("a process's directory is empty in each run, survives restarts, and is remo
     expect(await world.process("../ann", main, { restartAfter: 1 }).done).toEqual(["start-1", "start-2"]);
   }, 2);
   expect([warnings, directories.map((directory) => fs.existsSync(directory))]).toEqual([
-    "../ann died without any fault, and restartAfter hid it: Error: process.exit(1)",
+    expect.stringMatching(/^\.\.\/ann died without any fault, and restartAfter hid it: Error: process.exit\(1\)/),
     [false, false],
   ]);
 });

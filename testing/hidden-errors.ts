@@ -1,0 +1,43 @@
+/** Words the finding for an error that a restart has hidden, and recognizes that error again in a replay. */
+import { describeError, isError, ProcessExit } from "./errors.ts";
+import { mapStack } from "./runtime/modules/compile.ts";
+import { placeIn } from "./runtime/origin.ts";
+import { kindOfText } from "./runtime/points.ts";
+
+/** The property of a saved run that shows such an error. */
+export const EXPLAINED = "every error is explained";
+
+interface HiddenError {
+  readonly process: string;
+  readonly role: string;
+  readonly thrown: unknown;
+  /** The part of `thrown` that no fault explains. */
+  readonly culprit: unknown;
+  readonly hasFaults: boolean;
+}
+
+export function describeHidden({ process, role, thrown, culprit, hasFaults }: HiddenError): {
+  readonly key: string;
+  readonly text: string;
+  readonly error: string;
+} {
+  const [outer, inner] = [describeError(thrown), isError(culprit) ? culprit.message : describeError(culprit)];
+  const error = outer.includes(inner) ? outer : `${outer} (${inner})`;
+  const place = [culprit, thrown].map((one) => placeIn(mapStack(isError(one) ? (one.stack ?? "") : ""))).find(Boolean);
+  const what = hasFaults
+    ? "died of an error that no fault explains, and was restarted"
+    : "died without any fault, and restartAfter hid it";
+  const remedy =
+    thrown instanceof ProcessExit
+      ? "To fail the run, assert before the exit."
+      : "Handle the error, or make it an assertion to fail the run.";
+  // One line may throw for many names and numbers, but a library's call may fail with several codes.
+  const { code } = Object(culprit) as { readonly code?: unknown };
+  const key = place === undefined ? `${role} ${kindOfText(error)}` : `${place} ${String(code)}`;
+  return { key, error, text: `${process} ${what}: ${error}${place === undefined ? "" : `, at ${place}`}. ${remedy}` };
+}
+
+/** Whether this is the error of a saved run. */
+export function isSameError(error: string, saved: string | undefined): boolean {
+  return saved !== undefined && kindOfText(error) === kindOfText(saved);
+}

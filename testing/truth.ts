@@ -1,0 +1,69 @@
+/**
+ * Reads the result of a condition as true or false, and reports one that is neither. A lookup such as `nodes.get(path)`
+ * is a sound condition. An empty Map is not: it counts as true, and its author most likely meant "not empty".
+ */
+import { types } from "node:util";
+import type { RunFindings } from "./findings.ts";
+import { formatValue, valueOf } from "./violation.ts";
+
+/** Their `undefined` is an answer. */
+const LOOKUPS = /\.(get|at|find|findLast)\(/;
+
+export class Truth {
+  readonly #findings: RunFindings;
+  readonly #subject: string;
+  readonly #key: string;
+  #hasReported = false;
+
+  /** `subject` names the condition in a warning. */
+  constructor(findings: RunFindings, subject: string) {
+    this.#findings = findings;
+    this.#subject = subject;
+    this.#key = `truth of ${subject}`;
+  }
+
+  /** For a condition that is meant to be true. Refuses a promise. */
+  of(result: unknown): boolean {
+    if (result === true) return true;
+    const value = valueOf(() => result);
+    if (!value) return (this.#findings.refute(this.#key), false);
+    if (this.#hasReported || isNode(value)) return true;
+    const text = `The condition of ${this.#subject} returned ${formatValue(value)}, which counts as true`;
+    if (isMisleading(value)) {
+      this.#hasReported = true;
+      // One warning for a condition is enough.
+      this.#findings.refute(this.#key);
+      this.#findings.raise(`misleading ${this.#key}`, `${text}. ${REMEDY}`);
+    } else if (!this.#findings.isSuspected(this.#key))
+      this.#findings.suspect(this.#key, `${text}, and it was never false. ${REMEDY}`);
+    return true;
+  }
+
+  /** For a condition that is meant to stay false. A misspelled property is undefined, and so false in any state. */
+  ofNever(value: unknown, condition: () => unknown): void {
+    if (value !== undefined) return this.#findings.refute(this.#key);
+    if (this.#hasReported) return;
+    this.#hasReported = true;
+    const text = `The condition of ${this.#subject} only ever returned undefined, which counts as false. Return true or false.`;
+    if (!LOOKUPS.test(String(condition))) this.#findings.suspect(this.#key, text);
+  }
+}
+
+const REMEDY = "Return true or false, as in `nodes.size > 0`.";
+
+/** A value of `world.tree()`. */
+function isNode(value: unknown): boolean {
+  return typeof value === "object" && "czxid" in value!;
+}
+
+/** A truthy value that means "none" or "not evaluated". */
+function isMisleading(value: unknown): boolean {
+  if (typeof value === "number") return value < 0;
+  if (typeof value !== "object") return typeof value === "function" || value === "false";
+  if (types.isMap(value) || types.isSet(value)) return value.size === 0;
+  if (Array.isArray(value)) return value.length === 0 || value.includes(false);
+  if (ArrayBuffer.isView(value)) return value.byteLength === 0;
+  const isIterator = Symbol.iterator in value! && "next" in value;
+  const isPlain = Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) === null;
+  return isIterator || types.isBoxedPrimitive(value) || (isPlain && Object.keys(value!).length === 0);
+}
