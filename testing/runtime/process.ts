@@ -1,6 +1,8 @@
 /** Patches `process`: each simulated process has its own pid, environment, exit, signals, clock and listeners. */
 import type { EventEmitter } from "node:events";
 import { syncBuiltinESMExports } from "node:module";
+// `exportBuiltins` reaches only a module that has been imported, and vitest imports a test's modules one by one.
+import "node:process";
 import { WARNING_NAME } from "../../core/base/warnings.ts";
 import { copyOfEnvironment } from "./environment-copy.ts";
 import type { AnyFunction, Simulated } from "./patch.ts";
