@@ -97,7 +97,8 @@ export function isBug(error: unknown): boolean {
 const WRAPPED_SHOWN = 3;
 
 export function describeError(error: unknown): string {
-  if (!isError(error)) return typeof error === "string" ? error : inspect(error, { breakLength: Infinity });
+  if (!isError(error))
+    return typeof error === "string" ? error : inspect(error, { breakLength: Infinity }).replace(/\n\s+at .*/g, "");
   // "fetch failed" does not say why.
   const inner = wrappedIn(error).map((one) => (isError(one) ? one.message : describeError(one)));
   const why = error.message === OTHER_CLOCK ? SHARED_CLIENT : [...new Set(inner)].slice(0, WRAPPED_SHOWN).join("; ");

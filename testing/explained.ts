@@ -10,7 +10,7 @@ export interface Circumstances {
   readonly hasFaults: boolean;
   /** Since its start, the process has lost a connection to ZooKeeper, or has been paused or told to stop. */
   readonly wasDisturbed: boolean;
-  /** It has had no reply from ZooKeeper since then. */
+  /** It has had no reply from ZooKeeper since then, or one is overdue. */
   readonly isCutOff: boolean;
   /** The paths with which it has created ephemeral nodes, without their sequence numbers. */
   readonly ephemerals: ReadonlySet<string>;
@@ -19,8 +19,10 @@ export interface Circumstances {
 /** The codes of ZooKeeper's clients, of Node's sockets and of undici, which may also stand in a message. */
 const LOSS_CODES =
   /\b(CONNECTION_?LOSS|SESSION_?(EXPIRED|MOVED)|(OPERATION|REQUEST)_?TIMEOUT|NOT_?READ_?ONLY|ECONN(RESET|REFUSED|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)UNREACH|UND_ERR_(SOCKET|\w*TIMEOUT)|ERR_STREAM_PREMATURE_CLOSE|ERR_HTTP2_(STREAM_CANCEL|GOAWAY_SESSION|INVALID_SESSION))\b/;
-/** A recipe's report of a lost lock, and a timeout in any wording. */
-const LOSS_OR_TIMEOUT = /^LostError:|^TimeoutError:|\btimed? ?out\b|\bdeadline\b/i;
+/** A recipe's report of a lost lock, and the reason of `AbortSignal.timeout`. */
+const LOSS_NAMES = /^(LostError|TimeoutError):/;
+/** How code gives up in its own words. */
+const GIVING_UP = /\b(timed? ?out|deadline|g[ai]ves? up|giving up|unavailable|unreachable|not connected)\b/i;
 /** Code that reports a loss in its own words names what it has lost. */
 const RESOURCE = /\b(session|connection|zookeeper|zk|lock|lease|leader(ship)?|permit|registration)\b/i;
 const LOSS = /\b(lost|loss|lose|expired|expiry|ended|gone|closed|suspended|disconnected|no longer)\b/i;
@@ -56,7 +58,8 @@ function isExplained(error: unknown, { wasDisturbed, isCutOff, ephemerals }: Cir
     return wasDisturbed && error.code === "NONODE" && [...ephemerals].some((one) => one.endsWith(path));
   }
   const isAbort = /^(AbortError:|disconnected$|expired$)/.test(text);
-  return LOSS_OR_TIMEOUT.test(text) || (wasDisturbed && (isAbort || (RESOURCE.test(text) && LOSS.test(text))));
+  if (LOSS_NAMES.test(text) || (isCutOff && GIVING_UP.test(text))) return true;
+  return wasDisturbed && (isAbort || (RESOURCE.test(text) && LOSS.test(text)));
 }
 
 function textOf(error: unknown): string {

@@ -29,8 +29,8 @@ export function describeHidden({ process, role, thrown, culprit, hasFaults }: Hi
     : "died without any fault, and restartAfter hid it";
   const remedy =
     thrown instanceof ProcessExit
-      ? "To fail the run, assert before the exit."
-      : "Handle the error, or make it an assertion to fail the run.";
+      ? "Let the error behind the exit end the process instead, so that the kit can see it."
+      : `Handle the error, or make it an assertion to fail the run.${hasFaults ? " If another error has led to it, pass that one as its cause." : ""}`;
   // One line may throw for many names and numbers, but a library's call may fail with several codes.
   const { code } = Object(culprit) as { readonly code?: unknown };
   const key = place === undefined ? `${role} ${kindOfText(error)}` : `${place} ${String(code)}`;

@@ -143,7 +143,7 @@ async function runValidated<Values>(
     for (const warning of source?.warnings ?? []) coverage.advise(warning);
     for (const pattern of hasAllRuns && !isExample && of === 1 ? coverage.findings.unmatched : [])
       coverage.advise(
-        `No warning matched ${pattern} in the option intended. If that warning is gone, remove the entry.`,
+        `The entry ${pattern} of the option intended has silenced nothing. It applies only to the warnings that name that option. If such a warning is gone, remove the entry.`,
       );
     const { summary } = coverage;
     if (runFor < Infinity) console.log(`vivarium: ${name}: ${describeProgress(summary, performance.now() - began)}`);

@@ -14,7 +14,7 @@ import { unexplainedIn } from "./explained.ts";
 import { describeHidden, EXPLAINED, isSameError } from "./hidden-errors.ts";
 import { mapStack } from "./runtime/modules/compile.ts";
 import { modulesOf, resolveEntry } from "./runtime/modules/registry.ts";
-import { ProcessActor } from "./runtime/process-actor.ts";
+import { ProcessActor, TIMEOUT_MIN } from "./runtime/process-actor.ts";
 import { variablesOf } from "./runtime/process.ts";
 import type { Main, SimulatedProcess } from "./simulated-process.ts";
 import { describeError, isBug, isError, ProcessExit } from "./errors.ts";
@@ -294,8 +294,8 @@ export class Supervisor {
   #account({ name, calls }: ProcessActor, thrown: unknown): void {
     const { coverage, plan } = this.#runner;
     const { hasFaults } = coverage;
-    const wasDisturbed = calls.wasCutOff || this.#phase === "stopping";
-    const isCutOff = calls.isCutOff || this.#phase === "stopping";
+    const isCutOff = calls.isCutOff(TIMEOUT_MIN / 2) || this.#phase === "stopping";
+    const wasDisturbed = calls.wasCutOff || isCutOff;
     for (const culprit of unexplainedIn(thrown, { hasFaults, wasDisturbed, isCutOff, ephemerals: calls.ephemerals })) {
       const { key, text, error } = describeHidden({ process: name, role: this.role, thrown, culprit, hasFaults });
       if (isSameError(error, plan.fatalError)) this.#runner.fail(EXPLAINED, thrown);

@@ -56,7 +56,7 @@ export class TreeUse {
   }
 
   #usesOutdated(): void {
-    const text = `The condition of "${this.#property}" reads a result of world.tree from an earlier time, which never changes. Call world.tree inside the condition.`;
+    const text = `The condition of "${this.#property}" reads a result of world.tree from an earlier time, which never changes. To see the current nodes, call world.tree inside the condition.`;
     this.#findings.suspect(`outdated tree ${this.#property}`, text);
   }
 }

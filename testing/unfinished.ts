@@ -3,6 +3,7 @@
  * job and the body should leave none. A service always has some, so only its timers that never fire are reported.
  */
 import type { Millis } from "../core/actor.ts";
+import { SESSION_NONE } from "../core/base/ids.ts";
 import { SimulatedBackend } from "./backend/simulated.ts";
 import type { RunFindings } from "./findings.ts";
 import type { FinalCheck, Runner } from "./runner.ts";
@@ -14,8 +15,9 @@ import { KEEP_ALIVE } from "./search/horizon.ts";
 import { TEST } from "./simulated-process.ts";
 import type { Supervisor } from "./supervisor.ts";
 
-const JOB_REMEDY = "Await or cancel that work before main returns, or pass daemon: true if the process is a service.";
-const BODY_REMEDY = "Await or cancel that work in the body.";
+const JOB_REMEDY =
+  "Await, cancel or unref that work before main returns, or pass daemon: true if the process is a service.";
+const BODY_REMEDY = "Await, cancel or unref that work in the body.";
 /** A service runs at least so long after the faults, so a shorter timer of its loop has fired before. */
 const SERVICE_TIMER_MIN: Millis = 1000;
 
@@ -37,7 +39,7 @@ export function reportUnfinished(runner: Runner, { lateChecks, hasSearch }: Endi
     const never = `${name}.done never settled, so the code that waits for it never ran. Await it in the body, or check the result with eventually.`;
     if (isSettled) findings.refute(`${name} done`);
     else if (isAwaited) findings.suspect(`${name} done`, never);
-    if (name === TEST) reportBody(findings, supervisor);
+    if (name === TEST) reportBody(runner, supervisor);
     else if (options.daemon !== true && actor!.acceptors.size === 0) reportJob(runner, supervisor);
     else if (!hasSearch) reportService(findings, supervisor);
   }
@@ -59,21 +61,32 @@ function reportJob(runner: Runner, { process, role, isService, isFinishedJob }: 
   for (const { key, work } of timers) findings.raise(key, left(work));
   if (timers.length > 0) return;
   const request = describeRequest(actor);
-  const [watch] = runner.backend instanceof SimulatedBackend ? runner.watches(name) : [];
-  const watching = watch && `a ${watch.kind} watch on ${watch.path}`;
+  const watching = describeWatch(runner, name);
   if (request !== undefined) findings.raise(`${role} work`, left(request));
   // `main` had left work under way, and the process has not become idle since. An async one may just leave its client open.
   else if (isService && (!isFinishedJob || watching !== undefined)) {
     const text = `main of ${name} returned with work under way, and the run ended while ${name} still had ${watching ?? actor.waitsFor[0] ?? "work"}. ${JOB_REMEDY}`;
     findings.raise(`${role} work`, text);
-  }
-  // A wait that has ended may leave its watch behind.
-  else if (watching !== undefined)
-    findings.suspect(`${role} watch`, left(`${watching}, and it never got a watch event`));
+  } else if (watching !== undefined) suspectWatch(findings, role, name, watching);
 }
 
-function reportBody(findings: RunFindings, { process, isService }: Supervisor): void {
+function describeWatch(runner: Runner, name: string): string | undefined {
+  const [watch] = runner.backend instanceof SimulatedBackend ? runner.watches(name) : [];
+  return watch && `a ${watch.kind} watch on ${watch.path}`;
+}
+
+/** A wait that has ended may leave its watch behind, so any watch event in any run refutes this. */
+function suspectWatch(findings: RunFindings, role: string, name: string, watch: string): void {
+  const text = `The run ended while ${name} still had ${watch}, and it never got a watch event. If it is to react to that watch, let it wait for the event${role === TEST ? "" : ", or pass daemon: true"}. Otherwise close its client.`;
+  findings.suspect(`${role} watch`, text);
+}
+
+function reportBody(runner: Runner, { process, isService }: Supervisor): void {
+  const { findings } = runner.coverage;
   const actor = process.actor!;
+  const watching = describeWatch(runner, TEST);
+  if (actor.calls.hasHadEvent) findings.refute(`${TEST} watch`);
+  else if (watching !== undefined) suspectWatch(findings, TEST, "the body", watching);
   const left = (work: string): string => `The run ended while the body still had ${work}. ${BODY_REMEDY}`;
   for (const timer of timersOf(actor)) {
     const { key, work } = describeTimer(timer);
@@ -109,6 +122,7 @@ function timersOf(actor: ProcessActor, delayMin: Millis = 0): Timer[] {
 function describeRequest({ calls, clients, queuedCalls }: ProcessActor): string | undefined {
   const [request] = calls.unanswered;
   if (request !== undefined) return `an unanswered request, ${request}`;
+  if ([...clients].some(({ over, session }) => !over && session.id === SESSION_NONE)) return "a connect under way";
   const isUnsent = queuedCalls > 0 && [...clients].some(({ over }) => !over);
   return isUnsent ? "an unanswered request, which it had just made" : undefined;
 }

@@ -103,7 +103,8 @@ export function failureOf(
 
 /** Returns the file's path, which is none of `keep`. */
 export function saveRun(run: SavedRun, source?: string, keep: readonly string[] = []): string {
-  const stem = pathOf(run, source);
+  // The run of a warning must not replace a saved failure with the same seed.
+  const stem = `${pathOf(run, source)}${run.property === EXPLAINED ? "-warning" : ""}`;
   let file = `${stem}.json`;
   for (let nth = 2; keep.some((kept) => path.relative(kept, file) === ""); nth++) file = `${stem}-${nth}.json`;
   mkdirSync(DIRECTORY, { recursive: true });

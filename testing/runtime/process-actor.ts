@@ -130,7 +130,10 @@ export class ProcessActor implements Actor {
   readonly files: Files = new Files(this);
   /** What its own instance of undici keeps on `globalThis`, oldest first. */
   readonly dispatchers: Map<symbol, unknown[]> = new Map();
-  readonly calls: ZooKeeperCalls = new ZooKeeperCalls((passed) => this.passes(passed));
+  readonly calls: ZooKeeperCalls = new ZooKeeperCalls(
+    (passed) => this.passes(passed),
+    () => this.now,
+  );
   /** When it was last paused, or ended. */
   #frozenAt: Millis = Infinity;
   #hasListened = false;

@@ -2,7 +2,7 @@
  * Reports each ZooKeeper request, reply and watch event of a simulated process as a fault point: a place where a fault
  * can be injected. Decodes the process's traffic, so that it works for any client library.
  */
-import type { Address, ConnId } from "../../core/actor.ts";
+import type { Address, ConnId, Millis } from "../../core/actor.ts";
 import type { Reader } from "../../core/jute/reader.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import { eventName } from "../../sim/workload/watches.ts";
@@ -35,6 +35,7 @@ interface Connection {
   readonly decoder: ClientDecoder;
   /** A fault has lost some of its data, so none after that may arrive. */
   isLost: boolean;
+  hasSession: boolean;
   /** The fault point to report when each awaited reply arrives, by xid. */
   readonly replies: ReadonlyMap<number, Passed>;
 }
@@ -42,8 +43,10 @@ interface Connection {
 export class ZooKeeperCalls {
   /** The process has lost a connection to a server, or has been paused. */
   wasCutOff = false;
-  /** It has had no reply since then. */
-  isCutOff = false;
+  #hasNoReplySince = false;
+  /** When a server last replied, or else when the process began to wait for one. */
+  #waitsSince: Millis = 0;
+  readonly #now: () => Millis;
   hasHadEvent = false;
   /** The paths of its requests that have created an ephemeral node. */
   readonly ephemerals: Set<string> = new Set();
@@ -52,7 +55,8 @@ export class ZooKeeperCalls {
   readonly #connections = new Map<ConnId, Connection>();
   readonly #onPoint: PointListener;
 
-  constructor(onPoint: PointListener) {
+  constructor(onPoint: PointListener, now: () => Millis) {
+    this.#now = now;
     this.#onPoint = onPoint;
   }
 
@@ -68,15 +72,24 @@ export class ZooKeeperCalls {
     );
   }
 
+  /** It has had no reply since it was cut off, or it has been waiting for `patience`. */
+  isCutOff(patience: Millis): boolean {
+    const isConnecting = [...this.#needed].some((conn) => this.#connections.get(conn)?.hasSession !== true);
+    const isWaiting = isConnecting || this.unanswered.length > 0;
+    return this.#hasNoReplySince || (isWaiting && this.#now() - this.#waitsSince >= patience);
+  }
+
   dialed(conn: ConnId, to: Address): void {
-    if (serverAt(to, "client") !== undefined) this.#needed.add(conn);
+    if (serverAt(to, "client") === undefined) return;
+    this.#needed.add(conn);
+    this.#waitsSince = this.#now();
   }
   /** Either side has begun to close the connection. */
   ended(conn: ConnId): void {
     if (this.#needed.delete(conn)) this.noteSilence();
   }
   noteSilence(): void {
-    this.wasCutOff = this.isCutOff = true;
+    this.wasCutOff = this.#hasNoReplySince = true;
   }
 
   sent(conn: ConnId, to: Address, bytes: Uint8Array): void {
@@ -102,7 +115,10 @@ export class ZooKeeperCalls {
       if (point !== undefined) connection.isLost ||= this.#onPoint(point);
     };
     const decoder = new ClientDecoder({
-      connectResponse: ({ timeOut }) => arrives(timeOut > 0 ? { type: "connected", text: "session", peer } : undefined),
+      connectResponse: ({ timeOut }) => {
+        connection.hasSession = timeOut > 0;
+        arrives(timeOut > 0 ? { type: "connected", text: "session", peer } : undefined);
+      },
       request: ({ xid, type }, body) => {
         if (type === OpCode.ping) return void this.#onPoint({ type: "idle", text: "ping", peer });
         if (type === OpCode.closeSession) {
@@ -113,12 +129,13 @@ export class ZooKeeperCalls {
         const { text, path } = describeCall(type, body);
         if ((CREATES as number[]).includes(type) && isEphemeralCreate(body)) ephemerals.add(xid);
         const call = { path, isWrite: WRITES.has(type), isMulti: type === OpCode.multi || type === OpCode.multiRead };
+        if (replies.size === 0) this.#waitsSince = this.#now();
         replies.set(xid, { type: call.isWrite ? "written" : "read", text: `${REPLY_TO}${text}`, peer, call });
         this.#onPoint({ type: "request", text, peer, call });
       },
       reply: ({ xid, err }) => {
         const point = replies.get(xid);
-        if (point !== undefined) this.isCutOff = false;
+        if (point !== undefined) [this.#hasNoReplySince, this.#waitsSince] = [false, this.#now()];
         const isEphemeral = ephemerals.delete(xid) && err === 0;
         if (isEphemeral) this.ephemerals.add(point!.call!.path);
         arrives(isEphemeral ? { ...point!, call: { ...point!.call!, isEphemeral } } : point);
@@ -134,7 +151,7 @@ export class ZooKeeperCalls {
         });
       },
     });
-    const connection = { server: peer, decoder, isLost: false, replies };
+    const connection = { server: peer, decoder, isLost: false, hasSession: false, replies };
     this.#connections.set(conn, connection);
     return connection;
   }

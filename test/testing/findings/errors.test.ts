@@ -44,11 +44,28 @@ test.each([
   ["a suppressed error", (error) => raise(suppressed(error, new Error("twice"))), "twice)"],
   ["a refused retry", (_, zk) => zk.create("/job"), "NODEEXISTS for /job"],
   ["a path that names a loss", (_, zk) => zk.delete("/lock/lost/timeout"), "NONODE for /lock/lost/timeout"],
+  [
+    "the word timeout after further replies",
+    (_, zk) => zk.sync("/").then(() => raise(new Error("bad timeout"))),
+    "bad",
+  ],
   ["an exit after further replies", (_, zk) => zk.exists("/job").then(() => process.exit(1)), "process.exit(1), at"],
 ])("no fault explains %s, so it is reported once", async (_, react, text) => {
   const warnings = await warningsOf(afterLostReply(react), { runs: 3 });
   expect(warnings).toEqual([expect.stringContaining(text)]);
   expect(warnings[0]).toMatch(/^ann died of an error that no fault explains[^]*seed 1\. To replay/);
+});
+
+test("a fault explains an exit while a reply is overdue", async () => {
+  const main = async ({ connect, run, sleep }) => {
+    const zk = await connect();
+    await sleep(50);
+    if (run === 1) await Promise.race([zk.sync("/"), sleep(200).then(() => process.exit(1))]);
+  };
+  const faults = [
+    { when: { at: 40 }, fault: { kind: "partition", groups: [["ann"], ["servers"]], oneWay: false, lasts: 400 } },
+  ];
+  expect(await warningsOf((world) => world.process("ann", main, { restartAfter: 1 }), { faults })).toEqual([]);
 });
 
 test("without a fault, not even a timeout is explained", async () => {
@@ -90,6 +107,7 @@ const twice = afterLostReply(() => raise(new Error("submitted twice")));
 
 test("the saved run of a warning fails at its error, as a replay and as a regression", async () => {
   const file = savedRunIn((await warningsOf(twice))[0])!;
+  expect(file).toMatch(/-seed-1-warning\.json$/);
   const regression = await failureOf(simulate({ ...ONCE, regressions: [file] }, twice));
   expect(regression.message).toMatch(/^every error is explained: Error: submitted twice/);
   expect(regression.message).toContain("The recorded failure reproduced");
@@ -119,8 +137,8 @@ test.each([
 
 test("intended silences the warnings that it matches, and names an entry that matches none", async () => {
   expect(await warningsOf(twice, { intended: ["submitted twice"] })).toEqual([]);
-  expect(await warningsOf(twice, { intended: [/submitted \w+/, "other"] })).toEqual([
-    expect.stringContaining("No warning matched other in the option intended"),
+  expect(await warningsOf(twice, { intended: [/submitted \w+/, "gone"] })).toEqual([
+    expect.stringContaining("The entry gone of the option intended has silenced nothing"),
   ]);
   await expect(simulate({ intended: [""] }, twice)).rejects.toThrow("intended.0: empty text");
 });

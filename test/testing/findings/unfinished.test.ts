@@ -68,6 +68,13 @@ test.each([
   expect(warnings).toEqual(text === undefined ? [] : [expect.stringContaining(text)]);
 });
 
+test("a check of the body that was not awaited is reported while it connects", async () => {
+  const warnings = await warningsOf(async (world) => {
+    void world.process("ann", visit).done.then(() => world.connect());
+  });
+  expect(warnings).toEqual([expect.stringContaining("the body still had a connect under way")]);
+});
+
 test("code that waits for a process that never finishes is reported", async () => {
   const warnings = await warningsOf((world) => {
     world.process("ann", visit);
