@@ -3,7 +3,7 @@ import type { Millis } from "../../core/actor.ts";
 import type { Outcome } from "../run.ts";
 
 /** In events of the simulator. */
-const WORK_MAX = 200_000;
+const WORK_MAX = 100_000;
 /** A start of a process may load all its modules again. */
 const EVENTS_PER_START = 200;
 

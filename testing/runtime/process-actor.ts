@@ -65,6 +65,8 @@ const IO_STREAK_MAX = 1000;
 export const POLL_MAX: Millis = 5;
 /** The usual delays and faults outlast a shorter timeout. */
 export const TIMEOUT_MIN: Millis = 100;
+/** Enough to reach the caller of `sleep`. Each further frame costs time in every run. */
+const SLEEP_FRAMES = 5;
 const FIRST_EPHEMERAL_PORT = 49_152;
 let nextId = 1;
 
@@ -398,7 +400,7 @@ export class ProcessActor implements Actor {
     return counts ? this.#runtime.onTimer(this, Math.ceil(delay)) : undefined;
   }
   /** As with setTimeout, an invalid delay counts as none. */
-  sleep(delay: Millis, origin: Origin = new Origin()): Promise<void> {
+  sleep(delay: Millis, origin: Origin = new Origin(undefined, SLEEP_FRAMES)): Promise<void> {
     this.noteTimer(delay);
     return new Promise((resolve) => void this.setTimer(resolve, Math.max(0, Number(delay) || 0), undefined, origin));
   }

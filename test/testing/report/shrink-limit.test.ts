@@ -32,5 +32,5 @@ test("the default limit ends shrinking after a fixed amount of simulated work", 
   const limit = new ShrinkLimit(undefined);
   let runs = 0;
   for (; !limit.isReached; runs++) limit.spend({ events: 1400, coverage: { starts: 3 } });
-  expect(runs).toBe(100);
+  expect(runs).toBe(50);
 });
