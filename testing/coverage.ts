@@ -13,8 +13,8 @@ import type { Coverage as PointCoverage } from "../sim/search/coverage.ts";
 import type { RunPlan } from "./plan.ts";
 import type { KnownFinding } from "./known.ts";
 import { DEFAULT_SESSION } from "./faults.ts";
-import type { SaveRun } from "./findings.ts";
-import { Findings, RunFindings } from "./findings.ts";
+import type { SaveRun } from "./findings/findings.ts";
+import { Findings, RunFindings } from "./findings/findings.ts";
 import { Timing } from "./timing.ts";
 import { Contacts } from "./unconnected.ts";
 

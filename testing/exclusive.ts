@@ -6,7 +6,7 @@ import { running } from "./runtime/process-actor.ts";
 import { TEST } from "./simulated-process.ts";
 import { ENTERS } from "../sim/faults/when.ts";
 import { overlapOf } from "../sim/checkers/mutual-exclusion.ts";
-import { Truth } from "./truth.ts";
+import { Truth } from "./findings/truth.ts";
 import { ONE_AT_A_TIME } from "./violation.ts";
 import type { World } from "./world.ts";
 import { warnOfUnknownOptions } from "../core/base/warnings.ts";

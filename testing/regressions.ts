@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { formatFault } from "../sim/faults/table.ts";
 import type { RunCoverage } from "./coverage.ts";
 import type { PlannedFault } from "./faults.ts";
-import { EXPLAINED } from "./hidden-errors.ts";
+import { EXPLAINED } from "./findings/hidden-errors.ts";
 import { muted } from "./report/console-output.ts";
 import { findLatencySeed, replay } from "./report/explain.ts";
 import type { SavedRun } from "./report/saved-run.ts";

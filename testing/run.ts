@@ -14,7 +14,7 @@ import { scaled } from "./faults.ts";
 import { checkHistories, outlastAbandonedSessions, runFinalChecks } from "./final-checks.ts";
 import { matchKnown } from "./known.ts";
 import { Contacts } from "./unconnected.ts";
-import { reportUnfinished } from "./unfinished.ts";
+import { reportUnfinished } from "./findings/unfinished.ts";
 import { armSchedule, isDrawn } from "./search/schedule.ts";
 import { catchUncaught } from "./runtime/uncaught.ts";
 import { SimulatedBackend } from "./backend/simulated.ts";

@@ -26,7 +26,7 @@ import { outOfSimulation } from "./runtime/runtime.ts";
 import { running } from "./runtime/process-actor.ts";
 import { CallTriggers } from "./search/triggers.ts";
 import { isTimerPoint, Timeouts } from "./search/timeouts.ts";
-import { Checks } from "./unchecked.ts";
+import { Checks } from "./findings/unchecked.ts";
 import { WrittenFaults } from "./written-faults.ts";
 import { Directories } from "./directories.ts";
 import { Supervisor } from "./supervisor.ts";

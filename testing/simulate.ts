@@ -36,7 +36,7 @@ import { running } from "./runtime/process-actor.ts";
 import { toSeed } from "./seeds.ts";
 import type { Settings } from "./settings.ts";
 import { readSettings, withoutSeed } from "./settings.ts";
-import { hasOnlyCountedChecks } from "./unchecked.ts";
+import { hasOnlyCountedChecks } from "./findings/unchecked.ts";
 import { describeProgress, errorOf, failureOf } from "./verdict.ts";
 import type { World } from "./world.ts";
 

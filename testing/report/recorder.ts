@@ -26,7 +26,7 @@ import type { Run } from "../../viewer/record/run.ts";
 import { recordRun } from "../../viewer/record/run.ts";
 import type { RunObserver, Outcome } from "../run.ts";
 import { LIVENESS, lostIn, ONE_AT_A_TIME, wordingOf } from "../violation.ts";
-import { EXPLAINED } from "../hidden-errors.ts";
+import { EXPLAINED } from "../findings/hidden-errors.ts";
 import { captureOutput } from "./console-output.ts";
 import { causesIn } from "./evidence.ts";
 import type { Strike } from "./nearby-requests.ts";

@@ -12,7 +12,7 @@ import { scenario } from "../../sim/scenario/scenario.ts";
 import { parseJson } from "../../sim/base/json.ts";
 import { plannedFaultSchema } from "../options.ts";
 import type { PlannedFault } from "../faults.ts";
-import { EXPLAINED } from "../hidden-errors.ts";
+import { EXPLAINED } from "../findings/hidden-errors.ts";
 import type { Outcome } from "../run.ts";
 import type { Violation } from "../violation.ts";
 import { exactly, millis, natural, plain, read, text, whole } from "../../sim/base/schema.ts";

@@ -1,5 +1,5 @@
 /** Saves a run that passed with an error that no fault explains. Its replay fails at that error, with a full report. */
-import { EXPLAINED } from "../hidden-errors.ts";
+import { EXPLAINED } from "../findings/hidden-errors.ts";
 import type { RunPlan } from "../plan.ts";
 import { faultsToSave } from "../regressions.ts";
 import type { Found, Subject } from "../search/values.ts";

@@ -1,6 +1,6 @@
 /** Reports each `expect` that has checked nothing: it has no matcher, or the run has ended before it. */
 import { readFileSync } from "node:fs";
-import type { RunFindings } from "../findings.ts";
+import type { RunFindings } from "../findings/findings.ts";
 import type { Runner } from "../runner.ts";
 import { mapStack } from "../runtime/modules/compile.ts";
 import { placeIn } from "../runtime/origin.ts";

@@ -4,7 +4,7 @@
  */
 import { types } from "node:util";
 import type { RunFindings } from "./findings.ts";
-import { formatValue, valueOf } from "./violation.ts";
+import { formatValue, valueOf } from "../violation.ts";
 
 /** Their `undefined` is an answer. */
 const LOOKUPS = /\.(get|at|find|findLast)\(/;

@@ -2,7 +2,7 @@
  * Decides whether a fault explains an error that ended a process. A restart is the right answer to a lost connection,
  * an expired session or a timeout. After any other error, it may hide a bug.
  */
-import { chainOf, isError, ProcessExit, wrappedIn } from "./errors.ts";
+import { chainOf, isError, ProcessExit, wrappedIn } from "../errors.ts";
 
 /** What had happened to a process when it threw. */
 export interface Circumstances {

@@ -3,9 +3,9 @@
  * the run dropped, or a condition that cannot be false. It could be innocent, so it is a warning that does not fail a
  * strict test. The option `intended` silences it.
  */
-import { plural } from "../sim/base/text.ts";
-import type { KnownFinding } from "./known.ts";
-import { matchFirstLine } from "./known.ts";
+import { plural } from "../../sim/base/text.ts";
+import type { KnownFinding } from "../known.ts";
+import { matchFirstLine } from "../known.ts";
 
 const REPORTED_MAX = 10;
 

@@ -1,8 +1,8 @@
 /** Words the finding for an error that a restart has hidden, and recognizes that error again in a replay. */
-import { describeError, isError, ProcessExit } from "./errors.ts";
-import { mapStack } from "./runtime/modules/compile.ts";
-import { placeIn } from "./runtime/origin.ts";
-import { kindOfText } from "./runtime/points.ts";
+import { describeError, isError, ProcessExit } from "../errors.ts";
+import { mapStack } from "../runtime/modules/compile.ts";
+import { placeIn } from "../runtime/origin.ts";
+import { kindOfText } from "../runtime/points.ts";
 
 /** The property of a saved run that shows such an error. */
 export const EXPLAINED = "every error is explained";

@@ -2,18 +2,18 @@
  * Accounts for the work that is left when a run ends: timers, requests, watches and checks that the kit then drops. A
  * job and the body should leave none. A service always has some, so only its timers that never fire are reported.
  */
-import type { Millis } from "../core/actor.ts";
-import { SESSION_NONE } from "../core/base/ids.ts";
-import { SimulatedBackend } from "./backend/simulated.ts";
+import type { Millis } from "../../core/actor.ts";
+import { SESSION_NONE } from "../../core/base/ids.ts";
+import { SimulatedBackend } from "../backend/simulated.ts";
 import type { RunFindings } from "./findings.ts";
-import type { FinalCheck, Runner } from "./runner.ts";
-import { mapStack } from "./runtime/modules/compile.ts";
-import { placeIn } from "./runtime/origin.ts";
-import { kindOfText } from "./runtime/points.ts";
-import type { ProcessActor, Timer } from "./runtime/process-actor.ts";
-import { KEEP_ALIVE } from "./search/horizon.ts";
-import { TEST } from "./simulated-process.ts";
-import type { Supervisor } from "./supervisor.ts";
+import type { FinalCheck, Runner } from "../runner.ts";
+import { mapStack } from "../runtime/modules/compile.ts";
+import { placeIn } from "../runtime/origin.ts";
+import { kindOfText } from "../runtime/points.ts";
+import type { ProcessActor, Timer } from "../runtime/process-actor.ts";
+import { KEEP_ALIVE } from "../search/horizon.ts";
+import { TEST } from "../simulated-process.ts";
+import type { Supervisor } from "../supervisor.ts";
 
 const JOB_REMEDY =
   "Await, cancel or unref that work before main returns, or pass daemon: true if the process is a service.";

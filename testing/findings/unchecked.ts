@@ -1,6 +1,6 @@
 /** Notices a test whose checks never see the work of its processes, because they run too early or not at all. */
 import type { RunFindings } from "./findings.ts";
-import { countOfExpects } from "./runners/expect-calls.ts";
+import { countOfExpects } from "../runners/expect-calls.ts";
 
 const KEY = "no check";
 /** A compiler may have turned `always(` into `(0, kit.always)(`. */
