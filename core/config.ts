@@ -250,6 +250,9 @@ export interface ServerDescription {
   readonly fileDescriptors?: () => readonly [open: number, max: number] | undefined;
   /** The size of the files that recoveries have kept, as last measured. */
   readonly keptBytes?: () => number | undefined;
+  /** The volumes of dataDir and dataLogDir, as last measured. */
+  readonly volumes?: () =>
+    Readonly<Record<"snapshot" | "log", { readonly free: number; readonly size: number }>> | undefined;
   /** Failed TLS handshakes of clients, for `mntr`. */
   readonly failedHandshakes?: () => number;
   readonly pendingHandshakes?: () => number;

@@ -1,4 +1,5 @@
 # Prometheus rules for one ensemble that is scraped as the job "zookeeper".
+# Each runbook is a page of the manual, which is in the package.
 groups:
   - name: zookeeper
     rules:
@@ -6,55 +7,106 @@ groups:
         expr: absent(leader_uptime{job="zookeeper"})
         for: 30s
         labels: { severity: critical }
-        annotations: { summary: No server is the leader }
+        annotations:
+          summary: No server is the leader
+          runbook: docs/procedures.md#waits
       - alert: ZooKeeperFollowerMissing
         expr: synced_followers{job="zookeeper"} < quorum_size - 1
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: A voting member is not in sync with the leader }
+        annotations:
+          summary: A voting member is not in sync with the leader
+          runbook: docs/procedures.md#waits
       - alert: ZooKeeperMemberWaits
         expr: waiting{job="zookeeper"} > 0
         for: 2m
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} has no leader; vivarium status says why" }
+        annotations:
+          summary: "{{ $labels.instance }} has no leader; vivarium status says why"
+          runbook: docs/procedures.md#waits
       - alert: ZooKeeperTwoEnsembles
         expr: two_ensembles{job="zookeeper"} > 0
         labels: { severity: critical }
-        annotations: { summary: Clients may be using an empty tree while a member has the data; see vivarium status }
+        annotations:
+          summary: Clients may be using an empty tree while a member has the data; see vivarium status
+          runbook: docs/procedures.md#choose-between-two-ensembles
       - alert: ZooKeeperRepair
         # A repair begins at a start, so the counter never shows an increase.
         expr: repairs_started{job="zookeeper"} > 0 unless repairs_started offset 1h > 0
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} has lost data, and needs or has had a repair" }
+        annotations:
+          summary: "{{ $labels.instance }} has lost data, and needs or has had a repair"
+          runbook: docs/repair.md#repair-from-the-leader
       - alert: ZooKeeperRepairUnfinished
         expr: repairs_started{job="zookeeper"} > repairs_finished
         for: 10m
         labels: { severity: critical }
-        annotations: { summary: "{{ $labels.instance }} does not vote until it is repaired" }
+        annotations:
+          summary: "{{ $labels.instance }} does not vote until it is repaired"
+          runbook: docs/procedures.md#waits
       - alert: ZooKeeperHistorySetAside
         expr: histories_set_aside{job="zookeeper"} > 0
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} had data that the ensemble lacks; see vivarium data kept" }
+        annotations:
+          summary: "{{ $labels.instance }} had data that the ensemble lacks; see vivarium data kept"
+          runbook: docs/procedures.md#serve-data-that-was-set-aside
       - alert: ZooKeeperFilesKept
         # Ordinary after a fail-over under load. After a quorum went back to older volumes, these are the lost writes.
         expr: delta(kept_files_bytes{job="zookeeper"}[1h]) > 0
         labels: { severity: info }
-        annotations: { summary: "{{ $labels.instance }} has kept transactions; see vivarium data kept" }
+        annotations:
+          summary: "{{ $labels.instance }} has kept transactions; see vivarium data kept"
+          runbook: docs/repair.md#kept-files
       - alert: ZooKeeperKeptFilesLarge
         expr: kept_files_bytes{job="zookeeper"} > 2 ^ 30
         for: 1h
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} keeps {{ $value | humanize1024 }}B; see vivarium data kept" }
+        annotations:
+          summary: "{{ $labels.instance }} keeps {{ $value | humanize1024 }}B; see vivarium data kept"
+          runbook: docs/repair.md#kept-files
       - alert: ZooKeeperSlowFsync
         expr: fsynctime{job="zookeeper", quantile="0.99"} > 100
         for: 10m
         labels: { severity: warning }
-        annotations: { summary: "fsync takes {{ $value }} ms on {{ $labels.instance }}" }
+        annotations:
+          summary: "fsync takes {{ $value }} ms on {{ $labels.instance }}"
+          runbook: docs/monitoring.md#finding-what-is-slow
       - alert: ZooKeeperDigestMismatch
         expr: digest_mismatches_count{job="zookeeper"} > 0
         labels: { severity: critical }
-        annotations: { summary: "The tree of {{ $labels.instance }} differs from the leader's" }
+        annotations:
+          summary: "The tree of {{ $labels.instance }} differs from the leader's"
+          runbook: docs/repair.md#a-digest-mismatch
       - alert: ZooKeeperSequenceCounterHigh
         expr: sequence_counter_max{job="zookeeper"} >= 2 ^ 30
         labels: { severity: warning }
-        annotations: { summary: "A sequence counter is running out; the log of {{ $labels.instance }} names its node" }
+        annotations:
+          summary: "A sequence counter is running out; the log of {{ $labels.instance }} names its node"
+          runbook: docs/monitoring.md#sequence-counters
+      - alert: ZooKeeperServerDown
+        expr: up{job="zookeeper"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not answer; if it has exited, its last message says why"
+          runbook: docs/server.md#logs-signals-and-exit-codes
+      - alert: ZooKeeperDiskLow
+        expr: >-
+          log_volume_free_bytes{job="zookeeper"} < log_volume_size_bytes / 5
+          or snapshot_volume_free_bytes{job="zookeeper"} < snapshot_volume_size_bytes / 5
+          or predict_linear(log_volume_free_bytes{job="zookeeper"}[1h], 4 * 3600) < 0
+          or predict_linear(snapshot_volume_free_bytes{job="zookeeper"}[1h], 4 * 3600) < 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A volume of {{ $labels.instance }} is running out of space"
+          runbook: docs/repair.md#a-full-disk
+      - alert: ZooKeeperDiskFull
+        expr: >-
+          log_volume_free_bytes{job="zookeeper"} < 2 ^ 20
+          or snapshot_volume_free_bytes{job="zookeeper"} < 2 ^ 20
+          or increase(disk_full_count{job="zookeeper"}[10m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A volume of {{ $labels.instance }} is full"
+          runbook: docs/repair.md#a-full-disk

@@ -8,6 +8,7 @@ import { BUILD_STAMP } from "./build-stamp.ts";
 import type { BuildStamp } from "./build-stamp.ts";
 import { keptBytesGauge } from "./data/kept.ts";
 import { isSameDirectory } from "./directories.ts";
+import { volumesGauge } from "./free-space.ts";
 import { fileDescriptors } from "./host/file-descriptors.ts";
 import { packageFile } from "./package-files.ts";
 import { homeDirectory } from "./home-directory.ts";
@@ -19,7 +20,16 @@ export function describeServer(
   const hasTwoDirectories = (): boolean =>
     !isSameDirectory(path.join(given.dataDir, "version-2"), path.join(given.dataLogDir, "version-2"));
   const keptBytes = keptBytesGauge(given.dataDir, given.dataLogDir);
-  return { ...given, version, environment: environment(version), fileDescriptors, hasTwoDirectories, keptBytes };
+  const volumes = volumesGauge(given.dataDir, given.dataLogDir);
+  return {
+    ...given,
+    version,
+    environment: environment(version),
+    fileDescriptors,
+    hasTwoDirectories,
+    keptBytes,
+    volumes,
+  };
 }
 
 /** `X.Y.Z-…, built on …`. Tools read the leading numbers as the ZooKeeper version. */

@@ -3,8 +3,11 @@ import fs from "node:fs";
 import path from "node:path";
 import { printable } from "../core/base/printable.ts";
 import type { ServeConfig } from "./config/file.ts";
+import type { Finding } from "./config/findings.ts";
 import { findKept } from "./data/kept.ts";
 import { dataFiles } from "./data-directory.ts";
+import type { Space } from "./free-space.ts";
+import { FULL_DISK_PROCEDURE, spaceOf } from "./free-space.ts";
 
 const MIB = 1024 * 1024;
 
@@ -63,6 +66,31 @@ export async function volumeWarnings(
   return [...(await check("dataDir", dataVolume, 0, snapshots)), ...(await check("dataLogDir", logVolume, logs, 0))];
 }
 
+/** An error if a volume has no room for one write, and a warning if it has none for the next snapshot or log. */
+export async function freeSpaceFindings(
+  config: ServeConfig,
+  spaceOn: (directory: string) => Promise<Space> = spaceOf,
+): Promise<Finding[]> {
+  const isShared = systemVolume(config.dataDir)?.device === systemVolume(config.dataLogDir)?.device;
+  const [snapshot, log] = [largest(config.dataDir, "snapshot"), config.server.preAllocSize];
+  const needs = isShared ? { dataDir: snapshot + log } : { dataDir: snapshot, dataLogDir: log };
+  const findings: Finding[] = [];
+  for (const [key, needed] of Object.entries(needs) as ["dataDir" | "dataLogDir", number][]) {
+    const space = await spaceOn(nearestExisting(config[key])).catch(() => undefined);
+    if (space === undefined) continue;
+    const add = (severity: Finding["severity"], problem: string): void =>
+      void findings.push({
+        severity,
+        message: printable(`${config.where(key)}: the volume of ${config[key]} ${problem}; ${FULL_DISK_PROCEDURE}`),
+      });
+    if (!space.hasInodes) add("error", "is full: it has no inode for another file");
+    else if (space.free < MIB) add("error", `is full: ${Math.floor(space.free / 1024)} KiB are free`);
+    else if (space.free < needed)
+      add("warning", `has ${sizeText(space.free)} free, and the next snapshot or log can take ${sizeText(needed)}`);
+  }
+  return findings;
+}
+
 /** The size of the kept files that no purge removes. A directory that cannot be read is reported elsewhere. */
 async function permanentBytes(dataDir: string, dataLogDir: string): Promise<number> {
   const kept = await findKept(dataDir, dataLogDir).catch(() => []);
@@ -71,14 +99,19 @@ async function permanentBytes(dataDir: string, dataLogDir: string): Promise<numb
 
 /** The volume on which `version-2` is, or would be created. Undefined if it states no size. */
 function systemVolume(directory: string): Volume | undefined {
-  let existing = path.join(directory, "version-2");
-  while (!fs.existsSync(existing) && existing !== path.dirname(existing)) existing = path.dirname(existing);
+  const existing = nearestExisting(directory);
   try {
     const { blocks, bsize } = fs.statfsSync(existing);
     return blocks > 0 ? { device: fs.statSync(existing).dev, size: blocks * bsize } : undefined;
   } catch {
     return undefined;
   }
+}
+
+function nearestExisting(directory: string): string {
+  let existing = path.join(directory, "version-2");
+  while (!fs.existsSync(existing) && existing !== path.dirname(existing)) existing = path.dirname(existing);
+  return existing;
 }
 
 function largest(directory: string, kind: "log" | "snapshot"): number {
@@ -94,6 +127,6 @@ function largest(directory: string, kind: "log" | "snapshot"): number {
   return most;
 }
 
-function sizeText(bytes: number): string {
+export function sizeText(bytes: number): string {
   return bytes < 1024 * MIB ? `${Math.ceil(bytes / MIB)} MiB` : `${(bytes / 1024 / MIB).toFixed(1)} GiB`;
 }

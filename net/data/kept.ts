@@ -2,6 +2,7 @@
 import { readdir, stat } from "node:fs/promises";
 import path from "node:path";
 import { KEPT_PREFIX } from "../../core/storage/kept-files.ts";
+import { backgroundGauge } from "../background-gauge.ts";
 
 /** Beside `version-2`. No purge removes these. */
 const PERMANENT = /^(set-aside\.-?\d+|before-restore\.[0-9a-f]+|abandoned-restore\.[0-9a-f]+)$/;
@@ -43,20 +44,10 @@ export async function findKept(dataDir: string, dataLogDir: string): Promise<Kep
   return [...found.values()];
 }
 
-/** Returns the last measurement, and begins the next in the background if it is due: a stalled disk must not block. */
 export function keptBytesGauge(dataDir: string, dataLogDir: string): () => number | undefined {
-  let bytes: number | undefined;
-  let dueAt = 0;
-  const measure = async (): Promise<void> => {
-    dueAt = Infinity;
-    const kept = await findKept(dataDir, dataLogDir).catch(() => undefined);
-    bytes = kept?.reduce((sum, one) => sum + one.bytes, 0);
-    dueAt = performance.now() + MEASURE_INTERVAL_MS;
-  };
-  return () => {
-    if (performance.now() >= dueAt) void measure();
-    return bytes;
-  };
+  return backgroundGauge(MEASURE_INTERVAL_MS, async () =>
+    (await findKept(dataDir, dataLogDir)).reduce((sum, one) => sum + one.bytes, 0),
+  );
 }
 
 async function namesIn(directory: string): Promise<string[]> {

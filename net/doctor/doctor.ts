@@ -16,7 +16,7 @@ import type { Listener } from "../host/tcp.ts";
 import { openRootWarning } from "../http/open-root.ts";
 import { describeBindError, listenersOf } from "../server-listeners.ts";
 import { SHARED_PORT, startsWithSharedPort } from "../shared-quorum-port.ts";
-import { volumeWarnings } from "../volume-size.ts";
+import { freeSpaceFindings, volumeWarnings } from "../volume-size.ts";
 import { checkTls } from "./certificates.ts";
 import { dryRunRecovery } from "./dry-run.ts";
 
@@ -60,7 +60,9 @@ async function checkData(config: ServeConfig, findings: Findings): Promise<void>
   }
   findings.attempt(() => checkServerId(readServerId(config.dataDir), config));
   for (const warning of await volumeWarnings(config)) findings.add("warning", warning);
-  if (findings.messages("error").length > 0) return;
+  const isUsable = findings.messages("error").length === 0;
+  for (const { severity, message } of await freeSpaceFindings(config)) findings.add(severity, message);
+  if (!isUsable) return;
   if (dataFiles(snapshots, "snapshot").length > 0 && dataFiles(logs, "log").length === 0) {
     findings.add(
       "warning",

@@ -2,6 +2,7 @@
 import v8 from "node:v8";
 import type { Facts } from "../../core/actor.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
+import { withFullDiskAdvice } from "../../net/free-space.ts";
 import { neverWaitForTerminal } from "../../net/log-output.ts";
 import { createLogger, loggingFacts, standardOutput } from "../../net/logger.ts";
 import type { Logger, LogLevel } from "../../net/logger.ts";
@@ -39,11 +40,11 @@ export async function serve(configure: () => ServeConfig, options: ServeOptions)
     if (options.supervised) report({ kind: "started", clientPort: server.clientPort, adminPort: server.adminPort });
     printBanner(config, server, logger);
     const { code, reason } = await server.halted;
-    logger.log(code === 0 ? "info" : "error", `stopped: ${reason}`, { code });
+    logger.log(code === 0 ? "info" : "error", `stopped: ${withFullDiskAdvice(reason)}`, { code });
     return code;
   } catch (error) {
     if (!(error instanceof StartError)) throw error;
-    for (const line of error.message.split("\n")) process.stderr.write(`vivarium: ${line}\n`);
+    for (const line of withFullDiskAdvice(error.message).split("\n")) process.stderr.write(`vivarium: ${line}\n`);
     return error.exitCode;
   } finally {
     detach?.();

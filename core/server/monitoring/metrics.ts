@@ -32,6 +32,13 @@ function gauge(name: string, help: string, read: ReadServing): Metric {
 function steadyGauge(name: string, help: string, read: Metric["read"]): Metric {
   return { name, type: "gauge", help, read };
 }
+function volumeGauge(volume: "snapshot" | "log", amount: "free" | "size", help: string): Metric {
+  return steadyGauge(
+    `${volume}_volume_${amount}_bytes`,
+    `${help} (not in Apache)`,
+    ({ config }) => config.description.volumes?.()?.[volume][amount],
+  );
+}
 function leaderGauge(name: string, help: string, read: ReadServing): Metric {
   return gauge(name, `${help} (leader only)`, (state, status, now) =>
     status.mode === "leader" ? read(state, status, now) : undefined,
@@ -149,6 +156,10 @@ export const METRICS: readonly Metric[] = [
   steadyGauge("kept_files_bytes", "size of the files that recoveries have kept (not in Apache)", ({ config }) =>
     config.description.keptBytes?.(),
   ),
+  volumeGauge("snapshot", "free", "free space on the volume of dataDir"),
+  volumeGauge("snapshot", "size", "size of the volume of dataDir"),
+  volumeGauge("log", "free", "free space on the volume of dataLogDir"),
+  volumeGauge("log", "size", "size of the volume of dataLogDir"),
 
   quotaCounter("quota_exceeded_error_per_namespace", "writes rejected by a hard quota"),
   quotaCounter("quota_exceeded_warning_per_namespace", "writes above a soft or unenforced quota (not in Apache)"),

@@ -65,6 +65,7 @@ export class Monitor {
     this.#stats.observe("event_loop_lag_ms", lag);
     // The host measures it again when it is read.
     this.#config.description.keptBytes?.();
+    this.#config.description.volumes?.();
     const { state } = this.#facts();
     // No request waits for a server that is loading its data.
     this.#stats.slow.tick(facts, now, state === undefined ? 0 : lag);

@@ -84,7 +84,7 @@ export function answerEpoch(
     return "answered";
   }
   epochs.setAccepted(cx, epoch, (then, ok) => {
-    if (!ok) return then.halt(EXIT_DATA_DIRECTORY, `acceptedEpoch ${epoch} cannot be written`);
+    if (!ok) return then.halt(EXIT_DATA_DIRECTORY, epochs.writeFailure);
     promised();
   });
   return "promising";
@@ -95,7 +95,7 @@ export function adoptEpoch(cx: Context, host: RoleHost, epoch: number, then: (cx
   invariant(host.epochs.accepted >= epoch, "a learner adopts only an epoch that it has accepted");
   if (host.epochs.current >= epoch) return then(cx);
   host.epochs.setCurrent(cx, epoch, (later, ok) => {
-    if (!ok) return later.halt(EXIT_DATA_DIRECTORY, `currentEpoch ${epoch} cannot be written`);
+    if (!ok) return later.halt(EXIT_DATA_DIRECTORY, host.epochs.writeFailure);
     then(later);
   });
 }

@@ -152,7 +152,7 @@ test.each(["acceptedEpoch", "currentEpoch"])("learner: the server stops if %s ca
   asked(bench, 1);
   if (!bench.halted) bench.say(leader.diff(0 as Zxid), newLeader(1));
   bench.run();
-  expect(bench.halted).toBe(`3 ${file} 1 cannot be written`);
+  expect(bench.halted).toMatch(new RegExp(`^3 .*${file} cannot be written: .`));
 });
 
 test("learner: each of its leader's addresses gets a share of connectToLearnerMasterLimit", () => {

@@ -126,7 +126,7 @@ test("repeated lines of a timeline are collapsed", () => {
   const at = texts.findIndex((text) => /^\(repeated \d+ more times\)$/.test(text));
   expect(texts.slice(at - 2, at)).toEqual([
     expect.stringMatching(/^server2 restarts with last zxid 1:\d$/),
-    "server2 exits: acceptedEpoch 2 cannot be written",
+    expect.stringMatching(/^server2 exits: .*acceptedEpoch cannot be written: ./),
   ]);
 });
 
