@@ -11,6 +11,8 @@ import { ASK_WHY } from "../core/protocol/words.ts";
 import { ON_SOCKET } from "../net/client-dialling.ts";
 import type { SocketObserver } from "../net/client-dialling.ts";
 import { readClientConfig } from "../net/config/client.ts";
+import { earlierConfigs } from "../net/config/earlier.ts";
+import type { ServeConfig } from "../net/config/file.ts";
 import { inspectConfig } from "../net/config/file.ts";
 import { Findings } from "../net/config/findings.ts";
 import { readTextFile } from "../net/config/read-file.ts";
@@ -23,6 +25,7 @@ const TIMEOUT_MS = 5000;
 const ANSWER_BYTES_MAX = 64 * 1024;
 /** Has a port, or is a URL. A Windows path has no digit after its colon. */
 const ADDRESS = /^[^/\\]*:(\d|\/\/)/;
+const UNLISTED = / is none of the servers /;
 
 const HELP = `
 Sends srvr to the client port in zoo.cfg or its dynamic configuration file. If there is only a secureClientPort,
@@ -114,7 +117,24 @@ function targetIn(file: string): Target | undefined {
   const findings = new Findings();
   const origin = { name: path.basename(file), file: path.resolve(file) };
   try {
-    const config = inspectConfig(readTextFile(file), origin, findings);
+    const text = readTextFile(file);
+    let config = inspectConfig(text, origin, findings);
+    if (
+      config !== undefined &&
+      !hasClientPort(config) &&
+      findings.messages("error").some((line) => UNLISTED.test(line))
+    ) {
+      const earlier = earlierConfigs(file, text)
+        .map((each) => ({ ...each, config: inspectConfig(each.text, origin, new Findings()) }))
+        .find((each) => each.config !== undefined && hasClientPort(each.config));
+      printError(
+        "the current list of members lacks this server, as it does until a reconfig adds it; " +
+          (earlier
+            ? `its port is taken from ${earlier.file}`
+            : "name its client port as in: vivarium status HOST:PORT"),
+      );
+      config = earlier?.config;
+    }
     if (config?.clientPort !== undefined)
       return { host: config.clientPortAddress ?? "localhost", port: config.clientPort, isSecure: false };
     if (config?.secureClientPort !== undefined) {
@@ -132,6 +152,10 @@ function targetIn(file: string): Target | undefined {
     printError(error.message);
   }
   return undefined;
+}
+
+function hasClientPort({ clientPort, secureClientPort }: ServeConfig): boolean {
+  return (clientPort ?? secureClientPort) !== undefined;
 }
 
 async function printWaitReason(target: Target): Promise<void> {
