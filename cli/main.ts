@@ -17,6 +17,7 @@ interface Subcommand {
 }
 
 const SUBCOMMANDS: readonly Subcommand[] = [
+  { name: "backup", summary: "save, check and restore backups", load: () => import("./backup/command.ts") },
   {
     name: "chaos",
     summary: "run a client in any language under seeded faults",

@@ -14,7 +14,7 @@ export interface LogDirOption {
   readonly logDir?: string | undefined;
 }
 
-export async function run(action: () => Promise<boolean>): Promise<void> {
+export async function run(action: () => Promise<boolean>, command: string = "data"): Promise<void> {
   try {
     process.exitCode = (await action()) ? 0 : 1;
   } catch (error) {
@@ -24,7 +24,7 @@ export async function run(action: () => Promise<boolean>): Promise<void> {
       (error instanceof Error && "syscall" in error)
     ))
       throw error;
-    process.stderr.write(`vivarium data: ${error.message}\n`);
+    process.stderr.write(`vivarium ${command}: ${error.message}\n`);
     process.exitCode = error instanceof StartError ? error.exitCode : ExitCode.dataDirectory;
   }
 }

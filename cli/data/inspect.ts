@@ -7,6 +7,7 @@ import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { kindOfFile, readLog, readSnapshot } from "../../net/data/read-files.ts";
 import { noChanges, pathOf } from "../../net/data/read-only-host.ts";
+import type { Outlook } from "../../net/data/dry-runs.ts";
 import { historyOf, tryStart } from "../../net/data/dry-runs.ts";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import type { DataRecord } from "./records.ts";
@@ -31,8 +32,7 @@ export async function verify(config: ServeConfig, json: boolean): Promise<boolea
       return verifyLog(pathOf(config, file), config, kept, logs[i + 1]);
     }),
   ];
-  const recovery =
-    dryRun instanceof StorageError ? { error: startFailure(dryRun) } : { ...dryRun, zxid: hex(dryRun.zxid) };
+  const recovery = predictionOf(dryRun, config);
   const ok = !("error" in recovery) && files.every((file) => file["damage"] === undefined);
   if (json) await say(JSON.stringify({ ok, files, recovery }));
   else {
@@ -44,6 +44,19 @@ export async function verify(config: ServeConfig, json: boolean): Promise<boolea
     }
   }
   return ok;
+}
+
+function predictionOf(
+  dryRun: Outlook | StorageError,
+  config: ServeConfig,
+): { error: string } | (Omit<Outlook, "zxid"> & { zxid: string }) {
+  if (dryRun instanceof StorageError) return { error: startFailure(dryRun) };
+  if (dryRun.misnamed === undefined) return { ...dryRun, zxid: hex(dryRun.zxid) };
+  return {
+    error:
+      `${pathOf(config, dryRun.misnamed)} holds later writes than its name and the logs account for. If it is a backup ` +
+      'that was named by hand, put it in place with "vivarium backup seed". Otherwise its logs are missing',
+  };
 }
 
 function verifySnapshot(file: string, { server }: ServeConfig): DataRecord {

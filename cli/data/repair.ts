@@ -1,5 +1,4 @@
 /** `vivarium data repair`: repairs a stopped server's files. Lists the lost writes, asks, and keeps the originals. */
-import { createInterface } from "node:readline";
 import { DamageError } from "../../core/storage/damage.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
@@ -15,6 +14,7 @@ import type { SalvagePlan } from "../../net/data/dry-runs.ts";
 import { historyOf, planSalvage, recoveryOf, tryStart } from "../../net/data/dry-runs.ts";
 import { runJobWriting } from "../../net/data/writing-host.ts";
 import { claimDirectory, releaseDirectory } from "../../net/directories.ts";
+import { confirm } from "./confirm.ts";
 import { hex, recordLine, say, txnRecord } from "./records.ts";
 
 export interface RepairOptions {
@@ -102,15 +102,4 @@ async function printLostWrites(config: ServeConfig, { removed, lengths, after }:
   await say(`Every later write would be lost, even if it was acknowledged: what is unreadable, and ${count} readable.`);
   for (const line of shown) await say(`  ${line}`);
   if (count > shown.length) await say(`  and ${count - shown.length} more, which "vivarium data print" shows`);
-}
-
-async function confirm(question: string, { yes }: RepairOptions): Promise<boolean> {
-  if (yes) return true;
-  await say(`${question} Type yes to continue:`);
-  const lines = createInterface({ input: process.stdin });
-  const answer = await lines[Symbol.asyncIterator]().next();
-  lines.close();
-  if (answer.done !== true && answer.value.trim().toLowerCase() === "yes") return true;
-  await say("Nothing was changed.");
-  return false;
 }

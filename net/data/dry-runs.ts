@@ -3,9 +3,11 @@
  * running the real code on a disk layer that discards writes.
  */
 import fs from "node:fs";
-import type { Facts } from "../../core/actor.ts";
+import type { Facts, FileName } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
+import { epochOf } from "../../core/base/zxid.ts";
+import { FUZZY_END_UNKNOWN } from "../../core/storage/log-replay.ts";
 import type { DiskIo, DiskJob } from "../../core/storage/disk-runner.ts";
 import { DiskRunner, StorageError } from "../../core/storage/disk-runner.ts";
 import { Epochs } from "../../core/storage/epochs.ts";
@@ -26,6 +28,8 @@ export interface Outlook {
   readonly zxid: Zxid;
   readonly nodes: number;
   readonly warnings: readonly string[];
+  /** The snapshot that a start would load, if its name is not that of its contents. */
+  readonly misnamed?: FileName;
 }
 
 export interface SalvagePlan extends Omit<Salvaged, "recovered"> {
@@ -77,8 +81,17 @@ export function planSalvage(config: ServeConfig): SalvagePlan {
   return { removed, lengths, after: recovered && outlookOf(recovered, warnings) };
 }
 
-function outlookOf({ lastZxid, tree }: Recovered, warnings: readonly string[]): Outlook {
-  return { zxid: lastZxid, nodes: tree.nodeCount, warnings };
+/**
+ * A server takes a snapshot's zxid from its name. The contents may be a little later, but the history then neither ends
+ * at zxid 0, where it counts as empty, nor in an earlier epoch, whose zxids the server would use again.
+ */
+function outlookOf(
+  { lastZxid, tree, snapshot, fuzzyUntil = lastZxid }: Recovered,
+  warnings: readonly string[],
+): Outlook {
+  const isAhead = fuzzyUntil !== FUZZY_END_UNKNOWN && fuzzyUntil > lastZxid;
+  const isMisnamed = isAhead && (lastZxid === 0 || epochOf(fuzzyUntil) > epochOf(lastZxid));
+  return { zxid: lastZxid, nodes: tree.nodeCount, warnings, ...(isMisnamed && snapshot && { misnamed: snapshot }) };
 }
 
 function collecting(warnings: string[]): Facts {

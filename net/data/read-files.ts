@@ -5,7 +5,7 @@ import { ZXID_ZERO } from "../../core/base/zxid.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { LOG_CHUNK_BYTES } from "../../core/limits.ts";
 import { emptyTree } from "../../core/storage/empty-tree.ts";
-import type { LogFile } from "../../core/storage/files.ts";
+import type { Compression, LogFile } from "../../core/storage/files.ts";
 import { KEPT_PREFIX } from "../../core/storage/kept-files.ts";
 import { compressionOf, logsIn } from "../../core/storage/files.ts";
 import type { FoundEntry } from "../../core/storage/log-scan.ts";
@@ -57,9 +57,13 @@ export function* readLog(file: string, config: ServerConfig, next?: LogFile): Ge
   }
 }
 
-export function readSnapshot(file: string, config: ServerConfig): LoadedSnapshot | Damage {
+export function readSnapshot(
+  file: string,
+  config: ServerConfig,
+  compression: Compression = compressionOf(file),
+): LoadedSnapshot | Damage {
   const tree = emptyTree(config);
-  const reader = new SnapshotReader(tree, compressionOf(file), config.juteMaxBuffer + config.juteMaxBufferExtra);
+  const reader = new SnapshotReader(tree, compression, config.juteMaxBuffer + config.juteMaxBufferExtra);
   for (let offset = 0; ; offset += LOG_CHUNK_BYTES) {
     const bytes = readPart(file, offset, LOG_CHUNK_BYTES);
     const step = reader.feed(bytes, bytes.length < LOG_CHUNK_BYTES);
@@ -80,7 +84,7 @@ export function originalName(file: string): string {
   return path.basename(file).replace(KEPT_PREFIX, "");
 }
 
-function readPart(file: string, offset: number, length: number): Uint8Array {
+export function readPart(file: string, offset: number, length: number): Uint8Array {
   const fd = fs.openSync(file, "r");
   try {
     const bytes = new Uint8Array(length);

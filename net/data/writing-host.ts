@@ -48,7 +48,7 @@ export function runJobWriting<Result>(config: ServeConfig, job: (io: DiskIo) => 
   return result;
 }
 
-function syncFile(file: string): void {
+export function syncFile(file: string): void {
   const fd = fs.openSync(file, flagsForSync());
   try {
     fs.fsyncSync(fd);

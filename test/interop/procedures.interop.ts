@@ -139,26 +139,22 @@ describe("starting an ensemble from a backup", () => {
     },
   );
 
-  fullTest(
-    "a downloaded snapshot, saved under the name of its last_zxid, starts an ensemble with its data",
-    async () => {
-      const port = await freePort();
-      const admin = { "admin.enableServer": true, "admin.serverAddress": "127.0.0.1", "admin.serverPort": port };
-      const source = await Deployment.prepare(["vivarium"], admin);
-      await source.serve(...source.members);
-      await write(source.members[0], "kept", 20);
-      const headers = { authorization: "digest super:adm" };
-      const response = await fetch(`http://127.0.0.1:${port}/commands/snapshot`, { headers });
-      const directory = temporaryDirectory("backup");
-      const name = (await run("printf", ["snapshot.%x", response.headers.get("last_zxid")!])).output;
-      fs.writeFileSync(path.join(directory, name), Buffer.from(await response.arrayBuffer()));
+  fullTest("a snapshot that was downloaded without its headers starts an ensemble with its data", async () => {
+    const port = await freePort();
+    const admin = { "admin.enableServer": true, "admin.serverAddress": "127.0.0.1", "admin.serverPort": port };
+    const source = await Deployment.prepare(["vivarium"], admin);
+    await source.serve(...source.members);
+    await write(source.members[0], "kept", 20);
+    const headers = { authorization: "digest super:adm" };
+    const response = await fetch(`http://127.0.0.1:${port}/commands/snapshot`, { headers });
+    const BACKUP = path.join(temporaryDirectory("backup"), "backup");
+    fs.writeFileSync(BACKUP, Buffer.from(await response.arrayBuffer()));
 
-      const site = await prepare(3);
-      const [one, two, three] = site.members;
-      await site.seed({ FROM_DATA: directory, FROM_LOGS: directory }, [one], [two, three]);
-      await site.expectServed(site.members, { kept: 20 });
-    },
-  );
+    const site = await prepare(3);
+    const [one, two, three] = site.members;
+    await site.seed({ BACKUP }, [one], [two, three]);
+    await site.expectServed(site.members, { kept: 20 });
+  });
 
   fullTest(
     "a backup older than the last reconfig is served by the current members, and reconfig still works",
@@ -181,7 +177,7 @@ describe("starting an ensemble from a backup", () => {
     },
   );
 
-  test("the step that copies the backup refuses a member whose data directory is not empty", async () => {
+  test("without a confirmation, the step that seeds refuses a member that is not empty", async () => {
     const site = await prepare(1);
     const [only] = site.members;
     await site.serve(only);

@@ -31,7 +31,8 @@ export interface Backup {
 /** A section of the page, and which of its blocks. */
 const BLOCKS = {
   empty: ["Empty a member", 0],
-  copy: ["Seed an ensemble, or put a backup in place", 0],
+  seedFile: ["Seed an ensemble, or put a backup in place", 0],
+  copy: ["Seed an ensemble, or put a backup in place", 1],
   writeId: ["Replace a member", 0],
   add: ["Grow and shrink by reconfig", 0],
   remove: ["Grow and shrink by reconfig", 1],
@@ -108,7 +109,7 @@ export class Deployment {
 
   /** Runs a block of the page beside `member`. */
   attempt(step: Step, member: Member, variables: Variables | Backup = {}): ReturnType<typeof run> {
-    return run("sh", ["-uc", scriptOf(step)], this.#shell(member, variables));
+    return run("sh", ["-uc", scriptOf(step)], this.shellOf(member, variables));
   }
 
   /** The same, and it has to succeed. Returns its output. */
@@ -144,8 +145,12 @@ export class Deployment {
   }
 
   /** Steps 2 to 4 of seeding, on empty members. */
-  async seed(backup: Backup, seeded: readonly Member[], empty: readonly Member[]): Promise<void> {
-    for (const member of seeded) await this.run("copy", member, backup);
+  async seed(
+    backup: Backup | { readonly BACKUP: string },
+    seeded: readonly Member[],
+    empty: readonly Member[],
+  ): Promise<void> {
+    for (const member of seeded) await this.run("BACKUP" in backup ? "seedFile" : "copy", member, backup);
     await Promise.all(seeded.map((member) => this.start(member)));
     const quorum = Math.floor((seeded.length + empty.length) / 2) + 1;
     await this.serve(...seeded, ...empty.slice(0, Math.max(0, quorum - seeded.length)));
@@ -155,7 +160,7 @@ export class Deployment {
   /** What the page's standalone server serves from the one history that `member` has set aside. */
   async servedAside(member: Member): Promise<Counts> {
     const clientPort = await freePort();
-    const shell = this.#shell(member, { ASIDE: onlyDirectory(member, "set-aside"), PORT: clientPort });
+    const shell = this.shellOf(member, { ASIDE: onlyDirectory(member, "set-aside"), PORT: clientPort });
     // The server replaces the shell, so that a signal reaches it.
     const script = `vivarium() { exec vivarium "$@"; }\n${scriptOf("serveAside")}`;
     const server = new Process("sh", ["-uc", script], shell);
@@ -178,7 +183,8 @@ export class Deployment {
     expect(this.ensemble.alarms()).toEqual([]);
   }
 
-  #shell(member: Member, variables: Variables | Backup): { cwd: string; env: Record<string, string> } {
+  /** The directory and the variables of a shell beside `member`. */
+  shellOf(member: Member, variables: Variables | Backup): { cwd: string; env: Record<string, string> } {
     const all = {
       PATH: `${this.ensemble.directory}:${process.env["PATH"]}`,
       CFG: member.configFile,

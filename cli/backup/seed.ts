@@ -1,0 +1,73 @@
+/** `vivarium backup seed`: gives a stopped server the data of a backup, and sets its own files aside. */
+import type { Backup } from "../../net/backup/file.ts";
+import { filesIn, readBackupDirectory } from "../../net/backup/file.ts";
+import { occupiedDirectories, seed, volumesOf } from "../../net/backup/seed.ts";
+import type { ServeConfig } from "../../net/config/file.ts";
+import { readConfigFile } from "../../net/config/file.ts";
+import { dataFiles } from "../../net/data-directory.ts";
+import type { Damage } from "../../net/data/read-files.ts";
+import { kindOfFile } from "../../net/data/read-files.ts";
+import { claimDirectory, prepareDirectory, releaseDirectory } from "../../net/directories.ts";
+import { ExitCode, StartError } from "../../net/start-error.ts";
+import type { LogDirOption } from "../data/arguments.ts";
+import { refuse, statOf } from "../data/arguments.ts";
+import { confirm } from "../data/confirm.ts";
+import { RECORD_BYTES_MAX } from "../data/inspect.ts";
+import { say } from "../data/records.ts";
+import { describe, inspect } from "./status.ts";
+
+export interface SeedOptions extends LogDirOption {
+  readonly yes?: true;
+}
+
+export async function seedServer(file: string, source: string, options: SeedOptions): Promise<boolean> {
+  if (!statOf(file).isFile() || kindOfFile(file) !== undefined)
+    refuse(`${file} is not a zoo.cfg; name the server's zoo.cfg, and then the backup`);
+  const config = readConfigFile(file, { env: process.env });
+  const backup = read(source, options, config);
+  if ("damage" in backup)
+    throw new StartError(
+      `nothing was changed: ${source} is not a usable backup: ${backup.damage}`,
+      ExitCode.unexpected,
+    );
+  const locks: string[] = [];
+  try {
+    for (const key of ["dataDir", "dataLogDir"] as const) {
+      if (config.createDirectories) prepareDirectory(config[key], config.where(key));
+      else statOf(config[key]);
+    }
+    for (const volume of volumesOf(config)) locks.push(claimDirectory(volume, "the server must be stopped"));
+    await describe(`${source} has`, backup);
+    const occupied = occupiedDirectories(config);
+    if (occupied.length > 0) {
+      await say(`This server has files in ${occupied.join(" and ")}. They would move to old.TIME, beside version-2.`);
+      await say("Writes that the backup lacks are no longer served. The server must be stopped.");
+      if (!(await confirm("Replace this server's data?", options))) return false;
+    }
+    for (const directory of await seed(config, backup.image)) await say(`The previous files are in ${directory}`);
+  } finally {
+    for (const lock of locks) releaseDirectory(lock);
+  }
+  await say(
+    config.ensemble === undefined
+      ? "Seeded. Start the server."
+      : "Seeded. Before you start this member, every other member must be stopped, and be empty or seeded with the " +
+          'same backup. "Seed an ensemble, or put a backup in place" in docs/procedures.md has the order of the starts.',
+  );
+  return true;
+}
+
+function read(source: string, { logDir }: LogDirOption, { server }: ServeConfig): Backup | Damage {
+  if (!statOf(source).isDirectory())
+    return logDir === undefined ? inspect(source, server) : refuse("--log-dir goes with a backup that is a directory");
+  if (logDir !== undefined && !statOf(logDir).isDirectory()) refuse(`--log-dir ${logDir} is not a directory`);
+  const logs = logDir ?? source;
+  const isConfirmed = logDir === source;
+  if (!isConfirmed && dataFiles(filesIn(logs), "log").length === 0) {
+    refuse(
+      `${logs} holds no transaction log. If the logs are elsewhere, give their directory as --log-dir. ` +
+        "If the backup is a snapshot without logs, name that file.",
+    );
+  }
+  return readBackupDirectory(source, logs, { ...server, juteMaxBuffer: RECORD_BYTES_MAX });
+}

@@ -1,0 +1,110 @@
+/** Reads and verifies a backup: a download from an AdminServer, a snapshot file, or a copy of a data directory. */
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import type { Millis } from "../../core/actor.ts";
+import type { Zxid } from "../../core/base/zxid.ts";
+import type { ServerConfig } from "../../core/config.ts";
+import { StorageError } from "../../core/storage/disk-runner.ts";
+import type { Compression } from "../../core/storage/files.ts";
+import { snapshotsIn } from "../../core/storage/files.ts";
+import { GZIP_MAGIC, SNAPPY_MAGIC } from "../../core/storage/formats.ts";
+import type { Image } from "../../core/storage/restore-files.ts";
+import type { DataTree } from "../../core/tree/data-tree.ts";
+import { NO_NODE } from "../../core/tree/data-tree.ts";
+import { PreorderCursor } from "../../core/tree/preorder-cursor.ts";
+import type { ServeConfig } from "../config/file.ts";
+import { configFromSettings } from "../config/file.ts";
+import { dataFiles } from "../data-directory.ts";
+import { recoveryOf } from "../data/dry-runs.ts";
+import type { Damage } from "../data/read-files.ts";
+import { originalName, readPart, readSnapshot } from "../data/read-files.ts";
+import { runJobReadOnly } from "../data/read-only-host.ts";
+
+export interface Backup {
+  readonly image: Image;
+  readonly zxid: Zxid;
+  /** When a node's data was last written. Undefined if none ever was. */
+  readonly newestData: Millis | undefined;
+  /** Whether the tree is the one at `zxid`. A snapshot that was written under load may lack earlier writes. */
+  readonly isExact: boolean | undefined;
+}
+
+export interface BackupFile extends Backup {
+  readonly bytes: number;
+  readonly compression: Compression;
+}
+
+/** The file's contents decide, so it may have any name. Only a snapshot from before ZooKeeper 3.6 needs its own. */
+export function readBackupFile(file: string, config: ServerConfig): BackupFile | Damage {
+  const start = readPart(file, 0, SNAPPY_MAGIC.length);
+  const begins = (magic: ArrayLike<number>): boolean => Array.from(magic).every((byte, i) => start[i] === byte);
+  const compression = begins(GZIP_MAGIC) ? "gz" : begins(SNAPPY_MAGIC) ? "snappy" : "none";
+  const read = readSnapshot(file, config, compression);
+  if ("damage" in read) return read;
+  const { tree, reader } = read;
+  const named = snapshotsIn([{ name: originalName(file), size: 0 }])[0]?.zxid;
+  const recorded = reader.lastZxid ?? reader.writtenUntil ?? named;
+  if (recorded === undefined)
+    return { damage: "it does not record its zxid: its end is cut off, or it is an old snapshot that was renamed" };
+  const { digest } = reader;
+  const isExact =
+    digest === undefined || !config.digestEnabled
+      ? undefined
+      : digest.high === tree.treeDigest.high >>> 0 && digest.low === tree.treeDigest.low >>> 0;
+  const backup = backupOf({ tree, sessions: reader.sessions }, recorded, isExact);
+  return { ...backup, bytes: fs.statSync(file).size, compression };
+}
+
+/** What a single server would recover from these directories. Each holds the files, or has them in `version-2`. */
+export function readBackupDirectory(snapshots: string, logs: string, config: ServerConfig): Backup | Damage {
+  if (dataFiles(filesIn(snapshots), "snapshot").length === 0) return { damage: "it holds no snapshot" };
+  const links = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-backup-"));
+  const rootOf = (directory: string, name: string): string => {
+    const files = path.resolve(filesIn(directory));
+    if (path.basename(files) === "version-2") return path.dirname(files);
+    fs.mkdirSync(path.join(links, name));
+    fs.symlinkSync(files, path.join(links, name, "version-2"), "junction");
+    return path.join(links, name);
+  };
+  try {
+    const dataDir = rootOf(snapshots, "data");
+    const source: ServeConfig = configFromSettings({
+      clientPort: 0,
+      dataDir,
+      dataLogDir: path.resolve(filesIn(logs)) === path.resolve(filesIn(snapshots)) ? dataDir : rootOf(logs, "logs"),
+      "jute.maxbuffer": config.juteMaxBuffer,
+      extendedTypesEnabled: config.extendedTypesEnabled,
+    });
+    const recovered = runJobReadOnly(source, (io) => recoveryOf(io, source));
+    if (recovered instanceof StorageError) return { damage: recovered.message };
+    const { tree, sessions, lastZxid, digestMismatches } = recovered;
+    return backupOf({ tree, sessions }, lastZxid, digestMismatches > 0 ? false : undefined);
+  } finally {
+    fs.rmSync(links, { recursive: true });
+  }
+}
+
+export function filesIn(directory: string): string {
+  const inner = path.join(directory, "version-2");
+  return fs.existsSync(inner) ? inner : directory;
+}
+
+/** The zxid is at least that of every node, so that new writes come after all that the tree shows. */
+function backupOf(image: Image, recorded: Zxid, isExact: boolean | undefined): Backup {
+  const newest = newestIn(image.tree);
+  const zxid = Math.max(recorded, newest.zxid) as Zxid;
+  image.tree.lastProcessedZxid = zxid;
+  return { image, zxid, newestData: newest.time > 0 ? newest.time : undefined, isExact };
+}
+
+function newestIn(tree: DataTree): { zxid: number; time: Millis } {
+  const newest = { zxid: 0, time: 0 };
+  const cursor = new PreorderCursor(tree);
+  for (let node = cursor.next(); node !== NO_NODE; node = cursor.next()) {
+    newest.zxid = Math.max(newest.zxid, tree.mzxid(node), tree.pzxid(node));
+    newest.time = Math.max(newest.time, tree.mtime(node));
+  }
+  cursor.close();
+  return newest;
+}

@@ -1,0 +1,93 @@
+/**
+ * Puts a backup into a stopped server's directories, as one snapshot. The snapshot is complete and has passed a dry run
+ * of the start before any file of the server moves, and it arrives by one rename. After a crash in between, the server
+ * has its old files, logs without a snapshot (which it reports as damage), or nothing. Seeding again finishes the job.
+ */
+import fs from "node:fs";
+import path from "node:path";
+import { StorageError } from "../../core/storage/disk-runner.ts";
+import { baseNameOf, snapshotFileName } from "../../core/storage/files.ts";
+import type { Image } from "../../core/storage/restore-files.ts";
+import type { ServeConfig } from "../config/file.ts";
+import { tryStart } from "../data/dry-runs.ts";
+import { syncFile } from "../data/writing-host.ts";
+import { isSameDirectory, makeDirectories, syncDirectory } from "../directories.ts";
+import { encodeImage } from "./image.ts";
+
+/** Beside `version-2`. It holds only a copy of the backup, so a leftover may be removed. */
+const STAGING = "seeding.tmp";
+
+/** dataDir, and dataLogDir if that is another directory. */
+export function volumesOf({ dataDir, dataLogDir }: ServeConfig): string[] {
+  return isSameDirectory(dataDir, dataLogDir) ? [dataDir] : [dataDir, dataLogDir];
+}
+
+/** The `version-2` directories that hold any file. */
+export function occupiedDirectories(config: ServeConfig): string[] {
+  return volumesOf(config)
+    .map((volume) => path.join(volume, "version-2"))
+    .filter((directory) => fs.existsSync(directory) && fs.readdirSync(directory).length > 0);
+}
+
+/** The caller holds the directories' locks. Returns the directories to which the server's own files have moved. */
+export async function seed(config: ServeConfig, image: Image): Promise<string[]> {
+  const staging = path.join(config.dataDir, STAGING);
+  const staged = path.join(staging, "version-2");
+  fs.rmSync(staging, { recursive: true, force: true });
+  try {
+    makeDirectories(staged);
+    const snapshot = path.join(staged, baseNameOf(snapshotFileName(image.tree.lastProcessedZxid, "none")));
+    await fs.promises.writeFile(snapshot, encodeImage(image, config.server));
+    syncFile(snapshot);
+    syncDirectory(staged);
+    const description = {
+      ...config.server.description,
+      dataDir: staging,
+      dataLogDir: staging,
+      hasTwoDirectories: () => false,
+    };
+    const start = tryStart({
+      ...config,
+      dataDir: staging,
+      dataLogDir: staging,
+      server: { ...config.server, description },
+    });
+    if (start instanceof StorageError)
+      throw new StorageError(`the server would not start from this backup, so nothing was changed: ${start.message}`);
+    giveToOwnerOf(config.dataDir, [staged, snapshot]);
+    const moved = moveAside(config);
+    const target = path.join(config.dataDir, "version-2");
+    // It is empty by now, and Windows renames onto no directory.
+    if (fs.existsSync(target)) fs.rmdirSync(target);
+    fs.renameSync(staged, target);
+    syncDirectory(config.dataDir);
+    const logs = path.join(config.dataLogDir, "version-2");
+    makeDirectories(logs);
+    giveToOwnerOf(config.dataLogDir, [logs]);
+    return moved;
+  } finally {
+    fs.rmSync(staging, { recursive: true, force: true });
+  }
+}
+
+/** As "Empty a member" in docs/procedures.md. dataDir goes first: snapshots without their logs could pass for a history. */
+function moveAside(config: ServeConfig): string[] {
+  const time = new Date().toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-");
+  let name = `old.${time}`;
+  for (let n = 2; volumesOf(config).some((volume) => fs.existsSync(path.join(volume, name))); n++)
+    name = `old.${time}-${n}`;
+  return occupiedDirectories(config).map((directory) => {
+    const old = path.join(path.dirname(directory), name);
+    makeDirectories(old);
+    fs.renameSync(directory, path.join(old, "version-2"));
+    syncDirectory(old);
+    syncDirectory(path.dirname(directory));
+    return old;
+  });
+}
+
+/** A server could not write into a directory that root has made for it. */
+function giveToOwnerOf(directory: string, files: readonly string[]): void {
+  const { uid, gid } = fs.statSync(directory);
+  if (process.getuid?.() === 0 && uid !== 0) for (const file of files) fs.chownSync(file, uid, gid);
+}
