@@ -15,6 +15,10 @@ export function parentPath(path: string): string {
   return slash <= 0 ? ROOT_PATH : path.slice(0, slash);
 }
 
+export function isAtOrBelow(path: string, root: string): boolean {
+  return root === ROOT_PATH || (path.startsWith(root) && (path.length === root.length || path[root.length] === "/"));
+}
+
 /** What a sequential create appends: the parent's stored cversion as Java's `%010d`, whose width counts the sign. */
 export function sequenceSuffix(cversion: number): string {
   return cversion < 0 ? `-${String(-cversion).padStart(9, "0")}` : String(cversion).padStart(10, "0");
