@@ -26,7 +26,7 @@ const SUBCOMMANDS: readonly Subcommand[] = [
   { name: "doctor", summary: "check a zoo.cfg and its data before a migration", load: () => import("./doctor.ts") },
   {
     name: "data",
-    summary: "verify, print, repair and purge logs and snapshots",
+    summary: "verify, print, export, repair and purge logs and snapshots",
     load: () => import("./data/command.ts"),
   },
   { name: "ensemble", summary: "run a local ensemble", load: () => import("./ensemble.ts") },

@@ -1,4 +1,4 @@
-/** `vivarium data`: verify, print, list, repair and purge logs and snapshots (Java: TxnLogToolkit, SnapshotFormatter, PurgeTxnLog). */
+/** `vivarium data`: reads, repairs and purges logs and snapshots (Java: TxnLogToolkit, SnapshotFormatter, PurgeTxnLog). */
 import type { Command } from "commander";
 import { Option } from "commander";
 import { QuorumConfig } from "../../core/quorum/config.ts";
@@ -8,6 +8,10 @@ import type { ServeConfig } from "../../net/config/file.ts";
 import { acceptLoss, previewLoss } from "./accept-loss.ts";
 import type { LogDirOption } from "./arguments.ts";
 import { configOf, refuse, run, statOf } from "./arguments.ts";
+import type { ExportOptions } from "./export.ts";
+import { exportSubtree } from "./export.ts";
+import type { HistoryOptions } from "./history.ts";
+import { history } from "./history.ts";
 import { print, verify } from "./inspect.ts";
 import { listKept } from "./kept.ts";
 import { purgeFiles } from "./purge.ts";
@@ -35,6 +39,10 @@ It first shows the writes in this member's logs that it gives up, and does not a
 them before you decide, run it with --dry-run beside each member.
 
 Exit code: 0 if the server has taken the request, or after a dry run; 1 if it has not.`;
+
+const TIMES_HELP = `
+A zxid begins with 0x. A time is such as "14:30", "yesterday 9pm", "10 minutes ago" or
+"2025-03-01 14:30:05 UTC". Without a zone it is local.`;
 
 const KEPT_HELP = `
 damaged:   the files before a repair, or the end of a log after a power loss
@@ -74,6 +82,32 @@ export function register(command: Command): void {
           : refuse(`${file} is not a file; name a log or snapshot in version-2`),
       ),
     );
+  serverCommand("history", "list every change at or below a path, also of a running server")
+    .argument("<path>", "the root of the subtree")
+    .option("--since <zxid or time>", "leave out earlier changes")
+    .option("--until <zxid or time>", "leave out later changes")
+    .option("--data", "include node data and ACLs")
+    .option("--json", "one JSON object for each line")
+    .addHelpText("after", TIMES_HELP)
+    .action((server: string, path: string, options: HistoryOptions) => run(() => history(server, path, options)));
+  command
+    .command("export")
+    .description("print a subtree as it was, as lines of JSON for the shell's import")
+    .argument("<source>", "a server's zoo.cfg or data directory, or a backup")
+    .argument("<path>", "the root of the subtree")
+    .option("--log-dir <directory>", "with a data directory: its dataLogDir")
+    .option("--at <zxid or time>", "the state after that transaction, or at that time (default: the newest)")
+    .addOption(new Option("--before <zxid or time>", "the state just before it").conflicts("at"))
+    .addOption(
+      new Option("--deleted-by <session>", "each node that this session deleted, as it was then").conflicts([
+        "at",
+        "before",
+      ]),
+    )
+    .option("--since <zxid or time>", "with --deleted-by: leave out earlier deletes")
+    .option("-o, --out <file>", "write a new file instead of standard output")
+    .addHelpText("after", `${TIMES_HELP}\n\nExit code 1: the files do not prove that state, or the path did not exist.`)
+    .action((source: string, path: string, options: ExportOptions) => run(() => exportSubtree(source, path, options)));
   serverCommand("kept", "list the files that recoveries have kept, and what they hold")
     .option("--json", "print { kept }")
     .addHelpText("after", KEPT_HELP)

@@ -3,6 +3,7 @@
  * ends; otherwise it reads lines, from a terminal with completion and a history, or from a pipe.
  */
 import { readFileSync } from "node:fs";
+import { createInterface } from "node:readline";
 import type { Command } from "commander";
 import { ZooKeeperError } from "../../core/client/errors.ts";
 import { open } from "../../net/client.ts";
@@ -116,7 +117,16 @@ function settingsOf(options: ShellOptions, printEvent: ShellSettings["printEvent
     printError: (text) => writeLine(process.stderr, text),
     // The output of a single command is its result and nothing else.
     printEvent: command.length > 0 ? () => {} : printEvent,
+    confirm: command.length > 0 && !json && process.stdin.isTTY ? confirm : undefined,
   };
+}
+
+async function confirm(question: string): Promise<boolean> {
+  process.stderr.write(`${question} Type yes to continue: `);
+  const lines = createInterface({ input: process.stdin });
+  const answer = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  return answer.done !== true && answer.value.trim().toLowerCase() === "yes";
 }
 
 function packageVersion(): string {

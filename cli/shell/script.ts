@@ -59,7 +59,7 @@ export function hasUndecoded(text: string): boolean {
 type Encoding = "utf8" | "utf16le" | "utf16be";
 
 /** Lines end with LF, CRLF or CR. A byte order mark stays, and counts as white space. */
-async function* readLines(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
+export async function* readLines(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
   let encoding: Encoding | undefined;
   let unread: Buffer = Buffer.alloc(0);
   /** The code units of the unfinished line. For UTF-8 these are bytes, so that each line is validated by itself. */

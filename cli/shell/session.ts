@@ -5,9 +5,11 @@ import type { ClientOptions } from "../../core/client/options.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import { isFinal } from "../../core/client/events.ts";
 import { CommandError } from "./types.ts";
-import type { Command, Result } from "./types.ts";
+import type { Command, CommandContext, Result } from "./types.ts";
 import { ENSEMBLE_COMMANDS } from "./ensemble.ts";
 import { errorJson, eventJson, formatError, formatEvent, formatState } from "./format.ts";
+import { EXPORT } from "./export.ts";
+import { IMPORT } from "./import.ts";
 import { NODE_COMMANDS } from "./nodes.ts";
 import { QUOTA_COMMANDS } from "./quotas.ts";
 import { findMistake, findMistakeInLine } from "./mistakes.ts";
@@ -27,6 +29,7 @@ export interface ShellSettings {
   readonly printError: (text: string) => void;
   /** Prints a watch event or a change of the connection's state. */
   readonly printEvent: (text: string) => void;
+  readonly confirm?: CommandContext["confirm"];
 }
 
 interface RunOptions {
@@ -52,7 +55,7 @@ const HISTORY_SHOWN = 11;
 const INTERRUPTED = "Interrupted. Requests that were already sent may still take effect.";
 
 const COMMANDS: ReadonlyMap<string, Command> = new Map(
-  [...NODE_COMMANDS, ...ENSEMBLE_COMMANDS, ...QUOTA_COMMANDS].map((command) => [command.name, command]),
+  [...NODE_COMMANDS, ...ENSEMBLE_COMMANDS, ...QUOTA_COMMANDS, EXPORT, IMPORT].map((command) => [command.name, command]),
 );
 
 /** All command names, in the order of `help`. */
@@ -146,7 +149,9 @@ export class Shell {
     const zk = this.zk;
     if (zk === undefined) throw new CommandError("Not connected");
     const warn = (message: string): void => this.#settings.printError(message);
-    this.#show(await command.run({ zk, watch: this.#watch, warn, signal }, call));
+    const { json, confirm } = this.#settings;
+    const inform = json ? () => {} : warn;
+    this.#show(await command.run({ zk, watch: this.#watch, warn, inform, confirm, signal }, call));
   }
 
   /** Commands that work without a connection. */

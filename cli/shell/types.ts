@@ -11,6 +11,10 @@ export interface CommandContext {
   readonly signal: AbortSignal;
   /** Prints a warning on standard error. */
   readonly warn: (message: string) => void;
+  /** As `warn`, for text that the command's JSON result repeats. With `--json` it prints nothing. */
+  readonly inform: (message: string) => void;
+  /** Asks on the terminal. Undefined unless the command is the shell's only one, and a person can answer. */
+  readonly confirm: ((question: string) => Promise<boolean>) | undefined;
 }
 
 export interface Result {

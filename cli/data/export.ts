@@ -1,0 +1,140 @@
+/** `vivarium data export`: a subtree as it was, from a server's files or a backup. It is exact, or it is refused. */
+import { formatSession } from "../../core/base/ids.ts";
+import type { SessionId } from "../../core/base/ids.ts";
+import type { Zxid } from "../../core/base/zxid.ts";
+import { OpCode } from "../../core/protocol/op-codes.ts";
+import { changesBelow } from "../../core/storage/past/changes.ts";
+import type { PastFiles } from "../../core/storage/past/files.ts";
+import { follows, loggedFrom } from "../../core/storage/past/files.ts";
+import type { ExportedNode } from "../../core/storage/past/nodes.ts";
+import { deletedBy, subtreeOf } from "../../core/storage/past/nodes.ts";
+import { reachOf } from "../../core/storage/past/reach.ts";
+import type { PastTree } from "../../core/storage/past/replay.ts";
+import { newestTree, treeAt, treeAtTime, treeBefore } from "../../core/storage/past/tree-at.ts";
+import { NO_NODE } from "../../core/tree/data-tree.ts";
+import { isAtOrBelow, ZOOKEEPER_PATH } from "../../core/tree/paths.ts";
+import { plural } from "../../sim/base/text.ts";
+import type { ExportHead } from "../export/format.ts";
+import { whyUnusable, writeExport } from "../export/write.ts";
+import type { LogDirOption } from "./arguments.ts";
+import { refuse } from "./arguments.ts";
+import type { Target } from "./moment.ts";
+import * as past from "./past.ts";
+import { formatMoment, note } from "./past.ts";
+import { hex } from "./records.ts";
+
+export interface ExportOptions extends LogDirOption {
+  readonly at?: string;
+  readonly before?: string;
+  readonly deletedBy?: string;
+  readonly since?: string;
+  readonly out?: string;
+}
+
+interface Found {
+  readonly head: ExportHead;
+  readonly nodes: Iterable<ExportedNode>;
+  /** Completes "Exported 3 nodes". */
+  readonly what: string;
+}
+
+/** False if the export is refused. */
+export async function exportSubtree(source: string, given: string, options: ExportOptions): Promise<boolean> {
+  const root = past.pathArgument(given);
+  if (isAtOrBelow(root, ZOOKEEPER_PATH))
+    refuse(`${ZOOKEEPER_PATH} cannot be exported, because its nodes also change without a transaction`);
+  if (options.since !== undefined && options.deletedBy === undefined) refuse("--since goes with --deleted-by");
+  const unusable = options.out === undefined ? undefined : whyUnusable(options.out);
+  if (unusable !== undefined) refuse(unusable);
+  const session = options.deletedBy === undefined ? undefined : past.sessionArgument("--deleted-by", options.deletedBy);
+  const at = await past.targetArgument("--at", options.at);
+  const before = await past.targetArgument("--before", options.before);
+  const since = await past.targetArgument("--since", options.since);
+  const files = past.openPast(source, options);
+
+  const found =
+    session === undefined
+      ? await findSubtree(files, root, findTree(files, at, before))
+      : findDeleted(files, root, session, since);
+  if (found === undefined) await explainRefusal(files);
+  else if (typeof found === "string")
+    await note(
+      `Nothing is exported: ${found}.${files.logs.length > 0 ? ` See: ${past.commandFor("history", source, root, options)}` : ""}`,
+    );
+  else {
+    const count = await writeExport(options.out, found.head, [found.nodes]);
+    await note(`Exported ${plural(count, "node")} ${found.what}.`);
+    return true;
+  }
+  return false;
+}
+
+function findTree(files: PastFiles, at: Target | undefined, before: Target | undefined): PastTree | undefined {
+  if (at !== undefined) return "zxid" in at ? treeAt(files, at.zxid) : treeAtTime(files, at.time);
+  if (before === undefined) return newestTree(files);
+  return "zxid" in before ? treeBefore(files, before.zxid) : treeAtTime(files, before.time - 1);
+}
+
+async function findSubtree(
+  files: PastFiles,
+  root: string,
+  state: PastTree | undefined,
+): Promise<Found | string | undefined> {
+  if (state === undefined) return undefined;
+  const { tree, zxid, time } = state;
+  if (tree.find(root) === NO_NODE) return `${root} did not exist after ${formatMoment(state)}`;
+  if (time !== undefined && !isFollowed(files, zxid))
+    await note(
+      `The logs do not go on after ${hex(zxid)}, so the last transactions up to it may not have been committed.`,
+    );
+  return {
+    head: { path: root, zxid: hex(zxid), time: time === undefined ? undefined : new Date(time).toJSON() },
+    nodes: subtreeOf(tree, root),
+    what: `of ${root}, exactly as after ${formatMoment(state)}`,
+  };
+}
+
+function isFollowed(files: PastFiles, zxid: Zxid): boolean {
+  for (const logged of loggedFrom(files, zxid + 1))
+    if (logged.zxid > zxid) return follows(files, zxid, logged) !== "no";
+  return false;
+}
+
+function findDeleted(
+  files: PastFiles,
+  root: string,
+  session: SessionId,
+  since: Target | undefined,
+): Found | string | undefined {
+  const name = formatSession(session);
+  for (const change of changesBelow(files, root)) {
+    if (change.kind !== "change" || change.session !== session) continue;
+    if (change.txn.type !== OpCode.delete || change.endsSession) continue;
+    if (since !== undefined && ("zxid" in since ? change.zxid < since.zxid : change.time < since.time)) continue;
+    const state = treeBefore(files, change.zxid);
+    const deleted = state && deletedBy(files, state, root, session);
+    const what = `that the session ${name} deleted from ${formatMoment(change)} on, with their parents. Each is as it was when it was deleted`;
+    return deleted && { head: { path: root, deletedBy: name }, nodes: deleted, what };
+  }
+  return `the logs have no delete of the session ${name} at or below ${root}${since === undefined ? "" : " since then"}`;
+}
+
+async function explainRefusal(files: PastFiles): Promise<void> {
+  const ranges = reachOf(files);
+  await note("Nothing is exported, because these files do not prove that state.");
+  for (const { first, last } of ranges) {
+    const range = first.zxid === last.zxid ? formatMoment(first) : `${formatMoment(first)} to ${formatMoment(last)}`;
+    await note(`They cover ${range}.`);
+  }
+  if (files.logs.length === 0 && ranges.length === 0)
+    await note(
+      "A snapshot alone is exact only if it has a digest, and no write changed the tree while it was made. Use a server's files, which have the logs too.",
+    );
+  else if (files.logs.length === 0) await note("A backup holds one state. To export that, leave out the zxid or time.");
+  else {
+    await note(
+      "A zxid must be that of a transaction, and a time must lie between two. For the newest state, give neither.",
+    );
+    await note("The files of another member, or a backup, may cover more.");
+  }
+}

@@ -1,0 +1,112 @@
+/** `vivarium data history`: every change at or below a path, from a server's logs. */
+import { formatSession } from "../../core/base/ids.ts";
+import type { SessionId } from "../../core/base/ids.ts";
+import { OpCode } from "../../core/protocol/op-codes.ts";
+import type { Change, Stretch } from "../../core/storage/past/changes.ts";
+import { changesBelow, isDelete } from "../../core/storage/past/changes.ts";
+import type { Moment } from "../../core/storage/past/files.ts";
+import { plural } from "../../sim/base/text.ts";
+import { aclJson, dataJson } from "../shell/format.ts";
+import type { LogDirOption } from "./arguments.ts";
+import { refuse } from "./arguments.ts";
+import type { Target } from "./moment.ts";
+import { commandFor, formatMoment, isBackup, note, openPast, pathArgument, targetArgument } from "./past.ts";
+import type { DataRecord } from "./records.ts";
+import { hex, recordLine, say } from "./records.ts";
+
+export interface HistoryOptions extends LogDirOption {
+  readonly since?: string;
+  readonly until?: string;
+  readonly data?: true;
+  readonly json?: true;
+}
+
+interface Deletes {
+  readonly first: Moment;
+  count: number;
+  /** The deleted node that is nearest to the root. */
+  top: string;
+}
+
+const SESSIONS_SHOWN = 3;
+
+/** False if a file is damaged. */
+export async function history(source: string, given: string, options: HistoryOptions): Promise<boolean> {
+  const root = pathArgument(given);
+  if (isBackup(source)) refuse(`${source} is a snapshot, which has no history. Name a zoo.cfg or a data directory`);
+  const since = await targetArgument("--since", options.since);
+  const until = await targetArgument("--until", options.until);
+  let isIntact = true;
+  const files = openPast(source, options, () => (isIntact = false));
+  const stretches: Stretch[] = [];
+  const deletes = new Map<SessionId, Deletes>();
+  let count = 0;
+  for (const change of changesBelow(files, root)) {
+    if (change.kind === "stretch") stretches.push(change);
+    else if (compare(change, since) >= 0 && compare(change, until) <= 0) {
+      count++;
+      countDelete(deletes, change);
+      const record = recordOf(change, options.data === true);
+      await say(options.json ? JSON.stringify(record) : recordLine(record));
+    }
+  }
+  await note(`${plural(count, "change")} at or below ${root}.`);
+  await describeStretches(stretches);
+  const most = [...deletes].sort(([, a], [, b]) => b.count - a.count).slice(0, SESSIONS_SHOWN);
+  for (const [id, { first, count, top }] of most) {
+    const session = formatSession(id);
+    await note(
+      `The session ${session} deleted ${plural(count, "node")}, among them ${top}, from ${formatMoment(first)} on.`,
+    );
+    await note(
+      `  To export them: ${commandFor("export", source, root, options)} --deleted-by ${session} --since ${hex(first.zxid)} --out deleted.jsonl`,
+    );
+  }
+  return isIntact;
+}
+
+function compare({ zxid, time }: Moment, target: Target | undefined): number {
+  return target === undefined ? 0 : "zxid" in target ? zxid - target.zxid : time - target.time;
+}
+
+function countDelete(deletes: Map<SessionId, Deletes>, change: Change): void {
+  const { txn, session, endsSession } = change;
+  if (txn.type !== OpCode.delete || endsSession) return;
+  const known = deletes.get(session) ?? { first: change, count: 0, top: txn.path };
+  known.count++;
+  if (txn.path.length < known.top.length) known.top = txn.path;
+  deletes.set(session, known);
+}
+
+/** Data and ACLs may hold secrets, so they are shown only on request. */
+function recordOf({ zxid, time, session, txn, endsSession }: Change, withData: boolean): DataRecord {
+  const isCreate = "parentCVersion" in txn;
+  const isEphemeral = "ephemeral" in txn && txn.ephemeral;
+  const kind = txn.type === OpCode.createContainer ? "container" : "ttl" in txn ? "ttl" : undefined;
+  return {
+    type: isCreate ? "create" : isDelete(txn) ? "delete" : "acl" in txn ? "setAcl" : "setData",
+    path: txn.path,
+    zxid: hex(zxid),
+    time: new Date(time).toJSON(),
+    session: formatSession(session),
+    mode: isEphemeral ? "ephemeral" : kind,
+    cause: endsSession ? "sessionEnded" : txn.type === OpCode.deleteContainer ? "nodeExpired" : undefined,
+    version: "version" in txn ? txn.version : undefined,
+    dataLength: "data" in txn ? (txn.data?.length ?? 0) : undefined,
+    ...(withData && "data" in txn && dataJson(txn.data)),
+    ...(withData && "acl" in txn && { acl: aclJson(txn.acl) }),
+  };
+}
+
+async function describeStretches(stretches: readonly Stretch[]): Promise<void> {
+  if (stretches.length === 0) await note("The logs hold no transaction. Another member may have some.");
+  for (const [i, { first, last, unlistedUntil }] of stretches.entries()) {
+    const range = `from ${formatMoment(first)} to ${formatMoment(last)}`;
+    await note(i === 0 ? `The logs reach ${range}.` : `Then they LACK transactions, and go on ${range}.`);
+    if (unlistedUntil !== undefined)
+      await note(
+        `Up to ${hex(unlistedUntil)}, they may not name each ephemeral node that the end of a session deleted.`,
+      );
+  }
+  if (stretches.length > 1) await note("Another member may have the missing transactions.");
+}

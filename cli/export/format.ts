@@ -1,0 +1,50 @@
+/**
+ * An export is lines of JSON: a head, one line for each node with parents first, and an end. The end shows that the file
+ * was not cut short. docs/undo.md describes the fields.
+ */
+import { isUtf8 } from "node:buffer";
+import type { Acl } from "../../core/protocol/data.ts";
+import type { ExportedNode } from "../../core/storage/past/nodes.ts";
+import { aclJson } from "../shell/format.ts";
+import { escapeControls } from "../shell/terminal.ts";
+
+export const EXPORT_VERSION = 1;
+
+export interface ExportHead {
+  /** The root of the subtree. */
+  readonly path: string;
+  /** The txn after which the subtree was so. Absent if the nodes are not all of one moment. */
+  readonly zxid?: string | undefined;
+  readonly time?: string | undefined;
+  /** The session whose deletes the export undoes. */
+  readonly deletedBy?: string | undefined;
+}
+
+/** Printable ASCII that needs no escape in JSON. */
+const PLAIN = /^[ !#-[\]-~]*$/;
+/** Most nodes share a few ACLs, and a tree returns the same array for each use of one. */
+const aclTexts = new WeakMap<readonly Acl[], string>();
+
+function quote(text: string): string {
+  return PLAIN.test(text) ? `"${text}"` : escapeControls(JSON.stringify(text));
+}
+
+export function headLine(head: ExportHead): string {
+  return `${escapeControls(JSON.stringify({ type: "export", version: EXPORT_VERSION, ...head }))}\n`;
+}
+
+export function nodeLine({ path, data, acl, mode, ttl, version }: ExportedNode): string {
+  if (!aclTexts.has(acl)) aclTexts.set(acl, escapeControls(JSON.stringify(aclJson(acl))));
+  const kind = mode === "persistent" ? "" : `,"mode":"${mode}"${ttl === undefined ? "" : `,"ttl":${ttl}`}`;
+  return `{"type":"node","path":${quote(path)},"data":${dataFields(data)},"acl":${aclTexts.get(acl)!}${kind},"version":${version}}\n`;
+}
+
+function dataFields(data: Uint8Array | null): string {
+  if (data === null) return "null";
+  const bytes = Buffer.from(data.buffer, data.byteOffset, data.length);
+  return isUtf8(bytes) ? quote(bytes.toString()) : `"${bytes.toString("base64")}","encoding":"base64"`;
+}
+
+export function endLine(nodes: number): string {
+  return `{"type":"end","nodes":${nodes}}\n`;
+}

@@ -1,0 +1,131 @@
+/** Reads and validates a whole export, so that an import does not begin with a file that turns out to be wrong. */
+import fs from "node:fs";
+import { requirePath } from "../../core/client/paths.ts";
+import type { Acl } from "../../core/protocol/data.ts";
+import { Perms } from "../../core/protocol/data.ts";
+import type { ExportedNode } from "../../core/storage/past/nodes.ts";
+import { isAtOrBelow, parentPath } from "../../core/tree/paths.ts";
+import { hasUndecoded, readLines } from "../shell/script.ts";
+import { CommandError } from "../shell/types.ts";
+import { EXPORT_VERSION } from "./format.ts";
+
+/** An import keeps all nodes in memory. */
+const BYTES_MAX = 2 ** 30;
+const MODES: readonly unknown[] = ["persistent", "ephemeral", "container", "ttl"];
+const FIELDS = new Set(["type", "path", "data", "encoding", "acl", "mode", "ttl", "version"]);
+const BITS: Readonly<Record<string, number>> = {
+  c: Perms.CREATE,
+  d: Perms.DELETE,
+  r: Perms.READ,
+  w: Perms.WRITE,
+  a: Perms.ADMIN,
+};
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export interface Export {
+  readonly root: string;
+  /** Parents first. */
+  readonly nodes: readonly ExportedNode[];
+  /** The number of nodes that it had when it was written. */
+  readonly written: number;
+}
+
+/** Throws a {@link CommandError} that names the line. */
+export async function readExport(file: string): Promise<Export> {
+  const stat = fs.statSync(file, { throwIfNoEntry: false });
+  if (stat === undefined || stat.isDirectory()) throw new CommandError(`${file} is not a file`);
+  if (stat.size > BYTES_MAX) throw new CommandError(`${file} is larger than 1 GiB. Export its subtrees one by one`);
+  const reader = new ExportReader();
+  let number = 0;
+  for await (const line of readLines(fs.createReadStream(file))) {
+    number++;
+    try {
+      if (line.trim() !== "") reader.take(line.trim());
+    } catch (error) {
+      throw new CommandError(`${file}, line ${number}: ${(error as Error).message}`);
+    }
+  }
+  const { root, nodes, written } = reader;
+  if (root === undefined) throw new CommandError(`${file} is empty`);
+  if (written === undefined) throw new CommandError(`${file} is cut short: it lacks its last line, of the type "end"`);
+  return { root, nodes, written };
+}
+
+class ExportReader {
+  root: string | undefined;
+  written: number | undefined;
+  readonly nodes: ExportedNode[] = [];
+  readonly #paths = new Set<string>();
+  readonly #acls = new Map<string, readonly Acl[]>();
+
+  take(line: string): void {
+    const fields = this.#parse(line);
+    if (this.root === undefined) this.root = rootOf(fields);
+    else if (this.written !== undefined) throw new Error("there is more behind the end. Import one export at a time");
+    else if (fields["type"] === "end") this.written = Number(fields["nodes"]);
+    else if (fields["type"] === "node") this.nodes.push(this.#nodeOf(fields, this.root));
+    else throw new Error('expected the type "node" or "end"');
+  }
+
+  #parse(line: string): Fields {
+    try {
+      if (!hasUndecoded(line)) return Object(JSON.parse(line)) as Fields;
+    } catch {
+      // The parser's message would quote the line, which may hold secrets.
+    }
+    if (this.root === undefined) return {};
+    throw new Error(hasUndecoded(line) ? "it is not valid UTF-8" : "it is not one complete JSON object");
+  }
+
+  #nodeOf(fields: Fields, root: string): ExportedNode {
+    const { path, data, encoding, acl, mode = "persistent", ttl, version = 0 } = fields;
+    for (const name in fields) if (!FIELDS.has(name)) throw new Error(`a node has no field ${JSON.stringify(name)}`);
+    if (typeof path !== "string") throw new Error("a node needs a path");
+    requirePath(path);
+    if (!isAtOrBelow(path, root)) throw new Error(`${path} is not in the exported subtree, ${root}`);
+    if (this.#paths.has(path)) throw new Error(`${path} comes twice`);
+    if (path !== root && !this.#paths.has(parentPath(path))) throw new Error(`${path} does not come after its parent`);
+    this.#paths.add(path);
+    if (!MODES.includes(mode)) throw new Error(`mode: expected one of ${MODES.join(", ")}`);
+    if (mode === "ttl" ? !(Number.isSafeInteger(ttl) && Number(ttl) > 0) : ttl !== undefined)
+      throw new Error('ttl: expected milliseconds, with the mode "ttl"');
+    const node = { path, data: dataOf(data, encoding), acl: this.#aclOf(acl), mode, ttl, version };
+    return node as ExportedNode;
+  }
+
+  #aclOf(entries: unknown): readonly Acl[] {
+    const key = JSON.stringify(entries);
+    if (!this.#acls.has(key)) {
+      if (!Array.isArray(entries) || entries.length === 0) throw new Error("acl: expected a list of entries");
+      this.#acls.set(key, entries.map(aclEntryOf));
+    }
+    return this.#acls.get(key)!;
+  }
+}
+
+function rootOf({ type, version, path }: Fields): string {
+  if (type !== "export" || typeof path !== "string")
+    throw new Error('this is not the head of an export. Make one with "vivarium data export", or the shell\'s export');
+  if (version !== EXPORT_VERSION) throw new Error(`an export of version ${Number(version)} needs a newer Vivarium`);
+  requirePath(path);
+  return path;
+}
+
+function dataOf(data: unknown, encoding: unknown): Uint8Array | null {
+  if (data === null && encoding === undefined) return null;
+  if (typeof data !== "string" || hasUndecoded(data)) throw new Error("data: expected text or null");
+  if (encoding === undefined) return Buffer.from(data);
+  if (encoding !== "base64") throw new Error('encoding: expected "base64"');
+  const bytes = Buffer.from(data, "base64");
+  // Node skips what it cannot decode.
+  if (bytes.toString("base64") !== data) throw new Error("data: this is not base64");
+  return bytes;
+}
+
+function aclEntryOf(entry: unknown): Acl {
+  const { scheme, id, perms } = Object(entry) as Fields;
+  if (typeof scheme !== "string" || typeof id !== "string" || typeof perms !== "string" || !/^[cdrwa]*$/.test(perms))
+    throw new Error('acl: expected entries such as {"scheme":"world","id":"anyone","perms":"cdrwa"}');
+  return { scheme, id, perms: perms.split("").reduce((bits, letter) => bits | BITS[letter]!, 0) };
+}

@@ -1,0 +1,66 @@
+/** `vivarium data history` and `export`, on the data directory of a release. */
+import fs from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { runVivarium } from "../../support/launch.ts";
+import { ROOT } from "../../support/project.ts";
+
+const FIXTURES = path.join(ROOT, "test/compat/fixtures");
+
+/** snapshot.0, log.1, snapshot.7, and log.8 with the txns 8 to 11. */
+function directory() {
+  const dataDir = fs.mkdtempSync(path.join(tmpdir(), "vivarium undo "));
+  onTestFinished(() => fs.rmSync(dataDir, { recursive: true }));
+  fs.cpSync(path.join(FIXTURES, "0.1.0/data"), dataDir, { recursive: true });
+  return { dataDir, file: (name: string) => path.join(dataDir, "version-2", name) };
+}
+
+function data(...args: string[]) {
+  const { status, stdout, stderr } = runVivarium(["data", ...args], { env: { TZ: "Europe/Berlin" } });
+  const lines = stdout.split("\n").filter((line) => line.startsWith("{"));
+  return { status, stdout, stderr, records: lines.map((line) => JSON.parse(line)) };
+}
+
+test("the history shows data only on request, and an export at its zxid or time has that data", () => {
+  const { dataDir } = directory();
+  expect(data("history", dataDir, "/app").stdout).not.toContain(" data=");
+  const { records, stderr } = data("history", dataDir, "/app", "--data", "--json");
+  expect(stderr).toContain("The logs reach from 0x1 at");
+  const change = records.find(({ type, path }) => type === "create" && path === "/app/ttl");
+  const node = expect.objectContaining({ path: "/app/ttl", data: change.data, mode: "ttl" });
+  expect(data("export", dataDir, "/app", "--at", change.zxid).records).toContainEqual(node);
+  expect(data("export", dataDir, "/app", "--before", change.zxid).records).not.toContainEqual(node);
+  const byTime = data("export", dataDir, "/", "--before", records.at(-1).time);
+  expect(byTime.stderr).toMatch(/^--before is 20\S+Z \(\d\d:\d\d:\d\d CES?T, Europe\/Berlin\)/);
+  expect(byTime.status).toBe(0);
+});
+
+test("an export that the files do not prove is refused with their range, and writes no file", () => {
+  const { dataDir, file } = directory();
+  for (const name of ["snapshot.0", "log.1"]) fs.rmSync(file(name));
+  const out = path.join(dataDir, "out.jsonl");
+  for (const at of ["0x3", "0x99", "2001-01-01 12:00", "now"]) {
+    const { status, stderr } = data("export", dataDir, "/app", "--at", at, "--out", out);
+    expect([status, stderr]).toEqual([1, expect.stringMatching(/They cover 0x7 to 0xb at /)]);
+  }
+  expect(fs.readdirSync(dataDir)).toEqual(["version-2"]);
+  expect(data("export", dataDir, "/missing").stderr).toContain("/missing did not exist after 0xb");
+  fs.writeFileSync(out, "mine");
+  expect([data("export", dataDir, "/app", "--out", out).status, fs.readFileSync(out, "utf8")]).toEqual([2, "mine"]);
+});
+
+test("the history of a damaged log names the damage and the missing txns, and fails", () => {
+  const { dataDir, file } = directory();
+  fs.writeFileSync(file("log.1"), fs.readFileSync(file("log.1")).fill(0x7e, 220, 221));
+  const { status, stderr } = data("history", dataDir, "/");
+  expect([status, stderr]).toEqual([1, expect.stringMatching(/log.1 is damaged[^]*they LACK transactions/)]);
+});
+
+test("a backup gives its one state", () => {
+  const backup = path.join(FIXTURES, "aac487d5/backup");
+  const { status, records } = data("export", backup, "/");
+  expect([status, records.at(-1)]).toEqual([0, { type: "end", nodes: records.length - 2 }]);
+  expect(data("export", backup, "/", "--at", records[0].zxid).records).toEqual(records);
+  expect(data("export", backup, "/", "--at", "0x1").stderr).toContain(`They cover ${records[0].zxid}.`);
+});
