@@ -3,6 +3,7 @@ import { Findings } from "../config/findings.ts";
 import type { Environment } from "../config/system-properties.ts";
 import { diagnose } from "../doctor/doctor.ts";
 import type { Diagnosis } from "../doctor/doctor.ts";
+import { Mounts, ownFileSystem } from "./mounts.ts";
 import { planStart } from "./plan.ts";
 import { readSettings } from "./settings.ts";
 import { withVariable } from "./start.ts";
@@ -15,7 +16,7 @@ export async function diagnoseWithVariables(file: string, env: Environment): Pro
   // `diagnose` reports a file that cannot be read.
   const plan = new Findings().attempt(() => planStart(file, env, findings));
   for (const directory of plan?.directories ?? []) findings.attempt(() => checkAccess(directory));
-  const settings = plan?.settings ?? readSettings(env, new Findings());
+  const settings = plan?.settings ?? readSettings(env, new Findings(), new Mounts(ownFileSystem()));
   const rest = await diagnose(file, settings.env);
   return {
     ok: rest.ok && findings.messages("error").length === 0,

@@ -3,14 +3,18 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import type { Findings } from "../config/findings.ts";
-import { parseProperties } from "../config/properties.ts";
 import { readTextFile } from "../config/read-file.ts";
+import { withoutPrefix } from "../config/system-properties.ts";
 import type { Environment } from "../config/system-properties.ts";
 import { readServerId } from "../data-directory.ts";
-import { keyOf, readSettings, reportUnused } from "./settings.ts";
+import { Mounts, ownFileSystem } from "./mounts.ts";
+import type { FileSystem } from "./mounts.ts";
+import { trustedDirectories } from "./ownership.ts";
+import { checkPersistence } from "./persistence.ts";
+import { keyOf, readSettings, reportUnused, valuesOf, valuesOfLines } from "./settings.ts";
 import type { ContainerSettings, Setting } from "./settings.ts";
-import { BITNAMI, findVolumes, ownFileSystem } from "./volumes.ts";
-import type { FileSystem } from "./volumes.ts";
+import { DATA_DIRECTORIES } from "./variables.ts";
+import { findVolumes } from "./volumes.ts";
 
 export interface Plan {
   readonly settings: ContainerSettings;
@@ -18,9 +22,11 @@ export interface Plan {
   readonly text: string | undefined;
   /** `dataDir`, and `dataLogDir` if there is one. Empty if the configuration has no `dataDir`. */
   readonly directories: readonly string[];
+  /** What root may create, write to and give to the server's user for `directories`. */
+  readonly trusted: readonly string[];
   /** Undefined if `myid` exists, or is not needed. */
   readonly id: string | undefined;
-  /** What root must give to the server's user, besides `directories`. */
+  /** What root must give to the server's user, besides `trusted`. */
   readonly configPaths: readonly string[];
 }
 
@@ -59,14 +65,19 @@ export function planStart(
   findings: Findings,
   fileSystem: FileSystem = ownFileSystem(),
 ): Plan {
-  const settings = readSettings(env, findings);
+  const mounts = new Mounts(fileSystem);
+  const settings = readSettings(env, findings, mounts);
   const isImageFile = path.resolve(file) === configFileOf(env);
   const isWritten = isImageFile && isReplaceable(file, settings);
-  const text = isWritten ? compose(settings, fileSystem, findings) : readTextFile(file);
+  const text = isWritten ? compose(settings, mounts, findings) : readTextFile(file);
   const values = valuesOf(text);
-  if (!isWritten) reportOverridden(settings, values, file, findings);
+  if (isWritten) reportDefaults(settings, findings);
+  else reportOverridden(settings, values, file, findings);
   const dataDir = values.get("dataDir");
-  const directories = dataDir ? [dataDir, values.get("dataLogDir") || dataDir].map((each) => path.resolve(each)) : [];
+  const named = dataDir ? [dataDir, values.get("dataLogDir") || dataDir] : [];
+  const directories = [...new Set(named.map((each) => path.resolve(each)))];
+  const source = isWritten ? (settings.lines.get("dataDir")?.variable ?? "ZOO_DATA_DIR") : file;
+  checkPersistence(directories, source, env["VIVARIUM_CONTAINER"] === "image", mounts, findings);
   const id = dataDir ? newId(settings, directories[0]!, isWritten, findings) : undefined;
   // The default member line, which has the client port, is that of server 1.
   const hasPort = ["clientPort", "secureClientPort", `server.${Number(id ?? 1)}`].some((name) => values.has(name));
@@ -75,7 +86,8 @@ export function planStart(
   return {
     settings,
     text: isWritten ? text : undefined,
-    directories: [...new Set(directories)],
+    directories,
+    trusted: trustedDirectories(directories, isWritten ? undefined : file, env, mounts),
     id,
     configPaths: [
       ...(isWritten || text.includes(DRAFT_NOTE) ? [file] : []),
@@ -84,10 +96,10 @@ export function planStart(
   };
 }
 
-function compose(settings: ContainerSettings, fileSystem: FileSystem, findings: Findings): string {
+function compose(settings: ContainerSettings, mounts: Mounts, findings: Findings): string {
   const { lines, given } = settings;
   const texts = Array.from(lines.values(), ({ text }) => text);
-  const volumes = findVolumes(settings, valuesOf(texts.join("\n")), fileSystem, findings);
+  const volumes = findVolumes(settings, valuesOfLines(settings), mounts, findings);
   const found = Object.entries<string>({ ...volumes }).filter(([key]) => !lines.has(key));
   for (const [key, value] of found) {
     const variable = key === "dataDir" ? "ZOO_DATA_DIR" : "ZOO_DATA_LOG_DIR";
@@ -98,9 +110,31 @@ function compose(settings: ContainerSettings, fileSystem: FileSystem, findings: 
   return all.map((line) => `${line}\n`).join("");
 }
 
-function valuesOf(text: string): Map<string, string> {
-  const read = parseProperties(text);
-  return new Map(read.kind === "read" ? read.properties.map(({ key, value }) => [key, value]) : []);
+/** Names the defaults that differ between Bitnami's older and newer images. */
+function reportDefaults(settings: ContainerSettings, findings: Findings): void {
+  const { image, lines, flags } = settings;
+  if (image !== "bitnami") return;
+  const values = new Map([
+    ...flags.map(({ key, value }) => [withoutPrefix(key), value] as const),
+    ...valuesOfLines(settings),
+  ]);
+  const isOn = (key: string): boolean => values.get(key)?.toLowerCase() === "true";
+  const address = lines.get("admin.serverAddress");
+  if (isOn("admin.enableServer") && address !== undefined && address.variable === undefined) {
+    findings.add(
+      "warning",
+      "ZOO_ADMIN_SERVER_ADDRESS is not set, so the AdminServer listens on 127.0.0.1 only; " +
+        "if a probe or a published port needs it, set 0.0.0.0, which opens it to all who can reach the container; " +
+        "ZOO_ENABLE_ADMIN_SERVER=no turns it off, as it is in Bitnami's current image",
+    );
+  }
+  if (isOn("quorum.auth.enableSasl") && !values.has("fips-mode")) {
+    findings.add(
+      "warning",
+      "ZOO_FIPS_MODE is not set, so members may log in with DIGEST-MD5, which Bitnami's current image forbids; " +
+        "set ZOO_FIPS_MODE=no to confirm that",
+    );
+  }
 }
 
 function reportOverridden(
@@ -142,7 +176,8 @@ function newId(
   } else if (image === "confluent" && given.has("ZOOKEEPER_SERVERS"))
     findings.add("error", "ZOOKEEPER_SERVER_ID: is missing; write this server's position in ZOOKEEPER_SERVERS, from 1");
   // A zoo.cfg with a directory of its own comes with its own myid. A default there would give all members one id.
-  else if (isWritten || [given.get("ZOO_DATA_DIR") ?? "/data", BITNAMI].some(isAt(dataDir))) return "1";
+  else if (isWritten || [given.get("ZOO_DATA_DIR") ?? "/data", DATA_DIRECTORIES.bitnami].some(isAt(dataDir)))
+    return "1";
   return undefined;
 }
 

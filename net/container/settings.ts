@@ -1,15 +1,19 @@
 /** Turns a container's environment into lines of zoo.cfg, a server id and `-D` flags, and reports what it leaves out. */
 import type { Findings } from "../config/findings.ts";
+import { parseProperties } from "../config/properties.ts";
 import type { Property } from "../config/properties.ts";
 import { readTextFile } from "../config/read-file.ts";
 import { isFileKey, systemProperties, withoutPrefix } from "../config/system-properties.ts";
 import type { Environment } from "../config/system-properties.ts";
+import { chooseImage } from "./image.ts";
+import type { Mounts } from "./mounts.ts";
 import {
   booleanOf,
   DEFAULT_LINES,
   DEFAULT_MEMBER,
   IMAGE_ENVIRONMENT,
   IMAGE_NAMES,
+  isKeyVariable,
   key,
   VARIABLES,
 } from "./variables.ts";
@@ -46,6 +50,18 @@ const RESTRICTING = new RegExp(
   "i",
 );
 
+/** Lines with which a server admits more than its ACLs do. */
+const ADMITTING = /^(skipACL=(yes|true)|\S+\.super(User|Digest)=)/i;
+
+export function valuesOf(text: string): Map<string, string> {
+  const read = parseProperties(text);
+  return new Map(read.kind === "read" ? read.properties.map((each) => [each.key, each.value]) : []);
+}
+
+export function valuesOfLines({ lines }: ContainerSettings): Map<string, string> {
+  return valuesOf(Array.from(lines.values(), ({ text }) => text).join("\n"));
+}
+
 export function keyOf(line: string): string {
   return line.split(/[=:]/, 1)[0]!;
 }
@@ -58,9 +74,9 @@ export function reportUnused(variable: string, lines: readonly string[], reason:
   else findings.add("warning", `${variable} has no effect: ${reason}`);
 }
 
-export function readSettings(env: Environment, findings: Findings): ContainerSettings {
+export function readSettings(env: Environment, findings: Findings, mounts: Mounts): ContainerSettings {
   const given = givenVariables(env, findings);
-  const image = imageOf(given);
+  const { image, rivals } = chooseImage(given, mounts, findings);
   const flagVariables: string[] = [];
   const lines = new Map<string, Setting>(DEFAULT_LINES[image].map((text) => [keyOf(text), { text }]));
   let id: Setting | undefined;
@@ -106,6 +122,15 @@ export function readSettings(env: Environment, findings: Findings): ContainerSet
   // A default line would override the flag. The official image's do.
   for (const name of image === "official" ? [] : flags.map((flag) => withoutPrefix(flag.key)))
     if (!isFileKey(name) && lines.get(name)?.variable === undefined) lines.delete(name);
+  const flagLines = flags.map((each) => ({ ...each, text: `${withoutPrefix(each.key)}=${each.value}` }));
+  for (const { text, variable = "" } of rivals.length > 0 ? [...lines.values(), ...flagLines] : []) {
+    if (!ADMITTING.test(text.slice(0, 200)) || variable in VARIABLES.official) continue;
+    findings.add(
+      "error",
+      `${variable} would bypass ACLs, but another image ignores it, and that image's ${rivals.join(", ")} is set too; ` +
+        "remove the variables of the image that you do not use",
+    );
+  }
   const SERVER_JVMFLAGS = [...flagVariables, "SERVER_JVMFLAGS"].map((name) => given.get(name) ?? "").join(" ");
   return { image, given, lines, flags, id, env: { ...env, SERVER_JVMFLAGS, JVMFLAGS: given.get("JVMFLAGS") } };
 }
@@ -126,28 +151,16 @@ function givenVariables(env: Environment, findings: Findings): Map<string, strin
   return given;
 }
 
-/** Files often carry a variable of another image, which their own ignores. So the members and the id decide first. */
-function imageOf(given: ReadonlyMap<string, string>): Image {
-  const members = given.get("ZOO_SERVERS");
-  if (members !== undefined) return members.includes("=") ? "official" : "bitnami";
-  if (given.has("ZOOKEEPER_SERVERS")) return "confluent";
-  if (given.has("ZOO_MY_ID") || given.has("ZOO_STANDALONE_ENABLED")) return "official";
-  const names = [...given.keys()];
-  if (names.some((name) => (name.startsWith("ZOO_") && name in VARIABLES.bitnami) || isKeyVariable(name)))
-    return "bitnami";
-  if (names.some((name) => /^(ZOOKEEPER_|KAFKA_OPTS)/.test(name) && name in VARIABLES.confluent)) return "confluent";
-  return given.has("ALLOW_ANONYMOUS_LOGIN") ? "bitnami" : "official";
-}
-
-function isKeyVariable(variable: string): boolean {
-  return /^ZOO_CFG_(?!EXTRA$)[\w.-]+$/.test(variable);
-}
-
 /** The given variables in the order of their precedence. The official image's count beside those of any other. */
 function meanings(given: ReadonlyMap<string, string>, image: Image): [string, Meaning, isForeign: boolean][] {
   const { ZOO_CFG_EXTRA, ...own } = { ...VARIABLES.official, ...VARIABLES[image] };
   const table: Record<string, Meaning> = { ...own, ZOO_CFG_EXTRA: ZOO_CFG_EXTRA! };
   const foreign: Record<string, Meaning> = { ...VARIABLES.confluent, ...VARIABLES.bitnami };
+  // These would contradict the members and the port that another image's variables give.
+  for (const variable of { official: [], bitnami: ["ZOO_PORT"], confluent: ["ZOO_PORT", "ZOO_SERVERS"] }[image]) {
+    delete table[variable];
+    foreign[variable] = VARIABLES.official[variable]!;
+  }
   for (const variable of [...given.keys()].toSorted()) {
     if (isKeyVariable(variable))
       (image === "bitnami" ? table : foreign)[variable] = key(variable.slice("ZOO_CFG_".length).replaceAll("_", "."));

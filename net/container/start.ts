@@ -16,31 +16,39 @@ import { DEFAULT_MEMBER } from "./variables.ts";
 export function writeDraft(env: Environment, program: string | undefined): void {
   const [file, findings] = [configFileOf(env), new Findings()];
   findings.attempt(() => {
-    const { settings, text, directories, id } = planStart(file, env, findings);
+    const { settings, text, directories, trusted, id } = planStart(file, env, findings);
     // Without a myid, `doctor` would not find the port in the default member's line.
     const lacksPort =
       program === "vivarium" && text?.endsWith(`${DEFAULT_MEMBER}\n`) && !settings.lines.has("clientPort");
     if (text !== undefined) write(file, asDraft(lacksPort ? `${text}clientPort=2181\n` : text));
     // A default, or the placeholder of a chart, would outlast the id that a shell command sets.
     const isFinal = program === "vivarium" || (settings.id?.variable === "ZOO_MY_ID" && !program?.endsWith("sh"));
-    if (id !== undefined && settings.id !== undefined && isFinal) write(path.join(directories[0]!, "myid"), `${id}\n`);
+    const mayWrite = !isImageRoot(env) || trusted.includes(directories[0]!);
+    if (id !== undefined && settings.id !== undefined && isFinal && mayWrite)
+      write(path.join(directories[0]!, "myid"), `${id}\n`);
   });
 }
 
 /** Throws {@link StartError}. */
 export function prepareServer(file: string, env: Environment, strict: boolean | undefined): ServeConfig {
   const findings = new Findings();
-  const { settings, text, directories, id, configPaths } = planStart(file, env, findings);
+  const { settings, text, directories, trusted, id, configPaths } = planStart(file, env, findings);
   findings.throwErrors(false);
   for (const directory of directories) checkAccess(directory);
-  if (id !== undefined) write(path.join(directories[0]!, "myid"), `${id}\n`);
+  const writeId = (): void => {
+    if (id !== undefined) write(path.join(directories[0]!, "myid"), `${id}\n`);
+  };
+  // Root writes nothing into a directory that the server's user may have named.
+  const isTrusted = !isImageRoot(env) || trusted.includes(directories[0]!);
+  if (isTrusted) writeId();
   // The official image keeps the first zoo.cfg that it has written.
   if (text !== undefined) write(file, settings.image === "official" ? text : asDraft(text));
   try {
-    prepareUser(directories, env, configPaths);
+    prepareUser(directories, env, trusted, configPaths);
+    if (!isTrusted) writeId();
     const config = readConfigFile(file, { strict, env: settings.env });
     const named = (message: string): string => withVariable(message, settings);
-    const warnings = [...findings.messages("warning"), ...config.warnings.map(named)];
+    const warnings = [...findings.messages("strict", "warning"), ...config.warnings.map(named)];
     return { ...config, warnings, notes: config.notes.map(named) };
   } catch (error) {
     if (!(error instanceof StartError)) throw error;
@@ -53,14 +61,23 @@ export function prepareServer(file: string, env: Environment, strict: boolean | 
 }
 
 /** Outside the image, its scripts run the server as the calling user. Throws {@link StartError}. */
-export function prepareUser(directories: readonly string[], env: Environment, files: readonly string[] = []): void {
-  if (env["VIVARIUM_CONTAINER"] !== "image" || process.getuid?.() !== 0) return;
-  for (const directory of directories) {
+export function prepareUser(
+  directories: readonly string[],
+  env: Environment,
+  trusted: readonly string[] = directories,
+  files: readonly string[] = [],
+): void {
+  if (!isImageRoot(env)) return;
+  for (const directory of trusted) {
     // The server reports a directory that cannot be made.
     new Findings().attempt(() => explaining(directory, () => makeDirectories(directory)));
   }
-  leaveRoot([...directories, ...files, env["ZOO_LOG_DIR"] || "/logs"]);
+  leaveRoot([...trusted, ...files, env["ZOO_LOG_DIR"] || "/logs"]);
   for (const directory of directories) checkAccess(directory, true);
+}
+
+function isImageRoot(env: Environment): boolean {
+  return env["VIVARIUM_CONTAINER"] === "image" && process.getuid?.() === 0;
 }
 
 /** Begins a message about a line or a flag with the variable that has set it. */

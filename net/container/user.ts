@@ -5,7 +5,7 @@ import { isWritableDirectory, REASONS } from "../directories.ts";
 import { ExitCode, StartError } from "../start-error.ts";
 
 /** The id of the user and of the group, as in the official image. */
-const SERVER_USER = 1000;
+export const SERVER_USER = 1000;
 /** What a server keeps in its directories. A volume may hold other programs' files too. */
 const OWN_NAMES = /^(version-2|myid|initialize|zookeeper_audit\.log.*|\.vivarium\..*|zoo\.cfg\.dynamic.*)$/;
 
@@ -67,7 +67,7 @@ export function checkAccess(directory: string, wasRoot = false): void {
   if (owner === user || closed === "/") return;
   const asOwner = owner === 0 ? "" : `run the container as user ${owner}, or `;
   const asRoot = wasRoot
-    ? "; root changes the owner only within the server's directories, and follows only its own symbolic links"
+    ? "; root changes the owner only of data directories that a variable, the image or a read-only zoo.cfg names, and follows only its own symbolic links"
     : `, or run the container as root, which changes the owner and serves as user ${SERVER_USER}`;
   throw new StartError(
     `${closed}: ${REASONS["EACCES"]!}: its owner is user ${owner}, and the server is user ${user}; ${asOwner}` +

@@ -2,6 +2,14 @@
 
 export type Image = "official" | "confluent" | "bitnami";
 
+export const IMAGES: readonly Image[] = ["official", "bitnami", "confluent"];
+
+export const DATA_DIRECTORIES: Readonly<Record<Image, string>> = {
+  official: "/data",
+  confluent: "/var/lib/zookeeper/data",
+  bitnami: "/bitnami/zookeeper/data",
+};
+
 export const IMAGE_NAMES: Readonly<Record<Image, string>> = {
   official: "the official image",
   confluent: "Confluent's image",
@@ -48,13 +56,16 @@ export const IMAGE_ENVIRONMENT: Readonly<Record<string, string>> = {
   ZOO_ADMINSERVER_ENABLED: "true",
 };
 
-/** What each image's server runs with where no variable says otherwise, and Vivarium's own default differs. */
+/**
+ * What each image's server runs with where no variable says otherwise, and Vivarium's own default differs. Bitnami's
+ * older images have the AdminServer on, and health checks use it. Its newer ones have it off, or else on loopback.
+ */
 export const DEFAULT_LINES: Readonly<Record<Image, readonly string[]>> = {
   official: words(`tickTime=2000 initLimit=5 syncLimit=2 maxClientCnxns=60 standaloneEnabled=true
     admin.enableServer=true autopurge.purgeInterval=0 autopurge.snapRetainCount=3`),
   confluent: words("tickTime=3000 initLimit=10 syncLimit=5 admin.enableServer=true"),
   bitnami: words(`clientPort=2181 tickTime=2000 initLimit=10 syncLimit=5 maxCnxns=0 admin.enableServer=true
-    maxSessionTimeout=40000
+    admin.serverAddress=127.0.0.1 maxSessionTimeout=40000 electionPortBindRetry=0
     4lw.commands.whitelist=srvr,mntr`),
 };
 
@@ -65,6 +76,11 @@ export const DEFAULT_MEMBER = "server.1=localhost:2888:3888;2181";
 export function booleanOf(value: string): boolean | undefined {
   if (/^(yes|true|1)$/i.test(value)) return true;
   return /^(no|false|0)$/i.test(value) ? false : undefined;
+}
+
+/** Bitnami's ZOO_CFG_a_b, for the key `a.b`. */
+export function isKeyVariable(variable: string): boolean {
+  return /^ZOO_CFG_(?!EXTRA$)[\w.-]+$/.test(variable);
 }
 
 function words(text: string): string[] {
@@ -228,7 +244,7 @@ const BITNAMI: Table = {
   ...each("ZOO_ENABLE_AUTH ZOO_ENABLE_QUORUM_AUTH", { kind: "ignored", reason: NO_LOGINS, restricts: true }),
   ALLOW_ANONYMOUS_LOGIN: { kind: "ignored", reason: NO_LOGINS, restricts: false },
   ...each(
-    `ZOO_CLIENT_USER ZOO_CLIENT_PASSWORD ZOO_SERVER_USERS ZOO_SERVER_PASSWORDS
+    `ALLOW_EMPTY_PASSWORD ZOO_CLIENT_USER ZOO_CLIENT_PASSWORD ZOO_SERVER_USERS ZOO_SERVER_PASSWORDS
     ZOO_QUORUM_LEARNER_USER ZOO_QUORUM_LEARNER_PASSWORD ZOO_QUORUM_SERVER_USERS ZOO_QUORUM_SERVER_PASSWORDS`,
     ignored(NO_LOGINS),
   ),

@@ -1,8 +1,9 @@
 /** Finds a container's data among the directories of the three images, whatever its variables are. */
-import fs from "node:fs";
 import path from "node:path";
 import type { Findings } from "../config/findings.ts";
+import type { Mounts } from "./mounts.ts";
 import type { ContainerSettings } from "./settings.ts";
+import { DATA_DIRECTORIES } from "./variables.ts";
 import type { Image } from "./variables.ts";
 
 export interface Volumes {
@@ -10,27 +11,20 @@ export interface Volumes {
   readonly dataLogDir: string;
 }
 
-/** A container's file system. */
-export interface FileSystem {
-  /** Where its `/` is. */
-  readonly root: string;
-  /** The text of Linux's mountinfo. */
-  readonly mounts: string;
-}
-
 const CONFLUENT_PARENT = "/var/lib/zookeeper";
 /** The Dockerfile puts it there. */
 const NEW_VOLUME = ".vivarium.new";
-const CONFLUENT = "/var/lib/zookeeper/data";
+const { confluent: CONFLUENT, bitnami: BITNAMI } = DATA_DIRECTORIES;
 const CONFLUENT_LOGS = "/var/lib/zookeeper/log";
-export const BITNAMI = "/bitnami/zookeeper/data";
-/** An engine makes such a volume for each `VOLUME` of the image at which nothing is mounted. */
-const ANONYMOUS = /\/[0-9a-f]{64}(\/_data)?$/;
 
-export function ownFileSystem(): FileSystem {
-  const file = "/proc/self/mountinfo";
-  return { root: "/", mounts: fs.existsSync(file) ? fs.readFileSync(file, "utf8") : "" };
-}
+/** All that {@link findVolumes} may choose without a variable. */
+export const IMAGE_DIRECTORIES: readonly string[] = [
+  ...Object.values(DATA_DIRECTORIES),
+  "/datalog",
+  "/data/log",
+  CONFLUENT_LOGS,
+  `${CONFLUENT}/log`,
+];
 
 /**
  * The directories in `values`, which are the lines from the variables; else those that hold data; else those that the
@@ -39,10 +33,9 @@ export function ownFileSystem(): FileSystem {
 export function findVolumes(
   { image, given }: ContainerSettings,
   values: ReadonlyMap<string, string>,
-  fileSystem: FileSystem,
+  view: Mounts,
   findings: Findings,
 ): Volumes | undefined {
-  const view = new View(fileSystem);
   const home = path.resolve(values.get("dataDir") ?? given.get("ZOO_DATA_DIR") ?? "/data");
   const logs = values.get("dataLogDir") ?? given.get("ZOO_DATA_LOG_DIR");
   const at = (dataDir: string, owner: Image): Volumes => {
@@ -81,12 +74,15 @@ export function findVolumes(
     return used[0];
   }
 
-  const preferred = { official: [own, bitnami], confluent: [confluent, own], bitnami: [bitnami, own] }[image];
-  const fresh = given.has("ZOO_DATA_DIR") ? own : (preferred.find(({ dataDir }) => view.isMounted(dataDir)) ?? own);
+  const preferred = { official: own, confluent, bitnami }[image];
+  const mounted = [preferred, own, ...others].find(({ dataDir }) => view.isMounted(dataDir));
+  const isNamed = given.has("ZOO_DATA_DIR") && (image === "official" || view.outlivesContainer(home));
+  const fresh = isNamed ? own : (mounted ?? own);
   if (view.holdsData(CONFLUENT_LOGS) && path.resolve(fresh.dataLogDir) !== CONFLUENT_LOGS)
     return fail(`${CONFLUENT_LOGS} holds logs, but their data is missing; ${mountAnonymous(CONFLUENT)}`);
-  if (image !== "confluent" || view.isMountPoint(CONFLUENT) || given.has("ZOO_DATA_DIR")) return fresh;
-  if (view.isMountPoint(CONFLUENT_PARENT) && view.hasOnlyMountPoints())
+  const mayMissData = fresh === confluent || (image === "confluent" && !given.has("ZOO_DATA_DIR"));
+  if (!mayMissData || view.isMountPoint(CONFLUENT)) return fresh;
+  if (view.isMountPoint(CONFLUENT_PARENT) && hasOnlyMountPoints(view))
     return fail(
       `the volume at ${CONFLUENT_PARENT} has only the empty directories data and log; ${mountAnonymous(CONFLUENT)}, ` +
         `and the one at ${CONFLUENT_LOGS}; to start without data, add "dataDir=${CONFLUENT}" to ZOO_CFG_EXTRA`,
@@ -96,20 +92,26 @@ export function findVolumes(
 }
 
 /** Where `owner` has the logs of `dataDir`, if no variable says so. */
-function usualLogs(dataDir: string, owner: Image, view: View): string {
+function usualLogs(dataDir: string, owner: Image, view: Mounts): string {
   if (dataDir === CONFLUENT && (owner === "confluent" || view.holdsData(confluentLogs(view))))
     return confluentLogs(view);
   // ZOO_DATA_LOG_DIR=/datalog looks like the image's default, which Bitnami's image does not have.
   const isTogether = view.holdsData(dataDir) || !view.isMounted("/datalog");
-  return owner === "bitnami" && isTogether ? dataDir : "/datalog";
+  if (owner === "bitnami" && isTogether) return dataDir;
+  const isOnVolume = dataDir === "/data" && (view.isMounted(dataDir) || view.holdsData("/data/log"));
+  return isOnVolume ? logsOnVolume(dataDir, "/datalog", view) : "/datalog";
 }
 
-function confluentLogs(view: View): string {
-  // Logs outside any volume would end with the container.
-  const inside = `${CONFLUENT}/log`;
+function confluentLogs(view: Mounts): string {
+  return logsOnVolume(CONFLUENT, CONFLUENT_LOGS, view);
+}
+
+/** Logs outside any volume would end with the container, so a new server has them inside `dataDir` instead. */
+function logsOnVolume(dataDir: string, usual: string, view: Mounts): string {
+  const inside = `${dataDir}/log`;
   return (
-    [CONFLUENT_LOGS, inside].find((each) => view.holdsData(each)) ??
-    (view.isMounted(CONFLUENT_LOGS) || view.holdsData(CONFLUENT) ? CONFLUENT_LOGS : inside)
+    [usual, inside].find((each) => view.holdsData(each)) ??
+    (view.isMounted(usual) || view.holdsData(dataDir) ? usual : inside)
   );
 }
 
@@ -118,55 +120,12 @@ function choose(candidates: readonly Volumes[]): string {
   return `to choose, add one of these to ZOO_CFG_EXTRA: ${choices.join(", ")}`;
 }
 
-/** What a container's file system shows about its volumes. */
-class View {
-  readonly #root: string;
-  readonly #mountPoints: readonly string[];
-
-  constructor({ root, mounts }: FileSystem) {
-    this.#root = root;
-    this.#mountPoints = mountPointsIn(mounts);
-  }
-
-  isMountPoint(directory: string): boolean {
-    return this.#mountPoints.includes(directory);
-  }
-
-  isMounted(directory: string): boolean {
-    return this.#mountPoints.some((each) => `${directory}/`.startsWith(`${each}/`));
-  }
-
-  /** A volume that this user cannot search counts too, so that the start names its owner. */
-  holdsData(directory: string): boolean {
-    try {
-      fs.accessSync(path.join(this.#root, directory, "version-2"));
-      return true;
-    } catch (error) {
-      return (error as NodeJS.ErrnoException).code === "EACCES" && this.isMounted(directory);
-    }
-  }
-
-  /** What Confluent's anonymous volumes leave in a volume above them. A new volume gets the image's marker too. */
-  hasOnlyMountPoints(): boolean {
-    const list = (directory: string): string[] => fs.readdirSync(path.join(this.#root, directory));
-    try {
-      return !list(CONFLUENT_PARENT).includes(NEW_VOLUME) && [CONFLUENT, CONFLUENT_LOGS].flatMap(list).length === 0;
-    } catch {
-      return false;
-    }
-  }
+/** What Confluent's anonymous volumes leave in a volume above them. A new volume gets the image's marker too. */
+function hasOnlyMountPoints(view: Mounts): boolean {
+  const isEmpty = (directory: string): boolean => view.list(directory)?.length === 0;
+  return view.list(CONFLUENT_PARENT)?.includes(NEW_VOLUME) === false && [CONFLUENT, CONFLUENT_LOGS].every(isEmpty);
 }
 
 function mountAnonymous(directory: string): string {
   return `if Confluent's image ran here before, mount the anonymous volume that it had at ${directory}`;
-}
-
-/** Those of the user's own mounts. */
-function mountPointsIn(mounts: string): string[] {
-  return mounts
-    .split("\n")
-    .map((line) => line.split(" "))
-    .filter(([, , , source = "", target]) => target !== undefined && !ANONYMOUS.test(source))
-    .map(([, , , , target]) => target!)
-    .filter((target) => !["/", "/var", "/var/lib"].includes(target));
 }

@@ -16,16 +16,16 @@ import { Podman } from "./podman.ts";
 import { type Deployment, PUBLIC_FILES } from "./public-files.ts";
 
 const TIMEOUT = 60_000;
-const IMAGE = readStatefulSet().container.image;
+export const IMAGE: string = readStatefulSet().container.image;
 
-function manualsFile(): Deployment {
+export function manualsFile(): Deployment {
   const source = "docs/deployment.md";
   const block = blocksOf(readFileSync(repositoryPath(source), "utf8")).find(({ language }) => language === "yaml")!;
   return { source, services: parse(block.text, { merge: true }).services };
 }
 
 /** One ensemble, or one standalone server, that is healthy and not root. */
-async function up(project: Project): Promise<void> {
+export async function up(project: Project): Promise<void> {
   const { members } = project;
   const expected = members.length === 1 ? "standalone" : "follower,follower,leader";
   const modes = async () => (await Promise.all(members.map((member) => member.mode()))).map(String).toSorted().join();
@@ -43,13 +43,13 @@ function serverUsers(member: Member): Promise<string> {
   );
 }
 
-async function write({ members }: Project): Promise<void> {
+export async function write({ members }: Project): Promise<void> {
   const zk = await connect(members[0]!.address);
   await zk.create("/written", "");
   await zk.close();
 }
 
-async function read({ members }: Project): Promise<void> {
+export async function read({ members }: Project): Promise<void> {
   for (const { address } of members) {
     const zk = await connect(address);
     await zk.sync("/");
@@ -133,6 +133,11 @@ async function runStarts(podman: Podman): Promise<string> {
   // The engine fills a new volume with the image's empty directories, which Confluent's image would have left too.
   const environment = { ZOOKEEPER_CLIENT_PORT: 2181 };
   await serveTwice(await one({ environment, volumes: ["parent:/var/lib/zookeeper"] }));
+
+  // Nothing is mounted for the logs, or the volume is that of another image than the stray variables'.
+  await serveTwice(await one({ volumes: ["data:/data"] }));
+  const mixture = { ALLOW_ANONYMOUS_LOGIN: "yes", ZOOKEEPER_CLIENT_PORT: 32_181 };
+  await serveTwice(await one({ environment: mixture, volumes: ["data:/bitnami/zookeeper"] }));
   return "the image starts as root, through a shell, and with a read-only root file system";
 }
 

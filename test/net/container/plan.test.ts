@@ -2,47 +2,12 @@
 import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
-import { Findings } from "../../../net/config/findings.ts";
-import { asDraft, planStart } from "../../../net/container/plan.ts";
+import { asDraft } from "../../../net/container/plan.ts";
 import { withVariable } from "../../../net/container/start.ts";
 import { IMAGE_ENVIRONMENT } from "../../../net/container/variables.ts";
 import { ROOT } from "../../support/project.ts";
 import { Site } from "../site.ts";
-
-type Variables = Record<string, string>;
-interface Container {
-  /** Directories with a `version-2`. */
-  readonly data?: readonly string[];
-  readonly mounts?: readonly string[];
-  readonly zooCfg?: string;
-  /** Further empty files, and directories if they end with a slash. */
-  readonly files?: readonly string[];
-}
-
-/** With the Dockerfile's environment, and an anonymous volume at each of its `VOLUME`s that has no mount. */
-function plan(variables: Variables, { data = [], mounts = [], zooCfg, files = [] }: Container = {}) {
-  const site = new Site();
-  for (const directory of data) site.write(`${directory}/version-2/snapshot.0`, "");
-  for (const file of files) {
-    if (file.endsWith("/")) fs.mkdirSync(site.path(file), { recursive: true });
-    else site.write(file, "");
-  }
-  if (zooCfg !== undefined) site.write("conf/zoo.cfg", zooCfg);
-  const lines = [
-    "1 0 0:1 / / rw",
-    ...["/data", "/datalog"].map((target) => `2 1 8:1 /volumes/${"a1".repeat(32)}/_data ${target} rw`),
-    ...mounts.map((target) => `3 1 8:1 /volumes/named/_data ${target} rw`),
-  ];
-  const env = { ...IMAGE_ENVIRONMENT, ZOO_CONF_DIR: site.path("conf"), ...variables };
-  const findings = new Findings();
-  const result = planStart(site.path("conf/zoo.cfg"), env, findings, { root: site.root, mounts: lines.join("\n") });
-  return {
-    ...result,
-    lines: result.text?.split("\n"),
-    errors: findings.messages("error"),
-    warnings: findings.messages("warning"),
-  };
-}
+import { type Container, plan, type Variables } from "./container.ts";
 
 const named = (messages: readonly string[]): string[] => messages.map((message) => /^\w+/.exec(message)![0]).toSorted();
 const OFFICIAL = { ZOO_MY_ID: "2", ZOO_SERVERS: "server.1=a:1:2;2181 server.2=b:1:2;2181" };
@@ -261,6 +226,17 @@ describe("directories", () => {
       { data: ["/x", "/datalog"] },
       ["/x", "/datalog"],
     ],
+    ["only /data is mounted", OFFICIAL, { mounts: ["/data"] }, ["/data", "/data/log"]],
+    [
+      "and has its logs",
+      OFFICIAL,
+      { mounts: ["/data", "/datalog"], data: ["/data", "/data/log"] },
+      ["/data", "/data/log"],
+    ],
+    ["or 0.4.0 has used it", OFFICIAL, { mounts: ["/data"], data: ["/data", "/datalog"] }, ["/data", "/datalog"]],
+    ["or has lost its logs", OFFICIAL, { mounts: ["/data"], data: ["/data"] }, ["/data", "/datalog"]],
+    ["only another image's is mounted", CONFLUENT, { mounts: ["/bitnami/zookeeper"] }, [bitnami]],
+    ["a stray ZOO_DATA_DIR is on no volume", { ...BITNAMI, ZOO_DATA_DIR: "/x" }, { mounts: ["/bitnami"] }, [bitnami]],
     ["Bitnami's is mounted", {}, { mounts: ["/bitnami"] }, [bitnami]],
     ["Bitnami's holds data", OFFICIAL, { mounts: ["/data"], data: [bitnami] }, [bitnami]],
     ["Bitnami's has its logs apart", { ZOO_DATA_LOG_DIR: "/x" }, { data: [bitnami] }, [bitnami, "/x"]],
@@ -312,5 +288,56 @@ describe("directories", () => {
     expect(plan(CONFLUENT, { mounts: ["/var/lib/zookeeper"] }).warnings).toEqual([
       expect.stringContaining(`had at ${data}`),
     ]);
+  });
+});
+
+describe("data outside a volume", () => {
+  test("is reported once if nothing is mounted, and not at all on a volume", () => {
+    expect(plan(OFFICIAL)).toMatchObject({ errors: [], passing: [expect.stringContaining("/data and /datalog")] });
+    expect(plan(OFFICIAL, { mounts: ["/data"] }).passing).toEqual([]);
+    expect(plan({ ZOO_CFG_EXTRA: "dataDir=/var/lib/x dataLogDir=/var/y" }, { mounts: ["/var"] }).passing).toEqual([]);
+    expect(plan({}, { zooCfg: "dataDir=/a b\n", mounts: [String.raw`/a\040b`] }).passing).toEqual([]);
+  });
+
+  test.each<[string, Variables, Container]>([
+    ["ZOO_DATA_DIR", { ZOO_DATA_DIR: "/x" }, {}],
+    ["ZOO_CFG_EXTRA", { ZOO_CFG_EXTRA: "dataDir=/x" }, {}],
+    ["zoo.cfg", {}, { zooCfg: "dataDir=/x\n" }],
+  ])("is refused beside an unused volume, unless it exists already: %s", (name, variables, container) => {
+    const mounted = { ...container, mounts: ["/data"] };
+    expect(plan(variables, mounted).errors).toEqual([expect.stringContaining(`${name}: no volume is mounted for /x`)]);
+    expect(plan(variables, { ...mounted, data: ["/x"] })).toMatchObject({
+      errors: [],
+      passing: [expect.stringContaining("the volume for /data is unused")],
+    });
+  });
+});
+
+describe("Bitnami's defaults", () => {
+  test.each<Variables>([BITNAMI, { ALLOW_EMPTY_PASSWORD: "yes" }, { ZOO_ENABLE_ADMIN_SERVER: "yes" }])(
+    "the AdminServer is on loopback, and the log says so: %o",
+    (variables) => {
+      const { lines, defaults } = plan(variables);
+      expect(lines).toEqual(expect.arrayContaining(["admin.serverAddress=127.0.0.1", "electionPortBindRetry=0"]));
+      expect(named(defaults)).toEqual(["ZOO_ADMIN_SERVER_ADDRESS"]);
+    },
+  );
+
+  test("a volume alone gives them", () => {
+    expect(plan({}, { mounts: ["/bitnami"] }).lines).toContain("admin.serverAddress=127.0.0.1");
+  });
+
+  test.each<Variables>([
+    { ZOO_ADMIN_SERVER_ADDRESS: "0.0.0.0" },
+    { JVMFLAGS: "-Dzookeeper.admin.serverAddress=0.0.0.0" },
+  ])("a variable opens the AdminServer: %o", (variables) => {
+    const { text, defaults } = plan({ ...BITNAMI, ...variables });
+    expect([text!.includes("127.0.0.1"), defaults]).toEqual([false, []]);
+  });
+
+  test("fips-mode stays off, with a warning if members log in", () => {
+    const variables = { ...BITNAMI, ZOO_ENABLE_ADMIN_SERVER: "no", ZOO_CFG_quorum_auth_enableSasl: "true" };
+    expect(named(plan(variables).defaults)).toEqual(["ZOO_FIPS_MODE"]);
+    expect(plan({ ...variables, ZOO_FIPS_MODE: "no" }).defaults).toEqual([]);
   });
 });
