@@ -4,20 +4,21 @@
  * ~/.cache/vivarium/image-base. podman runs the image alone, and then as three pods with the manifest's command,
  * environment, security context, volumes and probes. dnsmasq serves their names. The campaign fails if the pod or its
  * container has a field that it does not know. Then podman runs the services of the manual's compose file and of twelve
- * public files that were written for other images.
+ * public files that were written for other images. Last, the manual's ensemble loses two volumes, and starts in each order.
  */
 import { join } from "node:path";
 import { temporaryDirectory } from "../../interop/support/processes.ts";
 import { execute, requireNamespaces, runIsolated } from "../network/isolated.ts";
+import { whole } from "../../../cli/options/integer.ts";
 import type { Campaign } from "../runner.ts";
 import type { Report } from "./steps.ts";
 
 const BUILD_TIMEOUT = 1_200_000;
 
-export const campaign: Campaign = {
+export const campaign: Campaign<{ tries: number }> = {
   about: "builds the image, runs the manifest's pods through faults, and runs compose files of other images",
-  options: (command) => command,
-  async run(_, runner) {
+  options: (command) => command.option("--tries <n>", "losses of two volumes for each start order", whole(1), 2),
+  async run({ tries }, runner) {
     await requireNamespaces("debootstrap", "buildah", "podman", "runc", "dnsmasq");
     const store = temporaryDirectory("images");
     const build = ["bash", join(import.meta.dirname, "build-image.sh"), store];
@@ -28,6 +29,8 @@ export const campaign: Campaign = {
     console.log(`${writes} writes acknowledged, none lost, and the history is linearizable`);
     for (const line of await runIsolated<string[]>(new URL("deployments.ts", import.meta.url), store))
       console.log(line);
+    for (let attempt = 0; attempt < tries; attempt++)
+      console.log(await runIsolated<string>(new URL("lost-volumes.ts", import.meta.url), { store, attempt }));
     return { writes };
   },
 };

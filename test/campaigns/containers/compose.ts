@@ -128,6 +128,17 @@ export class Member {
     await this.container.ended;
   }
 
+  /** Removes the named volumes of a stopped member. */
+  async loseVolumes(): Promise<void> {
+    const names = this.#args.flatMap((argument) => /^--volume=([^/:]+):/.exec(argument)?.[1] ?? []);
+    await this.#podman.execute("volume", "rm", ...names);
+  }
+
+  /** Whether the client port is open, with or without a quorum. */
+  async listens(): Promise<boolean> {
+    return Boolean(await fourLetterWord(this.#port, "srvr", 1000, this.#host.address));
+  }
+
   /** Throws if the container has ended. */
   async mode(): Promise<string | undefined> {
     const { code, output } = this.container;
