@@ -49,6 +49,10 @@ export interface ServerConfig {
   /** `largeRequestThreshold` (-1 = off) and `largeRequestMaxBytes`. */
   readonly largeRequestThreshold: number;
   readonly largeRequestMaxBytes: number;
+  /** `multiRead.maxOps`: the reads in one multiRead. 0 or undefined = unlimited. */
+  readonly multiReadMaxOps?: number;
+  /** `multiRead.maxResponseBytes`: the data and names in its results. 0 = off. Undefined: a reply may have 16 MiB. */
+  readonly multiReadMaxResponseBytes?: number;
 
   readonly snapCount: number;
   /** `snapSizeLimitInKb` in bytes; 0 = off. */
@@ -340,7 +344,7 @@ export const DEFAULT_SERVER_CONFIG: ServerConfig = Object.freeze<ServerConfig>({
   fourLetterWords: ["srvr"],
   readOnlyModeEnabled: false,
   description: {
-    version: "3.9.5-vivarium",
+    version: "3.9.7-vivarium",
     clientPort: -1,
     secureClientPort: -1,
     dataDir: "data",

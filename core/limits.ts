@@ -63,8 +63,10 @@ export const QUEUED_REQUEST_BYTES: number = 16 * 1024 * 1024;
 /** The child list of a node with so many children is cached, up to a total size. */
 const CHILD_LIST_CACHED_FROM = 500;
 const CHILD_LISTS_BYTES = 32 * 1024 * 1024;
-/** A multiRead whose results come to more than this is answered with an error instead. */
+/** Without `multiRead.maxResponseBytes`, a multiRead whose results come to more than this is answered with an error. */
 export const MULTI_READ_REPLY_MAX_BYTES: number = 16 * 1024 * 1024;
+/** The same if that key is higher, or turns its limit off. A reply is built in one buffer. */
+export const MULTI_READ_REPLY_CEILING_BYTES: number = 256 * 1024 * 1024;
 /** When this much unparsed input waits on a throttled connection, its socket is paused. */
 export const HELD_INPUT_BYTES: number = 512 * 1024;
 /**

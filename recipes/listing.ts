@@ -48,6 +48,7 @@ export async function byCreation(zk: ZooKeeper, parent: string, contenders: Cont
 
 /** Up to this length, listing again is as cheap as asking for some nodes. */
 const SHORT = 100;
+/** Apache 3.9.7 refuses more than 1,000 reads in a multiRead by default. */
 const CONFIRMED_MAX = 512;
 /** Clients of servers before 3.6, which close the connection after a multiRead. */
 const WITHOUT_MULTI_READ: WeakSet<ZooKeeper> = new WeakSet();

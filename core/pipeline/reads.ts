@@ -8,8 +8,9 @@ import { ZXID_ZERO, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { Reader } from "../jute/reader.ts";
 import type { Writer } from "../jute/writer.ts";
-import { SET_WATCHES_SLICE_BYTES, SET_WATCHES_WHOLE_BYTES } from "../limits.ts";
+import { MULTI_READ_REPLY_CEILING_BYTES, SET_WATCHES_SLICE_BYTES, SET_WATCHES_WHOLE_BYTES } from "../limits.ts";
 import { Code } from "../protocol/codes.ts";
+import type { Id } from "../protocol/data.ts";
 import { Perms, writeAclVector, writeStringVector, STAT_BYTES } from "../protocol/data.ts";
 import { Xids } from "../protocol/headers.ts";
 import {
@@ -32,9 +33,9 @@ import { writeWhoAmIResponse } from "../protocol/responses.ts";
 import type { NodeRef } from "../tree/data-tree.ts";
 import { NO_NODE } from "../tree/data-tree.ts";
 import { catchUp, readCatchUp } from "../watch/catch-up.ts";
-import type { NodeZxids } from "../watch/catch-up.ts";
 import { isWatcherType } from "../watch/watch-table.ts";
 import { ChildLists } from "./child-lists.ts";
+import { readAccessOf, RestoredNodes } from "./read-access.ts";
 import type { Replies } from "./replies.ts";
 import type { Origin, Request } from "./request.ts";
 import type { ServerState } from "./state.ts";
@@ -86,7 +87,8 @@ export class Reads {
   /** Works one slice of a request that {@link isSliced}, and says whether it was the last. {@link answer} must follow. */
   workSlice(origin: Origin, request: Request, lengthMax: number): boolean {
     const { type, body } = request;
-    const slices = request.slices ?? this.#setWatches(origin, type, new Reader(body!, 0, body!.length, lengthMax));
+    const slices =
+      request.slices ?? this.#setWatches(origin, request.ids, type, new Reader(body!, 0, body!.length, lengthMax));
     if (typeof slices === "number") return true;
     const step = slices.next();
     this.#state.stats.watchEvents.fill(0);
@@ -106,7 +108,7 @@ export class Reads {
   ): number {
     const zxid = this.#replyZxid();
     // setWatches sends its events before its own reply: nothing of the reply may be written yet.
-    const early = outcome ?? (isSetWatches(type) ? finish(this.#setWatches(origin, type, body)) : 0);
+    const early = outcome ?? (isSetWatches(type) ? finish(this.#setWatches(origin, origin.ids, type, body)) : 0);
     // The events that setWatches triggers are not counted in the metrics of a change.
     if (isSetWatches(type)) this.#state.stats.watchEvents.fill(0);
     const w = this.#replies.begin(cx, origin.conn, type === OpCode.ping ? Xids.ping : xid, zxid, Code.OK);
@@ -242,17 +244,22 @@ export class Reads {
   #multiRead(w: Writer, origin: Origin, body: Reader): number {
     const ops = readMultiReadRequest(body);
     if (ops === undefined) return Code.MARSHALLINGERROR;
-    const { tree, bugs, limits } = this.#state;
+    const { tree, bugs, limits, config } = this.#state;
+    const { multiReadMaxOps: maxOps = 0, multiReadMaxResponseBytes: maxBytes } = config;
+    if (maxOps > 0 && ops.length > maxOps) return Code.BADARGUMENTS;
+    // A few bytes can ask for a megabyte, thousands of times in one frame. So a limit applies even if none is set.
+    const ownMax = maxBytes === undefined ? limits.multiReadReplyMaxBytes : MULTI_READ_REPLY_CEILING_BYTES;
+    let resultBytes = 0;
+    const isReadable = readAccessOf(this.#state, origin.ids);
     const start = w.length;
     for (const { type, request } of ops) {
-      // A few bytes can ask for a megabyte, thousands of times in one frame.
-      if (w.length - start > limits.multiReadReplyMaxBytes) {
+      if (w.length - start > ownMax) {
         limits.crossed?.("multiReadReplyMaxBytes");
         return Code.MARSHALLINGERROR;
       }
       if (request.path === null) return Code.MARSHALLINGERROR;
       const node = tree.find(request.path);
-      const mayRead = node !== NO_NODE && (bugs.multiReadNotChecked || this.#allowed(origin, node, Perms.READ));
+      const mayRead = node !== NO_NODE && (bugs.multiReadNotChecked || isReadable(node));
       const err = node === NO_NODE ? Code.NONODE : mayRead ? Code.OK : Code.NOAUTH;
       if (err !== Code.OK) {
         writeMultiResult(w, { type: OpCode.error, err });
@@ -260,15 +267,23 @@ export class Reads {
       }
       writeMultiHeader(w, type, false, Code.OK);
       if (type === OpCode.getData) {
+        resultBytes += tree.dataLength(node);
         tree.writeData(w, node);
         tree.writeStat(w, node);
-      } else this.#childLists.write(w, node);
+      } else {
+        const before = w.length;
+        this.#childLists.write(w, node);
+        // As in Apache, each name counts with its length prefix, and the list's own prefix does not count.
+        resultBytes += w.length - before - 4;
+      }
+      if (maxBytes !== undefined && maxBytes > 0 && resultBytes > maxBytes) return Code.BADARGUMENTS;
     }
     writeMultiEnd(w);
     return Code.OK;
   }
 
-  *#setWatches(origin: Origin, type: number, body: Reader): Generator<void, number> {
+  /** `ids`: those that the client had when it sent the request. */
+  *#setWatches(origin: Origin, ids: readonly Id[], type: number, body: Reader): Generator<void, number> {
     const sliceBytes = isSliced(type, body.remaining) ? SET_WATCHES_SLICE_BYTES : Infinity;
     const request = readCatchUp(body, type === OpCode.setWatches2);
     if (request === undefined) return Code.MARSHALLINGERROR;
@@ -277,10 +292,7 @@ export class Reads {
     if (watches.countOf(origin) + request.count > this.#watchLimit.restoredMax) return TOO_MANY_WATCHES;
     // The planted bug acts as if the client had seen every change.
     const asked = bugs.missedChangesUntold ? { ...request, relativeZxid: tree.lastProcessedZxid } : request;
-    const nodes: NodeZxids = {
-      mzxidOf: (path) => zxidOf(tree.findBytes(path.bytes, path.length), (node) => tree.mzxid(node)),
-      pzxidOf: (path) => zxidOf(tree.findBytes(path.bytes, path.length), (node) => tree.pzxid(node)),
-    };
+    const nodes = new RestoredNodes(this.#state, ids);
     const bytesMax = this.#watchLimit.restoredBytesMax;
     return (yield* catchUp(watches, origin, asked, nodes, { sliceBytes, bytesMax })) ? Code.OK : TOO_MANY_WATCHES;
   }
@@ -355,8 +367,4 @@ function finish(slices: Iterator<void, number>): number {
 function isMulti(body: Reader, from: number): boolean {
   const again = new Reader(body.bytes, from, body.end, body.lengthMax);
   return readMultiRequest(again) !== undefined;
-}
-
-function zxidOf(node: NodeRef, read: (node: NodeRef) => Zxid): Zxid | undefined {
-  return node === NO_NODE ? undefined : read(node);
 }

@@ -1,7 +1,10 @@
 /**
  * setWatches and setWatches2 (Java: DataTree.setWatches). A client that reconnects lists its watches and the last zxid
- * that it saw. Watches whose node has changed since fire at once, and the rest are set again. As in Java there is no
- * ACL check, duplicates are not merged, and the events have the zxid -1. Persistent watches never fire here.
+ * that it saw. Watches whose node has changed since fire at once, and the rest are set again. As in Java,
+ * duplicates are not merged, and the events have the zxid -1. Persistent watches never fire here.
+ *
+ * As in Apache 3.9.6 (CVE-2026-59739), a watch on a node that the client may not read is used up without an event.
+ * NodeDeleted is always sent: a missing node has no ACL, and `exists` tells any client that it is missing.
  *
  * The paths are read from the request's bytes. A string for each would take most of the time.
  */
@@ -25,10 +28,12 @@ export interface CatchUpRequest {
   readonly body: Reader;
 }
 
-/** The zxids of a node; undefined if it does not exist. */
-export interface NodeZxids {
+/** A zxid is undefined if the node does not exist. */
+export interface WatchedNodes {
   mzxidOf(path: PathKey): Zxid | undefined;
   pzxidOf(path: PathKey): Zxid | undefined;
+  /** Whether the watcher may read the node, which exists. */
+  mayRead(path: PathKey): boolean;
 }
 
 const KEY = new PathKey();
@@ -62,7 +67,7 @@ export function* catchUp(
   watches: WatchTable,
   watcher: Watcher,
   request: CatchUpRequest,
-  nodes: NodeZxids,
+  nodes: WatchedNodes,
   { sliceBytes = Infinity, bytesMax = Infinity }: { readonly sliceBytes?: number; readonly bytesMax?: number } = {},
 ): Generator<void, boolean> {
   const { relativeZxid, lists, body } = request;
@@ -82,15 +87,16 @@ export function* catchUp(
       const path = KEY.setBytes(body.bytes, body.offset, length);
       body.offset += length;
       const type = missedEvent(list, path, relativeZxid, nodes);
-      if (type !== NO_EVENT) missed.push([type, path.text]);
-      else if (watches.restore(path, watcher, list === "exist" ? "data" : list) > bytesMax) return false;
+      if (type === NO_EVENT) {
+        if (watches.restore(path, watcher, list === "exist" ? "data" : list) > bytesMax) return false;
+      } else if (type === EventType.nodeDeleted || nodes.mayRead(path)) missed.push([type, path.text]);
     }
   }
   sendMissed();
   return true;
 }
 
-function missedEvent(list: List, path: PathKey, relativeZxid: Zxid, nodes: NodeZxids): number {
+function missedEvent(list: List, path: PathKey, relativeZxid: Zxid, nodes: WatchedNodes): number {
   switch (list) {
     case "data": {
       const mzxid = nodes.mzxidOf(path);

@@ -41,6 +41,7 @@ export interface ConfigDraft {
   juteMaxBufferExtra?: number;
   fourLetterWords?: readonly string[];
   preferIPv6?: boolean;
+  preferIPv4Stack?: boolean;
   fipsMode?: boolean;
   x509: boolean;
   ensembleProvider: boolean;

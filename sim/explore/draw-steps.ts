@@ -199,6 +199,7 @@ const KINDS: Readonly<Record<Kind, DrawAct>> = {
   /** The sync makes it likely that the watches are set before the client leaves. */
   watchAndMove: (prng, mix, servers) => [
     ...drawWatches(prng, () => somePath(prng, mix)),
+    ...(mix.acls.includes("alice") ? UNREADABLE_CHANGE : []),
     { op: "sync", path: "/d0" },
     { op: "reconnect", to: pick(prng, servers) },
   ],
@@ -232,6 +233,12 @@ const KINDS: Readonly<Record<Kind, DrawAct>> = {
   login: (prng) => [{ op: "addAuth", user: pick(prng, ["alice", "bob"]) }, { op: "whoAmI" }],
   wrongPassword: (prng, _mix, servers) => ({ op: "reconnect", to: pick(prng, servers), wrongPassword: true }),
 };
+
+/** Unless the client is alice, it gets no event. So it still has the watch when it reconnects. */
+const UNREADABLE_CHANGE: readonly Act[] = [
+  { op: "exists", path: "/d0/private", watch: true },
+  { op: "create", path: "/d0/private", acl: "alice" },
+];
 
 /** One multi, or one request each. */
 function together(prng: Prng, ops: readonly MultiStep[]): readonly Act[] {

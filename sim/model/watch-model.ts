@@ -101,9 +101,20 @@ export class WatchModel {
     this.#fire("child", EventType.nodeChildrenChanged, parentOf(path), zxid, parentAcl);
   }
 
-  /** Models setWatches: a watch that missed a change fires at once, and the others are set again. */
-  rearm({ seen, data, exist, child, persistent, recursive }: Rearmed, model: TreeModel): void {
-    const queue = (type: number, path: string): void => void this.pending.push({ type, path, zxid: -1 });
+  /**
+   * Models setWatches: a watch that missed a change fires at once, and the others are set again. Without READ
+   * permission it is used up without an event. A deleted node has no ACL, so NodeDeleted is always sent.
+   */
+  rearm(
+    { seen, data, exist, child, persistent, recursive }: Rearmed,
+    model: TreeModel,
+    users: readonly string[] = this.users,
+  ): void {
+    const queue = (type: number, path: string): void => {
+      const node = model.nodes.get(path);
+      if (node === undefined || mayDo(node.acl, Perms.READ, users, this.#rules))
+        this.pending.push({ type, path, zxid: -1 });
+    };
     for (const path of data) {
       const node = model.nodes.get(path);
       if (node === undefined) queue(EventType.nodeDeleted, path);

@@ -78,6 +78,8 @@ export interface Rewatch {
   readonly lastZxidSeen: Zxid;
   readonly node: { readonly mzxid: Zxid; readonly pzxid: Zxid } | undefined;
   readonly events: readonly WatchEvent[];
+  /** Whether the node's ACL lets the client read. "unknown" if its logins decide, which the history's checker knows. */
+  readonly access: "granted" | "denied" | "unknown";
 }
 
 export type WatchEvent = "NodeCreated" | "NodeDeleted" | "NodeDataChanged" | "NodeChildrenChanged";
@@ -93,11 +95,13 @@ function missedEvent({ kind, lastZxidSeen, node }: Omit<Rewatch, "events">): Wat
 export const rewatch: Action<Rewatch, Sessions> = {
   name: "Rewatch",
   guards: [
-    needs("W5", "a watch fires if its node has changed since the client's last zxid", (watch) => {
+    needs("W5", "a watch fires if its node is readable and has changed since the client's last zxid", (watch) => {
       const missed = missedEvent(watch);
-      return missed === undefined || watch.events.includes(missed);
+      return missed === undefined || watch.access !== "granted" || watch.events.includes(missed);
     }),
     needs("W10", "a watch fires only for such a change",
       (watch) => watch.events.every((event) => event === missedEvent(watch))),
+    needs("W10", "a watch fires only if the client may read its node",
+      ({ access, events }) => access !== "denied" || events.length === 0),
   ],
 };

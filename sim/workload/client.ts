@@ -73,6 +73,8 @@ export class SimClient implements ScenarioClient {
   #sent: Call[] = [];
   /** The unanswered setWatches requests, oldest first. */
   #restoringWatches: Rearmed[] = [];
+  /** The users when those were sent. */
+  #restoringUsers: readonly string[] = [];
   #connectRequest: ConnectRequest | undefined;
   /** The next attempt to resume the session sends a wrong password. */
   #hasWrongPassword = false;
@@ -285,7 +287,7 @@ export class SimClient implements ScenarioClient {
     if (xid === Xids.setWatches && this.#restoringWatches.length > 0) {
       // A throttled request has set no watch, so the client starts over.
       if (err === Code.THROTTLEDOP) return this.#disconnect(cx);
-      heard.push({ kind: "rearmed", at, zxid, watches: this.#restoringWatches.shift()! });
+      heard.push({ kind: "rearmed", at, zxid, watches: this.#restoringWatches.shift()!, users: this.#restoringUsers });
       this.#noteAnswered("setWatches");
       // The reply says that nothing changed up to this zxid, so no server behind it may serve this client from now on.
       this.#lastZxid = Math.max(this.#lastZxid, zxid);
@@ -360,6 +362,7 @@ export class SimClient implements ScenarioClient {
     const watches = this.#watches.toRearm(watchesSince === "zero" ? 0 : newest);
     if (watches === undefined) return;
     this.#restoringWatches = splitWatches(watches, watchesPerPacket);
+    this.#restoringUsers = this.#users;
     for (const packet of this.#restoringWatches) {
       this.#noteSent("setWatches");
       if (writeSetWatches(this.#begin(), packet, dialect) === OpCode.setWatches) history.modes.add("setWatches");

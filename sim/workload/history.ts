@@ -65,6 +65,8 @@ export type ReceivedPacket =
       readonly zxid: number;
       readonly watches: Rearmed;
       readonly login?: string;
+      /** The client's users when it sent the request. A later auth packet may be answered first, but does not count. */
+      readonly users?: readonly string[];
     };
 export interface ReceivedEvent {
   readonly kind: "event";

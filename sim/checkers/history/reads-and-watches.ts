@@ -158,10 +158,13 @@ export class ReadsAndWatches {
     this.#matchEvent(cursor, event);
   }
 
-  #onRearmed(cursor: ClientCursor, { at, zxid, watches, login }: ReceivedPacket & { readonly kind: "rearmed" }): void {
+  #onRearmed(
+    cursor: ClientCursor,
+    { at, zxid, watches, login, users }: ReceivedPacket & { readonly kind: "rearmed" },
+  ): void {
     this.#checkNoneMissed(cursor, zxid, "the setWatches reply", at);
     cursor.watches.onReply(login === undefined ? undefined : [login]);
-    cursor.watches.rearm(watches, this.#model);
+    cursor.watches.rearm(watches, this.#model, users);
     this.#count("W5", cursor.watches.pending.length);
     for (const event of cursor.early) this.#matchEvent(cursor, event);
     cursor.early = [];
@@ -182,7 +185,8 @@ export class ReadsAndWatches {
     const { pending } = watches;
     const at = pending.findIndex((one) => one.zxid === zxid && one.type === type && one.path === path);
     if (at >= 0) return void pending.splice(at, 1);
-    const why = "but it has no such watch, already received the event, or the change did not happen";
+    const why =
+      "but it has no such watch, may not read the node, already received the event, or the change did not happen";
     this.#report(
       "W10",
       finding`${{ host: client }} received ${formatEvent({ type, path, zxid })}, ${why}${describeWatches(cursor, (watch) => covers(watch, path))}`,

@@ -6,6 +6,8 @@
 import type { DiskOutcome, Millis, RoleName } from "../../../core/actor.ts";
 import type { ServerConfig } from "../../../core/config.ts";
 import type { Reader } from "../../../core/jute/reader.ts";
+import type { Acl } from "../../../core/protocol/data.ts";
+import { Perms } from "../../../core/protocol/data.ts";
 import type { ConnectRequest, ConnectResponse } from "../../../core/protocol/headers.ts";
 import { EventType, Xids } from "../../../core/protocol/headers.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
@@ -142,6 +144,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
     let contact: Contact;
     const wrong = (rule: string): void => this.wrongField(host, finding`answers ${{ host: client }}`, rule);
     let [session, restoredIn] = [0n, 0];
+    let hasLogin = false;
     const requests: (SetWatchesRequest & { readonly xid: number })[] = [];
     let events: { readonly type: number; readonly path: string | null }[] = [];
     return new ClientDecoder({
@@ -170,6 +173,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
         const isNews = this.#setup.now() > contact.reportedAt + 2 * MICROS_PER_MILLI;
         if (renews && isNews && contact.unreported === undefined && this.#isGlobal(host, session))
           contact.unreported = { xid, answeredAt: Infinity };
+        hasLogin ||= type === OpCode.auth || type === OpCode.sasl;
         if (type === OpCode.closeSession) this.#onClosing(host, session || hello.session);
         if (type === OpCode.setWatches || type === OpCode.setWatches2)
           requests.push({ ...readSetWatchesRequest(body), xid });
@@ -194,9 +198,12 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
           wrong("the reply to a ping has a zxid that the server has applied, and that is not behind the client");
         if (xid !== requests[0]?.xid) return;
         const request = requests.shift()!;
-        const tree = this.#setup.serverOf(host)?.tree;
+        const server = this.#setup.serverOf(host);
         // The server may have applied more txns in the same event.
-        if (err === 0 && tree?.shownZxid === zxid) this.#onRewatched(client, host, request, tree, events);
+        if (err === 0 && server?.tree.shownZxid === zxid) {
+          const access = (acl: readonly Acl[]) => (server.config.skipAcl ? "granted" : accessBy(acl, hasLogin));
+          this.#onRewatched(client, host, request, server.tree, access, events);
+        }
         events = [];
       },
     });
@@ -270,6 +277,7 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
     host: string,
     { relativeZxid: lastZxidSeen, dataWatches: data, existWatches: exists, childWatches: children }: SetWatchesRequest,
     tree: DataTree,
+    accessTo: (acl: readonly Acl[]) => Rewatch["access"],
     sent: readonly { readonly type: number; readonly path: string | null }[],
   ): void {
     for (const [kind, paths] of Object.entries({ data, exists, children }) as [Rewatch["kind"], typeof data][]) {
@@ -277,7 +285,8 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
         const n = tree.find(path!);
         const node = n === NO_NODE ? undefined : { mzxid: tree.mzxid(n), pzxid: tree.pzxid(n) };
         const events = sent.flatMap((event) => (event.path === path && EVENTS[kind][event.type]) || []);
-        this.take(host, rewatch, { kind, lastZxidSeen, node, events }, () => [
+        const access = n === NO_NODE ? "granted" : accessTo(tree.acl(n));
+        this.take(host, rewatch, { kind, lastZxidSeen, node, events, access }, () => [
           finding`answers the ${kind} watch of ${{ host: client }} on ${{ watch: path! }} with ${events.join(" and ") || "no event"}`,
           finding`the client has seen ${{ zxid: lastZxidSeen }}; the node ${node ? finding`has mzxid ${{ zxid: node.mzxid }} and pzxid ${{ zxid: node.pzxid }}` : "is missing"}`,
         ]);
@@ -302,4 +311,10 @@ export class SessionSteps extends Steps<Sessions> implements Observer {
     const serving = this.#serving.get(host);
     return serving !== undefined && serving.until >= this.#setup.now() ? serving : undefined;
   }
+}
+
+function accessBy(acl: readonly Acl[], hasLogin: boolean): Rewatch["access"] {
+  const readers = acl.filter(({ perms }) => (perms & Perms.READ) !== 0).map(({ scheme }) => scheme);
+  if (acl.length === 0 || readers.includes("world")) return "granted";
+  return hasLogin || readers.some((scheme) => scheme !== "digest" && scheme !== "sasl") ? "unknown" : "denied";
 }

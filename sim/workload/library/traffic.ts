@@ -81,7 +81,9 @@ export class Traffic implements ClientPackets {
   #resume: KeepAlive | undefined;
   readonly #pings: KeepAlive[] = [];
   readonly #auths: Call[] = [];
-  readonly #inFlight: (Call | { readonly watches: Rearmed; readonly keepAlive: KeepAlive })[] = [];
+  readonly #inFlight: (
+    Call | { readonly watches: Rearmed; readonly keepAlive: KeepAlive; readonly users: readonly string[] }
+  )[] = [];
   readonly #caller: Caller;
   readonly #fields: SessionFields;
   readonly #pending: readonly PendingCall[];
@@ -134,7 +136,7 @@ export class Traffic implements ClientPackets {
         const keepAlive = history.keepAlive("setWatches", connection.session, server);
         const watches = readRearmed(type, r);
         this.#fields.rewatches(watches);
-        return void this.#inFlight.push({ watches, keepAlive });
+        return void this.#inFlight.push({ watches, keepAlive, users: identities });
       }
       // The library decides which removals the server has to know of.
       case OpCode.removeWatches: {
@@ -212,7 +214,8 @@ export class Traffic implements ClientPackets {
     if ("watches" in sent) {
       sent.keepAlive.answered = at;
       const login = this.#fields.hasLogin && { login: SASL_LOGIN };
-      if (err === Code.OK) heard.push({ kind: "rearmed", at, zxid, watches: sent.watches, ...login });
+      if (err === Code.OK)
+        heard.push({ kind: "rearmed", at, zxid, watches: sent.watches, users: sent.users, ...login });
       else this.isOver = true;
       return;
     }

@@ -6,7 +6,7 @@ import { EventType } from "../../../core/protocol/headers.ts";
 import { writeSetWatches2Request, writeSetWatchesRequest } from "../../../core/protocol/requests.ts";
 import type { SetWatches2Request } from "../../../core/protocol/requests.ts";
 import { catchUp, readCatchUp } from "../../../core/watch/catch-up.ts";
-import type { NodeZxids } from "../../../core/watch/catch-up.ts";
+import type { WatchedNodes } from "../../../core/watch/catch-up.ts";
 import { wchc, wchp, wchs } from "../../../core/watch/dump.ts";
 import { READ_ALL, WatchTable, WatcherType } from "../../../core/watch/watch-table.ts";
 import type { SessionId } from "../../../core/base/ids.ts";
@@ -23,7 +23,8 @@ const EMPTY: SetWatches2Request = {
   persistentRecursiveWatches: [],
 };
 /** /old was last changed at 10, /new at 11; their children the other way round. */
-const NODES: NodeZxids = {
+const NODES: WatchedNodes = {
+  mayRead: () => true,
   mzxidOf: ({ text: path }) => (path === "/old" ? 10 : path === "/new" ? 11 : undefined) as Zxid | undefined,
   pzxidOf: ({ text: path }) => (path === "/old" ? 11 : path === "/new" ? 10 : undefined) as Zxid | undefined,
 };

@@ -36,6 +36,14 @@ test("ZooKeeper's sample file is accepted", () => {
   expect(config.notes.length).toBe(2);
 });
 
+test("the multiRead keys take Apache's values, where a negative one turns the limit off", () => {
+  const serverOf = (ops: string, bytes: string) =>
+    parseConfig(`${MINIMAL}multiRead.maxOps=${ops}\nmultiRead.maxResponseBytes=${bytes}`, "zoo.cfg").server;
+  expect(serverOf("1000", "4294967296")).toMatchObject({ multiReadMaxOps: 1000, multiReadMaxResponseBytes: 2 ** 32 });
+  expect(serverOf("-1", "-5")).toMatchObject({ multiReadMaxOps: 0, multiReadMaxResponseBytes: 0 });
+  expect(complaint(`${MINIMAL}multiRead.maxResponseBytes=64MB`)).toContain("is not a whole number of bytes");
+});
+
 test("keys that zoo.cfg omits get ZooKeeper's defaults", () => {
   const { server, forceSync, portUnification, tls } = parseConfig(MINIMAL, "zoo.cfg");
   expect(server).toMatchObject({

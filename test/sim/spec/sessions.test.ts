@@ -48,7 +48,10 @@ function brokenGuarantee(txns: readonly Txn[], seen: number, had: number, droppe
   for (const kind of read === undefined ? (["exists"] as const) : (["data", "children"] as const)) {
     const field = kind === "children" ? "pzxid" : "mzxid";
     for (const events of [[], ...EVENTS.map((event) => [event])]) {
-      if (!isEnabled(rewatch, { kind, lastZxidSeen: seen, node, events })) continue;
+      const watch = { kind, lastZxidSeen: seen, node, events };
+      if (node !== undefined && events.length > 0 && isEnabled(rewatch, { ...watch, access: "denied" }))
+        return "a client gets no event for a node that it may not read";
+      if (!isEnabled(rewatch, { ...watch, access: "granted" })) continue;
       if (events.length > 0 !== (read?.[field] !== node?.[field]))
         return "a watch fires if and only if a new read would differ";
     }
