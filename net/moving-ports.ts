@@ -155,9 +155,12 @@ export class MovingPorts {
   }
 
   #targets(port: Port, addresses: readonly Address[]): Pick<Listener, "host" | "tcpPort">[] {
-    return bindTargets(addresses, isPeerPort({ port }) && this.#config.ensemble!.listenOnAllIPs).map(
-      ({ host, tcpPort }) => ({ host: host === EVERYWHERE ? undefined : host, tcpPort }),
-    );
+    const isPeer = isPeerPort({ port });
+    const staysIPv4 = isPeer && this.#config.preferIPv4Stack === true;
+    return bindTargets(addresses, isPeer && this.#config.ensemble!.listenOnAllIPs).map(({ host, tcpPort }) => ({
+      host: host === EVERYWHERE && !staysIPv4 ? undefined : host,
+      tcpPort,
+    }));
   }
 
   async #listenersAt(port: Port, addresses: readonly Address[]): Promise<Listener[]> {

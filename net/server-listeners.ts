@@ -43,8 +43,8 @@ export async function portsOf(config: ServeConfig, log?: Facts["log"]): Promise<
 
 /** A client port that a reconfiguration adds, without its address. Throws if it cannot have TLS. */
 export async function addedListener(config: ServeConfig, port: Port, log: Facts["log"]): Promise<Listener> {
-  const { backlog, keepAlive, preferIPv6, where } = config;
-  const plain = { port, tcpPort: 0, backlog, keepAlive, preferIPv6 };
+  const { backlog, keepAlive, preferIPv6, preferIPv4Stack, where } = config;
+  const plain = { port, tcpPort: 0, backlog, keepAlive, preferIPv6, preferIPv4Stack };
   if (port !== "secureClient") return plain;
   const settings = config.ensemble?.clientTls;
   if (settings === undefined) throw new Error("a TLS port needs ssl.keyStore.location and ssl.trustStore.location");
@@ -53,17 +53,25 @@ export async function addedListener(config: ServeConfig, port: Port, log: Facts[
 
 /** The addresses that a server binds, without their TLS settings. */
 export function listenersOf(config: ServeConfig): Listener[] {
-  const { ensemble, backlog, keepAlive, preferIPv6 } = config;
+  const { ensemble, backlog, keepAlive, preferIPv6, preferIPv4Stack } = config;
   const listeners: Listener[] = [];
   for (const port of ["election", "quorum"] as const) {
     for (const address of bindTargets(ensemble?.[`${port}Addresses`] ?? [], ensemble?.listenOnAllIPs ?? false)) {
-      listeners.push({ port, ...address, keepAlive: ensemble!.keepAlive, preferIPv6 });
+      listeners.push({ port, ...address, keepAlive: ensemble!.keepAlive, preferIPv6, preferIPv4Stack });
     }
   }
   for (const port of ["client", "secureClient"] as const) {
     const tcpPort = config[`${port}Port`];
     if (tcpPort !== undefined)
-      listeners.push({ port, host: config[`${port}PortAddress`], tcpPort, backlog, keepAlive, preferIPv6 });
+      listeners.push({
+        port,
+        host: config[`${port}PortAddress`],
+        tcpPort,
+        backlog,
+        keepAlive,
+        preferIPv6,
+        preferIPv4Stack,
+      });
   }
   return listeners;
 }

@@ -44,6 +44,8 @@ export interface ServeConfig {
   /** False: every connection uses Node's streams. */
   readonly bareSockets?: boolean | undefined;
   readonly preferIPv6: boolean;
+  /** `0.0.0.0` listens on IPv4 only. */
+  readonly preferIPv4Stack?: boolean | undefined;
   /** clientPort takes TLS too. */
   readonly portUnification: boolean;
   readonly dataDir: string;
@@ -329,6 +331,7 @@ function finish(
     bareSockets: draft.bareSockets,
     directWrites: draft.directWrites,
     preferIPv6: draft.preferIPv6 ?? false,
+    preferIPv4Stack: draft.preferIPv4Stack,
     portUnification: draft.portUnification,
     dataDir,
     dataLogDir,

@@ -11,7 +11,7 @@ import { readTextFile } from "../config/read-file.ts";
 import type { Environment } from "../config/system-properties.ts";
 import { checkServerId, dataFiles, readServerId } from "../data-directory.ts";
 import { isWritableDirectory } from "../directories.ts";
-import { bindAddress } from "../host/bind-address.ts";
+import { bindAddress, hostToListenOn } from "../host/bind-address.ts";
 import type { Listener } from "../host/tcp.ts";
 import { openRootWarning } from "../http/open-root.ts";
 import { describeBindError, listenersOf } from "../server-listeners.ts";
@@ -79,7 +79,8 @@ async function checkPorts(config: ServeConfig, findings: Findings): Promise<void
     "admin.serverPort": config.admin,
     "metricsProvider.httpPort": config.metrics,
   })) {
-    const error = http && (await tryBind({ host: http.host, tcpPort: http.tcpPort, preferIPv6: config.preferIPv6 }));
+    const { preferIPv6, preferIPv4Stack } = config;
+    const error = http && (await tryBind({ host: http.host, tcpPort: http.tcpPort, preferIPv6, preferIPv4Stack }));
     if (error !== undefined) findings.add("warning", `${config.where(key)}: ${error.message}`);
   }
   if (config.admin === undefined && !config.properties.some(({ key }) => key.endsWith("admin.enableServer"))) {
@@ -109,10 +110,12 @@ async function tryBind({
   host,
   tcpPort,
   preferIPv6,
+  preferIPv4Stack,
 }: Omit<Listener, "port">): Promise<NodeJS.ErrnoException | undefined> {
   const server = net.createServer((socket) => socket.destroy());
   try {
-    await once(server.listen({ host: await bindAddress(host, preferIPv6), port: tcpPort }), "listening");
+    const address = hostToListenOn(await bindAddress(host, preferIPv6), preferIPv4Stack);
+    await once(server.listen({ host: address, port: tcpPort }), "listening");
     await once(server.close(), "close");
     return undefined;
   } catch (error) {

@@ -2,6 +2,14 @@
 import dns from "node:dns/promises";
 import net from "node:net";
 
+/**
+ * The `host` to pass to `listen` for a resolved address. Java binds `0.0.0.0` for both address families. Node does that
+ * if it gets no host, and uses IPv4 alone on a machine without IPv6.
+ */
+export function hostToListenOn(address: string | undefined, preferIPv4Stack = false): string | undefined {
+  return address === "0.0.0.0" && !preferIPv4Stack ? undefined : address;
+}
+
 /** Java takes the first IPv4 address. Node would take the resolver's first, which for `localhost` is often `::1`. */
 export async function bindAddress(host: string | undefined, preferIPv6 = false): Promise<string | undefined> {
   if (host === undefined || net.isIP(host) !== 0) return host;

@@ -8,7 +8,7 @@ import type { Server as TlsServer, TLSSocket } from "node:tls";
 import type { Address, ConnId, Millis, Port } from "../../core/actor.ts";
 import { BareSockets } from "./bare-socket.ts";
 import type { BareSocket } from "./bare-socket.ts";
-import { bindAddress } from "./bind-address.ts";
+import { bindAddress, hostToListenOn } from "./bind-address.ts";
 import { Chunks } from "./buffer-pool.ts";
 import { DescriptorReserve } from "./file-descriptors.ts";
 import { Handshakes } from "./handshakes.ts";
@@ -20,6 +20,8 @@ export interface Listener {
   /** Absent: every interface. */
   readonly host?: string | undefined;
   readonly preferIPv6?: boolean | undefined;
+  /** `0.0.0.0` listens on IPv4 only. */
+  readonly preferIPv4Stack?: boolean | undefined;
   /** 0: any free one. */
   readonly tcpPort: number;
   /** Connections that wait to be accepted; -1 is the system's choice. */
@@ -145,7 +147,7 @@ export class Tcp {
     return new Promise((resolve, reject) => {
       server.once("error", reject);
       const backlog = listener.backlog === undefined || listener.backlog < 0 ? BACKLOG : listener.backlog;
-      server.listen({ host, port: listener.tcpPort, backlog }, () => {
+      server.listen({ host: hostToListenOn(host, listener.preferIPv4Stack), port: listener.tcpPort, backlog }, () => {
         server.off("error", reject);
         this.#bound.set(listener.host, host);
         if (startTls === undefined)

@@ -126,13 +126,12 @@ function refusal(cause: string): CommandError {
 }
 
 function clientPortIsOpenTo({ instance, request: { socket } }: ServingCall): boolean {
-  const { clientPort, clientPortAddress = "::", server } = instance.config;
+  const { clientPort, clientPortAddress = "::", preferIPv4Stack, server } = instance.config;
   // A reconfiguration may have closed it.
   const isOpen = clientPort !== undefined && instance.host.portOf("client") !== undefined;
   if (!isOpen || server.auth.enforcedSchemes.length > 0) return false;
   const remote = addressOf(socket);
-  return (
-    ["::", "0.0.0.0", socket.localAddress?.replace("::ffff:", "")].includes(clientPortAddress) ||
-    (remote !== undefined && isLoopback(remote))
-  );
+  const local = socket.localAddress?.replace("::ffff:", "");
+  const wildcards = preferIPv4Stack && local?.includes(":") ? ["::"] : ["::", "0.0.0.0"];
+  return [...wildcards, local].includes(clientPortAddress) || (remote !== undefined && isLoopback(remote));
 }

@@ -21,9 +21,9 @@ const REMINDER_TRIES = 30;
  */
 export async function openEndpoints(instance: Instance): Promise<Endpoints> {
   const { facts } = instance;
-  const { admin, metrics, where, preferIPv6 } = instance.config;
+  const { admin, metrics, where, preferIPv6, preferIPv4Stack } = instance.config;
   const listen = async (options: Omit<HttpOptions, "preferIPv6">, handler: Handler): Promise<HttpListener> =>
-    (await import("./listener.ts")).listenHttp({ ...options, preferIPv6 }, handler, facts);
+    (await import("./listener.ts")).listenHttp({ ...options, preferIPv6, preferIPv4Stack }, handler, facts);
   const prepareAdmin = async (settings: AdminSettings): Promise<Bind> => {
     let tls: HttpOptions["tls"];
     if (settings.tls !== undefined) {

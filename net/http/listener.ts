@@ -3,7 +3,7 @@ import { once } from "node:events";
 import type http from "node:http";
 import net from "node:net";
 import type { Facts, Millis } from "../../core/actor.ts";
-import { bindAddress } from "../host/bind-address.ts";
+import { bindAddress, hostToListenOn } from "../host/bind-address.ts";
 import { DescriptorReserve } from "../host/file-descriptors.ts";
 import { detectTls } from "../host/tcp.ts";
 import type { TlsListener } from "../host/tcp.ts";
@@ -14,6 +14,7 @@ export interface HttpOptions {
   readonly host?: string | undefined;
   readonly tcpPort: number;
   readonly preferIPv6: boolean;
+  readonly preferIPv4Stack?: boolean | undefined;
   readonly idleTimeout?: Millis;
   readonly tls?: Omit<TlsListener, "identify"> | undefined;
 }
@@ -94,10 +95,8 @@ export async function listenHttp(options: HttpOptions, handle: Handler, facts: F
     else if (tls!.plainToo) detectTls(socket, headersTimeout, startTls, () => serve(socket));
     else startTls(socket);
   });
-  await once(
-    server.listen({ host: await bindAddress(options.host, options.preferIPv6), port: options.tcpPort }),
-    "listening",
-  );
+  const host = hostToListenOn(await bindAddress(options.host, options.preferIPv6), options.preferIPv4Stack);
+  await once(server.listen({ host, port: options.tcpPort }), "listening");
   server.on("error", (error) => facts.log("warn", "accepting failed", { error: error.message }));
   // Node enforces the header and request timeouts only after this event.
   parser.emit("listening");
