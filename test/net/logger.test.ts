@@ -19,6 +19,12 @@ test("plain log lines have the time, the level, the message and the fields", () 
   expect(lines.length).toBe(2);
 });
 
+test.each([true, false])("a client's text cannot start a new log line (terminal: %s)", (isTTY) => {
+  const { logger, lines } = logging("info", isTTY);
+  logger.log("warn", "authentication failed", { scheme: "x\r\n12:00:00.000 info  forged" });
+  expect(lines).toEqual([expect.stringMatching(/^[^\r\n]+\n$/)]);
+});
+
 test("JSON log lines are one object each", () => {
   const { logger, lines } = logging("debug", false);
   loggingFacts(logger).log("debug", "one\ntwo", { session: 0x1_0000n, level2: undefined });

@@ -90,7 +90,7 @@ test("a mistake in a first command gives a one-line error", () => {
 test("the npm package contains the built code and the docs, and no tests", () => {
   const paths = packed.files.map((file) => file.path);
   const expected =
-    /^(dist\/(?!test\/|api\/).*(\.[cm]?js|\.d\.[cm]?ts)|(dist\/viewer\/assets|docs|deploy|examples)\/.*|(README|CHANGELOG)\.md|LICENSE|package\.json)$/;
+    /^(dist\/(?!test\/|api\/).*(\.[cm]?js|\.d\.[cm]?ts)|(dist\/viewer\/assets|docs|deploy|examples)\/.*|(README|CHANGELOG|SECURITY)\.md|LICENSE|package\.json)$/;
   expect(paths.filter((file) => !expected.test(file))).toEqual(["dist/scenario.schema.json"]);
   expect(paths.filter((file) => /(^|\/)tests?\/|\.test\./i.test(file) && !file.startsWith("examples/"))).toEqual([]);
   // Each comes from a source that exists.

@@ -45,6 +45,7 @@ test.each([
   ],
   ["a null token, and the start of a vote", true, [packet(""), bytesOf("\0\0\0\x2c")], [SUCCESS, "data"], undefined],
   ["the principal of a member's host", true, [packet("@H2")], [SUCCESS, "data"], undefined],
+  ["a principal without a host", true, [packet("@")], [ERROR], "does not name the host of a member"],
   ["the principal of another host", true, [packet("@h9")], [ERROR], "does not name the host of a member"],
   ["a wrong password", true, [packet("bad")], [ERROR], "wrong password"],
   ["a wrong password, if SASL is optional", false, [packet("bad")], [ERROR, "data"], undefined],

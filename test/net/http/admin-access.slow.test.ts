@@ -166,6 +166,21 @@ test.each([
   expect(await statusOf(site, "restore", headers, body)).toBe(200);
 });
 
+test("X-Forwarded-For does not give a caller another address", async () => {
+  const site = await newSite().start();
+  await (await site.connect()).setACL("/", [{ perms: Perms.ALL, scheme: "ip", id: "192.0.2.1" }]);
+  expect(await statusOf(site, "snapshot", { ...ANONYMOUS, "x-forwarded-for": "192.0.2.1" })).toBe(403);
+});
+
+test("snapshot and restore need each of the five permissions on /", async () => {
+  const site = await newSite().start();
+  const [zk, image] = [await site.connect(AS_SUPER), await backup(site)];
+  for (const missing of [Perms.READ, Perms.WRITE, Perms.CREATE, Perms.DELETE, Perms.ADMIN]) {
+    await zk.setACL("/", [bob(Perms.ALL & ~missing)]);
+    expect([await statusOf(site, "snapshot", BOB), await statusOf(site, "restore", BOB, image)]).toEqual([403, 403]);
+  }
+});
+
 describe("the warning about an open ACL on /", () => {
   const WARNING = /any client can set the ACL of \/.*/g;
   const inLog = (site: Site) => site.log.match(WARNING) ?? [];

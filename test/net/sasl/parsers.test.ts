@@ -1,6 +1,7 @@
+import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import { quantile, Summary } from "../../../core/pipeline/summary.ts";
-import { initiateDigest } from "../../../core/protocol/digest-md5.ts";
+import { acceptDigest, initiateDigest } from "../../../core/protocol/digest-md5.ts";
 import { DIGEST_TOOLS } from "../../../net/sasl/digest-tools.ts";
 import { parseJaas } from "../../../net/sasl/jaas.ts";
 import { idOf, parseNameRules } from "../../../net/sasl/principals.ts";
@@ -20,6 +21,17 @@ test("DIGEST-MD5 computes the example of RFC 2831, and checks the server's proof
     expect(Buffer.from(response as Uint8Array).toString()).toContain("response=d388dad90d4bbd760a152321f2143af7");
     expect(exchange.next(Buffer.from(`rspauth=${rspauth}`)).value).toMatchObject({ ok });
   }
+});
+
+test("DIGEST-MD5: a login that asks for another authorization id gets only its own", () => {
+  const md5 = (...parts: (string | Buffer)[]): Buffer =>
+    parts.reduce((hash, part) => hash.update(part), createHash("md5")).digest();
+  const hex = (...parts: (string | Buffer)[]): string => md5(...parts).toString("hex");
+  const exchange = acceptDigest("zk/h", new Map([["bob", "secret"]]), { ...DIGEST_TOOLS, nonce: () => "n" });
+  exchange.next();
+  const proof = hex(`${hex(md5("bob:h:secret"), ":n:c:super")}:n:00000001:c:auth:${hex("AUTHENTICATE:zk/h")}`);
+  const fields = `username=bob,realm=h,nonce=n,cnonce=c,nc=00000001,digest-uri=zk/h,authzid=super,response=${proof}`;
+  expect(exchange.next(Buffer.from(fields)).value).toMatchObject({ ok: true, user: "bob" });
 });
 
 test("JAAS: escapes and system properties in values are expanded, and errors name the line but not its text", () => {

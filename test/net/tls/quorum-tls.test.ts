@@ -133,6 +133,13 @@ testWith(found("the name localhost for 127.0.0.1", /^localhost(\.localdomain)?$/
   },
 );
 
+test("reverse DNS never verifies a dialled server, nor a caller with allowReverseDnsLookup=false", async () => {
+  const byName = { keyStore: file("by-name.pem"), trustStore: file("by-name.pem") };
+  expect(await dial(between(byName), `127.0.0.1:${await accepting(between(byName))}`)).toBe("unreachable");
+  const strict = await accepting(between({ ...byName, allowReverseDnsLookup: false }));
+  expect(await dial(between(byName), `localhost:${strict}`)).toMatch(/^(peer|reset)$/);
+});
+
 test("a certificate without alternative names may have the peer's IP address as its subject", async () => {
   const byAddress = between({ keyStore: file("address.pem"), trustStore: file("address.pem") });
   const port = await accepting(byAddress);
