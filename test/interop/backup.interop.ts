@@ -1,0 +1,46 @@
+/** `vivarium backup` against Apache 3.9's AdminServer, and backups that move between the two kinds of server. */
+import { expect, onTestFinished, test } from "vitest";
+import { connect } from "../../net/client.ts";
+import { ADMIN, Site } from "../net/site.ts";
+import { COMMAND } from "../support/project.ts";
+import { freePort, Process, run } from "./support/processes.ts";
+import { classPathWith } from "./support/servers.ts";
+
+const JETTY = "jetty9-server jetty9-servlet jetty9-util jetty9-http jetty9-io jetty9-security servlet-api".split(" ");
+
+test("backup: Apache starts from a seed, and its AdminServer saves and restores", async () => {
+  const ours = await new Site(...ADMIN).start();
+  const [clientPort, adminPort] = [await freePort(), await freePort()];
+  const theirs = new Site(...ADMIN, `clientPort=${clientPort}`, `admin.serverPort=${adminPort}`);
+  const backup = async (code: number, auth: string, ...args: string[]): Promise<string> => {
+    const options = { cwd: ours.root, env: { VIVARIUM_AUTH: `root:${auth}` } };
+    const result = await run(process.execPath, [COMMAND, "backup", ...args], options);
+    expect(result.code, result.output).toBe(code);
+    return result.output;
+  };
+  const [ourAdmin, theirAdmin] = [`127.0.0.1:${ours.server.adminPort}`, `127.0.0.1:${adminPort}`];
+  const auth = [{ scheme: "digest", auth: "root:secret" }];
+  const zk = await ours.connect({ auth });
+  await zk.create("/ours");
+  await zk.setACL("/", [{ perms: 31, scheme: "auth", id: "" }]);
+  await backup(0, "secret", "save", ourAdmin, "ours");
+  await backup(0, "secret", "seed", theirs.file, "ours");
+
+  const classPath = classPathWith(...JETTY.map((jar) => `/usr/share/java/${jar}.jar`));
+  const main = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
+  const apache = new Process("java", ["-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", classPath, main, theirs.file]);
+  onTestFinished(async () => void (await apache.stop("SIGKILL")));
+  const other = await connect(`127.0.0.1:${clientPort}`, { auth, connectTimeout: 60_000 });
+  onTestFinished(() => other.close());
+  await other.create("/theirs");
+  expect(await backup(1, "wrong", "save", theirAdmin, "theirs")).toContain("HTTP 403");
+  expect(await backup(0, "secret", "save", theirAdmin, "theirs")).toMatch(/^Saved theirs: 6 nodes at zxid 0x5, .*\n$/);
+
+  expect(await backup(1, "wrong", "restore", theirAdmin, "ours", "--yes")).toContain("the data is unchanged: HTTP 403");
+  expect(await backup(0, "secret", "restore", theirAdmin, "ours", "--yes")).toContain("serves now: 6 nodes");
+  const later = await connect(`127.0.0.1:${clientPort}`, { auth, connectTimeout: 60_000 });
+  onTestFinished(() => later.close());
+  expect((await later.getChildren("/")).toSorted()).toEqual(["ours", "zookeeper"]);
+  await backup(0, "secret", "restore", ourAdmin, "theirs", "--yes");
+  expect((await (await ours.connect({ auth })).getChildren("/")).toSorted()).toEqual(["ours", "theirs", "zookeeper"]);
+});

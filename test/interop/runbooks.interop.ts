@@ -1,0 +1,397 @@
+/**
+ * Runs every command of the runbooks as it is printed, in the state that its step describes. A test fails if one of its
+ * sections has a command that it did not run, and the last test fails if a section with commands has no test.
+ */
+import { spawnSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { sized } from "../support/size.ts";
+import { until } from "../support/until.ts";
+import {
+  Deployment,
+  filesOf,
+  logsOf,
+  onlyDirectory,
+  RECONFIG,
+  served,
+  stop,
+  TIMEOUT,
+  withClient,
+  write,
+} from "./support/deployment.ts";
+import { Ensemble, type Member } from "./support/ensemble.ts";
+import { fourLetterWord, freePort, type Process, temporaryDirectory } from "./support/processes.ts";
+import { commandsOf, Section, SECTIONS } from "./support/runbooks.ts";
+import type { Settings } from "./support/servers.ts";
+
+const STATUS = 'vivarium status "$CFG"';
+const YES = { input: "yes\n" };
+const tested = new Set<string>();
+
+function runbookTest<Key extends string>(
+  title: string,
+  names: Readonly<Record<Key, string>>,
+  body: (sections: Record<Key, Section>) => Promise<void>,
+): void {
+  for (const name of Object.values<string>(names)) tested.add(name);
+  test(title, async () => {
+    const sections = Object.entries<string>(names).map(([key, name]) => [key, new Section(name)] as const);
+    await body(Object.fromEntries(sections) as Record<Key, Section>);
+    expect(
+      sections.flatMap(([, section]) => section.notRun),
+      "commands that no test runs",
+    ).toEqual([]);
+  });
+}
+
+const prepare = (size: number, settings?: Settings): Promise<Deployment> =>
+  Deployment.prepare(
+    Array.from({ length: size }, () => "vivarium"),
+    settings,
+  );
+
+/** Members that serve 20 nodes with the label `kept`. One member is a single server. */
+async function running(size: number, settings?: Settings): Promise<Deployment> {
+  const site = await prepare(size, settings);
+  if (size === 1) site.configure(site.members[0], []);
+  await site.serve(...site.members);
+  await write(site.members[0], "kept", 20);
+  await site.expectServed(site.members, { kept: 20 });
+  return site;
+}
+
+/** Changes a byte of the write of the node `kept-node-010`. */
+function damageLog(directory: string): void {
+  for (const name of fs.readdirSync(directory).filter((each) => each.startsWith("log."))) {
+    const bytes = fs.readFileSync(path.join(directory, name));
+    const at = bytes.indexOf("/kept-node-010");
+    if (at >= 0) return fs.writeFileSync(path.join(directory, name), bytes.fill("X", at, at + 1));
+  }
+  expect.fail(`no log in ${directory} has the node`);
+}
+
+async function expectExit(member: Member, code: number, message: string): Promise<void> {
+  member.launch();
+  await until(`member ${member.id} exits`, () => !member.running, TIMEOUT);
+  expect([member.exitCode, member.log(1000)]).toEqual([code, expect.stringContaining(message)]);
+}
+
+const awaitWait = (member: Member, reason: RegExp): Promise<unknown> =>
+  until(`${reason}`, async () => reason.test((await member.word("srvr why")) ?? ""), TIMEOUT);
+
+const awaitServer = (server: Process, port: number): Promise<unknown> =>
+  until(
+    "the server serves",
+    async () => {
+      expect(server.code, server.output).toBeUndefined();
+      return (await fourLetterWord(port, "srvr"))?.includes("Mode: ");
+    },
+    TIMEOUT,
+  );
+
+runbookTest(
+  "runbooks: restart, grow, shrink and replace",
+  {
+    intro: "procedures.md: Procedures",
+    restart: "procedures.md: Restart an ensemble",
+    reconfig: "procedures.md: Grow and shrink by reconfig",
+    empty: "procedures.md: Empty a member",
+    replace: "procedures.md: Replace a member",
+  },
+  async ({ intro, restart, reconfig, empty, replace }) => {
+    const site = await prepare(3, RECONFIG);
+    const [one, two, joiner] = site.members;
+    for (const member of [one, two]) site.configure(member, [one, two]);
+    await site.serve(one, two);
+    await write(one, "kept", 20);
+    expect(await restart.run(site, one, STATUS)).toMatch(/Mode: (leader|follower)/);
+
+    expect(await intro.run(site, joiner, "vivarium doctor zoo.cfg")).toContain("Check passed");
+    const server = intro.start(site, joiner, "vivarium serve zoo.cfg");
+    await awaitServer(server, joiner.clientPort);
+    const isRewritten = (): boolean => fs.readFileSync(joiner.configFile, "utf8").includes("dynamicConfigFile");
+    await until("the new member has the leader's list", isRewritten, TIMEOUT);
+    expect(await reconfig.run(site, joiner, STATUS)).toContain("Mode: follower");
+    const variables = { SERVERS: `127.0.0.1:${one.clientPort}` };
+    await reconfig.run(site, joiner, 0, { variables });
+    expect(await reconfig.run(site, joiner, 2, { variables })).toContain(Ensemble.lineOf(joiner));
+
+    await server.stop();
+    for (const volume of [joiner.dataDir, logsOf(joiner)]) fs.rmSync(volume, { recursive: true });
+    await replace.run(site, joiner, 0);
+    site.configure(joiner, site.members);
+    await site.serve(...site.members);
+    expect(await intro.run(site, joiner, STATUS)).toContain("Mode: follower");
+    expect(await served(joiner)).toEqual({ kept: 20 });
+
+    await reconfig.run(site, joiner, 1, { variables });
+    await joiner.stop();
+    await empty.run(site, joiner, 0);
+    expect(fs.existsSync(filesOf(joiner).FROM_DATA)).toBe(false);
+    await site.expectServed([one, two], { kept: 20 });
+  },
+);
+
+runbookTest(
+  "runbooks: repair a member's log and its epoch file",
+  {
+    repair: "repair.md: Repair from the leader",
+    kept: "repair.md: Kept files",
+    epoch: "repair.md: Repair an epoch file",
+  },
+  async ({ repair, kept, epoch }) => {
+    const site = await running(3, { autoRepair: false });
+    const [one, two, three] = site.members;
+    await one.stop();
+    damageLog(filesOf(one).FROM_LOGS);
+    await expectExit(one, 3, "vivarium data repair");
+    await repair.run(site, one, "vivarium data repair zoo.cfg", YES);
+    await site.serve(...site.members);
+    expect(await repair.run(site, one, "vivarium status zoo.cfg")).toContain("Mode: follower");
+    expect(await kept.run(site, one, "vivarium data kept zoo.cfg")).toContain("damaged-");
+
+    await one.stop();
+    fs.writeFileSync(path.join(filesOf(one).FROM_DATA, "acceptedEpoch"), "?");
+    await expectExit(one, 3, "acceptedEpoch is unusable");
+    expect(await epoch.run(site, two, "vivarium status zoo.cfg")).toContain("Mode: ");
+    await three.stop();
+    await epoch.run(site, one, "echo 9 > version-2/acceptedEpoch", { cwd: one.dataDir });
+    await site.serve(one, two);
+    await site.expectServed([one, two], { kept: 20 });
+  },
+);
+
+runbookTest(
+  "runbooks: recover from a lost quorum",
+  {
+    gone: "procedures.md: If the lost voters' addresses are gone too",
+    waits: "procedures.md: Waits",
+    recover: "procedures.md: Recover from a lost quorum",
+    automatic: "procedures.md: Without an operator",
+  },
+  async ({ gone, waits, recover, automatic }) => {
+    const site = await running(3);
+    const [one, two, three] = site.members;
+    await one.stop();
+    await site.replaceVolumes(two, three);
+    expect(await gone.run(site, one, 'vivarium data verify "$CFG"')).toContain("Recovery succeeds: 24 nodes");
+    await site.start(one);
+    await awaitWait(one, /not a quorum/);
+    expect(await waits.run(site, one, STATUS, { code: 1 })).toContain("The remaining voters are not a quorum");
+    expect(await waits.run(site, one, 'vivarium doctor "$CFG"')).toContain("Check passed");
+    await site.start(two);
+    await awaitWait(two, /^Command: .* --copy/m);
+    const COPY = /^Command: .* --copy (\S+)/m.exec(await recover.run(site, two, STATUS, { code: 1 }))![1]!;
+    expect(await recover.run(site, one, 0, { variables: { COPY } })).toContain("this is a dry run");
+    expect(await recover.run(site, two, 1, { variables: { COPY } })).toContain("The member has taken the request");
+    await site.expectServed([one, two], { kept: 20 });
+
+    await one.stop();
+    await site.replaceVolumes(two);
+    for (const member of site.members) site.configure(member, site.members, { recoverFromBestCopy: true });
+    await Promise.all([site.start(one), site.start(two)]);
+    await awaitWait(two, /accept-loss/);
+    expect(await automatic.run(site, two, STATUS, { code: 1 })).toContain("accept-loss");
+    await site.serve(...site.members);
+    await site.expectServed(site.members, { kept: 20 });
+  },
+);
+
+runbookTest(
+  "runbooks: choose between two ensembles, and read the other's data",
+  {
+    choose: "procedures.md: Choose between two ensembles",
+    look: "procedures.md: Look at the data of a member that waits",
+    aside: "procedures.md: Serve data that was set aside",
+  },
+  async ({ choose, look, aside }) => {
+    const site = await running(3);
+    const [old, two, three] = site.members;
+    await old.stop();
+    await site.replaceVolumes(two, three);
+    await site.serve(two, three);
+    await write(two, "new", 5);
+    await site.start(old);
+    await awaitWait(two, /--copy.*--copy/);
+
+    const PORT = await freePort();
+    const [copy, serve] = [path.join(old.directory, "aside"), 'vivarium serve --data aside --port "$PORT"'];
+    /** Browses the copy, and then repairs it after damage. */
+    const browse = async (section: Section, first: string | number, variables = {}): Promise<void> => {
+      const options = { variables: { PORT, ...variables } };
+      let server = section.start(site, old, first, options);
+      await awaitServer(server, PORT);
+      const shell = 'vivarium shell -server "127.0.0.1:$PORT"';
+      expect(await section.run(site, old, shell, { ...options, input: "ls /\n" })).toContain("kept-node-019");
+      await server.stop();
+      // The server has written a snapshot, which would make the damage harmless.
+      const files = path.join(copy, "version-2");
+      const snapshots = fs.readdirSync(files).filter((name) => name.startsWith("snapshot."));
+      for (const name of snapshots.toSorted().slice(1)) fs.rmSync(path.join(files, name));
+      damageLog(files);
+      expect(await section.run(site, old, "vivarium data repair aside", YES)).toContain("Repaired");
+      server = section.start(site, old, serve, options);
+      await awaitServer(server, PORT);
+      expect(await served({ clientPort: PORT })).toEqual({ kept: 10 });
+      await server.stop();
+      fs.rmSync(copy, { recursive: true });
+    };
+    for (const directory of Object.values(filesOf(old)) as string[]) {
+      for (const name of fs.readdirSync(directory).filter((each) => /^(snapshot|log)\./.test(each)))
+        fs.cpSync(path.join(directory, name), path.join(copy, "version-2", name));
+    }
+    await browse(look, serve);
+
+    const COPY = /^Waiting: .* --copy ([\w:]+)/m.exec(await choose.run(site, two, STATUS))![1]!;
+    const accept = 'vivarium data accept-loss "$CFG" --copy "$COPY"';
+    expect(await choose.run(site, old, `${accept} --dry-run`, { variables: { COPY } })).toContain("kept-node-000");
+    expect(await choose.run(site, two, accept, { variables: { COPY } })).toContain("The member has taken the request");
+    await site.expectServed(site.members, { new: 5 });
+
+    const ASIDE = onlyDirectory(old, "set-aside");
+    expect(await aside.run(site, old, 'vivarium data kept "$CFG"')).toContain(ASIDE);
+    const logs = filesOf(old, ASIDE).FROM_LOGS;
+    const FILE = path.join(
+      logs,
+      fs.readdirSync(logs).find((name) => name.startsWith("log."))!,
+    );
+    expect(await aside.run(site, old, 'vivarium data print --data "$FILE"', { variables: { FILE } })).toContain("kept");
+    await browse(aside, 0, { ASIDE });
+  },
+);
+
+runbookTest(
+  "runbooks: save, restore, copy, seed and repair a single server",
+  {
+    save: "backup.md: Save a backup",
+    restore: "backup.md: Restore a backup",
+    copy: "backup.md: Copy the files of a running server",
+    seed: "procedures.md: Seed an ensemble, or put a backup in place",
+    repair: "repair.md: Repair a single server",
+    tools: "repair.md: `vivarium data`",
+  },
+  async ({ save, restore, copy, seed, repair, tools }) => {
+    const port = await freePort();
+    const admin = { "admin.enableServer": true, "admin.serverAddress": "127.0.0.1", "admin.serverPort": port };
+    const site = await running(1, admin);
+    const [only] = site.members;
+    const variables = { SERVER: `127.0.0.1:${port}`, BACKUP: "backup", VIVARIUM_AUTH: "super:adm" };
+    expect(await save.run(site, only, 0, { variables })).toContain("Saved backup: 24 nodes");
+    expect(await save.run(site, only, 'vivarium backup status "$BACKUP"', { variables })).toContain("is intact");
+    await write(only, "later", 5);
+    await copy.run(site, only, 0);
+
+    await only.stop();
+    damageLog(filesOf(only).FROM_LOGS);
+    await expectExit(only, 3, 'Run "vivarium data repair"');
+    expect(await tools.run(site, only, "vivarium data --help")).toContain("repair");
+    expect(await repair.run(site, only, "vivarium data repair zoo.cfg", YES)).toContain("Repaired");
+    await site.serve(only);
+    await site.expectServed([only], { kept: 10 });
+
+    expect(await restore.run(site, only, 0, { variables, ...YES })).toContain("Restored");
+    await site.expectServed([only], { kept: 20 });
+
+    const files = { FROM_DATA: "copy/version-2", FROM_LOGS: "copy/version-2" };
+    for (const [block, counts] of [{ kept: 20 }, { kept: 20, later: 5 }].entries()) {
+      await only.stop();
+      expect(await seed.run(site, only, block, { variables: { ...variables, ...files }, ...YES })).toMatch(/^Seeded/m);
+      await site.serve(only);
+      await site.expectServed([only], counts);
+    }
+  },
+);
+
+/** Puts a volume of 4 MiB at `directory`. Only .ci/full requires the right to mount. */
+function mountSmallVolume(directory: string): boolean {
+  const asRoot = (...command: string[]): boolean =>
+    (process.getuid?.() === 0 ? spawnSync(command[0]!, command.slice(1)) : spawnSync("sudo", ["-n", ...command]))
+      .status === 0;
+  const isMounted = asRoot("mount", "-t", "tmpfs", "-o", "size=4m", "tmpfs", directory);
+  if (isMounted) onTestFinished(() => void asRoot("umount", "-l", directory));
+  else expect(sized(false, true), "a tmpfs cannot be mounted").toBe(false);
+  return isMounted;
+}
+
+for (const size of [1, 3]) {
+  runbookTest(
+    `runbooks: ${size === 1 ? "a single server" : "a member"} whose only log has filled a volume that cannot grow`,
+    { full: "repair.md: A full disk", compact: "repair.md: If the volume cannot grow" },
+    async ({ full, compact }) => {
+      const site = await prepare(size);
+      const [member, two, three] = site.members;
+      const isMounted = mountSmallVolume(member.dataDir);
+      fs.writeFileSync(path.join(member.dataDir, "myid"), "1");
+      site.configure(member, size === 1 ? [] : site.members, { dataLogDir: member.dataDir });
+      await site.serve(...site.members);
+      await write(member, "kept", 20);
+      await withClient(site.members.at(-1)!, async (zk) => {
+        const isFull = (): boolean => member.log().includes("no room for the transaction log");
+        for (let i = 0; i < 60 && !isFull(); i++) await zk.setData("/", "x".repeat(100_000)).catch(() => {});
+      }).catch(() => {});
+      if (size === 3 && isMounted) {
+        // In a new epoch, the first file that the member cannot write is acceptedEpoch.
+        await stop(member, two, three);
+        await site.serve(two, three);
+        await expectExit(member, 3, "There is no room on the disk");
+      }
+      await full.run(site, member, "vivarium data kept zoo.cfg");
+      expect(await full.run(site, member, "vivarium data purge zoo.cfg")).toContain("Nothing to remove");
+      const findings = await full.run(site, member, "vivarium doctor zoo.cfg", { code: Number(isMounted) });
+      expect(findings.includes("is full")).toBe(isMounted);
+
+      await member.stop();
+      const variables = { SPARE: temporaryDirectory("spare"), LOGS: member.dataDir };
+      await compact.run(site, member, 0, { variables });
+      const seed = 'vivarium backup seed zoo.cfg "$SPARE"';
+      // The step is only for a single server.
+      if (size === 1) await compact.run(site, member, seed, { variables });
+      else compact.take(seed);
+      await site.serve(...site.members);
+      await compact.run(site, member, "vivarium status zoo.cfg");
+      await site.expectServed(site.members, { kept: 20 });
+    },
+  );
+}
+
+runbookTest(
+  "runbooks: the sample zoo.cfg passes doctor, serves, and can be backed up",
+  { checklist: "production.md: Production checklist", sample: "production.md: Sample zoo.cfg" },
+  async ({ checklist, sample }) => {
+    const site = await prepare(3);
+    for (const member of site.members) {
+      const [admin, metrics] = [await freePort(), await freePort()];
+      const text = sample
+        .take(0)
+        .replace("/var/lib/zookeeper/data", member.dataDir)
+        .replace("/var/lib/zookeeper/log", logsOf(member))
+        .replace("=2181", `=${member.clientPort}\nclientPortAddress=127.0.0.1`)
+        .replace("=8080", `=${admin}`)
+        .replace("=7000", `=${metrics}\nmetricsProvider.httpHost=127.0.0.1`)
+        .replaceAll(/zk(\d)\.example\.com:2888:3888/g, (_, id: string) => {
+          const { quorumPort, electionPort } = site.ensemble.member(Number(id));
+          return `127.0.0.1:${quorumPort}:${electionPort}`;
+        });
+      fs.writeFileSync(member.configFile, text);
+    }
+    expect(await checklist.run(site, site.members[0], "vivarium doctor zoo.cfg")).toContain("Check passed");
+    await site.serve(...site.members);
+    const variables = { SERVER: "zoo.cfg", BACKUP: "." };
+    expect(await new Section("backup.md: Save a backup").run(site, site.members[0], 0, { variables })).toContain(
+      "Saved",
+    );
+  },
+);
+
+test("runbooks: commands are found in blocks and in the text, and names of commands are not", () => {
+  const block = "<!-- not run: elsewhere -->\n\n```sh\n# a comment\ntrue\n```";
+  const page = `# A\n\nSee \`vivarium data repair\`.\n\n## B\n\nRun \`vivarium status\nzoo.cfg\` or \`stat "$DATA"\`.\n\n${block}\n`;
+  expect([...commandsOf(page)]).toEqual([
+    ["B", { blocks: ["# a comment\ntrue"], inline: ["vivarium status zoo.cfg", 'stat "$DATA"'] }],
+  ]);
+});
+
+test("runbooks: every section with commands has a test", () => {
+  expect([...SECTIONS.keys()].filter((name) => !tested.has(name))).toEqual([]);
+});
