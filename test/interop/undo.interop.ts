@@ -10,7 +10,7 @@ test.each(["vivarium", "apache"] as const)(
     const ensemble = await Ensemble.start({
       kinds: [kind, kind, kind],
       proxied: false,
-      config: { ...QUICK, snapCount: 1500 },
+      config: { ...QUICK, syncLimit: 40, snapCount: 1500 },
     });
     onTestFinished(() => ensemble.close());
     const { clientPort, configFile } = ensemble.member(1);

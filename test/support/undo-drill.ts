@@ -37,19 +37,22 @@ export async function undoDrill(hosts: string, source: string, directory: string
   await app.create("/app");
   await app.create("/app/n1", "written after");
   values.set("/app/n1", "written after");
+  const session = `0x${BigInt.asUintN(64, operator.session.id).toString(16)}`;
+  // The commands block this thread, so no session may depend on it.
+  await Promise.all([app.close(), operator.close()]);
 
   const history = runVivarium(["data", "history", source, "/app", "--since", "10 minutes ago"], { maxBuffer: 1e8 });
-  const session = `0x${BigInt.asUintN(64, operator.session.id).toString(16)}`;
   expect(history.stderr).toContain(`The session ${session} deleted 3,002 nodes, among them /app, from 0x`);
   const [, ...flags] = /(--deleted-by) (\S+) (--since) (\S+)/.exec(history.stderr)!;
   const file = path.join(directory, "deleted.jsonl");
   expect(runVivarium(["data", "export", source, "/app", ...flags, "--out", file])).toMatchObject({ status: 0 });
   expect(runVivarium(["shell", "-server", hosts, "import", "-y", file])).toMatchObject({ status: 0 });
 
-  await app.sync("/");
-  const read = async (node: string) => [node, (await app.getData(node, { encoding: "utf8" })).data] as const;
+  const zk = await connect(hosts);
+  await zk.sync("/");
+  const read = async (node: string) => [node, (await zk.getData(node, { encoding: "utf8" })).data] as const;
   expect(new Map(await Promise.all(paths.map(read)))).toEqual(values);
-  expect([...(await app.getData("/app/n0/binary")).data!]).toEqual([0xff, 0]);
-  expect((await app.getACL("/app/n0/binary")).acl).toEqual([{ scheme: "world", id: "anyone", perms: 9 }]);
-  await Promise.all([app.close(), operator.close()]);
+  expect([...(await zk.getData("/app/n0/binary")).data!]).toEqual([0xff, 0]);
+  expect((await zk.getACL("/app/n0/binary")).acl).toEqual([{ scheme: "world", id: "anyone", perms: 9 }]);
+  await zk.close();
 }
