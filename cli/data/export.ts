@@ -1,13 +1,12 @@
 /** `vivarium data export`: a subtree as it was, from a server's files or a backup. It is exact, or it is refused. */
 import { formatSession } from "../../core/base/ids.ts";
-import type { SessionId } from "../../core/base/ids.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import { OpCode } from "../../core/protocol/op-codes.ts";
-import { changesBelow } from "../../core/storage/past/changes.ts";
-import type { PastFiles } from "../../core/storage/past/files.ts";
+import type { Deletion } from "../../core/storage/past/deleted.ts";
+import { deletedBy, firstDelete } from "../../core/storage/past/deleted.ts";
+import type { PastFiles, Target } from "../../core/storage/past/files.ts";
 import { follows, loggedFrom } from "../../core/storage/past/files.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
-import { deletedBy, subtreeOf } from "../../core/storage/past/nodes.ts";
+import { subtreeOf } from "../../core/storage/past/nodes.ts";
 import { reachOf } from "../../core/storage/past/reach.ts";
 import type { PastTree } from "../../core/storage/past/replay.ts";
 import { newestTree, treeAt, treeAtTime, treeBefore } from "../../core/storage/past/tree-at.ts";
@@ -18,7 +17,6 @@ import type { ExportHead } from "../export/format.ts";
 import { whyUnusable, writeExport } from "../export/write.ts";
 import type { LogDirOption } from "./arguments.ts";
 import { refuse } from "./arguments.ts";
-import type { Target } from "./moment.ts";
 import * as past from "./past.ts";
 import { formatMoment, note } from "./past.ts";
 import { hex } from "./records.ts";
@@ -28,6 +26,7 @@ export interface ExportOptions extends LogDirOption {
   readonly before?: string;
   readonly deletedBy?: string;
   readonly since?: string;
+  readonly until?: string;
   readonly out?: string;
 }
 
@@ -43,20 +42,22 @@ export async function exportSubtree(source: string, given: string, options: Expo
   const root = past.pathArgument(given);
   if (isAtOrBelow(root, ZOOKEEPER_PATH))
     refuse(`${ZOOKEEPER_PATH} cannot be exported, because its nodes also change without a transaction`);
-  if (options.since !== undefined && options.deletedBy === undefined) refuse("--since goes with --deleted-by");
+  if ((options.since ?? options.until) !== undefined && options.deletedBy === undefined)
+    refuse("--since and --until go with --deleted-by");
   const unusable = options.out === undefined ? undefined : whyUnusable(options.out);
   if (unusable !== undefined) refuse(unusable);
   const session = options.deletedBy === undefined ? undefined : past.sessionArgument("--deleted-by", options.deletedBy);
   const at = await past.targetArgument("--at", options.at);
   const before = await past.targetArgument("--before", options.before);
   const since = await past.targetArgument("--since", options.since);
+  const until = await past.targetArgument("--until", options.until);
   const files = past.openPast(source, options);
 
   const found =
     session === undefined
       ? await findSubtree(files, root, findTree(files, at, before))
-      : findDeleted(files, root, session, since);
-  if (found === undefined) await explainRefusal(files);
+      : await findDeleted(files, { root, session, since, until });
+  if (found === undefined) await explainRefusal(files, session !== undefined);
   else if (typeof found === "string")
     await note(
       `Nothing is exported: ${found}.${files.logs.length > 0 ? ` See: ${past.commandFor("history", source, root, options)}` : ""}`,
@@ -100,26 +101,27 @@ function isFollowed(files: PastFiles, zxid: Zxid): boolean {
   return false;
 }
 
-function findDeleted(
-  files: PastFiles,
-  root: string,
-  session: SessionId,
-  since: Target | undefined,
-): Found | string | undefined {
-  const name = formatSession(session);
-  for (const change of changesBelow(files, root)) {
-    if (change.kind !== "change" || change.session !== session) continue;
-    if (change.txn.type !== OpCode.delete || change.endsSession) continue;
-    if (since !== undefined && ("zxid" in since ? change.zxid < since.zxid : change.time < since.time)) continue;
-    const state = treeBefore(files, change.zxid);
-    const deleted = state && deletedBy(files, state, root, session);
-    const what = `that the session ${name} deleted from ${formatMoment(change)} on, with their parents. Each is as it was when it was deleted`;
-    return deleted && { head: { path: root, deletedBy: name }, nodes: deleted, what };
-  }
-  return `the logs have no delete of the session ${name} at or below ${root}${since === undefined ? "" : " since then"}`;
+async function findDeleted(files: PastFiles, deletion: Deletion): Promise<Found | string | undefined> {
+  const { root, since, until } = deletion;
+  const name = formatSession(deletion.session);
+  const first = firstDelete(files, deletion);
+  if (first === undefined)
+    return `the logs have no delete of the session ${name} at or below ${root}${(since ?? until) === undefined ? "" : " in that range"}`;
+  if (first.mayLackEarlier)
+    return `the logs do not reach back far enough to show all deletes of that session. The files of another member, or a backup, may have the earlier nodes. For only the nodes from ${formatMoment(first)} on, pass --since ${hex(first.zxid)}`;
+  const state = treeBefore(files, first.zxid);
+  const { nodes, repeated } = (state && deletedBy(files, state, deletion)) ?? {};
+  if (nodes === undefined || repeated === undefined) return undefined;
+  const [[path, zxid] = []] = repeated;
+  if (zxid !== undefined)
+    await note(
+      `The session deleted ${plural(repeated.size, "path")} again after a client had created it anew, such as ${path} at ${hex(zxid)}. The export has the first state of each. For a later state, pass --since ${hex(zxid)}.`,
+    );
+  const what = `that the session ${name} deleted from ${formatMoment(first)} on, with their parents. Each is as it was when it was deleted`;
+  return { head: { path: root, deletedBy: name }, nodes, what };
 }
 
-async function explainRefusal(files: PastFiles): Promise<void> {
+async function explainRefusal(files: PastFiles, isOfDeletes: boolean): Promise<void> {
   const ranges = reachOf(files);
   await note("Nothing is exported, because these files do not prove that state.");
   for (const { first, last } of ranges) {
@@ -133,7 +135,9 @@ async function explainRefusal(files: PastFiles): Promise<void> {
   else if (files.logs.length === 0) await note("A backup holds one state. To export that, leave out the zxid or time.");
   else {
     await note(
-      "A zxid must be that of a transaction, and a time must lie between two. For the newest state, give neither.",
+      isOfDeletes
+        ? "With --deleted-by, one range must begin before --since, and reach to --until or to the end of the logs."
+        : "A zxid must be that of a transaction, and a time must lie between two. For the newest state, give neither.",
     );
     await note("The files of another member, or a backup, may cover more.");
   }

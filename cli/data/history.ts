@@ -5,11 +5,11 @@ import { OpCode } from "../../core/protocol/op-codes.ts";
 import type { Change, Stretch } from "../../core/storage/past/changes.ts";
 import { changesBelow, isDelete } from "../../core/storage/past/changes.ts";
 import type { Moment } from "../../core/storage/past/files.ts";
+import { compareWith } from "../../core/storage/past/files.ts";
 import { plural } from "../../sim/base/text.ts";
 import { aclJson, dataJson } from "../shell/format.ts";
 import type { LogDirOption } from "./arguments.ts";
 import { refuse } from "./arguments.ts";
-import type { Target } from "./moment.ts";
 import { commandFor, formatMoment, isBackup, note, openPast, pathArgument, targetArgument } from "./past.ts";
 import type { DataRecord } from "./records.ts";
 import { hex, recordLine, say } from "./records.ts";
@@ -23,6 +23,7 @@ export interface HistoryOptions extends LogDirOption {
 
 interface Deletes {
   readonly first: Moment;
+  last: Moment;
   count: number;
   /** The deleted node that is nearest to the root. */
   top: string;
@@ -43,7 +44,7 @@ export async function history(source: string, given: string, options: HistoryOpt
   let count = 0;
   for (const change of changesBelow(files, root)) {
     if (change.kind === "stretch") stretches.push(change);
-    else if (compare(change, since) >= 0 && compare(change, until) <= 0) {
+    else if (compareWith(change, since) >= 0 && compareWith(change, until) <= 0) {
       count++;
       countDelete(deletes, change);
       const record = recordOf(change, options.data === true);
@@ -53,27 +54,24 @@ export async function history(source: string, given: string, options: HistoryOpt
   await note(`${plural(count, "change")} at or below ${root}.`);
   await describeStretches(stretches);
   const most = [...deletes].sort(([, a], [, b]) => b.count - a.count).slice(0, SESSIONS_SHOWN);
-  for (const [id, { first, count, top }] of most) {
+  for (const [id, { first, last, count, top }] of most) {
     const session = formatSession(id);
     await note(
       `The session ${session} deleted ${plural(count, "node")}, among them ${top}, from ${formatMoment(first)} on.`,
     );
     await note(
-      `  To export them: ${commandFor("export", source, root, options)} --deleted-by ${session} --since ${hex(first.zxid)} --out deleted.jsonl`,
+      `  To export them: ${commandFor("export", source, root, options)} --deleted-by ${session} --since ${hex(first.zxid)} --until ${hex(last.zxid)} --out deleted.jsonl`,
     );
   }
   return isIntact;
 }
 
-function compare({ zxid, time }: Moment, target: Target | undefined): number {
-  return target === undefined ? 0 : "zxid" in target ? zxid - target.zxid : time - target.time;
-}
-
 function countDelete(deletes: Map<SessionId, Deletes>, change: Change): void {
   const { txn, session, endsSession } = change;
   if (txn.type !== OpCode.delete || endsSession) return;
-  const known = deletes.get(session) ?? { first: change, count: 0, top: txn.path };
+  const known = deletes.get(session) ?? { first: change, last: change, count: 0, top: txn.path };
   known.count++;
+  known.last = change;
   if (txn.path.length < known.top.length) known.top = txn.path;
   deletes.set(session, known);
 }

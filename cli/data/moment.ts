@@ -1,9 +1,8 @@
 /** Reads a zxid or a time as an operator types it, and prints times so that their zone is plain. */
 import type { Millis } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
+import type { Target } from "../../core/storage/past/files.ts";
 import { refuse } from "./arguments.ts";
-
-export type Target = { readonly zxid: Zxid } | { readonly time: Millis };
 
 const EXAMPLES = 'a zxid such as 0x10000002a, or a time such as "14:30", "10 minutes ago" or "2025-03-01 14:30:05 UTC"';
 const TEXT_MAX = 100;

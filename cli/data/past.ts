@@ -4,13 +4,12 @@ import type { SessionId } from "../../core/base/ids.ts";
 import { shellQuote } from "../../core/base/printable.ts";
 import { requirePath } from "../../core/client/paths.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
-import type { PastFiles } from "../../core/storage/past/files.ts";
+import type { PastFiles, Target } from "../../core/storage/past/files.ts";
 import { pastFilesOf, pastFilesOfBackup } from "../../net/data/past-files.ts";
 import { kindOfFile } from "../../net/data/read-files.ts";
 import type { LogDirOption } from "./arguments.ts";
 import { configOf, refuse, statOf } from "./arguments.ts";
 import { RECORD_BYTES_MAX } from "./inspect.ts";
-import type { Target } from "./moment.ts";
 import { formatTime, parseTarget } from "./moment.ts";
 import { hex, say } from "./records.ts";
 

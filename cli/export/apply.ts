@@ -6,7 +6,7 @@ import type { Acl } from "../../core/protocol/data.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { CommandError } from "../shell/types.ts";
 import type { Counter, Differing, Plan, Session } from "./plan.ts";
-import { counterOf, isProvisional, PROVISIONAL } from "./plan.ts";
+import { counterOf, isProvisional, PROVISIONAL, UNFINISHED } from "./plan.ts";
 
 /** A batch is one txn, which other clients wait for. It stays far below the default jute.maxbuffer. */
 const BATCH_NODES = 100;
@@ -70,11 +70,27 @@ export class Importer {
     });
   }
 
-  async overwriteData(): Promise<void> {
+  /** Data comes before the ACL, which may forbid the write. If the present ACL forbids it, it is tried again after. */
+  async overwrite(): Promise<void> {
     const { zk, signal } = this.#session;
-    await this.#overwrite("hasOtherData", ({ node, stat }) =>
-      zk.setData(node.path, node.data, { version: stat.version, signal }),
+    // An ephemeral node belongs to a running client.
+    const nodes = this.#plan.differing.filter(({ stat }) => stat.ephemeralOwner === 0n);
+    const denied: Differing[] = [];
+    const setData = ({ node, stat }: Differing): Promise<unknown> =>
+      zk.setData(node.path, node.data, { version: stat.version, signal });
+    await this.#overwrite(
+      nodes.filter(({ hasOtherData }) => hasOtherData),
+      (one) =>
+        setData(one).catch((error: unknown) => {
+          if (!isZooKeeperError(error, "NOAUTH") || !one.hasOtherAcl) throw error;
+          denied.push(one);
+        }),
     );
+    await this.#overwrite(
+      nodes.filter(({ hasOtherAcl }) => hasOtherAcl),
+      ({ node, stat }) => zk.setACL(node.path, node.acl, { version: stat.aversion, signal }),
+    );
+    await this.#overwrite(denied, setData);
   }
 
   async advanceCounters(): Promise<void> {
@@ -82,7 +98,7 @@ export class Importer {
   }
 
   /** Comes last, because an ACL may take this client's access away. */
-  async setAcls(overwrites: boolean): Promise<void> {
+  async setAcls(): Promise<void> {
     const { zk, signal } = this.#session;
     await this.#each([...this.#plan.unfinished, ...this.#plan.guarded], async ({ path, acl }) => {
       const live = await zk.getACL(path, { signal }).catch((error: unknown) => {
@@ -91,19 +107,11 @@ export class Importer {
       });
       if (live?.stat.aversion === 0 && isProvisional(live.acl, acl)) await zk.setACL(path, acl, { version: 0, signal });
     });
-    if (overwrites)
-      await this.#overwrite("hasOtherAcl", ({ node, stat }) =>
-        zk.setACL(node.path, node.acl, { version: stat.aversion, signal }),
-      );
   }
 
-  async #overwrite(
-    part: "hasOtherData" | "hasOtherAcl",
-    write: (differing: Differing) => Promise<unknown>,
-  ): Promise<void> {
-    const items = this.#plan.differing
-      // An ephemeral node belongs to a running client.
-      .filter((one) => one[part] && one.stat.ephemeralOwner === 0n && !this.overtaken.has(one.node.path))
+  async #overwrite(nodes: readonly Differing[], write: (differing: Differing) => Promise<unknown>): Promise<void> {
+    const items = nodes
+      .filter(({ node }) => !this.overtaken.has(node.path))
       .map((differing) => ({ path: differing.node.path, differing }));
     await this.#each(items, async ({ path, differing }) => {
       try {
@@ -144,7 +152,10 @@ export class Importer {
       );
       const lost = [...errors.values()].some(isConnectionLost);
       if (!lost || attempt === ATTEMPTS) {
-        for (const [{ path }, error] of errors) this.failures.push({ path, error });
+        for (const [{ path }, error] of errors) {
+          this.overwritten.delete(path);
+          this.failures.push({ path, error });
+        }
         return;
       }
       left = left.filter((item) => errors.has(item));
@@ -152,7 +163,7 @@ export class Importer {
   }
 
   #optionsOf(node: ExportedNode): CreateOptions {
-    const acl = this.#plan.guarded.has(node) ? [...node.acl, this.#provisional!] : node.acl;
+    const acl = this.#plan.guarded.has(node) ? [...node.acl, this.#provisional!, UNFINISHED] : node.acl;
     if (node.mode === "ttl") return { mode: "persistent_with_ttl", ttl: node.ttl, acl };
     return { mode: node.mode, acl };
   }

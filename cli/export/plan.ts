@@ -10,9 +10,13 @@ import type { Export } from "./read.ts";
 
 /**
  * A parent whose ACL may keep the importing client out is created with one more entry, which has these permissions. The
- * import removes it at its end. A repeated import knows its own unfinished nodes by that entry.
+ * import removes it at its end.
  */
 export const PROVISIONAL: number = Perms.CREATE | Perms.DELETE | Perms.ADMIN;
+/** It follows that entry, so that a repeated import knows its own unfinished nodes. No client has this address. */
+export const UNFINISHED: Acl = { scheme: "ip", id: "0.0.0.0/32", perms: PROVISIONAL };
+/** Each step of a counter is a create and a delete in the log. A greater number is most likely a time in a name. */
+export const COUNTER_STEPS_MAX = 10_000_000;
 /** Each reply may have a megabyte. */
 export const NODES_IN_FLIGHT = 200;
 const SEQUENTIAL = /\d{10}$/;
@@ -44,13 +48,15 @@ export class Plan {
   /** Parents first. */
   readonly missing: ExportedNode[] = [];
   readonly differing: Differing[] = [];
-  /** They exist, and this client may not read them. */
+  /** They exist, and this client may not read their data. */
   readonly unreadable: string[] = [];
   /** Parents that an interrupted import has left with a provisional ACL. */
   readonly unfinished: ExportedNode[] = [];
   /** The missing nodes that will get a provisional ACL. */
   readonly guarded: Set<ExportedNode> = new Set();
   readonly counters: Counter[] = [];
+  /** The parents whose counter is too far behind to advance it. */
+  readonly farCounters: string[] = [];
   same = 0;
   ephemeral = 0;
   reserved = 0;
@@ -98,7 +104,9 @@ export async function planImport(session: Session, exported: Export, destination
   }
   for (const [path, counter] of counters) {
     const { highest, missing } = parents.get(path)!;
-    if (counter + missing <= highest) plan.counters.push({ path, wanted: highest + 1, next: counter + missing });
+    const behind = highest + 1 - (counter + missing);
+    if (behind > COUNTER_STEPS_MAX) plan.farCounters.push(path);
+    else if (behind > 0) plan.counters.push({ path, wanted: highest + 1, next: counter + missing });
   }
   return plan;
 }
@@ -163,11 +171,15 @@ function unlessDenied(error: unknown): undefined {
 
 function classify(plan: Plan, node: ExportedNode, { data, acl, stat }: Existing): void {
   if (acl !== undefined && stat?.aversion === 0 && isProvisional(acl, node.acl)) return void plan.unfinished.push(node);
-  if (data === undefined || acl === undefined || stat === undefined) return void plan.unreadable.push(node.path);
-  const hasOtherData = data === null || node.data === null ? data !== node.data : Buffer.compare(data, node.data) !== 0;
+  if (data === undefined) plan.unreadable.push(node.path);
+  // A client with ADMIN may put back an ACL that has taken its READ away.
+  if (acl === undefined || stat === undefined) return;
+  const hasOtherData =
+    data !== undefined &&
+    (data === null || node.data === null ? data !== node.data : Buffer.compare(data, node.data) !== 0);
   const hasOtherAcl = !isSameAcl(acl, node.acl);
   if (hasOtherData || hasOtherAcl) plan.differing.push({ node, stat, hasOtherData, hasOtherAcl });
-  else plan.same++;
+  else if (data !== undefined) plan.same++;
 }
 
 /** A server shows only the user's name of a digest to a client without ADMIN. */
@@ -190,6 +202,7 @@ export function isProvisional(live: readonly Acl[], exported: readonly Acl[]): b
   const added = live.slice(exported.length);
   return (
     added.length > 0 &&
+    isSameAcl(added.slice(-1), [UNFINISHED]) &&
     added.every(({ perms }) => perms === PROVISIONAL) &&
     isSameAcl(live.slice(0, exported.length), exported)
   );

@@ -107,7 +107,8 @@ class ExportReader {
 function rootOf({ type, version, path }: Fields): string {
   if (type !== "export" || typeof path !== "string")
     throw new Error('this is not the head of an export. Make one with "vivarium data export", or the shell\'s export');
-  if (version !== EXPORT_VERSION) throw new Error(`an export of version ${Number(version)} needs a newer Vivarium`);
+  if (typeof version !== "number") throw new Error("version: expected a number");
+  if (version !== EXPORT_VERSION) throw new Error(`an export of version ${version} needs a newer Vivarium`);
   requirePath(path);
   return path;
 }

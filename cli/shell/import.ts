@@ -3,15 +3,12 @@ import { requirePath } from "../../core/client/paths.ts";
 import { plural } from "../../sim/base/text.ts";
 import { Importer } from "../export/apply.ts";
 import type { Plan } from "../export/plan.ts";
-import { planImport } from "../export/plan.ts";
+import { COUNTER_STEPS_MAX, planImport } from "../export/plan.ts";
 import { readExport } from "../export/read.ts";
 import type { Arguments } from "./parse.ts";
 import type { Command, CommandContext, Result } from "./types.ts";
-import { CommandError } from "./types.ts";
 
 const EXAMPLES = 3;
-/** Each step is a create and a delete in the log. */
-const COUNTER_STEPS_MAX = 10_000_000;
 
 export const IMPORT: Command = {
   name: "import",
@@ -29,8 +26,6 @@ async function importFile(context: CommandContext, { words, flags }: Arguments):
   const destination = path ?? exported.root;
   const plan = await planImport(context, exported, destination);
   const steps = plan.counters.reduce((sum, { wanted, next }) => sum + wanted - next, 0);
-  if (advances && steps > COUNTER_STEPS_MAX)
-    throw new CommandError(`-counters would take ${steps} steps, and the limit is ${COUNTER_STEPS_MAX}`);
   const isEdited = exported.written !== exported.nodes.length;
   const lines = [
     `${file} has ${plural(exported.nodes.length, "node")} for ${destination}${isEdited ? `, and had ${exported.written} when it was written` : ""}.`,
@@ -51,9 +46,9 @@ async function importFile(context: CommandContext, { words, flags }: Arguments):
   const importer = new Importer(context, plan);
   try {
     await importer.createMissing();
-    if (overwrites) await importer.overwriteData();
     if (advances) await importer.advanceCounters();
-    await importer.setAcls(overwrites);
+    await importer.setAcls();
+    if (overwrites) await importer.overwrite();
   } catch (error) {
     const acls = plan.guarded.size + plan.unfinished.length > 0 ? ", and to give the parents their final ACLs" : "";
     context.inform(`The import has stopped after ${plural(importer.created, "node")}. Repeat it to go on${acls}.`);
@@ -90,10 +85,14 @@ function describePlan(plan: Plan, overwrites: boolean, advances: boolean): strin
     ),
     ...row(
       unreadable.length,
-      `already there, but not readable for this client, and will be kept: ${examplesOf(unreadable)}`,
+      `whose data this client may not read, so that data will be kept (repeat the import once it may): ${examplesOf(unreadable)}`,
     ),
     ...row(unfinished.length, "left by an interrupted import, and will get their final ACL"),
     ...row(plan.ephemeral, "ephemeral, and cannot be imported: their clients must create them again"),
+    ...row(
+      plan.farCounters.length,
+      `with a child whose number is over ${COUNTER_STEPS_MAX} ahead of the sequence counter, which stays behind: ${examplesOf(plan.farCounters)}`,
+    ),
     ...row(plan.reserved, "in /zookeeper, and will be left out"),
     ...(missing.length === 0 ? [] : ["The created nodes get new versions, zxids and times."]),
     ...(guarded.size === 0

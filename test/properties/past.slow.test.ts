@@ -10,7 +10,8 @@ import { parseSpans } from "../../core/storage/lineage.ts";
 import { changesBelow } from "../../core/storage/past/changes.ts";
 import type { PastFiles } from "../../core/storage/past/files.ts";
 import { load, loggedFrom } from "../../core/storage/past/files.ts";
-import { deletedBy, subtreeOf } from "../../core/storage/past/nodes.ts";
+import { deletedBy } from "../../core/storage/past/deleted.ts";
+import { subtreeOf } from "../../core/storage/past/nodes.ts";
 import { reachOf } from "../../core/storage/past/reach.ts";
 import { treeAt, treeAtTime, treeBefore } from "../../core/storage/past/tree-at.ts";
 import { DiskTruth } from "../../sim/checkers/disk-truth.ts";
@@ -228,7 +229,7 @@ function checkHistory(files: PastFiles, model: Model) {
       expect(listed.get(zxid)?.toSorted() ?? [], zxid.toString(16)).toEqual(model.after(zxid).changes.toSorted());
 
   const before = firstDelete && treeBefore(files, firstDelete.zxid);
-  const nodes = before && deletedBy(files, before, "/", firstDelete.session);
+  const nodes = before && deletedBy(files, before, { root: "/", session: firstDelete.session })?.nodes;
   if (nodes === undefined) return;
   seen.undone++;
   const expected = new Map();
@@ -238,13 +239,14 @@ function checkHistory(files: PastFiles, model: Model) {
     const deleted = model.after(zxid).changes.flatMap((change) => /^deleted (.*)/.exec(change)?.[1] ?? []);
     for (const path of deleted) {
       const line = model.after(model.previous(zxid)).nodes.get(path);
-      if (line !== undefined) expected.set(path, line);
+      if (line !== undefined && !expected.has(path)) expected.set(path, line);
     }
   }
-  // A parent that another session deleted afterwards has its later state.
-  const isLeaf = (path) => !nodes.some((node) => node.path.startsWith(`${path}/`));
   const lines = linesOf(nodes);
-  for (const [path, line] of expected) expect(isLeaf(path) ? lines.get(path) : lines.has(path) && line).toBe(line);
+  for (const [path, line] of expected) expect(lines.get(path)).toBe(line);
+  const others = [...lines.keys()].filter((path) => !expected.has(path));
+  for (const path of others)
+    expect([...expected.keys()].some((one) => one.startsWith(path === "/" ? path : `${path}/`))).toBe(true);
 }
 
 test.each(SEEDS)("seed %i: an export is the model's tree, or is refused for lack of files", async (seed) => {

@@ -43,7 +43,7 @@ export async function undoDrill(hosts: string, source: string, directory: string
 
   const history = runVivarium(["data", "history", source, "/app", "--since", "10 minutes ago"], { maxBuffer: 1e8 });
   expect(history.stderr).toContain(`The session ${session} deleted 3,002 nodes, among them /app, from 0x`);
-  const [, ...flags] = /(--deleted-by) (\S+) (--since) (\S+)/.exec(history.stderr)!;
+  const [, ...flags] = /(--deleted-by) (\S+) (--since) (\S+) (--until) (\S+)/.exec(history.stderr)!;
   const file = path.join(directory, "deleted.jsonl");
   expect(runVivarium(["data", "export", source, "/app", ...flags, "--out", file])).toMatchObject({ status: 0 });
   expect(runVivarium(["shell", "-server", hosts, "import", "-y", file])).toMatchObject({ status: 0 });

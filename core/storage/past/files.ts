@@ -38,6 +38,14 @@ export interface Moment {
   readonly time: Millis;
 }
 
+/** A point of the history, as an operator names it. */
+export type Target = { readonly zxid: Zxid } | { readonly time: Millis };
+
+/** Below 0 if the txn is earlier than the target. Without a target, 0. */
+export function compareWith({ zxid, time }: Moment, target: Target | undefined): number {
+  return target === undefined ? 0 : "zxid" in target ? zxid - target.zxid : time - target.time;
+}
+
 export interface Logged extends Moment {
   /** It begins its file, or follows damage. */
   readonly isFirst: boolean;

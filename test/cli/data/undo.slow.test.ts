@@ -3,6 +3,7 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { connect, startServer } from "../../../net/index.ts";
 import { runVivarium } from "../../support/launch.ts";
 import { ROOT } from "../../support/project.ts";
 
@@ -55,6 +56,33 @@ test("the history of a damaged log names the damage and the missing txns, and fa
   fs.writeFileSync(file("log.1"), fs.readFileSync(file("log.1")).fill(0x7e, 220, 221));
   const { status, stderr } = data("history", dataDir, "/");
   expect([status, stderr]).toEqual([1, expect.stringMatching(/log.1 is damaged[^]*they LACK transactions/)]);
+});
+
+test("deletes are refused if the logs begin after both the session and --since", async () => {
+  const { dataDir, file } = directory();
+  const session = async (use, resumed?) => {
+    const server = await startServer({ clientPort: 0, clientPortAddress: "127.0.0.1", dataDir, preAllocSize: 4 });
+    const zk = await connect(`127.0.0.1:${server.clientPort}`, { session: resumed });
+    await use(zk);
+    await server.stop();
+    await zk.close();
+    return zk.session;
+  };
+  const key = await session((zk) => zk.delete("/app/naïve"));
+  const logs = fs.readdirSync(file("")).filter((name) => name.startsWith("log."));
+  await session((zk) => zk.delete("/app/read-only"), key);
+  const id = `0x${BigInt.asUintN(64, key.id).toString(16)}`;
+  const paths = (...args) =>
+    data("export", dataDir, "/app", "--deleted-by", id, ...args).records.flatMap(({ type, path }) =>
+      type === "node" ? path : [],
+    );
+  expect(paths()).toEqual(["/app", "/app/naïve", "/app/read-only"]);
+  for (const name of logs) fs.rmSync(file(name));
+  for (const args of [[], ["--since", "0xc"]])
+    expect(data("export", dataDir, "/app", "--deleted-by", id, ...args)).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining("do not reach back far enough"),
+    });
 });
 
 test("a backup gives its one state", () => {

@@ -115,14 +115,35 @@ test("an interrupted import is repeated, and its parents then get their final AC
   const multi = shell.zk!.multi.bind(shell.zk);
   vi.spyOn(shell.zk!, "multi").mockImplementationOnce(multi).mockRejectedValueOnce(new Error("killed"));
   expect(await run("import", "-y", file)).toEqual({ code: 1, text: expect.stringContaining("Repeat it to go on") });
-  expect((await zk.getACL("/a")).acl).toHaveLength(2);
+  expect((await zk.getACL("/a")).acl).toHaveLength(3);
   expect((await run("import", "-y", file)).text).toMatch(/1 left by an interrupted import[^]*Created 51 nodes/);
   expect(await zk.getACL("/a")).toMatchObject({ acl: [{ perms: 1 }], stat: { numChildren: 150 } });
 });
 
+test("an ACL that resembles a provisional one is kept", async () => {
+  const { zk, run, file, write } = await setUp();
+  write(node("/a", { acl: [{ scheme: "world", id: "anyone", perms: "r" }] }));
+  const acl = [
+    { scheme: "world", id: "anyone", perms: 1 },
+    { scheme: "ip", id: "127.0.0.1", perms: 28 },
+  ];
+  await zk.create("/a", "new", { acl });
+  expect((await run("import", "-y", file)).text).toContain("1 with other data or another ACL");
+  expect((await zk.getACL("/a")).acl).toEqual(acl);
+});
+
+test("-overwrite undoes an ACL that has taken READ or WRITE away", async () => {
+  const { zk, run, file, write, text } = await setUp();
+  write(node("/a"), node("/a/unwritable"));
+  await zk.create("/a", "old", { acl: [{ scheme: "world", id: "anyone", perms: 30 }] });
+  await zk.create("/a/unwritable", "new", { acl: [{ scheme: "world", id: "anyone", perms: 17 }] });
+  expect((await run("import", "-y", "-overwrite", file)).code).toBe(0);
+  expect([await text("/a"), await text("/a/unwritable")]).toEqual(["old", "old"]);
+});
+
 test("an import warns of a sequence counter that is behind, and -counters advances it", async () => {
   const { zk, run, file, write } = await setUp();
-  write(node("/q"), node("/q/job-0000000002"), node("/q/job-0000000333"));
+  write(node("/q"), node("/q/job-0000000002"), node("/q/job-0000000333"), node("/q/job-0000000333/b-1700000000"));
   expect((await run("import", "-y", file)).text).toContain(
     "/q has the number 333, and its next sequential node would get 2",
   );
