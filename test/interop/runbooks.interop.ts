@@ -341,8 +341,12 @@ for (const size of [1, 3]) {
       const findings = await full.run(site, member, "vivarium doctor zoo.cfg", { code: Number(isMounted) });
       expect(findings.includes("is full")).toBe(isMounted);
 
-      await member.stop();
       const variables = { SPARE: temporaryDirectory("spare"), LOGS: member.dataDir };
+      if (size === 1) {
+        await compact.run(site, member, 0, { variables, code: 1 });
+        expect(fs.readdirSync(variables.SPARE)).toEqual([]);
+      }
+      await member.stop();
       await compact.run(site, member, 0, { variables });
       const seed = 'vivarium backup seed zoo.cfg "$SPARE"';
       // The step is only for a single server.
