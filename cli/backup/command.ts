@@ -1,6 +1,7 @@
 /** `vivarium backup`: save, check and restore backups over the AdminServer, and seed a stopped server from one. */
 import type { Command } from "commander";
 import { run } from "../data/arguments.ts";
+import { outliveOutput } from "../data/records.ts";
 import type { AdminOptions } from "./admin-client.ts";
 import { adminOf } from "./admin-client.ts";
 import { EXIT_OUTCOME_UNKNOWN, restore } from "./restore.ts";
@@ -31,7 +32,11 @@ ${EXIT_HELP}`;
 const JSON_HELP = "print { ok, file, zxid, nodes, sessions, bytes, newestData, exact }";
 
 export function register(command: Command): void {
-  const act = (action: () => Promise<boolean>): Promise<void> => run(action, "backup");
+  const act = (action: () => Promise<boolean>): Promise<void> => {
+    // After a restore, the exit code 2 would say that it never takes effect.
+    outliveOutput("any failure");
+    return run(action, "backup");
+  };
   const adminCommand = (name: string, description: string): Command =>
     command
       .command(name)

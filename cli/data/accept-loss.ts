@@ -16,7 +16,7 @@ import {
 import type { ServeConfig } from "../../net/config/file.ts";
 import { pathOf } from "../../net/data/read-only-host.ts";
 import { describeGivenUp } from "./given-up.ts";
-import { say } from "./records.ts";
+import { outliveOutput, say } from "./records.ts";
 
 /** A member that waits looks for the request twice a second, from three seconds after its start. */
 const WAIT_MS = 8000;
@@ -31,6 +31,7 @@ export async function previewLoss(config: ServeConfig, copy: CopyName | undefine
 
 /** Returns whether the member has taken the request. One that it has not taken is withdrawn. */
 export async function acceptLoss(config: ServeConfig, copy: CopyName | undefined): Promise<boolean> {
+  outliveOutput();
   // Scripts read the outcome from standard output, and a file that cannot be read must not prevent a recovery.
   try {
     for (const line of describeGivenUp(config, copy)) await say(line, process.stderr);

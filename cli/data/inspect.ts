@@ -11,12 +11,13 @@ import type { Outlook } from "../../net/data/dry-runs.ts";
 import { historyOf, tryStart } from "../../net/data/dry-runs.ts";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import type { DataRecord } from "./records.ts";
-import { hex, recordLine, say, snapshotRecords, txnRecord } from "./records.ts";
+import { hex, recordLine, outliveOutput, say, snapshotRecords, txnRecord } from "./records.ts";
 
 /** Without a zoo.cfg the server's jute.maxbuffer is unknown, and a large record must not count as damage. */
 export const RECORD_BYTES_MAX: number = 256 * 1024 * 1024;
 
 export async function verify(config: ServeConfig, json: boolean): Promise<boolean> {
+  outliveOutput();
   const { snapshots, logs } = historyOf(config);
   const changes = noChanges();
   const dryRun = tryStart(config, changes);

@@ -4,9 +4,10 @@ import { purge } from "../../core/storage/purge.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { pathOf } from "../../net/data/read-only-host.ts";
 import { runJobWriting } from "../../net/data/writing-host.ts";
-import { say } from "./records.ts";
+import { outliveOutput, say } from "./records.ts";
 
 export async function purgeFiles(config: ServeConfig, retain: number, keptSizeLimit: number): Promise<boolean> {
+  outliveOutput();
   const { removed, failure } = runJobWriting(config, (io) => purge(io, retain, { keptSizeLimit }));
   for (const file of removed) await say(`Removed ${pathOf(config, file)}`);
   if (failure !== undefined) throw new StorageError(failure);

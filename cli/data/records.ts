@@ -87,5 +87,21 @@ export function recordLine({ type, ...fields }: DataRecord): string {
 /** Prints one line, with backpressure. A file's control characters, also those of direction, never reach the terminal. */
 export async function say(line: string, stream: NodeJS.WriteStream = process.stdout): Promise<void> {
   const safe = escapeControls(printable(line));
-  if (!stream.write(`${safe}\n`)) await new Promise((resolve) => stream.once("drain", resolve));
+  // Unlike "drain", the callback also comes if the write fails.
+  await new Promise((resolve) => stream.write(`${safe}\n`, resolve) && resolve(undefined));
+}
+
+/**
+ * For a command whose exit code tells its outcome. Otherwise a closed pipe, as after `| head`, ends the command halfway
+ * with 0. Any other failure of the output ends it with 2, unless it is to outlive `"any failure"`.
+ */
+export function outliveOutput(what: "a closed pipe" | "any failure" = "a closed pipe"): void {
+  let isReported = false;
+  process.stdout.on("error", ({ code, message }: NodeJS.ErrnoException) => {
+    if (code === "EPIPE" || isReported) return;
+    isReported = true;
+    process.stderr.write(`vivarium: the output cannot be written: ${message}\n`);
+    if (what !== "any failure") process.exit(2);
+  });
+  process.stderr.on("error", () => {});
 }

@@ -15,7 +15,7 @@ import { historyOf, planSalvage, recoveryOf, tryStart } from "../../net/data/dry
 import { runJobWriting } from "../../net/data/writing-host.ts";
 import { claimDirectory, releaseDirectory } from "../../net/directories.ts";
 import { confirm } from "./confirm.ts";
-import { hex, recordLine, say, txnRecord } from "./records.ts";
+import { hex, recordLine, outliveOutput, say, txnRecord } from "./records.ts";
 
 export interface RepairOptions {
   readonly local?: true;
@@ -26,6 +26,7 @@ const LOST_SHOWN_MAX = 10;
 
 /** Returns whether the server can be started now. */
 export async function repair(config: ServeConfig, hasPeers: boolean, options: RepairOptions): Promise<boolean> {
+  outliveOutput();
   const locks: string[] = [];
   try {
     for (const directory of new Set([config.dataDir, config.dataLogDir]))
