@@ -24,6 +24,9 @@ export interface DataDirectories {
   release(): void;
 }
 
+/** A file in dataDir, while `vivarium backup seed` exchanges the server's files. */
+export const SEED_MARK = "seeding.unfinished";
+
 /** Throws {@link StartError}. */
 export function openDirectories(config: ServeConfig): DataDirectories {
   const warnings = newLogDirWarnings(config);
@@ -32,12 +35,16 @@ export function openDirectories(config: ServeConfig): DataDirectories {
     for (const file of lockFiles.splice(0)) releaseDirectory(file);
   };
   try {
+    // Before `version-2` is created, which would be in the way of the previous one.
+    checkSeedFinished(config);
     for (const key of ["dataDir", "dataLogDir"] as const) {
       if (key === "dataLogDir" && isSameDirectory(config.dataDir, config.dataLogDir)) break;
       prepare(config[key], config.where(key), config.createDirectories);
       lockFiles.push(lock(config, key));
       warnings.push(...directorySyncWarnings(config, key));
     }
+    // A seed may have begun and died before the locks were taken.
+    checkSeedFinished(config);
     const serverId = readServerId(config.dataDir);
     checkServerId(serverId, config);
     return { serverId, release, warnings };
@@ -45,6 +52,16 @@ export function openDirectories(config: ServeConfig): DataDirectories {
     release();
     throw error;
   }
+}
+
+/** Halfway through a seed the directories are empty, and the server would take them for a new database. */
+export function checkSeedFinished({ dataDir }: ServeConfig): void {
+  const mark = path.join(dataDir, SEED_MARK);
+  if (!fs.existsSync(mark)) return;
+  refuse(
+    `${mark}: "vivarium backup seed" has not finished; run it again. To keep the previous data instead, put back ` +
+      "each version-2 that it has moved to old.TIME in dataDir and dataLogDir, and delete this file",
+  );
 }
 
 /** Creates the lock file. If the disk is too full even for that, purges first; a purge is safe without the lock. */

@@ -1,7 +1,7 @@
 /**
  * Puts a backup into a stopped server's directories, as one snapshot. The snapshot is complete and has passed a dry run
- * of the start before any file of the server moves, and it arrives by one rename. After a crash in between, the server
- * has its old files, logs without a snapshot (which it reports as damage), or nothing. Seeding again finishes the job.
+ * of the start before any file of the server moves, and it arrives by one rename. While files move, a mark in dataDir
+ * keeps the server from starting, since it has only a part of its files or none. Seeding again finishes the job.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -9,6 +9,7 @@ import { StorageError } from "../../core/storage/disk-runner.ts";
 import { baseNameOf, snapshotFileName } from "../../core/storage/files.ts";
 import type { Image } from "../../core/storage/restore-files.ts";
 import type { ServeConfig } from "../config/file.ts";
+import { SEED_MARK } from "../data-directory.ts";
 import { tryStart } from "../data/dry-runs.ts";
 import { syncFile } from "../data/writing-host.ts";
 import { isSameDirectory, makeDirectories, syncDirectory } from "../directories.ts";
@@ -55,23 +56,54 @@ export async function seed(config: ServeConfig, image: Image): Promise<string[]>
     if (start instanceof StorageError)
       throw new StorageError(`the server would not start from this backup, so nothing was changed: ${start.message}`);
     giveToOwnerOf(config.dataDir, [staged, snapshot]);
-    const moved = moveAside(config);
-    const target = path.join(config.dataDir, "version-2");
-    // It is empty by now, and Windows renames onto no directory.
-    if (fs.existsSync(target)) fs.rmdirSync(target);
-    fs.renameSync(staged, target);
-    syncDirectory(config.dataDir);
-    const logs = path.join(config.dataLogDir, "version-2");
-    makeDirectories(logs);
-    giveToOwnerOf(config.dataLogDir, [logs]);
-    return moved;
+    return whileMarked(config, (onChange) => putInPlace(config, staged, onChange));
   } finally {
     fs.rmSync(staging, { recursive: true, force: true });
   }
 }
 
+/** After an error the mark stays, unless the server still has all the files that it could start from before. */
+function whileMarked(config: ServeConfig, exchange: (onChange: () => void) => string[]): string[] {
+  const mark = path.join(config.dataDir, SEED_MARK);
+  let isChanged = fs.existsSync(mark);
+  const unmark = (): void => {
+    fs.rmSync(mark, { force: true });
+    syncDirectory(config.dataDir);
+  };
+  try {
+    if (!isChanged) fs.writeFileSync(mark, "");
+    syncDirectory(config.dataDir);
+    const moved = exchange(() => (isChanged = true));
+    unmark();
+    return moved;
+  } catch (error) {
+    const { message } = error as Error;
+    if (isChanged)
+      throw new StorageError(
+        `${message}. The seed has not finished, and the server does not start until it has. Remove the cause, and ` +
+          "run the command again. Files that have moved are in old.TIME, beside version-2",
+      );
+    unmark();
+    throw new StorageError(`nothing was changed: ${message}`);
+  }
+}
+
+function putInPlace(config: ServeConfig, staged: string, onChange: () => void): string[] {
+  const moved = moveAside(config, onChange);
+  const target = path.join(config.dataDir, "version-2");
+  // It is empty by now, and Windows renames onto no directory.
+  if (fs.existsSync(target)) fs.rmdirSync(target);
+  onChange();
+  fs.renameSync(staged, target);
+  syncDirectory(config.dataDir);
+  const logs = path.join(config.dataLogDir, "version-2");
+  makeDirectories(logs);
+  giveToOwnerOf(config.dataLogDir, [logs]);
+  return moved;
+}
+
 /** As "Empty a member" in docs/procedures.md. dataDir goes first: snapshots without their logs could pass for a history. */
-function moveAside(config: ServeConfig): string[] {
+function moveAside(config: ServeConfig, onChange: () => void): string[] {
   const time = new Date().toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-");
   let name = `old.${time}`;
   for (let n = 2; volumesOf(config).some((volume) => fs.existsSync(path.join(volume, name))); n++)
@@ -80,6 +112,7 @@ function moveAside(config: ServeConfig): string[] {
     const old = path.join(path.dirname(directory), name);
     makeDirectories(old);
     fs.renameSync(directory, path.join(old, "version-2"));
+    onChange();
     syncDirectory(old);
     syncDirectory(path.dirname(directory));
     return old;

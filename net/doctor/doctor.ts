@@ -9,7 +9,7 @@ import { Findings } from "../config/findings.ts";
 import type { Finding } from "../config/findings.ts";
 import { readTextFile } from "../config/read-file.ts";
 import type { Environment } from "../config/system-properties.ts";
-import { checkServerId, dataFiles, readServerId } from "../data-directory.ts";
+import { checkSeedFinished, checkServerId, dataFiles, readServerId } from "../data-directory.ts";
 import { isWritableDirectory } from "../directories.ts";
 import { bindAddress, hostToListenOn } from "../host/bind-address.ts";
 import type { Listener } from "../host/tcp.ts";
@@ -58,6 +58,7 @@ async function checkData(config: ServeConfig, findings: Findings): Promise<void>
         findings.add("error", `${config.where(key)}: ${each} is not a directory that this user can write to`);
     }
   }
+  findings.attempt(() => checkSeedFinished(config));
   findings.attempt(() => checkServerId(readServerId(config.dataDir), config));
   for (const warning of await volumeWarnings(config)) findings.add("warning", warning);
   const isUsable = findings.messages("error").length === 0;

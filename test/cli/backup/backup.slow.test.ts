@@ -1,9 +1,10 @@
 /** `vivarium backup` as it is built, against servers in this process, and against scripted HTTP replies. */
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
+import { pathToFileURL } from "node:url";
 import { gzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
 import { freePort } from "../../../real/servers/free-port.ts";
@@ -191,4 +192,51 @@ test("backup seed: a running server, a bad backup or a missing confirmation chan
   const old = files().find((name) => name.startsWith("old."))!;
   expect(await backup(site, "seed", "zoo.cfg", `data/${old}`, "--yes")).toEqual(result(0, "6 nodes at zxid 0x4"));
   expect(await (await (await site.start()).connect()).exists("/later")).toBeTruthy();
+});
+
+test("backup: the exit code tells the outcome, also if nobody reads the output", async () => {
+  const { site, zk, bytes } = await downloaded();
+  const unread = async (...args: string[]): Promise<unknown> => {
+    const child = spawn(process.execPath, [COMMAND, ...args], { cwd: site.root });
+    child.stdout.destroy();
+    return (await once(child, "exit"))[0];
+  };
+  await zk.create("/later");
+  site.write("cut", bytes.subarray(0, -60));
+  expect(await unread("backup", "status", "cut")).toBe(1);
+  expect(await unread("backup", "restore", addressOf(site), "download", "--yes")).toBe(0);
+  expect(await (await site.connect()).exists("/later")).toBeFalsy();
+  const other = new Site();
+  expect(await unread("backup", "seed", other.path("zoo.cfg"), "download")).toBe(0);
+  expect(fs.readdirSync(other.path("data/version-2"))).toEqual(["snapshot.2"]);
+
+  other.write("data/version-2/snapshot.3", bytes.subarray(0, -60));
+  expect(await unread("data", "verify", other.path("zoo.cfg"))).toBe(1);
+});
+
+test("backup seed: a server does not start from a seed that has died or failed halfway", async () => {
+  const { site, zk } = await downloaded("dataLogDir=./logs");
+  await zk.close();
+  await site.server.stop();
+  /** The renames move dataDir's files, dataLogDir's files, and the backup. */
+  const seedUntil = (rename: number, fault: string): Promise<Result> => {
+    const script = `import fs from "node:fs";
+      const { renameSync } = fs;
+      let count = 0;
+      fs.renameSync = (from, to) => { if (++count === ${rename}) ${fault}; renameSync(from, to); };`;
+    const env = { NODE_OPTIONS: `--import=${pathToFileURL(site.write("fault.mjs", script)).href}` };
+    return vivarium(site, ["backup", "seed", "zoo.cfg", "download", "--yes"], { env });
+  };
+  const fail = 'throw new Error("EBUSY")';
+  expect(await seedUntil(1, fail)).toEqual(result(3, "nothing was changed: EBUSY"));
+  expect(await vivarium(site, ["doctor", "zoo.cfg"])).toEqual(result(0, "Check passed"));
+
+  await seedUntil(3, 'process.kill(process.pid, "SIGKILL")');
+  await expect(site.start()).rejects.toThrow("has not finished; run it again");
+  expect(fs.existsSync(site.path("data/version-2"))).toBe(false);
+  expect(await seedUntil(1, fail)).toEqual(result(3, "The seed has not finished"));
+  expect(await vivarium(site, ["doctor", "zoo.cfg"])).toEqual(result(1, "seeding.unfinished"));
+
+  expect(await backup(site, "seed", "zoo.cfg", "download")).toEqual(result(0, "Seeded"));
+  expect(await (await (await site.start()).connect()).exists("/saved")).toBeTruthy();
 });
