@@ -8,7 +8,7 @@ type Given = ReadonlyMap<string, string>;
 
 export interface Choice {
   readonly image: Image;
-  /** Variables of other images, if no volume shows that they are the stray ones. */
+  /** Variables of other images, unless both the volumes and the variables show that they are the stray ones. */
   readonly rivals: readonly string[];
 }
 
@@ -24,7 +24,10 @@ export function chooseImage(given: Given, mounts: Mounts, findings: Findings): C
   const list = ["ZOO_SERVERS", "ZOOKEEPER_SERVERS"].find((name) => given.has(name));
   const listsEnsemble = (name: string): boolean => (given.get(name)?.match(/:\d+:\d+/g) ?? []).length > 1;
   const hasOwnList = owner === "confluent" && listsEnsemble("ZOOKEEPER_SERVERS");
-  if (owner === guess || list === undefined || hasOwnList) return { image: owner, rivals: [] };
+  if (owner === guess) return { image: owner, rivals: [] };
+  // 0.4.0 went by the variables alone. An upgrade must not put a `skipACL` in force that it ignored.
+  const overruled = { image: owner, rivals: [...signsOf(guess, given), ...(list === "ZOO_SERVERS" ? [list] : [])] };
+  if (list === undefined || hasOwnList) return overruled;
 
   // Without the list, each member of an ensemble would serve alone, with data of its own.
   const directory = DATA_DIRECTORIES[owner];
@@ -38,7 +41,7 @@ export function chooseImage(given: Given, mounts: Mounts, findings: Findings): C
         `if it is a member of that ensemble, remove ${signs}`,
     );
   }
-  return { image: owner, rivals: [] };
+  return overruled;
 }
 
 function imageOfVariables(given: Given): Image {

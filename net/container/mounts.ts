@@ -1,6 +1,7 @@
 /** What a container's file system shows about its volumes. */
 import fs from "node:fs";
 import path from "node:path";
+import { FILE_NAMES } from "../../core/storage/stray-files.ts";
 
 /** A container's file system. */
 export interface FileSystem {
@@ -67,6 +68,16 @@ export class Mounts {
     } catch (error) {
       return (error as NodeJS.ErrnoException).code === "EACCES" && this.isMounted(directory);
     }
+  }
+
+  /** Even a start that fails leaves an empty `version-2`, so only files show where the logs are. */
+  holdsLogs(directory: string): boolean {
+    return this.list(path.join(directory, "version-2"))?.some((name) => FILE_NAMES.log.test(name)) ?? false;
+  }
+
+  /** Whether no server has stored a file here. A first start may have ended after it made `version-2`. */
+  isUnused(directory: string): boolean {
+    return !this.holdsData(directory) || this.list(path.join(directory, "version-2"))?.length === 0;
   }
 
   /** A standalone server writes no epoch. */

@@ -16,7 +16,13 @@ export function trustedDirectories(
   env: Environment,
   mounts: Mounts,
 ): readonly string[] {
-  if (file !== undefined && isProtected(file, mounts)) return directories;
+  const named = file !== undefined && isProtected(file, mounts) ? directories : namedDirectories(env, mounts);
+  return named.filter(
+    (each) => directories.some((directory) => isWithin(directory, each)) && !isBehindForeignLink(each),
+  );
+}
+
+function namedDirectories(env: Environment, mounts: Mounts): string[] {
   const trusted = Object.entries(env).filter(([name, value]) => !name.endsWith("_FILE") || isProtected(value!, mounts));
   const settings = readSettings(Object.fromEntries(trusted), new Findings(), mounts);
   const values = valuesOfLines(settings);
@@ -25,7 +31,16 @@ export function trustedDirectories(
     ...["dataDir", "dataLogDir"].flatMap((key) => values.get(key) ?? []),
     ...["ZOO_DATA_DIR", "ZOO_DATA_LOG_DIR"].flatMap((name) => settings.given.get(name) ?? []),
   ].map((each) => path.resolve(each));
-  return [...new Set(named)].filter((each) => directories.some((directory) => isWithin(directory, each)));
+  return [...new Set(named)];
+}
+
+/** The directory need not exist. */
+function isBehindForeignLink(directory: string): boolean {
+  try {
+    return hasForeignLink(directory);
+  } catch {
+    return isBehindForeignLink(path.dirname(directory));
+  }
 }
 
 /** Whether the server's user can neither change this file nor put another in its place. */

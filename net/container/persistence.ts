@@ -30,7 +30,7 @@ export function checkPersistence(
       isMistake ? "strict" : "warning",
       `${problem}; stop the container, copy ${place} into a new volume, and mount it there`,
     );
-  else if (isMistake && passing.length === directories.length)
+  else if (isMistake && passing[0] === directories[0])
     findings.add("error", `${source}: ${problem}; mount a volume at ${place}, or name ${unused} instead`);
   else findings.add("warning", `${problem}; before you store data, mount a volume at ${place}`);
 }

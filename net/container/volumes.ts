@@ -42,7 +42,8 @@ export function findVolumes(
     // If the official image's directory holds data too, the logs in /datalog belong to that data.
     const hasDatalog =
       view.holdsData("/datalog") && ![home, "/data"].some((each) => each !== dataDir && view.holdsData(each));
-    return { dataDir, dataLogDir: logs ?? (hasDatalog ? "/datalog" : usualLogs(dataDir, owner, view)) };
+    const expected = hasDatalog ? "/datalog" : usualLogs(dataDir, owner, view);
+    return { dataDir, dataLogDir: logs ?? logsInside(dataDir, expected, view) ?? expected };
   };
   const own = at(home, home === "/data" ? "official" : image);
   const bitnami = at(BITNAMI, "bitnami");
@@ -63,8 +64,14 @@ export function findVolumes(
   if (used.length > 1) return fail(`${names} each hold data; ${choose(used)}`);
   if (used[0] !== undefined) {
     const { dataDir, dataLogDir } = used[0];
-    if (!view.holdsData(dataDir) || view.holdsData(path.resolve(dataLogDir)) || values.has("dataLogDir"))
-      return used[0];
+    if (!view.holdsData(dataDir) || values.has("dataLogDir")) return used[0];
+    const inside = logsInside(dataDir, path.resolve(dataLogDir), view);
+    if (inside !== undefined)
+      return fail(
+        `ZOO_DATA_LOG_DIR names a directory without logs, but ${inside} has some; ` +
+          `remove that variable, or move ${inside}/version-2 into ${dataLogDir}`,
+      );
+    if (view.holdsData(path.resolve(dataLogDir))) return used[0];
     if (dataLogDir === CONFLUENT_LOGS && !view.isMountPoint(dataLogDir))
       return fail(`${dataDir} holds data, but its logs are missing; ${mountAnonymous(CONFLUENT_LOGS)}`);
     if (dataLogDir === logs && view.holdsData("/datalog"))
@@ -93,11 +100,12 @@ export function findVolumes(
 
 /** Where `owner` has the logs of `dataDir`, if no variable says so. */
 function usualLogs(dataDir: string, owner: Image, view: Mounts): string {
-  if (dataDir === CONFLUENT && (owner === "confluent" || view.holdsData(confluentLogs(view))))
+  const isNewVolume = view.isMounted(dataDir) && view.isUnused(dataDir) && !view.isMounted("/datalog");
+  if (dataDir === CONFLUENT && (owner === "confluent" || isNewVolume || view.holdsData(confluentLogs(view))))
     return confluentLogs(view);
   // ZOO_DATA_LOG_DIR=/datalog looks like the image's default, which Bitnami's image does not have.
   const isTogether = view.holdsData(dataDir) || !view.isMounted("/datalog");
-  if (owner === "bitnami" && isTogether) return dataDir;
+  if ((owner === "bitnami" || dataDir === BITNAMI) && isTogether) return dataDir;
   const isOnVolume = dataDir === "/data" && (view.isMounted(dataDir) || view.holdsData("/data/log"));
   return isOnVolume ? logsOnVolume(dataDir, "/datalog", view) : "/datalog";
 }
@@ -110,9 +118,16 @@ function confluentLogs(view: Mounts): string {
 function logsOnVolume(dataDir: string, usual: string, view: Mounts): string {
   const inside = `${dataDir}/log`;
   return (
+    logsInside(dataDir, usual, view) ??
     [usual, inside].find((each) => view.holdsData(each)) ??
-    (view.isMounted(usual) || view.holdsData(dataDir) ? usual : inside)
+    (view.isMounted(usual) || !view.isUnused(dataDir) ? usual : inside)
   );
+}
+
+/** The directory in which {@link logsOnVolume} has put the logs of `dataDir`, unless `expected` has logs. */
+function logsInside(dataDir: string, expected: string, view: Mounts): string | undefined {
+  const inside = path.join(dataDir, "log");
+  return view.holdsLogs(inside) && !view.holdsLogs(expected) ? inside : undefined;
 }
 
 function choose(candidates: readonly Volumes[]): string {

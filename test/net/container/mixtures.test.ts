@@ -146,3 +146,14 @@ test("a list of members stays in force on an ensemble's data, whoever's volume t
   const member = plan(variables, { mounts: data, data, files: [`${data[0]!}/version-2/currentEpoch`] });
   expect(member).toMatchObject({ errors: [], lines: expect.arrayContaining(["server.2=p:1:2;2181"]) });
 });
+
+test("a volume does not put a skipACL in force that the variables alone would ignore", () => {
+  const { directories: data, always, admitting } = STYLES.confluent;
+  const errors = (strays: Variables) => plan({ ...always, ...admitting, ...strays }, { mounts: data, data }).errors;
+  for (const strays of [STYLES.official.always, STYLES.official.lists[0]!]) {
+    const [name] = Object.keys(strays);
+    expect(errors(strays)).toEqual([expect.stringMatching(`^ZOOKEEPER_SKIP_ACL would bypass ACLs.* ${name!} is set`)]);
+  }
+  expect(errors({})).toEqual([]);
+  expect(errors(STYLES.bitnami.always)).toEqual([]);
+});

@@ -40,3 +40,12 @@ test("root gives away what the image or a variable names", () => {
 test("root gives away what a mounted zoo.cfg names, unless that file is the server's user's", () => {
   expect(trusted("/x", () => ({}), { mode: 0o644 })).toEqual(process.getuid!() === 1000 ? [] : ["/x"]);
 });
+
+test("root writes nothing behind a link of another user, even if a variable names it", () => {
+  const site = new Site();
+  site.write("target/file", "");
+  fs.symlinkSync(site.path("target"), site.path("link"));
+  if (process.getuid!() === 0) fs.lchownSync(site.path("link"), 1000, 1000);
+  for (const directory of [site.path("link"), site.path("link/new/data")])
+    expect(trusted(directory, () => ({ ZOO_DATA_DIR: directory }))).toEqual([]);
+});

@@ -235,6 +235,33 @@ describe("directories", () => {
     ],
     ["or 0.4.0 has used it", OFFICIAL, { mounts: ["/data"], data: ["/data", "/datalog"] }, ["/data", "/datalog"]],
     ["or has lost its logs", OFFICIAL, { mounts: ["/data"], data: ["/data"] }, ["/data", "/datalog"]],
+    [
+      "or a rollback has left an empty /datalog",
+      OFFICIAL,
+      { mounts: ["/data"], data: ["/data"], files: ["/data/log/version-2/log.1", "/datalog/version-2/"] },
+      ["/data", "/data/log"],
+    ],
+    [
+      "or its first start has ended early",
+      OFFICIAL,
+      { mounts: ["/data"], files: ["/data/version-2/"] },
+      ["/data", "/data/log"],
+    ],
+    ["so has Confluent's", CONFLUENT, { mounts: [data], files: [`${data}/version-2/`] }, [data, `${data}/log`]],
+    [
+      "a volume has moved with its logs",
+      BITNAMI,
+      { mounts: [bitnami], data: [bitnami], files: [`${bitnami}/log/version-2/log.1`] },
+      [bitnami, `${bitnami}/log`],
+    ],
+    [
+      "the logs were copied to /datalog",
+      OFFICIAL,
+      { data: ["/data"], files: ["/data/log/version-2/log.1", "/datalog/version-2/log.1"] },
+      ["/data", "/datalog"],
+    ],
+    ["ZOO_DATA_DIR names Bitnami's volume", { ...OFFICIAL, ZOO_DATA_DIR: bitnami }, { mounts: [bitnami] }, [bitnami]],
+    ["or Confluent's", { ...OFFICIAL, ZOO_DATA_DIR: data }, { mounts: [data] }, [data, `${data}/log`]],
     ["only another image's is mounted", CONFLUENT, { mounts: ["/bitnami/zookeeper"] }, [bitnami]],
     ["a stray ZOO_DATA_DIR is on no volume", { ...BITNAMI, ZOO_DATA_DIR: "/x" }, { mounts: ["/bitnami"] }, [bitnami]],
     ["Bitnami's is mounted", {}, { mounts: ["/bitnami"] }, [bitnami]],
@@ -265,6 +292,12 @@ describe("directories", () => {
   test.each<[string, Variables, Container, string]>([
     ["ZOO_DATA_DIR has quotes", { ZOO_DATA_DIR: '"/data"' }, { data: ["/data"] }, "there is data in /data"],
     ["ZOO_DATA_LOG_DIR has quotes", { ZOO_DATA_LOG_DIR: '"/datalog"' }, { data: ["/data", "/datalog"] }, "has some"],
+    [
+      "ZOO_DATA_LOG_DIR is new",
+      { ZOO_DATA_LOG_DIR: "/x" },
+      { data: ["/data"], files: ["/data/log/version-2/log.1"] },
+      "/data/log has some",
+    ],
     ["ZOO_DATA_DIR is new", { ZOO_DATA_DIR: "/x" }, { data: [data, log] }, `there is data in ${data}`],
     ["only Confluent's logs are mounted", CONFLUENT, { mounts: [log], data: [log] }, `had at ${data}`],
     ["Confluent's logs were below a volume", CONFLUENT, { ...parent, data: [data] }, `had at ${log}`],
@@ -303,8 +336,9 @@ describe("data outside a volume", () => {
     ["ZOO_DATA_DIR", { ZOO_DATA_DIR: "/x" }, {}],
     ["ZOO_CFG_EXTRA", { ZOO_CFG_EXTRA: "dataDir=/x" }, {}],
     ["zoo.cfg", {}, { zooCfg: "dataDir=/x\n" }],
+    ["ZOO_DATA_DIR", { ZOO_DATA_DIR: "/x" }, { mounts: ["/datalog"] }],
   ])("is refused beside an unused volume, unless it exists already: %s", (name, variables, container) => {
-    const mounted = { ...container, mounts: ["/data"] };
+    const mounted = { ...container, mounts: ["/data", ...(container.mounts ?? [])] };
     expect(plan(variables, mounted).errors).toEqual([expect.stringContaining(`${name}: no volume is mounted for /x`)]);
     expect(plan(variables, { ...mounted, data: ["/x"] })).toMatchObject({
       errors: [],
