@@ -82,12 +82,16 @@ export async function planImport(session: Session, exported: Export, destination
   const counters = new Map<string, number>();
   for (let at = 0; at < wanted.length; at += NODES_IN_FLIGHT) {
     const some = wanted.slice(at, at + NODES_IN_FLIGHT);
-    const found = await Promise.all(
-      some.map(async ({ path }) => (absent.has(parentPath(path)) ? undefined : inspect(session, path))),
-    );
-    for (const [i, node] of some.entries()) {
+    const asked = some.filter(({ path }) => {
+      if (!absent.has(parentPath(path))) return true;
+      if (parents.has(path)) absent.add(path);
+      return false;
+    });
+    const answers = await Promise.all(asked.map(({ path }) => inspect(session, path)));
+    const found = new Map(asked.map((node, i) => [node, answers[i]]));
+    for (const node of some) {
       const isParent = parents.has(node.path);
-      const existing = found[i];
+      const existing = found.get(node);
       if (existing !== undefined) {
         if (isParent && existing.stat !== undefined) counters.set(node.path, counterOf(existing.stat));
         classify(plan, node, existing);

@@ -38,7 +38,7 @@ export async function readExport(file: string): Promise<Export> {
   if (stat.size > BYTES_MAX) throw new CommandError(`${file} is larger than 1 GiB. Export its subtrees one by one`);
   const reader = new ExportReader();
   let number = 0;
-  for await (const line of readLines(fs.createReadStream(file))) {
+  for await (const line of readLines(fs.createReadStream(file, { highWaterMark: 2 ** 20 }))) {
     number++;
     try {
       if (line.trim() !== "") reader.take(line.trim());
@@ -58,6 +58,8 @@ class ExportReader {
   readonly nodes: ExportedNode[] = [];
   readonly #paths = new Set<string>();
   readonly #acls = new Map<string, readonly Acl[]>();
+  /** Most nodes have the ACL of the node before them. */
+  #last: { readonly entries: readonly Fields[]; readonly acl: readonly Acl[] } | undefined;
 
   take(line: string): void {
     const fields = this.#parse(line);
@@ -95,13 +97,24 @@ class ExportReader {
   }
 
   #aclOf(entries: unknown): readonly Acl[] {
+    const last = this.#last;
+    if (last !== undefined && isSameList(entries, last.entries)) return last.acl;
     const key = JSON.stringify(entries);
     if (!this.#acls.has(key)) {
       if (!Array.isArray(entries) || entries.length === 0) throw new Error("acl: expected a list of entries");
       this.#acls.set(key, entries.map(aclEntryOf));
     }
-    return this.#acls.get(key)!;
+    this.#last = { entries: entries as Fields[], acl: this.#acls.get(key)! };
+    return this.#last.acl;
   }
+}
+
+function isSameList(entries: unknown, known: readonly Fields[]): boolean {
+  if (!Array.isArray(entries) || entries.length !== known.length) return false;
+  return known.every(({ scheme, id, perms }, i) => {
+    const entry = Object(entries[i]) as Fields;
+    return entry["scheme"] === scheme && entry["id"] === id && entry["perms"] === perms;
+  });
 }
 
 function rootOf({ type, version, path }: Fields): string {

@@ -53,7 +53,7 @@ export function markUndecoded(text: string): string {
 }
 
 export function hasUndecoded(text: string): boolean {
-  return /\p{Surrogate}/u.test(text);
+  return /[\ud800-\udfff]/.test(text) && /\p{Surrogate}/u.test(text);
 }
 
 type Encoding = "utf8" | "utf16le" | "utf16be";
@@ -92,7 +92,7 @@ function encodingOf(start: Buffer): Encoding {
 }
 
 function decodeLine(units: string, encoding: Encoding): string {
-  if (encoding !== "utf8") return units;
+  if (encoding !== "utf8" || !/[\u0080-\u00ff]/.test(units)) return units;
   const bytes = Buffer.from(units, "latin1");
   return isUtf8(bytes) ? bytes.toString() : markUndecoded(bytes.toString());
 }
