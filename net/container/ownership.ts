@@ -50,7 +50,7 @@ function isProtected(name: string, mounts: Mounts): boolean {
     return (
       !hasForeignLink(file) &&
       [file, fs.realpathSync(file)].every((each) => {
-        // Nobody can replace a mount point, whoever may write to its directory.
+        // A mount point cannot be replaced, even by a user who may write to its directory.
         const parents = parentsOf(each).slice(mounts.isMountPoint(each) ? 1 : 0);
         return ![each, ...parents].some(isChangeable);
       })

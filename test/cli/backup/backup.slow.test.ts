@@ -194,7 +194,7 @@ test("backup seed: a running server, a bad backup or a missing confirmation chan
   expect(await (await (await site.start()).connect()).exists("/later")).toBeTruthy();
 });
 
-test("backup: the exit code tells the outcome, also if nobody reads the output", async () => {
+test("backup: the exit code tells the outcome, also if the output is closed", async () => {
   const { site, zk, bytes } = await downloaded();
   const unread = async (...args: string[]): Promise<unknown> => {
     const child = spawn(process.execPath, [COMMAND, ...args], { cwd: site.root });

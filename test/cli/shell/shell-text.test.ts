@@ -118,5 +118,5 @@ test("data output: the same controls are escaped, and so are tabs and line ends"
   const write = vi.spyOn(process.stdout, "write").mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
   await say("ü\x1b\x9b\u202e\u2028\t\r\n");
-  expect(write.mock.calls).toEqual([["ü\\u001b\\u009b\\u202e\\u2028\\u0009\\u000d\\u000a\n"]]);
+  expect(write.mock.calls.map(([text]) => text)).toEqual(["ü\\u001b\\u009b\\u202e\\u2028\\u0009\\u000d\\u000a\n"]);
 });

@@ -139,7 +139,7 @@ test.each(PAIRS)(
   120_000,
 );
 
-test("a list of members stays in force on an ensemble's data, whoever's volume that is", () => {
+test("a list of members stays in force on an ensemble's data, on the volume of any image", () => {
   const { directories: data, always } = STYLES.confluent;
   const variables = { ...always, ...STYLES.official.lists[1] };
   expect(plan(variables, { mounts: data, data }).errors).toEqual([expect.stringMatching(/^ZOO_SERVERS lists/)]);
