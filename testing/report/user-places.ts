@@ -8,7 +8,7 @@ import type { AsyncHook } from "node:async_hooks";
 import { RUNNING } from "../runtime/context.ts";
 import { mapStack } from "../runtime/modules/compile.ts";
 import { Origin, placeIn } from "../runtime/origin.ts";
-import { callers, isOwnFile, isUserSite } from "../runtime/platform.ts";
+import { callers, isOfTorture, isOwnFile, isUserSite } from "../runtime/platform.ts";
 
 /** Enough to get from the simulated network through a client library to its caller. */
 const REQUEST_FRAMES = 60;
@@ -51,7 +51,7 @@ export class UserPlaces {
     // While Node formats another stack, it gives no call sites.
     if (!Array.isArray(sites)) return undefined;
     const site = sites.find((one) => (RUN_FILE.test(one) && isOwnFile(one)) || isApplication(one));
-    if (site === undefined || isOwnFile(site)) return undefined;
+    if (site === undefined || isOwnFile(site) || isOfTorture(site)) return undefined;
     if (!this.#places.has(site))
       this.#places.set(site, placeIn(mapStack(new Origin(undefined, frames + 2).stack))?.replace(/:\d+$/, ""));
     return this.#places.get(site);

@@ -39,6 +39,12 @@ export function isOwnFile(site: string): boolean {
   return file.startsWith(OWN_FOLDER) ? OWN_FILE.test(file.slice(OWN_FOLDER.length)) : CLIENT_PACKAGE.test(file);
 }
 
+/** For a result of {@link callers}: it is in the workloads of `vivarium torture`, which act as a test's code. */
+export function isOfTorture(site: string): boolean {
+  const file = site.startsWith("file:") ? fileURLToPath(site) : nativePath(site);
+  return file.startsWith(`${OWN_FOLDER}torture${sep}`);
+}
+
 /** For a result of {@link callers}: it is not in Node, the test kit or the test runner. */
 export function isUserSite(site: string | undefined): boolean {
   return site !== undefined && !NOT_USERS.test(site) && !isOwnFile(site);

@@ -50,6 +50,8 @@ export function markCandidates(
     ...[...new Set(first)].slice(0, FIRST_MAX).flatMap(itemOf),
     ...marked.filter((item) => !isRedundant(item, marked, items)),
     ...[...first, ...further].flatMap(itemOf),
+    // Code that needs every change has lost this one, even if it has read the node again.
+    ...marked.filter(({ kind, end }) => kind === "watch" && end === undefined),
   ]);
   for (const item of marked) item.cause = "related";
   for (const item of [...ranked].slice(0, CAUSES_MAX)) item.cause = "step";
