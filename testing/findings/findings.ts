@@ -18,6 +18,8 @@ export interface Finding {
   readonly isSuspicion: boolean;
   /** The description of an error, at which a replay of the run stops. */
   readonly error?: string;
+  /** Its run has not recorded the place, so an entry of `intended` that quotes the place cannot match it. */
+  readonly lacksPlace?: boolean;
 }
 
 /** The findings of one run. */
@@ -28,6 +30,9 @@ export class RunFindings {
 
   raise(key: string, text: string, error?: string): void {
     if (!this.raised.has(text)) this.raised.set(text, { key, text, isSuspicion: false, ...(error && { error }) });
+  }
+  raiseWithoutPlace(key: string, text: string): void {
+    if (!this.raised.has(text)) this.raised.set(text, { key, text, isSuspicion: false, lacksPlace: true });
   }
   /** As `raise`, unless this or another run calls `refute` with the key. */
   suspect(key: string, text: string): void {
@@ -51,6 +56,7 @@ export class Findings {
   readonly #refuted = new Set<string>();
   readonly #intended: readonly KnownFinding[];
   readonly #matched = new Set<string>();
+  readonly #silenced = new Set<string>();
 
   constructor(intended: readonly KnownFinding[]) {
     this.#intended = intended;
@@ -62,7 +68,9 @@ export class Findings {
       const { key, text, error } = finding;
       const patterns = this.#intended.filter((pattern) => matchFirstLine(pattern, text));
       for (const pattern of patterns) this.#matched.add(String(pattern));
-      if (patterns.length > 0 || this.#first.has(key)) continue;
+      if (patterns.length > 0) this.#silenced.add(key);
+      const isSilenced = patterns.length > 0 || (finding.lacksPlace === true && this.#silenced.has(key));
+      if (isSilenced || this.#first.has(key)) continue;
       const replay = error !== undefined && this.#reported.length < REPORTED_MAX ? save?.(error) : undefined;
       this.#first.set(key, { ...finding, text: [`${text} ${DECLARE}`, ...(replay ? [replay] : [])].join("\n") });
     }

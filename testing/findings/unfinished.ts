@@ -11,6 +11,7 @@ import { mapStack } from "../runtime/modules/compile.ts";
 import { placeIn } from "../runtime/origin.ts";
 import { kindOfText } from "../runtime/points.ts";
 import type { ProcessActor, Timer } from "../runtime/process-actor.ts";
+import { TIMEOUT_MIN } from "../runtime/process-actor.ts";
 import { KEEP_ALIVE } from "../search/horizon.ts";
 import { TEST } from "../simulated-process.ts";
 import type { Supervisor } from "../supervisor.ts";
@@ -56,9 +57,9 @@ function reportJob(runner: Runner, { process, role, isService, isFinishedJob }: 
     return findings.raise(`${role} late`, text);
   }
   const left = (work: string): string => `The run ended while ${name} still had ${work}. ${JOB_REMEDY}`;
-  const timers = timersOf(actor).map(describeTimer);
+  const timers = timersOf(actor);
   // A loop is seen now at its timer and now at its request, and one warning is enough.
-  for (const { key, work } of timers) findings.raise(key, left(work));
+  for (const timer of timers) raiseTimer(findings, timer, left);
   if (timers.length > 0) return;
   const request = describeRequest(actor);
   const watching = describeWatch(runner, name);
@@ -91,7 +92,7 @@ function reportBody(runner: Runner, { process, isService }: Supervisor): void {
   for (const timer of timersOf(actor)) {
     const { key, work } = describeTimer(timer);
     // An interval that has fired may be a monitor, which is meant to last as long as the run.
-    if (timer.every === undefined) findings.raise(key, left(work));
+    if (timer.every === undefined) raiseTimer(findings, timer, left);
     else if (timer.hasFired === true) findings.refute(key);
     else findings.suspect(key, left(work));
   }
@@ -127,9 +128,19 @@ function describeRequest({ calls, clients, queuedCalls }: ProcessActor): string 
   return isUnsent ? "an unanswered request, which it had just made" : undefined;
 }
 
+function raiseTimer(findings: RunFindings, timer: Timer, word: (work: string) => string): void {
+  const { key, work } = describeTimer(timer);
+  findings[timer.origin!.stack === "" ? "raiseWithoutPlace" : "raise"](key, word(work));
+}
+
 function describeTimer({ origin, delay, every, hasFired }: Timer): { readonly key: string; readonly work: string } {
   const place = placeIn(mapStack(origin!.stack));
   const kind = origin!.label ?? `${every === undefined ? "a timer" : "an interval"} of ${delay} ms`;
   const unfired = every !== undefined && hasFired !== true ? ", which had not fired" : "";
-  return { key: place ?? kindOfText(kind), work: `${kind}${place === undefined ? "" : ` from ${place}`}${unfired}` };
+  // Most runs do not record the place of a short sleep.
+  const isShort = every === undefined && origin!.label === undefined && delay < TIMEOUT_MIN;
+  return {
+    key: (isShort ? undefined : place) ?? kindOfText(kind),
+    work: `${kind}${place === undefined ? "" : ` from ${place}`}${unfired}`,
+  };
 }

@@ -27,6 +27,7 @@ export function selfCheck(isFailure: boolean = false): RunObserver {
   let stops: (() => void)[] = [];
   return {
     attach({ coverage }, { runtime }) {
+      runtime.tracesAllSleeps = true;
       const isOfRun = (process: ProcessActor): boolean => process.belongsTo(runtime);
       const onRealWork = (text: string, isTimer: boolean): void => {
         const advice = isTimer

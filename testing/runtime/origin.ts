@@ -11,18 +11,19 @@ const NODE_WRAPPER = /^node:(internal\/)?(process|async_hooks|async_local_storag
 export class Origin {
   /** What was started, if the timer is only its means, as for `world.until`. */
   readonly label: string | undefined;
-  readonly #error: Error;
+  readonly #error: Error | undefined;
 
   constructor(label?: string, frames: number = FRAMES) {
+    this.label = label;
+    if (frames === 0) return;
     const { stackTraceLimit } = Error;
     Error.stackTraceLimit = frames;
     this.#error = new Error("origin");
     Error.stackTraceLimit = stackTraceLimit;
-    this.label = label;
   }
 
   get stack(): string {
-    return this.#error.stack ?? "";
+    return this.#error?.stack ?? "";
   }
   /** Node, the client and the recipes start timers for themselves, as in `fetch` or for a lease. */
   get isOfUser(): boolean {

@@ -400,9 +400,16 @@ export class ProcessActor implements Actor {
     return counts ? this.#runtime.onTimer(this, Math.ceil(delay)) : undefined;
   }
   /** As with setTimeout, an invalid delay counts as none. */
-  sleep(delay: Millis, origin: Origin = new Origin(undefined, SLEEP_FRAMES)): Promise<void> {
+  sleep(
+    delay: Millis,
+    origin: Origin = new Origin(undefined, this.tracesSleep(delay) ? SLEEP_FRAMES : 0),
+  ): Promise<void> {
     this.noteTimer(delay);
     return new Promise((resolve) => void this.setTimer(resolve, Math.max(0, Number(delay) || 0), undefined, origin));
+  }
+  /** Loops make many short sleeps, and a stack for each would slow every run. */
+  tracesSleep(delay: Millis): boolean {
+    return delay >= TIMEOUT_MIN || this.#runtime.tracesAllSleeps;
   }
   /** The code under test races promises, so the one-time timers that it has just set may be left to lose. */
   noteRace(): void {

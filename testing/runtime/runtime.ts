@@ -87,6 +87,8 @@ export class Runtime<Process extends RunningProcess> {
   allowedAddons: readonly string[] = [];
   /** A callback of the test is running, such as a condition. */
   isObserving = false;
+  /** Short sleeps record their place too. Only the runs with the slow checks do that. */
+  tracesAllSleeps = false;
   /** Open HTTP/2 sessions. */
   nativeSessions = 0;
   /** Counts the writes to sockets. */

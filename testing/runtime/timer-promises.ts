@@ -25,7 +25,12 @@ export function sleep(
       signal?.removeEventListener("abort", abort);
       resolve(value);
     };
-    const timer = process.setTimer(wake, delay, undefined, new Origin());
+    const timer = process.setTimer(
+      wake,
+      delay,
+      undefined,
+      new Origin(undefined, process.tracesSleep(delay) ? undefined : 0),
+    );
     process.noteTimer(delay);
     process.hasNewWork ||= ref;
     process.refTimer(timer, ref, !ref);

@@ -42,6 +42,24 @@ test.each([
   expect(await warningsOf(job(start))).toEqual([]);
 });
 
+test("a short sleep is reported once and with its place, although most runs do not record that", async () => {
+  expect(
+    await warningsOf(
+      job((_, { sleep }) => void sleep(50)),
+      { runs: 5 },
+    ),
+  ).toEqual([expect.stringContaining(`a timer of 50 ms ${HERE}`)]);
+});
+
+test("an entry of intended that quotes the place of a short sleep holds for all runs", async () => {
+  expect(
+    await warningsOf(
+      job((_, { sleep }) => void sleep(50)),
+      { runs: 5, intended: [HERE] },
+    ),
+  ).toEqual([]);
+});
+
 test("a main that does not return its promise is reported if the work hangs", async () => {
   const main = ({ connect }) => void connect().then(() => new Promise(noop));
   expect(await warningsOf((world) => world.process("ann", main))).toEqual([
