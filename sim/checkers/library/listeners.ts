@@ -47,7 +47,13 @@ export function checkListeners(
       if (one.kind !== "set") continue;
       checked++;
       changes ??= changesOf(txns.filter(({ header }) => header.zxid < restoredAt));
-      checkListener(one.listener, observations.slice(i + 1), changes, {
+      const wasSuppressed = ({ zxid, path, acl }: Change): boolean =>
+        observations.slice(0, i).some((earlier) => {
+          const other = earlier.kind === "set" ? earlier.listener : undefined;
+          if (other === undefined || isPersistent(other) || other.path !== path || other.since >= zxid) return false;
+          return !mayDo(acl, Perms.READ, other.users, options);
+        });
+      checkListener(one.listener, observations.slice(i + 1), changes, wasSuppressed, {
         ...options,
         report: (invariant, what, at) =>
           report(invariant, finding`${{ host: client }}'s ${mentionWatch(one.listener)} ${what}`, at),
@@ -70,11 +76,15 @@ function changesOf(txns: readonly TxnEntry[]): Change[] {
   return changes;
 }
 
-/** `observations`: those after the watch was set. */
+/**
+ * `observations`: those after the watch was set. `wasSuppressed`: an ACL kept the change from an earlier one-shot watch
+ * of the same client, which may have logged in since.
+ */
 function checkListener(
   listener: Listener,
   observations: readonly Observation[],
   changes: readonly Change[],
+  wasSuppressed: (change: Change) => boolean,
   options: ListenerOptions,
 ): void {
   const { report } = options;
@@ -120,7 +130,7 @@ function checkListener(
       // watch whose event an ACL suppressed is still set again, and its late event also reaches the path's other
       // listeners.
       const isCause = (change: Change): boolean =>
-        change.path === one.path && (change.zxid > listener.since || !isVisible(change));
+        change.path === one.path && (change.zxid > listener.since || !isVisible(change) || wasSuppressed(change));
       const isReal = one.zxid === undefined ? triggers(listener, one) && changes.some(isCause) : at >= 0;
       if (!isReal)
         return report(

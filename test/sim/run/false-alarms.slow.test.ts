@@ -31,6 +31,7 @@ test.each([
   "vote-for-a-member-of-a-new-zoo-cfg",
   "empty-server-repeats-a-vote",
   "later-configuration-has-the-first-voters",
+  "suppressed-watch-fires-after-a-login",
 ])("the shrunk run %s violates nothing", (name) => {
   const text = readFileSync(new URL(`${name}.json`, import.meta.url), "utf8");
   expect(runScenario(readScenario(text)).violation).toBeUndefined();
