@@ -222,7 +222,7 @@ export class Supervisor {
       runner.log(actor.name, `has not exited ${runner.scaled(SHUTDOWN_MAX)} ms after SIGTERM`);
       this.#exit(actor, this.downAfterStop);
     };
-    testActor.refTimer(testActor.setTimer(kill, runner.scaled(SHUTDOWN_MAX)), false);
+    testActor.timers.ref(testActor.setTimer(kill, runner.scaled(SHUTDOWN_MAX)), false);
   }
   /** The `stop` fault has reached the process. */
   stop(): void {

@@ -1,7 +1,7 @@
 /** Measures how one run uses time: how long its jobs work, and which timers its processes wait for. */
 import type { Millis } from "../core/actor.ts";
 import type { CallPoint } from "../sim/faults/when.ts";
-import { POLL_MAX } from "./runtime/process-actor.ts";
+import { POLL_MAX } from "./runtime/timers.ts";
 import { TEST } from "./simulated-process.ts";
 import { durationOf } from "./written-faults.ts";
 import type { RunView } from "./run-view.ts";
@@ -80,8 +80,8 @@ export class Timing {
   noteEnd(runner: RunView & { readonly coverage: Faults }, defaultPeriod: Millis): void {
     this.workedFor = runner.now - this.from;
     this.hasServices = runner.supervisors.some(({ isService }) => isService);
-    const { wokeAt, now } = runner.testActor;
-    const waitedUntil = Math.max(this.#lastDeadline, runner.now - (now - wokeAt)) - this.from;
+    const { timers, now } = runner.testActor;
+    const waitedUntil = Math.max(this.#lastDeadline, runner.now - (now - timers.wokeAt)) - this.from;
     const { hits, generated } = runner.coverage;
     // A body that sleeps only to start a process later checks nothing at a set time.
     this.countsOnHealing =

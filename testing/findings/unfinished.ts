@@ -10,7 +10,8 @@ import type { FinalCheck, Runner } from "../runner.ts";
 import { mapStack } from "../runtime/modules/compile.ts";
 import { placeIn } from "../runtime/origin.ts";
 import { kindOfText } from "../runtime/points.ts";
-import type { ProcessActor, Timer } from "../runtime/process-actor.ts";
+import type { ProcessActor } from "../runtime/process-actor.ts";
+import type { Timer } from "../runtime/timers.ts";
 import { TIMEOUT_MIN } from "../runtime/process-actor.ts";
 import { KEEP_ALIVE } from "../search/horizon.ts";
 import { TEST } from "../simulated-process.ts";
@@ -104,7 +105,7 @@ function reportService(findings: RunFindings, { process, role }: Supervisor): vo
   const actor = process.actor!;
   // Delays may be random, so a timer counts as tried if one of half its length has fired or was cleared.
   const sizeOf = (delay: Millis): number => Math.floor(Math.log2(delay));
-  for (let size = sizeOf(SERVICE_TIMER_MIN); size <= sizeOf(2 * actor.longestEndedTimer); size++)
+  for (let size = sizeOf(SERVICE_TIMER_MIN); size <= sizeOf(2 * actor.timers.longestEnded); size++)
     findings.refute(`${role} timer ${size}`);
   for (const timer of timersOf(actor, SERVICE_TIMER_MIN)) {
     if (timer.delay >= KEEP_ALIVE) continue;

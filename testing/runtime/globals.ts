@@ -47,7 +47,7 @@ class SimulatedTimer {
   }
   #setRef(ref: boolean): this {
     this.#hasRef = ref;
-    this.#process.refTimer(this.#id, ref, this.#isBackground);
+    this.#process.timers.ref(this.#id, ref, this.#isBackground);
     return this;
   }
   refresh(): this {
@@ -57,14 +57,14 @@ class SimulatedTimer {
       caller.warn(
         `${caller.name} restarts a timer of a process that has ended, at ${userLine()}. It never fires. ${SHARED_MODULE}.`,
       );
-    this.#process.clearTimer(this.#id);
+    this.#process.timers.clear(this.#id);
     this.#id = this.#process.setTimer(this.#callback, this.#delay, this.#every, this.#origin);
     return this.#setRef(this.#hasRef);
   }
   close(): void {
     this.#isClosed = true;
     this.onClose?.();
-    this.#process.clearTimer(this.#id);
+    this.#process.timers.clear(this.#id);
   }
   [Symbol.dispose](): void {
     this.close();
@@ -101,7 +101,7 @@ function startTimer(
 function clearTimer(timer: unknown, real: AnyFunction): void {
   if (timer instanceof SimulatedTimer) return timer.close();
   const id = Number(timer);
-  if (id < 0) running()?.clearTimer(-id);
+  if (id < 0) running()?.timers.clear(-id);
   else (real as Callback)(timer);
 }
 
@@ -191,7 +191,7 @@ function installRaces(): void {
     const real = Reflect.get(Promise, name) as AnyFunction;
     replace(Promise, name, function (this: unknown, promises: unknown): unknown {
       const result: unknown = Reflect.apply(real, this, [promises]);
-      running()?.noteRace();
+      running()?.timers.noteRace();
       return result;
     });
   }
@@ -206,7 +206,7 @@ function installAbortSignal(): void {
     const controller = new AbortController();
     const reason = new DOMException("The operation was aborted due to timeout", "TimeoutError");
     const abort = bound(() => controller.abort(reason));
-    process.refTimer(process.setTimer(abort, delay), false);
+    process.timers.ref(process.setTimer(abort, delay), false);
     process.noteTimer(delay);
     return controller.signal;
   });

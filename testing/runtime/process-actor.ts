@@ -19,6 +19,7 @@ import { Files } from "./files.ts";
 import { Origin } from "./origin.ts";
 import { userLine } from "./platform.ts";
 import type { Passed } from "./points.ts";
+import { Timers } from "./timers.ts";
 import { ZooKeeperCalls } from "./zookeeper-calls.ts";
 import { outOfSimulation } from "./runtime.ts";
 import type { Addresses } from "./addresses.ts";
@@ -61,8 +62,6 @@ const READINGS_MAX = 3_000_000;
 
 /** After so many I/O operations in a row each takes a millisecond, so that a polling loop lets time pass. */
 const IO_STREAK_MAX = 1000;
-/** The longest timer that only polls, as `world.until` does. */
-export const POLL_MAX: Millis = 5;
 /** The usual delays and faults outlast a shorter timeout. */
 export const TIMEOUT_MIN: Millis = 100;
 /** Enough to reach the caller of `sleep`. Each further frame costs time in every run. */
@@ -76,23 +75,6 @@ export interface Handle {
   /** It keeps the process running. */
   ref: boolean;
   dispose(): void;
-}
-
-export interface Timer {
-  readonly delay: Millis;
-  ref: boolean;
-  /** The code under test, and not Node, has called `unref`. Such a timer may hold a service's background work. */
-  isBackground?: boolean;
-  readonly id: number;
-  readonly callback: () => void;
-  /** Milliseconds between one call and the next; undefined: once. */
-  readonly every: Millis | undefined;
-  at: Millis;
-  /** Where the code under test has set it. The kit's own timers have none. */
-  readonly origin: Origin | undefined;
-  hasFired?: boolean;
-  /** It was set for a `Promise.race`, most likely as its timeout. */
-  isRaced?: boolean;
 }
 
 export class ProcessActor implements Actor {
@@ -123,13 +105,10 @@ export class ProcessActor implements Actor {
   /** The last error that went to its `uncaughtException` or `unhandledRejection` listener. */
   handledError: unknown;
   exitCode: number | undefined;
-  /** When, on its own clock, a timer last fired that kept it running and was no mere poll. */
-  wokeAt: Millis = -Infinity;
-  /** The longest delay of a timer that has fired or was cleared. */
-  longestEndedTimer: Millis = 0;
   /** The process was killed at a synchronous call, which has thrown. Its code may still run `catch` blocks. */
   isInterrupted = false;
   readonly files: Files = new Files(this);
+  readonly timers: Timers = new Timers(this);
   /** What its own instance of undici keeps on `globalThis`, oldest first. */
   readonly dispatchers: Map<symbol, unknown[]> = new Map();
   readonly calls: ZooKeeperCalls = new ZooKeeperCalls(
@@ -148,8 +127,6 @@ export class ProcessActor implements Actor {
   readonly #onStarted: () => void;
   readonly #children: Set<ChildActor> = new Set();
   readonly #owners: Map<ConnId, ChildActor> = new Map();
-  readonly #timers: Map<number, Timer> = new Map();
-  #timerId = 0;
   /** How often its code has read the clock at one instant. */
   #readings = 0;
   #lastReading: Millis = -1;
@@ -221,11 +198,8 @@ export class ProcessActor implements Actor {
       .filter(({ state }) => !isFinal(state))
       .map(({ state }) => `a ZooKeeper client (${state})`);
     const handles = [...this.handles].filter(({ ref }) => ref).map(({ description }) => description);
-    const timers = [...this.#timers.values()].filter(({ ref }) => ref).map(({ delay }) => `a timer of ${delay} ms`);
+    const timers = [...this.timers].filter(({ ref }) => ref).map(({ delay }) => `a timer of ${delay} ms`);
     return [...clients, ...handles, ...timers];
-  }
-  get timers(): Iterable<Timer> {
-    return this.#timers.values();
   }
   /** A Node process would exit now. */
   get idle(): boolean {
@@ -234,7 +208,7 @@ export class ProcessActor implements Actor {
   }
   /** The process has used a timer or the network. */
   get hasActed(): boolean {
-    return this.#timerId + this.#ports + this.clients.size > 0 || this.#hasListened;
+    return this.timers.wereUsed || this.#ports + this.clients.size > 0 || this.#hasListened;
   }
 
   log(text: string): void {
@@ -314,7 +288,7 @@ export class ProcessActor implements Actor {
     this.retained.length = 0;
     this.handles.clear();
     this.cleanups.clear();
-    this.#timers.clear();
+    this.timers.dispose();
   }
 
   /** Holds virtual time until `start` resolves, and then calls its result as a task. */
@@ -388,8 +362,7 @@ export class ProcessActor implements Actor {
 
   /** Returns the timer's id, from 1. */
   setTimer(callback: () => void, delay: Millis, every?: Millis, origin?: Origin): number {
-    const id = ++this.#timerId;
-    this.#timers.set(id, { id, callback, every, delay, ref: true, at: this.now + delay, origin });
+    const id = this.timers.add(callback, delay, every, origin);
     // Run an empty event, because a host reads its actor's next deadline only after an event.
     if (this.alive) this.host.run(() => {});
     return id;
@@ -410,21 +383,6 @@ export class ProcessActor implements Actor {
   /** Loops make many short sleeps, and a stack for each would slow every run. */
   tracesSleep(delay: Millis): boolean {
     return delay >= TIMEOUT_MIN || this.#runtime.tracesAllSleeps;
-  }
-  /** The code under test races promises, so the one-time timers that it has just set may be left to lose. */
-  noteRace(): void {
-    for (const timer of this.#timers.values())
-      if (timer.every === undefined && timer.at === this.now + timer.delay) timer.isRaced = true;
-  }
-  refTimer(id: number, ref: boolean, isBackground: boolean = false): void {
-    const timer = this.#timers.get(id);
-    if (timer === undefined) return;
-    timer.ref = ref;
-    timer.isBackground = isBackground;
-  }
-  clearTimer(id: number): void {
-    this.longestEndedTimer = Math.max(this.longestEndedTimer, this.#timers.get(id)?.delay ?? 0);
-    this.#timers.delete(id);
   }
 
   onStarted(): void {
@@ -466,25 +424,11 @@ export class ProcessActor implements Actor {
     for (const child of this.#children) {
       if (child.actor.deadline() <= cx.now) this.#enter(child, cx, (own) => child.actor.onDeadline(own));
     }
-    // Node's order: by due time, then by creation.
-    const due = [...this.#timers.values()].filter(({ at }) => at <= cx.now).sort((a, b) => a.at - b.at || a.id - b.id);
-    for (const timer of due) {
-      timer.at = timer.every === undefined ? Infinity : cx.now + timer.every;
-      this.#runtime.later(this, () => {
-        // The callback before may have cleared it.
-        if (!this.#timers.has(timer.id)) return;
-        if (timer.every === undefined) this.#timers.delete(timer.id);
-        timer.hasFired = true;
-        this.longestEndedTimer = Math.max(this.longestEndedTimer, timer.delay);
-        if (timer.ref && timer.delay > POLL_MAX) this.wokeAt = this.now;
-        timer.callback();
-      });
-    }
+    for (const timer of this.timers.takeDue(cx.now)) this.#runtime.later(this, () => this.timers.fire(timer));
   }
   deadline(): Millis {
-    let next = Infinity;
+    let next = this.timers.deadline;
     for (const { actor } of this.#children) next = Math.min(next, actor.deadline());
-    for (const { at } of this.#timers.values()) next = Math.min(next, at);
     return next;
   }
 

@@ -243,7 +243,7 @@ export class SimulatedSocket extends Duplex {
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
     this.connecting = false;
     this.#link?.close();
-    if (this.#idleTimer !== undefined) this.#process.clearTimer(this.#idleTimer);
+    if (this.#idleTimer !== undefined) this.#process.timers.clear(this.#idleTimer);
     this.#resetKeepAlive();
     this.#process.handles.delete(this.#handle);
     done(error);
@@ -264,14 +264,14 @@ export class SimulatedSocket extends Duplex {
   }
   /** A probe finds out that the peer has lost the connection. ZooKeeper's clients send pings instead. */
   #resetKeepAlive(): void {
-    if (this.#keepAliveTimer !== undefined) this.#process.clearTimer(this.#keepAliveTimer);
+    if (this.#keepAliveTimer !== undefined) this.#process.timers.clear(this.#keepAliveTimer);
     this.#keepAliveTimer = undefined;
     if (this.#keepAlive === 0 || !this.#isToProcess || this.#peerClosed || this.#process.host.earlierTcp) return;
     this.#keepAliveTimer = this.#process.setTimer(() => {
       this.#link!.send(Framing.control("keepAlive"));
       this.#resetKeepAlive();
     }, this.#keepAlive);
-    this.#process.refTimer(this.#keepAliveTimer, false);
+    this.#process.timers.ref(this.#keepAliveTimer, false);
   }
 
   /** Defers a write until the socket connects, and fails it if the socket closes first. */
@@ -382,11 +382,11 @@ export class SimulatedSocket extends Duplex {
   }
 
   #resetIdleTimer(): void {
-    if (this.#idleTimer !== undefined) this.#process.clearTimer(this.#idleTimer);
+    if (this.#idleTimer !== undefined) this.#process.timers.clear(this.#idleTimer);
     this.#idleTimer = undefined;
     if (this.#timeout === 0 || this.destroyed) return;
     this.#idleTimer = this.#process.setTimer(() => this.#inScope(() => this.emit("timeout")), this.#timeout);
-    this.#process.refTimer(this.#idleTimer, false);
+    this.#process.timers.ref(this.#idleTimer, false);
   }
 }
 

@@ -17,7 +17,7 @@ export function sleep(
 ): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const abort = (): void => {
-      process.clearTimer(timer);
+      process.timers.clear(timer);
       const error = new Error("The operation was aborted", { cause: signal?.reason });
       reject(Object.assign(error, { name: "AbortError", code: "ABORT_ERR" }));
     };
@@ -33,7 +33,7 @@ export function sleep(
     );
     process.noteTimer(delay);
     process.hasNewWork ||= ref;
-    process.refTimer(timer, ref, !ref);
+    process.timers.ref(timer, ref, !ref);
     if (signal?.aborted === true) abort();
     else signal?.addEventListener("abort", abort, { once: true });
   });
