@@ -1,5 +1,6 @@
 /** `vivarium backup restore`: says what it will replace, asks, uploads, and tells the three outcomes apart. */
 import fs from "node:fs";
+import { OUTCOME_UNKNOWN } from "../../net/http/command.ts";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import { confirm } from "../data/confirm.ts";
 import { hex, say } from "../data/records.ts";
@@ -48,7 +49,7 @@ export async function restore(admin: Admin, file: string, options: { readonly ye
 function isRefusal({ status, fields }: Reply, isApache: boolean): boolean {
   if (status >= 400 && status < 500) return true;
   if (fields === undefined) return false;
-  return status !== 500 || (!isApache && !/outcome is unknown/i.test(String(fields["error"])));
+  return status !== 500 || (!isApache && !String(fields["error"]).includes(OUTCOME_UNKNOWN));
 }
 
 async function targetOf(admin: Admin): Promise<Target> {

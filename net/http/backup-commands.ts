@@ -9,7 +9,7 @@ import type { AdminSettings } from "../config/monitoring-keys.ts";
 import { monotonicNow } from "../host/host.ts";
 import { auditCommand } from "./audit.ts";
 import { authorize, authorizeDownload, authorizeReplacing, authorizeRestore } from "./authorize.ts";
-import { always, CommandError, NOT_SERVING } from "./command.ts";
+import { always, CommandError, NOT_SERVING, OUTCOME_UNKNOWN } from "./command.ts";
 import type { Call, Command, Fields, ServingCall } from "./command.ts";
 
 const POLL_MS = 20;
@@ -157,7 +157,7 @@ async function restore(call: ServingCall, image: Image): Promise<void> {
   if (outcome.kind === "restored") return;
   if (outcome.kind === "unknown") {
     const advice = "The restore takes effect before any further write, or never. Check the data before you repeat it";
-    throw new CommandError(500, `The outcome is unknown: ${outcome.reason}. ${advice}`);
+    throw new CommandError(500, `${OUTCOME_UNKNOWN}: ${outcome.reason}. ${advice}`);
   }
   const [status, verb] = outcome.kind === "refused" ? [409, "was refused"] : [500, "failed"];
   throw denial ?? new CommandError(status, `The restore ${verb}: ${outcome.reason}. The data is unchanged`);

@@ -6,6 +6,8 @@ import type { Instance } from "../instance.ts";
 import type { Caller } from "./caller.ts";
 
 export const NOT_SERVING = "This ZooKeeper instance is not currently serving requests";
+/** Do not reword: by these words, `vivarium backup restore` knows that a failed restore may still take effect. */
+export const OUTCOME_UNKNOWN = "The outcome is unknown";
 
 export type Fields = Readonly<Record<string, unknown>>;
 
