@@ -1,7 +1,7 @@
 /**
  * The main loop of an ensemble member (Java: QuorumPeer.run): recover, elect, take a role (lead, follow or observe),
  * serve, settle (finish the role's disk writes), and elect again. No other file changes the phase (peer-phase.ts). A
- * member with lost or damaged data does not vote until it has a leader's snapshot: see `rejoin`, `repair` and `loss`.
+ * member with lost or damaged data does not vote until it has a leader's snapshot: recovery/table.ts decides that.
  */
 import type { Context, DiskOp, DiskOutcome, Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
@@ -21,7 +21,7 @@ import { Leader } from "../zab/leader/leader.ts";
 import { Learner } from "../zab/learner/learner.ts";
 import type { Proposal, RoleHost } from "../zab/role.ts";
 import { QUORUM_LOST } from "../zab/role.ts";
-import { AcceptedLoss } from "./accepted-loss.ts";
+import { AcceptedLoss } from "./recovery/accepted-loss.ts";
 import { Database } from "./database.ts";
 import { deadSessions } from "./dead-sessions.ts";
 import { EarlyLearners } from "./early-learners.ts";
@@ -32,7 +32,7 @@ import { configIn } from "./membership.ts";
 import { sharesAddress } from "./own-members.ts";
 import type { InRole, Next, Phase, Settling } from "./peer-phase.ts";
 import { TRANSITIONS } from "./peer-phase.ts";
-import { Rejoin } from "./rejoin.ts";
+import { Rejoin } from "./recovery/rejoin.ts";
 import type { Repair } from "./repair.ts";
 import { RoleState } from "./role-state.ts";
 import type { ServerParts } from "./server-parts.ts";
@@ -165,7 +165,7 @@ export class PeerLifecycle {
       const sessions = result.sessions.size;
       cx.facts.log("info", "recovered", { zxid, epoch, nodes: tree.nodeCount, sessions, milliseconds });
     }
-    this.rejoin.onRecovered(cx, result.lastZxid <= 0);
+    this.rejoin.onRecovered(cx);
     this.loss.onUnavailable(cx);
     this.election.start();
     this.lookForLeader(cx);
@@ -258,7 +258,7 @@ export class PeerLifecycle {
 
   #replace(cx: Context, recovered: Recovered): void {
     this.recovered.replace(cx, recovered);
-    this.#host.repair.proxyVote = undefined;
+    this.#host.repair.state.update({ proxyVote: undefined });
     this.#isSnapshotDue = true;
     if (this.#parts.bugs.treeKeptAfterHalfSnap) this.#isSnapshotDue = false;
     this.#membership.onRecovered(cx, this.recovered.tree);

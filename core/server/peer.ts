@@ -19,14 +19,12 @@ import type { Replies } from "../pipeline/replies.ts";
 import type { Request } from "../pipeline/request.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import type { MemberReport, Notification } from "../protocol/election-messages.ts";
-import { ZXID_NONE } from "../protocol/quorum-packets.ts";
 import type { Word } from "../protocol/words.ts";
 import type { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import type { DiskRunner } from "../storage/disk-runner.ts";
 import { Epochs } from "../storage/epochs.ts";
 import type { Origin } from "../storage/identity.ts";
-import { areDifferentEnsembles } from "../storage/identity.ts";
 import { Lineage } from "../storage/lineage-file.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
@@ -41,14 +39,13 @@ import type { ClientPort, PortServer, ServerMode, WordAnswer } from "./clients/p
 import type { Database } from "./database.ts";
 import { LoginRecord } from "./login-record.ts";
 import { Membership } from "./membership.ts";
-import type { OwnOrigin } from "./own-report.ts";
-import { ownOrigin, ownReport } from "./own-report.ts";
+import { isOfOtherEnsemble, refusesLeaderOf, reportOf, votingZxid } from "./recovery/own-report.ts";
 import { PeerEvents } from "./peer-events.ts";
 import { PeerLifecycle } from "./peer-lifecycle.ts";
 import { Repair } from "./repair.ts";
 import { ServerParts } from "./server-parts.ts";
 import type { Monitor, ServerFacts } from "./monitoring/monitor.ts";
-import type { Waiting } from "./waiting.ts";
+import type { Waiting } from "./recovery/wait-messages.ts";
 
 export interface PeerOptions {
   /** Planted bugs: see mutants.ts. */
@@ -245,15 +242,11 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
   /** @deprecated Internal. */
   isOfOtherEnsemble(theirs: Origin): boolean {
-    return this.#origin.hasData && areDifferentEnsembles(this.#origin, theirs);
+    return isOfOtherEnsemble(this.#life.rejoin.member, theirs);
   }
   /** @deprecated Internal. */
   refusesLeaderOf(theirs: Origin): boolean {
-    const needsChoice = theirs.beganEmpty || this.#life.rejoin.fork !== undefined;
-    return needsChoice && !this.lineage.isOther && !this.repair.countsAsEmpty && this.isOfOtherEnsemble(theirs);
-  }
-  get #origin(): OwnOrigin {
-    return ownOrigin(this, this.#life, this.#bugs);
+    return refusesLeaderOf(this.#life.rejoin.member, theirs);
   }
   /** @deprecated Internal. */
   isOwnConfig(version: Zxid): boolean {
@@ -305,9 +298,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
 
   /** @deprecated Internal. */
   lastZxid(): Zxid {
-    if (this.#bugs.voteIgnoresHistory) return 0 as Zxid;
-    const { rejoin, recovered } = this.#life;
-    return this.repair.reportedZxid ?? (rejoin.awaitsVoters ? ZXID_NONE : recovered.tree.lastProcessedZxid);
+    return votingZxid(this.#life.rejoin.member);
   }
   /** @deprecated Internal. */
   currentEpoch(): number {
@@ -315,11 +306,11 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
   /** @deprecated Internal. */
   proxyVote(): Omit<Vote, "round"> | undefined {
-    return this.repair.proxyVote;
+    return this.repair.state.value.proxyVote;
   }
   /** @deprecated Internal. */
   report(): MemberReport {
-    return ownReport(this, this.#life, this.#origin);
+    return reportOf(this.#life.rejoin.member);
   }
   /** @deprecated Internal. */
   screen(cx: Context, from: number, n: Notification): Screened {
@@ -332,7 +323,8 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   onNewerConfig(cx: Context, config: QuorumConfig, n?: Notification): boolean {
     // Versions do not order the configurations of two histories.
     if (n?.report?.standing?.isOther === true) return false;
-    if (n !== undefined && this.#origin.hasData && this.#life.rejoin.reports.isApart(n)) return false;
+    const own = this.#life.rejoin.situation();
+    if (n !== undefined && own.member.data.origin.hasData && own.isApart(n)) return false;
     if (!this.#membership.adopt(cx, config, this.#life.recovered.tree)) return false;
     this.#life.election.viewChanged(cx);
     return true;

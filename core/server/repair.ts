@@ -10,7 +10,6 @@ import type { Zxid } from "../base/zxid.ts";
 import { ZXID_ZERO } from "../base/zxid.ts";
 import { ZXID_NONE } from "../protocol/quorum-packets.ts";
 import type { ServerConfig } from "../config.ts";
-import type { Vote } from "../election/vote.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import { invariant } from "../invariant.ts";
 import { NO_BUGS } from "../mutants.ts";
@@ -33,6 +32,7 @@ import { logSetAside, timeForAside } from "../storage/set-aside.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { databaseOf } from "../zab/install.ts";
 import type { RoleHost, RoleRepair } from "../zab/role.ts";
+import { OwnStateCell } from "./recovery/own-state.ts";
 import type { ServerParts } from "./server-parts.ts";
 
 export const REPAIR_STARTED =
@@ -44,23 +44,12 @@ export const REPAIR_WAITING =
 export const REPAIR_OF_EMPTY =
   "this server has no history, but may have had one: it does not vote until a leader has repaired it";
 
-const REPAIR_OF_SEEDED =
-  "this server was given data, but the others have a history of their own: it does not vote until it has theirs";
-
-const REPAIR_OF_OTHER =
-  "the ensemble has another history than this server: it does not vote until it has set its own aside";
-
 export class Repair implements RoleRepair {
-  /** The file that marks an unfinished repair is being removed. No other role may begin meanwhile. */
-  isFinishing = false;
+  readonly state: OwnStateCell = new OwnStateCell();
   needsSnapshot = false;
-  /** Why a repair is needed. */
-  damage: string | undefined;
   /** The last txn that would be left of a damaged history. */
   surviving: Zxid = ZXID_ZERO;
   remains: Remains | undefined;
-  /** The vote for the server with the best data, once a loss of data is accepted. Cleared with the database. */
-  proxyVote: Omit<Vote, "round"> | undefined;
   readonly #parts: Pick<ServerParts, "config" | "bugs" | "stats" | "disk">;
   #since: Millis = 0;
 
@@ -68,12 +57,22 @@ export class Repair implements RoleRepair {
     this.#parts = parts;
   }
 
+  /** Why a repair is needed. */
+  get damage(): string | undefined {
+    return this.state.value.damage;
+  }
+
+  /** The file that marks an unfinished repair is being removed. No other role may begin meanwhile. */
+  get isFinishing(): boolean {
+    return this.state.value.step === "finishing";
+  }
+
   get isNeeded(): boolean {
     return this.damage !== undefined;
   }
 
   get countsAsEmpty(): boolean {
-    return this.proxyVote !== undefined;
+    return this.state.value.proxyVote !== undefined;
   }
 
   get reportedZxid(): Zxid | undefined {
@@ -96,7 +95,7 @@ export class Repair implements RoleRepair {
     this.surviving =
       result instanceof UnfinishedRepair ? yield* survivingZxid(io, config, onTree) : (result as DamageError).surviving;
     this.remains = yield* readRemains(io, config, readable);
-    this.#begin(io.cx, result.message);
+    this.begin(io.cx, result.message);
     io.cx.facts.mark?.("repairStarted", result.message);
     io.cx.facts.log("error", REPAIR_STARTED, { damage: result.message });
     const tree = emptyTree(config);
@@ -104,38 +103,19 @@ export class Repair implements RoleRepair {
     return databaseOf(tree, new Map());
   }
 
-  /**
-   * Begins a repair because `witness` knows this empty server as a past member (`isListed`), or cannot rule that out.
-   * `isSeeded`: the directory holds data that was copied in.
-   */
-  beginEmpty(cx: Context, witness: number, isListed: boolean, isSeeded: boolean): void {
-    const damage = isListed
-      ? `server ${witness} knows this server as a member, so ${isSeeded ? "the data that it had has been replaced" : "its data is lost"}`
-      : `server ${witness} has a history, and does not record which members have joined`;
-    this.#begin(cx, damage);
-    if (isSeeded) cx.facts.mark?.("repairOfSeeded");
-    cx.facts.log(isListed ? "error" : "warn", isSeeded ? REPAIR_OF_SEEDED : REPAIR_OF_EMPTY, { damage });
-  }
-
-  beginOther(cx: Context, evidence: string): void {
-    if (!this.isNeeded) this.#begin(cx, evidence);
-    cx.facts.log("error", REPAIR_OF_OTHER, { evidence });
-  }
-
-  #begin(cx: Context, damage: string): void {
-    this.damage = damage;
+  begin(cx: Context, damage: string): void {
+    this.state.update({ damage });
     this.#since = cx.now;
     this.#parts.stats.count("repairs_started");
   }
 
   finish(cx: Context, then: (cx: Context) => void): void {
-    invariant(this.isNeeded && !this.isFinishing, "a repair finishes once");
-    this.isFinishing = true;
+    invariant(this.isNeeded && this.state.value.step === "ready", "a repair finishes once, and after its other writes");
+    this.state.update({ step: "finishing" });
     this.#parts.disk.run(cx, markRepaired, (later, error) => {
       if (error instanceof StorageError)
         return later.halt(EXIT_DATA_DIRECTORY, `the repair cannot be finished: ${error.message}`);
-      this.isFinishing = false;
-      this.damage = undefined;
+      this.state.update({ step: "ready", damage: undefined });
       this.#parts.stats.count("repairs_finished");
       later.facts.mark?.("repairFinished");
       later.facts.log("warn", REPAIR_FINISHED, { milliseconds: later.now - this.#since });
@@ -163,7 +143,7 @@ export class Repair implements RoleRepair {
       if (result instanceof StorageError)
         return later.halt(EXIT_DATA_DIRECTORY, `the damaged history cannot be salvaged: ${result.message}`);
       if (this.isNeeded) stats.count("repairs_finished");
-      this.damage = undefined;
+      this.state.update({ damage: undefined });
       then(later, result);
     });
   }

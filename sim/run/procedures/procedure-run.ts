@@ -2,7 +2,7 @@
 import type { Millis } from "../../../core/actor.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import type { Peer } from "../../../core/server/peer.ts";
-import type { Waiting } from "../../../core/server/waiting.ts";
+import type { Waiting } from "../../../core/server/recovery/wait-messages.ts";
 import type { DiskTruth } from "../../checkers/disk-truth.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { Simulator } from "../../faults/simulator.ts";

@@ -3,7 +3,8 @@ import { expect, test } from "vitest";
 import { packZxid as z } from "../../../core/base/zxid.ts";
 import { QuorumConfig } from "../../../core/quorum/config.ts";
 import { QuorumView } from "../../../core/quorum/view.ts";
-import { describeWait } from "../../../core/server/waiting.ts";
+import { describeWait } from "../../../core/server/recovery/wait-messages.ts";
+import { waitOf } from "../../../core/server/recovery/waits.ts";
 import { Prng } from "../../../core/base/prng.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { emptyTree } from "../../../core/storage/empty-tree.ts";
@@ -19,7 +20,9 @@ const emptied = (id: number) => ({ id, isIntact: false, epoch: 0, zxid: 0 });
 
 function adviceFor(facts: object, myId = 1) {
   const view = new QuorumView(myId, QuorumConfig.parse(text(z(1, 5))) as QuorumConfig);
-  return describeWait({ view, voters: [], observers: [], apart: [], dataDir: "/data", ...facts });
+  const all = { view, voters: [], observers: [], apart: [], dataDir: "/data", ...facts };
+  const wait = waitOf(all);
+  return wait && describeWait(wait, all, all);
 }
 
 test.each([

@@ -4,9 +4,9 @@
  * before it follows any leader, it accepts the highest epoch that the other voters have accepted.
  * docs/internals/recovery.md has the argument.
  */
-import type { Millis } from "../actor.ts";
-import type { Notification } from "../protocol/election-messages.ts";
-import type { QuorumView } from "../quorum/view.ts";
+import type { Millis } from "../../actor.ts";
+import type { Notification } from "../../protocol/election-messages.ts";
+import type { QuorumView } from "../../quorum/view.ts";
 
 export class LostPromises {
   /** The highest epoch that a voter has reported. */

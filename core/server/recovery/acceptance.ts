@@ -1,0 +1,91 @@
+/** Which copy the ensemble goes on from after a loss: the one that an operator names, or `recoverFromBestCopy` finds. */
+import { formatZxid } from "../../base/zxid.ts";
+import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../../storage/epochs.ts";
+import type { CopyName } from "../loss-request.ts";
+import { EMPTY_COPY, formatCopy, isEmptyCopy } from "../loss-request.ts";
+import type { Copy } from "./copies.ts";
+import { absentMembers, bestCopy, bestOf, holdsData, nameOfCopy } from "./copies.ts";
+import type { Situation } from "./situation.ts";
+import type { WaitName } from "./waits.ts";
+import { WAITS } from "./waits.ts";
+
+/** Whether `vivarium data accept-loss` on this member can end its wait. */
+export function takesRequests({ isVoter }: Situation, wait: WaitName | undefined): boolean {
+  const kind = wait && WAITS[wait].kind;
+  return kind === "ensemble" || (isVoter && (kind === "data" || kind === "config"));
+}
+
+/** The copy that a request accepts, or why it is refused. Without a name, there must be only one that it can mean. */
+export function answerRequest(
+  s: Situation,
+  wait: WaitName | undefined,
+  named: CopyName | undefined,
+): CopyName | string {
+  if (!takesRequests(s, wait)) return "this server no longer waits for lost data";
+  const all = [...s.voters, ...s.apart];
+  const best = bestCopy(s.view, all, named);
+  if (named !== undefined && isEmptyCopy(named) && best !== undefined && best.zxid > 0)
+    return `server ${best.id} has data up to ${formatZxid(best.zxid)}, so the ensemble would not be empty`;
+  if (named !== undefined) return best ? named : `no voter that is present has the copy ${formatCopy(named)}`;
+  const withData = all.filter(({ zxid }) => zxid > 0);
+  const sides = new Set(withData.map(({ id, isOther }) => isOther === true || id === s.seededAhead));
+  if (WAITS[wait!].kind === "ensemble" || sides.size > 1)
+    return "the members have two histories, so the command has to name one with --copy";
+  const gone = bestOf(s.gone);
+  if (gone !== undefined && gone.zxid > (best?.zxid ?? 0))
+    return `server ${gone.id} had data up to ${formatZxid(gone.zxid)}, and no longer answers`;
+  if (best !== undefined && best.zxid > 0) return nameOfCopy(best);
+  const mayHaveData = absentMembers(s.view, s).length > 0 || [...all, ...s.observers].some(holdsData);
+  return mayHaveData
+    ? "no voter that is present has data that it can load, and starting empty takes --empty"
+    : EMPTY_COPY;
+}
+
+/** The best of `copies` that a command on some member accepts. One on a member with 0.2.0 names only a zxid. */
+export function commandedCopy(s: Situation, copies: readonly Copy[]): Copy | undefined {
+  const accepted = s.standings.flatMap(({ acceptsLossAfter: zxid, ensemble }) => {
+    if (zxid < 0) return [];
+    // Seeded data has no identity, and would pass for a later copy of other data that has none.
+    const meant = copies.filter((copy) => copy.id !== s.seededAhead || copy.zxid === zxid);
+    const best = bestCopy(s.view, meant, ensemble && { ensemble: ensemble.acceptedId, zxid });
+    return best !== undefined && best.zxid >= zxid ? [best] : [];
+  });
+  return bestOf(accepted);
+}
+
+/** The copies that would replace this member's: another ensemble's, or a seeded voter's. */
+export function rivalCopies(s: Situation): Copy[] {
+  const seeded = s.isElecting && s.hasAdopted && !s.member.data.isOther ? s.seededAhead : undefined;
+  return [...s.apart, ...s.voters.filter(({ id }) => id === seeded)];
+}
+
+/** The rival that the operator has chosen. A command that names no ensemble chooses only a copy without one. */
+export function chosenRival(s: Situation): Copy | undefined {
+  const rivals = rivalCopies(s);
+  const chosen = rivals.length === 0 ? undefined : commandedCopy(s, [...s.voters, ...s.apart]);
+  if (chosen === undefined || !rivals.includes(chosen)) return undefined;
+  const id = chosen.ensemble?.id ?? 0;
+  return s.standings.some((one) => one.acceptsLossAfter >= 0 && one.ensemble?.acceptedId === id) ? chosen : undefined;
+}
+
+/** The copy for `recoverFromBestCopy`. Only an operator chooses between two histories, or starts empty beside data. */
+export function unattendedCopy(s: Situation): Copy | undefined {
+  const { view, standings, voters } = s;
+  if (!standings.some(({ recoversUnattended }) => recoversUnattended) || standings.some(({ isOther }) => isOther))
+    return undefined;
+  if (s.seededAhead !== undefined) return undefined;
+  const best = voters.length === view.voters().length ? bestCopy(view, voters) : undefined;
+  const mayBeEmpty = s.member.dbAutocreate && s.hasHeardAll && ![...voters, ...s.observers, ...s.apart].some(holdsData);
+  return best?.zxid !== 0 || mayBeEmpty ? best : undefined;
+}
+
+/**
+ * An absent member may have later epochs, and so may a disk that is not mounted. The next leader must neither reuse
+ * their zxids nor be outvoted, so epochs are skipped. With all members present the jump is smaller, which leaves
+ * enough epochs for a thousand automatic recoveries.
+ */
+export function epochAfterLoss({ view, member: { data }, present, voters }: Situation): number {
+  const accepted = Math.max(data.acceptedEpoch, ...present.map(({ n }) => n.report?.acceptedEpoch ?? n.peerEpoch));
+  const current = Math.max(data.currentEpoch, ...present.map(({ n }) => n.report?.currentEpoch ?? n.peerEpoch));
+  return Math.max(accepted, current + (voters.length === view.members().length ? LOSS_EPOCH_JUMP : LOST_EPOCHS_MAX));
+}

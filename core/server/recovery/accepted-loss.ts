@@ -1,0 +1,148 @@
+/**
+ * A member's dealings with its operator while it waits: it logs why, takes the request of `vivarium data accept-loss`,
+ * and asks the table (table.ts) at intervals whether the ensemble can go on.
+ */
+import type { Context, Millis } from "../../actor.ts";
+import type { Election } from "../../election/election.ts";
+import { StorageError } from "../../storage/disk-runner.ts";
+import type { RoleHost } from "../../zab/role.ts";
+import type { LoginRecord } from "../login-record.ts";
+import type { CopyName } from "../loss-request.ts";
+import { formatCopy, LOSS_REQUEST_LIFETIME, takeLossRequest } from "../loss-request.ts";
+import type { Repair } from "../repair.ts";
+import { REPAIR_WAITING } from "../repair.ts";
+import { answerRequest, commandedCopy, rivalCopies, takesRequests } from "./acceptance.ts";
+import { isWriting } from "./own-state.ts";
+import type { Rejoin } from "./rejoin.ts";
+import type { Situation } from "./situation.ts";
+import { decide } from "./table.ts";
+import type { Waiting } from "./wait-messages.ts";
+import { describeWait } from "./wait-messages.ts";
+import type { WaitName } from "./waits.ts";
+import { absentVoters } from "./waits.ts";
+
+const TWO_ENSEMBLES = "the members have the data of two ensembles: an operator has to choose";
+
+/** Long enough to hear from voters that start at the same time. */
+const GRACE_MAX: Millis = 3000;
+const CHECK_INTERVAL_MAX: Millis = 500;
+const REMINDER_INTERVAL: Millis = 30_000;
+const CHECK = { on: "check" } as const;
+
+type Host = Pick<RoleHost, "config" | "ensemble" | "disk"> & { readonly repair: Repair; readonly logins: LoginRecord };
+
+interface Lifecycle {
+  readonly election: Election;
+  readonly rejoin: Rejoin;
+  readonly isElecting: boolean;
+  readonly isServing: boolean;
+}
+
+export class AcceptedLoss {
+  /** When {@link onDeadline} is due. Infinity while this server serves, and no member waits beside it. */
+  checkAt: Millis = Infinity;
+  readonly #host: Host;
+  readonly #life: Lifecycle;
+  #isPolling = false;
+  /** A member that its leader refuses spends part of its time on attempts to follow, and reports this meanwhile. */
+  #refusal: Waiting | undefined;
+  #logged = { reason: "", at: -Infinity };
+
+  constructor(host: Host, lifecycle: Lifecycle) {
+    this.#host = host;
+    this.#life = lifecycle;
+  }
+
+  get waiting(): Waiting | undefined {
+    const { isElecting, isServing, rejoin } = this.#life;
+    if (!isElecting && !isServing) return this.#refusal;
+    if (isServing && this.checkAt === Infinity) return undefined;
+    const s = rejoin.situation();
+    return this.#describe(s, decide(s, CHECK).wait);
+  }
+
+  /** Called at startup, and when a role ends in which this server served clients. */
+  onUnavailable(cx: Context): void {
+    this.checkAt = cx.now + Math.min(GRACE_MAX, this.#host.ensemble.syncLimit * this.#host.config.tickTime);
+  }
+
+  onServing(cx: Context): void {
+    this.checkAt = this.#life.rejoin.situation().apart.length > 0 ? cx.now : Infinity;
+    this.#host.repair.state.update({ command: undefined });
+    this.#refusal = undefined;
+    this.#logged = { reason: "", at: -Infinity };
+  }
+
+  /** A member may have reported another ensemble's data, or an operator's command. */
+  onHeard(cx: Context): void {
+    const { rejoin } = this.#life;
+    if (rivalCopies(rejoin.situation()).length === 0) return;
+    if (this.checkAt === Infinity) this.checkAt = cx.now;
+    rejoin.step(cx, { on: "command" });
+  }
+
+  onDeadline(cx: Context): void {
+    if (cx.now < this.checkAt) return;
+    const { rejoin, election } = this.#life;
+    this.checkAt = cx.now + Math.min(CHECK_INTERVAL_MAX, this.#host.config.tickTime);
+    if (cx.now >= (this.#host.repair.state.value.command?.until ?? Infinity)) this.#setCommand(cx, undefined);
+    const s = rejoin.situation(cx.now);
+    const { action, wait } = decide(s, CHECK);
+    if (action?.does === "giveUp") return rejoin.act(cx, action);
+    if (s.member.activity === "between" || isWriting(s.member.state)) return;
+    const waiting = this.#describe(s, wait);
+    if (waiting !== undefined && commandedCopy(s, s.voters) === undefined) this.#log(cx, waiting);
+    if (takesRequests(s, wait)) this.#poll(cx);
+    if (s.isServing) {
+      if (waiting === undefined && s.member.state.command === undefined) this.checkAt = Infinity;
+      return;
+    }
+    this.#refusal = waiting?.kind === "repair" ? waiting : undefined;
+    // The other side only answers, and its clients may have written meanwhile.
+    if (waiting?.kind === "ensemble") election.announceReport(cx);
+    if (action !== undefined) rejoin.act(cx, action);
+  }
+
+  #describe(s: Situation, wait: WaitName | undefined): Waiting | undefined {
+    const waiting = wait && describeWait(wait, s, this.#host.config.description);
+    if (waiting === undefined || waiting.kind === "ensemble" || waiting.kind === "repair") return waiting;
+    const { members, voters } = s.view.current;
+    const absent = absentVoters(s).flatMap((id) => (voters.includes(id) ? [members.get(id)!] : []));
+    return this.#host.logins.explain(waiting, absent);
+  }
+
+  #poll(cx: Context): void {
+    if (this.#isPolling) return;
+    this.#isPolling = true;
+    const answer = (named: CopyName | undefined): CopyName | string => {
+      const s = this.#life.rejoin.situation();
+      return answerRequest(s, decide(s, CHECK).wait, named);
+    };
+    this.#host.disk.run(
+      cx,
+      (io) => takeLossRequest(io, answer),
+      (then, copy) => {
+        this.#isPolling = false;
+        if (copy === undefined || copy instanceof StorageError || this.checkAt === Infinity) return;
+        then.facts.log("warn", "the operator accepts a loss of data", { copy: formatCopy(copy) });
+        this.#setCommand(then, copy);
+      },
+    );
+  }
+
+  #setCommand(cx: Context, copy: CopyName | undefined): void {
+    this.#host.repair.state.update({ command: copy && { copy, until: cx.now + LOSS_REQUEST_LIFETIME } });
+    this.#life.election.announceReport(cx);
+  }
+
+  #log(cx: Context, { kind, reason, command }: Waiting): void {
+    // The zxid of a side that serves changes all the time.
+    const gist = kind === "ensemble" ? reason.replace(/0x[0-9a-f]+/g, "") : reason;
+    if (gist === this.#logged.reason && cx.now < this.#logged.at + REMINDER_INTERVAL) return;
+    this.#logged = { reason: gist, at: cx.now };
+    const { damage } = this.#host.repair;
+    if (kind === "ensemble") cx.facts.log("error", TWO_ENSEMBLES, { reason, command });
+    else if (damage === undefined) cx.facts.log("warn", "still waiting for a leader", { reason, command });
+    else cx.facts.log("warn", REPAIR_WAITING, { damage, reason, command });
+  }
+}

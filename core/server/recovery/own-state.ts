@@ -1,0 +1,132 @@
+/** What a member knows of its own data. The table (table.ts) decides from it, and {@link stateAfter} changes it. */
+import type { Millis } from "../../actor.ts";
+import type { Zxid } from "../../base/zxid.ts";
+import type { Vote } from "../../election/vote.ts";
+import { invariant } from "../../invariant.ts";
+import type { Bugs } from "../../mutants.ts";
+import type { QuorumView } from "../../quorum/view.ts";
+import type { Origin } from "../../storage/identity.ts";
+import type { Spans } from "../../storage/lineage.ts";
+import type { CopyName } from "../loss-request.ts";
+
+/**
+ * - `unnoted`: a change is known in memory only;
+ * - `writing`: its record, or acceptedEpoch, is being written;
+ * - `asking`: the member waits for the other voters' epochs (lost-promises.ts);
+ * - `ready`: it may follow a leader;
+ * - `finishing`: it has a leader's history, and removes the note of its repair.
+ */
+export type Step = "unnoted" | "writing" | "asking" | "ready" | "finishing";
+
+/**
+ * Why a voter whose files are intact does not vote:
+ * - `members`: it is empty, has `recoverFromBestCopy`, and has not heard from every member yet;
+ * - `observers`: it is empty, and only observers are known to have data;
+ * - `choice`: a seeded voter has txns of a later epoch than a quorum has accepted.
+ */
+export type Hold = "members" | "observers" | "choice";
+
+/** What a member reports in place of its origin, while it waits beside a quorum that lacks its last epochs. */
+export type Fork = Pick<Origin, "id" | "spanIds" | "isFork">;
+
+/** The part that is kept in memory. */
+export interface OwnState {
+  /** Why the member needs a leader's snapshot before it may vote. */
+  readonly damage: string | undefined;
+  readonly step: Step;
+  readonly hold: Hold | undefined;
+  readonly fork: Fork | undefined;
+  /** The vote for the server with the best copy, once a loss of data is accepted. */
+  readonly proxyVote: Omit<Vote, "round"> | undefined;
+  /** The copy that the operator has named here. If its server fails, an older copy is not used. */
+  readonly command: { readonly copy: CopyName; readonly until: Millis } | undefined;
+  /** The directory held no txn at the start. */
+  readonly startedEmpty: boolean;
+}
+
+/** The part that the member reads off its files and its tree. */
+export interface OwnData {
+  readonly acceptedEpoch: number;
+  readonly currentEpoch: number;
+  /** -1 if the history cannot be loaded, or is missing without `db.autocreate`. `surviving` is then the last txn that can be read. */
+  readonly lastZxid: Zxid;
+  readonly surviving: Zxid;
+  readonly origin: Origin & { readonly hasData: boolean };
+  readonly spans: Spans;
+  readonly joined: readonly number[];
+  /** The history is given up for another. */
+  readonly isOther: boolean;
+  /** The epoch of data that was copied in without epoch files, until the member follows a leader. */
+  readonly seededEpoch: number | undefined;
+  /** This process has served with this history. */
+  readonly hasServed: boolean;
+}
+
+export interface Member {
+  readonly view: QuorumView;
+  readonly recoverFromBestCopy: boolean;
+  readonly dbAutocreate: boolean;
+  readonly bugs: Bugs;
+  /** `electing`: no role is using the disk. `between`: the member begins or ends a role. */
+  readonly activity: "electing" | "serving" | "between";
+  readonly data: OwnData;
+  readonly state: OwnState;
+}
+
+export const INTACT: OwnState = {
+  damage: undefined,
+  step: "ready",
+  hold: undefined,
+  fork: undefined,
+  proxyVote: undefined,
+  command: undefined,
+  startedEmpty: false,
+};
+
+/** Whether the member has ever taken a leader's epoch. One derived from seeded data is no proof. */
+export function hasAdopted({ currentEpoch, seededEpoch }: Pick<OwnData, "currentEpoch" | "seededEpoch">): boolean {
+  return currentEpoch > 0 && currentEpoch !== seededEpoch;
+}
+
+/** The hold of an empty voter ends when it adopts an epoch. */
+export function isHeld({ data, state }: Member): boolean {
+  return state.hold !== undefined && (state.hold === "choice") === hasAdopted(data);
+}
+
+export function isWriting({ step }: OwnState): boolean {
+  return step === "unnoted" || step === "writing";
+}
+
+/** `state` has the damage that the start has found, if any. */
+export function stateAtStart({ view, recoverFromBestCopy, data, state }: Member): OwnState {
+  const startedEmpty = data.lastZxid <= 0;
+  const awaitsMembers = recoverFromBestCopy && startedEmpty && !view.isAlone && view.isVoter(view.myId);
+  const lacksPromises = state.damage !== undefined && !hasAdopted(data) && !data.isOther;
+  return {
+    ...state,
+    startedEmpty,
+    hold: awaitsMembers ? "members" : undefined,
+    step: lacksPromises ? "asking" : "ready",
+  };
+}
+
+/** Rejects the combinations that no member can be in. */
+export function assertPossible({ view, activity, data, state }: Member): void {
+  const { damage, step, hold, fork, proxyVote } = state;
+  const needsRepair = damage !== undefined;
+  if (data.isOther) invariant(needsRepair, "a member that has given its history up needs a repair");
+  if (data.isOther) invariant(fork === undefined, "a history that is given up is no fork");
+  if (step !== "ready" && step !== "writing") invariant(needsRepair, `only a member in need of a repair is ${step}`);
+  if (step === "finishing") invariant(activity === "between", "a repair finishes between an election and service");
+  if (hold !== undefined && hold !== "choice") invariant(state.startedEmpty, "only an empty voter waits for data");
+  if (proxyVote !== undefined) invariant(proxyVote.leader !== view.myId, "a proxy vote is for another server");
+}
+
+/** The one variable that holds a member's {@link OwnState}. */
+export class OwnStateCell {
+  value: OwnState = INTACT;
+
+  update(change: Partial<OwnState>): void {
+    this.value = { ...this.value, ...change };
+  }
+}

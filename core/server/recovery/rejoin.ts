@@ -1,0 +1,242 @@
+/**
+ * Carries out what the table (table.ts) decides for a member: it records the others' election messages, asks the table,
+ * and does the writes that an action needs. It decides nothing about data itself.
+ */
+import type { Context, Millis } from "../../actor.ts";
+import { formatZxid } from "../../base/zxid.ts";
+import type { Election } from "../../election/election.ts";
+import type { Screened } from "../../election/host.ts";
+import { EXIT_DATA_DIRECTORY } from "../../exit-codes.ts";
+import type { Bugs } from "../../mutants.ts";
+import type { Notification } from "../../protocol/election-messages.ts";
+import { StorageError } from "../../storage/disk-runner.ts";
+import type { Recovered } from "../../storage/recovery.ts";
+import { noteRepair } from "../../storage/repair-files.ts";
+import type { DataTree } from "../../tree/data-tree.ts";
+import type { RoleHost } from "../../zab/role.ts";
+import { JoinedMembers } from "../joined-members.ts";
+import type { Repair } from "../repair.ts";
+import { REPAIR_OF_EMPTY } from "../repair.ts";
+import type { Copy } from "./copies.ts";
+import { LostPromises } from "./lost-promises.ts";
+import { readOwnData } from "./own-data.ts";
+import type { Member, OwnStateCell } from "./own-state.ts";
+import { hasAdopted, isHeld, stateAtStart } from "./own-state.ts";
+import { isExcluded, isPlausible, screen } from "./screening.ts";
+import { Situation } from "./situation.ts";
+import type { Action, Event } from "./table.ts";
+import { decide, stateAfter } from "./table.ts";
+
+const LOSS_ACCEPTED = "a loss of data is accepted: going on from the best copy";
+const REPAIR_OF_SEEDED =
+  "this server was given data, but the others have a history of their own: it does not vote until it has theirs";
+const REPAIR_OF_OTHER =
+  "the ensemble has another history than this server: it does not vote until it has set its own aside";
+
+type Host = Pick<RoleHost, "config" | "ensemble" | "view" | "epochs" | "lineage" | "disk"> & {
+  readonly repair: Repair;
+};
+
+interface Lifecycle {
+  readonly election: Election;
+  readonly recovered: { readonly tree: DataTree };
+  readonly isElecting: boolean;
+  readonly isServing: boolean;
+  onDataLost(cx: Context): void;
+  onSalvaged(cx: Context, recovered: Recovered): void;
+  lookForLeader(cx: Context): void;
+  dropProposedConfig(cx: Context): void;
+}
+
+export class Rejoin {
+  readonly joined: JoinedMembers;
+  readonly #host: Host;
+  readonly #bugs: Bugs;
+  readonly #life: Lifecycle;
+  readonly #state: OwnStateCell;
+  readonly #promises: LostPromises;
+  /** Each member's latest election message. */
+  readonly #heard = new Map<number, Notification>();
+
+  constructor(host: Host, bugs: Bugs, lifecycle: Lifecycle) {
+    this.#host = host;
+    this.#bugs = bugs;
+    this.#life = lifecycle;
+    this.#state = host.repair.state;
+    this.joined = new JoinedMembers(host.view, host.disk);
+    this.#promises = new LostPromises(host.view);
+  }
+
+  get hasAdopted(): boolean {
+    return hasAdopted({ currentEpoch: this.#host.epochs.current, seededEpoch: this.#host.lineage.seededEpoch });
+  }
+
+  get member(): Member {
+    const { view, ensemble, config } = this.#host;
+    const { isElecting, isServing, recovered } = this.#life;
+    return {
+      view,
+      recoverFromBestCopy: ensemble.recoverFromBestCopy === true,
+      dbAutocreate: config.dbAutocreate,
+      bugs: this.#bugs,
+      activity: isElecting ? "electing" : isServing ? "serving" : "between",
+      data: readOwnData(this.#host, recovered.tree, this.joined.ids, this.#bugs),
+      state: this.#state.value,
+    };
+  }
+
+  /** Only the actions of an empty voter depend on `now`. */
+  situation(now: Millis = 0): Situation {
+    const { links } = this.#life.election;
+    const heard = Array.from(this.#heard, ([id, n]) => ({ id, n, isConnected: links.isUp(id) }));
+    return new Situation(this.member, heard, now >= this.#promises.settledAt);
+  }
+
+  onRecovered(cx: Context): void {
+    const { config, ensemble, lineage, repair, view } = this.#host;
+    // A leader takes at most initLimit to choose an epoch, and as long again to collect promises.
+    this.#promises.settledAt = cx.now + 2 * ensemble.initLimit * config.tickTime;
+    if (view.isAlone) lineage.isOther = false;
+    if (lineage.isOther && !repair.isNeeded) {
+      const evidence = "an earlier run found that";
+      repair.begin(cx, evidence);
+      cx.facts.log("error", REPAIR_OF_OTHER, { evidence });
+    }
+    this.#state.update(stateAtStart(this.member));
+  }
+
+  /** A loss that was found during a role is stored at once, whether or not another server answers. */
+  onLooking(cx: Context): void {
+    if (this.#state.value.step === "unnoted") this.#advance(cx);
+  }
+
+  /** Sees each notification before the election does, and says how it counts there. */
+  screen(cx: Context, from: number, n: Notification): Screened {
+    const message = { on: "message", from, n } as const;
+    if (this.#host.view.has(from)) this.#heard.set(from, n);
+    this.step(cx, { on: "report" });
+    const s = this.situation(cx.now);
+    if (!s.isApart(n)) this.joined.onHeard(cx, from, n.report);
+    if (this.#bugs.wipedMemberVotes) return "counts";
+    // A role may have been writing its epoch when the loss was found. The promises are still needed then.
+    if (isPlausible(s, message) && (!s.hasAdopted || s.member.state.step !== "ready"))
+      this.#promises.onHeard(cx.now, from, n);
+    let screened: Screened = "ignored";
+    if (!isExcluded(s, message)) {
+      while (this.step(cx, message));
+      screened = screen(this.situation(cx.now), message);
+    }
+    if (this.#life.isElecting) this.#advance(cx);
+    return screened;
+  }
+
+  /** This server has begun to serve, or has another history. The messages of its own ensemble are out of date. */
+  forgetOthers(): void {
+    const { hold } = this.#state.value;
+    this.#state.update({ fork: undefined, hold: hold === "choice" ? undefined : hold });
+    const s = this.situation();
+    for (const [id, n] of this.#heard) if (!s.isApart(n)) this.#heard.delete(id);
+  }
+
+  /** Returns whether the table had an action. */
+  step(cx: Context, event: Event): boolean {
+    const { action } = decide(this.situation(cx.now), event);
+    if (action !== undefined) this.act(cx, action);
+    return action !== undefined;
+  }
+
+  act(cx: Context, action: Action): void {
+    const { lineage, repair } = this.#host;
+    const before = this.member;
+    const after = stateAfter(before.state, action);
+    if (after.damage !== before.state.damage) repair.begin(cx, after.damage!);
+    this.#state.update(after);
+    switch (action.does) {
+      case "giveUp":
+        lineage.isOther = true;
+        cx.facts.log("error", REPAIR_OF_OTHER, { evidence: action.evidence });
+        return this.#life.onDataLost(cx);
+      case "needRepair": {
+        const { damage, isListed, isSeeded } = action;
+        if (isSeeded) cx.facts.mark?.("repairOfSeeded");
+        cx.facts.log(isListed ? "error" : "warn", isSeeded ? REPAIR_OF_SEEDED : REPAIR_OF_EMPTY, { damage });
+        return this.#life.onDataLost(cx);
+      }
+      case "hold":
+        if (isHeld(before) !== isHeld(this.member) && this.#life.isElecting) this.#life.lookForLeader(cx);
+        return;
+      case "fork":
+      case "withdrawVote":
+        return this.#life.lookForLeader(cx);
+      case "dropConfig":
+        return this.#life.dropProposedConfig(cx);
+      case "goOnFrom":
+        // The earlier vote could end the election, and a role would begin while the epoch is being written.
+        if (before.state.proxyVote !== undefined) this.#life.lookForLeader(cx);
+        return this.#goOnFrom(cx, action.copy, action.epoch);
+    }
+  }
+
+  #goOnFrom(cx: Context, { id: leader, epoch: peerEpoch, zxid }: Copy, epoch: number): void {
+    cx.facts.log("error", LOSS_ACCEPTED, { server: leader, zxid: formatZxid(zxid) });
+    this.#accept(cx, epoch, (then) => {
+      if (leader !== this.#host.view.myId) {
+        this.#state.update({ proxyVote: { leader, peerEpoch, zxid } });
+        return this.#onReady(then);
+      }
+      this.#host.repair.salvage(then, this.#host, (later, recovered) => {
+        this.#life.onSalvaged(later, recovered);
+        this.#onReady(later);
+      });
+    });
+  }
+
+  #accept(cx: Context, epoch: number, done: (cx: Context) => void): void {
+    const { epochs } = this.#host;
+    epochs.setAccepted(cx, epoch, (then, ok) =>
+      ok ? done(then) : then.halt(EXIT_DATA_DIRECTORY, epochs.writeFailure),
+    );
+  }
+
+  #onReady(cx: Context): void {
+    this.#state.update({ step: "ready" });
+    // An accepted loss has raised this server's epoch.
+    if (this.#state.value.hold === "choice" && this.situation().seededAhead === undefined)
+      this.#state.update({ hold: undefined });
+    if (this.#life.isElecting) this.#life.lookForLeader(cx);
+  }
+
+  /** Runs only between roles, so that it cannot race with a role's writes of an epoch or of the record of the loss. */
+  #advance(cx: Context): void {
+    const { step } = this.#state.value;
+    if (step === "unnoted") this.#note(cx);
+    else if (step === "asking") this.#acceptPromises(cx);
+  }
+
+  #note(cx: Context): void {
+    const { disk, lineage } = this.#host;
+    this.#state.update({ step: "writing" });
+    const isEmpty = this.#state.value.startedEmpty && !this.situation().hasData;
+    disk.run(
+      cx,
+      (io) => (lineage.isOther ? lineage.write(io) : noteRepair(io, isEmpty)),
+      (then, error) => {
+        if (error instanceof StorageError) return then.halt(EXIT_DATA_DIRECTORY, error.message);
+        if (lineage.isOther) this.#onReady(then);
+        else this.#acceptPromises(then);
+      },
+    );
+  }
+
+  /** Each higher epoch is stored at once, because `vivarium data accept-loss` starts from the stored one. */
+  #acceptPromises(cx: Context): void {
+    const { epoch, areCovered } = this.#promises;
+    const { accepted } = this.#host.epochs;
+    const hasNews = areCovered || epoch > accepted;
+    this.#state.update({ step: hasNews ? "writing" : "asking" });
+    if (hasNews)
+      this.#accept(cx, Math.max(accepted, epoch), (then) =>
+        areCovered ? this.#onReady(then) : this.#acceptPromises(then),
+      );
+  }
+}

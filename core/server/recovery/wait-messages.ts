@@ -1,0 +1,254 @@
+/**
+ * Words each wait of waits.ts, with the command that helps, for the log, `vivarium status` and the web page. Any member
+ * may have the only copy of the data, so no command here chooses between two histories, or gives up data that may be absent.
+ */
+import { shellQuote } from "../../base/printable.ts";
+import { formatZxid } from "../../base/zxid.ts";
+import { formatJavaDate } from "../../session/dump.ts";
+import { formatCopy } from "../loss-request.ts";
+import type { Copy } from "./copies.ts";
+import { absentMembers, bestCopy, bestOf, canLead, nameOfCopy } from "./copies.ts";
+import type { WaitFacts, WaitKind, WaitName } from "./waits.ts";
+import { absentVoters, bestVoter, observerAhead, unreadableMembers, WAITS } from "./waits.ts";
+
+export interface Waiting {
+  readonly kind: WaitKind;
+  readonly reason: string;
+  readonly command: string;
+}
+
+export interface Directories {
+  readonly dataDir: string;
+  readonly dataLogDir?: string;
+}
+
+/** The sentences of a reason, and the command. */
+type Advice = readonly [reason: readonly string[], command: string];
+
+/** Stands in a command that has to be run on another server. */
+export const ANOTHER_DATA_DIR = "DATA_DIR_OF_A_VOTER";
+/** The simulated operator reads the advice by these. */
+export const GO_ON_FROM = "To go on from";
+export const MAY_BE_AHEAD = "which may have later writes";
+const START = "vivarium serve zoo.cfg";
+const SEED = 'follow "Seed an ensemble" in docs/procedures.md with its files';
+const NO_DATA = "No voter that is present has any data";
+const OF_A_LATER_EPOCH = "of an epoch that the other voters have never had";
+const COMPARE =
+  'This server may have the only copy of data that the others have lost: compare them first, with "vivarium data verify". ' +
+  "Only if the leader's data is the right one";
+
+export function describeWait(wait: WaitName, facts: WaitFacts, directories: Directories): Waiting {
+  const [reason, command] = ADVICE[wait](facts, directories);
+  return { kind: WAITS[wait].kind, reason: reason.join(". "), command };
+}
+
+const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Directories) => Advice>> = {
+  twoHistories: describeEnsembles,
+  observerApart: describeEnsembles,
+  leaderUnknown: ({ followed }) => [
+    [
+      `the leader is server ${followed}, which is no voter in this server's zoo.cfg`,
+      `${COMPARE}, stop this server, give it the leader's server.N lines, and start it with the command`,
+    ],
+    START,
+  ],
+  leaderConfigOlder: () => [
+    [
+      "the leader refuses this server, whose configuration has a higher version than its own",
+      "If that lasts, the ensemble was started anew, and this server may win its next election",
+      `${COMPARE}, stop this server, put the leader's server.N lines in place of dynamicConfigFile, and start it with the command`,
+    ],
+    START,
+  ],
+  leaderEpochOlder: ({ leader }) => [
+    [
+      `the leader's epoch ${leader!.peerEpoch} is below one that this server has accepted`,
+      "It joins at the next election, which its data may win",
+      `${COMPARE}, stop this server, move version-2 out of its directories, and start it with the command`,
+    ],
+    START,
+  ],
+  lostEpochs: (facts) => [
+    [
+      `this server has lost its epochs, and has no answer from ${servers(absentVoters(facts))}`,
+      "Run the command on each absent voter, or wait for twice initLimit",
+    ],
+    START,
+  ],
+  noQuorum: (facts) => [
+    [
+      `no answer from ${servers(absentVoters(facts))}`,
+      "The remaining voters are not a quorum",
+      "Run the command on each absent voter that has its data",
+      "Then start those whose data is gone, one at a time and only until there is a quorum, each with empty directories and its own myid",
+    ],
+    START,
+  ],
+  pendingConfig: (facts, directories) =>
+    accepting(facts, directories, [
+      `no answer from ${servers(absentVoters(facts))}, so the configuration proposed at ${formatZxid(facts.view.lastSeen.version)} has no quorum`,
+      "Start them if you can",
+      "Only if they are gone for good, the command drops that configuration, and any write that only they have",
+    ]),
+  seededAhead(facts, directories) {
+    const seeded = facts.voters.find(({ id }) => id === facts.seededAhead)!;
+    const other = bestOf(facts.voters.filter((copy) => copy !== seeded))!;
+    const reason = [
+      `server ${seeded.id} was given data up to ${formatZxid(seeded.zxid)}, ${OF_A_LATER_EPOCH}`,
+      `Server ${other.id} has data up to ${formatZxid(other.zxid)}`,
+      ...describeAbsent(facts),
+      ...describeChoice(facts, directories, [seeded, other]),
+    ];
+    return [reason, dataCommand(directories, "verify")];
+  },
+  chosenAbsent(facts, directories) {
+    const command = voterCommand(facts, directories, copyFlag(bestVoter(facts)!));
+    return [[...describeLoss(facts), `Only if that data is gone, run "${command}" on a voter`], START];
+  },
+  bestCopy: (facts, directories) =>
+    accepting(facts, directories, [
+      ...describeLoss(facts),
+      `The best copy is that of server ${bestVoter(facts)!.id}, up to ${formatZxid(bestVoter(facts)!.zxid)}`,
+      "The command goes on from it, and gives up any later write",
+    ]),
+  unreadable(facts, directories) {
+    const kept = dataCommand(directories, "kept");
+    const reason = [
+      ...describeLoss(facts),
+      `The data of ${servers(unreadableMembers(facts))} cannot be loaded, but its logs and kept files may hold writes: "vivarium data print" and "${kept}" show them there`,
+      `If you have a backup, ${SEED}`,
+      describeEmptyStart(facts, directories),
+    ];
+    return [reason, absentMembers(facts.view, facts).length === 0 ? kept : START];
+  },
+  noDataYet: (facts, directories) => [[...describeLoss(facts), NO_DATA, describeEmptyStart(facts, directories)], START],
+  noData: (facts, directories) =>
+    accepting(facts, directories, [...describeLoss(facts), NO_DATA, "The command starts an empty ensemble"]),
+};
+
+function describeEnsembles(facts: WaitFacts, directories: Directories): Advice {
+  const { view, voters, observers, apart } = facts;
+  const own = [...voters, ...observers].find(({ id }) => id === view.myId)!;
+  const sideOf = ({ ensemble }: Copy): Copy => {
+    const copies = [...voters, ...observers, ...apart].filter((copy) => copy.ensemble?.id === ensemble!.id);
+    return bestCopy(view, copies) ?? bestOf(copies)!;
+  };
+  const [older, newer] = [sideOf(own), sideOf(bestOf(apart)!)].sort(
+    (a, b) =>
+      Number(isWorthServing(b)) - Number(isWorthServing(a)) ||
+      a.ensemble!.since - b.ensemble!.since ||
+      Number(isFork(b)) - Number(isFork(a)),
+  ) as [Copy, Copy];
+  const sides = [older, newer].filter((copy) => isWorthServing(copy) || !copy.ensemble!.hasData);
+  const reason = [
+    `${isFork(older) || isFork(newer) ? "data that has diverged from this server's" : "another ensemble's data"} is on ${servers(apart.map(({ id }) => id))}`,
+    describeCopy(older, newer),
+    describeCopy(newer, older),
+    // A member that serves does not keep track of the others.
+    ...(facts.isServing ? ["Start all members before you choose"] : describeAbsent(facts)),
+    ...describeChoice(facts, directories, sides),
+  ];
+  return [reason, dataCommand(directories, "verify")];
+}
+
+function describeChoice({ view }: WaitFacts, directories: Directories, sides: readonly Copy[]): string[] {
+  const accept = (copy: Copy): string => `run "${dataCommand(directories, "accept-loss", copyFlag(copy))}"`;
+  return [
+    "Either side may have the only copy of data that the other has lost: compare them first",
+    ...sides.map((copy) => `${GO_ON_FROM} the data of server ${copy.id}, ${canLead(view, copy) ? accept(copy) : SEED}`),
+    "The other side then sets its files aside. With --dry-run, a command only shows the writes that a member gives up",
+  ];
+}
+
+function describeAbsent(facts: WaitFacts): string[] {
+  const absent = absentMembers(facts.view, facts);
+  if (absent.length === 0) return [];
+  return [
+    `There is no answer from ${servers(absent)}, ${MAY_BE_AHEAD}: start it first if you can, and if it still has its data`,
+  ];
+}
+
+const isFork = ({ ensemble }: Copy): boolean => ensemble!.isFork === true;
+
+function isWorthServing({ ensemble, zxid }: Copy): boolean {
+  return ensemble!.hasData && zxid > 0;
+}
+
+function describeCopy(copy: Copy, other: Copy): string {
+  const { hasData, since } = copy.ensemble!;
+  // Most ensembles once began empty. To say so of a fork, or of its other side, would suggest that it has lost its data.
+  const beganEmpty = copy.ensemble!.beganEmpty && !isFork(copy) && !(isFork(other) && since === other.ensemble!.since);
+  const data = isWorthServing(copy)
+    ? `${copy.isIntact ? "data" : "damaged data, readable"} up to ${formatZxid(copy.zxid)}`
+    : hasData
+      ? "unreadable data"
+      : "no data";
+  return `Server ${copy.id} has ${data}${beganEmpty ? `, in an ensemble that began empty on ${formatJavaDate(since)}` : ""}`;
+}
+
+/** How the reason of every wait for lost data begins. */
+function describeLoss(facts: WaitFacts): string[] {
+  const { voters } = facts;
+  const [others, lacking] = [true, false].map((isOther) =>
+    voters.flatMap((copy) => (!copy.isIntact && (copy.isOther ?? false) === isOther ? [copy.id] : [])),
+  ) as [number[], number[]];
+  const causes = [
+    ...(lacking.length === 0 ? [] : [`data is damaged, missing or replaced on ${servers(lacking)}`]),
+    ...(others.length === 0 ? [] : [`the data of ${servers(others)} is intact, but differs from the last leader's`]),
+  ];
+  // Beside a seeded voter that no longer answers, intact voters abstain too.
+  const lines =
+    facts.seededAhead === undefined
+      ? [causes.join("; "), "The remaining voters are not a quorum"]
+      : [`server ${facts.seededAhead} was given data ${OF_A_LATER_EPOCH}`];
+  lines.push(...describeAbsent(facts));
+  const observer = observerAhead(facts);
+  if (observer === undefined) return lines;
+  return [
+    ...lines,
+    `Server ${observer.id} has no vote, but has data up to ${formatZxid(observer.zxid)}`,
+    `To go on from that, ${SEED}`,
+  ];
+}
+
+function describeEmptyStart(facts: WaitFacts, directories: Directories): string {
+  return `Only if no member's data is wanted, run "${voterCommand(facts, directories, "--empty")}" on a voter`;
+}
+
+/** It names the directories, because the server does not know the path of its zoo.cfg. */
+function dataCommand(
+  { dataDir, dataLogDir = dataDir }: Directories,
+  tool: "verify" | "kept" | "accept-loss",
+  ...flags: string[]
+): string {
+  const logs = dataLogDir === dataDir ? [] : ["--log-dir", shellQuote(dataLogDir)];
+  return ["vivarium data", tool, shellQuote(dataDir), ...flags, ...logs].join(" ");
+}
+
+function copyFlag(copy: Copy): string {
+  return `--copy ${formatCopy(nameOfCopy(copy))}`;
+}
+
+/** `accept-loss` after a lost quorum, which only a voter takes. */
+function voterCommand({ view }: WaitFacts, directories: Directories, flag: string): string {
+  return dataCommand(
+    view.current.isVoter(view.myId) ? directories : { dataDir: ANOTHER_DATA_DIR },
+    "accept-loss",
+    flag,
+  );
+}
+
+/** A wait that the command ends, from the best copy. */
+function accepting(facts: WaitFacts, directories: Directories, reason: readonly string[]): Advice {
+  const { current, myId } = facts.view;
+  const best = bestVoter(facts);
+  const command = voterCommand(facts, directories, best === undefined || best.zxid === 0 ? "--empty" : copyFlag(best));
+  // An observer has no part in the decision, and some voters may not know a voter of the proposed configuration.
+  const elsewhere = `Run the command on one of the voters of the active configuration (${servers(current.voters)})`;
+  return [current.isVoter(myId) ? reason : [...reason, elsewhere], command];
+}
+
+function servers(ids: readonly number[]): string {
+  return `${ids.length === 1 ? "server" : "servers"} ${ids.toSorted((a, b) => a - b).join(", ")}`;
+}
