@@ -45,7 +45,7 @@ export interface LearnerEvents {
   onProgress(cx: Context): void;
   /** The server `id` asks to lead the next epoch. Returns a reason if it may not. */
   onLeadRequested(id: number): string | undefined;
-  /** The follower `id` has disconnected. */
+  /** The learner `id` has disconnected. */
   onLeft(id: number): void;
   /** The role is about to end, so learners' packets are ignored. */
   readonly isEnding: boolean;
@@ -151,7 +151,8 @@ export class Learners {
 
   #onLeaving(link: LearnerLink): void {
     this.#stopCatchUp(link);
-    if (isFollower(link)) this.#leader.onLeft(link.id);
+    // An observer's ACK of NEWLEADER counts too, if a pending configuration gives it a vote.
+    if (link.id >= 0 && link.state !== "closed") this.#leader.onLeft(link.id);
   }
 
   closeAll(cx: Context): void {

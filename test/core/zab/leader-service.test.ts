@@ -449,6 +449,22 @@ describe("reconfiguration", () => {
     expect(codeOf(reconfig(bench, back, "4,5"))).toBe(Code.NEWCONFIGNOQUORUM);
   });
 
+  test("an observer that a pending reconfig gives a vote counts for NEWLEADER only while it is connected", () => {
+    const bench = new LeaderBench(SUPER);
+    bench.view.lastSeen = configFrom(`${bench.ensemble.members}\nserver.4=10.0.0.4:2888:3888;2181\nversion=1`);
+    bench.lead();
+    const one = bench.join(1, { until: "announced" });
+    const four = bench.join(4, { until: "announced", observer: true });
+    for (const learner of [one, four]) learner.promise(z("0:0"), 0);
+    bench.run();
+    four.ack(z("1:0"));
+    four.cut();
+    one.ack(z("1:0"));
+    expect(bench.run().serving).toBe(false);
+    bench.join(4, { observer: true });
+    expect(bench.run().serving).toBe(true);
+  });
+
   test("a reconfig proposed by an earlier leader is completed by the next, with quorums of both configurations", () => {
     const bench = new LeaderBench(SUPER);
     const pending = configFrom(`${bench.ensemble.members}\nserver.4=10.0.0.4:2888:3888;2181\nversion=1`);
