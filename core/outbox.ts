@@ -8,6 +8,7 @@
 import type { Address, ConnId, Context, DirectoryName, DiskOp, Facts, FileName, Millis } from "./actor.ts";
 import { copyBytes } from "./base/bytes.ts";
 import { invariant } from "./invariant.ts";
+import { released } from "./released.ts";
 
 /** Once more than this is queued on a connection, the host calls `onDrained` when it has all been sent. */
 export const QUEUED_HIGH_WATER: number = 256 * 1024;
@@ -243,6 +244,7 @@ export class Outbox implements Context {
   }
 
   #reset(): void {
+    released?.(this.#arena, 0, this.#used);
     this.#draining = false;
     this.#count = 0;
     this.#used = 0;

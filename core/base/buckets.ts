@@ -4,6 +4,7 @@
  */
 import type { Millis } from "../actor.ts";
 import { invariant } from "../invariant.ts";
+import type { Audit } from "../verify.ts";
 
 interface Bucket<K> {
   readonly at: Millis;
@@ -105,5 +106,18 @@ export class Buckets<K> {
     if (bucket.at !== this.#earliest) return;
     this.#earliest = Infinity;
     for (const at of this.#buckets.keys()) if (at < this.#earliest) this.#earliest = at;
+  }
+
+  /** Returns the keys. */
+  verify(audit: Audit): K[] {
+    const all: K[] = [];
+    for (const [at, bucket] of this.#buckets) {
+      audit.holds(bucket.at === at && bucket.keys.size > 0, "a bucket of deadlines is not empty");
+      for (const key of bucket.keys) audit.holds(this.#bucketOf.get(key) === bucket, "a deadline is in one bucket");
+      for (const key of bucket.keys) all.push(key);
+    }
+    audit.equal("the number of deadlines", this.#bucketOf.size, all.length);
+    audit.equal("the earliest bucket of deadlines", this.#earliest, Math.min(...this.#buckets.keys()));
+    return all;
   }
 }

@@ -56,6 +56,13 @@ export class Deque<T> {
     this.#ring = larger;
     this.#head = 0;
   }
+
+  /** Oldest first. */
+  toArray(): T[] {
+    const items: T[] = [];
+    for (let i = 0; i < this.#length; i++) items.push(this.at(i)!);
+    return items;
+  }
 }
 
 /** Small, because every connection has a queue or two. A literal, because `push` reserves room for many more. */

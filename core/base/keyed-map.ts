@@ -4,6 +4,7 @@
  * Here each of those keys is found by a keyed hash, and an object stands for it in the Map. The order is a Map's.
  */
 import { hashKey, hashNumber, hashText } from "./keyed-hash.ts";
+import type { Audit } from "../verify.ts";
 
 type Key = string | number | bigint;
 
@@ -140,6 +141,18 @@ export class KeyedMap<K extends Key, V> implements Map<K, V> {
         slot = next;
       }
     }
+  }
+
+  verify(audit: Audit): void {
+    const slots: Slot<K>[] = [];
+    for (let slot of this.#buckets) for (; slot !== undefined; slot = slot.next) slots.push(slot);
+    audit.equal("the number of a keyed map's slots", this.#slots, slots.length);
+    audit.sameItems<unknown>(
+      "a keyed map's slots",
+      slots,
+      [...this.#values.keys()].filter((held) => typeof held !== "string"),
+    );
+    audit.holds(this.#last === undefined || this.#values.has(this.#last), "a keyed map's cached slot is in the map");
   }
 }
 

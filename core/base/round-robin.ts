@@ -24,6 +24,10 @@ export class RoundRobin<T> {
     return this.#waiting.size > 0;
   }
 
+  get waiting(): ReadonlySet<T> {
+    return this.#waiting;
+  }
+
   spend(work: number): void {
     this.#left -= work;
   }

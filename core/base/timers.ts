@@ -4,6 +4,7 @@
  */
 import type { Millis } from "../actor.ts";
 import { invariant } from "../invariant.ts";
+import type { Audit } from "../verify.ts";
 
 /** Meant for a handful of names: every operation looks at all of them. For many keys see buckets.ts. */
 export class TimerTable<Name extends string> {
@@ -54,5 +55,9 @@ export class TimerTable<Name extends string> {
       this.#earliest = Infinity;
       for (const other of this.#at) if (other < this.#earliest) this.#earliest = other;
     }
+  }
+
+  verify(audit: Audit): void {
+    audit.equal("the earliest timer", this.#earliest, Math.min(...this.#at));
   }
 }

@@ -8,6 +8,7 @@ import { Deque } from "../base/deque.ts";
 import { Code } from "../protocol/codes.ts";
 import { ZooKeeperError } from "./errors.ts";
 import type { Operation } from "./operations.ts";
+import type { Audit } from "../verify.ts";
 
 /** Receives the outcome of a {@link Client} call. Its methods must not throw or call the client. */
 export interface Completion<T> {
@@ -112,6 +113,15 @@ export class Calls {
     if (call?.operation.watch !== undefined && this.#watching.get(call.operation.path) === call)
       this.#watching.delete(call.operation.path);
     return call;
+  }
+
+  /** @internal Returns the calls in flight. */
+  verify(audit: Audit, isConnected: boolean): Call[] {
+    const calls = this.#inFlight.toArray();
+    const watching = new Map(calls.filter((call) => call.operation.watch).map((call) => [call.operation.path, call]));
+    audit.sameItems("the calls that set watches", this.#watching.values(), watching.values());
+    audit.holds((isConnected ? this.#unsent : calls).length === 0, "calls are in flight just while connected");
+    return calls;
   }
 }
 

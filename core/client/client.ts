@@ -31,6 +31,7 @@ import { PASSWORD_NONE, PING } from "./packets.ts";
 import { ReadWriteSearch } from "./read-write-search.ts";
 import { SessionTimes } from "./session-times.ts";
 import type { InContext } from "./host.ts";
+import type { Audit } from "../verify.ts";
 
 /** Receives a {@link Client}'s notifications during an event. Its methods must not throw or call the client. */
 export interface ClientSink {
@@ -450,6 +451,21 @@ export class Client implements Actor {
 
   #sendClose(cx: Context): void {
     this.#exchange.send(cx, closeSession() as Operation<unknown>, IGNORED);
+  }
+
+  /** @internal */
+  verify(audit: Audit): void {
+    const [{ kind }, state] = [this.#role, this.#state];
+    audit.equal("whether the client is connected", state.startsWith("connected"), kind === "connected");
+    audit.holds(this.#login === undefined || kind === "handshaking", "a login ends with its handshake");
+    audit.equal(
+      "whether a quorum is searched for",
+      this.#search.deadline() !== Infinity,
+      state === "connectedReadOnly",
+    );
+    audit.holds(!this.#everConnected || this.#giveUpAt === Infinity, "connectTimeout ends with the first connection");
+    this.#frames.verify(audit, kind === "connected" || kind === "handshaking");
+    this.#exchange.verify(audit, state);
   }
 }
 

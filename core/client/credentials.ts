@@ -5,6 +5,7 @@
 import type { Completion } from "./calls.ts";
 import type { Credentials } from "./config.ts";
 import type { ZooKeeperError } from "./errors.ts";
+import type { Audit } from "../verify.ts";
 
 interface Entry extends Credentials {
   /** The calls that wait for acceptance. They survive a lost connection, because the entry is sent again. */
@@ -60,6 +61,14 @@ export class CredentialStore {
     for (const entry of this.#entries) {
       for (const completion of entry.waiting) completion.reject(error);
       entry.waiting = [];
+    }
+  }
+
+  /** @internal */
+  verify(audit: Audit, isEnded: boolean): void {
+    for (const [i, { accepted, waiting }] of this.#entries.entries()) {
+      audit.holds(accepted || i >= this.#answered, "answered credentials are accepted");
+      audit.holds(waiting.length === 0 || !(accepted || isEnded), "no call waits for settled credentials");
     }
   }
 }

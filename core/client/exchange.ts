@@ -16,7 +16,7 @@ import type { Call, Completion } from "./calls.ts";
 import type { ClientConfig } from "./config.ts";
 import { CredentialStore } from "./credentials.ts";
 import { badArguments, ZooKeeperError } from "./errors.ts";
-import type { WatchEvent, WatchListener } from "./events.ts";
+import type { ClientState, WatchEvent, WatchListener } from "./events.ts";
 import type { HostList } from "./host-list.ts";
 import { removeWatches, setWatches } from "./operations.ts";
 import type { Operation, Reply } from "./operations.ts";
@@ -28,6 +28,9 @@ import type { SetWatchesBatch } from "./watches.ts";
 import { Watching } from "./watching.ts";
 import type { WatchServer } from "./watching.ts";
 import type { InContext } from "./host.ts";
+import type { Audit } from "../verify.ts";
+import { isFinal } from "./events.ts";
+import { released } from "../released.ts";
 
 const WATCH_REFUSED = "the watch was not set; this client may have reached the server's maxWatchesPerConnection";
 
@@ -109,6 +112,7 @@ export class Exchange {
     }
     // Encoded now, because the caller may change its buffers before there is a connection.
     call.frame = packet.take();
+    released?.(packet.bytes, 0, packet.length);
     this.calls.postpone(call);
   }
 
@@ -133,6 +137,7 @@ export class Exchange {
 
   transmit(cx: Context, conn: ConnId, packet: Writer): void {
     cx.send(conn, packet.bytes, 0, packet.length);
+    released?.(packet.bytes, 0, packet.length);
     this.#times.sent(cx.now);
   }
 
@@ -221,6 +226,17 @@ export class Exchange {
   #onAuthReply(cx: Context, err: number): void {
     if (err !== Code.OK) return this.#session.onRefused(cx);
     if (!this.credentials.accepted()) this.#session.lose(cx, "replies are out of order");
+  }
+
+  /** @internal */
+  verify(audit: Audit, state: ClientState): void {
+    const calls = this.calls.verify(audit, this.#session.connected() !== undefined);
+    this.#renewals.verify(
+      audit,
+      calls.filter(({ xid, completion }) => xid === Xids.setWatches && completion !== IGNORED).length,
+    );
+    this.watching.verify(audit, state, calls.filter(({ operation }) => operation.type === OpCode.removeWatches).length);
+    this.credentials.verify(audit, isFinal(state));
   }
 }
 

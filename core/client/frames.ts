@@ -2,6 +2,7 @@
  * Splits chunks of any size into length-prefixed frames. A frame within one chunk is not copied; a frame that spans
  * chunks is gathered in a buffer of its own.
  */
+import type { Audit } from "../verify.ts";
 const LENGTH_BYTES = 4;
 /** A length prefix may be wrong, so the buffer grows only as bytes arrive. */
 const CAPACITY_FIRST = 64 * 1024;
@@ -89,6 +90,11 @@ export class FrameReader {
     this.#body.set(bytes.subarray(at, at + count), this.#have);
     this.#have = needed;
     return at + count;
+  }
+
+  /** @internal */
+  verify(audit: Audit, mayReceive: boolean): void {
+    audit.holds(mayReceive || (this.#prefixHave === 0 && this.#wanted < 0), "a partial frame ends with its connection");
   }
 }
 

@@ -5,6 +5,7 @@
  */
 import { EventType } from "../protocol/headers.ts";
 import type { SetWatchesBatch } from "./watches.ts";
+import type { Audit } from "../verify.ts";
 
 interface Renewal {
   readonly path: string;
@@ -54,5 +55,10 @@ export class Renewals {
       one.child &&= !firesChild;
     }
     return false;
+  }
+
+  /** @internal `requests`: the SetWatches in flight that have a caller. */
+  verify(audit: Audit, requests: number): void {
+    audit.equal("the number of renewals", this.#inFlight.length, requests);
   }
 }

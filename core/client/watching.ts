@@ -17,6 +17,8 @@ import { WatchRegistry } from "./watches.ts";
 import type { SetWatchesBatch } from "./watches.ts";
 import type { InContext } from "./host.ts";
 import { WatchContexts } from "./watch-contexts.ts";
+import type { Audit } from "../verify.ts";
+import { isFinal } from "./events.ts";
 
 export type FireWatch = (listener: WatchListener, event: WatchEvent, context?: InContext) => void;
 /** The watch requests to the connected server. */
@@ -187,5 +189,16 @@ export class Watching {
 
   #forgetContext(listener: WatchListener, serverPath: string): void {
     if (!this.#registry.has(serverPath, listener)) this.#contexts.delete(listener, serverPath);
+  }
+
+  /** @internal `removals`: the RemoveWatches in flight. */
+  verify(audit: Audit, state: ClientState, removals: number): void {
+    const sizes = Array.from(this.#removals.values(), ({ size }) => size);
+    audit.holds(
+      !sizes.includes(0) && sizes.reduce((a, b) => a + b, 0) <= removals,
+      "a removal of watches is in flight",
+    );
+    audit.equal("the state in watch events", this.state, state);
+    audit.holds(!isFinal(state) || this.batches().length === 0, "watches end with the client");
   }
 }

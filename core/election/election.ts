@@ -23,6 +23,7 @@ import { Links } from "./links.ts";
 import { Messenger } from "./messenger.ts";
 import type { Vote } from "./vote.ts";
 import { NO_VOTE } from "./vote.ts";
+import type { Audit } from "../verify.ts";
 
 type Phase =
   /** `idle`: before the first election, and between a role and the next election. It answers no notification. */
@@ -189,5 +190,10 @@ export class Election implements ElectionParts {
     invariant(this.#phase.kind === "settled", "only a server with a role names its leader");
     const { round } = this.host.view.isVoter(id) ? this.vote : this.#algorithm;
     this.messenger.send(cx, id, this.#phase.state, this.vote, round);
+  }
+
+  verify(audit: Audit): void {
+    this.links.verify(audit, this.#phase.kind !== "settled");
+    this.#algorithm.verify(audit);
   }
 }

@@ -25,6 +25,7 @@ import { ROUND_MAX } from "./messenger.ts";
 import type { CastVote, Vote } from "./vote.ts";
 import { castOf, isLedBy, NO_VOTE, supporters } from "./vote.ts";
 import { invariant } from "../invariant.ts";
+import type { Audit } from "../verify.ts";
 
 export class FastLeaderElection implements Algorithm {
   /** logicalclock */
@@ -243,5 +244,16 @@ export class FastLeaderElection implements Algorithm {
     this.#timers.disarm("notify");
     this.#timers.disarm("finalize");
     this.#election.links.stopReconnecting();
+  }
+
+  verify(audit: Audit): void {
+    const { looking } = this.#election;
+    this.#timers.verify(audit);
+    audit.equal("whether votes are due to be repeated", this.#timers.isArmed("notify"), looking);
+    audit.holds(looking || !this.#timers.isArmed("finalize"), "a decision is due only during an election");
+    if (!looking) return;
+    // A non-voter joins a round without counting votes, and keeps those of settled servers.
+    for (const { round, unversioned } of this.received.values())
+      if (!unversioned) audit.equal("the round of a counted vote", round, this.round);
   }
 }

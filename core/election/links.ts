@@ -26,6 +26,7 @@ import {
   SILENCE_MAX,
 } from "./link.ts";
 import { invariant } from "../invariant.ts";
+import type { Audit } from "../verify.ts";
 
 interface LinksListener {
   /** `bytes` are valid during the call only. `id` is negative for an observer without an id. */
@@ -425,5 +426,37 @@ export class Links {
     if (!this.#running) return;
     for (const { until } of this.#conns.values()) this.#deadline = Math.min(this.#deadline, until);
     for (const { dialAt } of this.#peers.values()) this.#deadline = Math.min(this.#deadline, dialAt);
+  }
+
+  verify(audit: Audit, mayReconnect: boolean): void {
+    const [conns, peers] = [[...this.#conns.values()], [...this.#peers.values()]];
+    for (const { conn, state, frames } of conns) {
+      audit.owns(conn, state === "closing" ? "closed" : "open");
+      frames.verify(audit);
+    }
+    audit.sameItems(
+      "the election links of peers",
+      peers.flatMap(({ link }) => link ?? []),
+      conns.filter(({ state }) => state === "open"),
+    );
+    audit.sameItems(
+      "the dials of peers",
+      peers.flatMap(({ attempt }) => attempt ?? []),
+      conns.filter(({ state }) => state === "dialing"),
+    );
+    for (const { id, link, attempt, down, waiting, last } of peers) {
+      audit.holds(!down || link === undefined, "a peer that is down has no link");
+      audit.holds(
+        !waiting || (last !== undefined && (link === undefined || audit.willDrain(link.conn))),
+        "a notification waits only for a link or its socket",
+      );
+      audit.holds(
+        this.#host.view.has(id) || (link ?? attempt) !== undefined,
+        "a non-member is known only while it has a connection",
+      );
+    }
+    audit.holds(mayReconnect || !this.#reconnects, "broken links are dialed again only without a leader");
+    const times = [...conns.map(({ until }) => until), ...peers.map(({ dialAt }) => dialAt)];
+    if (this.#running) audit.equal("the deadline of the election links", this.#deadline, Math.min(...times));
   }
 }

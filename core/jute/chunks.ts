@@ -3,6 +3,8 @@
  * memory grows with the bytes that have arrived and never with a length prefix.
  */
 import { allocateBytes, copyBytes } from "../base/bytes.ts";
+import type { Audit } from "../verify.ts";
+import { released } from "../released.ts";
 const EMPTY = new Uint8Array(0);
 /** A spare buffer above this size is given back. */
 const KEEP_CAPACITY = 64 * 1024;
@@ -63,6 +65,7 @@ export class ChunkBuffer {
 
   /** Copies what is left of a borrowed chunk; lets go of memory that is no longer needed. */
   keep(): void {
+    if (!this.#borrowed) released?.(this.bytes, 0, this.at);
     const left = this.limit - this.at;
     if (left === 0) {
       if (this.#borrowed || this.bytes.length > KEEP_CAPACITY) this.bytes = EMPTY;
@@ -82,5 +85,10 @@ export class ChunkBuffer {
     this.bytes = EMPTY;
     this.at = this.limit = 0;
     this.#borrowed = false;
+  }
+
+  /** @internal */
+  verify(audit: Audit): void {
+    audit.holds(!this.#borrowed || this.at === this.limit, "unread input is copied before its event ends");
   }
 }

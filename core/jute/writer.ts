@@ -4,6 +4,7 @@
  */
 import { copyBytes } from "../base/bytes.ts";
 import { encodeUtf8Into, utf8Length } from "./utf8.ts";
+import { released } from "../released.ts";
 
 const TWO_32 = 0x1_0000_0000;
 
@@ -21,6 +22,7 @@ export class Writer {
   }
 
   clear(): this {
+    released?.(this.bytes, 0, this.length);
     this.length = 0;
     return this;
   }

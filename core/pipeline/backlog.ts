@@ -7,6 +7,7 @@ import type { ConnId, Context } from "../actor.ts";
 import { copyBytes } from "../base/bytes.ts";
 import { Deque } from "../base/deque.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
+import type { Audit } from "../verify.ts";
 
 /** A range of bytes that never change. Several backlogs may refer to the same bytes. */
 interface Piece {
@@ -115,5 +116,22 @@ export class Backlog {
     }
     if (text !== "") cx.send(conn, encodeUtf8(text));
     return text.length * TEXT_WORK;
+  }
+
+  verify(audit: Audit): void {
+    const pieces = this.#pieces.toArray();
+    audit.equal(
+      "the size of a backlog",
+      this.#size,
+      pieces.reduce((sum, { start, end }) => sum + PIECE_BYTES + end - start, 0),
+    );
+    audit.holds(this.#last === pieces.at(-1), "a backlog grows at its last piece");
+    let taken = 0;
+    for (const { bytes, start, end } of pieces) {
+      if (bytes !== this.#own) continue;
+      audit.holds(start >= taken && end <= this.#used, "the unsent bytes of a backlog are not reused");
+      taken = end;
+    }
+    if (this.text !== undefined) audit.mayIterate();
   }
 }

@@ -1,8 +1,9 @@
 /** The encoded child lists of large nodes, so that many clients can list one cheaply (Java: ResponseCache). */
 import type { Zxid } from "../base/zxid.ts";
-import type { Writer } from "../jute/writer.ts";
+import { Writer } from "../jute/writer.ts";
 import type { Limits } from "../limits.ts";
 import type { DataTree, NodeRef } from "../tree/data-tree.ts";
+import type { Audit } from "../verify.ts";
 
 /** Valid while all three fields match the node. `count` is needed because pzxid stalls once cversion wraps. */
 interface ChildList {
@@ -59,5 +60,23 @@ export class ChildLists {
       this.#limits.crossed?.("childListsBytes");
       this.#take(oldest);
     }
+  }
+
+  verify(audit: Audit): void {
+    const tree = this.#tree;
+    let total = 0;
+    for (const [node, { czxid, pzxid, count, bytes }] of this.#lists) {
+      total += bytes.length;
+      if (!audit.isDeep || tree.usage(node).count === 0) continue;
+      if (czxid !== tree.czxid(node) || pzxid !== tree.pzxid(node) || count !== tree.childCount(node)) continue;
+      const w = new Writer(bytes.length);
+      tree.writeChildren(w, node);
+      audit.holds(
+        w.length === bytes.length && bytes.every((byte, i) => byte === w.bytes[i]),
+        "a valid cached child list has the node's children",
+      );
+    }
+    audit.equal("the bytes of the cached child lists", this.#bytes, total);
+    audit.holds(total <= this.#limits.childListsBytes, "the cached child lists keep their limit");
   }
 }

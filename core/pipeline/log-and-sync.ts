@@ -10,6 +10,7 @@ import type { TxnLog } from "../storage/txn-log.ts";
 import type { TxnSink } from "./prepare.ts";
 import type { Request } from "./request.ts";
 import type { ServerState } from "./state.ts";
+import type { Audit } from "../verify.ts";
 
 /** The next stage, which also receives the log's other notifications. */
 export interface LogSink {
@@ -160,5 +161,23 @@ export class LogAndSync implements TxnSink {
     this.#flushAt = Infinity;
     this.#lastLogged = this.#state.tree.lastProcessedZxid;
     this.#next.onLogFull(cx, lost);
+  }
+
+  /** Returns the requests that wait for the disk. */
+  verify(audit: Audit): Request[] {
+    const log = this.#log;
+    const queue = this.#queue.toArray();
+    for (const [i, { zxid }] of queue.entries())
+      audit.holds(
+        zxid > log.durableZxid && zxid >= (queue[i - 1]?.zxid ?? 0),
+        "requests wait in order, for txns that are not durable",
+      );
+    if (queue.length > 0) audit.equal("the last logged txn", this.#lastLogged, log.appendedZxid);
+    audit.equal("whether txns wait for a sync to begin", this.#unsynced > 0, log.unsynced);
+    audit.holds(
+      queue.length === 0 || log.syncing || this.#flushAt !== Infinity,
+      "a sync is in progress or due for the queued txns",
+    );
+    return queue;
   }
 }

@@ -14,6 +14,7 @@ import { NO_NODE } from "../tree/data-tree.ts";
 import type { AdHash } from "../tree/digest.ts";
 import { countsInDigest, nodeDigest } from "../tree/digest.ts";
 import type { Totals } from "./stats.ts";
+import type { Audit } from "../verify.ts";
 
 /** A node as it will be after the txn `zxid`. `exists` false records a delete. */
 export interface ChangeRecord {
@@ -247,6 +248,33 @@ export class PendingChanges {
     this.#owned.clear();
     this.#closing.clear();
     this.digest = this.#tree.treeDigest.copy();
+  }
+
+  /** `lastZxid` is that of the last txn that was prepared. */
+  verify(audit: Audit, lastZxid: Zxid): void {
+    const applied = this.#tree.lastProcessedZxid;
+    const records = this.#records.slice(this.#head);
+    const newest = new Map(records.map((record) => [record.path, record]));
+    for (const zxid of [...records.map((record) => record.zxid), ...this.#closing.values()])
+      audit.holds(zxid > applied && zxid <= lastZxid, "a pending change belongs to an outstanding txn");
+    for (const record of records)
+      audit.equal("whether a pending change is superseded", record.superseded, newest.get(record.path) !== record);
+    audit.sameItems("the newest pending changes by path", this.#newest.values(), newest.values());
+    const owned = records.filter(({ owner }) => owner !== 0n);
+    audit.sameItems(
+      "the owners of pending changes",
+      this.#owned.keys(),
+      owned.map(({ owner }) => owner),
+    );
+    audit.sameItems(
+      "the pending changes by owner",
+      [...this.#owned.values()].flatMap((some) => [...some]),
+      owned,
+    );
+    audit.holds(
+      lastZxid > applied || this.digest.equals(this.#tree.treeDigest),
+      "without outstanding txns the predicted digest is the tree's",
+    );
   }
 }
 

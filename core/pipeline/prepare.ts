@@ -42,6 +42,8 @@ import type { Request } from "./request.ts";
 import { LOCAL_OWNER } from "./request.ts";
 import { readFirstPath } from "./slow-log.ts";
 import type { ServerState } from "./state.ts";
+import type { Audit } from "../verify.ts";
+import { released } from "../released.ts";
 
 const NO_IDS: readonly Id[] = [];
 
@@ -146,6 +148,7 @@ export class PrepareStage {
     }
     this.#state.stats.proposalSize(w.length);
     this.#next.logTxn(cx, request, w.bytes, w.length);
+    released?.(w.bytes, 0, w.length);
   }
 
   /** The txn, or the code of the first failed check. */
@@ -404,5 +407,13 @@ export class PrepareStage {
     stats.countIn(topPart(path), `quota_exceeded_${rejected ? "error" : "warning"}_per_namespace`);
     this.#quotaLog.note(excess);
     return !rejected;
+  }
+
+  /** `outstanding` are the requests in the later stages. */
+  verify(audit: Audit, outstanding: readonly Request[]): void {
+    const last = outstanding.findLast(({ txn }) => txn !== undefined)?.zxid ?? this.#state.tree.lastProcessedZxid;
+    audit.equal("the last prepared zxid", this.lastZxid, last);
+    audit.holds(!this.#changes.bodyIsKept, "a body counts as copied only while its multi is prepared");
+    this.pending.verify(audit, last);
   }
 }

@@ -41,6 +41,7 @@ import type { Origin, Request } from "./request.ts";
 import type { ServerState } from "./state.ts";
 import { NamespaceCounter } from "./summary.ts";
 import { TOO_MANY_WATCHES, WatchLimit } from "./watch-limit.ts";
+import type { Audit } from "../verify.ts";
 
 /**
  * Matches a path that is empty or `/` after Java's `trim`, which strips every character up to the space. It runs in
@@ -344,6 +345,11 @@ export class Reads {
 
   #allowed(origin: Origin, node: NodeRef, perm: number): boolean {
     return checkAcl(this.#state.auth, this.#state.tree.acl(node), perm, origin.ids, this.#state.config.skipAcl);
+  }
+
+  verify(audit: Audit): void {
+    this.#childLists.verify(audit);
+    this.#namespaces.verify(audit);
   }
 }
 

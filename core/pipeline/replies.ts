@@ -9,6 +9,7 @@ import { Writer } from "../jute/writer.ts";
 import { REPLY_BATCH_BYTES } from "../limits.ts";
 import type { Backlog } from "./backlog.ts";
 import type { ServerStats } from "./stats.ts";
+import type { Audit } from "../verify.ts";
 
 const NO_CONN = -1 as ConnId;
 const NO_BYTES = new Uint8Array(0);
@@ -111,7 +112,7 @@ export class Replies {
       this.#shared = NO_BYTES;
     } else if (w.length > 0) this.#send(cx, this.#conn, w.bytes, 0, w.length);
     this.#conn = NO_CONN;
-    w.length = 0;
+    w.clear();
     if (w.bytes.length > 4 * REPLY_BATCH_BYTES) w.bytes = new Uint8Array(REPLY_BATCH_BYTES);
   }
 
@@ -119,5 +120,10 @@ export class Replies {
     const backlog = this.backlogs.size === 0 ? undefined : this.backlogs.get(conn);
     if (backlog === undefined) cx.send(conn, bytes, start, end);
     else backlog.copy(bytes, start, end);
+  }
+
+  /** @internal */
+  verify(audit: Audit): void {
+    audit.holds(this.size === 0 || !audit.willClose(this.#conn), "replies are sent in the event that writes them");
   }
 }

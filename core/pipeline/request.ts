@@ -92,3 +92,10 @@ export class Request {
     return new Request(undefined, session, 0, type, now);
   }
 }
+
+/** For an audit: what the pipeline has taken and not answered. The `verify` of each stage adds its part. */
+export interface InFlight {
+  readonly requests: Request[];
+  /** The sessions that the leader has been asked to revalidate. */
+  readonly revalidations: SessionId[];
+}

@@ -1,6 +1,7 @@
 /** Running statistics of observed values. Java: AvgMinMaxPercentileCounter, AvgMinMaxCounterSet. */
 import { NO_NODE } from "../tree/data-tree.ts";
 import type { DataTree, NodeRef } from "../tree/data-tree.ts";
+import type { Audit } from "../verify.ts";
 
 /** Histogram buckets per power of two, which gives an error of at most 3.2 %. Values below twice this are exact. */
 const STEPS = 32;
@@ -118,5 +119,10 @@ export class NamespaceCounter {
       this.#summary = this.#summaries.of(path);
     }
     this.#summary?.add(path.length + bytes);
+  }
+
+  verify(audit: Audit): void {
+    const isKnown = this.#summary === undefined || [...this.#summaries.all.values()].includes(this.#summary);
+    audit.holds(isKnown, "the cached summary of a namespace is one that is reported");
   }
 }

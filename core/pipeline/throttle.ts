@@ -8,6 +8,7 @@ import { Code } from "../protocol/codes.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import type { Request } from "./request.ts";
 import type { ServerState } from "./state.ts";
+import type { Audit } from "../verify.ts";
 
 export interface ThrottleSink {
   admit(cx: Context, request: Request): void;
@@ -75,6 +76,12 @@ export class Throttle {
     const { requestStaleConnectionCheck: byConnection, requestStaleLatencyCheck: byLatency } = this.#state.config;
     if (byConnection && request.origin?.closed === true) return true;
     return byLatency && cx.now - request.receivedAt > this.#next.sessionTimeoutOf(request);
+  }
+
+  /** Returns the queued requests. */
+  verify(audit: Audit): Request[] {
+    audit.holds(this.#queue.length === 0 || this.#stalledUntil !== Infinity, "a throttle with requests has a deadline");
+    return this.#queue.toArray();
   }
 }
 

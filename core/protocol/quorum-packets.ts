@@ -11,6 +11,7 @@ import { decodeUtf8 } from "../jute/utf8.ts";
 import type { Writer } from "../jute/writer.ts";
 import type { Id } from "./data.ts";
 import type { TxnDigest } from "./txns.ts";
+import type { Audit } from "../verify.ts";
 
 type Digest = Pick<TxnDigest, "high" | "low">;
 
@@ -240,6 +241,11 @@ export class PacketStream {
   keep(): void {
     this.data = null;
     this.#chunks.keep();
+  }
+
+  verify(audit: Audit): void {
+    this.#chunks.verify(audit);
+    audit.holds(this.#scanned <= this.buffered, "the scanned part of a packet has arrived");
   }
 }
 

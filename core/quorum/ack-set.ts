@@ -3,6 +3,7 @@
  * two while a reconfiguration is pending (Java: SyncedLearnerTracker).
  */
 import type { QuorumConfig } from "./config.ts";
+import type { Audit } from "../verify.ts";
 
 export class AckSet {
   #configs: readonly QuorumConfig[];
@@ -52,5 +53,14 @@ export class AckSet {
     let complete = this.#configs.length > 0;
     for (const config of this.#configs) complete &&= config.containsQuorum(this.#ids);
     this.#complete = complete;
+  }
+
+  /** @internal */
+  verify(audit: Audit): void {
+    audit.equal(
+      "whether ACKs are a quorum",
+      this.#complete,
+      this.#configs.every((config) => config.containsQuorum(this.#ids)),
+    );
   }
 }

@@ -14,6 +14,8 @@ import type { DataTree } from "../tree/data-tree.ts";
 import { NO_LISTENER } from "../tree/data-tree.ts";
 import { CommittedLog } from "../zab/committed-log.ts";
 import type { Proposal } from "../zab/role.ts";
+import type { Audit } from "../verify.ts";
+import { epochOf } from "../base/zxid.ts";
 
 export class Database {
   readonly #config: ServerConfig;
@@ -75,5 +77,15 @@ export class Database {
   }
   #newCommittedLog(recovered: Recovered): CommittedLog {
     return new CommittedLog(limitsOf(this.#config).committedTxns, recovered.committed, recovered.lastZxid);
+  }
+
+  /** @internal */
+  verify(audit: Audit): void {
+    const [{ max }, last] = [this.committedLog, this.tree.lastProcessedZxid];
+    // A leader's tree moves to its epoch without a txn.
+    audit.holds(max === last || epochOf(max) < epochOf(last), "the committed log ends with the tree's last txn");
+    this.log.verify(audit);
+    this.committedLog.verify(audit);
+    this.tree.verify(audit);
   }
 }

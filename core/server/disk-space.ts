@@ -7,6 +7,7 @@ import { DISK_PROBE_BYTES, DISK_RETRY_INTERVAL } from "../limits.ts";
 import type { ServerStats } from "../pipeline/stats.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
+import type { Audit } from "../verify.ts";
 
 /** Recovery, purge and Apache's tools ignore this name. */
 const PROBE = "log/version-2/probe.tmp" as FileName;
@@ -73,6 +74,18 @@ export class DiskSpace {
     if (!fits) return;
     cx.facts.log("info", "there is room for the transaction log again: taking writes");
     this.#onRoom(cx);
+  }
+
+  verify(audit: Audit): void {
+    const phase = this.#phase;
+    this.#log.verify(audit);
+    audit.equal(
+      "whether a full disk is due to be tried again",
+      this.#retryAt !== Infinity,
+      phase === "tail" || phase === "waiting",
+    );
+    audit.holds(phase !== "cutting" || this.#log.syncing, "the log's tail is being cut");
+    audit.holds(phase !== "probing" || audit.diskOperations > 0, "a probe for room waits for the disk");
   }
 }
 

@@ -20,6 +20,7 @@ import { StorageError } from "../storage/disk-runner.ts";
 import { replaceFile } from "../storage/small-file.ts";
 import { editStaticConfig, namesDynamicFile } from "./static-config.ts";
 import { logRefusal } from "../base/invalid.ts";
+import type { Audit } from "../verify.ts";
 
 const DIRECTORY = "conf" as DirectoryName;
 const STATIC_FILE_MAX: number = 1024 * 1024;
@@ -137,6 +138,13 @@ export class DynamicConfigFiles {
     this.#onActive(io.cx, config);
     if (this.#proposed > config.version) return;
     yield* io.remove([fileOf(nextFileName(staticName))]);
+  }
+
+  verify(audit: Audit): void {
+    audit.holds(
+      this.idle ? this.#waiting.length === 0 : audit.diskOperations > 0,
+      "a configuration that is not written yet waits for the disk",
+    );
   }
 }
 

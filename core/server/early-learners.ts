@@ -10,6 +10,7 @@
  */
 import type { Address, ConnId, Context, Millis } from "../actor.ts";
 import { EARLY_LEARNERS_MAX, EARLY_LEARNER_HOLD } from "../limits.ts";
+import type { Audit } from "../verify.ts";
 
 export class EarlyLearners {
   readonly #waiting: Map<ConnId, { readonly from: Address; readonly until: Millis }> = new Map();
@@ -51,5 +52,9 @@ export class EarlyLearners {
       this.#waiting.delete(conn);
       cx.close(conn);
     }
+  }
+
+  verify(audit: Audit): void {
+    for (const conn of this.#waiting.keys()) audit.owns(conn, "paused");
   }
 }

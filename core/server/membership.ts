@@ -20,6 +20,7 @@ import type { Role } from "../zab/role.ts";
 import { DynamicConfigFiles } from "./dynamic-config.ts";
 import type { FoundData } from "./own-members.ts";
 import { OwnMembers } from "./own-members.ts";
+import type { Audit } from "../verify.ts";
 
 const NEWER_CONFIG_IN_DATA =
   "the data has a later configuration of this ensemble than the configuration files, and it counts";
@@ -220,6 +221,10 @@ export class Membership {
     this.#files.activate(cx, config);
     this.#initConfigNode(cx, tree);
     cx.facts.activated(config.version);
+  }
+
+  verify(audit: Audit): void {
+    this.#files.verify(audit);
   }
 }
 

@@ -7,6 +7,8 @@ import type { Role, RoleHost } from "../zab/role.ts";
 import type { ClientPort } from "./clients/port.ts";
 import type { PeerLifecycle } from "./peer-lifecycle.ts";
 import type { ServerParts } from "./server-parts.ts";
+import type { Audit } from "../verify.ts";
+import type { InFlight } from "../pipeline/request.ts";
 
 export class PeerEvents implements Omit<Actor, "onStarted"> {
   readonly #host: RoleHost;
@@ -164,5 +166,24 @@ export class PeerEvents implements Omit<Actor, "onStarted"> {
       } else if (joined.isIncomplete) life.election.keepLinkToLeader(cx);
     }
     this.#replies.flush(cx);
+  }
+
+  /** Adds the role's requests to `inFlight`. */
+  verify(audit: Audit, inFlight: InFlight): void {
+    const { active, phase, database, election, earlyLearners } = this.#life;
+    for (const conn of this.#owners.keys())
+      audit.holds(audit.willClose(conn), "a connection with an owner has not ended");
+    audit.holds(active === ("role" in phase ? phase : undefined), "the active role is that of the phase");
+    const waitsForDisk = phase.kind === "recovering" || phase.kind === "settling";
+    audit.holds(!waitsForDisk || audit.diskOperations > 0, "a member that recovers or settles waits for the disk");
+    audit.holds(!election.looking || this.#life.isElecting, "the election looks for a leader only between roles");
+    if (phase.kind === "settling") phase.snapshots.verify(audit);
+    this.#host.epochs.verify(audit);
+    this.#restore.verify(audit, active !== undefined);
+    election.verify(audit);
+    earlyLearners.verify(audit);
+    active?.role.verify(audit, inFlight);
+    active?.roleState.verify(audit);
+    database?.verify(audit);
   }
 }

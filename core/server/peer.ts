@@ -16,7 +16,7 @@ import type { Reader } from "../jute/reader.ts";
 import type { Bugs, Mutants } from "../mutants.ts";
 import { bugsOf } from "../mutants.ts";
 import type { Replies } from "../pipeline/replies.ts";
-import type { Request } from "../pipeline/request.ts";
+import type { InFlight, Request } from "../pipeline/request.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import type { MemberReport, Notification } from "../protocol/election-messages.ts";
 import type { Word } from "../protocol/words.ts";
@@ -46,6 +46,7 @@ import { Repair } from "./repair.ts";
 import { ServerParts } from "./server-parts.ts";
 import type { Monitor, ServerFacts } from "./monitoring/monitor.ts";
 import type { Waiting } from "./recovery/wait-messages.ts";
+import type { Audit } from "../verify.ts";
 
 export interface PeerOptions {
   /** Planted bugs: see mutants.ts. */
@@ -149,6 +150,14 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
   onDeadline(cx: Context): void {
     this.#events.onDeadline(cx);
+  }
+
+  /** @internal */
+  verify(audit: Audit): void {
+    const inFlight: InFlight = { requests: [], revalidations: [] };
+    this.#events.verify(audit, inFlight);
+    this.#parts.verify(audit, inFlight);
+    this.#membership.verify(audit);
   }
 
   // RoleHost

@@ -8,6 +8,7 @@ import { EXPIRIES_PER_TURN, ITEMS_PAUSE } from "../limits.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import type { NodeRef } from "../tree/data-tree.ts";
 import { OwnerKind, isExpired } from "../tree/owner.ts";
+import type { Audit } from "../verify.ts";
 
 export class Reaper {
   readonly #state: ServerState;
@@ -86,5 +87,11 @@ export class Reaper {
     const ttl = kind === OwnerKind.ttl ? tree.ttl(node) : 0;
     const idleness = { kind, cversion: tree.cversion(node), age: wall - tree.mtime(node), ttl };
     return isExpired(idleness, config.containerMaxNeverUsedInterval);
+  }
+
+  verify(audit: Audit): void {
+    const isDue =
+      this.#scan === undefined ? this.#candidates.length === 0 || this.#nextAt !== Infinity : this.#scanAt !== Infinity;
+    audit.holds(isDue, "a check of containers, and the deletions after it, are due to go on");
   }
 }

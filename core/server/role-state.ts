@@ -26,6 +26,7 @@ import { Reaper } from "./reaper.ts";
 import type { ServerParts } from "./server-parts.ts";
 import { Snapshots } from "./snapshots.ts";
 import { bugsByName } from "../mutants.ts";
+import type { Audit } from "../verify.ts";
 
 const NO_BODY = new Reader(new Uint8Array(0));
 
@@ -84,6 +85,11 @@ export class RoleState {
 
   closeSession(cx: Context, session: SessionId): void {
     this.#proposer?.submitWrite(cx, Request.internal(OpCode.closeSession, cx.now, session), NO_BODY);
+  }
+
+  verify(audit: Audit): void {
+    this.snapshots.verify(audit);
+    this.#reaper?.verify(audit);
   }
 }
 

@@ -9,7 +9,7 @@ import { limitsOf } from "../limits.ts";
 import type { Bugs } from "../mutants.ts";
 import { Replies } from "../pipeline/replies.ts";
 import { LOCAL_OWNER } from "../pipeline/request.ts";
-import type { Request } from "../pipeline/request.ts";
+import type { InFlight, Request } from "../pipeline/request.ts";
 import { ServerStats } from "../pipeline/stats.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import { DiskRunner } from "../storage/disk-runner.ts";
@@ -17,6 +17,7 @@ import type { PortServer } from "./clients/port.ts";
 import { ClientPort } from "./clients/port.ts";
 import type { ServerFacts } from "./monitoring/monitor.ts";
 import { Monitor } from "./monitoring/monitor.ts";
+import type { Audit } from "../verify.ts";
 
 export class ServerParts {
   readonly config: ServerConfig;
@@ -73,5 +74,10 @@ export class ServerParts {
       this.port.onSessionClosed(cx, request);
     }
     if (request.origin !== undefined) this.port.onAnswered(cx, request);
+  }
+
+  verify(audit: Audit, inFlight: InFlight): void {
+    this.disk.verify(audit);
+    this.port.verify(audit, inFlight);
   }
 }

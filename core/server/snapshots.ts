@@ -10,11 +10,12 @@ import { EXIT_UNEXPECTED_ERROR } from "../exit-codes.ts";
 import { SNAPSHOT_SLICE_PAUSE } from "../limits.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import type { DiskIo, DiskJob, DiskRunner, RunningJob } from "../storage/disk-runner.ts";
-import { StorageError } from "../storage/disk-runner.ts";
+import { StorageError, verifyRunning } from "../storage/disk-runner.ts";
 import { displayName } from "../storage/files.ts";
 import { autopurge } from "../storage/purge.ts";
 import { SnapshotWriter } from "../storage/snapshot-writer.ts";
 import { logRefusal } from "../base/invalid.ts";
+import type { Audit } from "../verify.ts";
 
 export class Snapshots {
   readonly #state: ServerState;
@@ -90,5 +91,11 @@ export class Snapshots {
       file,
       failure,
     });
+  }
+
+  verify(audit: Audit): void {
+    verifyRunning(audit, "a snapshot", this.#current?.job);
+    if (this.#current !== undefined) audit.mayIterate();
+    audit.holds(this.#purging === undefined || audit.diskOperations > 0, "a purge waits for the disk");
   }
 }

@@ -24,7 +24,7 @@ import type { Word } from "../protocol/words.ts";
 import { SessionTracker } from "../session/tracker.ts";
 import { startFailure } from "../storage/damage.ts";
 import type { RunningJob } from "../storage/disk-runner.ts";
-import { StorageError } from "../storage/disk-runner.ts";
+import { StorageError, verifyRunning } from "../storage/disk-runner.ts";
 import { resolveLeftoverRestore } from "../storage/leftover-restore.ts";
 import { recover } from "../storage/recovery.ts";
 import { Lineage } from "../storage/lineage-file.ts";
@@ -45,6 +45,7 @@ import type { Monitor } from "./monitoring/monitor.ts";
 import { RoleState } from "./role-state.ts";
 import { ServerParts } from "./server-parts.ts";
 import { restoreAlone } from "./standalone-restore.ts";
+import type { Audit } from "../verify.ts";
 
 export interface StandaloneOptions {
   /** Planted bugs: see mutants.ts. */
@@ -347,6 +348,23 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     if (this.#serving === undefined || this.#serving.logAndSync.waiting === 0 || this.refusingWrites) {
       cx.halt(EXIT_OK, "stopped");
     }
+  }
+
+  /** @internal */
+  verify(audit: Audit): void {
+    const serving = this.#serving;
+    const requests = serving?.logAndSync.verify(audit) ?? [];
+    audit.holds(!this.#isRecovering || audit.diskOperations > 0, "recovery waits for the disk");
+    if (this.#restore?.phase === "storing") verifyRunning(audit, "a restore", this.#restore.job);
+    audit.holds(
+      !this.#isDraining || requests.length > 0 || audit.diskOperations > 0,
+      "a restore waits only for the disk",
+    );
+    this.#parts.verify(audit, { requests, revalidations: [] });
+    serving?.prepare.verify(audit, requests);
+    serving?.space.verify(audit);
+    serving?.role.verify(audit);
+    serving?.state.tree.verify(audit);
   }
 }
 

@@ -13,6 +13,7 @@ import { OpCode } from "../protocol/op-codes.ts";
 import { CreateMode, readCreateRequest } from "../protocol/requests.ts";
 import type { Session, TrackedSession } from "./session.ts";
 import { newSession } from "./session.ts";
+import type { Audit } from "../verify.ts";
 
 export class LocalSessions {
   readonly #sessions = new KeyedMap<SessionId, TrackedSession>();
@@ -94,6 +95,13 @@ export class LocalSessions {
       this.#deadlines.remove(session);
     }
     this.#sessions.clear();
+  }
+
+  verify(audit: Audit): void {
+    this.#sessions.verify(audit);
+    audit.sameItems("the local sessions with a deadline", this.#deadlines.verify(audit), this.#sessions.values());
+    for (const [id, session] of this.#sessions)
+      audit.holds(session.local && session.id === id, "a local session is filed under its id");
   }
 }
 

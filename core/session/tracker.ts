@@ -18,6 +18,7 @@ import { EndedSessions } from "./ended-sessions.ts";
 import { LocalSessions } from "./local-sessions.ts";
 import type { Session, TrackedSession } from "./session.ts";
 import { newSession } from "./session.ts";
+import type { Audit } from "../verify.ts";
 
 export type { Session } from "./session.ts";
 
@@ -328,5 +329,28 @@ export class SessionTracker {
 
   #step(): void {
     this.#nextId = BigInt.asIntN(64, this.#nextId + 1n) as SessionId;
+  }
+
+  /** @internal For a server that serves. `opening` and `closing`: the sessions with such a txn on its way. */
+  verify(audit: Audit, isLearner: boolean, opening: ReadonlySet<SessionId>, closing: ReadonlySet<SessionId>): void {
+    this.local.verify(audit);
+    this.#sessions.verify(audit);
+    audit.equal("whether sessions are tracked as on a learner", this.#isLearner, isLearner);
+    const timed = new Set(this.#deadlines.verify(audit));
+    for (const session of timed)
+      audit.holds(!isLearner && this.#sessions.get(session.id) === session, "a deadline is that of a leader's session");
+    for (const [id, session] of this.#sessions) {
+      audit.holds(
+        !session.local && session.id === id && this.local.get(id) === undefined,
+        "a global session is not local",
+      );
+      audit.holds(!session.closing || closing.has(id), "a closing session has a closeSession on its way");
+      if (isLearner) continue;
+      audit.holds(session.closing || timed.has(session), "a session has a deadline");
+      audit.holds(session.committed || opening.has(id), "an uncommitted session has a createSession on its way");
+    }
+    const touched = this.#touched.filter((session) => this.#sessions.get(session.id) === session);
+    const marked = [...this.#sessions.values()].filter(({ touchRound }) => touchRound === this.#round);
+    audit.sameItems("the sessions to report to the leader", touched, marked);
   }
 }

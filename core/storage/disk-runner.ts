@@ -13,6 +13,7 @@
  */
 import type { Context, DiskError, DiskOp, DiskOutcome, FileName, Millis } from "../actor.ts";
 import { invariant } from "../invariant.ts";
+import type { Audit } from "../verify.ts";
 
 export type DiskJob<Result = void> = Generator<void, Result, void>;
 
@@ -54,6 +55,10 @@ export class DiskRunner {
     this.#owners.delete(op);
     owner.deliver(cx, op, outcome);
     return true;
+  }
+
+  verify(audit: Audit): void {
+    audit.holds(this.#owners.size <= audit.diskOperations, "the disk operations that jobs wait for are in progress");
   }
 }
 
@@ -188,4 +193,10 @@ function* report<Result>(
 ): DiskJob {
   const result = yield* attempt(job);
   done(io.cx, result);
+}
+
+/** A job that has not reported yet sleeps, or waits for the disk. */
+export function verifyRunning(audit: Audit, what: string, job: RunningJob | undefined): void {
+  if (job !== undefined)
+    audit.holds(job.wakeAt !== Infinity || audit.diskOperations > 0, `${what} sleeps or waits for the disk`);
 }

@@ -18,6 +18,7 @@ import { explain, StorageError } from "./disk-runner.ts";
 import { SNAPSHOT_DIRECTORY, displayName, fileIn, temporaryNameOf } from "./files.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 import { logRefusal } from "../base/invalid.ts";
+import type { Audit } from "../verify.ts";
 
 export type EpochDone = (cx: Context, ok: boolean) => void;
 
@@ -241,6 +242,12 @@ export class Epochs {
 
   #name(file: FileName): string {
     return this.#description === undefined ? file : displayName(file, this.#description);
+  }
+
+  /** @internal */
+  verify(audit: Audit): void {
+    audit.equal("whether an epoch is being written", this.#isBusy, this.#queue.length > 0);
+    audit.holds(!this.#isBusy || audit.diskOperations > 0, "the write of an epoch waits for the disk");
   }
 }
 

@@ -28,6 +28,7 @@ import { SnapshotBodyWriter } from "./snapshot-body.ts";
 import { encoderFor } from "./snapshot-codecs.ts";
 import type { SnapshotEncoder } from "./snapshot-codecs.ts";
 import type { SnapshotDigest } from "./snapshot-reader.ts";
+import { released } from "../released.ts";
 
 export type SnapshotConfig = Pick<
   ServerConfig,
@@ -225,6 +226,7 @@ export class SnapshotWriter {
     // A slice seldom ends where a record does. Unless the rest moves to the front, the buffer grows to the whole file.
     if (raw.length - end < this.#encoder.sliceBytes) {
       raw.bytes.copyWithin(0, end, raw.length);
+      released?.(raw.bytes, raw.length - end, raw.length);
       raw.length -= end;
       this.#encoded = 0;
       this.#summed = raw.length;

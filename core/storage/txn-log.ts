@@ -18,6 +18,8 @@ import { NO_BUGS } from "../mutants.ts";
 import { LOG_DIRECTORY, displayName, logFileName } from "./files.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, logHeader } from "./formats.ts";
 import { makeMark, markName } from "./history-marks.ts";
+import type { Audit } from "../verify.ts";
+import { released } from "../released.ts";
 
 export type TxnLogConfig = Pick<
   ServerConfig,
@@ -143,6 +145,8 @@ export class TxnLog {
       this.#filedZxid = zxid;
       this.#write(cx, frame, total);
     }
+    // The first four bytes, the high half of the checksum, stay zero.
+    released?.(frame, 4, total);
     if (total > FRAME_KEPT_BYTES) frame = new Uint8Array(4096);
     cx.facts.logged(zxid);
   }
@@ -325,6 +329,23 @@ export class TxnLog {
     if (this.#durablePosition === 0) this.#ops.push(cx.syncDirectory(LOG_DIRECTORY));
     else this.#ops.push(cx.sync(this.#file));
     return "waiting";
+  }
+
+  /** @internal */
+  verify(audit: Audit): void {
+    audit.equal("whether the log waits for the disk", this.syncing, this.#ops.length > 0);
+    audit.holds(this.#ops.length <= audit.diskOperations, "the disk operations that the log waits for are in progress");
+    audit.holds(Math.max(this.#durableZxid, this.#syncTarget) <= this.#appendedZxid, "only appended txns are synced");
+    if (this.syncing || this.#failed !== undefined) return;
+    audit.equal("the failure of an idle log", this.#worst, undefined);
+    audit.holds(this.#syncTarget <= this.#durableZxid, "an idle log has finished its last sync");
+    const hasUnsynced = this.#position !== this.#durablePosition || this.#held.length > 0;
+    audit.equal(
+      "whether an idle log has bytes that are not durable",
+      hasUnsynced,
+      this.#durableZxid !== this.#appendedZxid,
+    );
+    if (this.#held.length === 0) audit.equal("the last txn in the log's file", this.#filedZxid, this.#appendedZxid);
   }
 }
 

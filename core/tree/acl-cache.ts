@@ -5,6 +5,7 @@
  */
 import { KeyedMap } from "../base/keyed-map.ts";
 import { type Acl, OPEN_ACL_UNSAFE } from "../protocol/data.ts";
+import type { Audit } from "../verify.ts";
 
 /** The open ACL of the nodes that the server creates itself. The same ACL from a client gets its own id. */
 export const OPEN_ACL_ID = -1;
@@ -125,6 +126,20 @@ export class AclCache {
     this.#byId.delete(entry.id);
     this.#byKey.delete(entry.key);
     if (this.#last === entry) this.#last = undefined;
+  }
+
+  /** `ids` has the ACL id of each node. */
+  verify(audit: Audit, ids: readonly number[]): void {
+    const uses = new Map<number, number>();
+    for (const id of ids) if (id !== OPEN_ACL_ID) uses.set(id, (uses.get(id) ?? 0) + 1);
+    audit.sameItems("the interned ACLs", this.#byId.keys(), uses.keys());
+    audit.sameItems("the ACLs by key", this.#byKey.values(), this.#byId.values());
+    for (const entry of this.#byId.values()) {
+      audit.equal("the reference count of an ACL", entry.uses, uses.get(entry.id));
+      audit.equal("the key of an ACL", entry.key, keyOf(entry.acl));
+    }
+    audit.holds(this.#last === undefined || this.#byId.get(this.#last.id) === this.#last, "the cached ACL is interned");
+    audit.equal("the number of a loaded snapshot's ACL ids", this.#loaded.size, 0);
   }
 }
 

@@ -28,6 +28,7 @@ import { type TreeOptions, TreeState } from "./tree-state.ts";
 
 export { type ApplyResult, NO_LISTENER, type TreeListener } from "./apply-txn.ts";
 import { BulkLoad } from "./bulk-load.ts";
+import type { Audit } from "../verify.ts";
 export { NO_NODE, type NodeRef } from "./node-table.ts";
 export { OwnerKind } from "./owner.ts";
 export type { TreeOptions } from "./tree-state.ts";
@@ -473,5 +474,14 @@ export class DataTree implements CursorSource {
   #replaceData(n: NodeRef, data: Uint8Array): void {
     this.#state.setData(n, data, undefined);
     this.#state.refreshDigest(n);
+  }
+
+  /** @internal */
+  verify(audit: Audit): void {
+    audit.holds(!this.#loading && this.#bulk === undefined, "a server's tree is loaded");
+    this.#state.cursors.verify(audit);
+    if (!audit.isDeep) return;
+    this.#state.verify(audit);
+    this.#quotas.verify(audit);
   }
 }

@@ -5,6 +5,8 @@
  */
 import type { Brand } from "../actor.ts";
 import { invariant } from "../invariant.ts";
+import type { Audit } from "../verify.ts";
+import { released } from "../released.ts";
 
 /** A node, as its record's number. Reused after the node is gone: do not keep one across a mutation of the tree. */
 export type NodeRef = Brand<number, "NodeRef">;
@@ -153,6 +155,7 @@ export class NodeTable {
   }
 
   release(n: NodeRef): void {
+    released?.(this.wordsOf(n), this.firstWordOf(n), this.firstWordOf(n) + (1 << RECORD_WORDS_SHIFT));
     this.setInt(n, HASH_NEXT, this.#freed);
     this.#freed = n;
     this.#size--;
@@ -181,5 +184,15 @@ export class NodeTable {
     this.#usages[0] = usages;
     this.#doubles[0] = new Float64Array(buffer);
     this.#capacity = records;
+  }
+
+  verify(audit: Audit, nodes: readonly NodeRef[]): void {
+    audit.equal("the number of nodes", this.#size, nodes.length);
+    let free = 0;
+    for (let n = this.#freed as NodeRef; n !== NO_NODE && free <= this.#used; n = this.ref(n, HASH_NEXT), free++) {
+      const { count, bytes } = this.usage(n);
+      audit.holds(count === 0 && bytes === 0, "a free node record has no usage");
+    }
+    audit.equal("the number of free node records", free, this.#used - nodes.length);
   }
 }

@@ -13,6 +13,7 @@ import {
   OWNER_PREVIOUS,
 } from "./node-table.ts";
 import { OwnerKind, type OwnerOptions, ownerKindOf, ownerOf } from "./owner.ts";
+import type { Audit } from "../verify.ts";
 
 export class OwnerLists {
   readonly #table: NodeTable;
@@ -120,5 +121,29 @@ export class OwnerLists {
     else if (kind === OwnerKind.ttl) this.#firstTtl = first;
     else if (first === NO_NODE) this.#sessions.delete(this.#owner(n));
     else this.#sessions.set(this.#owner(n), first);
+  }
+
+  verify(audit: Audit, nodes: readonly NodeRef[]): void {
+    const listed: NodeRef[] = [];
+    for (const first of [this.#firstContainer, this.#firstTtl, ...this.#sessions.values()]) {
+      let previous = NO_NODE;
+      for (let n = first; n !== NO_NODE && listed.length <= nodes.length; previous = n, n = this.next(n)) {
+        audit.holds(this.#first(n, this.kindOf(n)) === first, "a node is in the list of its owner");
+        audit.holds(this.#table.ref(n, OWNER_PREVIOUS) === previous, "the list of an owner is linked both ways");
+        listed.push(n);
+      }
+    }
+    const owned = nodes.filter((n) => this.kindOf(n) !== OwnerKind.none);
+    const ephemerals = owned.filter((n) => this.kindOf(n) === OwnerKind.session);
+    audit.sameItems("the nodes in the lists of owners", listed, owned);
+    audit.sameItems(
+      "the sessions with ephemerals",
+      this.#sessions.keys(),
+      ephemerals.map((n) => this.#owner(n)),
+    );
+    audit.equal("the number of ephemerals", this.ephemeralCount, ephemerals.length);
+    audit.cursors("lists of ephemerals", this.#sliceCursors.length);
+    for (const at of [this.#cursor, ...this.#sliceCursors.map((cursor) => cursor.at)])
+      audit.holds(at === NO_NODE || owned.includes(at), "a cursor in the list of an owner is at a node");
   }
 }

@@ -7,6 +7,7 @@ import { hashBytes, hashKey } from "../base/keyed-hash.ts";
 import { invariant } from "../invariant.ts";
 import { HASH, HASH_NEXT, NO_NODE, type NodeRef, type NodeTable, PATH_BLOCK, PATH_LENGTH } from "./node-table.ts";
 import type { Slab } from "./slab.ts";
+import type { Audit } from "../verify.ts";
 
 const CHUNK_SHIFT = 13;
 const CHUNK_BUCKETS = 1 << CHUNK_SHIFT;
@@ -173,5 +174,20 @@ export class PathIndex {
     const at = this.#slab.offset(block);
     for (let i = 0; i < length; i++) if (page[at + i] !== path[i]) return false;
     return true;
+  }
+
+  /** `nodes` are all but the root. */
+  verify(audit: Audit, nodes: readonly NodeRef[]): void {
+    const table = this.#table;
+    let chained = 0;
+    for (let bucket = 0; bucket < this.#buckets; bucket++)
+      for (let n = this.#head(bucket); n !== NO_NODE && chained <= nodes.length; n = table.ref(n, HASH_NEXT)) chained++;
+    audit.equal("the number of nodes in the path index", chained, nodes.length);
+    audit.equal("the size of the path index", this.#size, nodes.length);
+    for (const n of nodes) {
+      const block = table.int(n, PATH_BLOCK);
+      const path = this.#slab.page(block).subarray(this.#slab.offset(block));
+      audit.holds(this.find(path, table.int(n, PATH_LENGTH)) === n, "the path index finds each node");
+    }
   }
 }

@@ -4,6 +4,7 @@
  * in front of those that the walk still has to visit.
  */
 import { FIRST_CHILD, NEXT_SIBLING, NO_NODE, type NodeRef, type NodeTable, PARENT, ROOT } from "./node-table.ts";
+import type { Audit } from "../verify.ts";
 
 /** The open cursors of a tree, which are notified before a node is removed. */
 export class CursorRegistry {
@@ -32,6 +33,11 @@ export class CursorRegistry {
   onRemoving(n: NodeRef): void {
     for (const cursor of this.#cursors) cursor.onRemoving(n);
   }
+
+  verify(audit: Audit): void {
+    audit.cursors("walks of the tree", this.#cursors.length);
+    for (const cursor of this.#cursors) cursor.verify(audit);
+  }
 }
 
 /** What a cursor can be opened on: the tree. */
@@ -54,7 +60,11 @@ export class PreorderCursor {
 
   next(): NodeRef {
     const n = this.#next;
-    if (n === NO_NODE) return NO_NODE;
+    if (n === NO_NODE) {
+      // The last nodes may have been removed or skipped.
+      this.close();
+      return NO_NODE;
+    }
     // Decided now, not at the next step: a child created in between must stay unvisited, since its parent's record
     // has been taken without it.
     const child = this.#table.ref(n, FIRST_CHILD);
@@ -86,5 +96,9 @@ export class PreorderCursor {
       at = this.#table.ref(at, PARENT);
     }
     return NO_NODE;
+  }
+
+  verify(audit: Audit): void {
+    audit.holds(this.#next === NO_NODE || this.#table.usage(this.#next).count > 0, "a walk of the tree is at a node");
   }
 }

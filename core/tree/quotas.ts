@@ -7,6 +7,7 @@ import { KeyedMap } from "../base/keyed-map.ts";
 import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
 import { NO_NODE, type NodeRef, type Usage } from "./node-table.ts";
 import { QUOTA_PATH, topPart } from "./paths.ts";
+import type { Audit } from "../verify.ts";
 
 const LIMITS = "/zookeeper_limits";
 const STATS = "/zookeeper_stats";
@@ -172,6 +173,19 @@ export class Quotas {
       if (this.#prefixes.has(prefix)) return prefix;
     }
     return undefined;
+  }
+
+  verify(audit: Audit): void {
+    const prefixes = this.#host.quotaPaths().flatMap((path) => limitedPath(path, LIMITS) ?? []);
+    audit.sameItems("the paths with a quota", this.#prefixes.keys(), prefixes);
+    const hashes = prefixes.map((prefix) => hashText(this.#hashKey, prefix));
+    audit.sameItems("the hashes of the paths with a quota", this.#hashes.keys(), hashes);
+    for (const [hash, count] of this.#hashes)
+      audit.equal("the number of quotas with one hash", count, hashes.filter((other) => other === hash).length);
+    for (const prefix of prefixes) {
+      const limits = parseQuota(this.#host.dataOf(this.#host.find(QUOTA_PATH + prefix + LIMITS)), LIMIT_KEYS);
+      audit.equal("the parsed limits of a quota", formatQuota(this.#prefixes.get(prefix)!), formatQuota(limits));
+    }
   }
 }
 

@@ -6,6 +6,8 @@
  * The caller keeps track of each value's length.
  */
 import { invariant } from "../invariant.ts";
+import type { Audit } from "../verify.ts";
+import { released } from "../released.ts";
 
 /** A block: page number and offset in granules of 8 bytes. Only meaningful to the slab that gave it. */
 export type BlockRef = number;
@@ -162,6 +164,7 @@ export class Slab {
 
   free(block: BlockRef): void {
     const page = this.#pages[block >>> OFFSET_BITS]!;
+    released?.(this.page(block), this.offset(block), this.offset(block) + (CLASS_BYTES[page.sizeClass] ?? Infinity));
     page.used--;
     if (page.sizeClass !== CLASS_LARGE) this.#spare += CLASS_BYTES[page.sizeClass]!;
     if (page.used === 0 && this.#dropIfSpare(page)) return;
@@ -232,6 +235,49 @@ export class Slab {
     if (page.next !== undefined) page.next.previous = page.previous;
     page.previous = undefined;
     page.next = undefined;
+  }
+
+  /** `live` has the block and the length of each value that the caller keeps. */
+  verify(audit: Audit, live: readonly (readonly [block: BlockRef, length: number])[]): void {
+    const taken = new Set<number>();
+    const used = this.#pages.map(() => 0);
+    for (const [block, length] of live) {
+      const page = this.#pages[block >>> OFFSET_BITS];
+      const sizeClass = length > BLOCK_BYTES_MAX ? CLASS_LARGE : classOf(length);
+      audit.holds(
+        page?.sizeClass === sizeClass && !taken.has(block | 0),
+        "a value has a block of its own, of its size",
+      );
+      taken.add(block | 0);
+      used[block >>> OFFSET_BITS]!++;
+    }
+    let [reserved, spare] = [0, 0];
+    const withRoom: Page[] = [];
+    for (const page of this.#pages) {
+      if (page === undefined) continue;
+      const bytes = this.#bytes[page.index]!;
+      reserved += bytes.length;
+      audit.equal("the number of a slab page's used blocks", page.used, used[page.index]);
+      if (page.sizeClass === CLASS_LARGE) continue;
+      const size = CLASS_BYTES[page.sizeClass]!;
+      let free = page.blocks - page.fresh / size;
+      for (let at = page.freed; at !== NO_BLOCK && free <= page.blocks; at = readInt(bytes, at), free++)
+        audit.holds(!taken.has((page.index << OFFSET_BITS) | (at >>> GRANULE_SHIFT)), "a free block holds no value");
+      audit.equal("the number of a slab page's free blocks", free, page.blocks - page.used);
+      spare += free * size;
+      if (free > 0) withRoom.push(page);
+    }
+    const listed: Page[] = [];
+    for (let page of this.#roomy)
+      for (; page !== undefined && listed.length <= used.length; page = page.next) listed.push(page);
+    audit.sameItems("a slab's pages with room", listed, withRoom);
+    audit.sameItems(
+      "a slab's free page numbers",
+      this.#freeIndexes,
+      [...used.keys()].filter((index) => !this.#pages[index]),
+    );
+    audit.equal("a slab's reserved bytes", this.#reserved, reserved);
+    audit.equal("a slab's spare bytes", this.#spare, spare);
   }
 }
 

@@ -42,6 +42,7 @@ import { PathIndex } from "./path-index.ts";
 import { ZOOKEEPER_PATH } from "./paths.ts";
 import { CursorRegistry } from "./preorder-cursor.ts";
 import { type BlockRef, Slab } from "./slab.ts";
+import type { Audit } from "../verify.ts";
 
 export interface TreeOptions extends OwnerOptions {
   /** `zookeeper.digest.enabled`. Without it no digest is kept and {@link TreeState.digest} stays 0. */
@@ -291,6 +292,77 @@ export class TreeState {
     const block = this.nodes.int(n, DATA_BLOCK);
     const at = this.slab.offset(block);
     return crc32Words(this.slab.view(block), at, at + data.length, state);
+  }
+
+  /** The primary state is what the links from parents to children reach. */
+  verify(audit: Audit): void {
+    const { nodes } = this;
+    const all = [ROOT];
+    const blocks: [BlockRef, number][] = [];
+    const digest = new AdHash();
+    let pathBytes = 0;
+    for (let i = 0; i < all.length; i++) {
+      const n = all[i]!;
+      const [pathLength, dataLength] = [nodes.int(n, PATH_LENGTH), nodes.int(n, DATA_LENGTH)];
+      if (n !== ROOT) blocks.push([nodes.int(n, PATH_BLOCK), pathLength]);
+      if (dataLength > 0) blocks.push([nodes.int(n, DATA_BLOCK), dataLength]);
+      pathBytes += pathLength;
+      digest.add(nodes.int(n, DIGEST) >>> 0);
+      this.#verifyChildren(audit, n, all);
+      audit.equal(
+        "the digest of a node",
+        nodes.int(n, DIGEST) >>> 0,
+        this.countsInDigest(n) ? this.#digestFromBytes(n) : 0,
+      );
+    }
+    audit.holds(this.digest.equals(digest), "the tree's digest is the sum of its nodes' digests");
+    audit.equal("the bytes of all paths", this.pathBytes, pathBytes);
+    audit.sameItems(
+      "the busy parents",
+      this.busyParents,
+      all.filter((n) => nodes.int(n, CVERSION) >>> BUSY_PARENT_BITS !== 0),
+    );
+    for (const [path, n] of this.#recent) audit.equal("the node of a cached lookup", n, this.#lookUp(path));
+    nodes.verify(audit, all);
+    this.slab.verify(audit, blocks);
+    this.index.verify(audit, all.slice(1));
+    this.owners.verify(audit, all);
+    this.acls.verify(
+      audit,
+      all.map((n) => nodes.int(n, ACL_ID)),
+    );
+  }
+
+  /** Adds the children of `n` to `all`. */
+  #verifyChildren(audit: Audit, n: NodeRef, all: NodeRef[]): void {
+    const { nodes } = this;
+    let [children, count, bytes, previous] = [0, 1, Math.max(0, nodes.int(n, DATA_LENGTH)), NO_NODE];
+    for (let child = nodes.ref(n, FIRST_CHILD); child !== NO_NODE; child = nodes.ref(child, NEXT_SIBLING)) {
+      const isLinked = nodes.ref(child, PARENT) === n && nodes.ref(child, PREVIOUS_SIBLING) === previous;
+      audit.holds(isLinked, "a node is linked to its parent and its previous sibling");
+      const below = nodes.usage(child);
+      children++;
+      count += below.count;
+      bytes += below.bytes;
+      all.push((previous = child));
+    }
+    audit.equal("the number of a node's children", nodes.int(n, CHILD_COUNT), children);
+    audit.equal("the number of nodes in a subtree", nodes.usage(n).count, count);
+    audit.equal("the bytes in a subtree", nodes.usage(n).bytes, bytes);
+  }
+
+  #digestFromBytes(n: NodeRef): number {
+    const { nodes, slab } = this;
+    const int = (word: number): number => nodes.int(n, word);
+    const double = (field: number): number => nodes.double(n, field);
+    const sum = (block: BlockRef, length: number, state: number): number =>
+      length <= 0 ? state : crc32Words(slab.view(block), slab.offset(block), slab.offset(block) + length, state);
+    const prefix = sum(int(DATA_BLOCK), int(DATA_LENGTH), sum(int(PATH_BLOCK), int(PATH_LENGTH), 0));
+    // prettier-ignore
+    return digestOfParts(
+    prefix, double(CZXID), double(MZXID), double(PZXID), double(CTIME), double(MTIME),
+    int(VERSION), int(CVERSION), int(AVERSION), int(OWNER_HIGH), int(OWNER_LOW),
+  );
   }
 }
 

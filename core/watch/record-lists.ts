@@ -4,6 +4,7 @@
  */
 import { NONE } from "./records.ts";
 import type { Records, Ref } from "./records.ts";
+import type { Audit } from "../verify.ts";
 
 /** The record that an iteration visits next. */
 interface Cursor {
@@ -80,5 +81,23 @@ export class RecordLists {
   #join(before: Ref, after: Ref): void {
     this.#records.set(before, this.#next, after);
     this.#records.set(after, this.#previous, before);
+  }
+
+  /** Returns the records of the list that begins with `first`. */
+  verifyList(audit: Audit, first: Ref): Ref[] {
+    const refs: Ref[] = [];
+    for (let ref = first; ref !== NONE; ref = this.after(first, ref)) {
+      const next = this.#records.get(ref, this.#next);
+      audit.holds(this.#records.get(next, this.#previous) === ref, "a list of the watch table is linked both ways");
+      refs.push(ref);
+    }
+    return refs;
+  }
+
+  /** `live` are the records of all lists. */
+  verify(audit: Audit, live: readonly Ref[]): void {
+    audit.cursors("lists of the watch table", this.#cursors.length);
+    for (const { at } of this.#cursors)
+      audit.holds(at === NONE || live.includes(at), "a cursor in the watch table is at a record");
   }
 }

@@ -4,6 +4,8 @@
  * so there is never a pause to rehash or copy. Freed records are reused, or returned by
  * {@link Records.compact}. The caller compares keys.
  */
+import type { Audit } from "../verify.ts";
+import { released } from "../released.ts";
 
 /** A record's number. It is reused after the record is removed. */
 export type Ref = number;
@@ -81,6 +83,8 @@ export class Records {
 
   remove(ref: Ref): void {
     this.#unlink(ref);
+    const at = (ref << RECORD_SHIFT) & CHUNK_MASK;
+    released?.(this.#words[ref >>> (CHUNK_SHIFT - RECORD_SHIFT)]!, at, at + (1 << RECORD_SHIFT));
     this.set(ref, HASH_NEXT, FREE);
     this.set(ref, PREVIOUS_FREE, NONE);
     this.set(ref, NEXT_FREE, this.#freed);
@@ -212,6 +216,28 @@ export class Records {
       this.#push(ref);
       ref = next;
     }
+  }
+
+  /** `live` are the records that the caller's lists reach. */
+  verify(audit: Audit, live: readonly Ref[]): void {
+    const chained: Ref[] = [];
+    let isPlaced = true;
+    for (let bucket = 0; bucket <= this.#mask + this.#split; bucket++) {
+      for (let ref = this.#head(bucket); ref !== NONE && chained.length <= this.#used; ref = this.get(ref, HASH_NEXT)) {
+        isPlaced &&= this.#bucketOf(this.get(ref, HASH)) === bucket;
+        chained.push(ref);
+      }
+    }
+    audit.holds(isPlaced, "a record of the watch table is in the bucket of its hash");
+    audit.sameItems("the hashed records of the watch table", chained, live);
+    audit.equal("the number of records in the watch table", this.#size, live.length);
+    let free = 0;
+    for (let ref = this.#freed, previous = NONE; ref !== NONE; previous = ref, ref = this.get(ref, NEXT_FREE), free++)
+      audit.holds(
+        this.get(ref, HASH_NEXT) === FREE && this.get(ref, PREVIOUS_FREE) === previous,
+        "free records are linked both ways",
+      );
+    audit.equal("the number of free records in the watch table", free, this.#used - this.#size);
   }
 }
 

@@ -12,6 +12,7 @@ import { NONE, RECORD_BYTES, Records } from "./records.ts";
 import type { Ref } from "./records.ts";
 import { WatchedPaths } from "./watched-paths.ts";
 import type { PathKey } from "./watched-paths.ts";
+import type { Audit } from "../verify.ts";
 
 /** A connection that holds watches. Compared by identity. */
 export interface Watcher {
@@ -298,6 +299,52 @@ export class WatchIndex {
       this.#freeIds.push(own.id);
     }
     this.#watches.remove(watch);
+  }
+
+  /** `records` are those of the open connections. Returns the other records that still have watches here. */
+  verify(audit: Audit, records: readonly WatcherRecord[]): WatcherRecord[] {
+    const watches: Ref[] = [];
+    for (const path of this.#paths.verify(audit)) {
+      const ofPath = this.#ofPath.verifyList(audit, this.#paths.firstWatch(path));
+      audit.holds(ofPath.length > 0, "a watched path has a watch");
+      for (const watch of ofPath) {
+        const isFound =
+          this.#watches.get(watch, PATH) === path && this.#findWatch(this.#ownerOf(watch), path) === watch;
+        audit.holds(
+          isFound && this.#modes(watch) !== 0,
+          "a watch has a mode, and is found by its path and its watcher",
+        );
+        watches.push(watch);
+      }
+    }
+    this.#watches.verify(audit, watches);
+    this.#ofPath.verify(audit, watches);
+    this.#ofOwner.verify(audit, watches);
+    const bytesOf = (some: readonly Ref[]): number =>
+      some.reduce((sum, watch) => sum + watchBytes(this.#paths.length(this.#watches.get(watch, PATH))), 0);
+    const owners = this.#owners.filter((own) => own !== undefined);
+    const owned = [...new Set([...owners, ...records.map((record) => this.#own(record))])].flatMap((own) => {
+      const list = this.#ofOwner.verifyList(audit, own.first);
+      audit.holds(
+        list.every((watch) => this.#ownerOf(watch) === own),
+        "a watch is in the list of its watcher",
+      );
+      audit.equal("the number of a connection's watches", own.size, list.length);
+      audit.equal("the bytes of a connection's watches", own.bytes, bytesOf(list));
+      audit.holds((this.#owners[own.id] === own) === own.size > 0, "a watcher has an id while it has watches");
+      return list;
+    });
+    audit.sameItems("the watches in the lists of watchers", owned, watches);
+    audit.sameItems(
+      "the free ids of watchers",
+      this.#freeIds,
+      [...this.#owners.keys()].filter((id) => !this.#owners[id]),
+    );
+    audit.equal("the bytes of all watches", this.#bytes, bytesOf(watches));
+    const recursive = watches.filter((watch) => (this.#modes(watch) & WatchMode.recursive) !== 0);
+    audit.equal("the number of recursive watches", this.#recursive, recursive.length);
+    const open = new Set(records);
+    return owners.map(({ record }) => record).filter((record) => !open.has(record));
   }
 }
 

@@ -16,6 +16,7 @@ import { NONE } from "./records.ts";
 import { WatchIndex, WatchMode, WatcherRecord, watchBytes } from "./watch-index.ts";
 import type { Notifier, Watcher } from "./watch-index.ts";
 import { PathKey } from "./watched-paths.ts";
+import type { Audit } from "../verify.ts";
 
 export type { Watcher } from "./watch-index.ts";
 
@@ -341,6 +342,22 @@ export class WatchTable {
     if (removedWatchers.length === 0) return;
     for (const [record, atOnce] of removedWatchers) this.#forget(record, atOnce);
     removedWatchers.length = 0;
+  }
+
+  /** @internal `watchers` are the connections that have not closed. */
+  verify(audit: Audit, watchers: ReadonlySet<Watcher>): void {
+    audit.holds(
+      !this.#delivery.busy && this.#delivery.removedWatchers.length === 0,
+      "a watch event is delivered within one event",
+    );
+    for (const [watcher, { left }] of this.#records)
+      audit.holds(watchers.has(watcher) && !left, "a watcher's connection is open");
+    if (this.#compaction !== undefined) audit.mayIterate();
+    if (!audit.isDeep) return;
+    const records = [...this.#records.values()];
+    const others = [...this.#data.verify(audit, records), ...this.#child.verify(audit, records)];
+    const isRemoving = others.every(({ left }) => left) && others.length <= this.#leftovers.length;
+    audit.holds(isRemoving, "the watches of a closed connection are being removed");
   }
 }
 

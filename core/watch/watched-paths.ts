@@ -6,6 +6,7 @@ import { Slab } from "../tree/slab.ts";
 import { RecordLists } from "./record-lists.ts";
 import { NONE, Records } from "./records.ts";
 import type { Ref } from "./records.ts";
+import type { Audit } from "../verify.ts";
 
 /** A path to look up: `bytes[0..length)`. It is reused, so that a list of watches needs no string for each. */
 export class PathKey {
@@ -50,6 +51,7 @@ export class PathKey {
 }
 
 const SLASH = 0x2f;
+const AUDITED_KEY = new PathKey();
 
 /* Words of a path's record. */
 const BLOCK = 2;
@@ -162,5 +164,20 @@ export class WatchedPaths {
     const at = this.#slab.offset(block);
     for (let i = 0; i < length; i++) if (page[at + i] !== bytes[i]) return false;
     return true;
+  }
+
+  /** Returns the paths. */
+  verify(audit: Audit): Ref[] {
+    const records = this.#records;
+    const paths = this.#order.verifyList(audit, this.first);
+    this.#order.verify(audit, paths);
+    records.verify(audit, paths);
+    this.#slab.verify(
+      audit,
+      paths.map((path) => [records.get(path, BLOCK), this.length(path)]),
+    );
+    for (const path of paths)
+      audit.holds(this.find(AUDITED_KEY.setText(this.text(path))) === path, "a watched path is found by its bytes");
+    return paths;
   }
 }

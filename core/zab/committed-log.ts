@@ -9,6 +9,8 @@ import type { Zxid } from "../base/zxid.ts";
 import { counterOf, epochOf } from "../base/zxid.ts";
 import { invariant } from "../invariant.ts";
 import type { LoggedTxn } from "../storage/log-replay.ts";
+import type { Audit } from "../verify.ts";
+import { Reader } from "../jute/reader.ts";
 
 const NOTHING = new Uint8Array(0);
 
@@ -106,6 +108,20 @@ export class CommittedLog {
     const at = this.#first + index;
     return at < this.#zxids.length ? at : at - this.#zxids.length;
   }
+
+  /** @internal */
+  verify(audit: Audit): void {
+    if (this.length > 0) audit.equal("the last zxid of the committed log", this.#last, this.zxidAt(this.length - 1));
+    if (!audit.isDeep) return;
+    for (let i = 0, before = this.#base; i < this.length; before = this.zxidAt(i++)) {
+      const zxid = this.zxidAt(i);
+      audit.holds(
+        before === undefined || zxid === before + 1 || epochOf(zxid) > epochOf(before),
+        "the committed log has no gap",
+      );
+      verifyPayload(audit, zxid, this.payloadAt(i));
+    }
+  }
 }
 
 /** Where the last run without a gap begins. A gap between two epochs cannot be detected. */
@@ -117,4 +133,12 @@ function unbrokenFrom(txns: readonly LoggedTxn[]): number {
     if (epochOf(zxid) === epochOf(before) && counterOf(zxid) !== counterOf(before) + 1) return i;
   }
   return 0;
+}
+
+/** The session and the cxid come before the zxid in a txn's header. */
+const ZXID_AT = 12;
+
+/** The bytes that were kept for a txn have not been reused for another. */
+export function verifyPayload(audit: Audit, zxid: Zxid, payload: Uint8Array): void {
+  audit.equal("the zxid in the kept bytes of a txn", new Reader(payload, ZXID_AT).zxid(), zxid);
 }

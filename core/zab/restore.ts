@@ -11,6 +11,7 @@ import { EPOCHS_AHEAD_MAX } from "../storage/epochs.ts";
 import type { Image } from "../storage/restore-files.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { invariant } from "../invariant.ts";
+import type { Audit } from "../verify.ts";
 
 export type RestoreOutcome =
   /** The restored tree is committed as `zxid`. */
@@ -145,6 +146,19 @@ export class Restore {
     const { request } = this.#state!;
     this.#state = undefined;
     answerRestore(cx, request, outcome);
+  }
+
+  /** @internal */
+  verify(audit: Audit, hasRole: boolean): void {
+    const phase = this.#state?.phase;
+    audit.holds(
+      hasRole || (phase !== "asked" && phase !== "storing"),
+      "a restore that is asked for or stored ends with its role",
+    );
+    audit.holds(
+      hasRole || phase !== "proposed" || this.giveUpAt !== Infinity,
+      "a restore without a leader has a deadline",
+    );
   }
 }
 

@@ -9,7 +9,7 @@ import type { Zxid } from "../base/zxid.ts";
 import type { EnsembleConfig, ServerConfig } from "../config.ts";
 import type { Reader } from "../jute/reader.ts";
 import type { Replies } from "../pipeline/replies.ts";
-import type { Request } from "../pipeline/request.ts";
+import type { InFlight, Request } from "../pipeline/request.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import type { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
@@ -24,6 +24,7 @@ import type { DataTree } from "../tree/data-tree.ts";
 import type { Prng } from "../base/prng.ts";
 import type { CommittedLog } from "./committed-log.ts";
 import type { Restore } from "./restore.ts";
+import type { Audit } from "../verify.ts";
 
 /** The reason with which an established leader leaves its role when too few followers answer. */
 export const QUORUM_LOST = "a quorum no longer supports this leader";
@@ -172,6 +173,8 @@ export interface Role {
 
   /** For four-letter words. */
   describe(): RoleDescription;
+  /** @internal Also adds the requests that the role holds to `inFlight`. */
+  verify(audit: Audit, inFlight: InFlight): void;
 }
 
 export interface RoleDescription {

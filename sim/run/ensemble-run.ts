@@ -31,6 +31,7 @@ import type { Finding, ReportViolation } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
 import type { InvariantId } from "../base/invariants.ts";
 import { afterDelays, runUntil, serverOptionsOf } from "./shared.ts";
+import { DerivedState } from "../checkers/derived-state.ts";
 
 /** Conditions are evaluated at this interval; most events change none of them. */
 const POLL_MICROS = 5000;
@@ -59,6 +60,7 @@ export class EnsembleRun {
   readonly crossings: Crossings;
   readonly verdict: Verdict;
   readonly report: ReportViolation;
+  readonly #derived: DerivedState;
   readonly #peers = new Map<string, Peer>();
   readonly #phases: readonly PhaseName[];
   /** Servers that stay faulty in the last phase. */
@@ -111,6 +113,7 @@ export class EnsembleRun {
       () => world.now,
       (server) => this.checkers.epochs.of(server),
     );
+    this.#derived = new DerivedState(world, this.verdict.reportLatent);
     this.checkers.deadSessions.watch(this.history);
     this.checkers.steps.listen(world.network);
     this.checkers.repairs.network = world.network;
@@ -126,6 +129,7 @@ export class EnsembleRun {
     this.premises.set(RECOVERY_PREMISE, this.checkers.recoveries.premises);
     this.premises.set("whole state", this.checkers.states.premises);
     this.premises.set("S1", this.checkers.deadSessions.premises);
+    this.premises.set("V1", this.#derived.finish());
     this.premises.set("P1", this.probes.count);
     if (this.verdict.hasStalled) this.marks.mark("too many damaged to repair");
     this.marks.countClientMarks(this.history);

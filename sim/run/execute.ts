@@ -15,6 +15,8 @@ import { runProcedure } from "./procedures/run-procedure.ts";
 import { runStandalone } from "./standalone.ts";
 import { stayHealthy } from "./phases/healthy.ts";
 import { withTripwires } from "../world/kernel/tripwires.ts";
+import { poison } from "../world/kernel/poison.ts";
+import { withReleased } from "../../core/released.ts";
 
 const AFTER_LOSS = "the clients' results, after a loss of data";
 
@@ -22,13 +24,15 @@ export function execute(given: Scenario, options: RunOptions, createProbes: Crea
   // The liveness checks need a client.
   const scenario = given.clients.length > 0 ? given : { ...given, clients: [DEFAULT_CLIENT] };
   // Installs the traps for real clocks and randomness once for the whole run, instead of once per wait.
-  return withTripwires(() => {
-    if (scenario.procedure !== undefined) return runProcedure(given, options);
-    if (scenario.standalone === true) return runStandalone(scenario, options, createProbes);
-    const run = new EnsembleRun(scenario, options, createProbes);
-    runPhases(run);
-    return run.toReport();
-  });
+  return withTripwires(() =>
+    withReleased(poison, () => {
+      if (scenario.procedure !== undefined) return runProcedure(given, options);
+      if (scenario.standalone === true) return runStandalone(scenario, options, createProbes);
+      const run = new EnsembleRun(scenario, options, createProbes);
+      runPhases(run);
+      return run.toReport();
+    }),
+  );
 }
 
 /** After a violation the simulation stops, and the remaining phases do nothing. */

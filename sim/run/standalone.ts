@@ -40,6 +40,7 @@ import { standaloneRecovery } from "../checkers/recovery-check/subjects.ts";
 import { Verdict } from "./verdict.ts";
 import { finding } from "../base/finding.ts";
 import { afterDelays, diskRecordOf, EVENTS_MAX, serverOptionsOf } from "./shared.ts";
+import { DerivedState } from "../checkers/derived-state.ts";
 
 const SERVER = "server1";
 const WAIT_LIMIT: Millis = 10_000;
@@ -104,6 +105,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       admin.register(new StandaloneServer({ ...config, ensemble: undefined }, seed, mutants && { mutants })),
   });
   const { world } = ensemble;
+  const derived = new DerivedState(world, verdict.reportLatent);
   const server = world.host(SERVER);
   const history = new ClientHistory(
     () => world.now,
@@ -183,7 +185,10 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   marks.countClientMarks(history);
   const { acknowledgements, lost, kept } = log;
   const premises = new Map(Object.entries({ recoveries: log.recoveries, acknowledgements, lost, kept }));
-  premises.set(STEP_PREMISE, handshakes.premises).set(RECOVERY_PREMISE, recoveries.premises);
+  premises
+    .set(STEP_PREMISE, handshakes.premises)
+    .set(RECOVERY_PREMISE, recoveries.premises)
+    .set("V1", derived.finish());
   const uncheckedSteps = [
     handshakes.unchecked,
     log.restored.size > 0 && history.callers.length > 0 && "the library's listeners in a run with a restore",

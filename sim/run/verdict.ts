@@ -29,6 +29,7 @@ export class Verdict {
   readonly #run: Run;
   #violation: Violation | undefined;
   #wrongStep: Violation | undefined;
+  #latent: Violation | undefined;
   /** A violation that has ended the run, although an exception covers it. */
   #stall: Violation | undefined;
   /** The first violation of each invariant that an exception has covered. */
@@ -64,6 +65,11 @@ export class Verdict {
     this.#run.stopChecks?.();
   };
 
+  /** Wrong state that has done no harm yet. The run and its checks go on, and it is the verdict if they find nothing. */
+  readonly reportLatent: ReportViolation = (invariant, found) => {
+    this.#latent ??= violationOf(invariant, found, this.#run.now());
+  };
+
   /** Runs the checks of the final history. They also follow a violation of liveness, because they may show its cause. */
   checkHistory(check: (hasStalled: boolean) => void): void {
     const stalled = this.#violation;
@@ -83,7 +89,7 @@ export class Verdict {
     const [harm, wrongStep] = [this.#violation === this.#stall ? deferred : this.#violation, this.#wrongStep];
     return harm && wrongStep && wrongStep.at <= harm.at
       ? { violation: harm, wrongStep }
-      : { violation: harm ?? wrongStep };
+      : { violation: harm ?? wrongStep ?? this.#latent };
   }
 
   /** The waivers, each with the violations that it covers. */

@@ -123,6 +123,11 @@ export class World implements Subject {
     addObserver(this.#observers, observer);
   }
 
+  /** @internal `inspect` is called after each event of an actor, once its effects are applied. It must only read. */
+  inspectWith(inspect: (host: SimHost, event: Traced) => void): void {
+    this.#world.inspect = inspect;
+  }
+
   /** Adds a host; call its `start` to boot it. Throws if the name is taken. */
   addHost(options: HostOptions): SimHost {
     warnOfUnknownOptions("addHost", options, {

@@ -15,6 +15,7 @@ import { SASL_TOKEN_MAX, SaslDriver } from "../../protocol/sasl.ts";
 import type { SaslResult } from "../../protocol/sasl.ts";
 import { Hold } from "./connection.ts";
 import type { ClientLink, ConnectionControl } from "./connection.ts";
+import type { Audit } from "../../verify.ts";
 
 export class ClientAuth {
   readonly #config: AuthConfig;
@@ -138,6 +139,14 @@ export class ClientAuth {
     if (saslToken !== undefined) w.buffer(saslToken);
     this.#replies.end();
     link.packetsSent++;
+  }
+
+  verify(audit: Audit, links: ReadonlySet<ClientLink>): void {
+    for (const link of this.#pending.keys()) audit.holds(links.has(link), "a pending login has a connection");
+    for (const link of links) {
+      if (link.phase !== "closing")
+        audit.equal("whether a connection is held for its login", link.isHeldFor(Hold.login), this.#pending.has(link));
+    }
   }
 }
 

@@ -10,6 +10,7 @@ import type { Origin, Request } from "../../pipeline/request.ts";
 import type { Id } from "../../protocol/data.ts";
 import type { SaslDriver } from "../../protocol/sasl.ts";
 import type { Session } from "../../session/tracker.ts";
+import type { Audit } from "../../verify.ts";
 
 const ZXID_NONE = -1 as Zxid;
 
@@ -157,5 +158,39 @@ export class ClientLink implements Origin {
     this.latencyMax = 0;
     this.#latencySum = 0;
     this.#latencyCount = 0;
+  }
+
+  isHeldFor(holds: number): boolean {
+    return (this.holds & holds) !== 0;
+  }
+
+  /** @internal Each hold has something that will end it. The owners of the other holds verify those. */
+  verify(audit: Audit): void {
+    const { conn, frames, backlog } = this;
+    audit.owns(conn, this.phase === "closing" && backlog === undefined ? "closed" : this.paused ? "paused" : "open");
+    audit.holds(!this.closed, "a closed connection is forgotten");
+    if (this.phase === "closing") return;
+    frames.verify(audit);
+    audit.holds(!this.paused || this.holds !== 0, "a paused connection is held");
+    audit.equal(
+      "whether a connection is held for its handshake",
+      this.isHeldFor(Hold.connecting),
+      this.phase === "connecting",
+    );
+    audit.holds(
+      !this.isHeldFor(Hold.word) || audit.diskOperations > 0,
+      "a connection that is held for a word waits for the disk",
+    );
+    if (backlog !== undefined) audit.holds(this.isHeldFor(Hold.drain), "a connection with a backlog is held");
+    else
+      audit.holds(
+        !this.isHeldFor(Hold.drain) || audit.willDrain(conn),
+        "a connection that is held for its output has some",
+      );
+    const hasFrame = frames.buffered - 4 >= (frames.peekInt() ?? 0);
+    audit.holds(
+      this.phase !== "open" || this.holds !== 0 || !hasFrame,
+      "a complete request is parsed unless its connection is held",
+    );
   }
 }

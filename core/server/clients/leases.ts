@@ -14,6 +14,7 @@ import { CLOSE_GRACE_MAX } from "../../limits.ts";
 import type { Bugs } from "../../mutants.ts";
 import { NO_BUGS } from "../../mutants.ts";
 import type { ClientLink } from "./connection.ts";
+import type { Audit } from "../../verify.ts";
 
 interface Confirming {
   confirmedAt(now: Millis): Millis;
@@ -95,5 +96,14 @@ export class SessionLeases {
   /** A leader pings twice in a tick, so a shorter lease would end in a healthy ensemble. */
   #endOf(timeout: Millis): Millis {
     return this.#confirmedAt + Math.max(Math.floor((2 * timeout) / 3), this.#tickTime);
+  }
+
+  /** A local session that became global is watched only from its next packet on, so `links` must have none. */
+  verify(audit: Audit, links: Iterable<ClientLink>): void {
+    for (const { phase, tracked, timeout } of links)
+      audit.holds(
+        phase !== "open" || tracked!.local || timeout >= this.#shortest,
+        "no session has a shorter lease than the shortest",
+      );
   }
 }

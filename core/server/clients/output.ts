@@ -13,6 +13,7 @@ import { Backlog } from "../../pipeline/backlog.ts";
 import type { Replies } from "../../pipeline/replies.ts";
 import type { ClientLink } from "./connection.ts";
 import { Hold } from "./connection.ts";
+import type { Audit } from "../../verify.ts";
 
 export class ClientOutput {
   readonly #replies: Replies;
@@ -150,5 +151,27 @@ export class ClientOutput {
   #giveUp(cx: Context, link: ClientLink, why: string): void {
     cx.facts.log("warn", `closed a connection: ${why}`, { remote: link.remote, session: formatSession(link.session) });
     this.abort(cx, link, 0);
+  }
+
+  verify(audit: Audit, links: ReadonlySet<ClientLink>): void {
+    const behind = new Set([...links].filter(({ backlog }) => backlog !== undefined));
+    const unread = this.#unread.verify(audit);
+    audit.sameItems(
+      "the backlogs that take replies",
+      this.#replies.backlogs.values(),
+      Array.from(behind, ({ backlog }) => backlog),
+    );
+    for (const link of [...this.#turns.waiting, ...this.#grown, ...unread])
+      audit.holds(behind.has(link), "a connection that waits to send has a backlog");
+    for (const link of behind) {
+      const hasTurn = this.#turns.waiting.has(link);
+      link.backlog!.verify(audit);
+      audit.holds(hasTurn || audit.willDrain(link.conn), "a backlog waits for a turn or for its socket");
+      audit.equal("whether a backlog is sealed", link.backlog!.sealed, link.phase === "closing");
+      audit.holds(
+        link.phase !== "closing" || hasTurn || this.#unread.has(link),
+        "a closing connection that is not read has a deadline",
+      );
+    }
   }
 }

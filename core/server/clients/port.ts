@@ -15,7 +15,7 @@ import { ITEMS_PAUSE, REQUEST_WORK } from "../../limits.ts";
 import { TEXT_WORK } from "../../pipeline/backlog.ts";
 import type { Reads } from "../../pipeline/reads.ts";
 import type { Replies } from "../../pipeline/replies.ts";
-import type { Request } from "../../pipeline/request.ts";
+import type { InFlight, Request } from "../../pipeline/request.ts";
 import type { ServerState } from "../../pipeline/state.ts";
 import type { ServerStats } from "../../pipeline/stats.ts";
 import type { Id } from "../../protocol/data.ts";
@@ -32,6 +32,7 @@ import { ClientSessions } from "./sessions.ts";
 import { ClientTimeouts } from "./timeouts.ts";
 import { Turns } from "./turns.ts";
 import { isWhitelisted } from "../monitoring/four-letter-words.ts";
+import type { Audit } from "../../verify.ts";
 
 /** The answer to a four-letter word is not ready yet, and will be passed to {@link ClientPort.answerWordLater}. */
 export const LATER: unique symbol = Symbol("later");
@@ -466,6 +467,35 @@ export class ClientPort implements ConnectionControl {
   /** Requests have left the pipeline, so throttled connections may continue. */
   resumeHeld(cx: Context): void {
     this.#requests.resumeHeld(cx);
+  }
+
+  /** @internal */
+  verify(audit: Audit, inFlight: InFlight): void {
+    const links = new Set(this.#links.values());
+    const byHost = new Map<string, number>();
+    for (const link of links) {
+      link.verify(audit);
+      const host = hostOf(link.remote);
+      byHost.set(host, (byHost.get(host) ?? 0) + 1);
+    }
+    audit.sameItems("the hosts with connections", this.#byHost.keys(), byHost.keys());
+    for (const [host, count] of byHost)
+      audit.equal("the number of connections from one host", this.#byHost.get(host), count);
+    audit.holds(
+      this.#stats.watchEvents.every((count) => count === 0),
+      "the watch events of a change are counted with it",
+    );
+    audit.holds(this.#timeouts.sessions === this.#state?.sessions, "timeouts renew the sessions that are served");
+    this.#replies.verify(audit);
+    this.#clientAuth.verify(audit, links);
+    this.#sessions.verify(audit, links, inFlight);
+    // The requests that outlast the serving are no longer counted.
+    this.#requests.verify(audit, links, this.#state === undefined ? [] : inFlight.requests);
+    this.#output.verify(audit, links);
+    this.#turns.verify(audit, links);
+    this.#timeouts.verify(audit, links);
+    if (this.#config.ensemble?.localSessionsEnabled === false) this.#leases.verify(audit, links);
+    this.#state?.watches.verify(audit, links);
   }
 }
 

@@ -27,6 +27,7 @@ import { Hold } from "./connection.ts";
 import type { PortServer } from "./port.ts";
 import type { ClientSessions } from "./sessions.ts";
 import type { Turns } from "./turns.ts";
+import type { Audit } from "../../verify.ts";
 
 /** While a connection has one of these holds, its replies are delayed if possible. */
 const NO_REPLIES = Hold.drain | Hold.turn;
@@ -455,6 +456,64 @@ export class ClientRequests implements ThrottleSink {
   sessionTimeoutOf(request: Request): Millis {
     return (request.origin as ClientLink).timeout;
   }
+
+  /** `pipeline` has the requests that the server has taken and not answered. */
+  verify(audit: Audit, links: ReadonlySet<ClientLink>, pipeline: readonly Request[]): void {
+    if (this.#server.serving) this.#reads.verify(audit);
+    const throttled = this.#throttle?.verify(audit) ?? [];
+    const submitted = new Set(pipeline.filter(({ origin }) => origin !== undefined));
+    const inProcess = new Set(submitted);
+    for (const link of links) {
+      const parked = link.parked.toArray();
+      for (const request of parked) if (isAnsweredHere(request) && !request.done) inProcess.add(request);
+      if (link.phase !== "closing") this.#verifyLink(audit, link, parked, throttled, submitted);
+    }
+    audit.equal("the number of requests in process", this.#stats.inProcess, inProcess.size);
+    audit.equal(
+      "the bytes of large requests",
+      this.#largeBytes,
+      sumOf(this.#largeRequests.values(), (size) => size),
+    );
+    for (const request of this.#largeRequests.keys())
+      audit.holds(
+        inProcess.has(request) || throttled.includes(request),
+        "a large request counts only until it is answered",
+      );
+    for (const link of this.#heldBack) audit.holds(links.has(link), "a connection that is held back is open");
+  }
+
+  #verifyLink(
+    audit: Audit,
+    link: ClientLink,
+    parked: readonly Request[],
+    throttled: readonly Request[],
+    submitted: ReadonlySet<Request>,
+  ): void {
+    const writes = parked.filter((request) => !isAnsweredHere(request) && !request.done);
+    const own = [...parked, ...throttled.filter(({ origin }) => origin === link)];
+    const awaited = [...submitted].filter(({ origin, type }) => origin === link && type !== OpCode.createSession);
+    audit.sameItems("the writes that a connection waits for", writes, awaited);
+    audit.equal("the number of a connection's writes in flight", link.inFlight, writes.length);
+    const unanswered = own.filter((request) => request.xid > 0 && (isAnsweredHere(request) || !request.done));
+    audit.equal("the number of a connection's outstanding requests", link.outstanding, unanswered.length);
+    audit.equal(
+      "the bytes of a connection's parked replies",
+      link.parkedBytes,
+      sumOf(parked, ({ replyBytes }) => replyBytes),
+    );
+    audit.equal(
+      "the bytes of a connection's queued requests",
+      link.queuedBytes,
+      sumOf(own, ({ queuedBytes }) => queuedBytes),
+    );
+    audit.equal("whether a connection is held back", link.isHeldFor(Hold.outstanding), this.#heldBack.has(link));
+    if (parked.length === 0) audit.equal("the largest write of an idle connection", link.largestWrite, 0);
+    else
+      audit.holds(
+        parked[0] === writes[0] || link.isHeldFor(NO_REPLIES),
+        "the first queued request waits for the pipeline or for room",
+      );
+  }
 }
 
 /** The work of a request without its reply. Each entry of a list costs far more than copying its bytes. */
@@ -482,4 +541,10 @@ export function isRead(type: number): boolean {
 /** Whether this class answers `request` when it reaches the head of its queue. The pipeline answers the others. */
 function isAnsweredHere(request: Request): boolean {
   return request.refusal !== Code.OK || request.ending || READS.has(request.type);
+}
+
+function sumOf<T>(items: Iterable<T>, valueOf: (item: T) => number): number {
+  let sum = 0;
+  for (const item of items) sum += valueOf(item);
+  return sum;
 }

@@ -27,6 +27,8 @@ import type { ClientLink, ConnectionControl } from "./connection.ts";
 import { Hold } from "./connection.ts";
 import type { SessionLeases } from "./leases.ts";
 import type { PortServer } from "./port.ts";
+import type { Audit } from "../../verify.ts";
+import type { InFlight } from "../../pipeline/request.ts";
 
 const ZERO_PASSWORD = new Uint8Array(16);
 
@@ -288,5 +290,39 @@ export class ClientSessions {
   endLocal(cx: Context, link: ClientLink): void {
     this.#state!.sessions.local.remove(link.session);
     this.onClosed(cx, link.session);
+  }
+
+  verify(audit: Audit, links: ReadonlySet<ClientLink>, { requests, revalidations }: InFlight): void {
+    this.#bySession.verify(audit);
+    audit.holds(this.#revalidating === undefined, "a revalidation is asked for within one event");
+    for (const [id, link] of this.#bySession)
+      audit.holds(links.has(link) && link.session === id, "the connection of a session is open");
+    const sessions = this.#state?.sessions;
+    for (const link of links) {
+      if (link.phase !== "open" && link.phase !== "connecting") continue;
+      const { session, tracked } = link;
+      audit.holds(this.#bySession.get(session) === link, "a connection is that of its session");
+      if (link.phase === "open")
+        audit.holds(
+          tracked === (sessions?.get(session) ?? sessions?.local.get(session)),
+          "a connection has the tracker's record of its session",
+        );
+      else
+        audit.holds(
+          revalidations.includes(session) || requests.some(({ origin }) => origin === link),
+          "a handshake waits for a txn or for the leader",
+        );
+    }
+    if (sessions === undefined) return;
+    const sessionsWith = (type: number): Set<SessionId> =>
+      new Set(requests.filter((request) => request.type === type).map(({ session }) => session));
+    const isLearner = this.#server.mode === "follower" || this.#server.mode === "observer";
+    if (this.#readOnly) sessions.local.verify(audit);
+    else sessions.verify(audit, isLearner, sessionsWith(OpCode.createSession), sessionsWith(OpCode.closeSession));
+    const mayBeLocal = this.#localEnabled || this.#readOnly || !this.#server.serving || this.#server.refusingWrites;
+    audit.holds(
+      mayBeLocal || sessions.local.living().length === 0,
+      "sessions are global while the server takes writes",
+    );
   }
 }

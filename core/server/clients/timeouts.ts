@@ -10,6 +10,7 @@ import type { ServerConfig } from "../../config.ts";
 import type { SessionTracker } from "../../session/tracker.ts";
 import type { ClientLink } from "./connection.ts";
 import type { ClientOutput } from "./output.ts";
+import type { Audit } from "../../verify.ts";
 
 /** Timers are this late on a healthy machine. */
 const LATENESS_MIN: Millis = 50;
@@ -81,5 +82,18 @@ export class ClientTimeouts {
     if (cx.now < this.#renewPausedAt) return;
     for (const link of this.#paused) if (link.phase === "open" && cx.queued(link.conn) === 0) this.touch(cx, link);
     this.#renewPausedAt = this.#paused.size === 0 ? Infinity : cx.now + this.#interval;
+  }
+
+  verify(audit: Audit, links: ReadonlySet<ClientLink>): void {
+    for (const link of this.idle.verify(audit))
+      audit.holds(links.has(link), "a connection with an idle timeout is open");
+    for (const link of links)
+      audit.holds(link.phase === "closing" || this.idle.has(link), "a connection has an idle timeout");
+    for (const link of this.#paused)
+      audit.holds(links.has(link) && link.paused, "a connection that is renewed without packets is paused");
+    audit.holds(
+      this.#paused.size === 0 || this.#renewPausedAt !== Infinity,
+      "paused connections are due to be renewed",
+    );
   }
 }

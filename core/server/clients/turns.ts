@@ -9,6 +9,7 @@ import type { Limits } from "../../limits.ts";
 import { REQUEST_WORK } from "../../limits.ts";
 import type { ClientLink } from "./connection.ts";
 import { Hold } from "./connection.ts";
+import type { Audit } from "../../verify.ts";
 
 export class Turns {
   readonly #small: RoundRobin<ClientLink>;
@@ -56,5 +57,15 @@ export class Turns {
 
   #queueFor(work: number): RoundRobin<ClientLink> {
     return work > this.#smallMax ? this.#large : this.#small;
+  }
+
+  verify(audit: Audit, links: ReadonlySet<ClientLink>): void {
+    const waiting = new Set([...this.#small.waiting, ...this.#large.waiting]);
+    for (const link of waiting) audit.holds(links.has(link), "a connection that waits for a turn is open");
+    for (const link of links)
+      audit.holds(
+        link.phase === "closing" || !link.isHeldFor(Hold.turn) || waiting.has(link),
+        "a connection that is held for a turn waits for one",
+      );
   }
 }

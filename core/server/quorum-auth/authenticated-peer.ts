@@ -8,6 +8,7 @@ import { readGreeting } from "../../protocol/election-messages.ts";
 import type { SaslAcceptor, SaslExchange, SaslInitiator, SaslResult } from "../../protocol/sasl.ts";
 import type { Peer } from "../peer.ts";
 import { Handshake, NOT_ATTEMPTED } from "./handshake.ts";
+import type { Audit } from "../../verify.ts";
 
 export interface QuorumAuth {
   readonly accept: SaslAcceptor;
@@ -290,5 +291,17 @@ export class AuthenticatedPeer implements Actor {
       truncate: cx.truncate.bind(cx),
       halt: cx.halt.bind(cx),
     };
+  }
+
+  /** This layer knows the state of a connection that is not admitted yet, so it speaks first. */
+  verify(audit: Audit): void {
+    for (const [conn, { failed, handshake, port }] of this.#pending) {
+      audit.holds(audit.willClose(conn), "a connection that authenticates has not ended");
+      if (failed === true) audit.owns(conn, "closed");
+      else if (handshake.started || port !== undefined) audit.owns(conn, "open");
+    }
+    for (const conn of this.#readAhead.keys())
+      audit.holds(audit.willClose(conn), "a connection with bytes read ahead has not ended");
+    this.#peer.verify(audit);
   }
 }

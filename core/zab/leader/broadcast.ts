@@ -18,7 +18,7 @@ import { LogAndSync } from "../../pipeline/log-and-sync.ts";
 import type { LogSink } from "../../pipeline/log-and-sync.ts";
 import { PrepareStage } from "../../pipeline/prepare.ts";
 import type { TxnSink } from "../../pipeline/prepare.ts";
-import type { Request } from "../../pipeline/request.ts";
+import type { InFlight, Request } from "../../pipeline/request.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
 import { PacketType } from "../../protocol/quorum-packets.ts";
 import type { AckSet } from "../../quorum/ack-set.ts";
@@ -30,6 +30,7 @@ import { Proposals } from "./proposals.ts";
 import type { SyncedFollowers } from "../reconfig.ts";
 import { LeaderReconfigGate, designatedLeader } from "../reconfig.ts";
 import type { Proposal, RoleHost } from "../role.ts";
+import type { Audit } from "../../verify.ts";
 
 /** A sync that waits for all earlier proposals. It is from a local client (`request`) or from a learner (`link`). */
 interface Barrier {
@@ -291,6 +292,23 @@ export class Broadcast implements TxnSink, LogSink {
   stop(): readonly Proposal[] {
     this.#ending ??= { kind: "leave", reason: "stopped" };
     return this.#proposals.takeAll();
+  }
+
+  verify(audit: Audit, connected: readonly number[], { requests }: InFlight): void {
+    const proposed = this.#proposals.verify(audit, connected);
+    audit.equal("the leader's last committed zxid", this.#lastCommitted, this.#host.state.tree.lastProcessedZxid);
+    audit.equal("the last proposed zxid", this.#lastProposed, this.#lastCommitted + proposed.length);
+    audit.holds(!this.#released, "held connections are released in the event of a commit");
+    this.prepare.verify(audit, proposed);
+    this.#log.verify(audit);
+    for (const request of proposed) requests.push(request);
+    for (const { after, request } of this.#barriers.toArray()) {
+      audit.holds(
+        after > this.#lastCommitted && after <= this.#lastProposed,
+        "a sync waits for an outstanding proposal",
+      );
+      if (request !== undefined) requests.push(request);
+    }
   }
 }
 

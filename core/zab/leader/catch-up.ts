@@ -16,7 +16,7 @@ import { CATCH_UP_BYTES_PER_EVENT, SNAPSHOT_NODES_PER_EVENT } from "../../limits
 import type { Bugs } from "../../mutants.ts";
 import { PacketType, writePacket, writeSnapEnd } from "../../protocol/quorum-packets.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../../storage/disk-runner.ts";
-import { StorageError } from "../../storage/disk-runner.ts";
+import { StorageError, verifyRunning } from "../../storage/disk-runner.ts";
 import { formatLineage } from "../../storage/lineage-file.ts";
 import type { LoggedTxn } from "../../storage/log-replay.ts";
 import type { TailSizes } from "../../storage/log-tail.ts";
@@ -29,6 +29,8 @@ import type { RoleHost } from "../role.ts";
 import type { SyncPlan } from "./sync-plan.ts";
 import { planSync } from "./sync-plan.ts";
 import { invariant } from "../../invariant.ts";
+import type { Audit } from "../../verify.ts";
+import { verifyPayload } from "../committed-log.ts";
 
 /** Snapshot records written between two checks of the batch size. */
 const RECORDS_PER_STEP = 8;
@@ -331,6 +333,20 @@ export class CatchUp {
   #fail(failure: string): void {
     this.#state = "failed";
     this.#failure = failure;
+  }
+
+  verify(audit: Audit): void {
+    audit.equal("the state of a synchronization between events", this.#state, "busy");
+    audit.equal("the unsent bytes of a synchronization", this.#w.length, 0);
+    verifyRunning(audit, "a read of the log", this.#reading);
+    const goesOn = this.#turnAt !== Infinity || this.#reading !== undefined || audit.willDrain(this.#link.conn);
+    audit.holds(goesOn, "a synchronization waits for a turn, the disk or its socket");
+    audit.holds(
+      this.#tail !== undefined || this.#uncommitted.length === 0,
+      "txns that were read ahead go with their read of the log",
+    );
+    for (const { zxid, payload } of this.#uncommitted) verifyPayload(audit, zxid, payload);
+    if (this.#tree !== undefined) audit.mayIterate();
   }
 }
 

@@ -13,7 +13,7 @@ import { ZXID_ZERO, epochOf, packZxid } from "../../base/zxid.ts";
 import { invariant } from "../../invariant.ts";
 import type { Reader } from "../../jute/reader.ts";
 import { LOCAL_OWNER } from "../../pipeline/request.ts";
-import type { Request } from "../../pipeline/request.ts";
+import type { InFlight, Request } from "../../pipeline/request.ts";
 import type { AckSet } from "../../quorum/ack-set.ts";
 import type { RunningJob } from "../../storage/disk-runner.ts";
 import { drawIdentity } from "../../storage/identity.ts";
@@ -29,6 +29,8 @@ import { Learners } from "./learner-handler.ts";
 import type { LearnerEvents } from "./learner-handler.ts";
 import type { Proposal, Role, RoleDescription, RoleHost } from "../role.ts";
 import { QUORUM_LOST } from "../role.ts";
+import type { Audit } from "../../verify.ts";
+import { verifyRunning } from "../../storage/disk-runner.ts";
 
 /**
  * - `discovering`: waits for a quorum's FOLLOWERINFO;
@@ -458,6 +460,27 @@ export class Leader implements Role, LearnerEvents {
       leader: this.#host.myId,
       pendingSyncs: this.#broadcast?.pendingSyncs ?? 0,
     };
+  }
+
+  /** @internal */
+  verify(audit: Audit, inFlight: InFlight): void {
+    const { table } = this.#learners;
+    verifyRunning(audit, "the leader's snapshot", this.#install?.job);
+    if (this.#install !== undefined) audit.mayIterate();
+    audit.holds(!this.isEnding || this.#install !== undefined, "a leader that ends waits only for its snapshot");
+    audit.equal("whether a leader broadcasts", this.#broadcast !== undefined, this.#phase === "established");
+    audit.holds(
+      this.#phase !== "accepting" || this.#host.epochs.isWriting,
+      "a leader that accepts its epoch writes it",
+    );
+    table.verify(audit);
+    const connected = [this.#host.myId, ...table.links.filter(({ isLive }) => isLive).map(({ id }) => id)];
+    this.#newLeaderAcks?.verify(audit);
+    audit.holds(
+      this.#newLeaderAcks?.ids().every((id) => connected.includes(id)) !== false,
+      "only connected servers count for NEWLEADER",
+    );
+    this.#broadcast?.verify(audit, connected, inFlight);
   }
 }
 

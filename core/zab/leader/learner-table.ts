@@ -12,6 +12,7 @@ import { LEARNER_BATCH_BYTES } from "../../limits.ts";
 import { PacketType, writeActivate, writePacket } from "../../protocol/quorum-packets.ts";
 import type { LearnerLink } from "./learner-link.ts";
 import { invariant } from "../../invariant.ts";
+import type { Audit } from "../../verify.ts";
 
 export class LearnerTable {
   readonly #queueMax: number;
@@ -169,9 +170,27 @@ export class LearnerTable {
     this.#limits.crossed?.("learnerQueueBytes");
     this.#overrun.push(link);
   }
+
+  verify(audit: Audit): void {
+    const live = this.#links.filter(({ isLive }) => isLive);
+    audit.sameItems("the learners by connection", this.#byConn.values(), this.#links);
+    audit.equal("the number of live observers", this.#observersLive, live.filter(({ observer }) => observer).length);
+    audit.equal("the number of live followers", this.#followersLive, live.filter(({ observer }) => !observer).length);
+    audit.equal("the unsent bytes for all learners", this.#forFollowers.length + this.#forObservers.length, 0);
+    audit.equal("the number of learners to drop for their queue", this.#overrun.length, 0);
+    for (const link of this.#links) {
+      audit.owns(link.conn, link.state === "closed" ? "closed" : "open");
+      audit.equal("whether a learner has a synchronization", link.catchUp !== undefined, link.state === "catching-up");
+      if (link.state === "closed") continue;
+      audit.equal("a learner's place in the empty shared buffer", link.sharedSent, 0);
+      audit.holds(link.state === "arriving" || this.withId(link.id) === link, "a learner has one connection");
+      link.stream.verify(audit);
+      link.catchUp?.verify(audit);
+    }
+  }
 }
 
 function restart(w: Writer): void {
-  w.length = 0;
+  w.clear();
   if (w.bytes.length > 4 * LEARNER_BATCH_BYTES) w.bytes = new Uint8Array(1024);
 }

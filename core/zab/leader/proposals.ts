@@ -12,6 +12,8 @@ import type { Request } from "../../pipeline/request.ts";
 import type { AckSet } from "../../quorum/ack-set.ts";
 import type { QuorumView } from "../../quorum/view.ts";
 import type { Proposal } from "../role.ts";
+import type { Audit } from "../../verify.ts";
+import { verifyPayload } from "../committed-log.ts";
 
 /** Bits of an integer that may be used without leaving the fast representation. */
 const BITS_MAX = 30;
@@ -126,5 +128,31 @@ export class Proposals {
     const all: PendingProposal[] = [];
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) all.push(next);
     return all;
+  }
+
+  /** `connected` are the servers whose ACKs count. Returns the requests. */
+  verify(audit: Audit, connected: readonly number[]): Request[] {
+    const { current, pending } = this.#view;
+    audit.sameItems("the voters whose ACKs are counted", this.#voters, current.voters);
+    audit.equal("the size of a majority", this.#needed, (current.voters.length >> 1) + 1);
+    audit.holds(
+      !this.#usesBits || (!pending && !current.isHierarchical),
+      "ACKs are only counted where a majority decides",
+    );
+    return this.#queue.toArray().map(({ request, payload, set, bits, count }, i) => {
+      const ids = set?.ids() ?? this.#voters.filter((_, place) => (bits & (1 << place)) !== 0);
+      if (set === undefined) audit.equal("the number of a proposal's ACKs", count, ids.length);
+      else set.verify(audit);
+      audit.holds(
+        ids.every((id) => connected.includes(id)),
+        "only the ACKs of connected servers count",
+      );
+      audit.holds(
+        i > 0 || !(set?.complete ?? count >= this.#needed),
+        "the oldest proposal is committed once it has a quorum",
+      );
+      verifyPayload(audit, request.zxid, payload);
+      return request;
+    });
   }
 }

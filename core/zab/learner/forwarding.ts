@@ -14,10 +14,11 @@ import type { SessionId } from "../../base/ids.ts";
 import { KeyedMap } from "../../base/keyed-map.ts";
 import type { Reader } from "../../jute/reader.ts";
 import { Writer } from "../../jute/writer.ts";
-import type { Request } from "../../pipeline/request.ts";
+import type { InFlight, Request } from "../../pipeline/request.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
 import { writeRequestPacket, writeRevalidate } from "../../protocol/quorum-packets.ts";
 import type { TxnHeader } from "../../protocol/txns.ts";
+import type { Audit } from "../../verify.ts";
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -86,9 +87,8 @@ export class Forwarding {
       request.xid === header.cxid &&
       (request.type === OpCode.createSession) === (header.type === OpCode.createSession);
     if (isOurs) queue.shift();
-    // A session's last txn is its closeSession, or the error txn of a request after that.
-    const mayBeLast = header.type === OpCode.closeSession || header.type === OpCode.error;
-    if (mayBeLast && queue.length === 0) this.#writes.delete(header.clientId);
+    // At once, because no txn shows the end of a local session.
+    if (queue.length === 0) this.#writes.delete(header.clientId);
     return isOurs ? request : undefined;
   }
 
@@ -121,5 +121,21 @@ export class Forwarding {
       this.#writes.set(request.session, queue);
     }
     queue.push(request);
+  }
+
+  /** Returns the number of writes that were not proposed yet. */
+  verify(audit: Audit, { requests, revalidations }: InFlight): number {
+    const before = requests.length;
+    for (const queue of this.#writes.values()) {
+      audit.holds(queue.length > 0, "a session is listed only while it has forwarded writes");
+      for (const request of queue.toArray()) requests.push(request);
+    }
+    const writes = requests.length - before;
+    for (const request of this.#syncs.toArray()) requests.push(request);
+    for (const [session, answers] of this.#validations) {
+      audit.holds(answers.length > 0, "a session is listed only while it is revalidated");
+      revalidations.push(session);
+    }
+    return writes;
   }
 }

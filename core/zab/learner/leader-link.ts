@@ -9,6 +9,7 @@ import type { Zxid } from "../../base/zxid.ts";
 import { Writer } from "../../jute/writer.ts";
 import { LEADER_CONNECT_TRIES } from "../../limits.ts";
 import { PacketStream, PacketType, writePacket } from "../../protocol/quorum-packets.ts";
+import type { Audit } from "../../verify.ts";
 
 /** A larger buffer is given back after the event that needed it. */
 const OUT_KEPT_BYTES: number = 1024 * 1024;
@@ -189,5 +190,15 @@ export class LeaderLink {
     this.#connectBy = cx.now + Math.ceil((this.#giveUpAt - cx.now) / (this.#addresses.length - this.#nextAddress));
     this.#conn = cx.connect(this.#addresses[this.#nextAddress++]!);
     return undefined;
+  }
+
+  /** `reasons` are those of {@link Pause} that apply now. */
+  verify(audit: Audit, reasons: number): void {
+    audit.equal("the unsent bytes and ACKs for the leader", this.out.length + this.#ackCount, 0);
+    if (this.#conn === undefined) return;
+    audit.owns(this.#conn, this.isPaused ? "paused" : "open");
+    audit.holds((this.#pauses & ~reasons) === 0, "the connection to the leader is paused only while the reason lasts");
+    audit.holds(this.isPaused || this.deadline() !== Infinity, "the connection to the leader has a timeout");
+    this.stream.verify(audit);
   }
 }

@@ -13,7 +13,7 @@ import { counterOf, epochOf, formatZxid, packZxid } from "../../base/zxid.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { Reader } from "../../jute/reader.ts";
 import type { Bugs } from "../../mutants.ts";
-import type { Request } from "../../pipeline/request.ts";
+import type { InFlight, Request } from "../../pipeline/request.ts";
 import {
   PacketType,
   ZXID_NONE,
@@ -30,7 +30,7 @@ import { originOf } from "../../storage/identity.ts";
 import { parseLineage } from "../../storage/lineage-file.ts";
 import { Continuity } from "./continuity.ts";
 import { Forwarding } from "./forwarding.ts";
-import { LeaderLink } from "./leader-link.ts";
+import { LeaderLink, Pause } from "./leader-link.ts";
 import { LearnerConfig } from "./config.ts";
 import { adoptEpoch, answerEpoch, introduce, writePromise } from "./handshake.ts";
 import { LearnerLog } from "./log.ts";
@@ -41,6 +41,7 @@ import { cannotTakePart } from "../restore.ts";
 import type { Proposal, Role, RoleDescription, RoleHost } from "../role.ts";
 import { SyncReceiver } from "./sync-receiver.ts";
 import { invariant } from "../../invariant.ts";
+import type { Audit } from "../../verify.ts";
 
 type Phase =
   | "connecting"
@@ -535,5 +536,26 @@ export class Learner implements Role {
     if (this.#receiver.abandon(cx)) return this.#host.leave(cx, reason);
     this.#leaveOnceInstalled ??= reason;
     this.#link.close(cx);
+  }
+
+  /** @internal */
+  verify(audit: Audit, inFlight: InFlight): void {
+    const [phase, isInstalling] = [this.#phase, this.#receiver.install !== undefined];
+    const forwarded = this.#forwarding.verify(audit, inFlight);
+    const isLogging = this.#log.verify(audit, inFlight, forwarded);
+    this.#receiver.verify(audit);
+    this.#link.verify(audit, (isInstalling ? Pause.installing : 0) | (isLogging ? Pause.backlog : 0));
+    audit.holds(
+      phase !== "receiving" || isInstalling || this.#receiver.isLoading,
+      "a learner that receives a history loads or installs it",
+    );
+    audit.holds(
+      this.#leaveOnceInstalled === undefined || isInstalling,
+      "a learner that leaves waits only for an installation",
+    );
+    audit.holds(
+      (phase !== "promising" && phase !== "adopting") || isLogging || audit.diskOperations > 0,
+      "a learner that promises or adopts waits for the disk",
+    );
   }
 }

@@ -28,6 +28,9 @@ import type { LeaderLink } from "./leader-link.ts";
 import { Pause } from "./leader-link.ts";
 import type { LearnerConfig } from "./config.ts";
 import type { Proposal, RoleHost } from "../role.ts";
+import type { Audit } from "../../verify.ts";
+import type { InFlight } from "../../pipeline/request.ts";
+import { verifyPayload } from "../committed-log.ts";
 
 const TWO_32 = 0x1_0000_0000;
 
@@ -288,6 +291,31 @@ export class LearnerLog implements LogSink {
     if (this.#logAndSync.waiting > 0) return;
     this.#backlog = 0;
     this.#link.resume(cx, Pause.backlog);
+  }
+
+  /** `forwarded`: the local writes that were not proposed yet. Returns whether txns wait for the disk. */
+  verify(audit: Audit, { requests }: InFlight, forwarded: number): boolean {
+    const pending = this.#pending.toArray();
+    const isWaiting = this.#logAndSync.verify(audit).length > 0;
+    for (const { request, payload } of pending) {
+      verifyPayload(audit, request.zxid, payload);
+      requests.push(request);
+    }
+    audit.equal("the learner's last committed zxid", this.#committed, this.#host.state.tree.lastProcessedZxid);
+    audit.equal("the last zxid from the leader", this.#last, pending.at(-1)?.request.zxid ?? this.#committed);
+    audit.equal(
+      "the number of local writes in flight",
+      this.outstanding,
+      forwarded + pending.filter(({ isLocal }) => isLocal).length,
+    );
+    audit.sameItems("the txns that are not logged yet", this.#held, pending.slice(pending.length - this.#held.length));
+    audit.holds(
+      isWaiting || (this.#backlog === 0 && this.#onSettled === undefined),
+      "nothing waits for a log that is durable",
+    );
+    audit.holds(!this.#sendsAcks || this.#early.length === 0, "no ACK is held back after that of NEWLEADER");
+    audit.holds(!this.released, "held connections are released in the event of an answer");
+    return isWaiting;
   }
 }
 

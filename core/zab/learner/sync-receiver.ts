@@ -29,6 +29,8 @@ import {
 import type { LeaderLink } from "./leader-link.ts";
 import { Pause } from "./leader-link.ts";
 import type { RoleHost } from "../role.ts";
+import type { Audit } from "../../verify.ts";
+import { verifyRunning } from "../../storage/disk-runner.ts";
 
 /** About what a node takes in memory beside its path and data. */
 const NODE_BYTES = 128;
@@ -173,6 +175,12 @@ export class SyncReceiver {
     invariant(this.#install === undefined, "one history is installed at a time");
     this.#link.pause(cx, Pause.installing);
     this.#install = install();
+  }
+
+  verify(audit: Audit): void {
+    verifyRunning(audit, "the installation of a history", this.#install?.job);
+    if (this.#install !== undefined) audit.mayIterate();
+    audit.holds(!this.#isFreed || this.isLoading || this.#install !== undefined, "a freed tree is being replaced");
   }
 }
 

@@ -11,12 +11,14 @@ import { ProcedureRun } from "./procedure-run.ts";
 import type { ProcedureStep } from "../../scenario/procedure.ts";
 import { formatStep } from "../../scenario/procedure.ts";
 import { finding } from "../../base/finding.ts";
+import { DerivedState } from "../../checkers/derived-state.ts";
 
 /** The interval at which the operator repeats a reconfiguration that has not taken effect. */
 const RECONFIG_RETRY = 200;
 
 export function runProcedure(scenario: Scenario, options: RunOptions): Report {
   const run = new ProcedureRun(scenario, options);
+  const derived = new DerivedState(run.world, run.verdict.reportLatent);
   const backups = new Map<string, Files>();
   for (const step of scenario.procedure!.steps) {
     const { at = 0, after = 0 } = step;
@@ -27,6 +29,7 @@ export function runProcedure(scenario: Scenario, options: RunOptions): Report {
     runStep(run, step, backups);
   }
   checkBusyWaiting(run.deployment.ensemble, run.report);
+  derived.finish();
   return run.toReport();
 }
 

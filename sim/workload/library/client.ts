@@ -21,6 +21,7 @@ import type { Caller, Traffic } from "./traffic.ts";
 import type { Finding } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
 import type { InvariantId } from "../../base/invariants.ts";
+import type { Audit } from "../../../core/verify.ts";
 
 export interface LibraryClientOptions extends ScenarioClientOptions {
   readonly chroot?: string | undefined;
@@ -249,5 +250,9 @@ export class LibraryClient implements ScenarioClient {
     this.#session?.abandon();
     this.#session = this.#left = undefined;
     this.#openAt = cx.now + this.#options.prng.below(REOPEN_DELAY_MAX);
+  }
+
+  verify(audit: Audit): void {
+    this.#session?.client.verify(audit);
   }
 }

@@ -16,6 +16,8 @@ export interface Halt {
 }
 
 export class Effects implements EffectSink {
+  /** The disk operations whose outcome the actor has yet to get. */
+  diskOperations = 0;
   readonly #host: NetworkUser;
   readonly #network: Network;
   readonly #disk: Disk;
@@ -35,6 +37,11 @@ export class Effects implements EffectSink {
     this.#halted = halted;
   }
 
+  /** The connections whose end the actor has not been told of. */
+  get sides(): ReadonlyMap<ConnId, Side> {
+    return this.#sides;
+  }
+
   adopt(side: Side): void {
     this.#sides.set(side.conn, side);
   }
@@ -44,6 +51,7 @@ export class Effects implements EffectSink {
   }
   clear(): void {
     this.#sides.clear();
+    this.diskOperations = 0;
     this.#touched.length = this.#touchedCount = 0;
   }
   queued(conn: ConnId): number {
@@ -125,6 +133,7 @@ export class Effects implements EffectSink {
   #submit(verb: DiskVerb, op: number, name: string, otherName = "", offset = 0, length = 0, bytes?: Uint8Array): void {
     const request: DiskRequest = { verb, op: op as DiskOp, name, otherName, offset, length, bytes };
     if (this.#trace.wordy) this.#trace.effect(formatDiskRequest(request));
+    if (op !== 0) this.diskOperations++;
     this.#disk.submit(request);
   }
 }

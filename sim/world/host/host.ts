@@ -31,6 +31,8 @@ export interface HostWorld {
   /** Before the effects of an event are applied: true when the host is to crash with them dropped. */
   crashesInEvent(host: SimHost): boolean;
   exited(host: SimHost, exit: Exit): void;
+  /** After every event of an actor that goes on running, once its effects are applied. It must only read. */
+  inspect?: (host: SimHost, event: Traced) => void;
 }
 
 export interface HostParts {
@@ -139,6 +141,11 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   /** The running actor, for checkers that look inside. */
   get actor(): Actor | undefined {
     return this.#actor;
+  }
+
+  /** @internal What the actor has asked for and not seen the end of. */
+  get pending(): Pick<Effects, "sides" | "diskOperations"> {
+    return this.#effects;
   }
 
   // Control of the process, for faults and tests.
@@ -366,6 +373,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   /** @internal */
   diskDone(op: DiskOp, outcome: DiskOutcome): void {
     if (this.#actor === undefined) return;
+    this.#effects.diskOperations--;
     const actor = this.#begin("disk done", "onDiskDone", op, outcome.kind.length);
     const { trace } = this.#world;
     if (outcome.kind === "read") trace.bytes(outcome.bytes, 0, outcome.bytes.length);
@@ -414,7 +422,10 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     else this.#outbox.drain(this.#effects);
     this.#effects.flush();
     this.#world.trace.end();
-    if (this.#actor !== undefined && !crashes) this.#scheduleDeadline();
+    if (this.#actor !== undefined && !crashes) {
+      this.#scheduleDeadline();
+      this.#world.inspect?.(this, event);
+    }
     this.#world.afterEvent(this, event);
     if (this.#actor !== undefined) this.#pauseQueue.passed();
   }

@@ -9,6 +9,7 @@ import type { Micros } from "../../base/time.ts";
 import type { Agenda, Subject } from "../kernel/agenda.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import { Pipe } from "./pipe.ts";
+import { poison } from "../kernel/poison.ts";
 
 /** An accepted endpoint whose actor has not been notified yet. */
 export const NO_CONN: ConnId = 0 as ConnId;
@@ -65,8 +66,6 @@ export const Kind = {
   abort: 11,
 } as const;
 export const CAUSES: readonly CloseCause[] = ["peer", "refused", "unreachable", "reset", "local"];
-/** Overwrites delivered bytes, which exposes an actor that keeps a view of them after its handler. */
-const POISON = 0xa5;
 /** Unacknowledged data is retransmitted with exponential backoff until the connection times out. */
 const RETRANSMIT_FIRST: Micros = 200_000;
 const RETRANSMIT_TRIES = 12;
@@ -90,6 +89,9 @@ export class Side implements Subject {
   #paused = false;
   #deliveryDue = false;
   #needsDrained = false;
+  /** The `drained` events that are on their way to its actor. */
+  #drainsDue = 0;
+  #isClosedByActor = false;
   /** The host that `peer` was or is on. */
   #other: NetworkUser | undefined;
   #retransmitting = false;
@@ -111,6 +113,14 @@ export class Side implements Subject {
   /** Not yet closed as its actor sees it. */
   get open(): boolean {
     return this.#isLive || this.#isEndHeld;
+  }
+  /** What its actor has last asked for. */
+  get asked(): "open" | "paused" | "closed" {
+    return this.#isClosedByActor ? "closed" : this.#paused ? "paused" : "open";
+  }
+  /** Its actor will be told that it has drained, or that it has ended. */
+  get willDrain(): boolean {
+    return this.#needsDrained || this.#drainsDue > 0 || !this.#isLive;
   }
   get #isLive(): boolean {
     return this.#state !== "closed";
@@ -148,6 +158,7 @@ export class Side implements Subject {
     if (out.handed < out.tail) return this.#noteBacklog();
     if (this.#needsDrained) {
       this.#needsDrained = false;
+      this.#drainsDue++;
       this.#schedule(Kind.drained);
     }
     if (out.finishing) {
@@ -159,6 +170,7 @@ export class Side implements Subject {
 
   /** As on a real host, a connection that has ended already keeps its cause. */
   close(within?: Millis): void {
+    this.#isClosedByActor = true;
     this.#isEndHeld = false;
     if (!this.#isLive) return;
     this.#schedule(Kind.closed, CAUSES.indexOf("local"), this.#lateness);
@@ -324,7 +336,7 @@ export class Side implements Subject {
       this.#network.onDelivery?.(input, bytes);
       this.received += bytes.length;
       this.host.received(this, bytes);
-      bytes.fill(POISON);
+      poison(bytes, 0, bytes.length);
       input.head = arrived;
       if (input.head === input.tail) input.head = input.arrived = input.handed = input.tail = 0;
       this.peer?.pump();
@@ -366,6 +378,7 @@ export class Side implements Subject {
   #onDrained(): void {
     if (!this.#isLive) return;
     if (this.host.paused) return this.host.defer(this, Kind.drained, 0);
+    this.#drainsDue--;
     this.host.drained(this);
   }
 

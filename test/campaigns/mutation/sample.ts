@@ -16,6 +16,7 @@ const SERVER = /^(?!client\/|mutants\.js|index\.js).*\.js$/;
 
 /** Changing these cannot change what a correct server does. */
 const NOT_BEHAVIOUR = /^(invariant|.*facts\.log)$/;
+const AUDIT = /^(function )?#?verify\w*\(audit\b/;
 const PLANTED_BUG = /\bbugs\.\w+$/;
 
 const quiet = { debug() {}, info() {}, warn() {}, isDebugEnabled: () => false };
@@ -28,10 +29,12 @@ const OPTIONS = {
         const node = found as {
           isCallExpression(): boolean;
           isMemberExpression(): boolean;
+          isFunction(): boolean;
           get(key: string): { toString(): string };
           toString(): string;
         };
         if (node.isMemberExpression() && PLANTED_BUG.test(node.toString())) return "a planted bug";
+        if (node.isFunction() && AUDIT.test(node.toString().replace(/^(\s*\/\*[^]*?\*\/)*\s*/, ""))) return "the audit";
         return node.isCallExpression() && NOT_BEHAVIOUR.test(node.get("callee").toString())
           ? "not behaviour"
           : undefined;

@@ -80,6 +80,14 @@ test("data tree: an iterator tolerates removal of its next node, and skips new n
   expect([cursor.next(), other.next(), tree.cursors.size]).toEqual([NO_NODE, tree.find("/"), 1]);
 });
 
+test("data tree: an iterator whose last node is removed is no longer registered once it has ended", () => {
+  for (const path of ["/p", "/p/a"]) apply(create(path));
+  const cursor = new PreorderCursor(tree, tree.find("/p"));
+  cursor.next();
+  apply({ type: OpCode.delete, path: "/p/a" });
+  expect([cursor.next(), tree.cursors.size]).toEqual([NO_NODE, 0]);
+});
+
 test("data tree: two creates and one delete give the parent a cversion of 3", () => {
   for (const path of ["/p", "/p/a", "/p/b"]) apply(create(path));
   apply({ type: OpCode.delete, path: "/p/a" });

@@ -21,6 +21,8 @@ export const digest = (...parts: string[]): string =>
 const PLANTED_BUG = /^([\w.#!]*\bbugs\.\w+|\w+\([\w.#]*\bbugs\))$/;
 const NOT_BEHAVIOUR =
   /^(invariant|InvariantViolation|(.*\bfacts\??\.\w+)|(.*\.crossed)|(.*\blog(ger)?\??\.(debug|info|warn|error)))$/;
+/** A method or function of the audit of derived state. Like an assertion, it changes nothing that a correct core does. */
+const AUDIT = /^(function )?#?verify\w*\(\s*audit\b/;
 /** In `found && { found }`, the last operand is a result and no condition. */
 const ALWAYS_TRUE = ["ObjectExpression", "ArrayExpression", "TemplateLiteral", "NewExpression"];
 const NAMED = ["FunctionDeclaration", "MethodDefinition", "PropertyDefinition"];
@@ -93,6 +95,7 @@ export function instrument(file: string, source: string, firstSlot: number) {
   /** `isForced`: the node as a whole is already made true, and false. */
   function visit(node: Node | null | undefined, owner: string, isForced = false): void {
     if (!node || isReport(node) || fixed(node) !== undefined) return;
+    if (NAMED.includes(node.type) && AUDIT.test(textOf(node))) return;
     if (node.type === "IfStatement" || node.type === "ConditionalExpression") {
       const { test, consequent, alternate } = node;
       if (isReport(consequent) && isReport(alternate)) return;
