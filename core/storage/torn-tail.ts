@@ -75,8 +75,8 @@ export function* findTornTail(
     if (before !== undefined) return undefined;
     end = at + filledEnd(bytes);
   }
-  // Half a header counts only with syncs, where the newestLog mark shows whether the log had a durable txn.
-  const hasHole = offset === 0 && before !== undefined ? tail[0] === 0 : lacksSector(tail, offset);
+  // The header is the first write, so a first sector that has any later byte had the whole header too.
+  const hasHole = offset === 0 ? filledEnd(tail.subarray(0, SECTOR_BYTES)) === 0 : lacksSector(tail, offset);
   const isTorn = hasHole && (before === undefined || timeSpan(tail, before) <= UNSYNCED_TIME_MAX);
   return isTorn ? { file, offset, end } : undefined;
 }
@@ -102,7 +102,7 @@ export function* cutTornTail(io: DiskIo, description: ServerDescription, { file,
 /** Whether an unwritten sector explains the first entry of `tail`, which begins at `offset` of its file. */
 function lacksSector(tail: Uint8Array, offset: number): boolean {
   const isZero = (from: number, to: number): boolean => tail.subarray(from, to).every((byte) => byte === 0);
-  // The checksum is never zero, and neither are the magic number and the version that begin a file.
+  // The checksum is never zero.
   if (isZero(0, 8)) return true;
   if (!isZero(0, 4) || intAt(tail, 8) < 0 || hasIntactPayload(tail, 0)) return false;
   const sector = SECTOR_BYTES - (offset % SECTOR_BYTES);

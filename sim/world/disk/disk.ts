@@ -223,15 +223,18 @@ export class Disk implements Subject {
     this.lostSyncedData ||= survival !== undefined && this.#skippedSyncs.size > 0;
     for (const place of this.#entries.values()) place.busyUntil = place.busyWithin = place.lateUntil = 0;
     this.#notifyUntil = this.namesAwaited = 0;
-    const files = new Set<DiskFile>();
+    const files = new Map<DiskFile, string>();
     for (const directory of this.#directories.values()) {
       if (survival !== undefined) directory.losePower(drawSurvival(survival, prng), prng);
-      for (const file of directory.names.values()) files.add(file);
+      for (const [name, file] of directory.names) files.set(file, name);
     }
     this.#used = 0;
-    for (const file of files) {
+    for (const [file, name] of files) {
+      const hadBeginning = survival !== undefined && name.startsWith("log.") && file.read(0, 1)[0] !== 0;
       if (survival === undefined) file.loseProcess();
       else file.losePower(drawSurvival(survival, prng), prng);
+      // Recovery tells damage to a log's header from a power loss by the rest of that sector.
+      if (hadBeginning) file.loseHeaderSector();
       this.#used += file.filled;
     }
   }

@@ -187,6 +187,12 @@ export class DiskFile {
     this.#resetToDurable();
   }
 
+  /** After a power loss: if the file has lost its first byte, it loses its whole first sector, as on a real disk. */
+  loseHeaderSector(): void {
+    if (this.#durable.bytes[0] !== 0) return;
+    for (const { bytes, filled } of [this.#durable, this.#current]) bytes.fill(0, 0, Math.min(filled, SECTOR_BYTES));
+  }
+
   /** The process ended, the kernel did not: nothing that was written is lost. */
   loseProcess(): void {
     this.failure = undefined;

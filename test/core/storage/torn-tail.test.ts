@@ -153,11 +153,20 @@ test("torn tail: one flipped bit or checksum byte is damage, even beside zeros t
     expect(verdictOn(history([value]).changed((log) => (log[at]! ^= bits))), `${at}`).toBe("damage");
 });
 
-test("torn tail: a log whose first byte alone is zero counts as never synced only with forceSync and no mark", () => {
-  const disks = [0, 1].map(() => history([0, 0]).changed((log) => (log[0] = 0)));
-  expect(verdictOn(disks[0]!)).toBe("a torn tail");
-  expect(() => recovered(disks[1]!, { ...AFTER_POWER_LOSS, forceSync: false })).toThrow("damaged at offset 0");
-});
+test.each([true, false])(
+  "torn tail: zeros in a header are damage unless they fill its sector (forceSync %s)",
+  (forceSync) => {
+    const { changed } = history([0, 0, 600, 0]);
+    const zeroedTo = (end: number) =>
+      recover(
+        changed((log) => log.fill(0, 0, end)),
+        { ...AFTER_POWER_LOSS, forceSync },
+      );
+    for (let end = 1; end < 512; end++)
+      expect(zeroedTo(end), `${end}`).toEqual({ fatal: expect.stringContaining("damaged at offset 0") });
+    expect(zeroedTo(512)).toMatchObject({ lastZxid: 0 });
+  },
+);
 
 test("torn tail: the times of entries inside a value are not those of the log", () => {
   const value = new Uint8Array(2500).fill(1);
