@@ -5,10 +5,11 @@ import { StorageError } from "../../core/storage/disk-runner.ts";
 import type { LogFile } from "../../core/storage/files.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
+import { checkSeedFinished } from "../../net/data-directory.ts";
 import { kindOfFile, readLog, readSnapshot } from "../../net/data/read-files.ts";
-import { noChanges, pathOf } from "../../net/data/read-only-host.ts";
+import { pathOf } from "../../net/data/read-only-host.ts";
 import type { Outlook } from "../../net/data/dry-runs.ts";
-import { historyOf, tryStart } from "../../net/data/dry-runs.ts";
+import { historyOf, predictStart } from "../../net/data/dry-runs.ts";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import type { DataRecord } from "./records.ts";
 import { hex, recordLine, outliveOutput, say, snapshotRecords, txnRecord } from "./records.ts";
@@ -18,39 +19,55 @@ export const RECORD_BYTES_MAX: number = 256 * 1024 * 1024;
 
 export async function verify(config: ServeConfig, json: boolean): Promise<boolean> {
   outliveOutput();
-  const { snapshots, logs } = historyOf(config);
-  const changes = noChanges();
-  const dryRun = tryStart(config, changes);
-  // Data that a server would discard at startup is not damage: a torn tail, or leftovers of an interrupted TRUNC or
-  // SNAP.
-  const files: DataRecord[] = [
-    ...snapshots.toReversed().map(({ file }) => {
-      const { damage, ...record } = verifySnapshot(pathOf(config, file), config);
-      return { ...record, [changes.removed.has(file) ? "discarded" : "damage"]: damage };
-    }),
-    ...logs.map(({ file }, i) => {
-      const kept = changes.removed.has(file) ? 0 : (changes.lengths.get(file) ?? Infinity);
-      return verifyLog(pathOf(config, file), config, kept, logs[i + 1]);
-    }),
-  ];
-  const recovery = predictionOf(dryRun, config);
-  const ok = !("error" in recovery) && files.every((file) => file["damage"] === undefined);
-  if (json) await say(JSON.stringify({ ok, files, recovery }));
+  const verdict = verdictOn(config);
+  const { ok, files, recovery } = verdict;
+  if (json) await say(JSON.stringify(verdict));
   else {
     for (const file of files) await say(`${file["damage"] === undefined ? "ok     " : "DAMAGED"} ${recordLine(file)}`);
     if ("error" in recovery) await say(`Recovery fails: ${recovery.error}`);
     else {
+      const served = `${recovery.nodes} nodes at zxid ${recovery.zxid}`;
+      if (recovery.loss !== undefined) await say(`DAMAGED history: ${recovery.loss}`);
       for (const warning of recovery.warnings) await say(`A start would log: ${warning}`);
-      await say(`Recovery succeeds: ${recovery.nodes} nodes at zxid ${recovery.zxid}`);
+      await say(
+        recovery.loss === undefined
+          ? `Recovery succeeds: ${served}`
+          : `Recovery loses data: a start would serve ${served}, and drop later writes that may have been acknowledged`,
+      );
     }
   }
   return ok;
 }
 
-function predictionOf(
-  dryRun: Outlook | StorageError,
-  config: ServeConfig,
-): { error: string } | (Omit<Outlook, "zxid"> & { zxid: string }) {
+export interface Verdict {
+  readonly ok: boolean;
+  readonly files: readonly DataRecord[];
+  readonly recovery: { error: string } | (Omit<Outlook, "zxid"> & { zxid: string; loss?: string });
+}
+
+export function verdictOn(config: ServeConfig): Verdict {
+  checkSeedFinished(config);
+  const { snapshots, logs } = historyOf(config);
+  const { start, loss, harmless } = predictStart(config);
+  const served = loss === undefined || start instanceof StorageError ? Infinity : start.zxid;
+  // What a start discards without loss is not damage: a tail that was never synced, or leftovers of an interrupted
+  // TRUNC or SNAP.
+  const files: DataRecord[] = [
+    ...snapshots.toReversed().map(({ file }) => {
+      const { damage, ...record } = verifySnapshot(pathOf(config, file), config);
+      return { ...record, [harmless.removed.has(file) ? "discarded" : "damage"]: damage };
+    }),
+    ...logs.map(({ file }, i) => {
+      const kept = harmless.removed.has(file) ? 0 : (harmless.lengths.get(file) ?? Infinity);
+      return verifyLog(pathOf(config, file), config, { kept, served }, logs[i + 1]);
+    }),
+  ];
+  const recovery = { ...predictionOf(start, config), ...(loss !== undefined && { loss }) };
+  const ok = !("error" in recovery) && loss === undefined && files.every((file) => file["damage"] === undefined);
+  return { ok, files, recovery };
+}
+
+function predictionOf(dryRun: Outlook | StorageError, config: ServeConfig): Verdict["recovery"] {
   if (dryRun instanceof StorageError) return { error: startFailure(dryRun) };
   if (dryRun.misnamed === undefined) return { ...dryRun, zxid: hex(dryRun.zxid) };
   return {
@@ -69,18 +86,28 @@ function verifySnapshot(file: string, { server }: ServeConfig): DataRecord {
   };
 }
 
-/** `kept` is how many bytes of the log a server would keep at startup. */
-function verifyLog(file: string, { server }: ServeConfig, kept: number, next: LogFile | undefined): DataRecord {
-  const found: { transactions: number; first?: string; last?: string; damage?: string } = { transactions: 0 };
+/** A start discards the bytes from `kept` on without loss. It drops the txns after `served`, which may be a loss. */
+function verifyLog(
+  file: string,
+  { server }: ServeConfig,
+  { kept, served }: { readonly kept: number; readonly served: number },
+  next: LogFile | undefined,
+): DataRecord {
+  const found: { transactions: number; first?: string; last?: string; dropped?: number; damage?: string } = {
+    transactions: 0,
+  };
   for (const entry of readLog(file, server, next)) {
     if ("damage" in entry && (entry.offset >= kept || entry.isContinued))
       return { type: "log", file, ...found, discarded: entry.damage };
     if ("damage" in entry) found.damage = entry.damage;
     else {
-      const zxid = hex(zxidIn(entry.payload, 0));
+      const zxid = zxidIn(entry.payload, 0);
       found.transactions++;
-      found.first ??= zxid;
-      found.last = zxid;
+      found.first ??= hex(zxid);
+      found.last = hex(zxid);
+      if (zxid <= served) continue;
+      found.dropped = (found.dropped ?? 0) + 1;
+      found.damage ??= `a start would drop its transactions from ${hex(zxid)} on`;
     }
   }
   return { type: "log", file, ...found };

@@ -11,7 +11,7 @@ import type { ServeConfig } from "../../net/config/file.ts";
 import { readLog } from "../../net/data/read-files.ts";
 import { pathOf, startConfig } from "../../net/data/read-only-host.ts";
 import type { SalvagePlan } from "../../net/data/dry-runs.ts";
-import { historyOf, planSalvage, recoveryOf, tryStart } from "../../net/data/dry-runs.ts";
+import { historyOf, planSalvage, predictStart, recoveryOf } from "../../net/data/dry-runs.ts";
 import { runJobWriting } from "../../net/data/writing-host.ts";
 import { claimDirectory, releaseDirectory } from "../../net/directories.ts";
 import { confirm } from "./confirm.ts";
@@ -31,9 +31,10 @@ export async function repair(config: ServeConfig, hasPeers: boolean, options: Re
   try {
     for (const directory of new Set([config.dataDir, config.dataLogDir]))
       locks.push(claimDirectory(directory, "the server must be stopped"));
-    const dryRun = tryStart(config);
+    const { start: dryRun, loss } = predictStart(config);
     if (!(dryRun instanceof StorageError)) {
       await say(`Nothing to repair: a start recovers ${dryRun.nodes} nodes at zxid ${hex(dryRun.zxid)}.`);
+      if (loss !== undefined) await say(`That start drops later writes that may have been acknowledged: ${loss}.`);
       return true;
     }
     if (!(dryRun instanceof DamageError)) throw dryRun;

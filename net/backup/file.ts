@@ -9,6 +9,7 @@ import { StorageError } from "../../core/storage/disk-runner.ts";
 import type { Compression } from "../../core/storage/files.ts";
 import { snapshotsIn } from "../../core/storage/files.ts";
 import { GZIP_MAGIC, SNAPPY_MAGIC } from "../../core/storage/formats.ts";
+import { recover } from "../../core/storage/recovery.ts";
 import type { Image } from "../../core/storage/restore-files.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
@@ -16,7 +17,7 @@ import { PreorderCursor } from "../../core/tree/preorder-cursor.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { configFromSettings } from "../config/file.ts";
 import { dataFiles } from "../data-directory.ts";
-import { recoveryOf } from "../data/dry-runs.ts";
+import { tryStart } from "../data/dry-runs.ts";
 import type { Damage } from "../data/read-files.ts";
 import { originalName, readPart, readSnapshot } from "../data/read-files.ts";
 import { runJobReadOnly } from "../data/read-only-host.ts";
@@ -56,7 +57,14 @@ export function readBackupFile(file: string, config: ServerConfig): BackupFile |
   return { ...backup, bytes: fs.statSync(file).size, compression };
 }
 
-/** What a single server would recover from these directories. Each holds the files, or has them in `version-2`. */
+const SEED_WITHOUT_TAIL =
+  "A power loss may also be the cause, and a server would start without the rest of that log. To seed without those " +
+  "writes, start a single server on a copy of the backup, stop it, and seed from that copy";
+
+/**
+ * What a single server would recover from these directories. Each holds the files, or has them in `version-2`. No power
+ * loss is assumed, because a copy of a running server has the id of another boot too.
+ */
 export function readBackupDirectory(snapshots: string, logs: string, config: ServerConfig): Backup | Damage {
   if (dataFiles(filesIn(snapshots), "snapshot").length === 0) return { damage: "it holds no snapshot" };
   const links = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-backup-"));
@@ -76,8 +84,11 @@ export function readBackupDirectory(snapshots: string, logs: string, config: Ser
       "jute.maxbuffer": config.juteMaxBuffer,
       extendedTypesEnabled: config.extendedTypesEnabled,
     });
-    const recovered = runJobReadOnly(source, (io) => recoveryOf(io, source));
-    if (recovered instanceof StorageError) return { damage: recovered.message };
+    const recovered = runJobReadOnly(source, (io) => recover(io, source.server));
+    if (recovered instanceof StorageError) {
+      const wouldStart = !(tryStart(source) instanceof StorageError);
+      return { damage: wouldStart ? `${recovered.message}. ${SEED_WITHOUT_TAIL}` : recovered.message };
+    }
     const { tree, sessions, lastZxid, digestMismatches } = recovered;
     return backupOf({ tree, sessions }, lastZxid, digestMismatches > 0 ? false : undefined);
   } finally {

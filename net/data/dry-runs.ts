@@ -7,6 +7,7 @@ import type { Facts, FileName } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { epochOf } from "../../core/base/zxid.ts";
+import type { ServerConfig } from "../../core/config.ts";
 import { FUZZY_END_UNKNOWN } from "../../core/storage/log-replay.ts";
 import type { DiskIo, DiskJob } from "../../core/storage/disk-runner.ts";
 import { DiskRunner, StorageError } from "../../core/storage/disk-runner.ts";
@@ -15,13 +16,15 @@ import { SNAPSHOT_DIRECTORY } from "../../core/storage/files.ts";
 import { resolveLeftoverRestore } from "../../core/storage/leftover-restore.ts";
 import type { HistoryFiles } from "../../core/storage/listing.ts";
 import { listHistory } from "../../core/storage/listing.ts";
+import { losslessConfig } from "../../core/storage/lossless.ts";
 import type { Recovered } from "../../core/storage/recovery.ts";
 import { recover } from "../../core/storage/recovery.ts";
 import type { Salvaged } from "../../core/storage/salvage.ts";
 import { salvage } from "../../core/storage/salvage.ts";
 import type { ServeConfig } from "../config/file.ts";
-import type { Changes } from "./read-only-host.ts";
-import { noChanges, pathOf, runJobReadOnly, startConfig } from "./read-only-host.ts";
+import type { Changes } from "./pretended-files.ts";
+import { noChanges } from "./pretended-files.ts";
+import { pathOf, runJobReadOnly, startConfig } from "./read-only-host.ts";
 
 /** The predicted result of a start. */
 export interface Outlook {
@@ -53,13 +56,36 @@ export function recoveryOf(io: DiskIo, config: ServeConfig): DiskJob<Recovered> 
   return recover(io, { ...startConfig(config), purgeInterval: 0 });
 }
 
+export interface Prediction {
+  readonly start: Outlook | StorageError;
+  /** The start succeeds, but only by giving up writes that may have been acknowledged. This is where, and why. */
+  readonly loss: string | undefined;
+  /** The files that the start would remove and truncate without such a loss. */
+  readonly harmless: Changes;
+}
+
+export function predictStart(config: ServeConfig): Prediction {
+  const server = startConfig(config);
+  const lossless = runJobReadOnly(config, (io) => losslessConfig(io, server));
+  if (lossless instanceof StorageError) throw lossless;
+  const harmless = noChanges();
+  const strict = tryStart(config, lossless, harmless);
+  const start = lossless === server ? strict : tryStart(config, server);
+  const isLoss = strict instanceof StorageError && !(start instanceof StorageError);
+  return { start, loss: isLoss ? strict.message : undefined, harmless };
+}
+
 /** Dry-runs a startup. `changes` receives the files that it would remove and truncate. */
-export function tryStart(config: ServeConfig, changes: Changes = noChanges()): Outlook | StorageError {
+export function tryStart(
+  config: ServeConfig,
+  server: ServerConfig = startConfig(config),
+  changes: Changes = noChanges(),
+): Outlook | StorageError {
   const warnings: string[] = [];
-  const { ensemble, description } = config.server;
+  const { ensemble, description } = server;
   function* job(io: DiskIo): DiskJob<Recovered> {
-    yield* resolveLeftoverRestore(io, config.server);
-    const recovery = recoveryOf(io, config);
+    yield* resolveLeftoverRestore(io, server);
+    const recovery = recover(io, { ...server, purgeInterval: 0 });
     return yield* ensemble === undefined ? recovery : new Epochs(new DiskRunner(), description).load(io, recovery);
   }
   const result = runJobReadOnly(config, job, { facts: collecting(warnings), changes });

@@ -3,26 +3,20 @@
  * startup would find. That code does no I/O itself: it requests operations ("effects") from its host, and gets their
  * outcomes as events. It is either an actor (a state machine) or a disk job (a generator).
  */
-import fs from "node:fs";
 import path from "node:path";
-import type { Actor, DiskOp, DiskOutcome, Facts, FileName } from "../../core/actor.ts";
+import type { Actor, DiskOp, DiskOutcome, Facts } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { Outbox } from "../../core/outbox.ts";
 import type { EffectSink } from "../../core/outbox.ts";
 import type { DiskIo, DiskJob, StorageError } from "../../core/storage/disk-runner.ts";
 import { DiskRunner } from "../../core/storage/disk-runner.ts";
-import { fileIn } from "../../core/storage/files.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { diskError } from "../host/disk-calls.ts";
 import { drawHashKey } from "../host/hash-key.ts";
 import { BootMarker } from "../power-loss.ts";
-
-/** Changes that the host pretends have been made. */
-export interface Changes {
-  readonly removed: Set<FileName>;
-  readonly lengths: Map<FileName, number>;
-}
+import type { Changes } from "./pretended-files.ts";
+import { noChanges, PretendedFiles } from "./pretended-files.ts";
 
 type Done = (op: DiskOp, outcome: DiskOutcome) => void;
 
@@ -33,10 +27,6 @@ export interface ReadOnlyOptions {
   readonly writes?: (done: Done) => Partial<EffectSink>;
   readonly halt?: EffectSink["halt"];
   readonly isFinished?: () => boolean;
-}
-
-export function noChanges(): Changes {
-  return { removed: new Set(), lengths: new Map() };
 }
 
 export function pathOf(config: ServeConfig, name: string): string {
@@ -104,17 +94,8 @@ export function outcomeOf(operation: () => DiskOutcome): DiskOutcome {
   }
 }
 
-function readOnlySink(
-  config: ServeConfig,
-  { removed, lengths }: Changes,
-  done: Done,
-  halt: EffectSink["halt"],
-): EffectSink {
-  const attempt = (op: DiskOp, name: string, read: (file: string) => DiskOutcome): void =>
-    done(
-      op,
-      outcomeOf(() => read(pathOf(config, name))),
-    );
+function readOnlySink(config: ServeConfig, changes: Changes, done: Done, halt: EffectSink["halt"]): EffectSink {
+  const files = new PretendedFiles((name) => pathOf(config, name), changes);
   const discard = (): void => {};
   return {
     connect: discard,
@@ -122,46 +103,32 @@ function readOnlySink(
     close: discard,
     pause: discard,
     resume: discard,
-    append: discard,
+    append: (name, bytes, start, end) => files.append(name, bytes.subarray(start, end)),
     reserve: discard,
     halt,
     sync: (op) => done(op, { kind: "synced" }),
     syncDirectory: (op) => done(op, { kind: "synced" }),
-    rename(op, from) {
-      removed.add(from);
+    rename(op, from, to) {
+      files.rename(from, to);
       done(op, { kind: "renamed" });
     },
     truncate(op, name, length) {
-      lengths.set(name, length);
+      files.truncate(name, length);
       done(op, { kind: "truncated" });
     },
     remove(op, name) {
-      removed.add(name);
+      files.remove(name);
       done(op, { kind: "removed" });
     },
     list: (op, name) =>
-      attempt(op, name, (directory) => {
-        const names = fs.existsSync(directory) ? fs.readdirSync(directory).sort() : [];
-        const files = names.flatMap((each) => {
-          const stat = fs.statSync(path.join(directory, each), { throwIfNoEntry: false });
-          const file = fileIn(name, each);
-          return stat?.isFile() !== true || removed.has(file)
-            ? []
-            : { name: each, size: lengths.get(file) ?? stat.size };
-        });
-        return { kind: "listed", files };
-      }),
+      done(
+        op,
+        outcomeOf(() => ({ kind: "listed", files: files.list(name) })),
+      ),
     readAt: (op, name, offset, length) =>
-      attempt(op, name, (file) => {
-        const fd = fs.openSync(file, "r");
-        try {
-          const size = lengths.get(name) ?? fs.fstatSync(fd).size;
-          const bytes = new Uint8Array(Math.max(0, Math.min(length, size - offset)));
-          const count = fs.readSync(fd, bytes, 0, bytes.length, offset);
-          return { kind: "read", bytes: bytes.subarray(0, count), endOfFile: offset + count >= size };
-        } finally {
-          fs.closeSync(fd);
-        }
-      }),
+      done(
+        op,
+        outcomeOf(() => files.read(name, offset, length)),
+      ),
   };
 }

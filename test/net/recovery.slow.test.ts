@@ -1,6 +1,7 @@
 /** Real servers on damaged, cluttered and full disks. */
 import fs from "node:fs";
 import { expect, test } from "vitest";
+import { SEED_MARK } from "../../net/data-directory.ts";
 import { BOOT_FILE } from "../../net/power-loss.ts";
 import { has } from "../support/features.ts";
 import { runVivarium } from "../support/launch.ts";
@@ -85,8 +86,49 @@ test("with forceSync=no a server serves what precedes a hole, if the machine res
   editLog(site, (bytes) => bytes.fill(0, 8192, 12_288));
   if (has("/proc")) expect(verify(site)).toBe(1);
   site.write(`data/${BOOT_FILE}`, "an earlier boot");
-  expect(verify(site)).toBe(0);
+  expect(verify(site)).toBe(1);
   expect(await countOf(await site.start(), "early")).toBe(20);
+});
+
+test("a zeroed first byte of a log is damage after a power loss, also in a directory without marks", async () => {
+  const site = await new Site("forceSync=no", "preAllocSize=64").start();
+  await write(site, "acked", 50);
+  await site.server.stop();
+  editLog(site, (bytes) => (bytes[0] = 0));
+  site.write(`data/${BOOT_FILE}`, "an earlier boot");
+  fs.writeFileSync(site.file, fs.readFileSync(site.file, "utf8").replace("forceSync=no", "forceSync=yes"));
+  expect(verify(site)).toBe(1);
+  await expect(site.start()).rejects.toMatchObject({ exitCode: 3, message: expect.stringContaining("at offset 0") });
+});
+
+test("data verify and backup seed refuse a backup with a hole, from which a start would drop writes", async () => {
+  const site = await new Site("forceSync=no", "preAllocSize=64").start();
+  await write(site, "acked", 300);
+  await site.server.stop();
+  editLog(site, (bytes) => bytes.fill(0, 4096, 4608));
+  fs.rmSync(site.path(`data/${BOOT_FILE}`), { force: true });
+  expect(runVivarium(["data", "verify", site.file])).toMatchObject({
+    status: 1,
+    stdout: expect.stringMatching(/^DAMAGED log .* dropped=2\d\d[^]*^Recovery loses data/m),
+  });
+  expect(runVivarium(["data", "repair", site.file]).stdout).toContain("That start drops later writes");
+
+  site.write(`data/${BOOT_FILE}`, "the boot of the machine that the backup is from");
+  const target = new Site();
+  const seed = () => runVivarium(["backup", "seed", target.file, site.path("data"), "--yes"]);
+  const advice = has("/proc") ? "start a single server on a copy" : "is damaged";
+  expect(seed()).toMatchObject({ status: 1, stderr: expect.stringContaining(advice) });
+  const served = await countOf(await site.start(), "acked");
+  await site.server.stop();
+  expect(seed().status).toBe(0);
+  expect(await countOf(await target.start(), "acked")).toBe(served);
+});
+
+test("data verify refuses the directory of an unfinished seed, as a start does", async () => {
+  const site = await new Site().start();
+  await site.server.stop();
+  site.write(`data/${SEED_MARK}`, "");
+  expect(verify(site)).toBe(3);
 });
 
 test("a copy of a log that was being written is refused with its cause, and serves after a repair", async () => {

@@ -139,6 +139,9 @@ test("a zeroed sector in the log is truncated as a torn write only if the machin
   await expect(serve()).rejects.toThrow("damaged at offset 190");
   fs.writeFileSync(marker, "an earlier boot");
   if (process.platform !== "linux") return expect(serve()).rejects.toThrow("damaged at offset 190");
+  // Only a mark shows that the log was synced before its writes were acknowledged.
+  expect(data(["verify", dataDir])).toEqual({ status: 1, text: expect.stringContaining("Recovery loses data") });
+  fs.writeFileSync(file("newestLog.8"), "");
   const verified = data(["verify", dataDir, "--json"]);
   expect([verified.status, JSON.parse(verified.text).files[3]]).toEqual([
     0,
