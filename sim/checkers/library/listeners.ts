@@ -5,11 +5,12 @@
 import type { Acl } from "../../../core/protocol/data.ts";
 import { Perms } from "../../../core/protocol/data.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import type { Rules } from "../../model/request-model.ts";
 import { mayDo } from "../../model/request-model.ts";
 import { parentOf, TreeModel } from "../../model/tree-model.ts";
-import type { CallerLog, Listener, Observation } from "../../workload/library/caller-log.ts";
+import type { CallerLog, Listener, ListenerCall, Observation } from "../../workload/library/caller-log.ts";
 import { isPersistent, mentionWatch, triggers } from "../../workload/watches.ts";
 import { formatEvent } from "../../model/watch-model.ts";
 import type { ReportViolation } from "../../base/finding.ts";
@@ -29,6 +30,8 @@ export interface ListenerOptions extends Pick<Rules, "skipAcl"> {
   readonly report: ReportViolation;
 }
 
+/** The type of a setACL, which causes no event. */
+const NEW_ACL = -1;
 const TYPES = { created: EventType.nodeCreated, changed: EventType.nodeDataChanged, deleted: EventType.nodeDeleted };
 
 /** `txns`: the final history. Returns how many listeners were checked. */
@@ -43,6 +46,7 @@ export function checkListeners(
   for (const { client, observations: all } of logs) {
     const isBefore = (one: Observation): boolean => one.kind === "result" && one.zxid < restoredAt;
     const observations = restoredAt === Infinity ? all : all.slice(0, all.findLastIndex(isBefore) + 1);
+    checkOrder(client, observations, report);
     for (const [i, one] of observations.entries()) {
       if (one.kind !== "set") continue;
       checked++;
@@ -63,6 +67,21 @@ export function checkListeners(
   return checked;
 }
 
+/** On one connection, no event overtakes the result of a call that the server answered before the change. */
+function checkOrder(client: string, observations: readonly Observation[], report: ReportViolation): void {
+  let newest: ListenerCall | undefined;
+  for (const one of observations) {
+    if (one.kind === "disconnected") newest = undefined;
+    else if (one.kind === "event" && (one.zxid ?? 0) > (newest?.zxid ?? 0)) newest = one;
+    else if (one.kind === "result" && one.zxid < (newest?.zxid ?? 0))
+      report(
+        "K2",
+        finding`${{ host: client }} got ${formatEvent(newest!)} before a result as of ${{ zxid: one.zxid }}`,
+        one.at,
+      );
+  }
+}
+
 function changesOf(txns: readonly TxnEntry[]): Change[] {
   const changes: Change[] = [];
   const model = new TreeModel((path, change, { acl }) => {
@@ -72,7 +91,11 @@ function changesOf(txns: readonly TxnEntry[]): Change[] {
     const parent = parentOf(path);
     changes.push({ zxid, type: EventType.nodeChildrenChanged, path: parent, acl: model.nodes.get(parent)?.acl ?? acl });
   });
-  for (const entry of txns) model.apply(entry);
+  for (const entry of txns) {
+    model.apply(entry);
+    const { header, txn } = entry;
+    if (txn.type === OpCode.setACL) changes.push({ zxid: header.zxid, type: NEW_ACL, path: txn.path, acl: txn.acl });
+  }
   return changes;
 }
 
@@ -83,11 +106,12 @@ function changesOf(txns: readonly TxnEntry[]): Change[] {
 function checkListener(
   listener: Listener,
   observations: readonly Observation[],
-  changes: readonly Change[],
+  allChanges: readonly Change[],
   wasSuppressed: (change: Change) => boolean,
   options: ListenerOptions,
 ): void {
   const { report } = options;
+  const changes = allChanges.filter(({ type }) => type !== NEW_ACL);
   /** The changes that the listener has not received yet, in order. */
   let undelivered = changes.filter((change) => change.zxid > listener.since && triggers(listener, change));
   const isVisible = ({ acl }: Change): boolean => mayDo(acl, Perms.READ, listener.users, options);
@@ -102,9 +126,13 @@ function checkListener(
       isResuming = true;
       hasGap ||= listener.kind === "exists";
     } else if (one.kind === "result") {
-      isResuming = false;
       let due = undelivered.filter(({ zxid }) => zxid <= one.zxid);
       undelivered = undelivered.slice(due.length);
+      // A watch that is set again is used up without an event if the caller may not read the node as it is by then.
+      const hides = (change: Change): boolean =>
+        change.path === listener.path && due[0]!.zxid <= change.zxid && change.zxid <= one.zxid && !isVisible(change);
+      if (isResuming && !isPersistent(listener) && due.length > 0) mustHold &&= !allChanges.some(hides);
+      isResuming = false;
       // As in Java, an exists watch misses a node that is created and deleted in a gap. A persistent watch misses all.
       if (hasGap && !isPersistent(listener)) mustHold &&= due.every(isVisible);
       if (hasGap) due = isPersistent(listener) || due.at(-1)?.type === EventType.nodeDeleted ? [] : due;

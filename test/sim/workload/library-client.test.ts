@@ -10,6 +10,7 @@ import { WatchRegistry } from "../../../core/client/watches.ts";
 import { Watching } from "../../../core/client/watching.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import { READS } from "../../../scenarios/reads.ts";
+import { checkListeners } from "../../../sim/checkers/library/listeners.ts";
 import { withLibraryClients } from "../../../sim/explore/draw-library-clients.ts";
 import type { Scenario, Step } from "../../../sim/index.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
@@ -45,6 +46,42 @@ const removeOldest = { op: "removeWatches", path, type: "data", oldest: true } a
 const deposed = READS.find(({ scenario: { name } }) => name === "deposed-leader-refuses-newer-client")!.scenario;
 const interrupted = plan(at(300, { op: "create", path }, { op: "reconnect" }));
 const forgetsWatches = returning(Watching, "batches", []);
+
+const recreated: Act[] = [
+  { op: "delete", path },
+  { op: "create", path, acl: "alice" },
+];
+test.each<[string, Act, Act[]]>([
+  ["created again", watchedRead, recreated],
+  ["created again, under a child watch", { op: "getChildren", path, watch: true }, recreated],
+  [
+    "given a new ACL",
+    watchedRead,
+    [
+      { op: "setData", path },
+      { op: "setACL", path, acl: "alice" },
+    ],
+  ],
+])("K2: a watch that is set again gets no event for a node that was %s, and is unreadable", (_, watch, changes) => {
+  const given = missesChange(watch);
+  const clients = given.clients.with(1, clientAt("server3", at(450, ...changes)));
+  expect(runScenario(scenario({ ...given, clients })).violation).toBeUndefined();
+});
+
+test("K2: an event must not overtake the result of an earlier reply on its connection", () => {
+  const listener = { kind: "data", path, since: 1, users: [] } as const;
+  const event = { kind: "event", at: 0, listener, type: 3, path, zxid: 5 } as const;
+  const result = { kind: "result", at: 0, zxid: 4 } as const;
+  const violationsOf = (...observations: (typeof event | typeof result | { kind: "disconnected" })[]): string[] => {
+    const found: string[] = [];
+    const report = (invariant: string): void => void found.push(invariant);
+    checkListeners([{ client: "client1", observations }], [], { skipAcl: false, restoredAt: Infinity, report });
+    return found;
+  };
+  expect(violationsOf(event, result)).toEqual(["K2"]);
+  expect(violationsOf(result, event)).toEqual([]);
+  expect(violationsOf(event, { kind: "disconnected" }, result)).toEqual([]);
+});
 
 test.each<[string, string, Scenario, () => unknown]>([
   ["does not set its watches again", "K2", missesChange(watchedRead), forgetsWatches],
@@ -186,5 +223,5 @@ test("a watch that is set again gets the events that the SASL login permits, als
   const steps = at(300, { op: "create", path, acl: "creator" }, { op: "addWatch", path });
   const given = plan([...steps, ...at(400, { op: "reconnect" })], at(700, { op: "setData", path }));
   const clients = given.clients.map((client) => ({ ...client, library: true, sasl: true }));
-  expect(runScenario({ ...given, clients }).violation).toBeUndefined();
+  expect(runScenario(scenario({ ...given, clients })).violation).toBeUndefined();
 });
