@@ -55,9 +55,15 @@ export const CONNECTION_WATCHES_MAX: number = 10_000_000;
 export const WATCH_BYTES: number = 1024;
 export const CONNECTION_WATCH_BYTES_MIN: number = 8 * 1024 * 1024;
 export const CONNECTION_WATCH_BYTES_MAX: number = 2 * 1024 * 1024 * 1024;
-/** A longer setWatches is worked in slices of the second size. Clients that split their list stay below it. */
+/** A longer setWatches is worked in slices of a quarter of this. Clients that split their list stay below it. */
 export const SET_WATCHES_WHOLE_BYTES: number = 256 * 1024;
-export const SET_WATCHES_SLICE_BYTES: number = 64 * 1024;
+/** Watch events are encoded into chunks of this size, which backlogs may refer to. */
+const EVENT_CHUNK_BYTES = 16 * 1024;
+/** A backlog copies a run of events up to this length, and refers to a longer one. */
+const BACKLOG_SHARED_FROM = 4 * 1024;
+/** The paths in the tree's lookup cache, and the lookups that bypass it after a node is removed. */
+export const LOOKUP_CACHE_PATHS: number = 2048;
+export const LOOKUP_CACHE_BYPASSES: number = 256;
 /** A connection is not read while its unanswered requests exceed this. Each counts {@link REQUEST_WORK} more. */
 export const QUEUED_REQUEST_BYTES: number = 16 * 1024 * 1024;
 /** The child list of a node with so many children is cached, up to a total size. */
@@ -127,7 +133,7 @@ const STALE_TREE_KEPT_BYTES = 8 * 1024 * 1024;
 export const ELECTION_BACKOFF_MIN: number = 5;
 export const ELECTION_BACKOFF_MAX: number = 1000;
 
-/** A threshold that a server can cross: one of {@link Limits}, or a setting. */
+/** A threshold that a server can cross: one of {@link Limits}, a setting, or an unusual event. */
 export type Threshold =
   | Exclude<keyof Limits, "crossed">
   | "snapCount"
@@ -149,7 +155,9 @@ export type Threshold =
   | "learnerQueueBytes"
   | "maxConcurrentSyncs"
   | "maxTimeToWaitForEpoch"
-  | "leaderServes";
+  | "leaderServes"
+  | "stall"
+  | "diskHasRoomAgain";
 
 /** The limits that the simulator can lower. By default each is the constant of the same name. */
 export interface Limits {
@@ -178,6 +186,14 @@ export interface Limits {
   readonly multiReadReplyMaxBytes: number;
   readonly snapshotStretchBytes: number;
   readonly pendingRenewalRecords: number;
+  readonly setWatchesWholeBytes: number;
+  readonly queuedRequestBytes: number;
+  readonly eventChunkBytes: number;
+  readonly backlogSharedFrom: number;
+  readonly lookupCachePaths: number;
+  readonly lookupCacheBypasses: number;
+  readonly diskRetryInterval: number;
+  readonly diskProbeBytes: number;
   /** The simulator's record of which thresholds a run has reached. It must not affect the server. */
   readonly crossed?: (threshold: Threshold) => void;
 }
@@ -214,6 +230,14 @@ export function limitsOf(config: {
     multiReadReplyMaxBytes: MULTI_READ_REPLY_MAX_BYTES,
     snapshotStretchBytes: SNAPSHOT_STRETCH_BYTES,
     pendingRenewalRecords: PENDING_RENEWAL_RECORDS,
+    setWatchesWholeBytes: SET_WATCHES_WHOLE_BYTES,
+    queuedRequestBytes: QUEUED_REQUEST_BYTES,
+    eventChunkBytes: EVENT_CHUNK_BYTES,
+    backlogSharedFrom: BACKLOG_SHARED_FROM,
+    lookupCachePaths: LOOKUP_CACHE_PATHS,
+    lookupCacheBypasses: LOOKUP_CACHE_BYPASSES,
+    diskRetryInterval: DISK_RETRY_INTERVAL,
+    diskProbeBytes: DISK_PROBE_BYTES,
     ...config.limits,
   };
 }

@@ -7,6 +7,7 @@ import type { ConnId, Context } from "../actor.ts";
 import { copyBytes } from "../base/bytes.ts";
 import { Deque } from "../base/deque.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
+import type { Limits } from "../limits.ts";
 import type { Audit } from "../verify.ts";
 
 /** A range of bytes that never change. Several backlogs may refer to the same bytes. */
@@ -19,7 +20,6 @@ interface Piece {
 /** The memory overhead of a {@link Piece}. */
 const PIECE_BYTES = 64;
 const CHUNK_BYTES = 16 * 1024;
-const SHARED_FROM = 4 * 1024;
 const NO_BYTES = new Uint8Array(0);
 /** Formatting one byte of text takes about as long as copying this many bytes. */
 export const TEXT_WORK = 64;
@@ -70,13 +70,14 @@ export class Backlog {
    * Adds bytes that never change, and that other backlogs may get too. A long run of them is kept by reference. A short
    * one is copied, because a reference would keep all of `bytes` alive.
    */
-  share(bytes: Uint8Array, start: number, end: number): void {
+  share(bytes: Uint8Array, start: number, end: number, limits: Limits): void {
     const continues = start === (bytes === this.#shared ? this.#sharedEnd : 0);
     this.#run = (continues ? this.#run : 0) + end - start;
     this.#shared = bytes;
     this.#sharedEnd = end;
-    if (this.#run > SHARED_FROM) this.#push(bytes, start, end);
-    else this.copy(bytes, start, end);
+    if (this.#run <= limits.backlogSharedFrom) return this.copy(bytes, start, end);
+    limits.crossed?.("backlogSharedFrom");
+    this.#push(bytes, start, end);
   }
 
   #push(bytes: Uint8Array, start: number, end: number): void {

@@ -8,7 +8,7 @@ import { ZXID_ZERO, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { Reader } from "../jute/reader.ts";
 import type { Writer } from "../jute/writer.ts";
-import { MULTI_READ_REPLY_CEILING_BYTES, SET_WATCHES_SLICE_BYTES, SET_WATCHES_WHOLE_BYTES } from "../limits.ts";
+import { MULTI_READ_REPLY_CEILING_BYTES } from "../limits.ts";
 import { Code } from "../protocol/codes.ts";
 import type { Id } from "../protocol/data.ts";
 import { Perms, writeAclVector, writeStringVector, STAT_BYTES } from "../protocol/data.ts";
@@ -76,7 +76,7 @@ export class Reads {
   /** About how large the reply would be now. Consumes `body`. */
   estimate(type: number, body: Reader): number {
     // A long setWatches counts as large so that no write queues behind it, which would leave no time for slices.
-    if (type === OpCode.multiRead || type === OpCode.getEphemerals || isSliced(type, body.remaining))
+    if (type === OpCode.multiRead || type === OpCode.getEphemerals || this.isSliced(type, body.remaining))
       return UNKNOWN_BYTES;
     if (type !== OpCode.getData && type !== OpCode.getChildren && type !== OpCode.getChildren2) return 0;
     const { tree } = this.#state;
@@ -85,12 +85,18 @@ export class Reads {
     return type === OpCode.getData ? tree.dataLength(node) : CHILD_BYTES * tree.childCount(node);
   }
 
+  /** Whether a request with a body of this size is worked in slices. A multi or a multiRead must see one state. */
+  isSliced(type: number, size: number): boolean {
+    return isSetWatches(type) && size > this.#state.limits.setWatchesWholeBytes;
+  }
+
   /** Works one slice of a request that {@link isSliced}, and says whether it was the last. {@link answer} must follow. */
   workSlice(origin: Origin, request: Request, lengthMax: number): boolean {
     const { type, body } = request;
     const slices =
       request.slices ?? this.#setWatches(origin, request.ids, type, new Reader(body!, 0, body!.length, lengthMax));
     if (typeof slices === "number") return true;
+    this.#state.limits.crossed?.("setWatchesWholeBytes");
     const step = slices.next();
     this.#state.stats.watchEvents.fill(0);
     request.slices = step.done === true ? step.value : slices;
@@ -285,7 +291,7 @@ export class Reads {
 
   /** `ids`: those that the client had when it sent the request. */
   *#setWatches(origin: Origin, ids: readonly Id[], type: number, body: Reader): Generator<void, number> {
-    const sliceBytes = isSliced(type, body.remaining) ? SET_WATCHES_SLICE_BYTES : Infinity;
+    const sliceBytes = this.isSliced(type, body.remaining) ? this.#state.limits.setWatchesWholeBytes / 4 : Infinity;
     const request = readCatchUp(body, type === OpCode.setWatches2);
     if (request === undefined) return Code.MARSHALLINGERROR;
     const { tree, watches, bugs } = this.#state;
@@ -355,11 +361,6 @@ export class Reads {
 
 export function isSetWatches(type: number): boolean {
   return type === OpCode.setWatches || type === OpCode.setWatches2;
-}
-
-/** Whether a request with a body of this size is worked in slices. A multi or a multiRead must see one state. */
-export function isSliced(type: number, size: number): boolean {
-  return size > SET_WATCHES_WHOLE_BYTES && isSetWatches(type);
 }
 
 function finish(slices: Iterator<void, number>): number {

@@ -3,7 +3,7 @@
  * a probe file is written every second; once it fits, writes are accepted again. Java exits instead.
  */
 import type { Context, FileName, Millis } from "../actor.ts";
-import { DISK_PROBE_BYTES, DISK_RETRY_INTERVAL } from "../limits.ts";
+import type { Limits } from "../limits.ts";
 import type { ServerStats } from "../pipeline/stats.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
@@ -20,10 +20,12 @@ export class DiskSpace {
   readonly #stats: ServerStats;
   #phase: Phase = "roomy";
   #retryAt: Millis = Infinity;
+  readonly #limits: Limits;
   readonly #disk: DiskRunner;
   readonly #onRoom: (cx: Context) => void;
 
-  constructor(log: TxnLog, stats: ServerStats, disk: DiskRunner, onRoom: (cx: Context) => void) {
+  constructor(log: TxnLog, stats: ServerStats, disk: DiskRunner, limits: Limits, onRoom: (cx: Context) => void) {
+    this.#limits = limits;
     this.#disk = disk;
     this.#onRoom = onRoom;
     this.#log = log;
@@ -40,7 +42,7 @@ export class DiskSpace {
     this.#stats.count("disk_full_count");
     if (this.#phase !== "cutting") return this.#cutTail(cx);
     this.#phase = "tail";
-    this.#retryAt = cx.now + DISK_RETRY_INTERVAL;
+    this.#retryAt = cx.now + this.#limits.diskRetryInterval;
   }
 
   onLogEmptied(cx: Context): void {
@@ -58,7 +60,12 @@ export class DiskSpace {
     if (this.#phase === "tail") this.#cutTail(cx);
     else if (this.#phase === "waiting") {
       this.#phase = "probing";
-      this.#disk.run(cx, probe, (then, fits) => this.#onProbed(then, fits === true));
+      this.#limits.crossed?.("diskProbeBytes");
+      this.#disk.run(
+        cx,
+        (io) => probe(io, this.#limits.diskProbeBytes),
+        (then, fits) => this.#onProbed(then, fits === true),
+      );
     }
   }
 
@@ -70,8 +77,8 @@ export class DiskSpace {
 
   #onProbed(cx: Context, fits: boolean): void {
     this.#phase = fits ? "roomy" : "waiting";
-    this.#retryAt = fits ? Infinity : cx.now + DISK_RETRY_INTERVAL;
-    if (!fits) return;
+    this.#retryAt = fits ? Infinity : cx.now + this.#limits.diskRetryInterval;
+    if (!fits) return this.#limits.crossed?.("diskRetryInterval");
     cx.facts.log("info", "there is room for the transaction log again: taking writes");
     this.#onRoom(cx);
   }
@@ -89,8 +96,8 @@ export class DiskSpace {
   }
 }
 
-function* probe(io: DiskIo): DiskJob<boolean> {
-  io.cx.append(PROBE, new Uint8Array(DISK_PROBE_BYTES));
+function* probe(io: DiskIo, bytes: number): DiskJob<boolean> {
+  io.cx.append(PROBE, new Uint8Array(bytes));
   const { kind } = yield* io.outcome(io.cx.sync(PROBE));
   yield* io.outcome(io.cx.remove(PROBE));
   return kind === "synced";

@@ -281,7 +281,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     const log = new TxnLog(config, tree.lastProcessedZxid, bugs);
     const logAndSync = new LogAndSync(state, log, this.#prng.fork("log"), this);
     const prepare = new PrepareStage(state, logAndSync);
-    const space = new DiskSpace(log, stats, disk, (then) => {
+    const space = new DiskSpace(log, stats, disk, state.limits, (then) => {
       if (!this.#stopping) this.#port.onRoom(then);
     });
     this.#serving = { state, role, prepare, logAndSync, apply: new ApplyStage(state, prepare.pending, replies), space };

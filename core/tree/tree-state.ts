@@ -36,6 +36,8 @@ import {
   ROOT,
   VERSION,
 } from "./node-table.ts";
+import type { Limits } from "../limits.ts";
+import { LOOKUP_CACHE_BYPASSES, LOOKUP_CACHE_PATHS } from "../limits.ts";
 import type { OwnerOptions } from "./owner.ts";
 import { OwnerLists } from "./owner-lists.ts";
 import { PathIndex } from "./path-index.ts";
@@ -49,12 +51,11 @@ export interface TreeOptions extends OwnerOptions {
   readonly digest: boolean;
   /** Indexes a snapshot node by node. That is slower than one pass at the end, but never blocks for long. */
   readonly loadsInSlices?: boolean;
+  /** The simulator's sizes of the lookup cache. */
+  readonly limits?: Partial<Limits> | undefined;
 }
 
 const SLASH = 0x2f;
-/** The size of the lookup cache, and the number of lookups that bypass it after a node is removed. */
-const RECENT_MAX = 2048;
-const CACHE_BYPASSES = 256;
 /** Longer paths are not cached. That bounds the cache's bytes, and V8 would hash very long ones by their length. */
 const RECENT_PATH_MAX = 512;
 const BUSY_PARENT_BITS = 20;
@@ -113,14 +114,18 @@ export class TreeState {
     if (path.length <= 1 && (path === "" || path === "/")) return ROOT;
     if (path.length > RECENT_PATH_MAX) return this.#lookUp(path);
     if (this.#cacheBypasses > 0) {
-      this.#cacheBypasses--;
+      if (--this.#cacheBypasses === 0) this.options.limits?.crossed?.("lookupCacheBypasses");
       return this.#lookUp(path);
     }
     const known = this.#recent.get(path);
     if (known !== undefined) return known;
     const n = this.#lookUp(path);
     if (n === NO_NODE) return n;
-    if (this.#recent.size >= RECENT_MAX) this.#recent.clear();
+    const { limits } = this.options;
+    if (this.#recent.size >= (limits?.lookupCachePaths ?? LOOKUP_CACHE_PATHS)) {
+      limits?.crossed?.("lookupCachePaths");
+      this.#recent.clear();
+    }
     this.#recent.set(path, n);
     return n;
   }
@@ -134,7 +139,7 @@ export class TreeState {
   /** Clears the cache and bypasses it for a while: under frequent deletes it would cost more than it saves. */
   #forgetRecent(): void {
     if (this.#recent.size > 0) this.#recent.clear();
-    this.#cacheBypasses = CACHE_BYPASSES;
+    this.#cacheBypasses = this.options.limits?.lookupCacheBypasses ?? LOOKUP_CACHE_BYPASSES;
   }
 
   /**

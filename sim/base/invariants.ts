@@ -148,6 +148,10 @@ const TABLE = {
     "A leader with a healthy quorum commits promptly, whatever is wrong with the other servers.",
   ],
   L8: ["a healthy ensemble answers", "While nothing fails, no client's connection times out."],
+  L9: [
+    "misbehaviour harms no other client",
+    "After a client's misbehaviour, a healthy server keeps its other connections, and serves new ones up to its limits.",
+  ],
   V1: [
     "derived state is exact",
     "Between events, every counter, index, cache and flag of a server or a client agrees with the state that it is derived from.",

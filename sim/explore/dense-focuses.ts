@@ -271,6 +271,22 @@ export const FOCUSES: Readonly<Record<string, (prng: Prng) => Focus>> = {
   }),
 };
 
+/** Only a standalone server survives a full disk. It also keeps its clients through a stall of any length. */
+export function standaloneFocus(prng: Prng): Focus {
+  return {
+    voters: 1,
+    observers: 0,
+    quorumSasl: false,
+    config: { reconfigEnabled: false, readOnlyModeEnabled: false, ...(prng.chance(3, 4) && { preAllocSize: 0 }) },
+    limits: { diskRetryInterval: 5 + prng.below(40), diskProbeBytes: 100 + prng.below(1000) },
+    faults: ({ servers: [host = ""], tick, at }) => [
+      prng.chance(3, 4)
+        ? faultAt(at, { kind: "diskFull", host, room: prng.below(600), lasts: 5 + prng.below(4 * tick) })
+        : faultAt(at, { kind: "pause", host, lasts: 2 * tick + prng.below(4 * tick) }),
+    ],
+  };
+}
+
 /** A server is away while the others commit, and its synchronization is slow. */
 function fallBehind(prng: Prng, { servers, at }: Targets): ScheduledFault[] {
   const host = pick(prng, servers);

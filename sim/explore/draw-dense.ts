@@ -9,7 +9,7 @@ import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import { crashAt, faultAt, isolate } from "../faults/records.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
 import { tickOf } from "../scenario/bounds.ts";
-import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
+import type { ClientPlan, PhaseName, Scenario } from "../scenario/scenario.ts";
 import { clientsOf, scenario, serversOf } from "../scenario/scenario.ts";
 import type { Pace } from "../search/dense-planner.ts";
 import type { DiskProfile } from "../world/disk/disk.ts";
@@ -19,9 +19,10 @@ import { FAST_NETWORK } from "../world/network/network.ts";
 import type { LimitName } from "../scenario/limits.ts";
 import { isPossibleUnder } from "../workload/library/chroot.ts";
 import type { Focus, Targets } from "./dense-focuses.ts";
-import { FOCUSES } from "./dense-focuses.ts";
+import { FOCUSES, standaloneFocus } from "./dense-focuses.ts";
 import { drawDenseClients } from "./draw-dense-clients.ts";
 import { drawDenseConfig, drawDenseEnsemble, drawLimits } from "./draw-dense-settings.ts";
+import { withMisbehaviour } from "./draw-misbehaviour.ts";
 import { withRestores } from "./draw-features.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawClock } from "./draw-scenario.ts";
@@ -42,6 +43,7 @@ const READ_ONLY_AFTER: Millis = 2000;
 const FOCUS_STRIDE = 12;
 /** Under a saturating load, clients send as fast as they are answered, so many writes are pending at each moment. */
 const LOADS = ["steady", "saturating", "steady", "saturating, no faults", "saturating"] as const;
+const ALL_PHASES: readonly PhaseName[] = ["quorum", "service", "watches", "aftermath", "expiry", "answers"];
 const SLICING_LIMITS: readonly LimitName[] = ["snapshotNodesPerEvent", "catchUpBytesPerEvent"];
 const DISKS: readonly DiskProfile[] = [
   FAST_DISK,
@@ -73,8 +75,30 @@ export function drawDense(seed: number, nth: number, options: DrawOptions = {}):
   const prng = new Prng(seed).fork(`dense ${nth}`);
   const names = Object.keys(FOCUSES);
   const name = names[(Math.abs(seed) + FOCUS_STRIDE * nth) % names.length]!;
-  const focus = FOCUSES[name]!(prng.fork("focus"));
   const load = LOADS[Math.abs(seed + Math.floor(seed / names.length) + nth) % LOADS.length]!;
+  return drawWith(prng, seed, name, FOCUSES[name]!(prng.fork("focus")), load, options);
+}
+
+/** A seed's dense run of a standalone server. */
+export function drawStandaloneDense(seed: number): DenseRun {
+  const prng = new Prng(seed).fork("standalone dense");
+  const run = drawWith(prng, seed, "standalone server", standaloneFocus(prng.fork("focus")), "steady", {});
+  const { weights: _weights, groups: _groups, ...rest } = run.scenario;
+  return {
+    scenario: { ...withFirstId(rest, 1), standalone: true, ensemble: {}, phases: ["aftermath"] },
+    // Each crash wipes what the full disk may have left behind.
+    pace: { ...run.pace, faults: prng.below(3) },
+  };
+}
+
+function drawWith(
+  prng: Prng,
+  seed: number,
+  name: string,
+  focus: Focus,
+  load: (typeof LOADS)[number],
+  options: DrawOptions,
+): DenseRun {
   const isSaturated = load !== "steady";
   const settings = drawSettings(prng, focus, isSaturated, options);
   const tick = tickOf(settings.config);
@@ -88,14 +112,16 @@ export function drawDense(seed: number, nth: number, options: DrawOptions = {}):
     seed: prng.next(),
     ...settings,
     calmAt: isLong ? lateStart + 300 : until + 20,
-    phases: prng.chance(1, 10) ? ["quorum", "service", "watches", "expiry", "answers"] : ["quorum", "answers"],
+    phases: prng.chance(1, 2) ? ALL_PHASES : ["quorum", "answers"],
   });
   const periods = [[WARM_UP, until] as const, ...(isLong ? [[lateStart, base.calmAt - 20] as const] : [])];
-  const busy = withFocus(
+  const focused = withFocus(
     { ...base, clients: drawDenseClients(prng.fork("clients"), base, periods, focus, isSaturated) },
     focus,
     prng,
   );
+  const events = prng.fork("misbehaviour");
+  const busy = events.chance(1, 6) ? focused : withMisbehaviour(focused, events);
   // The survey has each focus once, and so keeps its faults.
   if (load === "saturating, no faults" && !isLong && !(isSurveySeed(seed) && busy.faults.length > 0))
     return {
@@ -156,6 +182,9 @@ function drawSettings(
   // Recovery reads the preallocated zeros of every log, which in tiny pieces would take seconds.
   if (limits.logChunkBytes !== undefined)
     limits.logChunkBytes = Math.max(limits.logChunkBytes, (config.preAllocSize ?? 0) >> 3);
+  // The checkers take a setWatches for one step. So only that of a `misbehave` step may have to wait between slices.
+  if (limits.setWatchesWholeBytes !== undefined && (limits.turnWork ?? limits.sendQueueHighBytes) !== undefined)
+    limits.setWatchesWholeBytes += 1400;
   const ensemble = { ...drawn, ...leaderServes, ...focus.ensemble };
   // As on a real server, a learner's queue must hold what a synchronization sends at once. A wide window takes it all.
   if (ensemble.learnerQueueBytes !== undefined && !mayBeFuzzy) delete ensemble.learnerQueueBytes;
@@ -263,6 +292,9 @@ function drawFaults(prng: Prng, base: Scenario, until: Millis): ScheduledFault[]
   };
   sometimes(3, 4, failOperation);
   sometimes(10, 2, (target, at) => faultAt(at, { kind: "stepWall", host: target, by: prng.below(4000) - 2000 }));
+  // Just long enough to count as a stall, which a role often survives.
+  const stall = tickOf(base.config) + 50;
+  sometimes(4, 2, (target, at) => faultAt(at, { kind: "pause", host: target, lasts: stall + prng.below(stall) }));
   if (base.config.readOnlyModeEnabled === true && servers.length > 1) {
     const alone = prng.chance(1, 2) ? servers : [pick(prng, servers)];
     for (const one of alone)

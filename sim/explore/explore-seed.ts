@@ -1,7 +1,7 @@
 /**
  * Generates, runs and checks the scenarios of one seed. The same seed and choices give the same outcome on every
  * machine and in every thread; the last run of every hundredth seed is repeated to verify that. Dense runs follow
- * a seed's first scenario. They have no procedure and no standalone server, so the planner repeats those with faults.
+ * a seed's first scenario. The planner repeats a procedure or a standalone server's scenario with faults.
  */
 import { Prng } from "../../core/base/prng.ts";
 import type { MutantName } from "../../core/mutants.ts";
@@ -14,7 +14,7 @@ import type { Coverage } from "../search/coverage.ts";
 import { drawBusy } from "./draw-busy.ts";
 import { drawConformance } from "./draw-conformance.ts";
 import { drawDeadSession } from "./draw-dead-session.ts";
-import { drawDense } from "./draw-dense.ts";
+import { drawDense, drawStandaloneDense } from "./draw-dense.ts";
 import { drawProcedure } from "./draw-procedure.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawScenario } from "./draw-scenario.ts";
@@ -57,6 +57,8 @@ const STANDALONE_EVERY = 13;
 const DEAD_SESSION_AT = 4;
 /** Also a prime. `--shard 7/7` has these seeds. */
 const PROCEDURE_EVERY = 7;
+/** These seeds end with a dense run of a standalone server. */
+const STANDALONE_DENSE_EVERY = 3;
 const BUSY_EVERY = 19;
 /** One in this many of the remaining seeds has a random schedule. The others have small scenarios. */
 const RANDOM_ONE_IN = 2;
@@ -65,7 +67,7 @@ const LONE_PROBES_FROM = 21;
 /** The planner's budget of simulator events: about four runs of a procedure. */
 const EVENTS_PER_SEED = 10_000;
 /** No dense run starts once a seed's dense runs have had this many events. They then have about two thirds of its time. */
-const DENSE_EVENTS = 11_000;
+const DENSE_EVENTS = 13_000;
 
 /** The seed's first scenario. */
 export function scenarioOf(seed: number, choices: Choices): Scenario {
@@ -145,6 +147,11 @@ export function exploreSeed(
     search.run();
     if (choices.planner !== false) runSurvey(search, seed, choices);
     if (choices.planner !== false && choices.standalone !== true) runDense(search, seed, choices);
+    const isAny = choices.planner !== false && choices.standalone !== false && hasDefaults(choices);
+    if (isAny && seed % STANDALONE_DENSE_EVERY === 0 && !search.hasFailed) {
+      const dense = drawStandaloneDense(seed);
+      search.runDense({ ...dense, scenario: { ...dense.scenario, failFast: true } });
+    }
     const { reports, scenario, coverage, triggered } = search;
     const last = reports.at(-1)!;
     const violation =

@@ -46,7 +46,7 @@ const FOLLOWING = [0, 1, 2, 4, 6];
 const LAST_STRETCH: Millis = 200;
 
 /** The ids of the invariants with time limits (liveness, expiry, staleness), which depend on the fault schedule. */
-const TIMED = ["C8", "E2", "L1", "L3", "L5", "L7", "L8", "W11"];
+const TIMED = ["C8", "E2", "L1", "L3", "L5", "L7", "L8", "L9", "W11"];
 
 export class SeedSearch {
   readonly reports: Report[] = [];

@@ -2,13 +2,16 @@
  * Records which thresholds a run has crossed, and in which modes it has been. A setting alone counts for nothing: a server
  * reports a threshold when it gets there, and a mode is recognized from what servers did and clients received.
  */
+import type { ServerConfig } from "../../core/config.ts";
 import type { Threshold } from "../../core/limits.ts";
 import { Code } from "../../core/protocol/codes.ts";
+import type { Micros } from "../base/time.ts";
+import { MISBEHAVIOUR_NAMES } from "../workload/steps.ts";
 import type { LimitName } from "../scenario/limits.ts";
 import { LIMIT_NAMES } from "../scenario/limits.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { Call, ClientHistory } from "../workload/history.ts";
-import { CLIENT_MODES } from "../workload/history.ts";
+import { CLIENT_MODES, isWrite } from "../workload/history.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
 import type { Observer } from "../faults/fact-listener.ts";
 import type { RoleName, ServerMark } from "../../core/actor.ts";
@@ -34,6 +37,8 @@ const SETTINGS: Readonly<Record<Exclude<Threshold, LimitName>, true>> = {
   maxConcurrentSyncs: true,
   maxTimeToWaitForEpoch: true,
   leaderServes: true,
+  stall: true,
+  diskHasRoomAgain: true,
 };
 
 type Table<Row> = readonly (readonly [mode: string, row: Row])[];
@@ -95,27 +100,74 @@ const MARK_MODES: Table<ServerMark> = [
   ["local session expired", "localSessionExpired"],
 ];
 
+/** The thresholds that are unusual events, which a server must get over. */
+const EVENT_THRESHOLDS: readonly Threshold[] = [
+  "maxCnxns",
+  "maxClientCnxns",
+  "connectionThrottle",
+  "largeRequestMaxBytes",
+  "juteMaxBuffer",
+  "sendQueueHighBytes",
+  "backlogMaxBytes",
+  "stall",
+  "diskHasRoomAgain",
+];
+const SECOND_RECONFIG = "second reconfiguration";
+const CLIENT_EVENTS: readonly string[] = [...MISBEHAVIOUR_NAMES, SECOND_RECONFIG];
+
+/** After the event, the same process of the server took a new connection, answered a write, and saw a session expire. */
+function trafficAfter(event: string): string {
+  return `traffic after ${event}`;
+}
+export const TRAFFIC_AFTER_EVENTS: readonly string[] = [...EVENT_THRESHOLDS, ...CLIENT_EVENTS].map(trafficAfter);
+
+interface AtServer {
+  readonly server: string;
+  readonly at: Micros;
+}
+
 /** All thresholds and modes, in the order of printing. These are keys in stored reports. */
 export const CROSSINGS: readonly string[] = [
   ...LIMIT_NAMES,
   ...Object.keys(SETTINGS),
   ...[...MARK_MODES, ...FILE_MODES, ...ROLE_MODES, ...RECOVERY_MODES, ...REPLY_MODES].map(([mode]) => mode),
   ...CLIENT_MODES,
+  ...CLIENT_EVENTS,
+  ...TRAFFIC_AFTER_EVENTS,
 ];
 
 export class Crossings implements Observer {
   readonly #scenario: Scenario;
   readonly #seen = new Set<string>();
   readonly #times = new Map<Threshold, number>();
+  readonly #now: () => Micros;
+  readonly #events: (AtServer & { readonly how: string })[] = [];
+  readonly #closes: (AtServer & { readonly session: bigint })[] = [];
+  readonly #exits: AtServer[] = [];
 
-  constructor(scenario: Scenario) {
+  constructor(scenario: Scenario, now: () => Micros) {
     this.#scenario = scenario;
+    this.#now = now;
   }
 
-  readonly onThreshold = (threshold: Threshold): void => {
-    this.#seen.add(threshold);
-    this.#times.set(threshold, this.timesOf(threshold) + 1);
-  };
+  /** The settings with which one process of `server` reports its thresholds here. */
+  watch(server: string, config: ServerConfig): ServerConfig {
+    const awaited = new Set(EVENT_THRESHOLDS);
+    const crossed = (threshold: Threshold): void => {
+      this.#seen.add(threshold);
+      this.#times.set(threshold, this.timesOf(threshold) + 1);
+      if (awaited.delete(threshold)) this.#events.push({ how: threshold, server, at: this.#now() });
+    };
+    return { ...config, limits: { ...config.limits, crossed } };
+  }
+
+  onSessionClosed(server: string, session: bigint): void {
+    this.#closes.push({ server, session, at: this.#now() });
+  }
+
+  onExit(server: string): void {
+    this.#exits.push({ server, at: this.#now() });
+  }
 
   timesOf(threshold: Threshold): number {
     return this.#times.get(threshold) ?? 0;
@@ -138,9 +190,35 @@ export class Crossings implements Observer {
   }
 
   /** Everything that the run has crossed. Call it at the end. */
-  list({ calls, modes }: Pick<ClientHistory, "calls" | "modes">): readonly string[] {
+  list(history: ClientHistory): readonly string[] {
+    const { calls, modes } = history;
+    this.#addEvents(history);
     this.#add(REPLY_MODES, (shows) => calls.some((call) => call.answered !== Infinity && shows(call, this.#scenario)));
     return [...this.#seen, ...modes];
+  }
+
+  #addEvents({ calls, connections, misbehaviours }: ClientHistory): void {
+    const writes = calls.filter(
+      ({ request, answered, err }) => answered !== Infinity && err === Code.OK && isWrite(request),
+    );
+    const reconfigs = writes.filter(({ request }) => request.op === "reconfig").slice(1);
+    const closed = new Set(calls.flatMap(({ request, session }) => (request.op === "closeSession" ? [session] : [])));
+    const events = [
+      ...this.#events,
+      ...misbehaviours,
+      ...reconfigs.map(({ server, answered }) => ({ how: SECOND_RECONFIG, server, at: answered })),
+    ];
+    for (const { how, server, at } of events) {
+      this.#seen.add(how);
+      const until = this.#exits.find((exit) => exit.server === server && exit.at >= at)?.at ?? Infinity;
+      const follows = (where: string, when: Micros): boolean => where === server && at < when && when <= until;
+      if (
+        connections.some((one) => follows(one.server, one.began)) &&
+        writes.some((one) => follows(one.server, one.asked)) &&
+        this.#closes.some((one) => follows(one.server, one.at) && !closed.has(one.session))
+      )
+        this.#seen.add(trafficAfter(how));
+    }
   }
 
   #add<Row>(table: Table<Row>, isShown: (row: Row) => boolean): void {

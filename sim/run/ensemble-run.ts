@@ -85,12 +85,12 @@ export class EnsembleRun {
     });
     const report = (this.report = this.verdict.report);
     this.probes = createProbes(scenario, report);
-    this.crossings = new Crossings(scenario);
+    this.crossings = new Crossings(scenario, () => this.ensemble.world.now);
     this.checkers = runCheckers(this, (host) => this.#peers.get(host), options);
     this.operator = new Operator(this.waivers, this.checkers.truth, this.marks, report);
     this.admin.onStored = (zxid, backup) => this.checkers.states.onStored(zxid, backup);
     this.ensemble = new Ensemble({
-      ...serverOptionsOf(scenario, this.probes.audit, this.crossings.onThreshold),
+      ...serverOptionsOf(scenario, this.probes.audit),
       listeners: [
         ...this.waivers.observers,
         ...this.checkers.listeners,
@@ -103,7 +103,7 @@ export class EnsembleRun {
       onExit: (host, exit) => this.operator.restart(host, exit, this.probes.provoked !== undefined),
       boot: (config, seed, _run, host) => {
         this.operator.onBoot(host, config);
-        const peer = new Peer(config, seed, mutants === undefined ? {} : { mutants });
+        const peer = new Peer(this.crossings.watch(host, config), seed, mutants === undefined ? {} : { mutants });
         this.#peers.set(host, peer);
         return this.admin.register(peer, withQuorumAuth(scenario, peer, seed));
       },

@@ -1,6 +1,5 @@
 /** What the runs of an ensemble, a standalone server and a procedure have in common. */
 import type { Millis } from "../../core/actor.ts";
-import type { Limits } from "../../core/limits.ts";
 import type { Micros } from "../base/time.ts";
 import { DiskTruth } from "../checkers/disk-truth.ts";
 import type { EnsembleOptions } from "../ensemble/ensemble.ts";
@@ -13,14 +12,10 @@ import type { Verdict } from "./verdict.ts";
 
 export const EVENTS_MAX = 2_000_000;
 
-export function serverOptionsOf(
-  scenario: Scenario,
-  audit: string[],
-  crossed?: Limits["crossed"],
-): Omit<EnsembleOptions, "boot"> {
+export function serverOptionsOf(scenario: Scenario, audit: string[]): Omit<EnsembleOptions, "boot"> {
   return {
     ...ensembleOptionsIn(scenario),
-    ...featureSettings(scenario, audit, crossed),
+    ...featureSettings(scenario, audit),
     servers: scenario.voters,
     clockOf: (id) => scenario.clocks[id - 1] ?? STEADY_CLOCK,
   };

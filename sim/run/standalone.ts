@@ -13,6 +13,10 @@ import type { DiskTruth } from "../checkers/disk-truth.ts";
 import { StandaloneLog } from "../checkers/standalone-log.ts";
 import { Ensemble } from "../ensemble/ensemble.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
+import { checkHistory, rulesOf } from "../checkers/history/check-history.ts";
+import { aftereffectsOf, expiryLimitOf } from "../scenario/bounds.ts";
+import { Crossings } from "./crossings.ts";
+import { checkAftermath } from "./phases/aftermath.ts";
 import { Marks } from "./marks.ts";
 import { Operator } from "./operator.ts";
 import type { Report, RunOptions } from "./report.ts";
@@ -70,6 +74,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   admin.onBackup = (zxid) => log.onBackup(zxid);
   admin.onStored = (zxid, backup) => log.onStored(zxid, backup);
   const marks = new Marks();
+  const crossings: Crossings = new Crossings(scenario, () => world.now);
   const operator: Operator = new Operator(waivers, disks, marks, report);
   const deadSessions: DeadSessions = new DeadSessions(scenario, () => world, report);
   const subject = standaloneRecovery(log, mutants, reportWrongStep);
@@ -91,6 +96,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       disks,
       new Fallbacks(disks, report, recoveries.explainDigest),
       marks,
+      crossings,
       operator,
       admin,
       deadSessions,
@@ -102,7 +108,9 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     ],
     onExit: (host, exit) => operator.restart(host, exit, probes.provoked !== undefined),
     boot: (config, seed) =>
-      admin.register(new StandaloneServer({ ...config, ensemble: undefined }, seed, mutants && { mutants })),
+      admin.register(
+        new StandaloneServer({ ...crossings.watch(SERVER, config), ensemble: undefined }, seed, mutants && { mutants }),
+      ),
   });
   const { world } = ensemble;
   const derived = new DerivedState(world, verdict.reportLatent);
@@ -147,6 +155,19 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       .every(Boolean);
   const refusedSince = (time: number): boolean =>
     history.calls.some(({ asked, err }) => asked >= time && err === Code.NOTREADONLY);
+  const hasAftermath = scenario.phases?.includes("aftermath") === true;
+  const stayHealthy = (): void => {
+    run(afterDelays(world, aftereffectsOf(scenario)), () => false);
+    checkAftermath({ scenario, ensemble, clients, history, crossings, report, runUntil: run }, () => {
+      if (!serveAll()) report("L9", finding`a request gets no reply from a healthy server`);
+    });
+    clients[0]!.setProgram(new Script([{ at: 0, op: "abandon" }]));
+    world.host("client1").run((cx) => clients[0]!.wake(cx));
+    const isKept = ([session]: readonly [bigint, unknown]): boolean => clients.some((one) => one.session === session);
+    const hasExpired = (): boolean => settled() && [...(serverOf()?.sessions.committed() ?? [])].every(isKept);
+    if (run(Math.max(...clients.map((_, i) => expiryLimitOf(scenario, i))), hasExpired) !== "when")
+      report("E2", finding`a session that no client keeps alive does not expire in time`);
+  };
   const checkLiveness = (): void => {
     const healedAt = world.now;
     ensemble.heal();
@@ -163,6 +184,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       if (!serveAll() || refusedSince(retriedAt))
         return report("L1", finding`writes are refused although the disk has room`);
     }
+    if (!verdict.isOver && hasAftermath) stayHealthy();
     if (!verdict.isOver) probes.runClients(ensemble);
     ensemble.stop(SERVER);
     expect("the server does not stop when asked to", () => !server.running);
@@ -182,6 +204,9 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   // A restore replaces the log, so the earlier changes are unknown.
   const rules = { skipAcl: scenario.config.skipAcl ?? false, restoredAt: Infinity, report };
   if (log.restored.size === 0) checkListeners(history.callers, log.entries, rules);
+  // Sessions that begin while the disk is full are local.
+  if (hasAftermath && !verdict.isOver && log.restored.size === 0)
+    checkHistory(history, log.entries, { ...rulesOf(scenario), localSessions: true, mayRefuseWrites: true, report });
   marks.countClientMarks(history);
   const { acknowledgements, lost, kept } = log;
   const premises = new Map(Object.entries({ recoveries: log.recoveries, acknowledgements, lost, kept }));
@@ -201,6 +226,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     lasted: now(),
     premises,
     marks: marks.seen,
+    crossed: crossings.list(history),
     waived: verdict.withExcused(waivers),
     ...(uncheckedSteps.length > 0 && { uncheckedSteps }),
     conformance: probes.conformance,

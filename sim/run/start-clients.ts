@@ -1,10 +1,11 @@
+import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import type { ReportViolation } from "../base/finding.ts";
 import type { Ensemble } from "../ensemble/ensemble.ts";
 import { clientAddressOf } from "../ensemble/ensemble.ts";
 import { sessionTimeoutsOf } from "../scenario/bounds.ts";
 import { clientLogin } from "../scenario/credentials.ts";
 import type { Scenario } from "../scenario/scenario.ts";
-import { clientsOf, DONE_WITHIN } from "../scenario/scenario.ts";
+import { clientsOf, DONE_WITHIN, misbehaves } from "../scenario/scenario.ts";
 import type { Admin } from "../workload/admin.ts";
 import { SimClient } from "../workload/client.ts";
 import type { ClientHistory } from "../workload/history.ts";
@@ -12,6 +13,7 @@ import { LibraryClient } from "../workload/library/client.ts";
 import { Script } from "../workload/program.ts";
 import { programOf } from "../workload/recipes.ts";
 import type { ScenarioClient } from "../workload/scenario-client.ts";
+import { SideConnections } from "../workload/side-connections.ts";
 
 /** Starts a scenario's clients, each on its own host. A client runs its steps, or a recipe such as a lock (`plays`). */
 export function startClients(
@@ -25,11 +27,14 @@ export function startClients(
   const servers = new Map(ensemble.names.map((name) => [name, clientAddressOf(name)]));
   const common = { servers, history, report, admin };
   const names = clientsOf(scenario);
+  const { juteMaxBuffer: frameMax = DEFAULT_SERVER_CONFIG.juteMaxBuffer } = scenario.config;
+  const hasSides = misbehaves(scenario) || scenario.phases?.includes("aftermath") === true;
   return scenario.clients.map((plan, i) => {
     const { steps, plays, pipeline, sessionTimeout, readOnly = false, library, dialect } = plan;
     const name = names[i]!;
     const program = plays === undefined ? new Script(steps) : programOf(plays);
-    const options = { ...common, name, pipeline, sessionTimeout, prng: world.fork(name), program };
+    const side = hasSides ? new SideConnections({ ...common, name, frameMax, sessionTimeout }) : undefined;
+    const options = { ...common, name, pipeline, sessionTimeout, prng: world.fork(name), program, side };
     const client =
       library === true
         ? new LibraryClient({
@@ -40,7 +45,7 @@ export function startClients(
             login: plan.sasl === true ? () => clientLogin(options.prng) : undefined,
           })
         : new SimClient({ ...options, readOnly, dialect, timeouts: sessionTimeoutsOf(scenario) });
-    world.addHost({ name, boot: () => client }).start();
+    world.addHost({ name, boot: () => side?.around(client) ?? client }).start();
     return client;
   });
 }

@@ -2,23 +2,16 @@
 import type { Actor } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
-import type { Limits } from "../../core/limits.ts";
 import { DigestService } from "../../core/protocol/digest-md5.ts";
 import type { Peer } from "../../core/server/peer.ts";
 import { AuthenticatedPeer } from "../../core/server/quorum-auth/authenticated-peer.ts";
 import { probeAuth, saslAuth, seededSasl } from "./credentials.ts";
 import { QUEUE_LIMITS } from "./limits.ts";
 import type { Scenario } from "./scenario.ts";
+import { misbehaves } from "./scenario.ts";
 
-/**
- * `audit` receives the servers' audit events if the scenario has probes (scripted test clients), and `crossed` the
- * thresholds that they reach.
- */
-export function featureSettings(
-  scenario: Scenario,
-  audit: string[],
-  crossed?: Limits["crossed"],
-): Pick<Scenario, "config" | "network"> {
+/** `audit` receives the servers' audit events if the scenario has probes (scripted test clients). */
+export function featureSettings(scenario: Scenario, audit: string[]): Pick<Scenario, "config" | "network"> {
   const { sizes, limits, connectionTokens: tokens, probes, network, seed } = scenario;
   const config: Partial<ServerConfig> = {
     ...scenario.config,
@@ -30,7 +23,7 @@ export function featureSettings(
         committedTxns: sizes.txns,
       },
     }),
-    limits: { ...limits, ...(crossed && { crossed }) },
+    limits: { ...limits },
     ...(tokens !== undefined && {
       connectionThrottle: {
         ...DEFAULT_SERVER_CONFIG.connectionThrottle,
@@ -41,6 +34,7 @@ export function featureSettings(
       },
     }),
     ...(scenario.clients.some(({ sasl }) => sasl === true) && { auth: saslAuth(seed) }),
+    ...(misbehaves(scenario) && { auth: saslAuth(seed), fourLetterWords: ["*"] }),
     ...(probes && {
       auth: probeAuth(seed),
       fourLetterWords: ["*"],

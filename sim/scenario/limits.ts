@@ -34,6 +34,14 @@ export const LIMIT_MINIMA: Readonly<Record<LimitName, number>> = {
   multiReadReplyMaxBytes: 8,
   snapshotStretchBytes: 32,
   pendingRenewalRecords: 1,
+  setWatchesWholeBytes: 8,
+  queuedRequestBytes: 256,
+  eventChunkBytes: 256,
+  backlogSharedFrom: 1,
+  lookupCachePaths: 1,
+  lookupCacheBypasses: 1,
+  diskRetryInterval: 5,
+  diskProbeBytes: 32,
 };
 export const LIMIT_NAMES: readonly LimitName[] = Object.keys(LIMIT_MINIMA) as LimitName[];
 /** The limits of send queues. The network's window is lowered to the least of them. */

@@ -52,8 +52,17 @@ export const LIBRARY_OPTIONS = ["chroot", "watchBatch", "fastFailover", "retry",
 /** The checks after the faults heal, if `phases` is absent. Saved scenarios rely on this list: do not change it. */
 export const DEFAULT_PHASES = ["service", "watches", "pausedLearner", "expiry", "idle"] as const;
 /** In the order in which they run. docs/simulator.md says what each checks. */
-export const PHASE_NAMES: readonly PhaseName[] = ["quorum", ...DEFAULT_PHASES, "answers"];
-export type PhaseName = "quorum" | (typeof DEFAULT_PHASES)[number] | "answers";
+export const PHASE_NAMES: readonly PhaseName[] = [
+  "quorum",
+  "service",
+  "watches",
+  "pausedLearner",
+  "aftermath",
+  "expiry",
+  "idle",
+  "answers",
+];
+export type PhaseName = "quorum" | (typeof DEFAULT_PHASES)[number] | "aftermath" | "answers";
 
 /** A run as data: servers, clients' steps and faults. Build one with {@link scenario}. See docs/scenarios.md. */
 export interface Scenario {
@@ -89,7 +98,7 @@ export interface Scenario {
   readonly faults: readonly ScheduledFault[];
   /** When all faults heal and the ensemble must start to recover. Default 3000. */
   readonly calmAt: Millis;
-  /** The optional phases that run after `calmAt`. Default: all except `quorum` and `answers`. */
+  /** The optional phases that run after `calmAt`. Default: all except `quorum`, `aftermath` and `answers`. */
   readonly phases?: readonly PhaseName[];
   /** A permanent fault of the leader at the end of the run, after which the others must elect another. */
   readonly trouble?: TroubleName | EarlierTroubleName;
@@ -172,6 +181,11 @@ export function serversOf({
 export function clientsOf({ clients, procedure }: Pick<Scenario, "clients" | "procedure">): string[] {
   if (procedure !== undefined) return procedure.clones === undefined ? ["client1"] : ["client1", "client2"];
   return clients.map((_, i) => `client${i + 1}`);
+}
+
+/** Whether a client has a `misbehave` step. The servers then take SASL logins and every four-letter word. */
+export function misbehaves({ clients }: Pick<Scenario, "clients">): boolean {
+  return clients.some(({ steps }) => steps.some(({ op }) => op === "misbehave"));
 }
 
 /** A scenario or its settings are invalid. The message says where and why. */

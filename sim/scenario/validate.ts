@@ -6,6 +6,7 @@ import type { Scenario } from "./scenario.ts";
 import { hostsOf } from "../faults/table.ts";
 import { hostsOfWhen } from "../faults/when.ts";
 import { whyNotInLibrary } from "../workload/library/operations.ts";
+import { endsOwnConnection } from "../workload/misbehaviours.ts";
 import { serverIdMax } from "./server-ids.ts";
 
 /** Each client is a simulated host; the limit is that of `observers`. */
@@ -31,13 +32,15 @@ export function* problemsOf(scenario: Scenario): Iterable<string> {
     yield "weights: expected a voter with a weight above 0";
   if (scenario.probes !== undefined && !allowsProbes(scenario))
     yield "probes: cannot be combined with connectionTokens, or with settings that refuse or delay clients";
-  if (scenario.phases !== undefined && scenario.standalone === true) yield "phases: a standalone server has none";
+  const isAlone = scenario.standalone === true;
+  if (isAlone && scenario.phases !== undefined && scenario.phases.join() !== "aftermath")
+    yield 'phases: a standalone server has none but "aftermath"';
   const needsService = [
     scenario.phases?.find((name) => name !== "quorum" && name !== "answers"),
     scenario.probes?.[0],
     scenario.trouble,
   ].some((one) => one !== undefined);
-  if (needsService && scenario.phases?.includes("service") === false)
+  if (needsService && !isAlone && scenario.phases?.includes("service") === false)
     yield 'phases: the later phases, "probes" and "trouble" need "service"; add it to the list';
   const allHosts = [...servers, ...clientsOf(scenario)];
   const roles = scenario.standalone === true ? ["servers"] : SERVER_ROLES;
@@ -75,6 +78,8 @@ export function* problemsOf(scenario: Scenario): Iterable<string> {
       const refusal = library ? whyNotInLibrary(step) : undefined;
       if (refusal !== undefined) yield `${where}: ${refusal}; change the step, or remove "library"`;
       if (!library && step.op === "removeWatches" && step.oldest === true) yield `${where}: "oldest" needs "library"`;
+      if (step.op === "misbehave" && step.own === true && !endsOwnConnection(step.how))
+        yield `${where}: "${step.how}" needs a connection of its own; remove "own"`;
       if (step.op === "reconnect" && step.to !== undefined) yield* unknownHosts([step.to], where, servers);
       if (step.at > last)
         yield `${where}.at: clients must finish by ${last} ms; use an earlier time or a later "calmAt"`;

@@ -27,10 +27,12 @@ import { connectRequestOf, explainAcceptance, modesOf, writeSetWatches } from ".
 import { typeOf, writeBody } from "./encode.ts";
 import { EXPECTED_RESULT, unmetExpectation } from "./expect.ts";
 import type { Call, Connection, KeepAlive, Rearmed } from "./history.ts";
+import { FATAL_XID } from "./misbehaviours.ts";
+import type { SideConnections } from "./side-connections.ts";
 import type { Program } from "./program.ts";
 import { ReadOnlyVisit } from "./read-only-visit.ts";
 import type { ScenarioClient, ScenarioClientOptions } from "./scenario-client.ts";
-import type { Act, Request } from "./steps.ts";
+import type { Act, MisbehaveStep, Request } from "./steps.ts";
 import { ClientWatches } from "./watches.ts";
 import type { Finding } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
@@ -104,6 +106,9 @@ export class SimClient implements ScenarioClient {
   }
   get server(): string {
     return this.#server;
+  }
+  get side(): SideConnections | undefined {
+    return this.#options.side;
   }
   get timeout(): Millis {
     return this.#timeout;
@@ -239,12 +244,23 @@ export class SimClient implements ScenarioClient {
       case "abandon":
         this.#forgetSession();
         return this.#disconnect(cx);
+      case "misbehave":
+        return this.#misbehave(cx, act);
       case "backup":
       case "restore":
         return this.#options.admin?.ask(act.op, this.#options.name, this.#server);
       default:
         return this.#request(cx, act);
     }
+  }
+
+  #misbehave(cx: Context, step: MisbehaveStep): void {
+    const { side } = this.#options;
+    if (side === undefined || step.own !== true) return side?.take(cx, step, this.#server);
+    for (const { bytes } of side.fatalPacketsOf(step)) cx.send(this.#conn!, bytes);
+    this.#sentAt = cx.now;
+    // If the server does not close the connection, the client times out (L8).
+    this.#ready = false;
   }
 
   #request(cx: Context, request: Request): void {
@@ -268,6 +284,7 @@ export class SimClient implements ScenarioClient {
     if (this.#timeout === 0) return this.#onConnectResponse(cx, r);
     const { xid, zxid, err } = readReplyHeader(r);
     if (xid === Xids.ping) return this.#noteAnswered("ping");
+    if (xid === FATAL_XID) return;
     if (this.#readOnlyCheck !== undefined) {
       const wrong = this.#readOnlyCheck.onReply(xid, zxid, err);
       if (wrong !== undefined) this.#report("C2", `${wrong} at a read-only server`);

@@ -6,7 +6,7 @@ import { Code, codeName } from "../../core/protocol/codes.ts";
 import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { CallerLog } from "./library/caller-log.ts";
-import type { Request } from "./steps.ts";
+import type { MisbehaviourName, Request } from "./steps.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { readMultiResponse } from "../../core/protocol/multi.ts";
@@ -148,6 +148,8 @@ export class ClientHistory {
   readonly unsent: { readonly client: string; readonly request: Request; readonly at: Micros }[] = [];
   readonly keepAlives: KeepAlive[] = [];
   readonly timeouts: Timeout[] = [];
+  /** The misbehaviours that have taken their whole course. */
+  readonly misbehaviours: { readonly how: MisbehaviourName; readonly server: string; readonly at: Micros }[] = [];
   readonly modes: Set<ClientMode> = new Set();
   /** One log for each session of a client that uses the client library. */
   readonly callers: CallerLog[] = [];
@@ -184,6 +186,10 @@ export class ClientHistory {
 
   visited(client: string, server: string): void {
     this.visits.push({ client, server, at: this.#now() });
+  }
+
+  misbehaved(how: MisbehaviourName, server: string): void {
+    this.misbehaviours.push({ how, server, at: this.#now() });
   }
 
   timedOut({ client, server, session }: Connection, after: Millis): void {

@@ -4,6 +4,7 @@ import type { SessionId } from "../../core/base/ids.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { Admin } from "./admin.ts";
 import type { ClientHistory } from "./history.ts";
+import type { SideConnections } from "./side-connections.ts";
 import type { Program } from "./program.ts";
 import type { ReportViolation } from "../base/finding.ts";
 
@@ -18,12 +19,15 @@ export interface ScenarioClientOptions {
   readonly sessionTimeout: Millis;
   /** Absent: `backup` and `restore` steps do nothing. */
   readonly admin?: Admin | undefined;
+  /** Absent: `misbehave` steps do nothing. */
+  readonly side?: SideConnections | undefined;
   readonly report: ReportViolation;
 }
 
 export interface ScenarioClient extends Actor {
   readonly session: SessionId;
   readonly server: string;
+  readonly side: SideConnections | undefined;
   /** The negotiated session timeout; 0 while disconnected. */
   readonly timeout: Millis;
   /** The longest pause of its process that its connection survives. */

@@ -23,6 +23,28 @@ export const ACL_NAMES = ["open", "read", "alice", "creator"] as const;
 export type AclName = (typeof ACL_NAMES)[number];
 export const WATCHER_TYPES = ["children", "data", "any", "persistent", "persistentRecursive"] as const;
 
+/** The rows of misbehaviours.ts. */
+export const MISBEHAVIOUR_NAMES = [
+  "crowd",
+  "badHandshake",
+  "futureZxid",
+  "unknownSession",
+  "abortedHandshake",
+  "word",
+  "unreadWord",
+  "failedAuth",
+  "failedSasl",
+  "unknownType",
+  "shortHeader",
+  "negativeLength",
+  "oversized",
+  "truncatedRequests",
+  "halfRequest",
+  "unreadReplies",
+  "manyWatches",
+] as const;
+export type MisbehaviourName = (typeof MISBEHAVIOUR_NAMES)[number];
+
 /** Text, or the length of a generated value. Absent: null. */
 export type StepData = string | number;
 
@@ -82,6 +104,16 @@ export type Request =
   | { readonly op: "addAuth"; readonly user: string }
   | { readonly op: "closeSession" };
 
+/** Does something wrong or odd on a new connection to the client's server, without waiting for the outcome. */
+export interface MisbehaveStep {
+  readonly op: "misbehave";
+  readonly how: MisbehaviourName;
+  /** Chooses the details, such as the requests before it and where a packet is cut. Default 0. */
+  readonly variant?: number;
+  /** Does it on the connection of its own session instead, and waits until the server has closed that. */
+  readonly own?: boolean;
+}
+
 /** What a client does in a {@link Step}: a request, a change of connection or session, or an admin command. */
 export type Act =
   | Request
@@ -92,6 +124,7 @@ export type Act =
   | { readonly op: "reconnect"; readonly to?: string; readonly wrongPassword?: boolean }
   /** Drops its session as a crashed process would, and opens a new one. The old session must expire. */
   | { readonly op: "abandon" }
+  | MisbehaveStep
   /** Through its server's AdminServer, without waiting: takes a backup, or restores the latest (else an empty tree). */
   | { readonly op: "backup" }
   | { readonly op: "restore" };
@@ -125,6 +158,7 @@ const OP_CLASSES = {
   addAuth: "session",
   reconnect: "action",
   abandon: "action",
+  misbehave: "action",
   backup: "action",
   restore: "action",
 } as const;
@@ -205,6 +239,7 @@ const STEPS = {
   closeSession: {},
   reconnect: { to: v.exactOptional(text), wrongPassword: v.exactOptional(flag) },
   abandon: {},
+  misbehave: { how: oneOf(MISBEHAVIOUR_NAMES), variant: v.exactOptional(natural), own: v.exactOptional(flag) },
   backup: {},
   restore: {},
 } satisfies Record<Act["op"], v.ObjectEntries>;
@@ -308,6 +343,8 @@ export function formatAct(act: Act | MultiStep, values: readonly (string | undef
       return `leaves its server${act.to === undefined ? "" : ` for ${act.to}`}${act.wrongPassword === true ? ", and first sends a wrong password" : ""}`;
     case "abandon":
       return "abandons its session and opens a new one";
+    case "misbehave":
+      return `misbehaves (${act.how}) on ${act.own === true ? "its own" : "another"} connection`;
     case "backup":
       return "takes a backup";
     case "restore":

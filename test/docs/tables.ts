@@ -112,7 +112,8 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   turn: "`[least, most]`: the delay of a timer that is already due, in microseconds. A long delay slows work that a server does in steps, such as a snapshot",
   quorumSasl: "true: servers authenticate each other with DIGEST-MD5",
   connectionTokens: "turns the connection throttle on, with this many tokens",
-  phases: "the optional [phases](simulator.md#phases) after `calmAt`; without this key, all but `quorum` and `answers`",
+  phases:
+    "the optional [phases](simulator.md#phases) after `calmAt`; without this key, all but `quorum`, `aftermath` and `answers`",
   probes: "[scripted clients](invariants.md#probes) that run after the faults heal",
   strict: "true: [waive no invariant](faults.md#runs-with-waivers), as with `replay --strict`",
   failFast:

@@ -3,6 +3,7 @@ import type { Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO } from "../../base/zxid.ts";
 import { Writer } from "../../jute/writer.ts";
+import type { Limits } from "../../limits.ts";
 import type { Bugs } from "../../mutants.ts";
 import { NO_BUGS } from "../../mutants.ts";
 import type { Replies } from "../../pipeline/replies.ts";
@@ -20,12 +21,12 @@ interface LateEvent {
   readonly at: Millis;
 }
 const LATENESS: Millis = 5;
-const CHUNK_BYTES = 16 * 1024;
 
 export class ClientNotifications {
   readonly #stats: ServerStats;
   readonly #replies: Replies;
   readonly #output: ClientOutput;
+  readonly #limits: Limits;
   /** The context of the current event, which the watch table does not pass along. */
   cx: Context | undefined;
   bugs: Bugs = NO_BUGS;
@@ -37,7 +38,8 @@ export class ClientNotifications {
   #path = "";
   #zxid: Zxid = ZXID_ZERO;
 
-  constructor(stats: ServerStats, replies: Replies, output: ClientOutput) {
+  constructor(stats: ServerStats, replies: Replies, output: ClientOutput, limits: Limits) {
+    this.#limits = limits;
     this.#stats = stats;
     this.#replies = replies;
     this.#output = output;
@@ -82,7 +84,11 @@ export class ClientNotifications {
     this.#type = type;
     this.#path = path;
     this.#zxid = zxid;
-    if (this.#events.length > CHUNK_BYTES - 256) this.#events = new Writer(CHUNK_BYTES);
+    const { eventChunkBytes } = this.#limits;
+    if (this.#events.length > eventChunkBytes - 256) {
+      this.#limits.crossed?.("eventChunkBytes");
+      this.#events = new Writer(eventChunkBytes);
+    }
     const w = this.#events;
     this.#start = w.length;
     w.int(0);

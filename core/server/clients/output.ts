@@ -49,7 +49,7 @@ export class ClientOutput {
       return this.#replies.raw(cx, link.conn, bytes, start, end);
     }
     this.#replies.flush(cx);
-    (link.backlog ?? this.#begin(cx, link)).share(bytes, start, end);
+    (link.backlog ?? this.#begin(cx, link)).share(bytes, start, end, this.#limits);
     this.#grown.add(link);
   }
 

@@ -126,7 +126,7 @@ export class ClientPort implements ConnectionControl {
       this,
       this.#turns,
     );
-    this.#notifications = new ClientNotifications(stats, replies, this.#output);
+    this.#notifications = new ClientNotifications(stats, replies, this.#output, limits);
     const lengthMax = Math.min(config.juteMaxBuffer + config.juteMaxBufferExtra, 0x7fff_ffff);
     this.#reader = new Reader(new Uint8Array(0), 0, 0, lengthMax);
   }
@@ -462,6 +462,7 @@ export class ClientPort implements ConnectionControl {
   }
   /** Writes can be taken again ({@link PortServer.refusingWrites}). */
   onRoom(cx: Context): void {
+    this.#limits.crossed?.("diskHasRoomAgain");
     this.#sessions.upgradeAll(cx);
   }
   /** Requests have left the pipeline, so throttled connections may continue. */

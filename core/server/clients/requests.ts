@@ -9,8 +9,8 @@ import { ByteArena } from "../../base/arena.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
 import { Reader } from "../../jute/reader.ts";
-import { QUEUED_REQUEST_BYTES, REQUEST_WORK, TURN_WORK } from "../../limits.ts";
-import { isSetWatches, isSliced } from "../../pipeline/reads.ts";
+import { REQUEST_WORK, TURN_WORK } from "../../limits.ts";
+import { isSetWatches } from "../../pipeline/reads.ts";
 import type { Reads } from "../../pipeline/reads.ts";
 import type { Replies } from "../../pipeline/replies.ts";
 import { Request } from "../../pipeline/request.ts";
@@ -151,7 +151,7 @@ export class ClientRequests implements ThrottleSink {
       this.#noteLarge(request, size);
       setQueued(link, request, REQUEST_WORK + size);
       this.#throttle.push(cx, request);
-    } else if (isSliced(type, reader.remaining)) {
+    } else if (this.#reads.isSliced(type, reader.remaining)) {
       this.#submit(cx, link, xid, type, reader, size);
       this.answerParked(cx, link);
     } else if (READS.has(type) && (link.parked.length === 0 || this.#state.bugs.readsOvertakeWrites)) {
@@ -312,7 +312,7 @@ export class ClientRequests implements ThrottleSink {
 
   /** True if `request` is ready for its reply. A slice of a long one takes the rest of the turn. */
   #workSlice(link: ClientLink, request: Request): boolean {
-    if (request.refusal !== Code.OK || !isSliced(request.type, request.body?.length ?? 0)) return true;
+    if (request.refusal !== Code.OK || !this.#reads.isSliced(request.type, request.body?.length ?? 0)) return true;
     this.#turns.spend(workOf(request.type, request.body!.length));
     return this.#reads.workSlice(link, request, this.#waitingReader.lengthMax);
   }
@@ -391,14 +391,16 @@ export class ClientRequests implements ThrottleSink {
   #limitOutstanding(link: ClientLink): void {
     if (!this.#isOverLimit(link)) return;
     const { limits } = this.#state;
-    limits.crossed?.(link.parkedBytes > limits.parkedReplyBytes ? "parkedReplyBytes" : "globalOutstandingLimit");
+    if (link.queuedBytes > limits.queuedRequestBytes) limits.crossed?.("queuedRequestBytes");
+    else limits.crossed?.(link.parkedBytes > limits.parkedReplyBytes ? "parkedReplyBytes" : "globalOutstandingLimit");
     link.holds |= Hold.outstanding;
     this.#heldBack.add(link);
   }
 
   /** Large parked reads also stop the parsing, so that no write queues behind them and they can wait for a turn. */
   #isOverLimit(link: ClientLink): boolean {
-    if (link.parkedBytes > this.#state.limits.parkedReplyBytes || link.queuedBytes > QUEUED_REQUEST_BYTES) return true;
+    const { parkedReplyBytes, queuedRequestBytes } = this.#state.limits;
+    if (link.parkedBytes > parkedReplyBytes || link.queuedBytes > queuedRequestBytes) return true;
     return link.outstanding > 0 && this.#inProcess > this.#config.globalOutstandingLimit;
   }
 
@@ -430,7 +432,7 @@ export class ClientRequests implements ThrottleSink {
     // Time in the throttle is not the client's silence (Java: ZooKeeperServer.submitRequestNow).
     if (!link.closed) this.#connections.touch(cx, link);
     const body = request.body!;
-    if (isSliced(request.type, body.length)) {
+    if (this.#reads.isSliced(request.type, body.length)) {
       this.#park(cx, link, request, body.length + 8);
       return this.answerParked(cx, link);
     }

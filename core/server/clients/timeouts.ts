@@ -7,6 +7,7 @@
 import type { Context, Millis } from "../../actor.ts";
 import { Buckets } from "../../base/buckets.ts";
 import type { ServerConfig } from "../../config.ts";
+import type { Limits } from "../../limits.ts";
 import type { SessionTracker } from "../../session/tracker.ts";
 import type { ClientLink } from "./connection.ts";
 import type { ClientOutput } from "./output.ts";
@@ -24,14 +25,16 @@ export class ClientTimeouts {
   /** A little longer than the time between a leader's pings, so that a member needs no timer of its own. */
   readonly #interval: Millis;
   readonly #gapMax: Millis;
+  readonly #crossed: Limits["crossed"];
   #lastEventAt: Millis = 0;
   /** Connections with a session whose socket this server has paused. */
   readonly #paused = new Set<ClientLink>();
   #renewPausedAt: Millis = Infinity;
 
-  constructor({ tickTime, sessionlessCnxnTimeout }: ServerConfig, output: ClientOutput) {
+  constructor({ tickTime, sessionlessCnxnTimeout, limits }: ServerConfig, output: ClientOutput) {
     this.idle = new Buckets(sessionlessCnxnTimeout);
     this.#output = output;
+    this.#crossed = limits?.crossed;
     this.#interval = Math.ceil(0.6 * tickTime);
     this.#gapMax = Math.max(tickTime, this.#interval + LATENESS_MIN);
   }
@@ -62,6 +65,7 @@ export class ClientTimeouts {
     const gap = cx.now - this.#lastEventAt;
     this.#lastEventAt = cx.now;
     if (gap <= this.#gapMax || !server.serving || !this.#hasClients) return;
+    this.#crossed?.("stall");
     const milliseconds = gap - this.#interval;
     for (const deadlines of [this.sessions!, this.idle, this.#output]) deadlines.postpone(milliseconds);
     cx.facts.log("warn", "this server did not run for a while; session timeouts are extended", { milliseconds });

@@ -58,6 +58,8 @@ export interface HistoryOptions extends Rules {
   readonly firstCounter: number;
   /** The limit for the reply to a multiRead is low enough to be reached. */
   readonly limitsMultiRead?: boolean;
+  /** A full disk makes a standalone server refuse writes without a txn. */
+  readonly mayRefuseWrites?: boolean;
   /** The restores among the txns, in order. */
   readonly restored?: readonly Restored[];
   readonly report: ReportViolation;

@@ -127,6 +127,7 @@ export class Writes {
         if (call.answered === Infinity) continue;
         if (call.err !== Code.OK) {
           if (this.#zxids.has(call) || REFUSALS_WITHOUT_TXN.has(call.err)) continue;
+          if (call.err === Code.NOTREADONLY && this.#options.mayRefuseWrites === true) continue;
           this.#report(
             "C7",
             finding`${formatCall(call)} returned ${codeName(call.err)} and is not in the history`,

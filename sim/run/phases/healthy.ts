@@ -8,6 +8,8 @@ import { joinedOn } from "../../checkers/waivers/wipes.ts";
 import { expiryLimitOf, safeSilenceOf, slownessOf } from "../../scenario/bounds.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
+import { checkAftermath } from "./aftermath.ts";
+import { serveAgain } from "./service.ts";
 import { finding } from "../../base/finding.ts";
 
 const IDLE_UNTIL: Millis = 30_000;
@@ -21,6 +23,7 @@ export function stayHealthy(run: EnsembleRun): void {
   const before = names.map((name) => roles.of(name));
   const slowness = slownessOf(run.scenario);
   const healthySince = run.ensemble.world.now;
+  if (!run.isOver && run.has("aftermath")) checkAftermath(run, () => serveAgain(run));
   if (!run.isOver) run.probes.runClients(run.ensemble);
   if (run.has("expiry")) expireSession(run);
   else if (run.has("idle")) run.runTo(IDLE_UNTIL);

@@ -32,6 +32,13 @@ export function serveClients(run: EnsembleRun): void {
     run.report("L1", finding`a request of ${{ host: missed }} gets no reply after all faults healed`);
 }
 
+/** Every client writes and reads, and is served at its first attempt. */
+export function serveAgain(run: EnsembleRun): void {
+  const missed = sendRequests(run, [...run.clients.keys()], run.recoveryLimit);
+  if (missed !== undefined)
+    run.report("L9", finding`a request of ${{ host: missed }} gets no reply from a healthy server`);
+}
+
 /** All clients watch a node that the first one creates. Each gets its event without sending a request. */
 export function notifyWatchers(run: EnsembleRun): void {
   const { recoveryLimit } = run;

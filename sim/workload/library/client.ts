@@ -14,6 +14,7 @@ import type { ClientState } from "../../../core/client/events.ts";
 import { isFinal } from "../../../core/client/events.ts";
 import type { Program } from "../program.ts";
 import type { ScenarioClient, ScenarioClientOptions } from "../scenario-client.ts";
+import type { SideConnections } from "../side-connections.ts";
 import type { Act, Step } from "../steps.ts";
 import { isPossibleUnder } from "./chroot.ts";
 import { credentialsFor, LibrarySession } from "./session.ts";
@@ -43,6 +44,7 @@ const NEED_CONNECTION: ReadonlySet<string> = new Set<Act["op"]>([
   "reconnect",
   "abandon",
   "closeSession",
+  "misbehave",
   "backup",
   "restore",
 ]);
@@ -83,6 +85,9 @@ export class LibraryClient implements ScenarioClient {
   }
   get server(): string {
     return this.#server;
+  }
+  get side(): SideConnections | undefined {
+    return this.#options.side;
   }
   get timeout(): Millis {
     return this.#isConnected ? this.#session!.client.sessionTimeout : 0;
@@ -182,6 +187,8 @@ export class LibraryClient implements ScenarioClient {
       case "abandon":
         cx.close(session.traffic!.conn);
         return this.#forgetSession(cx);
+      case "misbehave":
+        return this.#options.side?.take(cx, act, this.#server);
       case "backup":
       case "restore":
         return this.#options.admin?.ask(act.op, this.#options.name, this.#server);

@@ -16,7 +16,7 @@ import { drawScenario, readScenario, runScenario, writeScenario } from "../../..
 import { FOCUSES } from "../../../sim/explore/dense-focuses.ts";
 import { drawDense } from "../../../sim/explore/draw-dense.ts";
 import { SeedSearch } from "../../../sim/explore/search-seed.ts";
-import { CROSSINGS } from "../../../sim/run/crossings.ts";
+import { CROSSINGS, TRAFFIC_AFTER_EVENTS } from "../../../sim/run/crossings.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
 import { fullTest, sized } from "../../support/size.ts";
 import { fingerprintRuns } from "../../../sim/explore/fingerprint.ts";
@@ -108,14 +108,15 @@ test("a campaign's summary names the thresholds and modes that no run crossed", 
 });
 
 fullTest(
-  "the dense runs of the first seeds cross every threshold and mode, and violate nothing",
+  "the first seeds cross every threshold and mode, 70 have traffic after every unusual event, and none violates anything",
   () => {
     const { crossed } = shard(1, 1).search!;
     const missing = new Set(CROSSINGS.filter((name) => crossed![name] === undefined));
     for (let seed = SEEDS + 1; seed <= 400 && missing.size > 0; seed++) {
-      const search = denseRun(seed);
-      expect(search.reports[0]!.violation, `seed ${seed}`).toBeUndefined();
-      for (const name of search.reports[0]!.crossed!) missing.delete(name);
+      const { violation, runs } = exploreSeed(seed, {});
+      expect(violation, `seed ${seed}`).toBeUndefined();
+      for (const name of runs.flatMap((run) => run.crossed ?? [])) missing.delete(name);
+      if (seed === 70) expect(TRAFFIC_AFTER_EVENTS.filter((name) => missing.has(name))).toEqual([]);
     }
     expect([...missing]).toEqual([]);
   },

@@ -1,0 +1,127 @@
+/**
+ * The phase `aftermath`: an unusual event leaves nothing behind that harms a correct client (invariant L9). During the
+ * faults a lost connection proves nothing, and a restart wipes what an event has left. So the clients now repeat their
+ * `misbehave` steps at healthy servers, and everything that follows must succeed.
+ */
+import type { Millis } from "../../../core/actor.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
+import type { Threshold } from "../../../core/limits.ts";
+import type { Finding, ReportViolation } from "../../base/finding.ts";
+import { finding } from "../../base/finding.ts";
+import type { Ensemble } from "../../ensemble/ensemble.ts";
+import { clientAddressOf } from "../../ensemble/ensemble.ts";
+import { isTooSlowForProbes, slownessOf } from "../../scenario/bounds.ts";
+import type { Scenario } from "../../scenario/scenario.ts";
+import type { ClientHistory } from "../../workload/history.ts";
+import type { Misbehaviour } from "../../workload/misbehaviours.ts";
+import { MISBEHAVIOURS, visit } from "../../workload/misbehaviours.ts";
+import { Script } from "../../workload/program.ts";
+import type { ScenarioClient } from "../../workload/scenario-client.ts";
+import type { Outcome } from "../../workload/side-connections.ts";
+import type { Crossings } from "../crossings.ts";
+
+/** What the phase needs of a run, of an ensemble or of a standalone server. */
+export interface HealthyRun {
+  readonly scenario: Scenario;
+  readonly ensemble: Ensemble;
+  readonly clients: readonly ScenarioClient[];
+  readonly history: ClientHistory;
+  readonly crossings: Crossings;
+  readonly report: ReportViolation;
+  runUntil(within: Millis, condition: () => boolean): unknown;
+}
+
+const PATIENCE: Millis = 1000;
+/** Long enough for a server to learn that a connection has closed. */
+const SETTLING: Millis = 6;
+const REPEATS_PER_CLIENT = 3;
+const VISITS_MAX = 4;
+const WRITE_BYTES_MAX = 2000;
+/** At these a server closes the connection of a correct client too. */
+const SLOW_READER: readonly Threshold[] = ["backlogMaxBytes", "replyQueueMaxBytes"];
+
+/** `serveAll`: every client writes and reads, and a request without a reply is reported. */
+export function checkAftermath(run: HealthyRun, serveAll: () => void): void {
+  const { scenario, clients, ensemble } = run;
+  // An epoch that runs out of zxids ends every connection.
+  if (isTooSlowForProbes(scenario) || scenario.ensemble.initialCounter) return;
+  for (const [i, { steps }] of scenario.clients.entries()) {
+    const repeated = steps.filter((step) => step.op === "misbehave").slice(-REPEATS_PER_CLIENT);
+    for (const { how, variant = 0 } of repeated) {
+      const { server } = clients[i]!;
+      const outcomes = runBeside(run, i, server, [MISBEHAVIOURS[how]], variant);
+      if (outcomes.includes("done")) run.history.misbehaved(how, server);
+      if (outcomes.includes("silent"))
+        run.report("L9", finding`${mention(i, server, MISBEHAVIOURS[how])}, and waits in vain`);
+    }
+    if (repeated.length > 0) visitServer(run, i, clients[i]!.server);
+  }
+  const leader = scenario.ensemble.leaderServes === false ? ensemble.leader() : undefined;
+  for (const [k, server] of ensemble.names.entries())
+    if (server !== leader) visitServer(run, k % clients.length, server);
+  serveAll();
+  for (const [i, client] of clients.entries()) {
+    client.setProgram(new Script([{ at: 0, op: "reconnect", to: client.server }]));
+    ensemble.host(`client${i + 1}`).run((cx) => client.wake(cx));
+  }
+  serveAll();
+}
+
+/** The client's address gets all the connections that the limits leave it, and may send the largest request. */
+function visitServer(run: HealthyRun, client: number, server: string): void {
+  const { config } = run.scenario;
+  const { network } = run.ensemble.world;
+  const address = clientAddressOf(server);
+  // A reconfiguration may have moved the port.
+  if (network.portAt(address) === undefined) return;
+  run.runUntil(SETTLING, () => false);
+  const { maxClientCnxns, maxCnxns, juteMaxBuffer, largeRequestMaxBytes } = { ...DEFAULT_SERVER_CONFIG, ...config };
+  const accepted = [...network.standing()].filter(({ host, port }) => host.name === server && port === "client");
+  // A half-open connection no longer tells whose it is.
+  const own = accepted.filter(({ peer }) => peer === undefined || peer.host.name === `client${client + 1}`);
+  const room = Math.min(
+    maxClientCnxns > 0 ? maxClientCnxns - own.length : Infinity,
+    maxCnxns > 0 ? maxCnxns - accepted.length : Infinity,
+  );
+  const size = Math.min(juteMaxBuffer, largeRequestMaxBytes);
+  const rows = Array.from({ length: room > VISITS_MAX ? 1 : room }, (_, k) =>
+    visit(k === 0 && size <= WRITE_BYTES_MAX ? size : 28),
+  );
+  const throttled = run.crossings.timesOf("connectionThrottle");
+  const failed = runBeside(run, client, server, rows, 0).filter((outcome) => outcome !== "done").length;
+  if (failed <= run.crossings.timesOf("connectionThrottle") - throttled) return;
+  const served = `${failed} of its ${rows.length} new connections`;
+  run.report("L9", finding`${mention(client, server, rows[0]!)}, within all limits, but ${served} are not served`);
+}
+
+/** Opens the rows' connections at once and waits for their end. No other connection may end meanwhile. */
+function runBeside(
+  run: HealthyRun,
+  client: number,
+  server: string,
+  rows: readonly Misbehaviour[],
+  variant: number,
+): Outcome[] {
+  const { clients, history, crossings } = run;
+  if (rows.length === 0) return [];
+  const side = clients[client]!.side!;
+  const outcomes: Outcome[] = [];
+  const excuses = (): string => SLOW_READER.map((name) => crossings.timesOf(name)).join();
+  run.runUntil(PATIENCE, () => clients.every(({ settled }) => settled));
+  const [connections, excused] = [history.connections.length, excuses()];
+  // A server closes a silent session's connection anyway, so a refusal must come before that.
+  const isRefusal = rows[0]!.endsWith === "refusal" && slownessOf(run.scenario) === 0;
+  const patience = isRefusal ? Math.min(PATIENCE, clients[client]!.timeout - 1) : PATIENCE;
+  const host = run.ensemble.host(`client${client + 1}`);
+  host.run((cx) => rows.forEach((row) => side.open(cx, row, server, variant, patience, (one) => outcomes.push(one))));
+  run.runUntil(2 * PATIENCE, () => outcomes.length > 0 && side.isIdle);
+  const lost = clients.findIndex(({ settled }) => !settled);
+  const victim = history.connections[connections]?.client ?? (lost < 0 ? undefined : `client${lost + 1}`);
+  if (victim !== undefined && excuses() === excused)
+    run.report("L9", finding`${{ host: victim }} loses its connection while ${mention(client, server, rows[0]!)}`);
+  return outcomes;
+}
+
+function mention(client: number, server: string, { does }: Misbehaviour): Finding {
+  return finding`${{ host: `client${client + 1}` }} ${does} at ${{ server }}`;
+}
