@@ -14,7 +14,7 @@ import type { SimHost } from "../world/host/host.ts";
 import type { Traced } from "../world/kernel/trace.ts";
 
 /** The checks that one event pays for. */
-const CREDIT_PER_EVENT = 0.5;
+const CREDIT_PER_EVENT = 0.375;
 const RESERVE = 200;
 /** Every so many audits of a host, one also walks the tree, the watches and the committed log. */
 const DEEP_EVERY = 4;
