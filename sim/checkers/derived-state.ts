@@ -43,8 +43,8 @@ export class DerivedState {
     world.inspectWith((host, event) => this.#afterEvent(host, event));
   }
 
-  /** Audits every running host in depth, at the end of a run. Returns the number of the run's audits. */
-  finish(): number {
+  /** Audits every running host in depth, when a run is quiet. Returns the number of audits so far. */
+  auditAll(): number {
     for (const host of this.#world.hosts())
       if (this.#accounts.get(host.name)?.run === host.runs) this.#audit(host, true);
     return this.#audits;

@@ -129,7 +129,7 @@ export class EnsembleRun {
     this.premises.set(RECOVERY_PREMISE, this.checkers.recoveries.premises);
     this.premises.set("whole state", this.checkers.states.premises);
     this.premises.set("S1", this.checkers.deadSessions.premises);
-    this.premises.set("V1", this.#derived.finish());
+    this.premises.set("V1", this.#derived.auditAll());
     this.premises.set("P1", this.probes.count);
     if (this.verdict.hasStalled) this.marks.mark("too many damaged to repair");
     this.marks.countClientMarks(this.history);

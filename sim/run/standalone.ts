@@ -186,6 +186,8 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     }
     if (!verdict.isOver && hasAftermath) stayHealthy();
     if (!verdict.isOver) probes.runClients(ensemble);
+    // The restart discards what the faults have left behind.
+    derived.auditAll();
     ensemble.stop(SERVER);
     expect("the server does not stop when asked to", () => !server.running);
     expect("the server does not restart", () => server.running && checkedRun === server.runs);
@@ -213,7 +215,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   premises
     .set(STEP_PREMISE, handshakes.premises)
     .set(RECOVERY_PREMISE, recoveries.premises)
-    .set("V1", derived.finish());
+    .set("V1", derived.auditAll());
   const uncheckedSteps = [
     handshakes.unchecked,
     log.restored.size > 0 && history.callers.length > 0 && "the library's listeners in a run with a restore",

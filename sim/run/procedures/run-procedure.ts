@@ -29,7 +29,7 @@ export function runProcedure(scenario: Scenario, options: RunOptions): Report {
     runStep(run, step, backups);
   }
   checkBusyWaiting(run.deployment.ensemble, run.report);
-  derived.finish();
+  derived.auditAll();
   return run.toReport();
 }
 
