@@ -182,6 +182,8 @@ function drawSettings(
   // Recovery reads the preallocated zeros of every log, which in tiny pieces would take seconds.
   if (limits.logChunkBytes !== undefined)
     limits.logChunkBytes = Math.max(limits.logChunkBytes, (config.preAllocSize ?? 0) >> 3);
+  // A chunk must fill while a backlog refers to it, so it holds only a few events.
+  if (limits.eventChunkBytes !== undefined) limits.eventChunkBytes = 256 + (limits.eventChunkBytes % 100);
   // The checkers take a setWatches for one step. So only that of a `misbehave` step may have to wait between slices.
   if (limits.setWatchesWholeBytes !== undefined && (limits.turnWork ?? limits.sendQueueHighBytes) !== undefined)
     limits.setWatchesWholeBytes += 1400;

@@ -14,6 +14,7 @@ import { formatCampaign, writeJunit } from "../../../sim/explore/format-campaign
 import type { RunOptions } from "../../../sim/index.ts";
 import { drawScenario, readScenario, runScenario, writeScenario } from "../../../sim/index.ts";
 import { FOCUSES } from "../../../sim/explore/dense-focuses.ts";
+import type { DenseRun } from "../../../sim/explore/draw-dense.ts";
 import { drawDense } from "../../../sim/explore/draw-dense.ts";
 import { SeedSearch } from "../../../sim/explore/search-seed.ts";
 import { CROSSINGS, TRAFFIC_AFTER_EVENTS } from "../../../sim/run/crossings.ts";
@@ -125,7 +126,10 @@ fullTest(
 
 test("a dense run's faults are saved with their triggers, and its file gives the same run", () => {
   // These have faults, and no `service` phase, whose wait depends on the faults known at the start.
-  for (const seed of [5, 6, 7]) {
+  const fits = ({ scenario, pace }: DenseRun): boolean => pace.faults > 2 && !scenario.phases!.includes("service");
+  const seeds = Array.from({ length: 40 }, (_, i) => i + 1).filter((seed) => fits(drawDense(seed, 0)));
+  expect(seeds.length).toBeGreaterThan(2);
+  for (const seed of seeds.slice(0, 3)) {
     const { scenario, reports } = denseRun(seed);
     expect(scenario.faults.length).toBeGreaterThan(drawDense(seed, 0).scenario.faults.length);
     expect(runScenario(readScenario(writeScenario(scenario))).hash).toBe(reports[0]!.hash);
