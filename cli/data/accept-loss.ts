@@ -1,6 +1,6 @@
 /**
  * `vivarium data accept-loss`: lets an ensemble whose quorum has lost data continue from a remaining copy. Writes a
- * request file into the dataDir of a running member, and waits for its answer (core/server/loss-request.ts).
+ * request file into the dataDir of a running member, and waits for its answer and the outcome (core/server/loss-request.ts).
  */
 import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -12,6 +12,10 @@ import {
   LOSS_REFUSED,
   LOSS_TAKEN,
   lossRequest,
+  OUTCOME_DONE,
+  OUTCOME_OTHER,
+  OUTCOME_PENDING,
+  outcomeRequest,
 } from "../../core/server/loss-request.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { pathOf } from "../../net/data/read-only-host.ts";
@@ -20,6 +24,8 @@ import { outliveOutput, say } from "./records.ts";
 
 /** A member that waits looks for the request twice a second, from three seconds after its start. */
 const WAIT_MS = 8000;
+/** Long enough for an election and the transfer of a usual tree. */
+const OUTCOME_MS = 15_000;
 const POLL_MS = 50;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
@@ -38,33 +44,71 @@ export async function acceptLoss(config: ServeConfig, copy: CopyName | undefined
   } catch (error) {
     await say(`The writes that are given up cannot be shown: ${(error as Error).message}`, process.stderr);
   }
-  const [file, answerFile] = [pathOf(config, ACCEPT_LOSS_REQUEST), pathOf(config, ACCEPT_LOSS_ANSWER)];
-  let deadline = performance.now() + WAIT_MS;
-  const stopWaiting = (): void => void (deadline = 0);
+  const interrupt = new AbortController();
+  const stopWaiting = (): void => interrupt.abort();
   for (const signal of SIGNALS) process.once(signal, stopWaiting);
+  try {
+    const request = lossRequest(Date.now(), copy);
+    const refusal = refusalIn(await ask(config, request, performance.now() + WAIT_MS, interrupt.signal), copy);
+    if (refusal !== undefined) {
+      await say(`Nothing was changed: ${refusal}. "vivarium status" says what it does.`);
+      return false;
+    }
+    await say("The member has taken the request.");
+    await say(describeOutcome(await awaitOutcome(config, interrupt.signal), copy));
+    return true;
+  } finally {
+    for (const signal of SIGNALS) process.off(signal, stopWaiting);
+  }
+}
+
+/** Undefined if no member has read the request. Empty if it has removed the request without an answer. */
+async function ask(
+  config: ServeConfig,
+  request: string,
+  deadline: number,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const [file, answerFile] = [pathOf(config, ACCEPT_LOSS_REQUEST), pathOf(config, ACCEPT_LOSS_ANSWER)];
   fs.rmSync(answerFile, { force: true });
-  fs.writeFileSync(`${file}.tmp`, lossRequest(Date.now(), copy));
+  fs.writeFileSync(`${file}.tmp`, request);
   // The server may be another user, whatever the umask here.
   fs.chmodSync(`${file}.tmp`, 0o644);
   fs.renameSync(`${file}.tmp`, file);
-  while (fs.existsSync(file) && performance.now() < deadline) await sleep(POLL_MS);
-  for (const signal of SIGNALS) process.off(signal, stopWaiting);
-  const refusal = withdraw(file)
-    ? "no running member with this directory waits for lost data"
-    : refusalIn(answerFile, copy);
+  while (fs.existsSync(file) && performance.now() < deadline && !signal.aborted) await sleep(POLL_MS);
+  const answer = withdraw(file) ? undefined : fs.existsSync(answerFile) ? fs.readFileSync(answerFile, "utf8") : "";
   fs.rmSync(answerFile, { force: true });
-  const from = copy === undefined ? "the best copy among the voters that are present" : "that copy";
-  const outcome = copy !== undefined && isEmptyCopy(copy) ? "starts empty" : `goes on from ${from}`;
-  if (refusal === undefined) await say(`The member has taken the request. Its ensemble ${outcome}.`);
-  else await say(`Nothing was changed: ${refusal}. "vivarium status" says what it does.`);
-  return refusal === undefined;
+  return answer;
 }
 
-function refusalIn(answerFile: string, copy: CopyName | undefined): string | undefined {
-  if (!fs.existsSync(answerFile))
-    return copy && "the member runs a release before 0.3.0, which takes neither --copy nor --empty";
-  const answer = fs.readFileSync(answerFile, "utf8");
+function refusalIn(answer: string | undefined, copy: CopyName | undefined): string | undefined {
+  if (answer === undefined) return "no running member with this directory waits for lost data";
+  if (answer === "") return copy && "the member runs a release before 0.3.0, which takes neither --copy nor --empty";
   return answer === LOSS_TAKEN ? undefined : `the member refuses, because ${answer.slice(LOSS_REFUSED.length)}`;
+}
+
+/** The member's last answer. */
+async function awaitOutcome(config: ServeConfig, signal: AbortSignal): Promise<string> {
+  const deadline = performance.now() + OUTCOME_MS;
+  let last = `${OUTCOME_PENDING}the member has not reported it`;
+  while (last.startsWith(OUTCOME_PENDING) && performance.now() < deadline && !signal.aborted)
+    last = (await ask(config, outcomeRequest(Date.now()), deadline, signal)) ?? last;
+  return last;
+}
+
+function describeOutcome(answer: string, copy: CopyName | undefined): string {
+  const from = copy === undefined ? "the best copy among the voters that are present" : "that copy";
+  if (answer === OUTCOME_DONE)
+    return `The member serves, and its ensemble ${copy !== undefined && isEmptyCopy(copy) ? "has started empty" : `goes on from ${from}`}.`;
+  const prefix = [OUTCOME_PENDING, OUTCOME_OTHER].find((one) => answer.startsWith(one));
+  const why =
+    prefix === undefined
+      ? "the member runs a release before 0.5.0, which does not report it"
+      : answer.slice(prefix.length);
+  return (
+    `${prefix === OUTCOME_OTHER ? "The request has not taken effect" : "The outcome is not known yet"}: ${why}. ` +
+    'Run "vivarium status" on every member. If one still waits after a minute, follow the reason that it prints.'
+  );
 }
 
 /** False if the member has removed the file first. */

@@ -38,6 +38,8 @@ Without a flag it goes on from the best copy, if there is no doubt which that is
 It first shows the writes in this member's logs that it gives up, and does not ask. To see
 them before you decide, run it with --dry-run beside each member.
 
+It then waits up to 15 s for the outcome, and prints it, or what remains to be done.
+
 Exit code: 0 if the server has taken the request, or after a dry run; 1 if it has not.`;
 
 const TIMES_HELP = `

@@ -2,7 +2,8 @@
  * `vivarium data accept-loss` lets an ensemble continue after a quorum has lost data. It reaches a running server
  * through a file in dataDir, so it needs no port and no extra permission. The file holds the time of the request, so
  * that a leftover file cannot accept a later loss, and the copy that the operator names. The server removes the file.
- * Before that it writes an answer, unless it takes a request without a copy, as 0.2.0 does.
+ * Before that it writes an answer, unless it takes a request without a copy, as 0.2.0 does. The command then asks for
+ * the outcome through the same two files. Releases before 0.5.0 refuse that question as malformed.
  */
 import type { FileName, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -21,6 +22,12 @@ export const LOSS_REQUEST_LIFETIME: Millis = 60_000;
 /** How the two answers begin. The reason follows a refusal. */
 export const LOSS_TAKEN = "taken";
 export const LOSS_REFUSED = "refused: ";
+
+/** The answers to {@link outcomeRequest}. What remains to be done follows the last two. */
+export const OUTCOME_DONE = "done";
+export const OUTCOME_PENDING = "pending: ";
+export const OUTCOME_OTHER = "not done: ";
+const OUTCOME = "outcome";
 
 /** The data of one ensemble, up to a zxid at least. `ensemble` is the id of its identity, or 0. */
 export interface CopyName {
@@ -48,22 +55,31 @@ export function lossRequest(wall: Millis, copy: CopyName | undefined): string {
   return copy === undefined ? `${wall}` : `${wall} ${formatCopy(copy)}`;
 }
 
+export function outcomeRequest(wall: Millis): string {
+  return `${wall} ${OUTCOME}`;
+}
+
 /** Answers a request, if there is one. `decide` returns why it is refused, or the copy to go on from, which is the result. */
 export function* takeLossRequest(
   io: DiskIo,
   decide: (named: CopyName | undefined) => CopyName | string,
+  outcome: () => string,
 ): DiskJob<CopyName | undefined> {
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, ACCEPT_LOSS_REQUEST)));
   if (typeof text !== "string") return undefined;
   const [time, name] = text.trim().split(" ");
+  if (name === OUTCOME) return void (yield* answer(io, outcome()));
   const named = name === undefined ? undefined : parseCopy(name);
   const isValid = Math.abs(io.cx.wall - Number(time)) <= LOSS_REQUEST_LIFETIME && (named ?? name) === named;
   const result = isValid ? decide(named) : "the request is malformed, or its time is a minute from this server's";
   const isRefused = typeof result === "string";
   if (isRefused) io.cx.facts.log("warn", "refusing a request to accept a loss of data", { reason: result });
-  if (isRefused || named !== undefined)
-    yield* replaceFile(io, ACCEPT_LOSS_ANSWER, encodeUtf8(isRefused ? LOSS_REFUSED + result : LOSS_TAKEN));
+  yield* answer(io, isRefused ? LOSS_REFUSED + result : named && LOSS_TAKEN);
+  return isRefused ? undefined : result;
+}
+
+function* answer(io: DiskIo, text: string | undefined): DiskJob {
+  if (text !== undefined) yield* replaceFile(io, ACCEPT_LOSS_ANSWER, encodeUtf8(text));
   yield* io.must(io.cx.remove(ACCEPT_LOSS_REQUEST));
   yield* io.must(io.cx.syncDirectory(DATA_ROOT));
-  return isRefused ? undefined : result;
 }

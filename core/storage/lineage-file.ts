@@ -31,6 +31,15 @@ export interface SharedLineage {
   readonly identity: Identity | undefined;
 }
 
+/**
+ * A wait for the operator's choice between two histories. It is stored, so that no restart makes the choice.
+ * - `fork`: a quorum serves without this history's spans `spanIds`. `id` stands in for the id of its ensemble.
+ * - `seeded`: the voter `id` was given txns of a later epoch than a quorum has accepted.
+ */
+export type OpenChoice =
+  | { readonly kind: "fork"; readonly id: number; readonly spanIds: readonly number[] }
+  | { readonly kind: "seeded"; readonly id: number };
+
 export function formatLineage({ spans, identity }: SharedLineage): string {
   return formatIdentity(identity) + formatSpans(spans);
 }
@@ -44,6 +53,8 @@ export class Lineage implements SharedLineage {
   identity: Identity | undefined;
   /** This history is given up for another. This server does not vote until it has a leader's. */
   isOther = false;
+  /** It ends when this server leads, follows, or gives its history up. */
+  openChoice: OpenChoice | undefined;
   /** Since when a leader of an earlier epoch has lacked txns of this history. Kept in memory only. */
   doubted: { readonly epoch: number; readonly since: Millis } | undefined;
   /** Set if data of this epoch was copied in ("seeded") without epoch files, and no leader has been followed since. */
@@ -94,13 +105,14 @@ export class Lineage implements SharedLineage {
   begin(last: Zxid, from: Zxid, prng: Prng): void {
     invariant(from > last, "a span begins after the history that it continues");
     this.spans = withSpan(this.spans, Math.max(last, 0) as Zxid, from, 1 + prng.below(0xffff_ffff));
-    this.seededEpoch = undefined;
+    this.seededEpoch = this.openChoice = undefined;
   }
 
   /** The spans no longer describe the history, and the file may be gone. */
   reset(): void {
     this.spans = [];
     this.isOther = false;
+    this.openChoice = undefined;
     this.#stored = undefined;
   }
 
@@ -109,7 +121,7 @@ export class Lineage implements SharedLineage {
     // With nothing left, its ensemble begins anew.
     if (last <= 0) [this.identity, this.spans] = [undefined, []];
     this.isOther = false;
-    this.seededEpoch = undefined;
+    this.seededEpoch = this.openChoice = undefined;
     yield* this.write(io);
   }
 
@@ -117,7 +129,7 @@ export class Lineage implements SharedLineage {
   adopt(theirs: SharedLineage | undefined): boolean {
     this.spans = theirs?.spans ?? this.spans;
     this.identity = theirs?.identity;
-    this.seededEpoch = undefined;
+    this.seededEpoch = this.openChoice = undefined;
     return !this.isStored;
   }
 
@@ -149,6 +161,7 @@ export class Lineage implements SharedLineage {
     ({ spans: this.spans, identity: this.identity } = parseLineage(text));
     this.seededEpoch = parseZxidHex(/^seeded (.*)$/m.exec(text)?.[1] ?? "");
     this.isOther = /^other$/m.test(text);
+    this.openChoice = parseChoice(text);
     this.#stored = this.#text;
     return true;
   }
@@ -156,8 +169,21 @@ export class Lineage implements SharedLineage {
   get #text(): string {
     const seeded = this.seededEpoch === undefined ? "" : `seeded ${this.seededEpoch.toString(16)}\n`;
     const other = this.isOther ? "other\n" : "";
-    return `version 1\n${seeded}${other}${formatLineage(this)}`;
+    return `version 1\n${seeded}${other}${formatChoice(this.openChoice)}${formatLineage(this)}`;
   }
+}
+
+function formatChoice(choice: OpenChoice | undefined): string {
+  if (choice === undefined) return "";
+  const ids = [choice.id, ...(choice.kind === "fork" ? choice.spanIds : [])];
+  return `choice ${choice.kind} ${ids.map((id) => id.toString(16)).join(" ")}\n`;
+}
+
+function parseChoice(text: string): OpenChoice | undefined {
+  const [, kind, ids] = /^choice (fork|seeded) ([0-9a-f ]+)$/m.exec(text) ?? [];
+  if (ids === undefined) return undefined;
+  const [id, ...spanIds] = ids.split(" ").map((hex) => Number.parseInt(hex, 16));
+  return kind === "fork" ? { kind, id: id!, spanIds } : { kind: "seeded", id: id! };
 }
 
 function hasEpochFiles(files: readonly FileEntry[]): boolean {

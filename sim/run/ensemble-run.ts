@@ -195,13 +195,9 @@ export class EnsembleRun {
 
   /** No quorum is left without the servers that wait for a repair. A power loss alone does not count as damage. */
   #isBeyondRepair(): boolean {
-    const { repairs, truth, commits, epochs, terms } = this.checkers;
+    const { repairs, truth, commits } = this.checkers;
     if (this.operator.refusing.size > 0) return true;
-    const damaged = [...repairs.waiting].filter((host) => truth.mayBeDamaged(host));
-    if (damaged.length === 0) return false;
-    // A member of an epoch before the first established one has another identity, and cannot tell that it had no data.
-    const early = damaged.filter((host) => epochs.of(host) > 0 && epochs.of(host) < Math.min(...terms.leaders.keys()));
-    if (early.some((host) => this.#peers.get(host)?.waiting?.kind === "ensemble")) return true;
+    if (![...repairs.waiting].some((host) => truth.mayBeDamaged(host))) return false;
     const usable = this.ensemble.names.filter((host) => !repairs.waiting.has(host) && !this.faulty.includes(host));
     // A reconfiguration that is logged and not committed needs a quorum of its voters too.
     const pending = [...truth.payloads].flatMap(([zxid, txn]) => (zxid > commits.newest && votersIn(txn)) || []);

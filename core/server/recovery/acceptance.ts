@@ -1,8 +1,8 @@
 /** Which copy the ensemble goes on from after a loss: the one that an operator names, or `recoverFromBestCopy` finds. */
-import { formatZxid } from "../../base/zxid.ts";
+import { counterOf, formatZxid } from "../../base/zxid.ts";
 import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../../storage/epochs.ts";
 import type { CopyName } from "../loss-request.ts";
-import { EMPTY_COPY, formatCopy, isEmptyCopy } from "../loss-request.ts";
+import { EMPTY_COPY, formatCopy, isEmptyCopy, OUTCOME_DONE, OUTCOME_OTHER, OUTCOME_PENDING } from "../loss-request.ts";
 import type { Copy } from "./copies.ts";
 import { absentMembers, bestCopy, bestOf, holdsData, nameOfCopy } from "./copies.ts";
 import type { Situation } from "./situation.ts";
@@ -41,28 +41,38 @@ export function answerRequest(
     : EMPTY_COPY;
 }
 
+/** What has come of the request that this member has `taken`, for the command that waits for the outcome. */
+export function outcomeOf(s: Situation, taken: CopyName | undefined): string {
+  if (taken === undefined) return `${OUTCOME_OTHER}the member has restarted, and no longer has the request`;
+  if (!s.isServing) return `${OUTCOME_PENDING}the member does not serve yet`;
+  const rival = s.heard.find(({ n }) => s.isApart(n) && s.refusesThisLeader(n.report!.standing!.ensemble!));
+  if (rival !== undefined) return `${OUTCOME_PENDING}server ${rival.id} still has the other side's data`;
+  const next = s.member.data.spans.find(({ from }) => from > taken.zxid);
+  const lacksCopy = next !== undefined && next.after < taken.zxid && counterOf(taken.zxid) > 0;
+  return lacksCopy ? `${OUTCOME_OTHER}the member serves other data than that copy` : OUTCOME_DONE;
+}
+
 /** The best of `copies` that a command on some member accepts. One on a member with 0.2.0 names only a zxid. */
 export function commandedCopy(s: Situation, copies: readonly Copy[]): Copy | undefined {
   const accepted = s.standings.flatMap(({ acceptsLossAfter: zxid, ensemble }) => {
     if (zxid < 0) return [];
     // Seeded data has no identity, and would pass for a later copy of other data that has none.
-    const meant = copies.filter((copy) => copy.id !== s.seededAhead || copy.zxid === zxid);
+    const meant = copies.filter((copy) => copy.isSeeded !== true || copy.zxid === zxid);
     const best = bestCopy(s.view, meant, ensemble && { ensemble: ensemble.acceptedId, zxid });
     return best !== undefined && best.zxid >= zxid ? [best] : [];
   });
   return bestOf(accepted);
 }
 
-/** The copies that would replace this member's: another ensemble's, or a seeded voter's. */
-export function rivalCopies(s: Situation): Copy[] {
-  const seeded = s.isElecting && s.hasAdopted && !s.member.data.isOther ? s.seededAhead : undefined;
-  return [...s.apart, ...s.voters.filter(({ id }) => id === seeded)];
-}
-
-/** The rival that the operator has chosen. A command that names no ensemble chooses only a copy without one. */
+/**
+ * The copy that the operator has chosen in place of this member's: another ensemble's, or a seeded voter's. A command
+ * that names no ensemble chooses only a copy without one.
+ */
 export function chosenRival(s: Situation): Copy | undefined {
-  const rivals = rivalCopies(s);
-  const chosen = rivals.length === 0 ? undefined : commandedCopy(s, [...s.voters, ...s.apart]);
+  if (!s.standings.some(({ acceptsLossAfter }) => acceptsLossAfter >= 0)) return undefined;
+  const seeded = s.isElecting && s.hasAdopted && !s.member.data.isOther ? s.seededAhead : undefined;
+  const rivals = [...s.apart, ...s.voters.filter(({ id }) => id === seeded)];
+  const chosen = commandedCopy(s, [...s.voters, ...s.apart]);
   if (chosen === undefined || !rivals.includes(chosen)) return undefined;
   const id = chosen.ensemble?.id ?? 0;
   return s.standings.some((one) => one.acceptsLossAfter >= 0 && one.ensemble?.acceptedId === id) ? chosen : undefined;

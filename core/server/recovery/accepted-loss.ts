@@ -11,7 +11,8 @@ import type { CopyName } from "../loss-request.ts";
 import { formatCopy, LOSS_REQUEST_LIFETIME, takeLossRequest } from "../loss-request.ts";
 import type { Repair } from "../repair.ts";
 import { REPAIR_WAITING } from "../repair.ts";
-import { answerRequest, commandedCopy, rivalCopies, takesRequests } from "./acceptance.ts";
+import { answerRequest, commandedCopy, outcomeOf, takesRequests } from "./acceptance.ts";
+import type { OwnState } from "./own-state.ts";
 import { isWriting } from "./own-state.ts";
 import type { Rejoin } from "./rejoin.ts";
 import type { Situation } from "./situation.ts";
@@ -27,7 +28,6 @@ const TWO_ENSEMBLES = "the members have the data of two ensembles: an operator h
 const GRACE_MAX: Millis = 3000;
 const CHECK_INTERVAL_MAX: Millis = 500;
 const REMINDER_INTERVAL: Millis = 30_000;
-const CHECK = { on: "check" } as const;
 
 type Host = Pick<RoleHost, "config" | "ensemble" | "disk"> & { readonly repair: Repair; readonly logins: LoginRecord };
 
@@ -43,6 +43,8 @@ export class AcceptedLoss {
   checkAt: Millis = Infinity;
   readonly #host: Host;
   readonly #life: Lifecycle;
+  /** The last request that this member has taken. Unlike its command, it outlasts the wait, for the sake of the outcome. */
+  #taken: OwnState["command"];
   #isPolling = false;
   /** A member that its leader refuses spends part of its time on attempts to follow, and reports this meanwhile. */
   #refusal: Waiting | undefined;
@@ -58,7 +60,7 @@ export class AcceptedLoss {
     if (!isElecting && !isServing) return this.#refusal;
     if (isServing && this.checkAt === Infinity) return undefined;
     const s = rejoin.situation();
-    return this.#describe(s, decide(s, CHECK).wait);
+    return this.#describe(s, decide(s).wait);
   }
 
   /** Called at startup, and when a role ends in which this server served clients. */
@@ -67,18 +69,15 @@ export class AcceptedLoss {
   }
 
   onServing(cx: Context): void {
-    this.checkAt = this.#life.rejoin.situation().apart.length > 0 ? cx.now : Infinity;
+    this.checkAt = this.#taken !== undefined || this.#life.rejoin.situation().apart.length > 0 ? cx.now : Infinity;
     this.#host.repair.state.update({ command: undefined });
     this.#refusal = undefined;
     this.#logged = { reason: "", at: -Infinity };
   }
 
-  /** A member may have reported another ensemble's data, or an operator's command. */
+  /** A member may have reported another ensemble's data. */
   onHeard(cx: Context): void {
-    const { rejoin } = this.#life;
-    if (rivalCopies(rejoin.situation()).length === 0) return;
-    if (this.checkAt === Infinity) this.checkAt = cx.now;
-    rejoin.step(cx, { on: "command" });
+    if (this.checkAt === Infinity && this.#life.rejoin.situation().apart.length > 0) this.checkAt = cx.now;
   }
 
   onDeadline(cx: Context): void {
@@ -86,15 +85,16 @@ export class AcceptedLoss {
     const { rejoin, election } = this.#life;
     this.checkAt = cx.now + Math.min(CHECK_INTERVAL_MAX, this.#host.config.tickTime);
     if (cx.now >= (this.#host.repair.state.value.command?.until ?? Infinity)) this.#setCommand(cx, undefined);
+    if (cx.now >= (this.#taken?.until ?? Infinity)) this.#taken = undefined;
     const s = rejoin.situation(cx.now);
-    const { action, wait } = decide(s, CHECK);
+    const { action, wait } = decide(s);
     if (action?.does === "giveUp") return rejoin.act(cx, action);
     if (s.member.activity === "between" || isWriting(s.member.state)) return;
     const waiting = this.#describe(s, wait);
     if (waiting !== undefined && commandedCopy(s, s.voters) === undefined) this.#log(cx, waiting);
-    if (takesRequests(s, wait)) this.#poll(cx);
+    if (takesRequests(s, wait) || this.#taken !== undefined) this.#poll(cx);
     if (s.isServing) {
-      if (waiting === undefined && s.member.state.command === undefined) this.checkAt = Infinity;
+      if (waiting === undefined && this.#taken === undefined) this.checkAt = Infinity;
       return;
     }
     this.#refusal = waiting?.kind === "repair" ? waiting : undefined;
@@ -116,22 +116,23 @@ export class AcceptedLoss {
     this.#isPolling = true;
     const answer = (named: CopyName | undefined): CopyName | string => {
       const s = this.#life.rejoin.situation();
-      return answerRequest(s, decide(s, CHECK).wait, named);
+      return answerRequest(s, decide(s).wait, named);
     };
     this.#host.disk.run(
       cx,
-      (io) => takeLossRequest(io, answer),
+      (io) => takeLossRequest(io, answer, () => outcomeOf(this.#life.rejoin.situation(), this.#taken?.copy)),
       (then, copy) => {
         this.#isPolling = false;
         if (copy === undefined || copy instanceof StorageError || this.checkAt === Infinity) return;
         then.facts.log("warn", "the operator accepts a loss of data", { copy: formatCopy(copy) });
-        this.#setCommand(then, copy);
+        this.#taken = { copy, until: then.now + LOSS_REQUEST_LIFETIME };
+        this.#setCommand(then, this.#taken);
       },
     );
   }
 
-  #setCommand(cx: Context, copy: CopyName | undefined): void {
-    this.#host.repair.state.update({ command: copy && { copy, until: cx.now + LOSS_REQUEST_LIFETIME } });
+  #setCommand(cx: Context, command: OwnState["command"]): void {
+    this.#host.repair.state.update({ command });
     this.#life.election.announceReport(cx);
   }
 

@@ -14,6 +14,8 @@ export interface Copy {
   readonly isIntact: boolean;
   /** Its history has diverged from the ensemble's. */
   readonly isOther?: boolean;
+  /** Its member has never adopted an epoch, so any txn in it was copied in. */
+  readonly isSeeded?: boolean;
   readonly ensemble?: EnsembleReport | undefined;
   readonly epoch: number;
   readonly zxid: Zxid;
@@ -31,7 +33,7 @@ export interface Copies {
 export function copyOf(id: number, currentEpoch: number, standing: Standing): Copy {
   const { lastZxid, lacksHistory, isOther, ensemble } = standing;
   const epoch = Math.max(epochOf(lastZxid), lacksHistory ? 0 : currentEpoch);
-  return { id, isIntact: !lacksHistory, isOther, ensemble, epoch, zxid: lastZxid };
+  return { id, isIntact: !lacksHistory, isOther, isSeeded: currentEpoch === 0 && lastZxid > 0, ensemble, epoch, zxid: lastZxid };
 }
 
 export function nameOfCopy({ ensemble, zxid }: Copy): CopyName {

@@ -7,14 +7,13 @@ import type { Origin } from "../../storage/identity.ts";
 import { areDifferentEnsembles } from "../../storage/identity.ts";
 import { lastTxnAt, spanOf } from "../../storage/lineage.ts";
 import type { Member } from "./own-state.ts";
-import { hasAdopted, isHeld } from "./own-state.ts";
+import { hasAdopted, isHeld, isWriting } from "./own-state.ts";
 
 /** It is appended to each election message. */
 export function reportOf(member: Member): MemberReport {
   const { data, state } = member;
   const { lastZxid, spans, origin } = data;
-  const { beganEmpty, since } = origin;
-  const { id, spanIds, isFork = false } = state.fork ?? origin;
+  const { id, beganEmpty, since, spanIds, isFork = false } = reportedOrigin(member);
   const countsAsEmpty = state.proxyVote !== undefined;
   const servesTxns = member.activity === "serving" && lastTxnAt(spans, lastZxid) > 0;
   const hasData = origin.hasData && !countsAsEmpty;
@@ -37,17 +36,24 @@ export function votingZxid(member: Member): Zxid {
   const { bugs, data, state } = member;
   if (bugs.voteIgnoresHistory || state.proxyVote !== undefined) return ZXID_ZERO;
   if (state.damage !== undefined) return bugs.votesBeforeRepair ? ZXID_ZERO : ZXID_NONE;
-  return isHeld(member) ? ZXID_NONE : data.lastZxid;
+  // No role may begin while a record is being written.
+  return isHeld(member) || isWriting(state) ? ZXID_NONE : data.lastZxid;
 }
 
 /** Whether the member has data, and `theirs` describes another ensemble's. */
-export function isOfOtherEnsemble({ data: { origin }, state }: Member, theirs: Origin): boolean {
-  return origin.hasData && areDifferentEnsembles({ ...origin, ...state.fork }, theirs);
+export function isOfOtherEnsemble(member: Member, theirs: Origin): boolean {
+  return member.data.origin.hasData && areDifferentEnsembles(reportedOrigin(member), theirs);
+}
+
+function reportedOrigin({ data: { origin, openChoice } }: Member): Origin {
+  return openChoice?.kind === "fork"
+    ? { ...origin, id: openChoice.id, spanIds: openChoice.spanIds, isFork: true }
+    : origin;
 }
 
 /** Only an operator gives data up for an ensemble that began empty, or for the other side of a fork. */
 export function refusesLeaderOf(member: Member, theirs: Origin): boolean {
   const { data, state } = member;
-  const needsChoice = theirs.beganEmpty || state.fork !== undefined;
+  const needsChoice = theirs.beganEmpty || data.openChoice?.kind === "fork";
   return needsChoice && !data.isOther && state.proxyVote === undefined && isOfOtherEnsemble(member, theirs);
 }

@@ -6,6 +6,7 @@ import { invariant } from "../../invariant.ts";
 import type { Bugs } from "../../mutants.ts";
 import type { QuorumView } from "../../quorum/view.ts";
 import type { Origin } from "../../storage/identity.ts";
+import type { OpenChoice } from "../../storage/lineage-file.ts";
 import type { Spans } from "../../storage/lineage.ts";
 import type { CopyName } from "../loss-request.ts";
 
@@ -19,15 +20,11 @@ import type { CopyName } from "../loss-request.ts";
 export type Step = "unnoted" | "writing" | "asking" | "ready" | "finishing";
 
 /**
- * Why a voter whose files are intact does not vote:
- * - `members`: it is empty, has `recoverFromBestCopy`, and has not heard from every member yet;
- * - `observers`: it is empty, and only observers are known to have data;
- * - `choice`: a seeded voter has txns of a later epoch than a quorum has accepted.
+ * Why an empty voter does not vote:
+ * - `members`: it has `recoverFromBestCopy`, and has not heard from every member yet;
+ * - `observers`: only observers are known to have data.
  */
-export type Hold = "members" | "observers" | "choice";
-
-/** What a member reports in place of its origin, while it waits beside a quorum that lacks its last epochs. */
-export type Fork = Pick<Origin, "id" | "spanIds" | "isFork">;
+export type Hold = "members" | "observers";
 
 /** The part that is kept in memory. */
 export interface OwnState {
@@ -35,7 +32,6 @@ export interface OwnState {
   readonly damage: string | undefined;
   readonly step: Step;
   readonly hold: Hold | undefined;
-  readonly fork: Fork | undefined;
   /** The vote for the server with the best copy, once a loss of data is accepted. */
   readonly proxyVote: Omit<Vote, "round"> | undefined;
   /** The copy that the operator has named here. If its server fails, an older copy is not used. */
@@ -56,6 +52,8 @@ export interface OwnData {
   readonly joined: readonly number[];
   /** The history is given up for another. */
   readonly isOther: boolean;
+  /** It counts only once it is durable, so that the operator is offered no choice that a restart could make. */
+  readonly openChoice: OpenChoice | undefined;
   /** The epoch of data that was copied in without epoch files, until the member follows a leader. */
   readonly seededEpoch: number | undefined;
   /** This process has served with this history. */
@@ -77,7 +75,6 @@ export const INTACT: OwnState = {
   damage: undefined,
   step: "ready",
   hold: undefined,
-  fork: undefined,
   proxyVote: undefined,
   command: undefined,
   startedEmpty: false,
@@ -88,9 +85,9 @@ export function hasAdopted({ currentEpoch, seededEpoch }: Pick<OwnData, "current
   return currentEpoch > 0 && currentEpoch !== seededEpoch;
 }
 
-/** The hold of an empty voter ends when it adopts an epoch. */
+/** Its files are intact, but it does not vote. The hold of an empty voter ends when it adopts an epoch. */
 export function isHeld({ data, state }: Member): boolean {
-  return state.hold !== undefined && (state.hold === "choice") === hasAdopted(data);
+  return hasAdopted(data) ? data.openChoice?.kind === "seeded" : state.hold !== undefined;
 }
 
 export function isWriting({ step }: OwnState): boolean {
@@ -111,14 +108,15 @@ export function stateAtStart({ view, recoverFromBestCopy, data, state }: Member)
 }
 
 /** Rejects the combinations that no member can be in. */
-export function assertPossible({ view, activity, data, state }: Member): void {
-  const { damage, step, hold, fork, proxyVote } = state;
+export function assertPossible({ view, bugs, activity, data, state }: Member): void {
+  const { damage, step, hold, proxyVote } = state;
   const needsRepair = damage !== undefined;
-  if (data.isOther) invariant(needsRepair, "a member that has given its history up needs a repair");
-  if (data.isOther) invariant(fork === undefined, "a history that is given up is no fork");
-  if (step !== "ready" && step !== "writing") invariant(needsRepair, `only a member in need of a repair is ${step}`);
+  if (data.isOther && !bugs.otherHistoryDeleted) invariant(needsRepair, "a member that has given its history up needs a repair");
+  if (data.isOther) invariant(data.openChoice === undefined, "a history that is given up awaits no choice");
+  if (step === "asking" || step === "finishing") invariant(needsRepair, `only a member in need of a repair is ${step}`);
   if (step === "finishing") invariant(activity === "between", "a repair finishes between an election and service");
-  if (hold !== undefined && hold !== "choice") invariant(state.startedEmpty, "only an empty voter waits for data");
+  if (hold !== undefined) invariant(state.startedEmpty, "only an empty voter waits for data");
+  if (data.openChoice !== undefined) invariant(activity !== "serving", "a member that awaits a choice does not serve");
   if (proxyVote !== undefined) invariant(proxyVote.leader !== view.myId, "a proxy vote is for another server");
 }
 

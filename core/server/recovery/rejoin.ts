@@ -7,6 +7,7 @@ import { formatZxid } from "../../base/zxid.ts";
 import type { Election } from "../../election/election.ts";
 import type { Screened } from "../../election/host.ts";
 import { EXIT_DATA_DIRECTORY } from "../../exit-codes.ts";
+import { invariant } from "../../invariant.ts";
 import type { Bugs } from "../../mutants.ts";
 import type { Notification } from "../../protocol/election-messages.ts";
 import { StorageError } from "../../storage/disk-runner.ts";
@@ -22,10 +23,10 @@ import { LostPromises } from "./lost-promises.ts";
 import { readOwnData } from "./own-data.ts";
 import type { Member, OwnStateCell } from "./own-state.ts";
 import { hasAdopted, isHeld, stateAtStart } from "./own-state.ts";
-import { isExcluded, isPlausible, screen } from "./screening.ts";
+import { isPlausible, screen } from "./screening.ts";
 import { Situation } from "./situation.ts";
-import type { Action, Event } from "./table.ts";
-import { decide, stateAfter } from "./table.ts";
+import type { Action } from "./table.ts";
+import { decide, RULES, stateAfter } from "./table.ts";
 
 const LOSS_ACCEPTED = "a loss of data is accepted: going on from the best copy";
 const REPAIR_OF_SEEDED =
@@ -96,7 +97,7 @@ export class Rejoin {
     const { config, ensemble, lineage, repair, view } = this.#host;
     // A leader takes at most initLimit to choose an epoch, and as long again to collect promises.
     this.#promises.settledAt = cx.now + 2 * ensemble.initLimit * config.tickTime;
-    if (view.isAlone) lineage.isOther = false;
+    if (view.isAlone) [lineage.isOther, lineage.openChoice] = [false, undefined];
     if (lineage.isOther && !repair.isNeeded) {
       const evidence = "an earlier run found that";
       repair.begin(cx, evidence);
@@ -112,37 +113,27 @@ export class Rejoin {
 
   /** Sees each notification before the election does, and says how it counts there. */
   screen(cx: Context, from: number, n: Notification): Screened {
-    const message = { on: "message", from, n } as const;
+    const message = { from, n };
     if (this.#host.view.has(from)) this.#heard.set(from, n);
-    this.step(cx, { on: "report" });
-    const s = this.situation(cx.now);
+    let s = this.situation(cx.now);
     if (!s.isApart(n)) this.joined.onHeard(cx, from, n.report);
-    if (this.#bugs.wipedMemberVotes) return "counts";
     // A role may have been writing its epoch when the loss was found. The promises are still needed then.
     if (isPlausible(s, message) && (!s.hasAdopted || s.member.state.step !== "ready"))
       this.#promises.onHeard(cx.now, from, n);
-    let screened: Screened = "ignored";
-    if (!isExcluded(s, message)) {
-      while (this.step(cx, message));
-      screened = screen(this.situation(cx.now), message);
+    for (let actions = 0; ; actions++) {
+      const { action } = decide((s = this.situation(cx.now)), message);
+      if (action === undefined) break;
+      invariant(actions < Object.keys(RULES).length, "no row applies twice to one message");
+      this.act(cx, action);
     }
     if (this.#life.isElecting) this.#advance(cx);
-    return screened;
+    return screen(s, message);
   }
 
   /** This server has begun to serve, or has another history. The messages of its own ensemble are out of date. */
   forgetOthers(): void {
-    const { hold } = this.#state.value;
-    this.#state.update({ fork: undefined, hold: hold === "choice" ? undefined : hold });
     const s = this.situation();
     for (const [id, n] of this.#heard) if (!s.isApart(n)) this.#heard.delete(id);
-  }
-
-  /** Returns whether the table had an action. */
-  step(cx: Context, event: Event): boolean {
-    const { action } = decide(this.situation(cx.now), event);
-    if (action !== undefined) this.act(cx, action);
-    return action !== undefined;
   }
 
   act(cx: Context, action: Action): void {
@@ -153,7 +144,7 @@ export class Rejoin {
     this.#state.update(after);
     switch (action.does) {
       case "giveUp":
-        lineage.isOther = true;
+        [lineage.isOther, lineage.openChoice] = [true, undefined];
         cx.facts.log("error", REPAIR_OF_OTHER, { evidence: action.evidence });
         return this.#life.onDataLost(cx);
       case "needRepair": {
@@ -165,7 +156,9 @@ export class Rejoin {
       case "hold":
         if (isHeld(before) !== isHeld(this.member) && this.#life.isElecting) this.#life.lookForLeader(cx);
         return;
-      case "fork":
+      case "awaitChoice":
+        lineage.openChoice = action.choice;
+        return this.#life.lookForLeader(cx);
       case "withdrawVote":
         return this.#life.lookForLeader(cx);
       case "dropConfig":
@@ -200,9 +193,6 @@ export class Rejoin {
 
   #onReady(cx: Context): void {
     this.#state.update({ step: "ready" });
-    // An accepted loss has raised this server's epoch.
-    if (this.#state.value.hold === "choice" && this.situation().seededAhead === undefined)
-      this.#state.update({ hold: undefined });
     if (this.#life.isElecting) this.#life.lookForLeader(cx);
   }
 
@@ -214,16 +204,17 @@ export class Rejoin {
   }
 
   #note(cx: Context): void {
-    const { disk, lineage } = this.#host;
+    const { disk, lineage, repair } = this.#host;
+    const isLoss = repair.isNeeded && !lineage.isOther;
     this.#state.update({ step: "writing" });
     const isEmpty = this.#state.value.startedEmpty && !this.situation().hasData;
     disk.run(
       cx,
-      (io) => (lineage.isOther ? lineage.write(io) : noteRepair(io, isEmpty)),
+      (io) => (isLoss ? noteRepair(io, isEmpty) : lineage.write(io)),
       (then, error) => {
         if (error instanceof StorageError) return then.halt(EXIT_DATA_DIRECTORY, error.message);
-        if (lineage.isOther) this.#onReady(then);
-        else this.#acceptPromises(then);
+        if (isLoss) this.#acceptPromises(then);
+        else this.#onReady(then);
       },
     );
   }

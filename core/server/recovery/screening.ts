@@ -14,20 +14,29 @@ export interface Message {
 
 export function screen(s: Situation, message: Message): Screened {
   const { from, n } = message;
+  if (s.member.bugs.wipedMemberVotes) return "counts";
   if (isExcluded(s, message)) return "ignored";
   if (n.state === PeerState.looking) return s.isEmptied(from, n.report?.currentEpoch) ? "no-history" : "counts";
   const disturbs = n.report !== undefined && s.isElecting && s.isAhead;
   return s.member.state.step === "ready" && !disturbs ? "counts" : "ignored";
 }
 
-/** The message of another ensemble's member counts only if it cannot cost this server its data. */
-export function isExcluded(s: Situation, { n }: Message): boolean {
-  if (!s.isApart(n) || !s.hasData) return false;
+/**
+ * Members of two ensembles elect no leader together, because that would choose between them. There are two exceptions.
+ * A member follows a leader that it does not refuse. And a member without data votes for the data of the other ensemble
+ * if neither side lists it as joined: its own ensemble then never served, and it has lost no write of the other.
+ */
+export function isExcluded(s: Situation, { from, n }: Message): boolean {
+  if (!s.isApart(n)) return false;
+  const { view, member } = s;
   const theirs = n.report!.standing!.ensemble!;
-  if (n.state !== PeerState.looking && !refusesLeaderOf(s.member, theirs)) return false;
-  const own = { ...n, zxid: votingZxid(s.member), peerEpoch: s.member.data.currentEpoch };
-  const isWorse = n.state === PeerState.looking && !coversHistory(n, own);
-  return theirs.hasData || (n.leader !== s.view.myId && !isWorse);
+  if (n.state !== PeerState.looking && !refusesLeaderOf(member, theirs)) return false;
+  if (s.hasData && theirs.hasData) return true;
+  const withoutData = s.hasData ? from : view.myId;
+  if ([s.report, n.report!].some(({ joined }) => joined.includes(withoutData))) return true;
+  if (!s.hasData || n.leader === view.myId) return false;
+  const own = { ...n, zxid: votingZxid(member), peerEpoch: member.data.currentEpoch };
+  return n.state !== PeerState.looking || coversHistory(n, own);
 }
 
 /** An epoch that is far too high comes from a corrupt file. */

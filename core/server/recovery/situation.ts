@@ -4,7 +4,7 @@
  * A situation is immutable, and its getters are the facts that the rows of table.ts and waits.ts test.
  */
 import { epochOf, packZxid, ZXID_ZERO } from "../../base/zxid.ts";
-import type { MemberReport, Notification, Standing } from "../../protocol/election-messages.ts";
+import type { EnsembleReport, MemberReport, Notification, Standing } from "../../protocol/election-messages.ts";
 import { PeerState } from "../../protocol/election-messages.ts";
 import type { QuorumView } from "../../quorum/view.ts";
 import type { Origin } from "../../storage/identity.ts";
@@ -84,6 +84,11 @@ export class Situation implements WaitFacts {
     return areApart(this.report.standing!, report?.standing);
   }
 
+  /** Beside a member that serves, only these of another ensemble wait. The others follow, and do not report that. */
+  refusesThisLeader({ hasData, isFork }: EnsembleReport): boolean {
+    return hasData && (this.member.data.origin.beganEmpty || isFork === true);
+  }
+
   /** The connected voters, without those of another ensemble. */
   get present(): Heard[] {
     return this.connected.filter(({ id, n }) => this.view.isVoter(id) && !this.isApart(n));
@@ -113,11 +118,15 @@ export class Situation implements WaitFacts {
    */
   get seededAhead(): number | undefined {
     const { view } = this;
-    // Also voters that are no longer connected: a restart of the seeded one must not decide.
+    const { openChoice } = this.member.data;
+    if (this.hasLeader) return undefined;
+    // No restart decides: neither this server's, nor that of a voter that is no longer connected.
+    const stored = openChoice?.kind === "seeded" && view.isVoter(openChoice.id) ? openChoice.id : undefined;
+    if (stored !== undefined && !this.heard.some(({ id }) => id === stored)) return stored;
     const others = this.heard.flatMap(({ id, n }) => (n.report && !this.isApart(n) ? [{ id, ...n.report }] : []));
     const voters = [...others, { id: view.myId, ...this.report }].filter(({ id }) => view.isVoter(id));
     const adopted = voters.filter(({ currentEpoch }) => currentEpoch > 0);
-    if (this.hasLeader || !view.containsQuorum(adopted.map(({ id }) => id))) return undefined;
+    if (!view.containsQuorum(adopted.map(({ id }) => id))) return undefined;
     const accepted = Math.max(...adopted.map(({ acceptedEpoch }) => acceptedEpoch));
     return voters.find(
       ({ id, currentEpoch, standing }) =>
@@ -197,13 +206,10 @@ export class Situation implements WaitFacts {
     const own = copyOf(view.myId, report.currentEpoch, report.standing!);
     const all = [...this.connected.map((one) => this.#copyOf(one)), own];
     const together = all.filter((copy) => !areApart(own, copy));
-    // Beside a member that serves, only those wait that refuse its leader. The others follow, and do not report that.
-    const waits = ({ ensemble }: Copy): boolean =>
-      !this.isServing || (ensemble!.hasData && (own.ensemble!.beganEmpty || ensemble!.isFork === true));
     return (this.#copies = {
       voters: together.filter(({ id }) => view.isVoter(id)),
       observers: together.filter(({ id }) => !view.isVoter(id)),
-      apart: all.filter((copy) => areApart(own, copy) && waits(copy)),
+      apart: all.filter((copy) => areApart(own, copy) && (!this.isServing || this.refusesThisLeader(copy.ensemble!))),
     });
   }
 

@@ -4,13 +4,14 @@
  * that can do nothing. docs/internals/recovery.md has the safety arguments.
  */
 import type { Notification } from "../../protocol/election-messages.ts";
+import type { OpenChoice } from "../../storage/lineage-file.ts";
 import { chosenRival, commandedCopy, epochAfterLoss, unattendedCopy } from "./acceptance.ts";
 import type { Copy } from "./copies.ts";
 import { refusesLeaderOf } from "./own-report.ts";
-import type { Fork, Hold, OwnState } from "./own-state.ts";
+import type { Hold, OwnState } from "./own-state.ts";
 import { isWriting } from "./own-state.ts";
 import type { Message } from "./screening.ts";
-import { isPlausible } from "./screening.ts";
+import { isExcluded, isPlausible } from "./screening.ts";
 import type { Served, Situation } from "./situation.ts";
 import type { WaitName } from "./waits.ts";
 import { waitOf, WAITS } from "./waits.ts";
@@ -18,8 +19,8 @@ import { waitOf, WAITS } from "./waits.ts";
 export type Action =
   /** The member abstains from now on, and sets its files aside at the next synchronization. */
   | { readonly does: "giveUp"; readonly evidence: string }
-  /** It counts as a member of another ensemble until the operator chooses. */
-  | { readonly does: "fork"; readonly fork: Fork }
+  /** It stores that an operator has to choose between two histories, or forgets it. */
+  | { readonly does: "awaitChoice"; readonly choice: OpenChoice | undefined }
   /** It abstains until a leader has repaired it. `isListed`: the loss is certain. */
   | { readonly does: "needRepair"; readonly damage: string; readonly isListed: boolean; readonly isSeeded: boolean }
   | { readonly does: "hold"; readonly hold: Hold | undefined }
@@ -28,25 +29,23 @@ export type Action =
   | { readonly does: "goOnFrom"; readonly copy: Copy; readonly epoch: number }
   | { readonly does: "withdrawVote" };
 
-/** `report`: a message was recorded. `message`: it counts. `command`: it may have brought one. `check`: a timer. */
-export type Event = { readonly on: "report" | "command" | "check" } | ({ readonly on: "message" } & Message);
-
 interface Rule {
-  readonly on: readonly Event["on"][];
-  readonly action: (s: Situation, event: Event, wait: WaitName | undefined) => Action | false | undefined;
+  /** Absent for a row that applies after a message and at a check. */
+  readonly on?: "message" | "check";
+  readonly action: (s: Situation, message: Message, wait: WaitName | undefined) => Action | false | undefined;
 }
 
 export interface Decision {
   /** What the member changes now, and by which row. */
   readonly action?: Action;
   readonly rule?: string;
-  /** Why it does not serve, or another member does not join it. Only a `check` decides that. */
+  /** Why it does not serve, or another member does not join it. Only a check decides that. */
   readonly wait: WaitName | undefined;
 }
 
 export const RULES: Readonly<Record<string, Rule>> = {
   otherHistoryWithoutData: {
-    on: ["report"],
+    on: "message",
     action(s) {
       const served = unrefusedQuorum(s);
       if (served === undefined || s.hasData) return undefined;
@@ -55,74 +54,78 @@ export const RULES: Readonly<Record<string, Rule>> = {
     },
   },
   otherHistory: {
-    on: ["report"],
+    on: "message",
     action(s) {
       const served = unrefusedQuorum(s);
       if (served === undefined) return undefined;
       const spanIds = s.report.standing!.ensemble!.spanIds.filter((id) => !served.identity!.spanIds.includes(id));
-      return { does: "fork", fork: { id: served.spanId, spanIds, isFork: true } };
+      return { does: "awaitChoice", choice: { kind: "fork", id: served.spanId, spanIds } };
     },
   },
   lostVolume: {
-    on: ["message"],
-    action(s, event) {
-      const { from, n } = event as Message;
-      if (!mayHaveLostVolume(s, event as Message) || !n.report?.joined.includes(s.view.myId)) return undefined;
+    on: "message",
+    action(s, message) {
+      const { from, n } = message;
+      if (!mayHaveLostVolume(s, message) || !n.report?.joined.includes(s.view.myId)) return undefined;
       const isSeeded = isSeededWithData(s);
       const damage = `server ${from} knows this server as a member, so ${isSeeded ? "the data that it had has been replaced" : "its data is lost"}`;
       return { does: "needRepair", damage, isListed: true, isSeeded };
     },
   },
   emptyBesideApache: {
-    on: ["message"],
-    action(s, event) {
-      const { from, n } = event as Message;
+    on: "message",
+    action(s, message) {
+      const { from, n } = message;
       const mayHaveJoined = n.report === undefined && n.peerEpoch > 0 && s.member.data.currentEpoch === 0 && s.isVoter;
-      if (!mayHaveLostVolume(s, event as Message) || !mayHaveJoined) return undefined;
+      if (!mayHaveLostVolume(s, message) || !mayHaveJoined) return undefined;
       const damage = `server ${from} has a history, and does not record which members have joined`;
       return { does: "needRepair", damage, isListed: false, isSeeded: isSeededWithData(s) };
     },
   },
   emptyStart: {
-    on: ["message"],
-    action(s, event) {
-      const { from, n } = event as Message;
+    on: "message",
+    action(s, message) {
+      const { from, n } = message;
       const { startedEmpty, hold } = s.member.state;
       if (!startedEmpty || s.hasAdopted || s.view.isAlone || !s.isVoter) return undefined;
       // Members may start in any order, and the one that has data to load starts slowest.
       if (hold === "members" && !(s.view.isVoter(from) && hasHistory(n)) && !s.hasHeardAll) return undefined;
-      return changeHold(s, s.isDataOnObservers ? "observers" : undefined);
+      const next = s.isDataOnObservers ? "observers" : undefined;
+      return next !== hold && { does: "hold", hold: next };
     },
   },
   seededAhead: {
-    on: ["message"],
+    on: "message",
     action(s) {
-      const { data, state } = s.member;
+      const { hasServed, openChoice } = s.member.data;
       // A server that has served goes on, so that files which are put on one member cannot stop a running ensemble.
-      if (data.hasServed || !s.hasAdopted || !s.isVoter || !s.isElecting || isWriting(state)) return undefined;
-      return changeHold(s, s.seededAhead === undefined ? undefined : "choice");
+      const mayVote = s.hasAdopted && s.isVoter && !s.needsRepair && openChoice?.kind !== "fork";
+      if (hasServed || !mayVote || !s.isElecting || !isIdle(s)) return undefined;
+      const id = s.seededAhead;
+      return (
+        id !== openChoice?.id && { does: "awaitChoice", choice: id === undefined ? undefined : { kind: "seeded", id } }
+      );
     },
   },
   otherSideChosen: {
-    on: ["command", "check"],
     action(s) {
       const chosen = isIdle(s) && !s.lacksPromises && chosenRival(s);
       return chosen && { does: "giveUp", evidence: `the operator has chosen the data of server ${chosen.id}` };
     },
   },
   configDropped: {
-    on: ["check"],
+    on: "check",
     action: (s, _, wait) =>
       isLeaderless(s) && wait === "pendingConfig" && commandedCopy(s, s.voters) && { does: "dropConfig" },
   },
   lossAccepted: {
-    on: ["check"],
+    on: "check",
     action(s, _, wait) {
       const { proxyVote: cast } = s.member.state;
       const own = s.voters.find(({ id }) => id === s.view.myId);
-      if (!isLeaderless(s) || own?.isIntact !== false) return undefined;
+      if (!isLeaderless(s) || own === undefined) return undefined;
       const isLost = wait !== undefined && WAITS[wait].kind === "data";
-      const copy = isLost ? (commandedCopy(s, s.voters) ?? unattendedCopy(s)) : undefined;
+      const copy = isLost && !own.isIntact ? (commandedCopy(s, s.voters) ?? unattendedCopy(s)) : undefined;
       // A damaged copy gets the others' votes only after its own server has salvaged it.
       if (copy === undefined || (!copy.isIntact && copy !== own)) return cast && { does: "withdrawVote" };
       const isCast = cast?.leader === copy.id && cast.peerEpoch === copy.epoch && cast.zxid === copy.zxid;
@@ -133,11 +136,12 @@ export const RULES: Readonly<Record<string, Rule>> = {
 
 const ROWS = Object.entries(RULES);
 
-/** The first row that applies decides. */
-export function decide(s: Situation, event: Event): Decision {
-  const wait = event.on === "check" && s.member.activity !== "between" ? waitOf(s) : undefined;
-  for (const [rule, row] of ROWS) {
-    const action = row.on.includes(event.on) && row.action(s, event, wait);
+/** The first row that applies decides. A member asks after each election `message`, and at regular checks. */
+export function decide(s: Situation, message?: Message): Decision {
+  const event = message === undefined ? "check" : "message";
+  const wait = event === "check" && s.member.activity !== "between" ? waitOf(s) : undefined;
+  for (const [rule, { on = event, action: actionOf }] of ROWS) {
+    const action = on === event && actionOf(s, message!, wait);
     if (action) return { action, rule, wait };
   }
   return { wait };
@@ -147,9 +151,9 @@ export function decide(s: Situation, event: Event): Decision {
 export function stateAfter(state: OwnState, action: Action): OwnState {
   switch (action.does) {
     case "giveUp":
-      return { ...state, damage: state.damage ?? action.evidence, fork: undefined, step: "unnoted" };
-    case "fork":
-      return { ...state, fork: action.fork };
+      return { ...state, damage: state.damage ?? action.evidence, step: "unnoted" };
+    case "awaitChoice":
+      return action.choice === undefined ? state : { ...state, step: "unnoted" };
     case "needRepair":
       // Seeded data is intact, so no loss is recorded: the next start would treat it as damaged.
       return { ...state, damage: action.damage, step: action.isSeeded ? "asking" : "unnoted" };
@@ -166,20 +170,18 @@ export function stateAfter(state: OwnState, action: Action): OwnState {
 
 /** A quorum with another history, whose data this server could replace by winning the next election. */
 function unrefusedQuorum({ otherServed: served, member }: Situation): Served | undefined {
-  return served?.identity === undefined || refusesLeaderOf(member, served.identity) ? undefined : served;
+  return served?.identity === undefined || isWriting(member.state) || refusesLeaderOf(member, served.identity)
+    ? undefined
+    : served;
 }
 
 function mayHaveLostVolume(s: Situation, message: Message): boolean {
-  const isReady = s.member.state.step === "ready";
-  return isPlausible(s, message) && !s.hasAdopted && !s.needsRepair && !s.view.isAlone && isReady;
+  if (s.hasAdopted || s.needsRepair || s.view.isAlone || s.member.bugs.wipedMemberVotes) return false;
+  return s.member.state.step === "ready" && isPlausible(s, message) && !isExcluded(s, message);
 }
 
 function isSeededWithData({ member: { data, state } }: Situation): boolean {
   return data.seededEpoch !== undefined && !state.startedEmpty;
-}
-
-function changeHold({ member }: Situation, hold: Hold | undefined): Action | false {
-  return hold !== member.state.hold && { does: "hold", hold };
 }
 
 function isIdle({ member }: Situation): boolean {

@@ -70,20 +70,6 @@ function runCommand(run: ProcedureRun, server: string, command: string, reason: 
   host.disk.put(ACCEPT_LOSS_REQUEST, encodeUtf8(lossRequest(wall, name === undefined ? EMPTY_COPY : parseCopy(name))));
 }
 
-/**
- * A poll that gives `writes` once `server` has removed the request and still runs. A command whose machine fails as the
- * request is removed never prints its answer, so the operator cannot rely on that choice.
- */
-function onceTaken(run: ProcedureRun, server: string, writes: readonly string[]): () => readonly string[] {
-  const host = run.world.host(server);
-  let [reader, isTaken] = [host.actor, false];
-  return () => {
-    if (host.disk.file(ACCEPT_LOSS_REQUEST) !== undefined) reader = host.actor;
-    else isTaken ||= host.running && host.actor === reader;
-    return isTaken ? writes : [];
-  };
-}
-
 function hasRefused(run: ProcedureRun, server: string): boolean {
   const answer = run.world.host(server).disk.file(ACCEPT_LOSS_ANSWER)?.read(0, LOSS_REFUSED.length);
   return answer !== undefined && String.fromCharCode(...answer) === LOSS_REFUSED;
@@ -99,7 +85,7 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
   const { deployment, histories } = run;
   const { servers, keeps } = step;
   let best = keeps === "best" || keeps === "oldest" ? histories.bestCopy(servers, keeps === "oldest") : [];
-  let chosen: (() => readonly string[]) | undefined;
+  let chosen: readonly string[] | undefined;
   const withLeader = servers.length > 1 || keeps !== undefined;
   const isSettled = (): boolean => deployment.settledTrees(servers, withLeader) !== undefined;
   // A fault may undo a command, so the operator repeats it once when all faults have healed. A member that had not
@@ -119,12 +105,11 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
       const command = waiting && mayRun(waiting.kind) ? commandIn(waiting, run, { ...step, acceptLoss }) : undefined;
       return command === undefined ? [] : [[server, waiting!, command]];
     });
-  while (run.waitFor(() => (chosen?.(), isSettled() || asking().length > 0)) && !isSettled()) {
+  while (run.waitFor(() => isSettled() || asking().length > 0) && !isSettled()) {
     const candidates = asking();
     const [server, { kind, reason }, command] = candidates[run.world.fork("accept-loss").below(candidates.length)]!;
     for (const each of servers) run.readDisk(each);
-    if (isChoice(reason))
-      chosen = onceTaken(run, server, histories.bestCopy([offeredBy(run, server, reason, command)]));
+    if (isChoice(reason)) chosen = histories.bestCopy([offeredBy(run, server, reason, command)]);
     if (keeps !== "oldest" && chosen === undefined) best = histories.bestCopy(servers);
     if (run.isHealed || run.scenario.faults.length === 0) commands[kind === "ensemble" ? kind : "loss"]++;
     else commands.duringFaults = true;
@@ -141,7 +126,7 @@ export function awaitLeader(run: ProcedureRun, step: AwaitLeader): void {
   const all = [...histories.acknowledged].flatMap(([write, server]) =>
     keeps === "all" && deployment.isClone(server) === deployment.isClone(first) ? [write] : [],
   );
-  histories.checkServed(trees.get(first)!, [...best, ...(chosen?.() ?? []), ...all], first);
+  histories.checkServed(trees.get(first)!, [...best, ...(chosen ?? []), ...all], first);
   for (const [server, tree] of trees) histories.checkKept(server, tree);
 }
 

@@ -181,6 +181,21 @@ test("between two ensembles a request has to name a copy, and the wait is logged
   expect([bench.acceptLoss("b:0x10000000a"), bench.says.isOther]).toEqual(["taken", true]);
 });
 
+test("the outcome of a request is done only when the member serves, and the other side has given its data up", () => {
+  const outcome = () => bench.acceptLoss("outcome");
+  const bench = withData("1 2o").meet(rival());
+  expect(outcome()).toBe("not done: the member has restarted, and no longer has the request");
+  expect(bench.acceptLoss("a:0x100000003")).toBe("taken");
+  expect(outcome()).toBe("pending: server 2 still has the other side's data");
+  expect(bench.disconnect(2).acceptLoss("outcome")).toBe("pending: server 2 still has the other side's data");
+  expect(bench.meet(rival({ isOther: true })).acceptLoss("outcome")).toBe("done");
+  bench.pass(60_000);
+  expect(outcome()).toBe("unread");
+  const waiting = emptied().meet(BEST, EMPTIED);
+  waiting.acceptLoss("a:0x100000009");
+  expect(waiting.acceptLoss("outcome")).toBe("pending: the member does not serve yet");
+});
+
 test("a request drops a proposed configuration whose voters are gone", () => {
   const proposedMembers = `${membersOf("1 4 5")}version=100000004`;
   const bench = withData("1 2 3", { proposedMembers }, { reconfigEnabled: true }).meet(

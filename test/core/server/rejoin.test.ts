@@ -211,10 +211,52 @@ test.each([
   ["a member of another ensemble, for this member", intact(LAST, { ...OTHER, ...FOR_IT }), undefined, "ensemble"],
   ["a member of an upgraded ensemble, for itself", intact(AHEAD, UPGRADED), undefined, "ensemble"],
   ["a member of an empty ensemble, for itself", intact(AHEAD, OTHER_EMPTY), undefined, "ensemble"],
-  ["a member of an empty ensemble, for this member", intact(0, { ...OTHER_EMPTY, ...FOR_IT }), "leading", undefined],
+  [
+    "a past member in an empty ensemble, for this member",
+    intact(0, { ...OTHER_EMPTY, ...FOR_IT }),
+    undefined,
+    "ensemble",
+  ],
 ])("a vote counts only if it cannot cost a member its data: that of %s", (_, said, role, waitsFor) => {
   const { member, votesFor } = withData().meet(said);
   expect([votesFor, member.role?.kind, member.waiting?.kind]).toEqual([1, role, waitsFor]);
+});
+
+test.each([
+  ["neither side lists it as joined", "1 3", [], true],
+  ["its own ensemble has served", "1 3", [2], false],
+  ["it was a member of the other ensemble", "1 2 3", [], false],
+])("a member without data and a member of another ensemble elect a leader only if %s", (_, listed, joined, elects) => {
+  const holder = new MemberBench().withData().put("joinedMembers", listed).boot();
+  holder.meet(intact(0, { ...OTHER_EMPTY, ...FOR_IT, joined }));
+  const swapped = (ids) => ids.map((id) => (Number(id) === 3 ? 3 : 3 - id));
+  const empty = new MemberBench().withData([]).put("joinedMembers", swapped(joined).join(" ")).boot();
+  empty.meet(intact(AHEAD, { ...OTHER, joined: swapped(listed.split(" ")) }));
+  expect([holder.member.role?.kind === "leading", empty.votesFor === 2]).toEqual([elects, elects]);
+});
+
+test("a fork is reported only once it is stored, and outlasts a restart beside a quorum that no longer serves", () => {
+  const theirs = { ensemble: { ...OURS, spanIds: [77] } };
+  const bench = Object.assign(withData(), { diskHeld: true }).meet(...led({ servedSpanId: 77, ...theirs }));
+  expect([bench.says.ensemble.isFork, bench.votesFor, bench.followed]).toEqual([undefined, 0, []]);
+  bench.releaseDisk();
+  bench.boot().meet(intact(z(1, 1), { ...theirs, ...FOR_IT }));
+  expect([bench.member.role, bench.member.waiting?.kind]).toEqual([undefined, "ensemble"]);
+  // The others have their own volumes again.
+  const ensemble = { ...OURS, spanIds: bench.member.lineage.spans.map(({ id }) => id) };
+  expect(bench.boot().meet(intact(z(1, 1), { ...FOR_IT, ensemble })).member.role?.kind).toBe("leading");
+});
+
+test("after a restart, a member still abstains beside a seeded voter, until it hears that the voter is emptied", () => {
+  const bench = withData()
+    .meet(SEEDED, intact(LAST))
+    .boot()
+    .meet(undefined, intact(z(1, 1)));
+  expect([bench.votesFor, bench.member.waiting!.reason]).toEqual([
+    0,
+    expect.stringMatching(/^server 2 was given data/),
+  ]);
+  expect(bench.meet(EMPTIED).votesFor).toBe(1);
 });
 
 test("while a voter is absent, a damaged member follows a leader, and an emptied one that has restarted does not", () => {
@@ -233,7 +275,6 @@ test.each([
   ["its last txn after a restart in a repair", inRepair(withData), [EMPTIED], { zxid: -1, lastZxid: LAST }],
   ["its last readable txn after such a restart", inRepair(withDamage), [EMPTIED], { lastZxid: z(1, 2) }],
   ["no lower promise after a loss", promising, [CHOICE_OF_0_2, intact(AHEAD)], { leader: 3, acceptedEpoch: 50_000 }],
-  ["a vote for another ensemble if it has no data", sessionsOnly, [intact(AHEAD, OTHER)], { leader: 2 }],
   ["its history beside a minority that serves", sessionsOnly, [led({ servedSpanId: 77 })[0]], { isOther: false }],
   ["its history if a command names no ensemble", withData, [intact(AHEAD, UPGRADED), CHOICE_OF_0_2], { zxid: LAST }],
   ["no history once a seeded voter of 0.2.0 is chosen", withData, [SEEDED, CHOICE_OF_SEEDED], { isOther: true }],

@@ -98,7 +98,16 @@ const JOBS: Record<string, readonly [Files, (disk: SimStorage) => void]> = {
   "restore of an earlier release": [plus("data/restore.100000001"), job((io) => resolveLeftoverRestore(io, config))],
   repair: [plus(REWRITE_NOTE, "repair requested"), job(repair)],
   salvage: [plus(SNAPSHOT, "x", NONE), job((io) => salvage(io, () => recover(io, config), 1))],
-  "request to accept a loss": [plus("data/accept-loss"), job((io) => takeLossRequest(io, () => "no"))],
+  "request to accept a loss": [
+    plus("data/accept-loss"),
+    job((io) =>
+      takeLossRequest(
+        io,
+        () => "no",
+        () => "",
+      ),
+    ),
+  ],
   reconfiguration: [plus("conf/zoo.cfg"), reconfigure],
 };
 

@@ -54,13 +54,13 @@ test("L1: servers converge in an epoch that begins with a high counter and has n
   expect(runScenario(given).violation).toBeUndefined();
 });
 
-test("L1: a damaged leader of an epoch that was never established waits for its operator", () => {
+test("L1: a damaged leader of an epoch that was never established is repaired", () => {
   const when = { says: "NEWLEADER", from: "server3", nth: 1 };
   const lost = { kind: "loseFiles", host: "server3", files: "history", down: 10 };
   const crashes = ["server1", "server2"].map((host) => ({ when, fault: { kind: "crash", host, down: 10, seed: 0 } }));
   const faults = [...crashes, { when: { host: "server3", fact: "adopted", nth: 2 }, fault: lost }];
   const { violation, marks } = runScenario(scenario({ faults, calmAt: 3000, phases: [] }));
-  expect([violation, marks.has("too many damaged to repair")]).toEqual([undefined, true]);
+  expect([violation, marks.has("too many damaged to repair")]).toEqual([undefined, false]);
 });
 
 test("L5: a follower that is still busy after the heal may lose its leader", () => {

@@ -1,6 +1,7 @@
 /** A member with data meets an ensemble that began empty. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Peer } from "../../../../core/server/peer.ts";
+import { Lineage } from "../../../../core/storage/lineage-file.ts";
 import { PROCEDURES } from "../../../../scenarios/procedures.ts";
 import { crashAt } from "../../../../sim/faults/records.ts";
 import type { Scenario } from "../../../../sim/index.ts";
@@ -255,9 +256,9 @@ test("the choice of a backup of a later epoch holds if its member crashes as it 
 test("old volumes without an identity can be chosen beside a backup of a later epoch", () => {
   onTestFinished(() => void vi.restoreAllMocks());
   // As after a migration from Apache, whose data has no lineage.
-  around(Peer, "report", (report) => {
-    const { standing, ...rest } = report();
-    return { ...rest, standing: { ...standing, ensemble: { ...standing.ensemble, id: 0, beganEmpty: false } } };
+  around(Lineage, "load", function* (load, lineage, ...args) {
+    yield* load(...args);
+    lineage.identity = undefined;
   })();
   const steps: ProcedureStep[] = [...SEEDED_WAITS, { op: "awaitLeader", servers: ALL, acceptLoss: true }];
   // With this seed, the operator chooses the old volumes.
@@ -280,7 +281,7 @@ test("H4: an ensemble that goes on from the old volumes although the operator ha
   expect(runScenario(given).violation?.invariant).toBe("H4");
 });
 
-test("a choice whose command gets no answer before a power loss may be lost, and the chosen side keeps its files", () => {
+test("a power loss as the command is taken does not make the choice, and the operator repeats the command", () => {
   const fork = PROCEDURES.find((each) => each.scenario.name === "current-member-meets-old-volumes")!.scenario;
   const steps: ProcedureStep[] = [...fork.procedure!.steps.slice(0, -4), { op: "awaitLeader", servers: ALL }];
   const faults = ALL.flatMap((asked) =>
@@ -290,7 +291,7 @@ test("a choice whose command gets no answer before a power loss may be lost, and
     }),
   );
   const lines = logOf({ ...fork, procedure: { kind: "test", steps }, faults, calmAt: 20_000 });
-  expect(hostsThat(lines, "set aside transactions")).toEqual(OTHERS);
+  expect(hostsThat(lines, "set aside transactions")).toEqual(OLD);
 });
 
 test("a backup of a later epoch on one member does not stop voters that have served", () => {
