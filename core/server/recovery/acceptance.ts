@@ -1,5 +1,6 @@
 /** Which copy the ensemble goes on from after a loss: the one that an operator names, or `recoverFromBestCopy` finds. */
 import { counterOf, formatZxid } from "../../base/zxid.ts";
+import type { Notification } from "../../protocol/election-messages.ts";
 import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../../storage/epochs.ts";
 import type { CopyName } from "../loss-request.ts";
 import { EMPTY_COPY, formatCopy, isEmptyCopy, OUTCOME_DONE, OUTCOME_OTHER, OUTCOME_PENDING } from "../loss-request.ts";
@@ -23,9 +24,12 @@ export function answerRequest(
 ): CopyName | string {
   if (!takesRequests(s, wait)) return "this server no longer waits for lost data";
   const all = [...s.voters, ...s.apart];
-  const best = bestCopy(s.view, all, named);
+  const best = (hasTwoSides(wait) && bestCopy(s.view, all.filter(takesPart), named)) || bestCopy(s.view, all, named);
   if (named !== undefined && isEmptyCopy(named) && best !== undefined && best.zxid > 0)
     return `server ${best.id} has data up to ${formatZxid(best.zxid)}, so the ensemble would not be empty`;
+  const obstacle = best && hasTwoSides(wait) ? olderServerAhead(s, best) : undefined;
+  if (named !== undefined && obstacle !== undefined)
+    return `server ${obstacle} runs Apache or a release before 0.3.0, so it takes no part in a choice, and its data may replace the copy. Instead, follow "Empty a member" in docs/procedures.md for every member whose data you give up`;
   if (named !== undefined) return best ? named : `no voter that is present has the copy ${formatCopy(named)}`;
   const withData = all.filter(({ zxid }) => zxid > 0);
   const sides = new Set(withData.map(({ id, isOther }) => isOther === true || id === s.seededAhead));
@@ -39,6 +43,21 @@ export function answerRequest(
   return mayHaveData
     ? "no voter that is present has data that it can load, and starting empty takes --empty"
     : EMPTY_COPY;
+}
+
+function hasTwoSides(wait: WaitName | undefined): boolean {
+  return wait === "twoHistories" || wait === "seededAhead";
+}
+
+/** Apache and releases before 0.3.0 do not say which ensemble their data is of, and never give it up. */
+function takesPart({ ensemble }: Copy): boolean {
+  return ensemble !== undefined;
+}
+
+/** A voter that takes no part in a choice, and whose vote would win an election against `copy`. */
+function olderServerAhead({ present }: Situation, copy: Copy): number | undefined {
+  const isAhead = ({ peerEpoch, zxid }: Notification): boolean => (peerEpoch - copy.epoch || zxid - copy.zxid) > 0;
+  return present.find(({ n }) => n.report?.standing?.ensemble === undefined && n.zxid >= 0 && isAhead(n))?.id;
 }
 
 /** What has come of the request that this member has `taken`, for the command that waits for the outcome. */
@@ -71,8 +90,8 @@ export function commandedCopy(s: Situation, copies: readonly Copy[]): Copy | und
 export function chosenRival(s: Situation): Copy | undefined {
   if (!s.standings.some(({ acceptsLossAfter }) => acceptsLossAfter >= 0)) return undefined;
   const seeded = s.isElecting && s.hasAdopted && !s.member.data.isOther ? s.seededAhead : undefined;
-  const rivals = [...s.apart, ...s.voters.filter(({ id }) => id === seeded)];
-  const chosen = commandedCopy(s, [...s.voters, ...s.apart]);
+  const rivals = [...s.others, ...s.voters.filter(({ id }) => id === seeded)];
+  const chosen = commandedCopy(s, [...s.voters.filter(takesPart), ...rivals]);
   if (chosen === undefined || !rivals.includes(chosen)) return undefined;
   const id = chosen.ensemble?.id ?? 0;
   return s.standings.some((one) => one.acceptsLossAfter >= 0 && one.ensemble?.acceptedId === id) ? chosen : undefined;

@@ -98,7 +98,7 @@ export function isWriting({ step }: OwnState): boolean {
 export function stateAtStart({ view, recoverFromBestCopy, data, state }: Member): OwnState {
   const startedEmpty = data.lastZxid <= 0;
   const awaitsMembers = recoverFromBestCopy && startedEmpty && !view.isAlone && view.isVoter(view.myId);
-  const lacksPromises = state.damage !== undefined && !hasAdopted(data) && !data.isOther;
+  const lacksPromises = state.damage !== undefined && !hasAdopted(data);
   return {
     ...state,
     startedEmpty,
@@ -111,7 +111,8 @@ export function stateAtStart({ view, recoverFromBestCopy, data, state }: Member)
 export function assertPossible({ view, bugs, activity, data, state }: Member): void {
   const { damage, step, hold, proxyVote } = state;
   const needsRepair = damage !== undefined;
-  if (data.isOther && !bugs.otherHistoryDeleted) invariant(needsRepair, "a member that has given its history up needs a repair");
+  if (data.isOther && !bugs.otherHistoryDeleted)
+    invariant(needsRepair, "a member that has given its history up needs a repair");
   if (data.isOther) invariant(data.openChoice === undefined, "a history that is given up awaits no choice");
   if (step === "asking" || step === "finishing") invariant(needsRepair, `only a member in need of a repair is ${step}`);
   if (step === "finishing") invariant(activity === "between", "a repair finishes between an election and service");

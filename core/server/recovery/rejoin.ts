@@ -213,7 +213,7 @@ export class Rejoin {
       (io) => (isLoss ? noteRepair(io, isEmpty) : lineage.write(io)),
       (then, error) => {
         if (error instanceof StorageError) return then.halt(EXIT_DATA_DIRECTORY, error.message);
-        if (isLoss) this.#acceptPromises(then);
+        if (isLoss || (repair.isNeeded && !this.hasAdopted)) this.#acceptPromises(then);
         else this.#onReady(then);
       },
     );

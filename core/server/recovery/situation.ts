@@ -192,8 +192,13 @@ export class Situation implements WaitFacts {
   get observers(): readonly Copy[] {
     return this.#sorted.observers;
   }
-  get apart(): readonly Copy[] {
+  /** Of another ensemble. */
+  get others(): readonly Copy[] {
     return this.#sorted.apart;
+  }
+  /** Those of them that are a reason to wait. */
+  get apart(): readonly Copy[] {
+    return this.others.filter(({ ensemble }) => !this.isServing || this.refusesThisLeader(ensemble!));
   }
   /** Of the members that are no longer connected. */
   get gone(): Copy[] {
@@ -209,7 +214,7 @@ export class Situation implements WaitFacts {
     return (this.#copies = {
       voters: together.filter(({ id }) => view.isVoter(id)),
       observers: together.filter(({ id }) => !view.isVoter(id)),
-      apart: all.filter((copy) => areApart(own, copy) && (!this.isServing || this.refusesThisLeader(copy.ensemble!))),
+      apart: all.filter((copy) => areApart(own, copy)),
     });
   }
 

@@ -109,7 +109,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   },
   otherSideChosen: {
     action(s) {
-      const chosen = isIdle(s) && !s.lacksPromises && chosenRival(s);
+      const chosen = isIdle(s) && chosenRival(s);
       return chosen && { does: "giveUp", evidence: `the operator has chosen the data of server ${chosen.id}` };
     },
   },
