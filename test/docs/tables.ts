@@ -1,5 +1,7 @@
 /** Generates the tables of the docs from the code. */
 import { METRICS } from "../../core/server/monitoring/metrics.ts";
+import { RULES } from "../../core/server/recovery/table.ts";
+import { WAITS } from "../../core/server/recovery/waits.ts";
 import { CONFIG_KEY_GROUPS } from "../../net/config/keys.ts";
 import type { KeyGroup, KeyRow } from "../../net/config/rows.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
@@ -16,6 +18,7 @@ export const PAGES = [
   "docs/faults.md",
   "docs/monitoring.md",
   "docs/compatibility.md",
+  "docs/procedures.md",
   "docs/scenarios.md",
   "docs/torture.md",
 ];
@@ -35,6 +38,16 @@ const PARTS: Readonly<Record<string, () => string>> = {
       "</details>",
     ].join("\n\n");
   },
+  decisions: () =>
+    table(
+      ["If", "Then"],
+      Object.values(RULES).map(({ when, result }) => [when, result]),
+    ),
+  waits: () =>
+    table(
+      ["The reason contains", "`kind`", "Cause", "Way out"],
+      Object.values(WAITS).map(({ says, kind, cause, wayOut }) => [code(says), code(kind), cause, wayOut]),
+    ),
   faults: () =>
     table(
       ["`kind`", "what goes wrong", "other fields", "real"],

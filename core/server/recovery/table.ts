@@ -30,6 +30,9 @@ export type Action =
   | { readonly does: "withdrawVote" };
 
 interface Rule {
+  /** The row as the manual prints it. */
+  readonly when: string;
+  readonly result: string;
   /** Absent for a row that applies after a message and at a check. */
   readonly on?: "message" | "check";
   readonly action: (s: Situation, message: Message, wait: WaitName | undefined) => Action | false | undefined;
@@ -45,6 +48,8 @@ export interface Decision {
 
 export const RULES: Readonly<Record<string, Rule>> = {
   otherHistoryWithoutData: {
+    when: "A quorum serves in an epoch that the member's history has skipped, or has under another leader. No client has written a node of the member's history.",
+    result: "It moves its files to kept files that are never purged, and is repaired.",
     on: "message",
     action(s) {
       const served = unrefusedQuorum(s);
@@ -54,6 +59,8 @@ export const RULES: Readonly<Record<string, Rule>> = {
     },
   },
   otherHistory: {
+    when: "The same, but the member has data. The quorum has old volumes or was seeded.",
+    result: "It waits until you choose a side, also after a restart.",
     on: "message",
     action(s) {
       const served = unrefusedQuorum(s);
@@ -63,6 +70,8 @@ export const RULES: Readonly<Record<string, Rule>> = {
     },
   },
   lostVolume: {
+    when: "The member is empty or seeded, and another member lists it as a voter that has served.",
+    result: "It does not vote until a leader has repaired it. The leader's data replaces a seeded member's.",
     on: "message",
     action(s, message) {
       const { from, n } = message;
@@ -73,6 +82,8 @@ export const RULES: Readonly<Record<string, Rule>> = {
     },
   },
   emptyBesideApache: {
+    when: "An empty voter hears from an Apache server that has had a leader.",
+    result: "It does not vote until a leader has repaired it.",
     on: "message",
     action(s, message) {
       const { from, n } = message;
@@ -83,6 +94,8 @@ export const RULES: Readonly<Record<string, Rule>> = {
     },
   },
   emptyStart: {
+    when: "An empty voter knows that only observers have data. Or it has `recoverFromBestCopy`, and has heard neither from every member nor from a voter with a history.",
+    result: "It does not vote while that is so. It waits for a silent observer for at most twice `initLimit`.",
     on: "message",
     action(s, message) {
       const { from, n } = message;
@@ -95,6 +108,8 @@ export const RULES: Readonly<Record<string, Rule>> = {
     },
   },
   seededAhead: {
+    when: "No leader exists, and another voter was seeded with data of a later epoch than a quorum has. The member has not served since its start.",
+    result: "It does not vote until you choose a side or empty the seeded voter, also after a restart.",
     on: "message",
     action(s) {
       const { hasServed, openChoice } = s.member.data;
@@ -108,17 +123,24 @@ export const RULES: Readonly<Record<string, Rule>> = {
     },
   },
   otherSideChosen: {
+    when: "You have run `accept-loss` on any member, and have named the other side's copy.",
+    result: "It moves its files to kept files that are never purged, and is repaired.",
     action(s) {
       const chosen = isIdle(s) && chosenRival(s);
       return chosen && { does: "giveUp", evidence: `the operator has chosen the data of server ${chosen.id}` };
     },
   },
   configDropped: {
+    when: "You have run `accept-loss`, and a pending reconfig has no quorum.",
+    result: "It drops that reconfig, and votes with the active members.",
     on: "check",
     action: (s, _, wait) =>
       isLeaderless(s) && wait === "pendingConfig" && commandedCopy(s, s.voters) && { does: "dropConfig" },
   },
   lossAccepted: {
+    when: "The member is damaged or empty, and too few voters have their data. You have run `accept-loss`, or some member has `recoverFromBestCopy` and every voter runs.",
+    result:
+      "It votes for the best copy, and is repaired. If its own damaged data is the best copy, it keeps the readable part, and leads. If the server of that copy stops, the member withdraws its vote.",
     on: "check",
     action(s, _, wait) {
       const { proxyVote: cast } = s.member.state;

@@ -49,20 +49,35 @@ export type WaitName =
 
 interface Wait {
   readonly kind: WaitKind;
+  /** The row as the manual prints it. `says` is a part of the message. */
+  readonly says: string;
+  readonly cause: string;
+  readonly wayOut: string;
   readonly applies: (facts: WaitFacts) => boolean;
 }
 
 export const WAITS: Readonly<Record<WaitName, Wait>> = {
   twoHistories: {
     kind: "ensemble",
+    says: "data is on server",
+    cause:
+      "A voter has another ensemble's data, or data that has diverged from the member's. The side with a quorum serves meanwhile.",
+    wayOut: "[Choose a side](#choose-between-two-ensembles).",
     applies: ({ view, apart, isServing }) => apart.some(({ id }) => isServing || view.isVoter(id)),
   },
   leaderUnknown: {
     kind: "repair",
+    says: "is no voter in this server's zoo.cfg",
+    cause: "The leader is not among the member's voters.",
+    wayOut: "Compare. Then stop the member, give it the leader's `server.N` lines, and start it.",
     applies: ({ view, followed }) => followed !== undefined && !view.isVoter(followed),
   },
   leaderConfigOlder: {
     kind: "repair",
+    says: "has a higher version than its own",
+    cause: "The member's list of members is newer than the leader's.",
+    wayOut:
+      "Compare. Then stop the member, put the leader's `server.N` lines in place of `dynamicConfigFile`, and start it.",
     applies({ view, leader }) {
       const config = QuorumConfig.parse(leader?.config ?? "");
       return Boolean(leader?.config) && !("error" in config) && config.version < view.current.version;
@@ -70,46 +85,87 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
   },
   leaderEpochOlder: {
     kind: "repair",
+    says: "is below one that this server has accepted",
+    cause:
+      "The leader runs Apache or a release before 0.3.0, in an earlier epoch than the member's. The member's data may win the next election.",
+    wayOut: "Compare. Then [empty](#empty-a-member) the member, and start it.",
     applies: ({ isAhead }) => isAhead,
   },
   lostEpochs: {
     kind: "repair",
+    says: "has lost its epochs",
+    cause: "A leader exists, but the member is empty or seeded, and a voter is down.",
+    wayOut: "Start that voter, or wait for twice `initLimit`.",
     applies: (facts) => facts.hasLeader && facts.lacksPromises && absentVoters(facts).length > 0,
   },
   noQuorum: {
     kind: "quorum",
+    says: "The remaining voters are not a quorum",
+    cause: "Too few voters are reachable.",
+    wayOut:
+      'Start them. If their data is lost, [recover from the lost quorum](#recover-from-a-lost-quorum). If the reason says that `authentication` failed, make the members\' [SASL](security.md#sasl) and [TLS](security.md#tls) settings match, and run `vivarium doctor "$CFG"` on each.',
     applies: ({ view, hasLeader, voters }) => !hasLeader && !view.current.containsQuorum(idsOf(voters)),
   },
   pendingConfig: {
     kind: "config",
+    says: "the configuration proposed at",
+    cause: "A pending reconfig has no quorum.",
+    wayOut:
+      "Start the voters of the old and the new list. If they are gone for good, run the command that the member prints.",
     applies: ({ view, hasLeader, voters }) => !hasLeader && !view.containsQuorum(idsOf(voters)),
   },
   seededAhead: {
     kind: "data",
+    says: "was given data up to",
+    cause: "One voter was seeded with data of a later epoch than the others have. No member serves.",
+    wayOut: "[Choose a side](#choose-between-two-ensembles).",
     applies: (facts) => isQuorumLost(facts) && facts.voters.some(({ id }) => id === facts.seededAhead),
   },
   chosenAbsent: {
     kind: "data",
+    says: "Only if that data is gone",
+    cause: "The only data on the running voters was given up for a side that is down.",
+    wayOut:
+      "Start the absent members. If their data is gone, [recover from the lost quorum](#recover-from-a-lost-quorum).",
     applies: (facts) => isQuorumLost(facts) && bestVoter(facts)?.isOther === true && isAnyAbsent(facts),
   },
   bestCopy: {
     kind: "data",
+    says: "The best copy is that of",
+    cause: "A quorum runs, but too few of its voters have their data.",
+    wayOut: "Start the voters that have their data, or [recover from the lost quorum](#recover-from-a-lost-quorum).",
     applies: (facts) => isQuorumLost(facts) && (bestVoter(facts)?.zxid ?? 0) > 0,
   },
   unreadable: {
     kind: "data",
+    says: "cannot be loaded",
+    cause: "The same, and the only data cannot be loaded.",
+    wayOut:
+      "If you have a backup, [seed](#seed-an-ensemble-or-put-a-backup-in-place) the ensemble from it. Otherwise `accept-loss --empty` starts without data.",
     applies: (facts) => isQuorumLost(facts) && unreadableMembers(facts).length > 0,
   },
   noDataYet: {
     kind: "data",
+    says: "Only if no member's data is wanted",
+    cause: "No running voter has data, but a member is down, or an observer has data.",
+    wayOut:
+      "Start the absent members, or [seed](#seed-an-ensemble-or-put-a-backup-in-place) the ensemble from the observer's files.",
     applies: (facts) => isQuorumLost(facts) && (isAnyAbsent(facts) || observerAhead(facts) !== undefined),
   },
   noData: {
     kind: "data",
+    says: "The command starts an empty ensemble",
+    cause: "Every member runs, and none has data.",
+    wayOut:
+      "If you have a backup, [seed](#seed-an-ensemble-or-put-a-backup-in-place) the ensemble from it. Otherwise run the command that the member prints.",
     applies: isQuorumLost,
   },
   observerApart: {
     kind: "ensemble",
+    says: "data is on server",
+    cause: "Only an observer has another ensemble's data.",
+    wayOut:
+      "If you want the observer's data, [seed](#seed-an-ensemble-or-put-a-backup-in-place) the ensemble from its files. Otherwise [choose](#choose-between-two-ensembles) the voters' side.",
     applies: ({ apart }) => apart.length > 0,
   },
 };

@@ -1,7 +1,7 @@
 /** A member whose quorum has lost data, and an operator's `vivarium data accept-loss`. */
 import { expect, test } from "vitest";
-import { packZxid as z } from "../../../core/base/zxid.ts";
-import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../../../core/storage/epochs.ts";
+import { packZxid as z } from "../../../../core/base/zxid.ts";
+import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../../../../core/storage/epochs.ts";
 import {
   AHEAD,
   damaged,
@@ -15,7 +15,7 @@ import {
   OURS,
   withDamage,
   withData,
-} from "./member-bench.ts";
+} from "../member-bench.ts";
 
 const [OLD, BEST] = [intact(LAST), intact(AHEAD)];
 const GIVEN_UP = damaged(z(1, 20), { isOther: true });

@@ -1,14 +1,14 @@
 /** Each piece of advice is safe if the other members are the ones that have lost their data. */
 import { expect, test } from "vitest";
-import { packZxid as z } from "../../../core/base/zxid.ts";
-import { QuorumConfig } from "../../../core/quorum/config.ts";
-import { QuorumView } from "../../../core/quorum/view.ts";
-import { describeWait } from "../../../core/server/recovery/wait-messages.ts";
-import { waitOf } from "../../../core/server/recovery/waits.ts";
-import { Prng } from "../../../core/base/prng.ts";
-import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
-import { emptyTree } from "../../../core/storage/empty-tree.ts";
-import { areDifferentEnsembles, drawIdentity } from "../../../core/storage/identity.ts";
+import { packZxid as z } from "../../../../core/base/zxid.ts";
+import { QuorumConfig } from "../../../../core/quorum/config.ts";
+import { QuorumView } from "../../../../core/quorum/view.ts";
+import { describeWait } from "../../../../core/server/recovery/wait-messages.ts";
+import { waitOf, WAITS } from "../../../../core/server/recovery/waits.ts";
+import { Prng } from "../../../../core/base/prng.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../../core/config.ts";
+import { emptyTree } from "../../../../core/storage/empty-tree.ts";
+import { areDifferentEnsembles, drawIdentity } from "../../../../core/storage/identity.ts";
 
 const text = (version: number) =>
   [1, 2, 3, 4].map((id) => `server.${id}=h${id}:2888:3888${id === 4 ? ":observer" : ""}\n`).join("") +
@@ -22,7 +22,9 @@ function adviceFor(facts: object, myId = 1) {
   const view = new QuorumView(myId, QuorumConfig.parse(text(z(1, 5))) as QuorumConfig);
   const all = { view, voters: [], observers: [], apart: [], dataDir: "/data", ...facts };
   const wait = waitOf(all);
-  return wait && describeWait(wait, all, all);
+  const advice = wait && describeWait(wait, all, all);
+  if (advice) expect(advice.reason, "the manual quotes the reason").toContain(WAITS[wait].says);
+  return advice;
 }
 
 test.each([

@@ -1,9 +1,9 @@
 /** When a member without its own history votes, and which leader it follows. */
 import { expect, test } from "vitest";
-import { packZxid as z } from "../../../core/base/zxid.ts";
-import { EARLY_LEARNER_HOLD, EARLY_LEARNERS_MAX } from "../../../core/limits.ts";
-import { REPAIR_REQUESTED } from "../../../core/storage/repair-files.ts";
-import { ask, RawClient } from "../../support/raw-client.ts";
+import { packZxid as z } from "../../../../core/base/zxid.ts";
+import { EARLY_LEARNER_HOLD, EARLY_LEARNERS_MAX } from "../../../../core/limits.ts";
+import { REPAIR_REQUESTED } from "../../../../core/storage/repair-files.ts";
+import { ask, RawClient } from "../../../support/raw-client.ts";
 import {
   AHEAD,
   damaged,
@@ -19,7 +19,7 @@ import {
   OURS,
   withDamage,
   withData,
-} from "./member-bench.ts";
+} from "../member-bench.ts";
 
 const APACHE = { hasReport: false };
 /** Server 2 follows, and server 3 leads. */

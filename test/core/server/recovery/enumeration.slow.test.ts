@@ -1,0 +1,51 @@
+/** The table of core/server/recovery, in every combination of volumes and every order of hearing. */
+import { readFileSync } from "node:fs";
+import { expect, onTestFinished, test } from "vitest";
+import { RULES } from "../../../../core/server/recovery/table.ts";
+import { WAITS } from "../../../../core/server/recovery/waits.ts";
+import { sample } from "../../../support/size.ts";
+import { check, combinations, UNDETECTED } from "./enumeration.ts";
+
+const ALL = [...combinations()];
+/** These need a reconfiguration, or five voters. waiting.test.ts, rejoin.test.ts and accepted-loss.test.ts have them. */
+const ELSEWHERE = ["configDropped", "pendingConfig", "leaderUnknown", "leaderConfigOlder", "lostEpochs"];
+/** The short size always has the combinations with these volumes, which reach the rarest rows. */
+const RARE = ["empty,empty,empty", "other without data,other without data,other in a later epoch"];
+
+function violations(some, seen = new Set<string>()): string[] {
+  return some.flatMap((combination) => {
+    try {
+      return (check(combination, seen), []);
+    } catch (error) {
+      return [`${JSON.stringify(combination)}: ${error.message}`];
+    }
+  });
+}
+
+test(
+  "no write is given up without an operator, no two members contradict each other, and a command ends each wait",
+  { timeout: 3_600_000 },
+  () => {
+    const seen = new Set<string>();
+    const rare = ALL.filter(({ voters }) => RARE.includes(voters.join()));
+    expect(violations([...sample(ALL, 47), ...rare], seen).slice(0, 5)).toEqual([]);
+    const names = [RULES, WAITS, UNDETECTED].flatMap((table) => Object.keys(table));
+    expect(names.filter((name) => !seen.has(name)).sort()).toEqual(ELSEWHERE.toSorted());
+  },
+);
+
+test.each(["lostVolume", "otherHistory", "seededAhead", "otherSideChosen", "lossAccepted"])(
+  "without the row %s, the enumeration finds a violation",
+  (name) => {
+    const { action } = RULES[name];
+    onTestFinished(() => void Object.assign(RULES[name], { action }));
+    Object.assign(RULES[name], { action: () => undefined });
+    expect(ALL.some((combination, i) => i % 47 === 0 && violations([combination]).length > 0)).toBe(true);
+  },
+);
+
+test("the manual lists the cases that the members cannot detect, and no others", () => {
+  const page = readFileSync(new URL("../../../../docs/procedures.md", import.meta.url), "utf8");
+  const section = page.split("## What the members cannot detect")[1].split("\n## ")[0];
+  expect(Array.from(section.matchAll(/^- \*\*(.*?)\.\*\*/gm), ([, title]) => title)).toEqual(Object.keys(UNDETECTED));
+});

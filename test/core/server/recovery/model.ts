@@ -1,0 +1,314 @@
+/**
+ * An ensemble of three voters and an observer, in which core's table makes every decision about data. The rest is
+ * abstract: writes to disk take no time, an election finds the best vote that counts, and a learner copies its leader.
+ * Apache and 0.2.0 appear as servers that send less in their reports, and follow every leader.
+ */
+import { epochOf, packZxid as z } from "../../../../core/base/zxid.ts";
+import { NO_BUGS } from "../../../../core/mutants.ts";
+import { PeerState } from "../../../../core/protocol/election-messages.ts";
+import { QuorumConfig } from "../../../../core/quorum/config.ts";
+import { QuorumView } from "../../../../core/quorum/view.ts";
+import { answerRequest } from "../../../../core/server/recovery/acceptance.ts";
+import { LostPromises } from "../../../../core/server/recovery/lost-promises.ts";
+import { refusesLeaderOf, reportOf, votingZxid } from "../../../../core/server/recovery/own-report.ts";
+import { hasAdopted, INTACT, stateAtStart } from "../../../../core/server/recovery/own-state.ts";
+import { screen } from "../../../../core/server/recovery/screening.ts";
+import { Situation } from "../../../../core/server/recovery/situation.ts";
+import { decide, stateAfter } from "../../../../core/server/recovery/table.ts";
+import { describeWait } from "../../../../core/server/recovery/wait-messages.ts";
+import { originOf } from "../../../../core/storage/identity.ts";
+import { membersOf } from "../member-bench.ts";
+import { VOLUMES } from "./volumes.ts";
+
+const CONFIG = QuorumConfig.parse(membersOf("1 2 3 4o"));
+const VIEWS = [0, 1, 2, 3, 4].map((id) => new QuorumView(id, CONFIG));
+export const OBSERVER = 4;
+const ROUNDS_MAX = 60;
+
+const isBetter = (a, b) => (a.peerEpoch - b.peerEpoch || a.zxid - b.zxid || a.leader - b.leader) > 0;
+
+class Server {
+  isRunning = false;
+
+  constructor(id: number, kind: string, recoverFromBestCopy: boolean) {
+    Object.assign(this, { id, kind, recoverFromBestCopy, disk: { ...VOLUMES[kind] }, server: VOLUMES[kind].server });
+  }
+
+  start(): void {
+    const { damage, isOther } = this.disk;
+    Object.assign(this, { isRunning: true, isServing: false, hasServed: false, now: 0, heard: new Map() });
+    this.promises = Object.assign(new LostPromises(VIEWS[this.id]), { settledAt: 1 });
+    this.state = { ...INTACT, damage: damage ?? (isOther ? "given up" : undefined) };
+    if (this.server === undefined) this.state = stateAtStart(this.member);
+  }
+
+  get origin() {
+    const { identity, spans, writes, last } = this.disk;
+    const origin = originOf(identity ?? { id: 0, beganEmpty: false, since: writes[0]?.time ?? 2 ** 48 }, spans);
+    origin.hasData = writes.length > 0 || last < 0;
+    return origin;
+  }
+
+  get member() {
+    const { accepted, current, last, surviving, spans, joined, isOther, openChoice, seededEpoch } = this.disk;
+    const { origin, hasServed, state, recoverFromBestCopy } = this;
+    const data = {
+      acceptedEpoch: accepted,
+      currentEpoch: current,
+      lastZxid: last,
+      surviving,
+      origin,
+      spans,
+      joined,
+      isOther,
+      openChoice,
+      seededEpoch,
+      hasServed,
+    };
+    const activity = this.isServing ? "serving" : "electing";
+    return { view: VIEWS[this.id], recoverFromBestCopy, dbAutocreate: true, bugs: NO_BUGS, activity, data, state };
+  }
+
+  get situation(): Situation {
+    return new Situation(this.member, [...this.heard.values()], this.now > 0);
+  }
+
+  get ownVote() {
+    return this.state.proxyVote ?? { leader: this.id, zxid: votingZxid(this.member), peerEpoch: this.disk.current };
+  }
+
+  get notification() {
+    const role = this.vote.leader === this.id ? "leading" : this.id === OBSERVER ? "observing" : "following";
+    const report = this.server === "Apache" ? undefined : reportOf(this.member);
+    if (this.server === "0.2.0") report.standing.ensemble = undefined;
+    const { leader, zxid, peerEpoch } = this.vote;
+    return {
+      state: PeerState[this.isServing ? role : "looking"],
+      leader,
+      zxid,
+      round: 1,
+      peerEpoch,
+      config: "",
+      report,
+    };
+  }
+
+  /** What `vivarium status` prints. */
+  get waiting() {
+    const { situation } = this;
+    const wait = this.server === undefined ? decide(situation).wait : undefined;
+    return wait && { wait, ...describeWait(wait, situation, { dataDir: "data" }) };
+  }
+}
+
+export class Ensemble {
+  leader: Server | undefined;
+  /** The rows of the table that have applied. */
+  readonly rules = new Set<string>();
+  #ids = 0x100;
+  #hasChanged = false;
+
+  /** `watcher` hears of each leader and of each server that takes a leader's history, before that happens. */
+  constructor(kinds: string[], { recoverFromBestCopy, hasClients }, watcher) {
+    this.servers = kinds.map((kind, i) => new Server(i + 1, kind, recoverFromBestCopy));
+    Object.assign(this, { hasClients, watcher, running: [] });
+  }
+
+  /** The servers hear of each other in the order in which they were started. */
+  start(ids: number[]): void {
+    for (const id of ids) (this.servers[id - 1].start(), this.running.push(this.servers[id - 1]));
+    this.#beginElection();
+    this.settle();
+  }
+
+  stopAll(): void {
+    for (const server of this.running.splice(0)) server.isRunning = server.isServing = false;
+    this.leader = undefined;
+  }
+
+  /** The manual's "Empty a member", and a start. */
+  empty(server: Server): void {
+    server.disk = { ...VOLUMES.empty };
+    server.start();
+    this.#onLeft(server);
+    this.settle();
+  }
+
+  /** `vivarium data accept-loss`. Returns why it is refused. */
+  command(server: Server, named): string | undefined {
+    const { situation } = server;
+    const copy = answerRequest(situation, decide(situation).wait, named);
+    if (typeof copy === "string") return copy;
+    server.state = { ...server.state, command: { copy, until: Infinity } };
+    this.settle();
+    server.state = { ...server.state, command: undefined };
+    return undefined;
+  }
+
+  /** Runs until nothing changes, and again after twice initLimit. */
+  settle(): void {
+    this.#runRounds();
+    if (this.running.every(({ isServing }) => isServing)) return;
+    for (const server of this.running) server.now = 1;
+    this.#runRounds();
+  }
+
+  #runRounds(): void {
+    for (let round = 0; round < ROUNDS_MAX; round++) {
+      this.#hasChanged = false;
+      for (const sender of this.running) {
+        const n = sender.notification;
+        for (const receiver of this.running) if (receiver !== sender) this.#deliver(sender, receiver, n);
+      }
+      for (const server of this.running) if (server.server === undefined) this.#act(server, decide(server.situation));
+      if (!this.#hasChanged) this.leader === undefined ? this.#elect() : this.#admit();
+      if (!this.#hasChanged) return;
+    }
+    throw new Error("the members never come to rest");
+  }
+
+  #beginElection(): void {
+    for (const server of this.running) if (!server.isServing) server.vote = server.ownVote;
+    this.#hasChanged = true;
+  }
+
+  #endEpoch(): void {
+    this.leader = undefined;
+    for (const server of this.running) server.isServing = false;
+    this.#beginElection();
+  }
+
+  #deliver({ id }: Server, receiver: Server, n): void {
+    const heard = { id, n, isConnected: true, screened: "counts" };
+    this.#hasChanged ||= !receiver.heard.has(id);
+    receiver.heard.set(id, heard);
+    if (receiver.server === undefined) heard.screened = this.#screen(receiver, { from: id, n });
+    const isVote = heard.screened === "counts" && n.state === PeerState.looking && id !== OBSERVER && n.zxid >= 0;
+    if (!isVote || receiver.isServing || receiver.vote.zxid < 0 || !isBetter(n, receiver.vote)) return;
+    receiver.vote = n;
+    this.#hasChanged = true;
+  }
+
+  /** As `Rejoin.screen`. */
+  #screen(server: Server, message) {
+    const { disk, promises } = server;
+    let s = server.situation;
+    const news = s.isApart(message.n) ? [] : (message.n.report?.joined ?? []).filter((id) => !disk.joined.includes(id));
+    if (news.length > 0) [disk.joined, this.#hasChanged, s] = [[...disk.joined, ...news], true, undefined];
+    promises.onHeard(server.now, message.from, message.n);
+    while (this.#act(server, decide((s ??= server.situation), message))) s = undefined;
+    if (server.state.step === "asking" && (promises.areCovered || promises.epoch > disk.accepted)) {
+      disk.accepted = Math.max(disk.accepted, promises.epoch);
+      if (promises.areCovered) server.state = { ...server.state, step: "ready" };
+      this.#beginElection();
+    }
+    return screen(s, message);
+  }
+
+  /** As `Rejoin.act`, with its writes. */
+  #act(server: Server, { action, rule }): boolean {
+    if (action === undefined) return false;
+    this.rules.add(rule);
+    const { disk } = server;
+    const change = { step: "ready" };
+    if (action.does === "giveUp") {
+      Object.assign(disk, { isOther: true, openChoice: undefined });
+      if (!hasAdopted(server.member.data)) change.step = "asking";
+    } else if (action.does === "awaitChoice") disk.openChoice = action.choice;
+    else if (action.does === "needRepair") {
+      if (!action.isSeeded) disk.damage = action.damage;
+      change.step = "asking";
+    } else if (action.does === "goOnFrom") {
+      const { id: leader, zxid, epoch: peerEpoch } = action.copy;
+      disk.accepted = action.epoch;
+      if (leader === server.id) change.damage = void this.#salvage(disk, zxid);
+      else change.proxyVote = { leader, zxid, peerEpoch };
+    } else delete change.step;
+    server.state = { ...stateAfter(server.state, action), ...change };
+    server.isServing = false;
+    this.#onLeft(server);
+    return true;
+  }
+
+  #onLeft(server: Server): void {
+    const serving = this.running.filter(({ isServing }) => isServing).map(({ id }) => id);
+    if (server === this.leader || !CONFIG.containsQuorum(serving)) this.#endEpoch();
+    else this.#beginElection();
+  }
+
+  #salvage(disk, last: number): void {
+    Object.assign(disk, { last, current: Math.max(1, disk.current, epochOf(last)), isOther: false });
+    disk.damage = disk.openChoice = disk.seededEpoch = undefined;
+    if (last === 0) Object.assign(disk, { identity: undefined, spans: [] });
+  }
+
+  #elect(): void {
+    for (const leader of this.running.filter(
+      ({ id, vote }) => id !== OBSERVER && vote.leader === id && vote.zxid >= 0,
+    )) {
+      const supports = ({ id, vote, state }) =>
+        id === leader.id ||
+        (id !== OBSERVER &&
+          vote.leader === leader.id &&
+          leader.heard.get(id).screened === "counts" &&
+          state.step === "ready");
+      const { identity, writes } = leader.disk;
+      const drawn = { id: ++this.#ids, beganEmpty: writes.length === 0, since: writes[0]?.time ?? 5000 + this.#ids };
+      const next = leader.server === undefined ? (identity ?? drawn) : undefined;
+      const quorum = this.running.filter((one) => supports(one) && !this.#refuses(one, next, leader.disk.spans));
+      if (CONFIG.containsQuorum(quorum.map(({ id }) => id))) return this.#establish(leader, quorum, next);
+    }
+  }
+
+  #refuses(server: Server, identity, spans): boolean {
+    return (
+      identity !== undefined && server.server === undefined && refusesLeaderOf(server.member, originOf(identity, spans))
+    );
+  }
+
+  #establish(leader: Server, quorum: Server[], identity): void {
+    this.watcher.onLeader(leader, quorum);
+    const { disk } = leader;
+    const epoch = 1 + Math.max(...quorum.map((one) => one.disk.accepted));
+    if (leader.server !== "Apache")
+      disk.spans = [...disk.spans, { from: z(epoch, 0), after: disk.last, id: ++this.#ids }];
+    Object.assign(disk, { identity, last: z(epoch, 0) });
+    if (this.hasClients) {
+      disk.last = z(epoch, 2);
+      disk.writes = [...disk.writes, { name: `new in epoch ${epoch}`, zxid: disk.last, time: 6000 + this.#ids }];
+    }
+    leader.vote = { leader: leader.id, zxid: disk.last, peerEpoch: epoch };
+    this.leader = leader;
+    for (const server of quorum) this.#follow(server);
+  }
+
+  /** A leader steps down for a voter that has accepted a later epoch, unless it is Apache's. */
+  #admit(): void {
+    const { leader } = this;
+    for (const server of this.running) {
+      if (server.isServing || server.heard.get(leader.id)?.screened !== "counts") continue;
+      if (this.#refuses(server, leader.disk.identity, leader.disk.spans)) continue;
+      if (server.id === OBSERVER || server.disk.accepted <= leader.vote.peerEpoch) return this.#follow(server);
+      if (leader.server === "Apache") continue;
+      leader.disk.accepted = server.disk.accepted;
+      return this.#endEpoch();
+    }
+  }
+
+  #follow(server: Server): void {
+    const { leader } = this;
+    const { peerEpoch: epoch } = leader.vote;
+    this.watcher.onSync(server, leader);
+    const { identity, last, writes, spans } = leader.disk;
+    const serving = this.running.filter(
+      (one) => (one.isServing || one === server || one === leader) && one.id !== OBSERVER,
+    );
+    const joined = [...new Set([...server.disk.joined, ...serving.map(({ id }) => id)])];
+    server.disk = { accepted: epoch, current: epoch, identity, last, writes, spans, joined, isOther: false };
+    if (server.server !== undefined) server.disk.identity = undefined;
+    if (server.server === "Apache") server.disk.spans = [];
+    server.state = { ...INTACT, startedEmpty: server.state.startedEmpty };
+    Object.assign(server, { isServing: true, hasServed: true, vote: leader.vote });
+    this.#hasChanged = true;
+  }
+}
