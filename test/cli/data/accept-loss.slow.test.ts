@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { ADMIN, eventually, leaderFirst, Site, startThree, threeSites } from "../../net/site.ts";
+import { ADMIN, eventually, leaderFirst, Site, startAll, startThree, threeSites } from "../../net/site.ts";
 import { COMMAND } from "../../support/project.ts";
 import { fullTest } from "../../support/size.ts";
 
@@ -34,7 +34,10 @@ test("three empty members say why they wait, ignore a stale request, and serve a
   expect(await sites[0]!.word("srvr")).toBe("This ZooKeeper instance is not currently serving requests\n");
   expect(await sites[0]!.word("srvr why")).toBe(`Waiting: ${reason}\nCommand: ${command}\n`);
 
-  expect(await run(command)).toEqual({ code: 0, output: expect.stringContaining("has taken the request") });
+  expect(await run(command)).toEqual({
+    code: 0,
+    output: expect.stringMatching(/has taken the request.*\n.*has started empty/),
+  });
   await leaderFirst(sites);
   expect(await (await sites[1]!.connect()).create("/first")).toBe("/first");
 });
@@ -61,6 +64,43 @@ async function withOneSurvivor(): Promise<Site[]> {
   return sites;
 }
 const onSite = (site: Site, rest: string) => run(`cd ${JSON.stringify(site.root)} && vivarium ${rest}`);
+
+test("a restart of an empty ensemble makes no choice, and the command says only what it knows", async () => {
+  const sites = await withOneSurvivor();
+  const [survivor, ...emptied] = sites as [Site, Site, Site];
+  await leaderFirst(await startAll(emptied));
+  await waitOf(await survivor.start(), "ensemble");
+  for (const site of emptied) await site.server.stop();
+  await leaderFirst(await startAll(emptied));
+  const offers = [...(await waitOf(emptied[0], "ensemble")).reason.matchAll(/run "(.*?)"/g)];
+  await waitOf(survivor, "ensemble");
+  const { code, output } = await run(offers[0][1]);
+  expect([code, output]).toEqual([
+    0,
+    expect.stringContaining("The member serves, and its ensemble goes on from that copy"),
+  ]);
+  expect(await (await emptied[0].connect()).exists("/kept")).toBeTruthy();
+});
+
+test.each([
+  ["pending: server 3 still has the other side's data", "The outcome is not known yet: server 3 still has"],
+  ["not done: the member has restarted", "The request has not taken effect: the member has restarted"],
+  ["refused: the request is malformed", "The outcome is not known yet: the member runs a release before 0.5.0"],
+])("after the answer %j, the command says what remains to be done", async (answer, printed) => {
+  const site = await new Site().start();
+  await site.server.stop();
+  const member = setInterval(() => {
+    if (!fs.existsSync(site.path("data/accept-loss"))) return;
+    const isQuestion = fs.readFileSync(site.path("data/accept-loss"), "utf8").endsWith("outcome");
+    site.write("data/accept-loss.answer", isQuestion ? answer : "taken");
+    fs.rmSync(site.path("data/accept-loss"), { force: true });
+  }, 20);
+  const { code, output } = await onSite(site, "data accept-loss zoo.cfg --copy a:0x1").finally(() =>
+    clearInterval(member),
+  );
+  expect([code, output.includes("goes on from")]).toEqual([0, false]);
+  expect(output).toContain(printed);
+});
 
 fullTest("a command is refused, with the cause, while the copy that it means is gone", async () => {
   const sites = await withOneSurvivor();
