@@ -59,7 +59,7 @@ interface Wait {
 export const WAITS: Readonly<Record<WaitName, Wait>> = {
   twoHistories: {
     kind: "ensemble",
-    says: "data is on server",
+    says: "is on server",
     cause:
       "A voter has another ensemble's data, or data that has diverged from the member's. The side with a quorum serves meanwhile.",
     wayOut: "[Choose a side](#choose-between-two-ensembles).",
@@ -116,7 +116,7 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
   },
   seededAhead: {
     kind: "data",
-    says: "was given data up to",
+    says: "that the other voters have never had",
     cause: "One voter was seeded with data of a later epoch than the others have. No member serves.",
     wayOut: "[Choose a side](#choose-between-two-ensembles).",
     applies: (facts) => isQuorumLost(facts) && facts.voters.some(({ id }) => id === facts.seededAhead),
@@ -162,7 +162,7 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
   },
   observerApart: {
     kind: "ensemble",
-    says: "data is on server",
+    says: "is on server",
     cause: "Only an observer has another ensemble's data.",
     wayOut:
       "If you want the observer's data, [seed](#seed-an-ensemble-or-put-a-backup-in-place) the ensemble from its files. Otherwise [choose](#choose-between-two-ensembles) the voters' side.",

@@ -87,8 +87,7 @@ test.each([
   ["not done: the member has restarted", "The request has not taken effect: the member has restarted"],
   ["refused: the request is malformed", "The outcome is not known yet: the member runs a release before 0.5.0"],
 ])("after the answer %j, the command says what remains to be done", async (answer, printed) => {
-  const site = await new Site().start();
-  await site.server.stop();
+  const [site] = (await withOneSurvivor()) as [Site];
   const member = setInterval(() => {
     if (!fs.existsSync(site.path("data/accept-loss"))) return;
     const isQuestion = fs.readFileSync(site.path("data/accept-loss"), "utf8").endsWith("outcome");
