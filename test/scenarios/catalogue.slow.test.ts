@@ -4,6 +4,8 @@ import { replay } from "../../cli/replay/command.ts";
 import type { NamedScenario } from "../../scenarios/catalogue.ts";
 import { runNamedScenario, SCENARIOS } from "../../scenarios/catalogue.ts";
 import { fullOnly, fullTest } from "../support/size.ts";
+import { expectToCatch } from "../support/ties/ties.ts";
+import { BUGS } from "./bugs.ts";
 
 /** The seed changes the latencies, but must not change the result. */
 const SEEDS = [1, ...fullOnly(2, 3)];
@@ -39,4 +41,8 @@ test.each(NAMED.filter(([, { mutant }]) => mutant !== undefined))(
     while (seed <= FAILS_WITHIN && passes(seed)) seed++;
     expect(seed).toBeLessThanOrEqual(FAILS_WITHIN);
   },
+);
+
+test("every scenario of bugs.ts fails with its bug", { timeout: 600_000 }, () =>
+  expectToCatch(Object.entries(BUGS).map(([name, bug]) => ({ name, bug }))),
 );

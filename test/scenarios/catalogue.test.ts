@@ -2,6 +2,8 @@ import { expect, test } from "vitest";
 import { MUTANTS } from "../../core/mutants.ts";
 import { findScenario, SCENARIOS } from "../../scenarios/catalogue.ts";
 import { readScenario, writeScenario } from "../../sim/index.ts";
+import { COMMON_MARKS } from "../support/ties/ties.ts";
+import { BUGS } from "./bugs.ts";
 
 /** Historic bugs that need too contrived a schedule for the catalogue. test/campaigns/mutants covers them. */
 const WITHOUT_A_SCENARIO = [
@@ -31,4 +33,15 @@ test("every planted bug from ZooKeeper's issue tracker has a scenario", () => {
   const covered = SCENARIOS.map(({ mutant }) => mutant);
   const historic = MUTANTS.filter(({ history }) => history !== undefined).map(({ name }) => name);
   expect(historic.filter((mutant) => !covered.includes(mutant))).toEqual(WITHOUT_A_SCENARIO);
+});
+
+test("every scenario has a planted bug, a client result, or a mark of its own branch", () => {
+  const untied = SCENARIOS.filter(
+    ({ mutant, told = [], shows }) =>
+      mutant === undefined &&
+      told.length === 0 &&
+      shows.every((mark) => COMMON_MARKS.some((common) => common === mark)),
+  );
+  const names = untied.map(({ scenario }) => scenario.name);
+  expect(names.filter((name) => !(name in BUGS))).toEqual([]);
 });

@@ -1,41 +1,13 @@
 /** Runs of a correct ensemble in which a checker could mistake a passing state for a violation. */
-import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { findScenario } from "../../../scenarios/catalogue.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import { crashAt, faultAt } from "../../../sim/faults/records.ts";
 import type { Scenario, Step } from "../../../sim/index.ts";
-import { FAST_DISK, readScenario, runScenario, scenario } from "../../../sim/index.ts";
+import { FAST_DISK, runScenario, scenario } from "../../../sim/index.ts";
 import { runWithHistory } from "../../support/simulated.ts";
 import { EPOCH_NOT_WRITTEN } from "../../../core/storage/epochs.ts";
 import { Code } from "../../../core/protocol/codes.ts";
-
-test.each([
-  "observer-without-log-reads-its-disk-again",
-  "loss-is-accepted-again-after-a-restart",
-  "backlog-is-sent-but-not-proposed-yet",
-  "queued-vote-of-an-earlier-round",
-  "lost-log-held-only-a-session",
-  "restored-snapshot-is-the-only-file",
-  "persistent-watch-is-set-again-first",
-  "multi-causes-one-event-twice",
-  "best-copy-is-not-heard-yet",
-  "expiry-is-committed-by-a-restart",
-  "stop-during-a-snap-after-a-loss",
-  "wiped-member-restarts-during-its-repair",
-  "multi-of-a-moved-session-renews-nothing",
-  "local-session-is-upgraded-and-closed-at-once",
-  "snap-replaces-a-snapshot-of-the-same-zxid",
-  "snapshot-is-corrupted-before-its-rename",
-  "choice-is-refused-during-an-election",
-  "vote-for-a-member-of-a-new-zoo-cfg",
-  "empty-server-repeats-a-vote",
-  "later-configuration-has-the-first-voters",
-  "suppressed-watch-fires-after-a-login",
-])("the shrunk run %s violates nothing", (name) => {
-  const text = readFileSync(new URL(`${name}.json`, import.meta.url), "utf8");
-  expect(runScenario(readScenario(text)).violation).toBeUndefined();
-});
 
 test("F3: a server skips the snapshots that come due while it syncs the name of another", () => {
   const steps = Array.from({ length: 250 }, (_, i): Step => ({ at: 200 + 2 * i, op: "create", path: `/n${i}` }));

@@ -1,0 +1,244 @@
+/** The shrunk runs in this folder, each with the bug that undoes its fix. */
+import { readFileSync } from "node:fs";
+import { expect } from "vitest";
+import type { Scenario } from "../../../sim/index.ts";
+import { readScenario, runScenario } from "../../../sim/index.ts";
+import type { Tie } from "../../support/ties/ties.ts";
+import { patch } from "../../support/ties/ties.ts";
+
+/** Runs in which a campaign found a bug of the server. */
+export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
+  // A follower without an election link to its leader still learns which voters have joined.
+  "report-is-sent-on-a-half-open-link": {
+    bug: patch("R4", "core/server/peer-events.js", "joined.isIncomplete", "false"),
+  },
+  // A clone's leader that restarts before it serves does not send the source's configuration in a SNAP.
+  "seeded-leader-of-a-clone-restarts": {
+    bug: patch(
+      "Z1",
+      "core/server/membership.js",
+      "logged.text() === lastSeen.text()",
+      "logged.version <= lastSeen.version",
+    ),
+  },
+  // Members keep a restored history although older reports say that a quorum serves the replaced one.
+  "old-reports-after-a-restore": {
+    bug: patch(
+      "R2",
+      "core/server/peer-lifecycle.js",
+      "«this.rejoin.forgetOthers()»;\n        this.#replace(",
+      "undefined",
+    ),
+    reaches: "history set aside",
+  },
+  // A member whose first snapshot is damaged before it adopts any epoch has no data to wait with.
+  "first-snapshot-is-damaged-before-any-epoch": {
+    bug: patch("L1", "core/server/recovery/own-data.js", "currentEpoch > 0 || repair.remains !== undefined", "true"),
+    reaches: "repaired from a leader",
+  },
+  // A member whose record of the members lags behind its files keeps the configuration in a SNAP.
+  "record-of-members-lags-behind-a-first-snapshot": {
+    bug: patch("Q2", "core/server/own-members.js", "since !== undefined && isDamaged !== true", "false"),
+    reaches: "SNAP",
+  },
+  // A member that loses power while it sets its history aside keeps the identity of its leader's ensemble.
+  "power-loss-while-a-history-is-set-aside": {
+    bug: patch("H5", "core/zab/install.js", "theirs?.identity", "undefined"),
+    reaches: "interrupted change of history finished",
+  },
+  // A lagging member follows a leader that crashed while it received an empty backup. Either of two fixes prevents the wait.
+  "identity-is-lost-in-the-snap-of-an-empty-backup": {
+    bug: {
+      violates: "L1",
+      edits: [
+        { file: "core/storage/identity.js", find: "tree.restoredAt === 0", replace: "true" },
+        { file: "core/zab/install.js", find: "theirs?.identity", replace: "undefined" },
+      ],
+    },
+    reaches: "interrupted change of history finished",
+  },
+  // A start after a kill makes the note of a SNAP durable before it removes more files.
+  "kill-after-the-note-of-a-snap": {
+    bug: patch(
+      "F5",
+      "core/storage/history-rewrite.js",
+      "the note may not be durable yet.\n    «yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY))»",
+      "undefined",
+    ),
+  },
+  // A start after a kill makes the removal of a log durable before it removes more files.
+  "kill-after-the-removal-of-a-log": {
+    bug: patch("F5", "core/storage/purge.js", "«files.logs.length > 0» ? [SNAPSHOT_DIRECTORY", "false"),
+  },
+  // An observer with an interrupted DIFF of a later epoch waits before it follows a replaced leader.
+  "replaced-leader": {
+    bug: patch("H6", "core/zab/learner/own-history.js", "now - lineage.doubted.since > patience", "true"),
+  },
+  // A voter of only the proposed configuration sends the operator to a voter that the others know.
+  "accept-loss-on-a-proposed-voter": {
+    bug: patch("H5", "core/server/recovery/wait-messages.js", "«current.isVoter(myId)» ? reason", "true"),
+    reaches: "loss accepted",
+  },
+  // A member with a copied directory and its first zoo.cfg joins an ensemble that began empty.
+  "configuration-of-a-history-set-aside": {
+    bug: patch("H5", "core/server/membership.js", "!this.#enabled || theirs === undefined", "true"),
+    reaches: "history set aside",
+  },
+  // A learner whose role ends during quorum SASL does not send its FOLLOWERINFO afterwards.
+  "role-ends-during-quorum-sasl": {
+    bug: patch(
+      "Z1",
+      "core/server/quorum-auth/authenticated-peer.js",
+      "has ended.\n        if (pending.closing)\n            return «cx.close(conn)»",
+      "port === undefined && held.splice(0).forEach((bytes) => cx.send(conn, bytes)), cx.close(conn)",
+    ),
+  },
+  // A seeded member whose files list the members of its committed reconfig does not go back to those before.
+  "seed-has-a-committed-reconfig": {
+    bug: patch(
+      "H5",
+      "core/server/membership.js",
+      "isContinued && config?.sameMembers(this.view.current) === true",
+      "false",
+    ),
+  },
+  // An emptied member that learns of its loss while it writes its first epoch as a leader still rejoins.
+  "loss-found-while-leading": {
+    bug: patch("H5", "core/server/recovery/rejoin.js", '!s.hasAdopted || «s.member.state.step !== "ready"»', "false"),
+  },
+  // A power loss in a SNAP that keeps the old files sets nothing aside.
+  "power-loss-before-the-lineage-of-a-snap": { bug: patch("H6", "core/zab/install.js", "if («isDescribed»)", "false") },
+  // A member notices the loss of a log although an empty one follows it.
+  "lost-log-before-an-empty-one": {
+    bug: patch("D4", "core/storage/history-marks.js", "emptyLogs.includes(log)", "false"),
+  },
+  // A member that changes its vote for the best copy takes no role while it stores the next epoch.
+  "best-copy-restarts-after-an-accepted-loss": {
+    bug: patch("L2", "core/server/recovery/rejoin.js", "before.state.proxyVote !== undefined", "false"),
+    reaches: "loss accepted",
+  },
+  // An observer without a log that becomes a voter in the middle of a SNAP stores its tree as fuzzy.
+  "fuzzy-observer-without-log-becomes-a-voter": {
+    bug: patch("F6", "core/zab/install.js", "host.isTreeFuzzy === true", "false"),
+    reaches: "SNAP",
+  },
+};
+
+/** Runs of a correct ensemble for which a checker reported a violation. The bug is the checker's. */
+export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
+  "local-close-at-the-initial-counter": {
+    bug: patch("C6", "sim/checkers/history/syncs.js", "isNoWrite(known)", "false"),
+  },
+  "refusal-by-a-server-behind-a-restore": {
+    bug: patch("B1", "sim/checkers/history/restores.js", "REFUSALS_WITHOUT_TXN.has(call.err)", "false"),
+  },
+  "observer-without-log-reads-its-disk-again": {
+    bug: patch("Z1", "sim/spec/discovery.js", "isLogless && history >= learner.durable", "false"),
+  },
+  "loss-is-accepted-again-after-a-restart": {
+    bug: patch(
+      "Z1",
+      "sim/checkers/steps/server-steps.js",
+      "«this.#noteLoss(server)»;\n    }\n    #historyOf(",
+      "(server.isDamaged || server.currentEpoch === 0) && this.#noteLoss(server)",
+    ),
+  },
+  "backlog-is-sent-but-not-proposed-yet": {
+    bug: patch("L8", "sim/checkers/history/progress.js", "(sent.get(zxid) ?? Infinity) <= pinged", "false"),
+  },
+  "queued-vote-of-an-earlier-round": {
+    bug: patch(
+      "Z1",
+      "sim/checkers/steps/election-steps.js",
+      "round < server.round || round < (steps.lastRounds.get(server.name) ?? 0)",
+      "false",
+    ),
+  },
+  "lost-log-held-only-a-session": {
+    bug: patch("D6", "sim/checkers/standalone-log.js", "afterLoss !== undefined && !isRestored", "false"),
+  },
+  "restored-snapshot-is-the-only-file": {
+    bug: patch("D4", "sim/checkers/recovery-check/trial.js", "mayEmpty ? 2 : 1", "1"),
+  },
+  "persistent-watch-is-set-again-first": {
+    bug: patch("K2", "sim/checkers/library/listeners.js", "({ type }) => «isResuming»", "false"),
+  },
+  "multi-causes-one-event-twice": { bug: patch("K2", "sim/checkers/library/listeners.js", "visible >= 0", "false") },
+  "best-copy-is-not-heard-yet": {
+    bug: patch(
+      "H4",
+      "sim/run/procedures/await-steps.js",
+      "unheard.some((id) => servers.includes(nameOf(Number(id))))",
+      "false",
+    ),
+  },
+  "expiry-is-committed-by-a-restart": {
+    bug: patch("E2", "sim/checkers/steps/session-steps.js", "this.#setup.hasClosed(host, hello.session)", "false"),
+  },
+  "stop-during-a-snap-after-a-loss": {
+    bug: patch(
+      "D4",
+      "sim/checkers/steps/branch-steps.js",
+      "server.isDamaged && this.changedAt.get(server.name) !== this.setup.now()",
+      "true",
+    ),
+  },
+  "wiped-member-restarts-during-its-repair": {
+    bug: patch("R4", "sim/checkers/repairs.js", "this.waiting.has(host) || «!this.#running.has(host)»", "false"),
+  },
+  "multi-of-a-moved-session-renews-nothing": {
+    bug: patch("E2", "sim/checkers/history/expiry.js", "isSessionRefusal(entry)", "false"),
+  },
+  "local-session-is-upgraded-and-closed-at-once": {
+    bug: patch(
+      "Z1",
+      "sim/checkers/steps/session-steps.js",
+      "if («one.session === id»)\n                    one.reportedAt",
+      "false",
+    ),
+  },
+  "snap-replaces-a-snapshot-of-the-same-zxid": {
+    bug: patch("D1", "sim/checkers/disk-truth.js", "this.#notedSnapshot(host) >= zxid", "false"),
+  },
+  "snapshot-is-corrupted-before-its-rename": {
+    bug: patch("D2", "sim/checkers/disk-truth.js", "other) || «state.mayBeCorrupt»", "false"),
+  },
+  "choice-is-refused-during-an-election": {
+    bug: patch("H5", "sim/run/procedures/await-steps.js", "(servers.length >> 1) + «refusals()»", "0"),
+  },
+  "vote-for-a-member-of-a-new-zoo-cfg": {
+    bug: patch(
+      "Z1",
+      "sim/checkers/steps/election-steps.js",
+      "steps.take(server.name, «vote», args",
+      "{ ...vote, guards: [{ invariant: 'Z1', rule: 'the candidate is a known voter', holds: () => candidate === server.name || steps.state.configs.some(({ voters }) => voters.includes(candidate)) }] }",
+    ),
+  },
+  "empty-server-repeats-a-vote": {
+    bug: patch(
+      "Z1",
+      "sim/checkers/steps/election-steps.js",
+      "{ server, to, candidate, round, currentEpoch: peerEpoch, history: steps.historyOf(zxid), zxid }",
+      "{ server, to, candidate, round, currentEpoch: peerEpoch, history: steps.historyOf(zxid) }",
+    ),
+  },
+  "later-configuration-has-the-first-voters": {
+    bug: patch(
+      "Q2",
+      "sim/checkers/steps/branch-steps.js",
+      "branch.configs.length > 1 && config.version > branch.configs.at(-1).version",
+      "false",
+    ),
+  },
+  "suppressed-watch-fires-after-a-login": {
+    bug: patch("K2", "sim/checkers/library/listeners.js", "|| «wasSuppressed(change)»", "false"),
+  },
+};
+
+export const textOf = (name: string): string => readFileSync(new URL(`${name}.json`, import.meta.url), "utf8");
+
+export function expectToPass(name: string, { reaches }: Tie, changes: Partial<Scenario> = {}): void {
+  const { violation, marks } = runScenario({ ...readScenario(textOf(name)), ...changes });
+  expect(violation).toBeUndefined();
+  if (reaches !== undefined) expect([...marks.keys()]).toContain(reaches);
+}
