@@ -68,7 +68,10 @@ export function* takeLossRequest(
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, ACCEPT_LOSS_REQUEST)));
   if (typeof text !== "string") return undefined;
   const [time, name] = text.trim().split(" ");
-  if (name === OUTCOME) return void (yield* answer(io, outcome()));
+  if (name === OUTCOME) {
+    yield* answer(io, outcome());
+    return undefined;
+  }
   const named = name === undefined ? undefined : parseCopy(name);
   const isValid = Math.abs(io.cx.wall - Number(time)) <= LOSS_REQUEST_LIFETIME && (named ?? name) === named;
   const result = isValid ? decide(named) : "the request is malformed, or its time is a minute from this server's";

@@ -66,13 +66,16 @@ class Trial {
     const { observer, at, starts } = this.combination;
     const order = observer === undefined ? [1, 2, 3] : [1, 2, 3].toSpliced(at, 0, OBSERVER);
     const late = starts === "the last after the operator" ? order.splice(order.indexOf(3)) : [];
-    for (const ids of starts === "together" ? [order] : order.map((id) => [id])) (ensemble.start(ids), this.#inspect());
+    for (const ids of starts === "together" ? [order] : order.map((id) => [id])) {
+      ensemble.start(ids);
+      this.#inspect();
+    }
     if (ensemble.running.some(({ isServing }) => !isServing)) {
       ensemble.stopAll();
       ensemble.start(order.toReversed());
     }
     this.#operate();
-    if (late.length > 0) (ensemble.start(late), this.#operate());
+    if (late.length > 0) this.#startAndOperate(late);
     for (const rule of ensemble.rules) this.seen.add(rule);
     const stuck = ensemble.running.find(({ isServing, server }) => !isServing && server === undefined);
     if (stuck !== undefined && !this.mustSeed)
@@ -123,7 +126,8 @@ class Trial {
   /** The voters that take a command, with the copies that they offer. They must agree. */
   #inspect() {
     const { running } = this.ensemble;
-    const waits = running.flatMap((server) => ((server.status = server.waiting) ? [server] : []));
+    for (const server of running) server.status = server.waiting;
+    const waits = running.filter(({ status }) => status !== undefined);
     for (const { wait, reason } of waits.map(({ status }) => status)) {
       this.seen.add(wait);
       if (!reason.includes(WAITS[wait].says)) throw new Error(`the manual does not quote this reason: ${reason}`);
@@ -133,6 +137,11 @@ class Trial {
     const single = offering.filter(({ status }) => status.wait === "bestCopy").map(({ status }) => offersOf(status)[0]);
     if (new Set(single).size > 1) throw new Error(`the members name different best copies: ${single.join(", ")}`);
     return { waits, offering };
+  }
+
+  #startAndOperate(ids: number[]): void {
+    this.ensemble.start(ids);
+    this.#operate();
   }
 
   /** Follows the advice of the waits, word for word. */
@@ -158,7 +167,7 @@ class Trial {
     ensemble.stopAll();
     for (const server of others) server.disk = { ...VOLUMES.empty };
     [this.acknowledged, this.chosen, this.isChoiceOpen] = [new Set(holder.disk.writes), undefined, false];
-    for (const { id } of [holder, ...others]) (ensemble.start([id]), this.#operate());
+    for (const { id } of [holder, ...others]) this.#startAndOperate([id]);
   }
 
   #accept(server): void {

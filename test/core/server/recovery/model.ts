@@ -116,7 +116,9 @@ export class Ensemble {
 
   /** The servers hear of each other in the order in which they were started. */
   start(ids: number[]): void {
-    for (const id of ids) (this.servers[id - 1].start(), this.running.push(this.servers[id - 1]));
+    const servers = ids.map((id) => this.servers[id - 1]);
+    for (const server of servers) server.start();
+    this.running.push(...servers);
     this.#beginElection();
     this.settle();
   }
@@ -161,7 +163,9 @@ export class Ensemble {
         for (const receiver of this.running) if (receiver !== sender) this.#deliver(sender, receiver, n);
       }
       for (const server of this.running) if (server.server === undefined) this.#act(server, decide(server.situation));
-      if (!this.#hasChanged) this.leader === undefined ? this.#elect() : this.#admit();
+      if (this.#hasChanged) continue;
+      if (this.leader === undefined) this.#elect();
+      else this.#admit();
       if (!this.#hasChanged) return;
     }
     throw new Error("the members never come to rest");
@@ -221,8 +225,8 @@ export class Ensemble {
     } else if (action.does === "goOnFrom") {
       const { id: leader, zxid, epoch: peerEpoch } = action.copy;
       disk.accepted = action.epoch;
-      if (leader === server.id) change.damage = void this.#salvage(disk, zxid);
-      else change.proxyVote = { leader, zxid, peerEpoch };
+      if (leader === server.id) this.#salvage(disk, zxid);
+      Object.assign(change, leader === server.id ? { damage: undefined } : { proxyVote: { leader, zxid, peerEpoch } });
     } else delete change.step;
     server.state = { ...stateAfter(server.state, action), ...change };
     server.isServing = false;
