@@ -41,9 +41,7 @@ const BLIND: readonly string[] = [
   "one-epoch-for-two-quorums",
   "persistent-watch-is-set-again-first",
   "power-loss-before-the-lineage-of-a-snap",
-  "role-ends-during-quorum-sasl",
   "seed-has-a-committed-reconfig",
-  "snap-replaces-a-snapshot-of-the-same-zxid",
 ];
 
 export interface Trial {
