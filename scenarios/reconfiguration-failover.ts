@@ -9,6 +9,8 @@ import { ENABLED, withVote } from "./membership.ts";
 import type { NamedScenario } from "./named-scenario.ts";
 import { crashAt, faultAt, partitionAt, reset } from "../sim/faults/records.ts";
 
+const ACTIVATION = { says: "COMMITANDACTIVATE", from: "server3", nth: 1 };
+
 function crash(when: When, host: string, down: Millis): ScheduledFault {
   return crashAt(when, host, { power: "nothing", down });
 }
@@ -57,40 +59,33 @@ export const RECONFIGURATION_FAILOVER: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "one-epoch-for-two-quorums",
-      about: "Three servers with an outdated configuration agree on an epoch that the current voters also use.",
+      about:
+        "Two servers that miss the commit of a reconfig elect a leader. It must not choose the epoch that the other voters use.",
       observers: 2,
       config: ENABLED,
       calmAt: 4000,
       clients: [
-        clientAt("server5", [
-          { at: 400, op: "reconfig", joining: withVote(4, 5) },
-          { at: 480, op: "create", path: "/a" },
-          { at: 3500, op: "exists", path: "/a" },
-        ]),
+        clientAt(
+          "server3",
+          [
+            { at: 400, op: "reconfig", joining: withVote(4, 5) },
+            // server4 misses this write, so it votes for server2.
+            { at: 400, op: "create", path: "/b" },
+            { at: 480, op: "create", path: "/a" },
+            { at: 3500, op: "exists", path: "/a" },
+          ],
+          { pipeline: 2 },
+        ),
       ],
       faults: [
-        faultAt(
-          { host: "server4", fact: "role", value: 1, nth: 1 },
-          { kind: "slowDisk", host: "server4", by: 60, lasts: 1000 },
-        ),
-        faultAt({ says: "COMMITANDACTIVATE", from: "server3", to: "server1", nth: 1 }, reset("server3", "server1")),
-        faultAt({ says: "COMMITANDACTIVATE", from: "server3", to: "server2", nth: 1 }, reset("server3", "server2")),
-        partitionAt(
-          { says: "COMMITANDACTIVATE", from: "server3", nth: 1 },
-          ["server1", "server2"],
-          ["server3", "server5"],
-          { lasts: 3000 },
-        ),
-        partitionAt({ says: "COMMITANDACTIVATE", from: "server3", nth: 1 }, ["server1", "server2"], ["server4"], {
-          lasts: 1100,
-        }),
+        faultAt({ ...ACTIVATION, to: "server1" }, reset("server3", "server1")),
+        faultAt({ ...ACTIVATION, to: "server2" }, reset("server3", "server2")),
+        partitionAt(ACTIVATION, ["server1", "server2"], ["server3", "server5"], { lasts: 3000 }),
+        partitionAt(ACTIVATION, ["server4"], ["server3", "server5"], { lasts: 300 }),
+        faultAt(ACTIVATION, reset("server3", "server4")),
+        // server2 is left with a quorum of only the old voters, and server4 completes one of the new voters.
+        partitionAt({ host: "server2", fact: "elected", nth: 2 }, ["server1", "server2"], ["server4"], { lasts: 2500 }),
         crashAt(410, "server3", { down: 5 }),
-        crashAt({ host: "server5", fact: "committed", value: 0x2_0000_0001, nth: 1 }, "server4", {
-          power: "nothing",
-          down: 800,
-        }),
-        partitionAt(1500, ["server4"], ["server3", "server5"], { lasts: 1900 }),
-        faultAt(1500, { kind: "slow", from: "server4", to: "server2", by: 5, lasts: 1900 }),
       ],
     }),
     shows: ["configuration activated", "epoch changed"],

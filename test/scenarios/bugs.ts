@@ -37,7 +37,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     "false",
   ),
   "one-epoch-for-two-quorums": patch(
-    "Q2",
+    "Z1",
     "core/zab/leader/leader.js",
     "new Discovery(«view.configs()»",
     "[view.current]",

@@ -2,7 +2,7 @@
 import { readdirSync } from "node:fs";
 import { expect, test } from "vitest";
 import { drawDense } from "../../../sim/explore/draw-dense.ts";
-import { readScenario, runScenario } from "../../../sim/index.ts";
+import { readScenario, timelineOf } from "../../../sim/index.ts";
 import { expectToPass, FALSE_ALARMS, FOUND_BUGS, textOf } from "./saved-failures.ts";
 
 test("every saved failure has exactly one tie", () => {
@@ -20,16 +20,21 @@ test.each([
   for (const seed of seeds) expectToPass(name, FOUND_BUGS[name]!, { seed });
 });
 
-test.each([905, 937])("H6: a power loss at %d ms, in a SNAP that keeps the old files, sets nothing aside", (at) => {
-  const name = "power-loss-before-the-lineage-of-a-snap";
-  const faults = readScenario(textOf(name)).faults.map((one) => (one.when.at === 921 ? { ...one, when: { at } } : one));
-  expectToPass(name, FOUND_BUGS[name]!, { faults, calmAt: at + 1 });
-});
-
-test("D4: the run that loses a log before an empty one recovers copies of its disks", () => {
-  const { premises } = runScenario(readScenario(textOf("lost-log-before-an-empty-one")));
-  expect(premises.get("recovery of copies")).toBeGreaterThan(0);
-});
+test.each([
+  { disk: "append", name: "lineage", nth: 2 },
+  { disk: "rename", name: "snapshot.2", nth: 1 },
+] as const)(
+  "H6: a power loss at the $disk of $name, in a SNAP that keeps the old files, sets nothing aside",
+  (point) => {
+    const scenario = readScenario(textOf("power-loss-before-the-lineage-of-a-snap"));
+    const faults = scenario.faults.map((one) =>
+      "disk" in one.when ? { ...one, when: { host: "server3", ...point } } : one,
+    );
+    const { report, missed } = timelineOf({ ...scenario, faults });
+    expect(report.violation).toBeUndefined();
+    expect(missed).toEqual([]);
+  },
+);
 
 test("L1: where large requests are limited, the clients of a dense run set their watches again in small requests", () => {
   const limited = Array.from({ length: 60 }, (_, seed) => drawDense(seed, 0).scenario).filter(

@@ -76,10 +76,15 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   // A voter of only the proposed configuration sends the operator to a voter that the others know.
   "accept-loss-on-a-proposed-voter": {
-    bug: patch("H5", "core/server/recovery/wait-messages.js", "«current.isVoter(myId)» ? reason", "true"),
+    bug: patch(
+      "H5",
+      "core/server/recovery/wait-messages.js",
+      "view.current.isVoter(view.myId)",
+      "view.isVoter(view.myId)",
+    ),
     reaches: "loss accepted",
   },
-  // A member with a copied directory and its first zoo.cfg joins an ensemble that began empty.
+  // A member that sets its history aside takes the leader's members, although its own have the same version.
   "configuration-of-a-history-set-aside": {
     bug: patch("H5", "core/server/membership.js", "!this.#enabled || theirs === undefined", "true"),
     reaches: "history set aside",
@@ -94,13 +99,19 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
     ),
   },
   // A seeded member whose files list the members of its committed reconfig does not go back to those before.
+  // Either of two fixes prevents that: the second takes files that are older than the record of the members for edited.
   "seed-has-a-committed-reconfig": {
-    bug: patch(
-      "H5",
-      "core/server/membership.js",
-      "isContinued && config?.sameMembers(this.view.current) === true",
-      "false",
-    ),
+    bug: {
+      violates: "H5",
+      edits: [
+        {
+          file: "core/server/membership.js",
+          find: "isContinued && config?.sameMembers(this.view.current) === true",
+          replace: "false",
+        },
+        { file: "core/server/own-members.js", find: "&& «own.version >= version»;", replace: "true" },
+      ],
+    },
   },
   // An emptied member that learns of its loss while it writes its first epoch as a leader still rejoins.
   "loss-found-while-leading": {
@@ -108,10 +119,6 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   },
   // A power loss in a SNAP that keeps the old files sets nothing aside.
   "power-loss-before-the-lineage-of-a-snap": { bug: patch("H6", "core/zab/install.js", "if («isDescribed»)", "false") },
-  // A member notices the loss of a log although an empty one follows it.
-  "lost-log-before-an-empty-one": {
-    bug: patch("D4", "core/storage/history-marks.js", "emptyLogs.includes(log)", "false"),
-  },
   // A member that changes its vote for the best copy takes no role while it stores the next epoch.
   "best-copy-restarts-after-an-accepted-loss": {
     bug: patch("L2", "core/server/recovery/rejoin.js", "before.state.proxyVote !== undefined", "false"),

@@ -27,23 +27,6 @@ export type Tie =
   | { readonly bug: Bug; readonly reaches?: Mark }
   | { readonly bug?: undefined; readonly reaches: Exclude<Mark, (typeof COMMON_MARKS)[number]> };
 
-/**
- * These scenarios pass with their bugs, so nothing shows that they still test their fixes. Take a name out when its
- * scenario is repaired, and add none.
- */
-const BLIND: readonly string[] = [
-  "accept-loss-on-a-proposed-voter",
-  "best-copy-restarts-after-an-accepted-loss",
-  "configuration-of-a-history-set-aside",
-  "fuzzy-observer-without-log-becomes-a-voter",
-  "loss-found-while-leading",
-  "lost-log-before-an-empty-one",
-  "one-epoch-for-two-quorums",
-  "persistent-watch-is-set-again-first",
-  "power-loss-before-the-lineage-of-a-snap",
-  "seed-has-a-committed-reconfig",
-];
-
 export interface Trial {
   readonly name: string;
   /** A scenario file. Without it, `name` is that of a named scenario. */
@@ -56,8 +39,7 @@ export function patch(violates: string, file: string, find: string, replace: str
 }
 
 /** Each scenario has a seed that fails with its bug, and passes without it. */
-export function expectToCatch(all: readonly Trial[]): void {
-  const trials = all.filter(({ name }) => !BLIND.includes(name));
+export function expectToCatch(trials: readonly Trial[]): void {
   const script = path.join(import.meta.dirname, "try-bugs.mjs");
   const output = execFileSync(process.execPath, [script], { input: JSON.stringify(trials), encoding: "utf8" });
   expect(JSON.parse(output)).toEqual(Object.fromEntries(trials.map(({ name, bug }) => [name, bug.violates])));
