@@ -56,6 +56,8 @@ export default {
   plugin: [vivarium],
   readme: "none",
   out: "dist/api",
+  // The sources are declarations in dist, and a link to them would need a git remote.
+  disableSources: true,
   excludeExternals: true,
   excludeInternal: true,
   excludeProtected: true,

@@ -1,0 +1,54 @@
+/** `npm run docs:site`: the manual and the API reference as one static site. A broken link or anchor is an error. */
+import { readdirSync, readFileSync } from "node:fs";
+import { resolve } from "node:path";
+import api from "./typedoc.config.mjs";
+
+const INDEX = resolve("docs/README.md");
+const FIRST_GROUP = "Start here";
+
+/** The navigation follows the manual's index: a page belongs to the first section that links to it. */
+const groups = new Map([[INDEX, FIRST_GROUP]]);
+for (const section of `${FIRST_GROUP}\n${readFileSync(INDEX, "utf8")}`.split(/^## /m)) {
+  for (const [, link] of section.matchAll(/\]\(([^)#:]+\.md)/g)) {
+    const page = resolve("docs", link);
+    if (!groups.has(page)) groups.set(page, section.split("\n")[0]);
+  }
+}
+const unlisted = readdirSync("docs").filter((name) => name.endsWith(".md") && !groups.has(resolve("docs", name)));
+if (unlisted.length > 0) throw new Error(`docs/README.md has no link to ${unlisted.join(", ")}`);
+
+/** Gives each page its group and its title, so that the Markdown needs no front matter. */
+function manual(app) {
+  app.converter.on("resolveBegin", ({ project }) => {
+    for (const document of project.documents) {
+      const page = resolve(project.files.getReflectionPath(document));
+      document.name = /^# (.*)/.exec(readFileSync(page, "utf8"))[1];
+      document.frontmatter.group = groups.get(page);
+    }
+  });
+}
+
+/** TypeDoc leaves the code in a heading out of its anchor, and GitHub does not. As plain text it gets GitHub's anchor. */
+function plainHeadings(parser) {
+  parser.core.ruler.push("plain_headings", ({ tokens }) => {
+    const headings = tokens.filter((_, i) => tokens[i - 1]?.type === "heading_open");
+    for (const part of headings.flatMap(({ children }) => children))
+      if (part.type === "code_inline") part.type = "text";
+  });
+}
+
+export default {
+  ...api,
+  name: "Vivarium",
+  out: ".vivarium/site",
+  readme: "README.md",
+  projectDocuments: [...groups.keys()].map((page) => page.replaceAll("\\", "/")),
+  plugin: [...api.plugin, manual],
+  groupOrder: [...new Set(groups.values()), "*"],
+  sortEntryPoints: false,
+  navigation: { includeGroups: true, includeFolders: false },
+  headings: { readme: false, document: false },
+  searchInDocuments: true,
+  highlightLanguages: "clojure console diff javascript json properties shellscript typescript yaml".split(" "),
+  markdownItLoader: plainHeadings,
+};
