@@ -20,7 +20,17 @@ test("every invariant id that a checker reports is in the table of invariants, a
   expect(INVARIANTS.map(({ id }) => id).filter((id) => !violations.has(id))).toEqual([]);
 });
 
-test("the manual describes every invariant in the same words as violation reports", () => {
-  const page = readFileSync(`${SIM}../docs/invariants.md`, "utf8").replace(/ +/g, " ");
-  for (const { id, name, holds } of INVARIANTS) expect(page).toContain(`| ${id} | ${name} | ${holds} |`);
+const read = (page: string): string => readFileSync(`${SIM}../docs/${page}`, "utf8").replace(/ +/g, " ");
+
+test("the docs describe every invariant in the same words as violation reports", () => {
+  const pages = read("invariants.md") + read("internals/invariants.md");
+  for (const { id, name, holds } of INVARIANTS) expect(pages).toContain(`| ${id} | ${name} | ${holds} |`);
+});
+
+test("the manual names every invariant, since the package has no internals", () => {
+  const page = read("invariants.md");
+  const missing = INVARIANTS.filter(
+    ({ id, name }) => !page.includes(`| ${id} | ${name} |`) && !page.includes(` ${id} (${name})`),
+  );
+  expect(missing).toEqual([]);
 });
