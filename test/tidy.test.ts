@@ -261,6 +261,10 @@ test("links in the docs resolve, and those of packed pages stay inside the packa
   expect(wrong).toEqual([]);
 });
 
+test("no page of the manual sends its reader to the internals, which are not packed", () => {
+  expect(FILES.filter((file) => /^docs\/[^/]+\.md$/.test(file) && read(file).includes("docs/internals"))).toEqual([]);
+});
+
 test("package-lock.json records no download URLs", () => {
   expect(read("package-lock.json")).not.toContain('"resolved"');
 });
