@@ -1,6 +1,6 @@
 /** Generates the tables of the docs from the code. */
 import { METRICS } from "../../core/server/monitoring/metrics.ts";
-import { RULES } from "../../core/server/recovery/table.ts";
+import { OTHERWISE, RULES } from "../../core/server/recovery/table.ts";
 import { WAITS } from "../../core/server/recovery/waits.ts";
 import { CONFIG_KEY_GROUPS } from "../../net/config/keys.ts";
 import type { KeyGroup, KeyRow } from "../../net/config/rows.ts";
@@ -41,7 +41,7 @@ const PARTS: Readonly<Record<string, () => string>> = {
   decisions: () =>
     table(
       ["If", "Then"],
-      Object.values(RULES).map(({ when, result }) => [when, result]),
+      [...Object.values(RULES), ...OTHERWISE].map(({ when, result }) => [when, result]),
     ),
   waits: () =>
     table(

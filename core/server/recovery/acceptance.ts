@@ -1,9 +1,10 @@
 /** Which copy the ensemble goes on from after a loss: the one that an operator names, or `recoverFromBestCopy` finds. */
-import { counterOf, formatZxid } from "../../base/zxid.ts";
+import type { Zxid } from "../../base/zxid.ts";
+import { formatZxid } from "../../base/zxid.ts";
 import type { Notification } from "../../protocol/election-messages.ts";
 import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../../storage/epochs.ts";
 import type { CopyName } from "../loss-request.ts";
-import { EMPTY_COPY, formatCopy, isEmptyCopy, OUTCOME_DONE, OUTCOME_OTHER, OUTCOME_PENDING } from "../loss-request.ts";
+import { EMPTY_COPY, formatCopy, isEmptyCopy } from "../loss-request.ts";
 import type { Copy } from "./copies.ts";
 import { absentMembers, bestCopy, bestOf, holdsData, nameOfCopy } from "./copies.ts";
 import type { Situation } from "./situation.ts";
@@ -24,7 +25,7 @@ export function answerRequest(
 ): CopyName | string {
   if (!takesRequests(s, wait)) return "this server no longer waits for lost data";
   const all = [...s.voters, ...s.apart];
-  const best = (hasTwoSides(wait) && bestCopy(s.view, all.filter(takesPart), named)) || bestCopy(s.view, all, named);
+  const best = copyNamed(s, wait, named);
   if (named !== undefined && isEmptyCopy(named) && best !== undefined && best.zxid > 0)
     return `server ${best.id} has data up to ${formatZxid(best.zxid)}, so the ensemble would not be empty`;
   const obstacle = best && hasTwoSides(wait) ? olderServerAhead(s, best) : undefined;
@@ -45,6 +46,17 @@ export function answerRequest(
     : EMPTY_COPY;
 }
 
+export function copyNamed(s: Situation, wait: WaitName | undefined, named: CopyName | undefined): Copy | undefined {
+  const copies = [...s.voters, ...s.apart];
+  const all = named === undefined || isEmptyCopy(named) ? copies : mayBeMeant(copies, named.zxid);
+  return (hasTwoSides(wait) && bestCopy(s.view, all.filter(takesPart), named)) || bestCopy(s.view, all, named);
+}
+
+/** Seeded data has no identity, and would pass for a later copy of other data that has none. */
+function mayBeMeant(copies: readonly Copy[], zxid: Zxid): Copy[] {
+  return copies.filter((copy) => copy.isSeeded !== true || copy.zxid === zxid);
+}
+
 function hasTwoSides(wait: WaitName | undefined): boolean {
   return wait === "twoHistories" || wait === "seededAhead";
 }
@@ -60,24 +72,11 @@ function olderServerAhead({ present }: Situation, copy: Copy): number | undefine
   return present.find(({ n }) => n.report?.standing?.ensemble === undefined && n.zxid >= 0 && isAhead(n))?.id;
 }
 
-/** What has come of the request that this member has `taken`, for the command that waits for the outcome. */
-export function outcomeOf(s: Situation, taken: CopyName | undefined): string {
-  if (taken === undefined) return `${OUTCOME_OTHER}the member has restarted, and no longer has the request`;
-  if (!s.isServing) return `${OUTCOME_PENDING}the member does not serve yet`;
-  const rival = s.heard.find(({ n }) => s.isApart(n) && s.refusesThisLeader(n.report!.standing!.ensemble!));
-  if (rival !== undefined) return `${OUTCOME_PENDING}server ${rival.id} still has the other side's data`;
-  const next = s.member.data.spans.find(({ from }) => from > taken.zxid);
-  const lacksCopy = next !== undefined && next.after < taken.zxid && counterOf(taken.zxid) > 0;
-  return lacksCopy ? `${OUTCOME_OTHER}the member serves other data than that copy` : OUTCOME_DONE;
-}
-
 /** The best of `copies` that a command on some member accepts. One on a member with 0.2.0 names only a zxid. */
 export function commandedCopy(s: Situation, copies: readonly Copy[]): Copy | undefined {
   const accepted = s.standings.flatMap(({ acceptsLossAfter: zxid, ensemble }) => {
     if (zxid < 0) return [];
-    // Seeded data has no identity, and would pass for a later copy of other data that has none.
-    const meant = copies.filter((copy) => copy.isSeeded !== true || copy.zxid === zxid);
-    const best = bestCopy(s.view, meant, ensemble && { ensemble: ensemble.acceptedId, zxid });
+    const best = bestCopy(s.view, mayBeMeant(copies, zxid), ensemble && { ensemble: ensemble.acceptedId, zxid });
     return best !== undefined && best.zxid >= zxid ? [best] : [];
   });
   return bestOf(accepted);

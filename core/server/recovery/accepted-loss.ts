@@ -11,7 +11,9 @@ import type { CopyName } from "../loss-request.ts";
 import { formatCopy, LOSS_REQUEST_LIFETIME, takeLossRequest } from "../loss-request.ts";
 import type { Repair } from "../repair.ts";
 import { REPAIR_WAITING } from "../repair.ts";
-import { answerRequest, commandedCopy, outcomeOf, takesRequests } from "./acceptance.ts";
+import { answerRequest, commandedCopy, takesRequests } from "./acceptance.ts";
+import type { Expectation } from "./outcome.ts";
+import { expectationOf, outcomeOf } from "./outcome.ts";
 import type { OwnState } from "./own-state.ts";
 import { isWriting } from "./own-state.ts";
 import type { Rejoin } from "./rejoin.ts";
@@ -44,7 +46,7 @@ export class AcceptedLoss {
   readonly #host: Host;
   readonly #life: Lifecycle;
   /** The last request that this member has taken. Unlike its command, it outlasts the wait, for the sake of the outcome. */
-  #taken: OwnState["command"];
+  #taken: (Expectation & { readonly until: Millis }) | undefined;
   #isPolling = false;
   /** A member that its leader refuses spends part of its time on attempts to follow, and reports this meanwhile. */
   #refusal: Waiting | undefined;
@@ -114,19 +116,24 @@ export class AcceptedLoss {
   #poll(cx: Context): void {
     if (this.#isPolling) return;
     this.#isPolling = true;
+    let expected: Expectation | undefined;
     const answer = (named: CopyName | undefined): CopyName | string => {
       const s = this.#life.rejoin.situation();
-      return answerRequest(s, decide(s).wait, named);
+      const { wait } = decide(s);
+      const copy = answerRequest(s, wait, named);
+      if (typeof copy !== "string") expected = expectationOf(s, wait, copy);
+      return copy;
     };
     this.#host.disk.run(
       cx,
-      (io) => takeLossRequest(io, answer, () => outcomeOf(this.#life.rejoin.situation(), this.#taken?.copy)),
+      (io) => takeLossRequest(io, answer, () => outcomeOf(this.#life.rejoin.situation(), this.#taken)),
       (then, copy) => {
         this.#isPolling = false;
         if (copy === undefined || copy instanceof StorageError || this.checkAt === Infinity) return;
         then.facts.log("warn", "the operator accepts a loss of data", { copy: formatCopy(copy) });
-        this.#taken = { copy, until: then.now + LOSS_REQUEST_LIFETIME };
-        this.#setCommand(then, this.#taken);
+        const until = then.now + LOSS_REQUEST_LIFETIME;
+        this.#taken = { ...expected!, until };
+        this.#setCommand(then, { copy, until });
       },
     );
   }

@@ -33,7 +33,15 @@ export interface Copies {
 export function copyOf(id: number, currentEpoch: number, standing: Standing): Copy {
   const { lastZxid, lacksHistory, isOther, ensemble } = standing;
   const epoch = Math.max(epochOf(lastZxid), lacksHistory ? 0 : currentEpoch);
-  return { id, isIntact: !lacksHistory, isOther, isSeeded: currentEpoch === 0 && lastZxid > 0, ensemble, epoch, zxid: lastZxid };
+  return {
+    id,
+    isIntact: !lacksHistory,
+    isOther,
+    isSeeded: currentEpoch === 0 && lastZxid > 0,
+    ensemble,
+    epoch,
+    zxid: lastZxid,
+  };
 }
 
 export function nameOfCopy({ ensemble, zxid }: Copy): CopyName {

@@ -126,7 +126,8 @@ export class Situation implements WaitFacts {
     const others = this.heard.flatMap(({ id, n }) => (n.report && !this.isApart(n) ? [{ id, ...n.report }] : []));
     const voters = [...others, { id: view.myId, ...this.report }].filter(({ id }) => view.isVoter(id));
     const adopted = voters.filter(({ currentEpoch }) => currentEpoch > 0);
-    if (!view.containsQuorum(adopted.map(({ id }) => id))) return undefined;
+    // A stored wait shows that a quorum was heard before.
+    if (stored === undefined && !view.containsQuorum(adopted.map(({ id }) => id))) return undefined;
     const accepted = Math.max(...adopted.map(({ acceptedEpoch }) => acceptedEpoch));
     return voters.find(
       ({ id, currentEpoch, standing }) =>

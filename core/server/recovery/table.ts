@@ -4,6 +4,7 @@
  * that can do nothing. docs/internals/recovery.md has the safety arguments.
  */
 import type { Notification } from "../../protocol/election-messages.ts";
+import { PeerState } from "../../protocol/election-messages.ts";
 import type { OpenChoice } from "../../storage/lineage-file.ts";
 import { chosenRival, commandedCopy, epochAfterLoss, unattendedCopy } from "./acceptance.ts";
 import type { Copy } from "./copies.ts";
@@ -107,6 +108,17 @@ export const RULES: Readonly<Record<string, Rule>> = {
       return next !== hold && { does: "hold", hold: next };
     },
   },
+  seededSideServes: {
+    when: "The member has waited beside a seeded voter, and now finds a leader with that voter's data.",
+    result: "It moves its files to kept files that are never purged, and is repaired.",
+    on: "message",
+    action(s) {
+      const { openChoice, origin } = s.member.data;
+      const theirs = openChoice?.kind === "seeded" && isIdle(s) ? settledSpans(s) : undefined;
+      if (theirs === undefined || origin.spanIds.some((id) => theirs.includes(id))) return undefined;
+      return { does: "giveUp", evidence: `the ensemble goes on from the data that server ${openChoice!.id} was given` };
+    },
+  },
   seededAhead: {
     when: "No leader exists, and another voter was seeded with data of a later epoch than a quorum has. The member has not served since its start.",
     result: "It does not vote until you choose a side or empty the seeded voter, also after a restart.",
@@ -156,6 +168,30 @@ export const RULES: Readonly<Record<string, Rule>> = {
   },
 };
 
+/** What the election and the synchronization do with a member to which no row applies. The manual prints these too. */
+export const OTHERWISE: readonly Pick<Rule, "when" | "result">[] = [
+  {
+    when: "The member's files are damaged.",
+    result: "It does not vote until a leader has repaired it.",
+  },
+  {
+    when: "The member is empty or seeded, and no running member lists it as a voter that has served.",
+    result: "It votes. Empty voters that are a quorum start a new, empty ensemble. A seeded voter among them wins.",
+  },
+  {
+    when: "The member has data, and the leader's ensemble began empty without it.",
+    result: "It waits until you choose a side. No restart makes that choice.",
+  },
+  {
+    when: "The leader lacks some of the member's writes, and is in a later epoch, as after an accepted loss.",
+    result: "It follows the leader, and moves those writes to kept files.",
+  },
+  {
+    when: "None of these applies.",
+    result: "It votes, and follows the leader that a quorum elects. Without a quorum it waits.",
+  },
+];
+
 const ROWS = Object.entries(RULES);
 
 /** The first row that applies decides. A member asks after each election `message`, and at regular checks. */
@@ -195,6 +231,11 @@ function unrefusedQuorum({ otherServed: served, member }: Situation): Served | u
   return served?.identity === undefined || isWriting(member.state) || refusesLeaderOf(member, served.identity)
     ? undefined
     : served;
+}
+
+/** The spans of a voter that leads or follows. */
+function settledSpans({ present }: Situation): readonly number[] | undefined {
+  return present.find(({ n }) => n.state !== PeerState.looking)?.n.report?.standing?.ensemble?.spanIds;
 }
 
 function mayHaveLostVolume(s: Situation, message: Message): boolean {

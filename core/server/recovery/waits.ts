@@ -100,7 +100,7 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
   },
   noQuorum: {
     kind: "quorum",
-    says: "The remaining voters are not a quorum",
+    says: "Run the command on each absent voter that has its data",
     cause: "Too few voters are reachable.",
     wayOut:
       'Start them. If their data is lost, [recover from the lost quorum](#recover-from-a-lost-quorum). If the reason says that `authentication` failed, make the members\' [SASL](security.md#sasl) and [TLS](security.md#tls) settings match, and run `vivarium doctor "$CFG"` on each.',

@@ -187,7 +187,6 @@ test("the outcome of a request is done only when the member serves, and the othe
   expect(outcome()).toBe("not done: the member has restarted, and no longer has the request");
   expect(bench.acceptLoss("a:0x100000003")).toBe("taken");
   expect(outcome()).toBe("pending: server 2 still has the other side's data");
-  expect(bench.disconnect(2).acceptLoss("outcome")).toBe("pending: server 2 still has the other side's data");
   expect(bench.meet(rival({ isOther: true })).acceptLoss("outcome")).toBe("done");
   bench.pass(60_000);
   expect(outcome()).toBe("unread");

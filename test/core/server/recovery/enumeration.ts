@@ -1,5 +1,5 @@
 /** Runs one combination of volumes through starts, a restart and the operator's commands, and checks three properties. */
-import { EMPTY_COPY, parseCopy } from "../../../../core/server/loss-request.ts";
+import { EMPTY_COPY, OUTCOME_OTHER, parseCopy } from "../../../../core/server/loss-request.ts";
 import { WAITS } from "../../../../core/server/recovery/waits.ts";
 import { Ensemble, OBSERVER } from "./model.ts";
 import { EARLY, LATE, VOLUMES } from "./volumes.ts";
@@ -35,7 +35,7 @@ export function* combinations() {
   const observers = [{}, ...["current", "empty"].flatMap((observer) => [0, 3].map((at) => ({ observer, at })))];
   for (const voters of kinds.flatMap((a) => kinds.flatMap((b) => kinds.map((c) => [a, b, c]))))
     for (const observer of observers)
-      for (const starts of ["in turn", "together", "the last after the operator"])
+      for (const starts of ["in turn", "together", "the last after the operator", "the last again after the operator"])
         for (const options of [{}, { hasClients: true }, { hasClients: true, recoverFromBestCopy: true }])
           yield { voters, ...observer, starts, ...options };
 }
@@ -66,12 +66,14 @@ class Trial {
     const { observer, at, starts } = this.combination;
     const order = observer === undefined ? [1, 2, 3] : [1, 2, 3].toSpliced(at, 0, OBSERVER);
     const late = starts === "the last after the operator" ? order.splice(order.indexOf(3)) : [];
-    for (const ids of starts === "together" ? [order] : order.map((id) => [id])) {
+    for (const ids of starts === "together" || starts.includes("again") ? [order] : order.map((id) => [id])) {
       ensemble.start(ids);
       this.#inspect();
     }
     if (ensemble.running.some(({ isServing }) => !isServing)) {
       ensemble.stopAll();
+      // A voter that has heard of a choice may be down when the operator makes it.
+      if (starts === "the last again after the operator") late.push(...order.splice(order.indexOf(3)));
       ensemble.start(order.toReversed());
     }
     this.#operate();
@@ -183,7 +185,9 @@ class Trial {
     const refusal = this.ensemble.command(server, named);
     if (refusal?.includes('follow "Empty a member"')) return this.#emptyAllBut(holder);
     if (refusal !== undefined) throw new Error(`server ${server.id} refuses its own command: ${refusal}`);
-    const { leader } = this.ensemble;
+    const { leader, outcome } = this.ensemble;
+    if (outcome.startsWith(OUTCOME_OTHER))
+      throw new Error(`server ${server.id} reports that its command is ${outcome}`);
     if (leader !== undefined) this.onLeader(leader, []);
     else this.acknowledged = new Set(this.chosen);
     this.isChoiceOpen = false;

@@ -10,6 +10,7 @@ import { QuorumConfig } from "../../../../core/quorum/config.ts";
 import { QuorumView } from "../../../../core/quorum/view.ts";
 import { answerRequest } from "../../../../core/server/recovery/acceptance.ts";
 import { LostPromises } from "../../../../core/server/recovery/lost-promises.ts";
+import { expectationOf, outcomeOf } from "../../../../core/server/recovery/outcome.ts";
 import { refusesLeaderOf, reportOf, votingZxid } from "../../../../core/server/recovery/own-report.ts";
 import { hasAdopted, INTACT, stateAtStart } from "../../../../core/server/recovery/own-state.ts";
 import { screen } from "../../../../core/server/recovery/screening.ts";
@@ -141,8 +142,10 @@ export class Ensemble {
     const { situation } = server;
     const copy = answerRequest(situation, decide(situation).wait, named);
     if (typeof copy === "string") return copy;
+    const expected = expectationOf(situation, decide(situation).wait, copy);
     server.state = { ...server.state, command: { copy, until: Infinity } };
     this.settle();
+    this.outcome = outcomeOf(server.situation, expected);
     server.state = { ...server.state, command: undefined };
     return undefined;
   }

@@ -256,7 +256,17 @@ test("after a restart, a member still abstains beside a seeded voter, until it h
     0,
     expect.stringMatching(/^server 2 was given data/),
   ]);
+  expect(bench.boot().meet(SEEDED).member.waiting!.reason).toMatch(/^server 2 was given data up to/);
   expect(bench.meet(EMPTIED).votesFor).toBe(1);
+});
+
+test.each([
+  ["the seeded voter's", false],
+  ["its own", true],
+])("a member that was down during the choice gives its history up only if the leader lacks it: %s data", (_, isOwn) => {
+  const bench = withData().meet(SEEDED, intact(LAST)).boot();
+  const spanIds = [...(isOwn ? bench.member.lineage.spans.map(({ id }) => id) : []), 77];
+  expect(bench.meet(...led({ ensemble: { ...OURS, spanIds } })).says.isOther).toBe(!isOwn);
 });
 
 test("while a voter is absent, a damaged member follows a leader, and an emptied one that has restarted does not", () => {
