@@ -112,11 +112,14 @@ export const RULES: Readonly<Record<string, Rule>> = {
     when: "The member has waited beside a seeded voter, and now finds a leader with that voter's data.",
     result: "It moves its files to kept files that are never purged, and is repaired.",
     on: "message",
-    action(s) {
-      const { openChoice, origin } = s.member.data;
-      const theirs = openChoice?.kind === "seeded" && isIdle(s) ? settledSpans(s) : undefined;
-      if (theirs === undefined || origin.spanIds.some((id) => theirs.includes(id))) return undefined;
-      return { does: "giveUp", evidence: `the ensemble goes on from the data that server ${openChoice!.id} was given` };
+    action({ member }, { n }) {
+      const { openChoice, origin, acceptedEpoch } = member.data;
+      const theirs = n.report?.standing?.ensemble;
+      if (openChoice?.kind !== "seeded" || theirs === undefined || n.state === PeerState.looking) return undefined;
+      // The member would follow that leader anyway, so this row decides only where its files go.
+      if (n.peerEpoch <= acceptedEpoch || refusesLeaderOf(member, theirs) || isWriting(member.state)) return undefined;
+      if (origin.spanIds.some((id) => theirs.spanIds.includes(id))) return undefined;
+      return { does: "giveUp", evidence: `the ensemble goes on from the data that server ${openChoice.id} was given` };
     },
   },
   seededAhead: {
@@ -231,11 +234,6 @@ function unrefusedQuorum({ otherServed: served, member }: Situation): Served | u
   return served?.identity === undefined || isWriting(member.state) || refusesLeaderOf(member, served.identity)
     ? undefined
     : served;
-}
-
-/** The spans of a voter that leads or follows. */
-function settledSpans({ present }: Situation): readonly number[] | undefined {
-  return present.find(({ n }) => n.state !== PeerState.looking)?.n.report?.standing?.ensemble?.spanIds;
 }
 
 function mayHaveLostVolume(s: Situation, message: Message): boolean {

@@ -18,6 +18,8 @@ const ELSEWHERE = [
   "noData",
   "observerApart",
 ];
+/** The short size always has these volumes, which reach the rarest rows. */
+const RARE = ["empty,empty,other without data", "seeded current,older,older"];
 
 function violations(some, seen = new Set<string>()): string[] {
   return some.flatMap((combination) => {
@@ -34,7 +36,9 @@ test(
   { timeout: 3_600_000 },
   () => {
     const seen = new Set<string>();
-    expect(violations(sample(ALL, 47), seen).slice(0, 5)).toEqual([]);
+    expect(
+      violations([...sample(ALL, 47), ...ALL.filter(({ voters }) => RARE.includes(voters.join()))], seen).slice(0, 5),
+    ).toEqual([]);
     const names = [RULES, WAITS, UNDETECTED].flatMap((table) => Object.keys(table));
     expect(names.filter((name) => !seen.has(name)).sort()).toEqual(ELSEWHERE.toSorted());
   },

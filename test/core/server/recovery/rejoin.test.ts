@@ -266,7 +266,9 @@ test.each([
 ])("a member that was down during the choice gives its history up only if the leader lacks it: %s data", (_, isOwn) => {
   const bench = withData().meet(SEEDED, intact(LAST)).boot();
   const spanIds = [...(isOwn ? bench.member.lineage.spans.map(({ id }) => id) : []), 77];
-  expect(bench.meet(...led({ ensemble: { ...OURS, spanIds } })).says.isOther).toBe(!isOwn);
+  expect(
+    bench.meet(...led({ currentEpoch: 1005, ensemble: { ...OURS, id: 9, beganEmpty: false, spanIds } })).says.isOther,
+  ).toBe(!isOwn);
 });
 
 test("while a voter is absent, a damaged member follows a leader, and an emptied one that has restarted does not", () => {
