@@ -26,6 +26,18 @@ function manual(app) {
       document.frontmatter.group = groups.get(page);
     }
   });
+  // A negative priority runs after TypeDoc has made the groups.
+  const nameApi = ({ project }) => (project.groups.find(({ title }) => title === "Modules").title = "API reference");
+  app.converter.on("resolveEnd", nameApi, -1000);
+  // The search ranks a word in a heading as high as one in the name of an export.
+  app.renderer.on("prepareIndex", ({ searchResults, searchFields, searchFieldWeights }) => {
+    searchFieldWeights.headings = searchFieldWeights.name;
+    for (const [i, one] of searchResults.entries()) {
+      if (!one.isDocument()) continue;
+      const text = one.content.map((part) => part.text).join("");
+      searchFields[i].headings = (text.match(/^##+ .*/gm) ?? []).join(" ");
+    }
+  });
 }
 
 /** TypeDoc leaves the code in a heading out of its anchor, and GitHub does not. As plain text it gets GitHub's anchor. */
@@ -49,6 +61,8 @@ export default {
   navigation: { includeGroups: true, includeFolders: false },
   headings: { readme: false, document: false },
   searchInDocuments: true,
+  searchGroupBoosts: Object.fromEntries(Array.from(groups.values(), (group) => [group, 20])),
+  customCss: "typedoc.site.css",
   highlightLanguages: "clojure console diff javascript json properties shellscript typescript yaml".split(" "),
   markdownItLoader: plainHeadings,
 };
