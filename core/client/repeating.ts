@@ -7,7 +7,7 @@
  */
 import type { Zxid } from "../base/zxid.ts";
 import { Writer } from "../jute/writer.ts";
-import { OpCode } from "../protocol/op-codes.ts";
+import { requestType } from "../protocol/op-codes.ts";
 import type { Stat } from "../protocol/data.ts";
 import type { Completion } from "./calls.ts";
 import type { Client } from "./client.ts";
@@ -26,32 +26,10 @@ export interface Repeater {
 /** A request fails after this many connection losses, because it may cause them, as with a reply that is too long. */
 export const LOSSES_MAX = 5;
 
-const READS: ReadonlySet<number> = new Set<number>([
-  OpCode.exists,
-  OpCode.getData,
-  OpCode.getChildren,
-  OpCode.getChildren2,
-  OpCode.getACL,
-  OpCode.getAllChildrenNumber,
-  OpCode.getEphemerals,
-  OpCode.multiRead,
-  OpCode.sync,
-  OpCode.whoAmI,
-  OpCode.addWatch,
-]);
-/** These operations set the parent's pzxid. */
-const CREATES_AND_DELETES: ReadonlySet<number> = new Set<number>([
-  OpCode.create,
-  OpCode.create2,
-  OpCode.createContainer,
-  OpCode.createTTL,
-  OpCode.delete,
-]);
-
 /** Submits `operation` until it has an outcome, at most once for each connection. */
 export function submitRepeatedly<T>(repeater: Repeater, operation: Operation<T>, completion: Completion<T>): void {
   const { client, submit, later } = repeater;
-  const harmless = READS.has(operation.type) || operation.checksOnly === true;
+  const harmless = requestType(operation.type)?.retry === "always" || operation.checksOnly === true;
   const request = harmless ? operation : encodedOnce(operation);
   const before = client.lastZxidSeen;
   let losses = 0;
@@ -82,9 +60,10 @@ function checkApplied(
   before: Zxid,
   done: (found: boolean) => void,
 ): void {
-  const onParent = CREATES_AND_DELETES.has(type);
+  const retry = requestType(type)?.retry;
+  const onParent = retry === "pzxid";
   const place = path === undefined ? undefined : onParent ? parentOf(path) : path;
-  if (place === undefined || !(onParent || type === OpCode.setData)) return done(true);
+  if (place === undefined || !(onParent || retry === "mzxid")) return done(true);
   const reject = (): void => done(true);
   const look = (at: string): void =>
     submitRepeatedly<Stat | null>(repeater, exists(at), {

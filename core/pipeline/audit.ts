@@ -7,8 +7,7 @@ import { Code } from "../protocol/codes.ts";
 import { Perms } from "../protocol/data.ts";
 import type { RawAcl } from "../protocol/data.ts";
 import { readMultiRequest } from "../protocol/multi.ts";
-import type { WriteOpCode } from "../protocol/op-codes.ts";
-import { OpCode } from "../protocol/op-codes.ts";
+import { beginsWithPath, OpCode, requestType } from "../protocol/op-codes.ts";
 import { readCreateRequest, readSetAclRequest } from "../protocol/requests.ts";
 import type { ApplyResult } from "../tree/data-tree.ts";
 import type { Request } from "./request.ts";
@@ -16,18 +15,6 @@ import type { ServerState } from "./state.ts";
 
 type Fields = Readonly<Record<string, string | null | undefined>>;
 
-const OPERATIONS: Readonly<Record<number, string | undefined>> = {
-  [OpCode.create]: "create",
-  [OpCode.create2]: "create",
-  [OpCode.createContainer]: "create",
-  [OpCode.createTTL]: "create",
-  [OpCode.delete]: "delete",
-  [OpCode.deleteContainer]: undefined,
-  [OpCode.setData]: "setData",
-  [OpCode.setACL]: "setAcl",
-  [OpCode.multi]: "multiOperation",
-  [OpCode.reconfig]: "reconfig",
-} satisfies Record<WriteOpCode, unknown>;
 /** The names of the create modes, indexed by a create's flags. */
 const MODES = [
   "persistent",
@@ -50,7 +37,7 @@ export function auditLine(fields: Fields): string {
 export function auditWrite({ auth, config }: ServerState, request: Request, applied: ApplyResult): void {
   const { type, ids } = request;
   const txn = request.txn!;
-  const operation = OPERATIONS[type];
+  const operation = operationOf(type);
   if (operation === undefined) return;
   const failed = txn.type === OpCode.error || applied.err !== Code.OK;
   const client = {
@@ -69,17 +56,21 @@ export function auditWrite({ auth, config }: ServerState, request: Request, appl
     for (const [i, op] of (readMultiRequest(body()) ?? []).entries()) {
       if (op.type === OpCode.check) continue;
       const mode = "flags" in op.request ? MODES[op.request.flags] : undefined;
-      log({ operation: OPERATIONS[op.type], znode: applied.results[i]?.path ?? op.request.path, znode_type: mode });
+      log({ operation: operationOf(op.type), znode: applied.results[i]?.path ?? op.request.path, znode_type: mode });
     }
     return;
   }
-  const hasPath = type !== OpCode.multi && type !== OpCode.reconfig;
   log({
     operation,
-    znode: "path" in txn ? txn.path : hasPath ? body().string() : undefined,
+    znode: "path" in txn ? txn.path : beginsWithPath(type) ? body().string() : undefined,
     znode_type: operation === "create" ? MODES[readCreateRequest(body()).flags] : undefined,
     acl: type === OpCode.setACL ? formatAcl(readSetAclRequest(body()).acl ?? []) : undefined,
   });
+}
+
+function operationOf(type: number): string | undefined {
+  const row = requestType(type);
+  return row?.kind === "write" ? (row.audit ?? undefined) : undefined;
 }
 
 /** Called before a closeSession is applied. Every server logs these. */

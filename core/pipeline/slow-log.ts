@@ -4,7 +4,7 @@ import { formatSession } from "../base/ids.ts";
 import { printable } from "../base/printable.ts";
 import { Reader } from "../jute/reader.ts";
 import { Code, codeName } from "../protocol/codes.ts";
-import { OpCode, opName, READS } from "../protocol/op-codes.ts";
+import { beginsWithPath, OpCode, opName, READS, requestType } from "../protocol/op-codes.ts";
 import type { Request } from "./request.ts";
 import { NOT_REACHED } from "./request.ts";
 
@@ -12,28 +12,6 @@ const INTERVAL: Millis = 10_000;
 const LINES_PER_INTERVAL = 10;
 const PATH_LENGTH_MAX = 256;
 const MULTI_HEADER_BYTES = 9;
-
-/** The requests whose body begins with a path. */
-const WITH_PATH: ReadonlySet<number> = new Set([
-  OpCode.create,
-  OpCode.create2,
-  OpCode.createContainer,
-  OpCode.createTTL,
-  OpCode.delete,
-  OpCode.setData,
-  OpCode.setACL,
-  OpCode.exists,
-  OpCode.getData,
-  OpCode.getACL,
-  OpCode.getChildren,
-  OpCode.getChildren2,
-  OpCode.getAllChildrenNumber,
-  OpCode.getEphemerals,
-  OpCode.addWatch,
-  OpCode.checkWatches,
-  OpCode.removeWatches,
-  OpCode.sync,
-]);
 
 type Mode = "standalone" | "leader" | "follower" | "observer" | "read-only";
 
@@ -128,8 +106,8 @@ function stagesOf(request: Request, mode: Mode, total: Millis): Readonly<Record<
 
 /** The path of a request, or of a multi's first operation. Consumes `body`. */
 export function readFirstPath(type: number, body: Reader): string | undefined {
-  if (type === OpCode.multi || type === OpCode.multiRead) body.offset += MULTI_HEADER_BYTES;
-  else if (!WITH_PATH.has(type)) return undefined;
+  if (requestType(type)?.body === "multi") body.offset += MULTI_HEADER_BYTES;
+  else if (!beginsWithPath(type)) return undefined;
   return body.string() ?? undefined;
 }
 

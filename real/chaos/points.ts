@@ -4,6 +4,8 @@
  */
 import type { Millis } from "../../core/actor.ts";
 import { printable } from "../../core/base/printable.ts";
+import type { RequestType } from "../../core/protocol/op-codes.ts";
+import { codesWhere, opName } from "../../core/protocol/op-codes.ts";
 import type { When } from "../../sim/faults/when.ts";
 import { ENTERS } from "../../sim/faults/when.ts";
 import type { FaultPoint } from "../../sim/search/planner.ts";
@@ -26,8 +28,13 @@ export interface Recording {
   readonly end: Millis;
 }
 
-const WRITE = /^(create|delete|setData|setACL|multi$|closeSession)/;
-const READ = /^(get|exists|multiRead)/;
+const namesOf = (kind: RequestType["kind"]): string[] =>
+  Array.from(
+    codesWhere((row) => row.faults && row.kind === kind),
+    opName,
+  );
+const WRITES: ReadonlySet<string> = new Set([...namesOf("write"), "closeSession"]);
+const READS: ReadonlySet<string> = new Set(namesOf("read"));
 /** Sequence numbers, UUIDs, process ids and times. They differ from run to run. */
 const VARIABLE = /[\da-f]{8,}(-[\da-f]{4,})*|\d{4,}/gi;
 const HANDSHAKE = ["session", "sasl", "auth"];
@@ -52,7 +59,7 @@ export function pointsOf(
     const who = Number(client.slice("client".length)) > copies ? `${client}, ` : "";
     let [writes, reads] = [0, 0];
     for (const [index, step] of own.entries()) {
-      const [isWrite, isRead] = [WRITE.test(step.op), READ.test(step.op)];
+      const [isWrite, isRead] = [WRITES.has(step.op), READS.has(step.op)];
       writes += Number(isWrite);
       reads += Number(isRead);
       const add = (type: Point["type"], kind: string, at?: Millis): void => {

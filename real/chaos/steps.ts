@@ -18,7 +18,8 @@ export interface Step {
 
 export const STEPS_MAX = 100_000;
 const PATH_MAX = 200;
-const REPLY = /^(\w+)(?: (\/.*))?: [^:]+, zxid \S+$/s;
+/** The prefix of a getEphemerals may be empty or null, which counts as no path. */
+const REPLY = /^(\w+)(?: (\/.*)| | null)?: [^:]+, zxid \S+$/s;
 const EVENT = /^(event \d+ at )(.*)$/s;
 
 export class StepLog {

@@ -7,7 +7,7 @@ import { codeName } from "../../core/protocol/codes.ts";
 import { PeerState } from "../../core/protocol/election-messages.ts";
 import type { Notification } from "../../core/protocol/election-messages.ts";
 import { Xids } from "../../core/protocol/headers.ts";
-import { OpCode, opName } from "../../core/protocol/op-codes.ts";
+import { beginsWithPath, OpCode, opName } from "../../core/protocol/op-codes.ts";
 import { formatSession, formatZxid } from "../base/names.ts";
 import { formatPacket } from "./quorum-packet-format.ts";
 import { ClientDecoder } from "./client-decoder.ts";
@@ -133,7 +133,7 @@ function clientDecoder(isClient: boolean, outstanding: Outstanding, emit: Emit):
       emit(timeOut <= 0 ? "session refused" : `session ${formatSession(sessionId)} for ${timeOut} ms`),
     request({ xid, type }, body) {
       if (type === OpCode.ping) return emit(PING);
-      const line = `${opName(type)}${HAS_PATH.has(type) ? ` ${body.string() ?? "null"}` : ""}`;
+      const line = `${opName(type)}${beginsWithPath(type) ? ` ${body.string() ?? "null"}` : ""}`;
       outstanding.set(xid, line);
       emit(line);
     },
@@ -146,18 +146,3 @@ function clientDecoder(isClient: boolean, outstanding: Outstanding, emit: Emit):
   });
   return { accept: (bytes) => (isClient ? decoder.sent(bytes) : decoder.received(bytes)) };
 }
-
-const HAS_PATH: ReadonlySet<number> = new Set([
-  OpCode.create,
-  OpCode.create2,
-  OpCode.createContainer,
-  OpCode.createTTL,
-  OpCode.delete,
-  OpCode.setData,
-  OpCode.setACL,
-  OpCode.getData,
-  OpCode.exists,
-  OpCode.getChildren,
-  OpCode.getChildren2,
-  OpCode.sync,
-]);

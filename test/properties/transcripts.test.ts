@@ -129,3 +129,13 @@ test("reconfig: an observer becomes a voter", async () => {
   cluster.until(() => cluster.hasConverged());
   await matches("reconfig", packets);
 });
+
+test("a transcript names the path of a request whose body begins with one, also in its reply", () => {
+  const cluster = TestCluster.started();
+  const packets = cluster.listen("client");
+  cluster.do(cluster.client(cluster.leader), zk.getAllChildrenNumber("/zookeeper"));
+  expect(packets.lines.slice(-2)).toEqual([
+    expect.stringMatching(/ getAllChildrenNumber \/zookeeper$/),
+    expect.stringContaining(" getAllChildrenNumber /zookeeper: done"),
+  ]);
+});

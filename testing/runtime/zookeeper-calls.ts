@@ -4,27 +4,11 @@
  */
 import type { Address, ConnId, Millis } from "../../core/actor.ts";
 import type { Reader } from "../../core/jute/reader.ts";
-import { OpCode, opName } from "../../core/protocol/op-codes.ts";
+import { OpCode, opName, requestType } from "../../core/protocol/op-codes.ts";
 import { eventName } from "../../sim/workload/watches.ts";
 import type { Passed, PointListener } from "./points.ts";
 import { ClientDecoder } from "../../sim/wire/client-decoder.ts";
 import { serverAt } from "../../sim/wire/tap.ts";
-
-const CREATES = [OpCode.create, OpCode.create2, OpCode.createContainer, OpCode.createTTL];
-const WRITES: ReadonlySet<number> = new Set([...CREATES, OpCode.delete, OpCode.setData, OpCode.setACL, OpCode.multi]);
-const READS: ReadonlySet<number> = new Set([
-  OpCode.exists,
-  OpCode.getData,
-  OpCode.getACL,
-  OpCode.getChildren,
-  OpCode.getChildren2,
-  OpCode.getAllChildrenNumber,
-  OpCode.getEphemerals,
-  OpCode.multiRead,
-  OpCode.sync,
-  OpCode.addWatch,
-  OpCode.removeWatches,
-]);
 
 const REPLY_TO = "reply to ";
 /** Of `ephemeral` and `ephemeral_sequential`. */
@@ -125,10 +109,11 @@ export class ZooKeeperCalls {
           this.#needed.delete(conn);
           return void this.#onPoint({ type: "close", text: "close", peer });
         }
-        if (!WRITES.has(type) && !READS.has(type)) return;
+        const row = requestType(type);
+        if (!row?.faults) return;
         const { text, path } = describeCall(type, body);
-        if ((CREATES as number[]).includes(type) && isEphemeralCreate(body)) ephemerals.add(xid);
-        const call = { path, isWrite: WRITES.has(type), isMulti: type === OpCode.multi || type === OpCode.multiRead };
+        if (row.body === "create" && isEphemeralCreate(body)) ephemerals.add(xid);
+        const call = { path, isWrite: row.kind === "write", isMulti: row.body === "multi" };
         if (replies.size === 0) this.#waitsSince = this.#now();
         replies.set(xid, { type: call.isWrite ? "written" : "read", text: `${REPLY_TO}${text}`, peer, call });
         this.#onPoint({ type: "request", text, peer, call });
@@ -170,12 +155,12 @@ function isEphemeralCreate(reader: Reader): boolean {
 
 /** A multi is named after its first operation. */
 function describeCall(type: number, reader: Reader): { readonly text: string; readonly path: string } {
-  const name = (op: number): string => ((CREATES as number[]).includes(op) ? "create" : opName(op).replace(/2$/, ""));
+  const name = (op: number): string => (requestType(op)?.body === "create" ? "create" : opName(op).replace(/2$/, ""));
   const withPath = (words: string, path = reader.string() ?? ""): { text: string; path: string } => ({
     text: `${words} ${path}`,
     path,
   });
-  if (type !== OpCode.multi && type !== OpCode.multiRead) return withPath(name(type));
+  if (requestType(type)?.body !== "multi") return withPath(name(type));
   const first = reader.int();
   const isEmpty = reader.boolean();
   reader.int();
