@@ -8,7 +8,7 @@ import type { InvariantId } from "../base/invariants.ts";
 import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { ReportStep } from "../checkers/steps/steps.ts";
-import type { Circumstances, Exception } from "../checkers/waivers/exceptions.ts";
+import type { Circumstances, Exception, Reported } from "../checkers/waivers/exceptions.ts";
 import { EXCEPTIONS, mustHold, PER_SERVER } from "../checkers/waivers/exceptions.ts";
 import type { WaivedViolation, Waivers } from "../faults/waivers.ts";
 import type { Scenario } from "../scenario/scenario.ts";
@@ -27,6 +27,7 @@ interface Run extends Pick<Scenario, "strict" | "failFast"> {
 
 export class Verdict {
   readonly #run: Run;
+  readonly #isStrict: boolean;
   #violation: Violation | undefined;
   #wrongStep: Violation | undefined;
   #latent: Violation | undefined;
@@ -37,6 +38,7 @@ export class Verdict {
 
   constructor(run: Run) {
     this.#run = run;
+    this.#isStrict = run.strict === true;
   }
 
   get isOver(): boolean {
@@ -49,18 +51,20 @@ export class Verdict {
 
   readonly report: ReportViolation = (invariant, found, when = this.#run.now()) => {
     if (this.isOver) return;
-    const exception = this.#exceptionFor(invariant, found);
+    const exception = this.#excuse(invariant, found);
     if (exception !== undefined && !exception.endsRun) return;
     this.#violation = violationOf(invariant, found, when);
     if (exception !== undefined) this.#stall = this.#violation;
   };
 
-  readonly reportStep: ReportStep = (invariant, found, countsQuorum = false) =>
-    (countsQuorum || STEP_RULES.includes(invariant) ? this.report : this.reportWrongStep)(invariant, found);
+  readonly reportStep: ReportStep = (invariant, found, countsQuorum = false) => {
+    if (countsQuorum || STEP_RULES.includes(invariant)) this.report(invariant, found);
+    else this.reportWrongStep(invariant, found);
+  };
 
   readonly reportWrongStep: ReportViolation = (invariant, found) => {
     if (this.#run.failFast === true) return this.report(invariant, found);
-    if (this.isOver || this.#exceptionFor(invariant, found) !== undefined) return;
+    if (this.isOver || this.#excuse(invariant, found) !== undefined) return;
     this.#wrongStep ??= violationOf(invariant, found, this.#run.now());
     this.#run.stopChecks?.();
   };
@@ -79,22 +83,18 @@ export class Verdict {
     this.#violation ??= stalled;
   }
 
-  /**
-   * The fields of the run's report. In a strict run, the violation of a server's own disk that a waiver covers counts
-   * only if nothing else fails: it merely shows the fault, and would hide what the ensemble loses by it.
-   */
+  /** The fields of the run's report. Harm comes before a wrong step, and that before latent wrong state. */
   result(): Pick<Report, "violation" | "wrongStep"> {
-    const [first] = this.#run.strict === true ? this.#excused.values() : [];
-    const deferred = first && { ...first, at: Math.floor(this.#run.now() / MICROS_PER_MILLI) };
-    const [harm, wrongStep] = [this.#violation === this.#stall ? deferred : this.#violation, this.#wrongStep];
-    return harm && wrongStep && wrongStep.at <= harm.at
-      ? { violation: harm, wrongStep }
-      : { violation: harm ?? wrongStep ?? this.#latent };
+    const harm = this.#unexcusedViolation() ?? this.#deferredViolation();
+    const wrongStep = this.#wrongStep;
+    if (harm === undefined) return { violation: wrongStep ?? this.#latent };
+    if (wrongStep !== undefined && wrongStep.at <= harm.at) return { violation: harm, wrongStep };
+    return { violation: harm };
   }
 
   /** The waivers, each with the violations that it covers. */
   withExcused({ givesUp }: Waivers): Waivers {
-    const all = this.#run.strict === true ? [] : [...this.#excused.values()];
+    const all = this.#isStrict ? [] : [...this.#excused.values()];
     return {
       givesUp: givesUp.map((one) => {
         const excused = all.filter(({ invariant }) => !mustHold({ givesUp: [one] }, invariant));
@@ -103,24 +103,54 @@ export class Verdict {
     };
   }
 
-  #exceptionFor(invariant: InvariantId, found: Finding): Exception | undefined {
-    const [{ strict = false, circumstancesAt }, { subjects }] = [this.#run, found];
-    if (circumstancesAt === undefined) return undefined;
-    const reported = { ...circumstancesAt(invariant, subjects), invariant, subjects };
-    const exception = EXCEPTIONS.find(({ invariants, waiver, applies = () => true, evenIfStrict }) => {
-      if (!invariants.includes(invariant) || (strict && !evenIfStrict && !PER_SERVER.includes(invariant))) return false;
-      if (waiver === undefined) return applies(reported, []);
-      return reported.givesUp.some(
-        ({ what, hosts }) => what === waiver && (!reported.voters || applies(reported, hosts)),
-      );
-    });
-    const isListed = exception?.waiver !== undefined || (exception !== undefined && invariant === "R4" && !strict);
-    if (isListed && !this.#excused.has(invariant))
-      this.#excused.set(invariant, { invariant, what: found.text, subjects });
+  #unexcusedViolation(): Violation | undefined {
+    return this.#violation === this.#stall ? undefined : this.#violation;
+  }
+
+  /**
+   * In a strict run, the violation of a server's own disk that a waiver covers counts only if nothing else fails: it
+   * merely shows the fault, and would hide what the ensemble loses by it.
+   */
+  #deferredViolation(): Violation | undefined {
+    if (!this.#isStrict) return undefined;
+    const first = this.#excused.values().next().value;
+    return first && { ...first, at: toMillis(this.#run.now()) };
+  }
+
+  /** Returns the first exception that covers the violation, and notes the violation if the report is to list it. */
+  #excuse(invariant: InvariantId, { text, subjects }: Finding): Exception | undefined {
+    const circumstances = this.#run.circumstancesAt?.(invariant, subjects);
+    if (circumstances === undefined) return undefined;
+    const reported: Reported = { ...circumstances, invariant, subjects };
+    const exception = EXCEPTIONS.find((one) => this.#allows(one, invariant) && covers(one, reported));
+    if (exception !== undefined && this.#lists(exception) && !this.#excused.has(invariant))
+      this.#excused.set(invariant, { invariant, what: text, subjects });
     return exception;
+  }
+
+  /** A strict run still excuses a server's own disk at first; see `#deferredViolation`. */
+  #allows({ evenIfStrict }: Exception, invariant: InvariantId): boolean {
+    return !this.#isStrict || evenIfStrict === true || PER_SERVER.includes(invariant);
+  }
+
+  #lists({ waiver, isListed }: Exception): boolean {
+    return waiver !== undefined || (isListed === true && !this.#isStrict);
   }
 }
 
+function covers({ invariants, waiver, applies = () => true }: Exception, reported: Reported): boolean {
+  if (!invariants.includes(reported.invariant)) return false;
+  if (waiver === undefined) return applies(reported, []);
+  const holdsForEveryServer = reported.voters === undefined;
+  return reported.givesUp.some(
+    ({ what, hosts }) => what === waiver && (holdsForEveryServer || applies(reported, hosts)),
+  );
+}
+
+function toMillis(time: Micros): number {
+  return Math.floor(time / MICROS_PER_MILLI);
+}
+
 function violationOf(invariant: InvariantId, { text, subjects }: Finding, when: Micros): Violation {
-  return { invariant, what: text, at: Math.floor(when / MICROS_PER_MILLI), subjects };
+  return { invariant, what: text, at: toMillis(when), subjects };
 }

@@ -34,6 +34,11 @@ export interface Exception {
   readonly applies?: (violation: Reported, hosts: readonly string[]) => boolean;
   /** A strict run makes no other exceptions. */
   readonly evenIfStrict?: true;
+  /**
+   * Although the row needs no waiver, the report lists the violation under each waiver that covers its invariant. A
+   * strict run does not.
+   */
+  readonly isListed?: true;
   /** The run cannot go on. Its history is still checked. */
   readonly endsRun?: true;
 }
@@ -71,6 +76,7 @@ export const EXCEPTIONS: readonly Exception[] = [
     invariants: ["R4"],
     applies: ({ hasHiddenLoss = false }) => hasHiddenLoss,
     evenIfStrict: true,
+    isListed: true,
   },
   {
     reason: "A server whose disk has lost data lacks what it had made durable. That excuses no other server.",
