@@ -123,15 +123,15 @@ export const scheduledFaultSchema: Schema<ScheduledFault> = exactly({
 
 /** Describes a scheduled fault in one line: its trigger, then its effect. */
 export function formatFault({ when, fault }: ScheduledFault): string {
-  return `${formatWhen(when)}, ${withPluralRoles(kindOf(fault).format(fault))}`;
+  return `${formatWhen(when)}, ${withSingularRoles(kindOf(fault).format(fault))}`;
 }
 
-/** Kinds of fault word their host in the singular, but the roles `servers` and `followers` stand for several. */
-function withPluralRoles(clause: string): string {
-  const [, role, rest] = /^(servers|followers) (.*)/.exec(clause) ?? [];
-  if (rest === undefined) return clause.replace(/\b(server|follower)s's/, "every $1's");
-  const verbs = rest.replace(/^is\b/, "are").replace(/\b(lose|restart|come|drop|take|read|run)s\b/g, "$1");
-  return `all ${role} ${verbs.replace("crashes", "crash").replace(/\bits\b/g, "their")}`;
+/**
+ * Kinds of fault word their host in the singular. As a subject or an owner, the roles `servers` and `followers` become
+ * "every server" and "every follower", with which the rest of the clause agrees.
+ */
+function withSingularRoles(clause: string): string {
+  return clause.replace(/^(server|follower)s /, "every $1 ").replace(/\b(server|follower)s's/, "every $1's");
 }
 
 /** The hosts that the fault and its trigger name. */

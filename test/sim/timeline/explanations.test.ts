@@ -174,12 +174,14 @@ test("scenario file: more than 10000 clients are refused", () => {
   expect(() => readScenario(JSON.stringify({ clients }))).toThrow("clients: expected 10000 clients at most");
 });
 
-test("wording: a role for several servers takes the plural", () => {
+test("wording: a role for several servers agrees with the singular verbs of a fault", () => {
   const when = { at: 1 };
   expect(formatFault({ when, fault: { kind: "crash", host: "servers", power: "prefix", seed: 0, down: 5 } })).toBe(
-    "at 1 ms, all servers lose power (a prefix of the unsynced writes survives) and restart after 5 ms",
+    "at 1 ms, every server loses power (a prefix of the unsynced writes survives) and restarts after 5 ms",
   );
-  expect(formatFault({ when, fault: { kind: "pause", host: "followers", lasts: 5 } })).toContain("all followers are");
+  expect(formatFault({ when, fault: { kind: "pause", host: "followers", lasts: 5 } })).toContain(
+    "every follower is paused",
+  );
   expect(formatFault({ when, fault: { kind: "stepWall", host: "servers", by: 5 } })).toContain("every server's wall");
 });
 
