@@ -2,6 +2,7 @@
 import type { Micros } from "../sim/base/time.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { serversOf } from "../sim/scenario/scenario.ts";
+import type { ProxyOptions } from "./proxy/fault-proxy.ts";
 import { FaultProxy } from "./proxy/fault-proxy.ts";
 import { ServerEvents } from "./observe/event-log.ts";
 import type { LayoutOptions, LocalServer, PeerPorts } from "./servers/layout.ts";
@@ -34,12 +35,17 @@ export class RealEnsemble {
   serves = false;
 
   /** `failed` is called when a server exits unexpectedly. `launch` starts a server process: by default, ours. */
-  constructor(scenario: Scenario, failed: (what: string, server: string) => void, launch: Launch = launchOurs) {
+  constructor(
+    scenario: Scenario,
+    failed: (what: string, server: string) => void,
+    launch: Launch = launchOurs,
+    proxyOptions?: ProxyOptions,
+  ) {
     requireSignals();
     this.#launch = launch;
     this.names = serversOf(scenario);
     this.#voters = scenario.voters;
-    this.network = new FaultProxy(scenario.seed);
+    this.network = new FaultProxy(scenario.seed, proxyOptions);
     this.events = new ServerEvents(this.names, failed);
     this.world = new RealWorld(scenario, this.network, this.events);
   }

@@ -40,6 +40,7 @@ export async function runControlled(options: EnsembleOptions, print: Print): Pro
     scenario({ name: "ensemble", voters, observers }),
     exited,
     launcher(options, print),
+    { onError: ({ message }) => print(message) },
   );
   // No timeline is printed, so stop collecting the servers' events.
   ensemble.events.ordered.close();

@@ -222,6 +222,7 @@ class Run {
         else this.#abort.abort(new Refusal(what));
       },
       (server, events) => new ServerProcess(server, events, { bundled: true, flags: true }),
+      { onError: ({ message }) => this.#abort.abort(new Refusal(message)) },
     );
   }
 

@@ -3,9 +3,10 @@
  * with the simulated network (sim/world/network/network.ts). A blocked connection stays open and resumes when the block
  * ends.
  */
+import { once } from "node:events";
 import type { Server } from "node:net";
 import { createServer } from "node:net";
-import type { Address } from "../../core/actor.ts";
+import type { Address, Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import type { Tappable, TappedEnd } from "../../sim/wire/tap.ts";
 import { PORTS } from "../../sim/wire/tap.ts";
@@ -40,6 +41,14 @@ const WINDOW = 64 * 1024;
 /** The payload of one TCP segment. Data is split only while a link is impaired. */
 const SEGMENT = 1448;
 const LISTEN_AGAIN_MS = 20;
+const LISTEN_WITHIN_MS = 10_000;
+
+export interface ProxyOptions {
+  /** How long to wait for a port that is in use. An outgoing connection may hold it briefly. */
+  readonly listenWithin?: Millis;
+  /** Called if a port cannot be opened again after a fault. Without it, the error is uncaught. */
+  readonly onError?: (error: Error) => void;
+}
 
 /** A connection's two ends, for taps. */
 interface Sides {
@@ -58,17 +67,26 @@ export class FaultProxy implements Network, Tappable {
   readonly #blocks: Map<string, number> = new Map();
   readonly #impairments: Impairments;
   readonly #absent: Set<string> = new Set();
+  readonly #listenWithin: Millis;
+  readonly #onError: (error: Error) => void;
   #closed = false;
 
-  constructor(seed = 1) {
+  constructor(seed = 1, { listenWithin = LISTEN_WITHIN_MS, onError = rethrow }: ProxyOptions = {}) {
+    this.#listenWithin = listenWithin;
+    this.#onError = onError;
     this.#impairments = new Impairments(new Prng(seed));
   }
 
-  /** Opens a route, and resolves with the proxy port that `from` must connect to. */
+  /** Opens a route, and resolves with the proxy port that `from` must connect to. Rejects if that stays in use. */
   async open(route: Route, at?: number): Promise<number> {
     const listening: Listening = { ...route, at: at ?? (await freePort()), server: undefined };
     this.#routes.push(listening);
-    await this.#listen(listening);
+    try {
+      await this.#listen(listening);
+    } catch (error) {
+      this.#routes.splice(this.#routes.indexOf(listening), 1);
+      throw error;
+    }
     return listening.at;
   }
 
@@ -158,7 +176,9 @@ export class FaultProxy implements Network, Tappable {
       if (!this.#isOpen(route)) {
         route.server?.close();
         route.server = undefined;
-      } else if (route.server === undefined) void this.#listen(route);
+      } else if (route.server === undefined) {
+        this.#listen(route).catch(this.#onError);
+      }
     }
     for (const connection of this.#connections.keys()) connection.flow();
   }
@@ -167,23 +187,30 @@ export class FaultProxy implements Network, Tappable {
     return !this.#closed && !this.#absent.has(to) && this.#impairments.refusalOf(to, port) !== "refused";
   }
 
-  #listen(route: Listening): Promise<void> {
+  /** Resolves when the port is open, or no longer wanted. */
+  async #listen(route: Listening): Promise<void> {
     const server = createServer({ allowHalfOpen: true, pauseOnConnect: true }, (near) => {
       const sides = sidesOf(route);
       const connection = new Connection(near, this.#destination(sides), () => this.#connections.delete(connection));
       this.#connections.set(connection, sides);
     });
+    // A failed accept loses only that connection, and `tryToListen` sees the other errors.
+    server.on("error", () => {});
     route.server = server;
-    return new Promise((resolve) => {
-      // An outgoing connection may hold the port briefly.
-      server.on("error", () => {
-        setTimeout(
-          () => (route.server === server ? void this.#listen(route).then(resolve) : resolve()),
-          LISTEN_AGAIN_MS,
-        );
-      });
-      server.listen({ port: route.at, host: "127.0.0.1", exclusive: true }, resolve);
-    });
+    const began = performance.now();
+    while (route.server === server) {
+      const error = await tryToListen(server, route.at);
+      if (error === undefined || route.server !== server) return;
+      const isInUse = error.code === "EADDRINUSE";
+      if (!isInUse || performance.now() - began >= this.#listenWithin) {
+        route.server = undefined;
+        const why = isInUse ? `it is still in use after ${this.#listenWithin} ms` : error.message;
+        throw new Error(`the proxy from ${route.from} to ${route.to} cannot listen on port ${route.at}: ${why}`, {
+          cause: error,
+        });
+      }
+      await new Promise((resolve) => setTimeout(resolve, LISTEN_AGAIN_MS));
+    }
   }
 
   #destination({ route, near, far }: Sides): ConstructorParameters<typeof Connection>[1] {
@@ -233,6 +260,17 @@ export class FaultProxy implements Network, Tappable {
   #isBlocked(from: string, to: string): boolean {
     return this.#blocks.has(`${from}>${to}`);
   }
+}
+
+function tryToListen(server: Server, port: number): Promise<NodeJS.ErrnoException | undefined> {
+  return once(server.listen({ port, host: "127.0.0.1", exclusive: true }), "listening").then(
+    () => undefined,
+    (error: NodeJS.ErrnoException) => error,
+  );
+}
+
+function rethrow(error: Error): never {
+  throw error;
 }
 
 function sidesOf(route: Route): Sides {

@@ -1,11 +1,12 @@
 /** The fault proxy, as seen by the sockets at both ends. */
 import net from "node:net";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import { FaultProxy } from "../../../real/proxy/fault-proxy.ts";
 import { freePort } from "../../../real/servers/free-port.ts";
 import type { Address } from "../../../core/actor.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import { readGreeting, writeGreeting } from "../../../core/protocol/election-messages.ts";
+import { isOpen, listen } from "../../net/loopback.ts";
 import { until } from "../../support/until.ts";
 
 /** One end of a connection, and the data that it has received. */
@@ -171,4 +172,45 @@ test("the proxy rewrites the address in an election's initial message, so the di
   const heard = await until("all of it", () => accepted.find(({ text }) => text.endsWith("more"))?.heard);
   const read = readGreeting(heard);
   expect(read).toMatchObject({ id: 2, addresses: [`127.0.0.1:${callback}`] });
+});
+
+const OTHER_ROUTE = { from: "client2", to: "server1", port: "client" } as const;
+
+test("a port in use: the proxy listens once it is free", async () => {
+  const holder = net.createServer();
+  const at = await listen(holder, await freePort());
+  setTimeout(() => holder.close(), 50);
+  expect(await proxy.open({ ...OTHER_ROUTE, target }, at)).toBe(at);
+  expect([holder.listening, await isOpen(at)]).toEqual([false, true]);
+});
+
+test("a port that stays in use: open rejects with the route and the port, and the route is dropped", async () => {
+  const impatient = new FaultProxy(1, { listenWithin: 50 });
+  onTestFinished(() => impatient.close());
+  const holder = net.createServer();
+  const at = await listen(holder, await freePort());
+  await expect(impatient.open({ ...OTHER_ROUTE, target }, at)).rejects.toThrow(
+    `the proxy from client2 to server1 cannot listen on port ${at}: it is still in use after 50 ms`,
+  );
+  await new Promise((resolve) => holder.close(resolve));
+  impatient.heal();
+  expect(await isOpen(at)).toBe(false);
+});
+
+test("a port that is taken while its host is absent: the proxy reports it when the host is back", async () => {
+  const errors: string[] = [];
+  const impatient = new FaultProxy(1, { listenWithin: 50, onError: ({ message }) => errors.push(message) });
+  onTestFinished(() => impatient.close());
+  const at = await impatient.open({ ...OTHER_ROUTE, target });
+  impatient.setPresent("server1", false);
+  await listen(net.createServer(), at);
+  impatient.setPresent("server1", true);
+  await until("the proxy gives up", () => errors.length > 0);
+  expect(errors).toEqual([expect.stringContaining(`to server1 cannot listen on port ${at}: it is still in use`)]);
+});
+
+test("a port in use: closing the proxy ends the wait", async () => {
+  const opening = proxy.open({ ...OTHER_ROUTE, target }, target);
+  setTimeout(() => proxy.close(), 50);
+  expect(await opening).toBe(target);
 });
