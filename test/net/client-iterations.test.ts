@@ -7,7 +7,7 @@ import { until } from "../support/until.ts";
 
 /** On a slow machine a restart can take longer than the usual timeout of these tests. */
 const OUTLASTS_RESTART = { sessionTimeout: 60_000 };
-const server = new TestServer({ clientPortAddress: "127.0.0.1", maxSessionTimeout: OUTLASTS_RESTART.sessionTimeout });
+const server = new TestServer({ maxSessionTimeout: OUTLASTS_RESTART.sessionTimeout });
 let zk: ZooKeeper, other: ZooKeeper;
 beforeEach(async () => void ([zk, other] = [await server.client(), await server.client()]));
 

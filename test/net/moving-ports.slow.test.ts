@@ -128,7 +128,7 @@ test("a reconfig adds, swaps and removes the client ports of a member line, and 
 test("a reconfig opens a member's first plain client port without a restart", async () => {
   const own = `server.1=127.0.0.1:${await freePort()}:${await freePort()}`;
   const [a, b] = [await freePort(), await freePort()];
-  const site = await member(1, own, `secureClientPort=${a}`, ...STORES).start();
+  const site = await member(1, own, `secureClientPort=${a}`, "secureClientPortAddress=127.0.0.1", ...STORES).start();
   await (await site.connect({ tls })).reconfig({ joining: [`${own};127.0.0.1:${b}`] });
   await eventually(() => expect(site.server).toMatchObject({ clientPort: b, secureClientPort: a }));
 });

@@ -194,6 +194,7 @@ describe("beside vivarium", () => {
       );
       const store = {
         secureClientPort: 0,
+        secureClientPortAddress: "127.0.0.1",
         "ssl.keyStore.location": certificate("rc2.p12"),
         "ssl.keyStore.password": "secret",
         "ssl.clientAuth": "none",

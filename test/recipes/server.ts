@@ -33,7 +33,7 @@ export class TestServer {
 
   /** After a stop, it starts on the same port and data. */
   async start(): Promise<void> {
-    this.#server = await startServer({ clientPort: this.#port, ...this.#settings });
+    this.#server = await startServer({ clientPort: this.#port, clientPortAddress: "127.0.0.1", ...this.#settings });
     this.#port = this.#server.clientPort!;
   }
 

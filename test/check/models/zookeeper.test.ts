@@ -139,7 +139,12 @@ test("if an operation touches two nodes, a node on the path between them is chec
 
 test("the results of Vivarium's server are linearizable in zxid order", async () => {
   const directory = mkdtempSync(path.join(tmpdir(), "vivarium-check-"));
-  const server = await startServer({ clientPort: 0, dataDir: directory, forceSync: "no" });
+  const server = await startServer({
+    clientPort: 0,
+    clientPortAddress: "127.0.0.1",
+    dataDir: directory,
+    forceSync: "no",
+  });
   const operations: NodeOperation[] = [];
   const clients = await Promise.all(Array.from({ length: 5 }, () => connect(`127.0.0.1:${server.clientPort}`)));
   await Promise.all(clients.map((zk, client) => useServer(zk, `client ${client}`, new Prng(client), operations)));

@@ -19,7 +19,8 @@ let server: RunningServer;
 beforeAll(async () => {
   const tls = { secureClientPort: 0, "ssl.keyStore.location": certificate("server.pem") };
   const trust = { "ssl.trustStore.location": certificate("ca.pem") };
-  server = await startServer({ clientPort: 0, dataDir, tickTime: 200, forceSync: "no", ...tls, ...trust });
+  const loopback = { clientPortAddress: "127.0.0.1", secureClientPortAddress: "127.0.0.1" };
+  server = await startServer({ clientPort: 0, ...loopback, dataDir, tickTime: 200, forceSync: "no", ...tls, ...trust });
 });
 afterAll(async () => {
   await server.stop();

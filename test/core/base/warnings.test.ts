@@ -135,7 +135,8 @@ test("unknown options: startServer warns, and takes a plain logger and partial f
   const dataDir = mkdtempSync(path.join(tmpdir(), "vivarium-warnings-"));
   const [info, recovered] = [vi.fn<(line: string) => void>(), vi.fn<() => void>()];
   const options = untyped({ logger: { info }, facts: { recovered }, fact: {} });
-  const warnings = await warningsOf(async () => (await startServer({ clientPort: 0, dataDir }, options)).stop());
+  const settings = { clientPort: 0, clientPortAddress: "127.0.0.1", dataDir };
+  const warnings = await warningsOf(async () => (await startServer(settings, options)).stop());
   rmSync(dataDir, { recursive: true });
   expect(warnings).toEqual(['startServer ignores the unknown option "fact". Did you mean "facts"?']);
   expect(info).toHaveBeenCalledWith(expect.stringMatching(/^ZooKeeper: /));
