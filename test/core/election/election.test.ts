@@ -379,8 +379,11 @@ test("a server that abstains from voting resumes only after two checks find all 
   expect(votesHeard(server, 2)).toMatchObject([{ state: looking, leader: 1 }]);
 });
 
-test.each(["before", "during"])("an abstention does not wait for a voter that goes down %s it", (when) => {
-  const server = abstaining({}, when === "before" ? [3] : []);
+test.each([
+  ["before", [3]],
+  ["during", []],
+])("an abstention does not wait for a voter that goes down %s it", (_when, downAtStart) => {
+  const server = abstaining({}, downAtStart);
   for (const _ of [1, 2]) {
     expect(votesHeard(server, 2)).toEqual([]);
     server.vote(2, 2, { round: 2 });
@@ -426,7 +429,10 @@ const OBSERVES = { ...FOLLOWED, state: observing };
 const AHEAD = { peerEpoch: 5 };
 const IN_EPOCH = { ...LEADS, peerEpoch: 4 };
 
-test.each<[string, string, Record<number, Said>, HarnessOptions?]>([
+/** What a looking server does with a report, and whom it has then elected. */
+const ELECTED = { follows: [{ leader: 5 }], ignores: [] };
+
+test.each<[keyof typeof ELECTED, string, Record<number, Said>, HarnessOptions?]>([
   ["follows", "a leader that is ahead, on its word alone", { 5: { ...LEADS, ...AHEAD } }],
   ["follows", "the leader of its own epoch, on its word alone", { 5: IN_EPOCH }],
   ["ignores", "a leader that was elected without its last txn", { 5: IN_EPOCH }, { zxid: z(3, 9) }],
@@ -439,24 +445,24 @@ test.each<[string, string, Record<number, Said>, HarnessOptions?]>([
   ["ignores", "a quorum that needs observing servers", { 2: OBSERVES, 3: OBSERVES, 5: LED }],
   ["follows", "a quorum of this round in two epochs", { 2: FOLLOWS, 3: FOLLOWS, 5: { ...LEADS, peerEpoch: 2 } }],
   ["ignores", "any other quorum in two epochs", { 2: FOLLOWED, 3: FOLLOWED, 5: { ...LED, peerEpoch: 2 } }],
-])("a looking server %s %s", (verb, _, reports, options) => {
+])("a looking server %s %s", (outcome, _, reports, options) => {
   const server = lookingServer({ config: FIVE, zxid: z(4, 2), epoch: 4, ...options });
   for (const [id, said] of Object.entries(reports)) server.say(Number(id), said);
-  expect(electedWithin(server, 0)).toMatchObject(verb === "follows" ? [{ leader: 5 }] : []);
+  expect(electedWithin(server, 0)).toMatchObject(ELECTED[outcome]);
 });
 
-test.each<[string, string, HarnessOptions, number, number[]]>([
+test.each<[keyof typeof ELECTED, string, HarnessOptions, number, number[]]>([
   ["follows", "is unreachable in an overdue election", { down: [5], epoch: 1 }, 10_000, [2]],
   ["ignores", "is unreachable early in an election", { down: [5], epoch: 1 }, 0, [2]],
   ["ignores", "is reachable and silent", { epoch: 1 }, 10_000, [2]],
   ["ignores", "is unreachable, if it has no epoch and no quorum's word", { down: [5] }, 10_000, [2]],
   ["follows", "is unreachable, if it has no epoch but a quorum's word", { down: [5] }, 10_000, [2, 3]],
   ["ignores", "is itself, after it was removed", { id: 5, config: configOf([1, 2, 3]) }, 0, [2, 3]],
-])("a looking server %s the followers of a leader that %s", (verb, _, options, wait, followers) => {
+])("a looking server %s the followers of a leader that %s", (outcome, _, options, wait, followers) => {
   const server = lookingServer({ config: FIVE, ...options });
   server.pass(wait);
   for (const id of followers) server.say(id, { state: following, leader: 5 });
-  expect(electedWithin(server, 0)).toMatchObject(verb === "follows" ? [{ leader: 5 }] : []);
+  expect(electedWithin(server, 0)).toMatchObject(ELECTED[outcome]);
 });
 
 test("a server rejoins the leader it left only on a quorum's word, in a later epoch, or after a timeout", () => {
@@ -735,28 +741,37 @@ test.each<[string, HarnessOptions, number[]]>([
   expect(server.dialed()).toEqual(asked.map(electionAddressOf));
 });
 
-test.each([
-  ["for a second if an observer is silent", 1000],
-  ["until the observer answers", 0],
-  ["until the observer refuses", 0],
-])("empty start: voters without a history wait %s", (how, wait) => {
-  const server = lookingServer({ config: OBSERVED, down: how.endsWith("refuses") ? [8] : [] });
+test.each<[string, { wait: number; down?: number[]; answers?: true }]>([
+  ["for a second if an observer is silent", { wait: 1000 }],
+  ["until the observer answers", { wait: 0, answers: true }],
+  ["until the observer refuses", { wait: 0, down: [8] }],
+])("empty start: voters without a history wait %s", (_, { wait, down = [], answers }) => {
+  const server = lookingServer({ config: OBSERVED, down });
   for (const id of [2, 3]) server.vote(id, 3);
-  if (how.endsWith("answers")) server.vote(8, LONG_MIN);
+  if (answers) server.vote(8, LONG_MIN);
   expect(electedWithin(server, wait - 1)).toEqual([]);
   expect(electedWithin(server, 1)).toMatchObject([{ leader: 3 }]);
 });
 
-test.each<[string, HarnessOptions, number, Said, object[]]>([
-  ["a follower answers its question", {}, 2, {}, [{ state: following }]],
-  ["a follower does not answer its report", {}, 2, { state: leading }, []],
-  ["a looking voter neither adopts nor answers its vote", {}, 2, {}, []],
-  ["a looking voter answers its observer", {}, 8, {}, [{ state: looking }]],
-  ["a looking observer does not answer its observer", { config: configOf([2, 3], [1, 8]) }, 8, {}, []],
-])("a server of another ensemble: %s", (title, options, from, said, answers) => {
-  const server = lookingServer({ config: OBSERVED, host: { screen: () => "ignored" }, ...options });
-  if (title.startsWith("a follower")) server.election.settled("following");
-  server.vote(from, from, said);
+const IGNORES_OTHERS: HarnessOptions = { config: OBSERVED, host: { screen: () => "ignored" } };
+
+test.each<[string, Said, object[]]>([
+  ["answers its question", {}, [{ state: following }]],
+  ["does not answer its report", { state: leading }, []],
+])("a server of another ensemble: a follower %s", (_, said, answers) => {
+  const server = lookingServer(IGNORES_OTHERS);
+  server.election.settled("following");
+  server.vote(2, 2, said);
+  expect(server.heard(2)).toMatchObject(answers);
+});
+
+test.each<[string, HarnessOptions, number, object[]]>([
+  ["voter neither adopts nor answers its vote", {}, 2, []],
+  ["voter answers its observer", {}, 8, [{ state: looking }]],
+  ["observer does not answer its observer", { config: configOf([2, 3], [1, 8]) }, 8, []],
+])("a server of another ensemble: a looking %s", (_, options, from, answers) => {
+  const server = lookingServer({ ...IGNORES_OTHERS, ...options });
+  server.vote(from, from);
   expect(server.heard(from)).toMatchObject(answers);
 });
 

@@ -1,11 +1,13 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { NO_FACTS } from "../../../core/actor.ts";
 import { packZxid } from "../../../core/base/zxid.ts";
 import { LINEAGE_FILE, REWRITE_NOTE, snapshotFileName, temporaryNameOf } from "../../../core/storage/files.ts";
 import { finishRewrite, replaceKeeping } from "../../../core/storage/history-rewrite.ts";
 import { parseLineage } from "../../../core/storage/lineage-file.ts";
-import { logSetAside } from "../../../core/storage/set-aside.ts";
+import { HISTORY_SET_ASIDE, logSetAside } from "../../../core/storage/set-aside.ts";
 import { ascii } from "../../support/bytes.ts";
 import { runJob } from "../../support/disk-jobs.ts";
+import { MemoryDisk } from "../../support/memory-disk.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { configWith } from "../../support/storage-history.ts";
 import { diskOf, filesOf } from "./disks.ts";
@@ -75,12 +77,16 @@ test("a SNAP that keeps files in version-2 warns of them", () => {
 });
 
 test("set aside: the log names the directories that hold files, and no other", () => {
-  const disk = diskOf({ "log/set-aside.9/version-2/log.1": "x", "data/set-aside.7/version-2/snapshot.0": "x" });
+  const log = vi.fn();
+  const disk = new MemoryDisk({ ...NO_FACTS, log });
+  disk.write("data/set-aside.7/version-2/snapshot.0", ascii("x"));
+  disk.write("log/set-aside.9/version-2/log.1", ascii("x"));
   const description = { ...configWith().description, dataLogDir: "/logs" };
-  expect([7, 8, 9].map((time) => runJob(disk, (io) => logSetAside(io, description, time)))).toEqual([
-    true,
-    false,
-    true,
+  const hasFilesOf = (time: number) => runJob(disk, (io) => logSetAside(io, description, time));
+  expect([7, 8, 9].map(hasFilesOf)).toEqual([true, false, true]);
+  expect(log.mock.calls).toEqual([
+    ["warn", HISTORY_SET_ASIDE, { dataDir: "data/set-aside.7" }],
+    ["warn", HISTORY_SET_ASIDE, { dataLogDir: "/logs/set-aside.9" }],
   ]);
-  expect(disk.said.map((line) => line.split("the steps ")[1])).toEqual(["data/set-aside.7", "/logs/set-aside.9"]);
+  expect(HISTORY_SET_ASIDE).toContain("has the steps");
 });

@@ -74,18 +74,22 @@ test.each<[string, string, string, { initialCounter?: number; after?: string; ho
   expect(reason === undefined ? "accepts" : repair.needsSnapshot ? "requests a snapshot at" : "leaves at").toBe(verb);
 });
 
-test("diverged history: proposals are logged only as far as commits have checked them, until a digest matches", () => {
-  for (const how of ["same", "same, without digests to wait for", "other"]) {
-    const isSame = how !== "other";
+test.each([
+  { history: "the same history", isSame: true, digestEnabled: true, logged: "1:5" },
+  { history: "the same history and no digests to wait for", isSame: true, digestEnabled: false, logged: "1:5" },
+  { history: "another history", isSame: false, digestEnabled: true, logged: "1:3" },
+])(
+  "diverged history: proposals are logged only as far as commits have checked them, until a digest matches: $history",
+  ({ isSame, digestEnabled, logged }) => {
     const theirs = isSame ? MINE.forkAt(MINE.last) : new History(1).fill(2, "/theirs");
     const txns = [theirs.error(-5), theirs.create("/a"), theirs.create("/b")] as const;
-    const bench = asked(after(1, { config: { digestEnabled: !how.includes("without") } }), 2);
+    const bench = asked(after(1, { config: { digestEnabled } }), 2);
     bench.say(leader.diff(txns[1].zxid), ...txns.map(proposal), leader.commit(txns[0]));
     expect(show(bench.log.appendedZxid)).toBe("1:3");
     bench.say(leader.commit(txns[1]));
-    expect([show(bench.log.appendedZxid), bench.unapplied]).toEqual([isSame ? "1:5" : "1:3", []]);
-  }
-});
+    expect([show(bench.log.appendedZxid), bench.unapplied]).toEqual([logged, []]);
+  },
+);
 
 test("diverged history: a gap is checked by the digest after it, even if earlier proposals commit first", () => {
   const [a, , c] = new History(1).fill(3).txns;
@@ -187,23 +191,63 @@ test.each<[string, Uint8Array[], string | undefined]>([
   expect(bench.left?.slice(0, left?.length)).toBe(left);
 });
 
-test("learner: reading resumes when no reason for a pause is left, and only an open connection is used", () => {
-  const calls: string[] = [];
-  const fixed: Record<string, unknown> = { now: 0, facts: NO_FACTS };
-  const cx = new Proxy({}, { get: (_, name: string) => fixed[name] ?? (() => calls.push(name)) }) as never;
+/** A link on a host that has only its connections. `sent` has the connection of each send. */
+function linkOnHost() {
+  const host = { open: new Set<number>(), paused: new Set<number>(), sent: [] as number[], dialled: 0 };
+  const cx = {
+    now: 0,
+    facts: NO_FACTS,
+    connect(): number {
+      expect(host.open, "dials with no connection open").toEqual(new Set());
+      host.open.add(++host.dialled);
+      return host.dialled;
+    },
+    close: (conn: number) => expect(host.open.delete(conn), "closes an open connection").toBe(true),
+    send: (conn: number) => host.sent.push(conn),
+    pause(conn: number): void {
+      expect(host.paused, "pauses a connection once").not.toContain(conn);
+      host.paused.add(conn);
+    },
+    resume: (conn: number) => expect(host.paused.delete(conn), "resumes a paused connection").toBe(true),
+  } as never;
   const link = new LeaderLink({ addresses: () => ["a:1" as never], retryDelay: 1, connectWithin: 99, dataMax: 99 });
-  const { backlog, installing } = Pause;
-  for (const _ of ["closed", "open"]) {
-    for (const reason of [backlog, installing]) link.pause(cx, reason);
-    link.resume(cx, backlog);
-    link.ack(z("1:1"));
-    link.flush(cx);
-    for (const reason of [installing, backlog]) link.resume(cx, reason);
-    link.onConnected(cx, 5);
-    link.start(cx);
-    expect(link.deadline(), "the time to connect, not the old read timeout").toBe(99);
-  }
-  expect(calls.join(" ")).toBe("connect pause send resume close connect");
+  return { host, cx, link };
+}
+
+test("leader link: without a connection, it neither pauses, sends nor resumes", () => {
+  const { host, cx, link } = linkOnHost();
+  link.pause(cx, Pause.backlog);
+  link.ack(z("1:1"));
+  link.flush(cx);
+  expect(host).toEqual({ open: new Set(), paused: new Set(), sent: [], dialled: 0 });
+  link.resume(cx, Pause.backlog);
+  expect(link.isPaused).toBe(false);
+});
+
+test("leader link: reading resumes when no reason for a pause is left, and sending goes on meanwhile", () => {
+  const { host, cx, link } = linkOnHost();
+  link.start(cx);
+  link.pause(cx, Pause.backlog);
+  link.pause(cx, Pause.installing);
+  link.resume(cx, Pause.backlog);
+  link.ack(z("1:1"));
+  link.flush(cx);
+  expect(host).toEqual({ open: new Set([1]), paused: new Set([1]), sent: [1], dialled: 1 });
+  link.resume(cx, Pause.installing);
+  expect(host.paused).toEqual(new Set());
+  // A reason that has already ended resumes nothing.
+  link.resume(cx, Pause.backlog);
+  expect(host).toEqual({ open: new Set([1]), paused: new Set(), sent: [1], dialled: 1 });
+});
+
+test("leader link: a new start closes the old connection first, and drops its read timeout", () => {
+  const { host, cx, link } = linkOnHost();
+  link.start(cx);
+  link.onConnected(cx, 5);
+  expect(link.deadline()).toBe(5);
+  link.start(cx);
+  expect(host).toEqual({ open: new Set([2]), paused: new Set(), sent: [], dialled: 2 });
+  expect(link.deadline(), "the time to connect").toBe(99);
 });
 
 test("learner: it asks its own leader, and not Apache's, to hand over, and passes on the answer", () => {
