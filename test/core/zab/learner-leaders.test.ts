@@ -50,9 +50,10 @@ const [same, other] = [writer(9), writer(8)];
 const oldFile = (bench: LearnerBench) => bench.write("log/version-2/damaged-1-log.1", new Uint8Array(1));
 const LOSS = encodeUtf8("span 100000000 0 9\nspan 3ea00000000 100000002 5\n");
 const DROPPED = encodeUtf8("span 100000000 0 9\nspan 200000000 100000001 5\n");
-const damage = (bench: LearnerBench) => Object.assign(bench.repair, { damage: "damaged" });
+const damage = (bench: LearnerBench) => bench.repair.state.update({ damage: "damaged" });
 const giveUp = (bench: LearnerBench) => Object.assign(bench.lineage, { isOther: true });
-const acceptLoss = (bench: LearnerBench) => Object.assign(bench.repair, { proxyVote: {} });
+const acceptLoss = (bench: LearnerBench) =>
+  bench.repair.state.update({ proxyVote: { leader: 3, zxid: z("1:2"), peerEpoch: 1 } });
 
 test.each<[string, string, string, { initialCounter?: number; after?: string; how?: "snap"; isApache?: true }]>([
   ["requests a snapshot at", "1:5", "2:2", {}],
