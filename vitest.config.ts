@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import path from "node:path";
 import { defineConfig, type Plugin } from "vitest/config";
 import { tuneForSimulations } from "./cli/workers/v8-flags.ts";
+import { LongTests } from "./test/support/long-tests.ts";
 
 // The tests run in threads of this process, and most of their time goes to simulations.
 tuneForSimulations();
@@ -16,7 +17,7 @@ const DIST = path.join(ROOT, "dist");
 export const builtModules: Plugin = {
   name: "built-modules",
   enforce: "pre",
-  apply: () => Boolean(process.env["CI"]) || /^test\b/.test(process.env["npm_lifecycle_event"] ?? ""),
+  apply: () => Boolean(process.env["CI"]) || /^test(?!:coverage)\b/.test(process.env["npm_lifecycle_event"] ?? ""),
   config: () => ({ test: { server: { deps: { external: [/\/dist\//] } } } }),
   resolveId(source, importer) {
     if (importer === undefined || !/^\..*\.ts$/.test(source)) return undefined;
@@ -39,8 +40,13 @@ export default defineConfig({
   test: {
     testTimeout: 30_000,
     pool: "threads",
-    // Vitest leaves one to itself, which is half of a machine with two.
-    maxWorkers: "100%",
+    reporters: ["default", new LongTests(), ...(process.env["GITHUB_ACTIONS"] ? ["github-actions"] : [])],
+    // Vitest leaves one to itself, which is half of a machine with two. The projects would inherit this in place of the flag.
+    ...(!process.argv.some((word) => /^--max-?workers\b/i.test(word)) && { maxWorkers: "100%" }),
+    coverage: {
+      include: ["{check,cli,core,net,real,recipes,scenarios,sim,testing,torture}/**/*.ts"],
+      reporter: ["text"],
+    },
     projects: [
       {
         extends: true,
