@@ -34,12 +34,7 @@ test.each([
   ["differential --without=EVERYTHING", "--without leaves no operation"],
   ["differential --subject-config=skipACL", "Write key=value"],
   ["fuzz --frames=20000 --episode=1", "the last episode of 20000 frames is 0"],
-  ["mutation --only=nowhere", "No file of the server matches"],
-  ["mutation --only=^client/", "No file of the server matches"],
-  ["mutation --only=(", "Invalid regular expression"],
   ["mutation --sweep=zab,nowhere", "core has no nowhere"],
-  ["mutation --sweep=zab --size=3", "cannot be used with"],
-  ["mutation --minutes=3", "--minutes needs --sweep or --changed"],
   ["seeds --transcript", "--transcript needs --seed"],
   ["seeds --seed=7 --seeds=100", "cannot be used with"],
 ])("campaign options: refuses %s", async (line, reason) => {
@@ -53,7 +48,6 @@ test.each([
   "chaos --kinds=vvvvv --only=together --mixed",
   "differential --without=create,raw check,null paths --subject-config=skipACL=yes",
   "fuzz --frames=20001 --episode=1",
-  "mutation --only=storage|zab",
   "mutation --sweep=zab,core/client/ --minutes=3",
   "seeds --seed=7 --transcript",
 ])("campaign options: accepts %s", async (line) => {
@@ -82,7 +76,7 @@ function run(line: string) {
 }
 
 const NODE: [line: string, code: number, reason: string][] = [
-  ["test/campaigns/main.ts mutation --seeds 1 --only nowhere", 2, "No file of the server matches"],
+  ["test/campaigns/main.ts mutation --sweep nowhere", 2, "core has no nowhere"],
   [
     "VIVARIUM_SHARD=2/2 test/campaigns/main.ts recipes --seeds 1 --workers 1",
     1,

@@ -14,7 +14,9 @@ if (!names.includes(name)) {
 
 // Only one is loaded: the testing kit, which `recipes` uses, replaces Node's globals.
 const { campaign } = (await import(moduleOf(name).href)) as { campaign: Campaign };
-const command = campaign.options(script(name, campaign.about)).parse(args, { from: "user" });
+const command = campaign
+  .options(script(name, campaign.about).name(`npm run campaign -- ${name}`))
+  .parse(args, { from: "user" });
 const runner = new Runner(name, command.opts<{ workers?: number }>().workers);
 await campaign
   .run(command.opts(), runner, command.args)

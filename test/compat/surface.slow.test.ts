@@ -7,8 +7,12 @@ import { surfaceOf, vocabulary } from "./surface.ts";
 
 const FIXTURES = new URL("fixtures/", import.meta.url);
 
+/** Scripts of the checkout, not of the package. Each was an alias of `npm run campaign -- NAME`. */
+const CAMPAIGNS = readdirSync(new URL("../campaigns/", import.meta.url));
+
 test("every released export, class member, command, flag and key still exists", async () => {
   const current = { ...(await surfaceOf(fileURLToPath(new URL("../..", import.meta.url)))), ...vocabulary() };
+  current["npm run"] = [...current["npm run"], ...CAMPAIGNS];
   const missing = readdirSync(FIXTURES).flatMap((release) => {
     const released: Surface = JSON.parse(readFileSync(new URL(`${release}/surface.json`, FIXTURES), "utf8"));
     return Object.entries(released).flatMap(([place, names]) =>

@@ -54,7 +54,7 @@ export const campaign: Campaign<FuzzOptions> = {
       hung,
       runner.work<FuzzReport>(new URL(import.meta.url), { ...options, position }),
     ]);
-    if (typeof report === "string") runner.fail(`found: npm run fuzz -- --frames ${options.frames} ${report}`);
+    if (typeof report === "string") runner.fail(`found: npm run campaign -- fuzz --frames ${options.frames} ${report}`);
     else console.log(summary(report));
     return { frames: typeof report === "string" ? position[1]! : report.frames };
   },

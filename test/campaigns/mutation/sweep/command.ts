@@ -1,4 +1,4 @@
-/** `npm run mutation -- --sweep` and `--changed`: the options, and the mutations that they select. */
+/** `npm run campaign -- mutation --sweep` and `--changed`: the options, and the mutations that they select. */
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
@@ -41,29 +41,22 @@ const TESTS = [
   ),
   ...["purge", "repair", "restore", "sync", "unsynced-logs"].map((name) => `sim/${name}.slow.test.ts`),
 ].map((name) => `test/${name}`);
-const OF_A_SWEEP = ["--minutes", "--budget", "--more-tests"];
 const [MINUTES, SEEDS, TRIES] = [25, 200, 20];
 
 export function sweepOptions(command: Command): Command {
-  const mode = (flags: string, about: string): Option =>
-    new Option(flags, about).conflicts(["sample", "size", "only"]).implies({ seeds: SEEDS, tries: TRIES });
-  const sweepAbout = `remove each guard in these folders or files of core, comma-separated, with ${SEEDS} seeds and ${TRIES} tries`;
+  const sweepAbout = "remove each guard in these folders or files of core, comma-separated (default: all of core)";
   return command
-    .addOption(mode("--sweep [paths]", sweepAbout).preset(".").argParser(pathsIn("core")))
+    .addOption(new Option("--sweep [paths]", sweepAbout).preset(".").argParser(pathsIn("core")))
     .addOption(
-      mode("--changed [commit]", "sweep the lines that have changed since the branch left this commit")
+      new Option("--changed [commit]", "sweep the lines that have changed since the branch left this commit")
         .preset("main")
         .argParser((commit) => changedSince(ROOT, commit)),
     )
+    .option("--seeds <n>", "seeds of explore that are recorded", whole(1), SEEDS)
+    .option("--tries <n>", "run at most so many of the seeds that reach a mutation", whole(1), TRIES)
     .option("--minutes <n>", `stop a sweep after this time (default: ${MINUTES})`, whole(1))
     .option("--budget <ms>", "the time that one mutation gets of tests, of scenarios, and of seeds", whole(0))
-    .option("--more-tests <paths>", "sweep with these folders or files of test too, comma-separated", pathsIn("test"))
-    .action(({ sweep: paths, changed }: SweepOptions) => {
-      const given = command.options.find(
-        (one) => OF_A_SWEEP.includes(one.long!) && one.attributeName() in command.opts(),
-      );
-      if (given && !paths && !changed) command.error(`error: ${given.long} needs --sweep or --changed`);
-    });
+    .option("--more-tests <paths>", "sweep with these folders or files of test too, comma-separated", pathsIn("test"));
 }
 
 const pathsIn =
