@@ -56,7 +56,7 @@ export const WATCH_BYTES: number = 1024;
 export const CONNECTION_WATCH_BYTES_MIN: number = 8 * 1024 * 1024;
 export const CONNECTION_WATCH_BYTES_MAX: number = 2 * 1024 * 1024 * 1024;
 /** A longer setWatches is worked in slices of a quarter of this. Clients that split their list stay below it. */
-export const SET_WATCHES_WHOLE_BYTES: number = 256 * 1024;
+const SET_WATCHES_WHOLE_BYTES: number = 256 * 1024;
 /** Watch events are encoded into chunks of this size, which backlogs may refer to. */
 const EVENT_CHUNK_BYTES = 16 * 1024;
 /** A backlog copies a run of events up to this length, and refers to a longer one. */
@@ -101,7 +101,7 @@ const COMMITTED_TXNS_MIN = 500;
 /** How often a server whose disk was full checks for free space. */
 export const DISK_RETRY_INTERVAL: number = 1000;
 /** The size of that check's test write. */
-export const DISK_PROBE_BYTES: number = 1024 * 1024;
+const DISK_PROBE_BYTES: number = 1024 * 1024;
 /**
  * Connections to the election port without a greeting: beyond it the oldest is closed. Also servers that no configuration
  * names, which may be joining: beyond it they are refused.

@@ -12,14 +12,22 @@ permissions:
   contents: read
 
 jobs:
+  # One job for each part of .ci/stages. At night and on request, the parts have their full sizes.
   ci:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [tests, peers, campaigns, tools, platforms]
+        full: ["${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}"]
+        exclude:
+          - { part: platforms, full: false }
     runs-on: ubuntu-latest
-    timeout-minutes: 125
+    timeout-minutes: 60
     container:
       # Debian 12 with git, make and a C compiler.
       image: node:20-bookworm
       # Without an init process, killed servers would stay as zombies. .ci/full makes namespaces and runs containers.
-      options: --init ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--privileged' || '' }}
+      options: --init ${{ matrix.full && '--privileged' || '' }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -29,12 +37,37 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - uses: actions/cache@v4
+        with:
+          # npm's downloads, the programs from conda-forge, and the builds of earlier releases.
+          path: |
+            ~/.npm
+            ~/.cache/vivarium
+          key: ${{ matrix.part }}-${{ hashFiles('package-lock.json', '.ci/*') }}
       # The checkout belongs to the runner's user, and the container runs as root.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - if: github.event_name == 'push' || github.event_name == 'pull_request'
-        run: .ci/run
-      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-        run: .ci/full
+      - run: ${{ matrix.full && '.ci/full' || '.ci/run' }} ${{ matrix.part }}
+
+  # Reports a break by a new release of Node or of a test runner, before users meet it.
+  newest:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: latest
+          cache: npm
+      - run: npm ci
+      - run: >-
+          npm install --no-save --legacy-peer-deps vitest@latest @vitest/coverage-v8@latest jest@latest
+          fast-check@latest @fast-check/vitest@latest
+      # That file installs a global plugin of fast-check, which would cause warnings in the other tests.
+      - run: npx vitest run test/testing/for-all.test.ts
+      - run: npx vitest run --exclude test/testing/for-all.test.ts test/testing test/docs/examples
 
   # These jobs have not been run yet.
   platforms:
