@@ -271,6 +271,37 @@ test.each([
   ).toBe(!isOwn);
 });
 
+test.each([
+  ["a voter that has served", "1 2 3", "1 2 3", true],
+  ["a voter that has never served", "1 2 3", "2", false],
+  ["an observer", "1o 2 3", "2 3", true],
+])(
+  "files of which nothing can be read count as data, unless their ensemble never began: %s",
+  (_, ids, joined, hasData) => {
+    const bench = new MemberBench().withData().put("joinedMembers", joined);
+    for (const name of bench.names()) if (/\/(log|snapshot)\./.test(name)) bench.delete(name);
+    expect(bench.boot(ids).member.report().standing.ensemble.hasData).toBe(hasData);
+  },
+);
+
+test("a seeded member that has given its history up still collects its promises before it follows", () => {
+  const bench = new MemberBench().withData();
+  for (const name of bench.names()) if (/Epoch$/.test(name)) bench.delete(name);
+  const ensemble = { ...OURS, id: 0xb, since: 2 ** 47, spanIds: [7], acceptedId: 0xb };
+  const chosen = led({ ensemble, acceptsLossAfter: AHEAD });
+  bench
+    .boot("1 2 3 4 5")
+    .meet(...chosen, chosen[0])
+    .meet(...chosen);
+  expect([bench.says.isOther, bench.followed]).toEqual([true, []]);
+  expect(bench.meet(...chosen, chosen[0], chosen[0]).meet(...chosen).followed).toEqual(["h3"]);
+});
+
+test("a member that cannot store a wait for a choice stops", () => {
+  const bench = Object.assign(withData(), { failing: "lineage" });
+  expect(bench.meet(SEEDED, intact(LAST)).halted).toMatch(/^3 .*lineage/);
+});
+
 test("while a voter is absent, a damaged member follows a leader, and an emptied one that has restarted does not", () => {
   const benches = [withDamage("1 2 3 4 5"), emptied("1 2 3 4 5").meet(intact(LAST)).boot("1 2 3 4 5")];
   for (const bench of benches) bench.meet(...led(), led()[0]).meet(...led());

@@ -1,0 +1,354 @@
+/** Each guard of the table that stands between a member and a loss of data, in a situation where it alone decides. */
+import { expect, test } from "vitest";
+import { packZxid as z } from "../../../../core/base/zxid.ts";
+import { NO_BUGS } from "../../../../core/mutants.ts";
+import { QuorumConfig } from "../../../../core/quorum/config.ts";
+import { QuorumView } from "../../../../core/quorum/view.ts";
+import { parseCopy } from "../../../../core/server/loss-request.ts";
+import { answerRequest } from "../../../../core/server/recovery/acceptance.ts";
+import { expectationOf } from "../../../../core/server/recovery/outcome.ts";
+import { INTACT } from "../../../../core/server/recovery/own-state.ts";
+import { screen } from "../../../../core/server/recovery/screening.ts";
+import { Situation } from "../../../../core/server/recovery/situation.ts";
+import { decide, stateAfter } from "../../../../core/server/recovery/table.ts";
+import {
+  AHEAD,
+  damaged,
+  EMPTIED,
+  following,
+  intact,
+  LAST,
+  leading,
+  membersOf,
+  NEW,
+  NO_DATA,
+  OURS,
+} from "../member-bench.ts";
+
+const SPANS = [{ from: z(1, 0), after: 0, id: 1 }];
+const DATA = {
+  acceptedEpoch: 1,
+  currentEpoch: 1,
+  lastZxid: LAST,
+  origin: OURS,
+  spans: SPANS,
+  joined: [1, 2, 3],
+  isOther: false,
+};
+const EMPTY = { acceptedEpoch: 0, currentEpoch: 0, lastZxid: 0, origin: NO_DATA, spans: [], startedEmpty: true };
+const LOST = { ...EMPTY, damage: "lost" };
+const GIVEN = {
+  currentEpoch: 5,
+  acceptedEpoch: 5,
+  seededEpoch: 5,
+  lastZxid: z(5, 1),
+  origin: { ...NO_DATA, hasData: true, since: 1500 },
+  spans: [],
+};
+const HELD = { openChoice: { kind: "seeded", id: 2 } };
+const THEIRS = { ...OURS, id: 0xb, since: 2000, spanIds: [7] };
+const SEEDED = damaged(z(5, 1), { currentEpoch: 0, ensemble: GIVEN.origin });
+const APACHE = { hasReport: false };
+const command = (acceptsLossAfter, ensemble, acceptedId) => ({
+  acceptsLossAfter,
+  ensemble: { ...ensemble, acceptedId },
+});
+const serving = (more) => [
+  intact(AHEAD, { state: following, leader: 3, ...more }),
+  intact(AHEAD, { state: leading, ...more }),
+];
+
+/** Server 1 has `own`, which mixes its data and its state. The servers from 2 on have said `others`. */
+function situation({ ids = "1 2 3", proposed, activity = "electing", ...own }, others): Situation {
+  const configs = [membersOf(ids), proposed ? `${membersOf(proposed)}version=9` : []].flat();
+  const view = new QuorumView(1, ...configs.map((text) => QuorumConfig.parse(text)));
+  const member = {
+    view,
+    bugs: NO_BUGS,
+    dbAutocreate: true,
+    activity,
+    data: { ...DATA, ...own },
+    state: { ...INTACT, ...own },
+  };
+  const heard = others.flatMap((said, i) => {
+    if (said === undefined) return [];
+    const { lastZxid, currentEpoch, hasReport = true } = said;
+    const standing = { acceptsLossAfter: -1, servedSpanId: 0, isOther: false, ...said };
+    const report = hasReport ? { acceptedEpoch: currentEpoch, joined: [1, 2, 3], ...said, standing } : undefined;
+    const n = { state: 0, leader: i + 2, zxid: lastZxid, peerEpoch: currentEpoch, config: "", ...said, report };
+    return [{ id: i + 2, n, isConnected: true }];
+  });
+  return new Situation(member, heard, false);
+}
+const lastMessage = ({ heard }: Situation) => ({ from: heard.at(-1).id, n: heard.at(-1).n });
+
+const OTHER_EPOCH = { servedSpanId: 77, ensemble: { ...OURS, spanIds: [77] } };
+const WINNER = { currentEpoch: 1005, state: leading, ensemble: { ...THEIRS, beganEmpty: false } };
+const CHOSEN = intact(AHEAD, command(AHEAD, THEIRS, 0xb));
+const SEED_CHOSEN = { ...SEEDED, ...command(z(5, 1), GIVEN.origin, 0) };
+test.each([
+  [
+    "otherHistory",
+    "a quorum serves in an epoch that it has skipped",
+    { spans: [], currentEpoch: 3, acceptedEpoch: 3 },
+    serving(OTHER_EPOCH),
+  ],
+  [
+    undefined,
+    "a quorum serves in a later epoch than it has had",
+    { spans: [] },
+    serving({ ...OTHER_EPOCH, currentEpoch: 2 }),
+  ],
+  [undefined, "a quorum serves in its own last epoch", {}, serving({ servedSpanId: 1 })],
+  [undefined, "it is damaged, and a quorum has another history", { damage: "bit" }, serving(OTHER_EPOCH)],
+  [undefined, "it has a role, and a quorum has another history", { activity: "between" }, serving(OTHER_EPOCH)],
+  [undefined, "an ensemble that began empty serves", {}, serving({ servedSpanId: 7, ensemble: THEIRS })],
+  [undefined, "it is seeded, and another ensemble lists it", GIVEN, [intact(AHEAD, { ensemble: THEIRS })]],
+  [undefined, "it is seeded, and Apache has a history", GIVEN, [intact(AHEAD, APACHE)]],
+  [undefined, "it is an empty observer beside Apache", { ...EMPTY, ids: "1o 2 3" }, [intact(AHEAD, APACHE)]],
+  [undefined, "it is the only voter, and an observer lists it", { ...EMPTY, ids: "1 2o" }, [intact(AHEAD)]],
+  [
+    undefined,
+    "it awaits all members, and an observer has a history",
+    { ...EMPTY, ids: "1 2o 3", hold: "members" },
+    [{ ...NEW, joined: [3] }],
+  ],
+  [
+    undefined,
+    "it has data, and so has only an observer",
+    { ...GIVEN, ids: "1 2o 3" },
+    [intact(AHEAD, { joined: [], ensemble: GIVEN.origin })],
+  ],
+  ["seededSideServes", "the seeded voter leads", HELD, [intact(z(5, 1), WINNER)]],
+  ["seededAhead", "the seeded voter has adopted an epoch, and looks", HELD, [intact(z(5, 1), { ...WINNER, state: 0 })]],
+  [
+    "seededAhead",
+    "another history has a leader of an old epoch",
+    HELD,
+    [intact(z(5, 1), { ...WINNER, currentEpoch: 1 })],
+  ],
+  ["seededAhead", "the seeded voter leads an empty ensemble", HELD, [intact(z(5, 1), { ...WINNER, ensemble: THEIRS })]],
+  [
+    "seededAhead",
+    "Apache leads, and the seeded voter is silent",
+    HELD,
+    [undefined, intact(AHEAD, { ...WINNER, ...APACHE })],
+  ],
+  [undefined, "the seeded voter leads during a write", { ...HELD, step: "writing" }, [intact(z(5, 1), WINNER)]],
+  ["seededAhead", "a voter is seeded ahead", {}, [SEEDED, intact(LAST)]],
+  [undefined, "it has served, and a voter is seeded ahead", { hasServed: true }, [SEEDED, intact(LAST)]],
+  [undefined, "it has a role, and a voter is seeded ahead", { activity: "between" }, [SEEDED, intact(LAST)]],
+  [undefined, "it is damaged, and a voter is seeded ahead", { damage: "bit" }, [SEEDED, intact(LAST)]],
+  [undefined, "a new voter is seeded ahead", { joined: [1, 3] }, [SEEDED, intact(LAST)]],
+  [
+    undefined,
+    "it is a fork, and a voter is seeded ahead",
+    { openChoice: { kind: "fork", id: 9, spanIds: [1] } },
+    [SEEDED, intact(LAST)],
+  ],
+  ["otherSideChosen", "the other ensemble is chosen", {}, [CHOSEN]],
+  [
+    "otherSideChosen",
+    "it lacks its promises, and the other ensemble is chosen",
+    { ...GIVEN, damage: "seeded", step: "asking" },
+    [CHOSEN],
+  ],
+  [undefined, "it writes, and the other ensemble is chosen", { step: "writing" }, [CHOSEN]],
+  [undefined, "it begins a role, and the other ensemble is chosen", { activity: "between" }, [CHOSEN]],
+  ["otherSideChosen", "the seeded voter is chosen", HELD, [SEED_CHOSEN, intact(LAST)]],
+  [undefined, "it serves, and a seeded voter is chosen", { activity: "serving" }, [SEED_CHOSEN, intact(LAST)]],
+  [
+    undefined,
+    "it is the seeded voter that is chosen",
+    { ...GIVEN, damage: "seeded" },
+    [intact(LAST, command(z(5, 1), OURS, 0)), intact(LAST)],
+  ],
+])("after a message the row %s applies if %s", (rule, _, own, others) => {
+  const s = situation(own, others);
+  expect(decide(s, lastMessage(s)).rule).toBe(rule);
+});
+
+const ASKS = { ...EMPTIED, ...command(AHEAD, NO_DATA, 0xa) };
+const PROXY = { proxyVote: { leader: 2, zxid: AHEAD, peerEpoch: 1 } };
+const UNATTENDED = { recoversUnattended: true };
+test.each([
+  ["goOnFrom", "the best copy is named", LOST, [intact(AHEAD), ASKS]],
+  [undefined, "the best copy is named during a write", { ...LOST, step: "writing" }, [intact(AHEAD), ASKS]],
+  [
+    undefined,
+    "the best copy is named, but a quorum is intact",
+    LOST,
+    [intact(AHEAD, command(AHEAD, OURS, 0xa)), intact(LAST)],
+  ],
+  [
+    undefined,
+    "the best copy is named, but too few voters run",
+    { ...LOST, ids: "1 2 3 4 5 6 7" },
+    [intact(AHEAD), ASKS],
+  ],
+  [
+    undefined,
+    "it has voted for a copy whose server now leads",
+    { ...LOST, ...PROXY },
+    [intact(AHEAD, { state: leading }), EMPTIED],
+  ],
+  [
+    undefined,
+    "it has voted for a copy, and serves",
+    { ...LOST, ...PROXY, activity: "serving" },
+    [intact(AHEAD), EMPTIED],
+  ],
+  [undefined, "it recovers unattended beside a seeded voter", HELD, [{ ...SEEDED, ...UNATTENDED }, damaged(LAST)]],
+  [
+    "dropConfig",
+    "a copy is named beside a pending reconfig",
+    { proposed: "1 4 5" },
+    [intact(LAST, command(LAST, OURS, 0xa))],
+  ],
+  [
+    undefined,
+    "that happens during a write",
+    { proposed: "1 4 5", step: "writing" },
+    [intact(LAST, command(LAST, OURS, 0xa))],
+  ],
+])("at a check the action is %s if %s", (does, _, own, others) => {
+  expect(decide(situation(own, others)).action?.does).toBe(does);
+});
+
+test("the epoch after a loss is far above the member's own too", () => {
+  const own = { damage: "bit", currentEpoch: 4000, acceptedEpoch: 4000 };
+  expect(decide(situation(own, [intact(AHEAD), ASKS])).action.epoch).toBe(5000);
+});
+
+test.each([
+  ["seeded data", GIVEN, "asking"],
+  ["an empty directory", EMPTY, "unnoted"],
+])("a listed member with %s records a loss only if it has no data", (_, own, step) => {
+  const s = situation(own, [intact(LAST, { ensemble: { ...OURS, since: 0 } })]);
+  expect(stateAfter(s.member.state, decide(s, lastMessage(s)).action).step).toBe(step);
+});
+
+const RIVAL = intact(AHEAD, { ensemble: THEIRS });
+const apache = (zxid, currentEpoch = 1) => intact(zxid, { ...APACHE, currentEpoch });
+test.each([
+  ["no wait", {}, [intact(LAST)], "a:0x100000003", "no longer waits"],
+  ["a wait for a quorum", {}, [], "a:0x100000003", "no longer waits"],
+  ["a side without data", {}, [intact(0, { ensemble: { ...THEIRS, hasData: false } })], "b:0x0", "taken"],
+  ["data without an identity", { ...GIVEN, damage: "seeded" }, [EMPTIED], "0:0x500000001", "taken"],
+  ["an empty start beside seeded data", LOST, [SEEDED, EMPTIED], "0:0x0", "would not be empty"],
+  ["no copy beside a seeded voter", HELD, [SEEDED, damaged(LAST)], undefined, "has to name one"],
+  [
+    "older data, of which only a seeded voter has more",
+    HELD,
+    [SEEDED, damaged(LAST)],
+    "0:0x100000003",
+    "no voter that is present",
+  ],
+  ["Apache in a later epoch", {}, [RIVAL, apache(z(1, 1), 2)], "a:0x100000003", "takes no part"],
+  ["Apache with later txns", {}, [RIVAL, apache(AHEAD)], "a:0x100000003", "takes no part"],
+  ["Apache with earlier txns", {}, [RIVAL, apache(z(1, 1))], "a:0x100000003", "taken"],
+  [
+    "Apache that is ahead of a seeded voter's rival",
+    HELD,
+    [SEEDED, { ...intact(AHEAD), ensemble: undefined }],
+    "a:0x100000003",
+    "takes no part",
+  ],
+  [
+    "Apache that is ahead of data without an identity",
+    GIVEN,
+    [RIVAL, apache(z(6, 1), 6)],
+    "0:0x500000001",
+    "takes no part",
+  ],
+  ["a member of its own side that is ahead", {}, [RIVAL, intact(LAST, { zxid: AHEAD })], "a:0x100000003", "taken"],
+  [
+    "Apache that is ahead after a lost quorum",
+    { ids: "1 2 3 4 5" },
+    [EMPTIED, apache(AHEAD)],
+    "a:0x100000003",
+    "taken",
+  ],
+])("the answer to a request, with %s", (_, own, others, name, answer) => {
+  const s = situation(own, others);
+  const result = answerRequest(s, decide(s).wait, name && parseCopy(name));
+  expect(typeof result === "string" ? result : "taken").toContain(answer);
+});
+
+test.each([
+  ["another ensemble", {}, [RIVAL], "a:0x100000003", [7]],
+  ["a history that was given up", {}, [damaged(AHEAD, { isOther: true, ensemble: THEIRS })], "a:0x100000003", [7]],
+  ["the old volumes beside a seeded voter", HELD, [SEEDED, damaged(LAST)], "0:0x500000001", [1, 1]],
+])("the outcome of a request must not have the spans of %s", (_, own, others, name, rivalSpanIds) => {
+  const s = situation(own, others);
+  expect(expectationOf(s, decide(s).wait, parseCopy(name))).toMatchObject({ rivalSpanIds });
+});
+
+const UNLISTED = { joined: [] };
+const NEVER_SERVED = { ...UNLISTED, ensemble: { ...THEIRS, hasData: false } };
+const AHEAD_OF_LEADER = { acceptedEpoch: 5 };
+test.each([
+  [
+    "ignored",
+    "another ensemble's member with data, although neither is listed",
+    UNLISTED,
+    [intact(z(1, 1), { ...UNLISTED, ensemble: THEIRS })],
+  ],
+  ["ignored", "a member without data whose vote would win", UNLISTED, [intact(AHEAD, NEVER_SERVED)]],
+  ["counts", "a member without data whose vote would lose", UNLISTED, [intact(z(1, 1), NEVER_SERVED)]],
+  ["ignored", "the leader of an empty ensemble", UNLISTED, [intact(z(1, 1), { ...NEVER_SERVED, state: leading })]],
+  ["counts", "the leader of a seeded ensemble", {}, [intact(AHEAD, WINNER)]],
+  ["ignored", "a member with data, at a past member without any", { origin: { ...OURS, hasData: false } }, [RIVAL]],
+  [
+    "counts",
+    "another ensemble, if neither has data",
+    { origin: { ...OURS, hasData: false } },
+    [intact(0, NEVER_SERVED)],
+  ],
+  ["counts", "a new member", { joined: [1] }, [NEW]],
+  [
+    "ignored",
+    "a follower of Apache in an earlier epoch",
+    AHEAD_OF_LEADER,
+    [intact(AHEAD, { ...APACHE, state: leading }), serving({})[0]],
+  ],
+  [
+    "counts",
+    "a follower of Apache in its own epoch",
+    {},
+    [intact(AHEAD, { ...APACHE, state: leading }), serving({})[0]],
+  ],
+])("a message is %s if it is from %s", (screened, _, own, others) => {
+  const s = situation(own, others);
+  expect(screen(s, lastMessage(s))).toBe(screened);
+});
+
+test.each([
+  ["has a leader", [intact(AHEAD, { state: leading, ensemble: THEIRS })], {}],
+  ["is an observer that follows", [intact(AHEAD, { state: 3 })], { ids: "1 2o 3" }],
+])("a member knows of no leader because another ensemble or a non-voter %s", (_, others, own) => {
+  expect(situation(own, others).hasLeader).toBe(false);
+});
+
+test.each([
+  ["another ensemble's data beside an empty start", OURS, { ...THEIRS, beganEmpty: false }, [2]],
+  ["a fork", { ...OURS, beganEmpty: false }, { ...THEIRS, beganEmpty: false, isFork: true }, [2]],
+  ["no member that will follow", { ...OURS, beganEmpty: false }, THEIRS, []],
+  ["no member without data", OURS, { ...THEIRS, hasData: false }, []],
+])("a member that serves offers a choice for %s", (_, origin, ensemble, ids) => {
+  expect(situation({ activity: "serving", origin }, [intact(AHEAD, { ensemble })]).apart.map(({ id }) => id)).toEqual(
+    ids,
+  );
+});
+
+test.each([
+  { isOther: true },
+  { isOther: true, damage: "given up", ...HELD },
+  { step: "asking" },
+  { step: "finishing", damage: "bit" },
+  { hold: "members" },
+  { ...HELD, activity: "serving" },
+  { proxyVote: { leader: 1 } },
+])("the impossible state %j is rejected", (own) =>
+  expect(() => situation(own, [])).toThrow(/a member|a history|a repair|only|a proxy/),
+);
