@@ -286,7 +286,7 @@ test.each([
 
 test("a seeded member that has given its history up still collects its promises before it follows", () => {
   const bench = new MemberBench().withData();
-  for (const name of bench.names()) if (/Epoch$/.test(name)) bench.delete(name);
+  for (const name of bench.names()) if (name.endsWith("Epoch")) bench.delete(name);
   const ensemble = { ...OURS, id: 0xb, since: 2 ** 47, spanIds: [7], acceptedId: 0xb };
   const chosen = led({ ensemble, acceptsLossAfter: AHEAD });
   bench
