@@ -44,13 +44,14 @@ test(
   },
 );
 
-test.each(["lostVolume", "otherHistory", "seededAhead", "otherSideChosen", "lossAccepted"])(
+test.each(["lostVolume", "otherHistory", "otherSideChosen", "lossAccepted"])(
   "without the row %s, the enumeration finds a violation",
   (name) => {
     const { action } = RULES[name];
     onTestFinished(() => void Object.assign(RULES[name], { action }));
     Object.assign(RULES[name], { action: () => undefined });
-    expect(ALL.some((combination, i) => i % 47 === 0 && violations([combination]).length > 0)).toBe(true);
+    const some = [...ALL.filter(({ voters }) => RARE.includes(voters.join())), ...ALL.filter((_, i) => i % 47 === 0)];
+    expect(some.some((combination) => violations([combination]).length > 0)).toBe(true);
   },
 );
 
