@@ -52,7 +52,7 @@ export function checkAftermath(run: HealthyRun, serveAll: () => void): void {
       const outcomes = runBeside(run, i, server, [MISBEHAVIOURS[how]], variant);
       if (outcomes.includes("done")) run.history.misbehaved(how, server);
       if (outcomes.includes("silent"))
-        run.report("L9", finding`${mention(i, server, MISBEHAVIOURS[how])}, and waits in vain`);
+        run.report("L9", finding`${mention(i, server, MISBEHAVIOURS[how])}, and the wait times out`);
     }
     if (repeated.length > 0) visitServer(run, i, clients[i]!.server);
   }

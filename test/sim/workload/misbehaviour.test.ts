@@ -111,7 +111,7 @@ test("L9: a server that ignores a bad request", () => {
   const plant = around(ClientRequests, "onRequest", (original, _requests, cx, link, reader, size) =>
     size < 8 ? undefined : original(cx, link, reader, size),
   );
-  expect(violationWith(plant, misbehaving({ how: "shortHeader" }))?.what).toMatch(/waits in vain/);
+  expect(violationWith(plant, misbehaving({ how: "shortHeader" }))?.what).toMatch(/the wait times out/);
 });
 
 test("a standalone server's replies are checked against the model after a full disk", () => {
