@@ -18,6 +18,7 @@ export interface SweepOptions {
   readonly minutes?: number;
   readonly budget?: number;
   readonly moreTests?: readonly string[];
+  readonly onlyTests?: readonly string[];
   readonly seeds: number;
   readonly tries: number;
   readonly workers: number;
@@ -56,7 +57,12 @@ export function sweepOptions(command: Command): Command {
     .option("--tries <n>", "run at most so many of the seeds that reach a mutation", whole(1), TRIES)
     .option("--minutes <n>", `stop a sweep after this time (default: ${MINUTES})`, whole(1))
     .option("--budget <ms>", "the time that one mutation gets of tests, of scenarios, and of seeds", whole(0))
-    .option("--more-tests <paths>", "sweep with these folders or files of test too, comma-separated", pathsIn("test"));
+    .option("--more-tests <paths>", "sweep with these folders or files of test too, comma-separated", pathsIn("test"))
+    .option(
+      "--only-tests <paths>",
+      "sweep with only these folders or files of test, and no simulator",
+      pathsIn("test"),
+    );
 }
 
 const pathsIn =
@@ -101,13 +107,14 @@ export async function runSweep(options: SweepOptions, runner: Runner): Promise<C
     minutes = MINUTES,
     budget = Infinity,
     moreTests = [],
+    onlyTests,
     workers,
   } = options;
   const reasons = JSON.parse(fs.readFileSync(path.join(ROOT, LIST), "utf8")) as Record<string, string>;
   const { all, verdicts, unused, runs } = await sweep({
     root: ROOT,
-    tests: [...TESTS, ...moreTests],
-    simulator: options,
+    tests: [...(onlyTests ?? TESTS), ...moreTests],
+    ...(onlyTests === undefined && { simulator: options }),
     workers,
     budget: { ms: budget, exempt: moreTests },
     select: (mutation) => isIn(paths, mutation.file) && changed(mutation),
