@@ -1,6 +1,5 @@
 /** The table of core/server/recovery, in every combination of volumes and every order of hearing. */
-import { readFileSync } from "node:fs";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { RULES } from "../../../../core/server/recovery/table.ts";
 import { WAITS } from "../../../../core/server/recovery/waits.ts";
 import { sample } from "../../../support/size.ts";
@@ -43,20 +42,3 @@ test(
     expect(names.filter((name) => !seen.has(name)).sort()).toEqual(ELSEWHERE.toSorted());
   },
 );
-
-test.each(["lostVolume", "otherHistory", "otherSideChosen", "lossAccepted"])(
-  "without the row %s, the enumeration finds a violation",
-  (name) => {
-    const { action } = RULES[name];
-    onTestFinished(() => void Object.assign(RULES[name], { action }));
-    Object.assign(RULES[name], { action: () => undefined });
-    const some = [...ALL.filter(({ voters }) => RARE.includes(voters.join())), ...ALL.filter((_, i) => i % 47 === 0)];
-    expect(some.some((combination) => violations([combination]).length > 0)).toBe(true);
-  },
-);
-
-test("the manual lists the cases that the members cannot detect, and no others", () => {
-  const page = readFileSync(new URL("../../../../docs/procedures.md", import.meta.url), "utf8");
-  const section = page.split("## What the members cannot detect")[1].split("\n## ")[0];
-  expect(Array.from(section.matchAll(/^- \*\*(.*?)\.\*\*/gm), ([, title]) => title)).toEqual(Object.keys(UNDETECTED));
-});

@@ -8,14 +8,14 @@ const isOf = (pattern: RegExp) => (server) => pattern.test(server.kind);
 
 /**
  * The only cases in which the members serve without an acknowledged write, and no operator has accepted that. `quorum`
- * is the first that served without it. The manual lists the same cases.
+ * is the first that served without it, and `wasWarned` says that it could have known. The manual lists the same cases.
  */
 export const UNDETECTED = {
   "Members without the ensemble's data are a quorum": {
     applies: ({ quorum }) => quorum.every(isOf(/^(empty|other)/)),
   },
   "Members with old volumes are a quorum": {
-    applies: ({ quorum }) => quorum.filter(isOf(/^(0.2.0 )?older/)).length >= 2,
+    applies: ({ quorum, wasWarned }) => quorum.filter(isOf(/^(0.2.0 )?older/)).length >= 2 && !wasWarned,
     mayReplace: true,
   },
   "Seeded and empty members are a quorum": {
@@ -54,6 +54,8 @@ class Trial {
   chosen;
   /** The first quorum that has served without an acknowledged write. */
   quorum;
+  /** None of that quorum had served since its start, and a seeded voter with the write was running. */
+  wasWarned;
 
   constructor(combination, side: number, seen) {
     const { voters, observer = "empty", recoverFromBestCopy = false, hasClients = false } = combination;
@@ -100,8 +102,11 @@ class Trial {
         throw new Error(`server ${leader.id} leads without the best copy`);
       this.acknowledged = new Set(leader.disk.writes);
     } else if (lacks(this.acknowledged)) {
+      const write = lacks(this.acknowledged);
+      const seeded = this.ensemble.running.filter(isOf(/^seeded/));
+      this.wasWarned ??= !quorum.some((one) => one.hasServed) && seeded.some(({ disk }) => disk.writes.includes(write));
       this.quorum ??= quorum;
-      this.#excuse(`server ${leader.id} leads without the write of ${lacks(this.acknowledged).name}`);
+      this.#excuse(`server ${leader.id} leads without the write of ${write.name}`);
     }
   }
 
@@ -116,7 +121,7 @@ class Trial {
 
   /** `holder` has the write, and replaces its history. */
   #excuse(what: string, holder?): void {
-    const facts = { quorum: this.quorum ?? [], holder, leader: this.ensemble.leader };
+    const facts = { quorum: this.quorum ?? [], wasWarned: this.wasWarned, holder, leader: this.ensemble.leader };
     const rows = Object.entries(UNDETECTED).filter(([, row]) => row.applies(facts) && (row.mayReplace || !holder));
     const isOurs = this.ensemble.running.every(({ server }) => server === undefined);
     if (holder !== undefined && this.isChoiceOpen && isOurs)
