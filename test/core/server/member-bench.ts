@@ -2,7 +2,9 @@
 import { NO_FACTS } from "../../../core/actor.ts";
 import { packZxid as z } from "../../../core/base/zxid.ts";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
+import { Reader } from "../../../core/jute/reader.ts";
 import * as wire from "../../../core/protocol/election-messages.ts";
+import * as zab from "../../../core/protocol/quorum-packets.ts";
 import { ACCEPT_LOSS_ANSWER, ACCEPT_LOSS_REQUEST } from "../../../core/server/loss-request.ts";
 import { Peer } from "../../../core/server/peer.ts";
 import { Lineage } from "../../../core/storage/lineage-file.ts";
@@ -23,6 +25,8 @@ export const NEW = intact(0, { currentEpoch: 0, ensemble: NO_DATA, joined: [] })
 /** "1 2 3o": two voters and an observer. */
 export const membersOf = (ids: string): string =>
   ids.replace(/(\d+)(o?) ?/g, (_, id, o) => `server.${id}=h${id}:2888:3888:${o ? "observer" : "participant"}\n`);
+export const packet = (type: keyof typeof zab.PacketType, zxid: number, data: Uint8Array | null = null): Uint8Array =>
+  bytesFrom((w) => zab.writePacket(w, zab.PacketType[type], zxid, data));
 
 export class MemberBench extends ServerBench {
   member!: Peer;
@@ -110,6 +114,11 @@ export class MemberBench extends ServerBench {
     const { report, ...vote } = wire.readNotification(link.last)!;
     return { ...vote, ...report, ...report!.standing };
   }
+  /** How many notifications the member sends to server `id` in the next 700 ms. */
+  countSentTo(id: number): number {
+    this.#links.get(id).takeFrames();
+    return this.meet().#links.get(id).takeFrames().length;
+  }
   /** 0 if the member abstains. */
   get votesFor(): number {
     return this.says.zxid < 0 ? 0 : this.says.leader;
@@ -117,6 +126,43 @@ export class MemberBench extends ServerBench {
   /** The servers that the member has tried to follow. */
   get followed(): string[] {
     return [...new Set(this.dials.flatMap(({ to }) => (to.endsWith(":2888") ? [to.split(":")[0]!] : [])))];
+  }
+
+  /** The leader that the member has dialled offers `epoch`. Returns the zxid and the epoch of an ACKEPOCH that comes at once. */
+  offerEpoch(epoch: number): number[] | undefined {
+    const { conn, sent } = this.#toLeader;
+    this.act("onConnected", conn);
+    sent.takeBytes();
+    this.fromLeader(bytesFrom((w) => zab.writeLeaderInfo(w, z(epoch, 0))));
+    if (sent.length === 0) return undefined;
+    const r = new Reader(sent.takeBytes(), 4);
+    const [zxid, , currentEpoch] = [r.zxid(), r.int(), r.int()];
+    return [zxid, currentEpoch];
+  }
+  fromLeader(...packets: Uint8Array[]): this {
+    for (const bytes of packets) this.act("onReceived", this.#toLeader.conn, bytes);
+    return this;
+  }
+  get #toLeader() {
+    return this.dials.findLast(({ to }) => to.endsWith(":2888"))!;
+  }
+
+  /** Server `id` elects the member, and follows it without a history. The member then serves for syncLimit. */
+  electedBy(id: number, said = {}): this {
+    const { zxid, peerEpoch, round } = this.says;
+    this.hear(id, intact(0, { leader: 1, zxid, peerEpoch, round, ...said })).pass(300);
+    const link = this.accept(`h${id}:50001`, "quorum");
+    const info = { serverId: id, protocolVersion: zab.PROTOCOL_VERSION, configVersion: 0, isVivarium: true };
+    link.send(
+      packet(
+        "followerInfo",
+        0,
+        bytesFrom((w) => zab.writeLearnerInfo(w, info)),
+      ),
+    );
+    link.send(bytesFrom((w) => zab.writeAckEpoch(w, 0, 0)));
+    link.send(packet("ack", z(this.member.epochs.accepted, 0)));
+    return this;
   }
 
   /** Does what `vivarium data accept-loss` does, and returns the answer. */
@@ -131,6 +177,11 @@ export class MemberBench extends ServerBench {
   act(name: string, ...args): void {
     this.event((cx) => this.actor[name](cx, ...args));
     this.settle();
+  }
+  /** Lets an operation fail with an I/O error. */
+  fail(op): void {
+    this.unreadable = "nowhere";
+    this.readAt(op, "nowhere", 0, 1);
   }
   override append(name, bytes, start, end): void {
     super.append(name, bytes, start, end);

@@ -1,7 +1,14 @@
 /** A member whose quorum has lost data, and an operator's `vivarium data accept-loss`. */
 import { expect, test } from "vitest";
 import { packZxid as z } from "../../../../core/base/zxid.ts";
+import {
+  ACCEPT_LOSS_ANSWER,
+  ACCEPT_LOSS_REQUEST,
+  lossRequest,
+  parseCopy,
+} from "../../../../core/server/loss-request.ts";
 import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../../../../core/storage/epochs.ts";
+import { bytesOf } from "../../../support/raw-client.ts";
 import {
   AHEAD,
   damaged,
@@ -179,6 +186,7 @@ test("between two ensembles a request has to name a copy, and the wait is logged
   for (let i = 0; i < 43; i++) bench.meet(rival({ lastZxid: AHEAD + 1 }));
   expect(lines()).toBe(2);
   expect([bench.acceptLoss("b:0x10000000a"), bench.says.isOther]).toEqual(["taken", true]);
+  expect(bench.boot().meet(rival()).says.isOther, "the choice is stored without a further message").toBe(true);
 });
 
 test("the outcome of a request is done only when the member serves, and the other side has given its data up", () => {
@@ -203,4 +211,83 @@ test("a request drops a proposed configuration whose voters are gone", () => {
   expect(bench.member.waiting!.kind).toBe("config");
   bench.acceptLoss();
   expect([bench.member.view.pending, bench.member.role?.kind]).toEqual([false, undefined]);
+});
+
+/** Leaves a request for the member, as the command does. */
+function request(bench, copy?: string) {
+  const wall = bench.event((cx) => cx.wall);
+  bench.write(ACCEPT_LOSS_REQUEST, bytesOf(lossRequest(wall, copy && parseCopy(copy))));
+  return bench;
+}
+
+test.each([
+  [undefined, 2],
+  ["a:0x100000009", 0],
+])("the command's request for the copy %s does not go on from a worse one", (copy, vote) => {
+  expect(request(emptied().meet(OLD, EMPTIED), copy).meet().votesFor).toBe(vote);
+});
+
+test("a request that was taken does not return after a power loss, to accept an older copy", () => {
+  const bench = emptied().meet(BEST, EMPTIED);
+  bench.acceptLoss();
+  bench.crash();
+  expect(bench.boot().meet(undefined, OLD).meet().votesFor).toBe(0);
+});
+
+test("a request that cannot be answered is not taken", () => {
+  const bench = Object.assign(emptied().meet(BEST, EMPTIED), { failing: "accept-loss.answer" });
+  expect([bench.acceptLoss("a:0x100000009"), bench.votesFor]).toEqual(["unread", 0]);
+});
+
+test("a request whose wait ends while it is being answered does not stay to accept a later loss", () => {
+  const bench = request(withData("1 2o").meet(rival()), "a:0x100000003");
+  bench.diskHeld = true;
+  bench.pass(100);
+  while (!bench.files.has(ACCEPT_LOSS_ANSWER)) bench.completeDisk();
+  bench.meet(rival({ isOther: true })).releaseDisk();
+  expect(bench.meet(rival({ isOther: true })).says.acceptsLossAfter).toBe(-1);
+});
+
+test("a vote for the best copy elects no leader once a better copy has appeared", () => {
+  const bench = emptied("1 2 3 4 5").meet(OLD, EMPTIED, EMPTIED);
+  bench.acceptLoss();
+  const forOld = intact(0, { leader: 2, zxid: LAST, round: bench.says.round, ensemble: NO_DATA });
+  bench.diskHeld = true;
+  bench.meet(undefined, undefined, undefined, intact(AHEAD, { currentEpoch: 20_000, round: 0 }));
+  expect(bench.meet({ ...OLD, round: forOld.round }, { ...forOld, lacksHistory: true }).followed).toEqual([]);
+});
+
+const PATIENT = { syncLimit: 1000 };
+test("a member that has salvaged its data and leads reports that the request is done", () => {
+  const bench = withDamage("1 2 3", PATIENT).meet(EMPTIED, EMPTIED);
+  bench.pass(3000);
+  bench.acceptLoss();
+  expect(bench.electedBy(2).meet().acceptLoss("outcome")).toBe("done");
+});
+
+test("a member that begins to serve still offers the choice of the other ensemble, and gives way to it", () => {
+  const bench = withData("1 2 3", PATIENT).meet(undefined, rival()).electedBy(2);
+  expect([bench.member.serving, bench.member.waiting?.kind]).toEqual([true, "ensemble"]);
+  expect([bench.acceptLoss("b:0x100000009"), bench.member.serving, bench.says.isOther]).toEqual(["taken", false, true]);
+});
+
+test("a request that a member has heard of before it served accepts no later loss", () => {
+  const bench = withData();
+  bench.meet(undefined, { ...EMPTIED, ensemble: { ...NO_DATA, acceptedId: 0xb }, acceptsLossAfter: AHEAD });
+  expect(bench.electedBy(2).member.serving).toBe(true);
+  expect(bench.hear(2, rival()).says.isOther).toBe(false);
+});
+
+test("a member keeps asking another ensemble, which only answers, so that its advice knows of new writes there", () => {
+  const benches = [rival({ state: leading }), EMPTIED].map((said) => withData().meet(said));
+  for (const bench of benches) bench.pass(7000);
+  expect(benches.map((bench) => bench.countSentTo(2) > 3)).toEqual([true, false]);
+});
+
+test("a member logs each new reason of its wait at once, and none while the operator's command is carried out", () => {
+  const bench = emptied().meet(damaged(LAST), EMPTIED).meet(damaged(AHEAD));
+  bench.acceptLoss();
+  bench.meet(damaged(AHEAD + 1));
+  const zxids = bench.logged.flatMap((line) => /^still waiting.*server 2, up to (\w+)/.exec(line)?.[1] ?? []);
+  expect(zxids).toEqual(["0x100000003", "0x100000009"]);
 });

@@ -17,6 +17,7 @@ import {
   membersOf,
   NEW,
   OURS,
+  packet,
   withDamage,
   withData,
 } from "../member-bench.ts";
@@ -333,4 +334,100 @@ test.each(["full", "io"])("a member whose last fsync fails as its role ends exit
   bench.requestStop();
   bench.releaseDisk();
   expect(bench.halted).toMatch(/^1 the transaction log can no longer be trusted/);
+});
+
+test.each([
+  ["a voter with data", withData, "1 2 3", LAST],
+  ["an empty observer", emptied, "1o 2 3", 0],
+  ["the only voter", emptied, "1 2o", 0],
+])("recoverFromBestCopy does not make %s wait for the others", (_, start, ids, lastZxid) => {
+  const { member } = start(ids, { recoverFromBestCopy: true }).meet();
+  expect(member.report().standing).toMatchObject({ lacksHistory: false, lastZxid });
+});
+
+test("a member that has given its history up serves it again as the only voter", () => {
+  const bench = withData().meet(SEEDED, CHOICE_OF_SEEDED).boot("1").meet();
+  expect(new RawClient(bench).stat("/last")).toBeDefined();
+  expect(bench.boot().meet(EMPTIED).votesFor, "and keeps it when the ensemble grows").toBe(1);
+});
+
+test.each([
+  ["its own ensemble", OURS, undefined],
+  ["another ensemble", OTHER.ensemble, "leading"],
+])("a member learns who has joined only from %s, and remembers it", (_, ensemble, role) => {
+  const bench = new MemberBench().withData().put("joinedMembers", "1").boot();
+  bench.meet(intact(z(1, 1), { ensemble })).boot();
+  expect(bench.meet(undefined, { ...NEW, ...FOR_IT }).member.role?.kind).toBe(role);
+});
+
+test("a server that is no member does not keep an empty voter from voting", () => {
+  expect(emptied("1 2 3 4 5").meet(NEW).hear(9, intact(LAST)).disconnect(9).meet().says.zxid).toBe(0);
+});
+
+test("an emptied member takes no implausible epoch for a promise", () => {
+  expect(emptied().meet(intact(LAST), intact(LAST, { acceptedEpoch: 2 ** 30 })).says.acceptedEpoch).toBe(1);
+});
+
+test("an emptied member keeps a promise that only an absent voter has reported, also after a restart", () => {
+  const bench = emptied().meet(intact(LAST, { acceptedEpoch: 7 }));
+  bench.boot().meet(intact(LAST), intact(LAST));
+  expect([bench.halted, bench.says.acceptedEpoch]).toEqual([undefined, 7]);
+});
+
+test("a member that has given its history up follows a leader while a voter is absent", () => {
+  const chosen = led({ ensemble: { ...OTHER.ensemble, acceptedId: 0xb }, acceptsLossAfter: AHEAD });
+  const bench = withData("1 2 3 4 5").meet(...chosen, chosen[0]);
+  expect(bench.meet(...chosen, chosen[0]).followed).toEqual(["h3"]);
+});
+
+test("a seeded member beside a quorum of an earlier epoch waits for a choice, and not for promises", () => {
+  const bench = new MemberBench().withData().withData(["/of-epoch-2"]);
+  for (const name of bench.names()) if (name.endsWith("Epoch")) bench.delete(name);
+  const ensemble = { ...OURS, beganEmpty: false, spanIds: [77] };
+  const others = led({ servedSpanId: 77, ensemble, joined: [] });
+  bench.put("joinedMembers", "").boot("1 2 3 4 5");
+  expect(bench.meet(...others, others[0]).member.waiting?.kind).toBe("ensemble");
+});
+
+test("a member whose only snapshot is named snapshot.0 keeps it when it learns that it has lost its epochs", () => {
+  const source = withData("1").meet();
+  const bench = new MemberBench();
+  bench.write(
+    "data/version-2/snapshot.0",
+    source.read(source.names().findLast((name) => name.includes("/snapshot."))!),
+  );
+  bench.boot().meet(intact(LAST, { ensemble: undefined }));
+  expect([bench.votesFor, bench.names()]).toEqual([0, expect.arrayContaining(["data/version-2/snapshot.0"])]);
+});
+
+/** An empty member that no server lists yet, which server 3 has begun to synchronize. */
+function joining() {
+  const others = led({ joined: [], lastZxid: 0, zxid: 0 });
+  const bench = emptied("1 2 3 4 5 6o").meet(...others, others[0]);
+  bench.offerEpoch(1);
+  return Object.assign(bench.fromLeader(packet("diff", 0)), { others });
+}
+
+test("a member that learns of its loss while it adopts an epoch still collects its promises before it follows", () => {
+  const bench = Object.assign(joining(), { diskHeld: true }).fromLeader(packet("newLeader", z(1, 0)));
+  while (!bench.trace.at(-1)!.includes("currentEpoch")) bench.completeDisk();
+  bench.hear(2, led()[0]).releaseDisk();
+  bench.dials = [];
+  bench.meet(...led(), led()[0]).meet(...led(), led()[0]);
+  expect([bench.says.currentEpoch, bench.followed]).toEqual([1, []]);
+  expect(bench.hear(5, intact(LAST, { acceptedEpoch: 7 })).says.acceptedEpoch).toBe(7);
+});
+
+test("an empty member that has a leader is not disturbed by an observer with data", () => {
+  expect(joining().hear(6, intact(LAST, { joined: [] })).member.role?.kind).toBe("following");
+});
+
+test("a member stores its promises before it acts on an accepted loss", () => {
+  const bench = emptied().meet(intact(LAST));
+  const asks = { ...EMPTIED, acceptedEpoch: 7, acceptsLossAfter: LAST, ensemble: undefined };
+  bench.diskHeld = true;
+  bench.meet(undefined, asks).meet(undefined, asks);
+  expect(bench.logged.join()).not.toContain("a loss of data is accepted");
+  bench.releaseDisk();
+  expect([bench.meet().halted, bench.says.leader, bench.says.acceptedEpoch]).toEqual([undefined, 2, 1001]);
 });

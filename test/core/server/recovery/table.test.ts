@@ -7,10 +7,12 @@ import { QuorumView } from "../../../../core/quorum/view.ts";
 import { parseCopy } from "../../../../core/server/loss-request.ts";
 import { answerRequest } from "../../../../core/server/recovery/acceptance.ts";
 import { expectationOf } from "../../../../core/server/recovery/outcome.ts";
+import { refusesLeaderOf, reportOf } from "../../../../core/server/recovery/own-report.ts";
 import { INTACT } from "../../../../core/server/recovery/own-state.ts";
 import { screen } from "../../../../core/server/recovery/screening.ts";
 import { Situation } from "../../../../core/server/recovery/situation.ts";
 import { decide, stateAfter } from "../../../../core/server/recovery/table.ts";
+import { describeWait } from "../../../../core/server/recovery/wait-messages.ts";
 import {
   AHEAD,
   damaged,
@@ -73,7 +75,7 @@ function situation({ ids = "1 2 3", proposed, activity = "electing", ...own }, o
   const heard = others.flatMap((said, i) => {
     if (said === undefined) return [];
     const { lastZxid, currentEpoch, hasReport = true } = said;
-    const standing = { acceptsLossAfter: -1, servedSpanId: 0, isOther: false, ...said };
+    const standing = said.isOf010 ? undefined : { acceptsLossAfter: -1, servedSpanId: 0, isOther: false, ...said };
     const report = hasReport ? { acceptedEpoch: currentEpoch, joined: [1, 2, 3], ...said, standing } : undefined;
     const n = { state: 0, leader: i + 2, zxid: lastZxid, peerEpoch: currentEpoch, config: "", ...said, report };
     return [{ id: i + 2, n, isConnected: true }];
@@ -81,7 +83,15 @@ function situation({ ids = "1 2 3", proposed, activity = "electing", ...own }, o
   return new Situation(member, heard, false);
 }
 const lastMessage = ({ heard }: Situation) => ({ from: heard.at(-1).id, n: heard.at(-1).n });
+/** What a member with `own` says of itself. */
+function saidBy(own) {
+  const { standing, ...report } = reportOf(situation(own, []).member);
+  return { ...report, ...standing };
+}
 
+const FORK = { openChoice: { kind: "fork", id: 9, spanIds: [1] } };
+const DIVERGED = { spans: [{ ...SPANS[0], id: 77 }], origin: { ...OURS, spanIds: [77] }, activity: "serving" };
+const AWAITING = { ...EMPTY, hold: "members" };
 const OTHER_EPOCH = { servedSpanId: 77, ensemble: { ...OURS, spanIds: [77] } };
 const WINNER = { currentEpoch: 1005, state: leading, ensemble: { ...THEIRS, beganEmpty: false } };
 const CHOSEN = intact(AHEAD, command(AHEAD, THEIRS, 0xb));
@@ -140,11 +150,50 @@ test.each([
   [undefined, "it has a role, and a voter is seeded ahead", { activity: "between" }, [SEEDED, intact(LAST)]],
   [undefined, "it is damaged, and a voter is seeded ahead", { damage: "bit" }, [SEEDED, intact(LAST)]],
   [undefined, "a new voter is seeded ahead", { joined: [1, 3] }, [SEEDED, intact(LAST)]],
+  [undefined, "it is a fork, and a voter is seeded ahead", FORK, [SEEDED, intact(LAST)]],
+  [
+    "seededAhead",
+    "only another ensemble has had the seeded voter's epoch",
+    { ids: "1 2 3 4 5" },
+    [SEEDED, intact(LAST), intact(LAST), intact(z(9, 1), { currentEpoch: 9, ensemble: THEIRS })],
+  ],
+  [
+    "seededAhead",
+    "it waits for a seeded voter that is no member now",
+    { ...HELD, ids: "1 3 4" },
+    [undefined, intact(LAST)],
+  ],
   [
     undefined,
-    "it is a fork, and a voter is seeded ahead",
-    { openChoice: { kind: "fork", id: 9, spanIds: [1] } },
-    [SEEDED, intact(LAST)],
+    "it is an observer, and a voter is seeded ahead",
+    { ids: "1o 2 3 4" },
+    [SEEDED, intact(LAST), intact(LAST)],
+  ],
+  [
+    undefined,
+    "it is the voter that is seeded ahead, and nobody has listed it yet",
+    GIVEN,
+    [intact(LAST, { joined: [], ensemble: undefined }), intact(LAST, { joined: [], ensemble: undefined })],
+  ],
+  ["otherHistory", "a quorum has written in its epoch under another leader", {}, serving(saidBy(DIVERGED))],
+  [undefined, "those members no longer serve", {}, [2, 3].map(() => saidBy({ ...DIVERGED, activity: "electing" }))],
+  [undefined, "those members have not written yet", {}, serving(saidBy({ ...DIVERGED, lastZxid: z(1, 0) }))],
+  [undefined, "those members do not know their leader's span", {}, serving(saidBy({ ...DIVERGED, spans: [] }))],
+  [
+    undefined,
+    "it is seeded and writes, and a member lists it",
+    { ...GIVEN, step: "writing" },
+    [intact(LAST, { ensemble: undefined })],
+  ],
+  [undefined, "it is empty, and a server that is no member lists it", { ...EMPTY, ids: "1 3" }, [intact(0)]],
+  ["emptyStart", "it awaits all members, and Apache was seeded", AWAITING, [intact(5, { ...APACHE, currentEpoch: 0 })]],
+  ["emptyStart", "it awaits all members, and a voter has had a leader", AWAITING, [intact(0, { joined: [] })]],
+  ["emptyStart", "it awaits all members, and a seeded voter abstains", AWAITING, [{ ...SEEDED, joined: [] }]],
+  [
+    undefined,
+    "it is an empty observer, and another has data",
+    { ...EMPTY, ids: "1o 2o 3 4" },
+    [intact(LAST, { joined: [] })],
   ],
   ["otherSideChosen", "the other ensemble is chosen", {}, [CHOSEN]],
   [
@@ -156,6 +205,12 @@ test.each([
   [undefined, "it writes, and the other ensemble is chosen", { step: "writing" }, [CHOSEN]],
   [undefined, "it begins a role, and the other ensemble is chosen", { activity: "between" }, [CHOSEN]],
   ["otherSideChosen", "the seeded voter is chosen", HELD, [SEED_CHOSEN, intact(LAST)]],
+  [
+    undefined,
+    "it has given way to the seeded voter",
+    { isOther: true, damage: "given up" },
+    [SEED_CHOSEN, intact(LAST)],
+  ],
   [undefined, "it serves, and a seeded voter is chosen", { activity: "serving" }, [SEED_CHOSEN, intact(LAST)]],
   [
     undefined,
@@ -200,6 +255,13 @@ test.each([
   ],
   [undefined, "it recovers unattended beside a seeded voter", HELD, [{ ...SEEDED, ...UNATTENDED }, damaged(LAST)]],
   [
+    undefined,
+    "it recovers unattended, and is the seeded voter",
+    { ...GIVEN, damage: "seeded" },
+    [2, 3].map(() => damaged(LAST, { ...UNATTENDED, ensemble: { ...OURS, since: 0 } })),
+  ],
+  [undefined, "the best copy is named on a server that is no member", LOST, [intact(AHEAD), EMPTIED, ASKS]],
+  [
     "dropConfig",
     "a copy is named beside a pending reconfig",
     { proposed: "1 4 5" },
@@ -223,9 +285,12 @@ test("the epoch after a loss is far above the member's own too", () => {
 test.each([
   ["seeded data", GIVEN, "asking"],
   ["an empty directory", EMPTY, "unnoted"],
-])("a listed member with %s records a loss only if it has no data", (_, own, step) => {
+  ["seeded data that is gone again", { ...GIVEN, lastZxid: 0, origin: NO_DATA, startedEmpty: true }, "unnoted"],
+  ["txns of no epoch", { currentEpoch: 0, lastZxid: 5 }, "unnoted"],
+])("a listed member with %s records a loss, unless it has seeded data", (_, own, step) => {
   const s = situation(own, [intact(LAST, { ensemble: { ...OURS, since: 0 } })]);
-  expect(stateAfter(s.member.state, decide(s, lastMessage(s)).action).step).toBe(step);
+  const damage = expect.stringContaining(step === "asking" ? "has been replaced" : "is lost");
+  expect(stateAfter(s.member.state, decide(s, lastMessage(s)).action)).toMatchObject({ step, damage });
 });
 
 const RIVAL = intact(AHEAD, { ensemble: THEIRS });
@@ -246,6 +311,16 @@ test.each([
   ],
   ["Apache in a later epoch", {}, [RIVAL, apache(z(1, 1), 2)], "a:0x100000003", "takes no part"],
   ["Apache with later txns", {}, [RIVAL, apache(AHEAD)], "a:0x100000003", "takes no part"],
+  ["a role that begins", { activity: "between" }, [RIVAL], "a:0x100000003", "no longer waits"],
+  ["no copy beside Apache with later txns", {}, [RIVAL, apache(AHEAD + 1)], undefined, "has to name one"],
+  ["an absent copy beside Apache", {}, [RIVAL, apache(AHEAD)], "c:0x100000003", "no voter that is present"],
+  [
+    "0.2.0 in a later epoch, which abstains",
+    {},
+    [RIVAL, damaged(LAST, { currentEpoch: 2, ensemble: undefined })],
+    "a:0x100000003",
+    "taken",
+  ],
   ["Apache with earlier txns", {}, [RIVAL, apache(z(1, 1))], "a:0x100000003", "taken"],
   [
     "Apache that is ahead of a seeded voter's rival",
@@ -275,7 +350,36 @@ test.each([
   expect(typeof result === "string" ? result : "taken").toContain(answer);
 });
 
+const OF_0_1 = { isOf010: true };
 test.each([
+  ["Apache has the best copy", LOST, [apache(AHEAD), damaged(LAST)], "0:0x100000009"],
+  ["0.1.0 is damaged", LOST, [intact(LAST), damaged(AHEAD, OF_0_1)], "a:0x100000003"],
+  [
+    "0.1.0 was seeded",
+    LOST,
+    [intact(LAST), intact(AHEAD, { ...OF_0_1, currentEpoch: 0, peerEpoch: 1 })],
+    "a:0x100000003",
+  ],
+  [
+    "the member is empty without db.autocreate",
+    { ...EMPTY, lastZxid: -1, surviving: 0 },
+    [intact(LAST), EMPTIED],
+    "a:0x100000003",
+  ],
+  ["an observer is ahead", { ...LOST, ids: "1 2 3 4o" }, [intact(LAST), EMPTIED, intact(AHEAD)], "a:0x100000003"],
+])("after a lost quorum, a request without a copy means the one in the advice: %s", (_, own, others, name) => {
+  const s = situation(own, others);
+  const { wait } = decide(s);
+  expect(describeWait(wait, s, { dataDir: "data" }).command).toContain(`--copy ${name}`);
+  expect(answerRequest(s, wait, undefined)).toEqual(parseCopy(name));
+});
+
+test("beside a quorum that offers a choice, a member is not advised to move its data away", () => {
+  expect(decide(situation({ acceptedEpoch: 3 }, serving(OTHER_EPOCH))).wait).toBeUndefined();
+});
+
+test.each([
+  ["Apache's data", LOST, [apache(AHEAD), damaged(LAST)], "a:0x100000003", []],
   ["another ensemble", {}, [RIVAL], "a:0x100000003", [7]],
   ["a history that was given up", {}, [damaged(AHEAD, { isOther: true, ensemble: THEIRS })], "a:0x100000003", [7]],
   ["the old volumes beside a seeded voter", HELD, [SEEDED, damaged(LAST)], "0:0x500000001", [1, 1]],
@@ -306,6 +410,17 @@ test.each([
     [intact(0, NEVER_SERVED)],
   ],
   ["counts", "a new member", { joined: [1] }, [NEW]],
+  ["no-history", "a past member that is empty", {}, [saidBy(EMPTY)]],
+  ["no-history", "a past member that was seeded", {}, [saidBy(GIVEN)]],
+  ["counts", "a past member that votes for the best copy", {}, [saidBy({ ...LOST, ...PROXY })]],
+  ["ignored", "the leader of a seeded ensemble, at a fork", FORK, [intact(AHEAD, WINNER)]],
+  [
+    "counts",
+    "a member with another ensemble's data that votes for the best copy",
+    UNLISTED,
+    [{ ...saidBy({ ...UNLISTED, ...PROXY, origin: THEIRS, damage: "bit" }), leader: 1 }],
+  ],
+  ["counts", "Apache that leads in an earlier epoch", AHEAD_OF_LEADER, [intact(AHEAD, { ...APACHE, state: leading })]],
   [
     "ignored",
     "a follower of Apache in an earlier epoch",
@@ -322,6 +437,18 @@ test.each([
   const s = situation(own, others);
   expect(screen(s, lastMessage(s))).toBe(screened);
 });
+
+test.each([
+  ["with data", {}, true],
+  ["without data", { origin: { ...OURS, hasData: false } }, false],
+  ["that has given its data up", { isOther: true, damage: "given up" }, false],
+  ["that votes for the best copy", { ...PROXY, damage: "bit" }, false],
+])(
+  "the leader of an ensemble that began empty is refused only until a choice is made: by a member %s",
+  (_, own, refuses) => {
+    expect(refusesLeaderOf(situation(own, []).member, THEIRS)).toBe(refuses);
+  },
+);
 
 test.each([
   ["has a leader", [intact(AHEAD, { state: leading, ensemble: THEIRS })], {}],

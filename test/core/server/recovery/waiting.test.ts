@@ -62,6 +62,7 @@ test("beside data that cannot be loaded, the advice names the kept files and a b
   const { reason, command } = adviceFor({ voters, observers: [emptied(4)] })!;
   expect(reason).toMatch(/server 3 cannot be loaded.*data kept.*backup.*Only if no member's data is wanted.*--empty/);
   expect([reason.includes("has any data"), command]).toEqual([false, "vivarium data kept /data"]);
+  expect(adviceFor({ voters })!.command, "an absent member may have the data").toBe("vivarium serve zoo.cfg");
 });
 
 test("without a quorum, the advice for a lost member names its myid, and limits how many start", () => {
@@ -96,6 +97,44 @@ test.each([
     "a fork",
     { voters: [ONE], apart: [intact(2, z(2, 1), FORK)] },
     /^data that has diverged.*Server 2 has data up to 0x200000001\. Server 1 has data up to 0x100000007\./,
+  ],
+  [
+    "a fork that is younger than its other side",
+    { voters: [ONE], apart: [intact(2, z(2, 1), { ...FORK, since: 3000 })] },
+    /^data that has diverged.*Server 1 has data up to 0x100000007, in an ensemble that began empty.*0x200000001\./,
+  ],
+  [
+    "a side that began with a backup",
+    { voters: [ONE], apart: [intact(2, z(1, 9), { ...NEW, beganEmpty: false })] },
+    /began empty.*Server 2 has data up to 0x100000009\./,
+  ],
+  [
+    "a side that began empty at the same time",
+    { voters: [ONE], apart: [intact(2, z(1, 9), { ...NEW, since: OLD.since })] },
+    /began empty.*began empty/,
+  ],
+  [
+    "a side that has had only sessions",
+    { voters: [ONE], apart: [intact(2, z(1, 9), { ...NEW, hasData: false })] },
+    /Server 2 has no data/,
+  ],
+  [
+    "another ensemble, while it serves",
+    { isServing: true, voters: [ONE], apart: [intact(2, z(1, 9), NEW)] },
+    /Start all members before you choose/,
+  ],
+  ["voters that it has not heard since it began to serve", { isServing: true, voters: [ONE] }, /^$/],
+  ["a leader and a seeded voter", { hasLeader: true, voters: [ONE, intact(2, z(5, 1))], seededAhead: 2 }, /^$/],
+  ["a leader and data that was given up", { hasLeader: true, voters: [emptied(1), GIVEN_UP] }, /^$/],
+  [
+    "an intact quorum and unreadable data",
+    { voters: [ONE, intact(2, z(1, 7)), { ...emptied(3), ensemble: OLD }] },
+    /^$/,
+  ],
+  [
+    "only voters that have given their data up",
+    { voters: [1, 2, 3].map((id) => ({ ...GIVEN_UP, id })), observers: [emptied(4)] },
+    /^the data of servers 1, 2, 3 is intact.*gives up any later write$/,
   ],
   [
     "a damaged side",
@@ -133,6 +172,7 @@ test.each([
     /Server 4 has no vote, but has data up to 0x100000009/,
   ],
   ["a leader with its configuration", { hasLeader: true, voters: [ONE], leader: { config: text(z(1, 5)) } }, /^$/],
+  ["a leader that sends none", { hasLeader: true, voters: [ONE], leader: { config: "" } }, /^$/],
   [
     "a leader with a malformed one",
     { hasLeader: true, voters: [1, 2, 3].map(emptied), lacksPromises: true, leader: { config: "server.1=x" } },
