@@ -35,6 +35,12 @@ class Run extends Process {
     const [, id] = [...this.out.matchAll(/server (\d) leads/g)].at(-1) ?? [];
     return id === undefined ? undefined : Number(id);
   }
+  /** Resolves with the connect string, or rejects with all output if the command ends or hangs before it prints one. */
+  async listening(): Promise<string> {
+    await until("the ensemble listens", () => this.hosts ?? this.code).catch(() => {});
+    expect(this.hosts, this.output).toBeDefined();
+    return this.hosts!;
+  }
   async said(words: string | RegExp): Promise<void> {
     await until(String(words), () => (typeof words === "string" ? this.out.includes(words) : words.test(this.out)));
   }
@@ -74,7 +80,7 @@ afterEach(async () => {
 test("vivarium ensemble: three servers elect a leader, replace a killed one, and keep data across runs", async () => {
   const dataDir = fresh();
   const run = start("--base-port", "0", "--data-dir", dataDir);
-  const hosts = await until("a greeting", () => run.hosts);
+  const hosts = await run.listening();
   const zk = await client(hosts);
   await zk.create("/kept", new TextEncoder().encode("x"));
   const first = run.leader()!;
@@ -95,7 +101,7 @@ test("vivarium ensemble: three servers elect a leader, replace a killed one, and
   ]);
 
   const again = start("--base-port", "0", "--data-dir", dataDir, "--observers", "1");
-  const other = await client(await until("a greeting", () => again.hosts));
+  const other = await client(await again.listening());
   expect(await other.getChildren("/")).toEqual(expect.arrayContaining(["kept", "later"]));
   await again.said(/server 4 observes server \d/);
   // A refused second command must change nothing: a restarted server must read the same ports as the others know.
@@ -118,7 +124,7 @@ test("vivarium ensemble: three servers elect a leader, replace a killed one, and
 
 test("vivarium ensemble --restart restarts a server that dies", async () => {
   const run = start("--base-port", "0", "--data-dir", fresh(), "--restart");
-  await until("a greeting", () => run.hosts);
+  await run.listening();
   const leader = run.leader()!;
   const before = run.pids.get(leader)!;
   process.kill(before, "SIGKILL");
@@ -132,7 +138,7 @@ test("vivarium ensemble --restart restarts a server that dies", async () => {
 test("stopping a server that still waits for its port does not stop the others", async () => {
   const dataDir = fresh();
   const run = start("--base-port", "0", "--data-dir", dataDir, "--restart", "--set", "electionPortBindRetry=0");
-  await until("a greeting", () => run.hosts);
+  await run.listening();
   const id = run.leader()!;
   const place = path.join(dataDir, `server-${id}`);
   const config = fs.readFileSync(path.join(place, "zoo.cfg"), "utf8");
@@ -156,7 +162,7 @@ test("stopping a server that still waits for its port does not stop the others",
 
 test("vivarium ensemble keeps running when its output is no longer read", async () => {
   const run = start("--base-port", "0", "--data-dir", fresh());
-  const hosts = await until("a greeting", () => run.hosts);
+  const hosts = await run.listening();
   run.child.stdout!.destroy();
   process.kill(run.pids.get(run.leader()!)!, "SIGKILL");
   await (await client(hosts)).create("/after");
@@ -166,7 +172,7 @@ test("vivarium ensemble keeps running when its output is no longer read", async 
 
 test("no server process outlives vivarium ensemble, however that command ends", async () => {
   const run = start("--base-port", "0", "--data-dir", fresh());
-  await until("a greeting", () => run.hosts);
+  await run.listening();
   const pids = [...run.pids.values()];
   expect(pids.filter(isAlive).length).toBe(3);
   run.child.kill("SIGKILL");
