@@ -175,7 +175,10 @@ export class BranchSteps extends ZabSteps implements Observer {
   /** The configurations start anew from the server's if an operator may have chosen those. */
   override readConfigs(server: Server, { view: { current, lastSeen } }: Peer): void {
     const { name } = server;
-    if (!this.#reconfigured.has(name) && this.#isKnown(current, name) && this.#isKnown(lastSeen, name)) return;
+    // Until a joiner activates a configuration, it restarts with its operator's, beside the one that its leader sent.
+    const isJoining = current.version === 0 && lastSeen.version > 0;
+    const areKnown = (isJoining || this.#isKnown(current, name)) && this.#isKnown(lastSeen, name);
+    if (!this.#reconfigured.has(name) && areKnown) return;
     if (!this.#reconfigured.has(name)) this.skip("configurations that the server's history lacks");
     const config: Config = { ...majorityOf(this.#votersOf(current, name)), version: 0, base: undefined };
     const pending: Config = { ...majorityOf(this.#votersOf(lastSeen, name)), version: lastSeen.version, base: config };
@@ -281,8 +284,6 @@ export class BranchSteps extends ZabSteps implements Observer {
   }
 
   #isKnown(config: QuorumConfig, host: string, branch: Branch = this.state): boolean {
-    // The first configuration may have the same voters as one that is newer than all of this branch's.
-    if (branch.configs.length > 1 && config.version > branch.configs.at(-1)!.version) return false;
     return configAt(branch, config.version).voters.toSorted().join() === this.#votersOf(config, host).join();
   }
 

@@ -230,12 +230,7 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
     ),
   },
   "later-configuration-has-the-first-voters": {
-    bug: patch(
-      "Q2",
-      "sim/checkers/steps/branch-steps.js",
-      "branch.configs.length > 1 && config.version > branch.configs.at(-1).version",
-      "false",
-    ),
+    bug: patch("Q2", "sim/checkers/steps/branch-steps.js", "current.version === 0 && lastSeen.version > 0", "false"),
   },
   "suppressed-watch-fires-after-a-login": {
     bug: patch("K2", "sim/checkers/library/listeners.js", "|| «wasSuppressed(change)»", "false"),
