@@ -66,11 +66,12 @@ export const PROCEDURES: Readonly<Record<string, Procedure>> = {
       await site.seed(1, "backup");
     },
   },
-  // The older volumes are those of an earlier clone.
+  // The older volumes are those of an earlier clone, whose third member has lost its data to the new backup.
   clone: {
     settings: RECONFIG,
     current: [4],
     others: [5, 6],
+    losesQuorum: "older",
     async history(site) {
       await goOn(site, []);
       site.configure([4, 5, 6]);

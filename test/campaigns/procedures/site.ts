@@ -16,6 +16,8 @@ const TICKS: Settings = { tickTime: 250, initLimit: 16, syncLimit: 12, maxSessio
 const QUIET_MS = 10_000;
 const POLL_MS = 150;
 const NODES = 5;
+/** Apache's learner exits with this code if it is told to truncate and has no log, as after a seed from one snapshot. */
+const CANNOT_TRUNCATE = 13;
 
 export class Site {
   readonly ensemble: Ensemble;
@@ -132,20 +134,22 @@ export class Site {
     return this.#modes[id - 1] !== undefined;
   }
 
-  /** Stops the leader, if there is one, and starts it again once the others have had their election. */
+  /** Stops the leader, if there is one, and starts it again after the others' election, as it does a member that exited. */
   async elect(): Promise<void> {
     const leader = this.ensemble.members[this.#modes.indexOf("leader")];
     if (leader === undefined) return;
+    const exited = this.ensemble.members.filter(cannotTruncate);
     await leader.stop();
     await this.settle();
     await this.start([leader.id]);
+    for (const { id } of exited) await this.start([id]);
   }
 
   /** Reads each member's tree in a new session, which also takes a commit. An election meanwhile repeats the reading. */
   observe(ids: readonly number[]): Promise<Outcome> {
     const members = this.members(ids);
     const read = async (): Promise<Outcome | undefined> => {
-      const ended = members.find((member) => !member.running);
+      const ended = members.find((member) => !member.running && !cannotTruncate(member));
       if (ended !== undefined) throw new Error(`member ${ended.id} ended with ${ended.exitCode}`);
       const trees = await Promise.allSettled(
         members.map(async (member) => (this.serves(member.id) ? served(member) : undefined)),
@@ -153,12 +157,16 @@ export class Site {
       const values = trees.flatMap((tree) => (tree.status === "fulfilled" ? [tree.value] : []));
       const isSettled = values.length === members.length && (await this.ensemble.modes()).join() === this.#modes.join();
       const files = (): Counts[] => members.flatMap((member) => Object.values(stored(member)));
-      if (isSettled) return classify(this.#acknowledged, values, files());
-      await this.settle();
-      return undefined;
+      if (!isSettled) return void (await this.settle());
+      const outcome = classify(this.#acknowledged, values, files());
+      return outcome === "apart" && members.some(cannotTruncate) ? "exits" : outcome;
     };
     return until("the members that serve can be read", read, 2 * TIMEOUT);
   }
+}
+
+function cannotTruncate({ kind, running, exitCode }: Member): boolean {
+  return kind === "apache" && !running && exitCode === CANNOT_TRUNCATE;
 }
 
 /** Leaves out the server's output. */

@@ -7,6 +7,7 @@ export const OUTCOMES = {
   waits: "a member does not serve, and none serves fewer writes",
   apart: "a member does not serve, and the others serve fewer writes; the rest is in files",
   kept: "every member serves fewer writes; the rest is in files",
+  exits: "Apache's member exits, and the others serve fewer writes; the rest is in files",
   destroyed: "an acknowledged write is neither served nor in a file",
   split: "members serve different trees",
 } as const;
@@ -46,7 +47,7 @@ type Verdict = (typeof VERDICTS)[number];
 
 function compare(ours: Result, apache: Result, hasQuorumLostData: boolean): Verdict {
   const { started, elected, decided = "no command" } = ours;
-  if ([started, elected, decided].some((outcome) => rank(outcome) >= rank("destroyed"))) return "WORSE";
+  if ([started, elected, decided].some((outcome) => rank(outcome) >= rank("exits"))) return "WORSE";
   const worse = (["started", "elected"] as const).filter((when) => rank(ours[when]) > rank(apache[when]));
   if (worse.length === 0) return "ok";
   const isResolved = decided in OUTCOMES && !isWait(decided) && rank(decided) <= rank(apache.elected);
