@@ -34,7 +34,7 @@ export interface SharedLineage {
 /**
  * A wait for the operator's choice between two histories. It is stored, so that no restart makes the choice.
  * - `fork`: a quorum serves without this history's spans `spanIds`. `id` stands in for the id of its ensemble.
- * - `seeded`: the voter `id` was given txns of a later epoch than a quorum has accepted.
+ * - `seeded`: the voter `id` was given later txns than a quorum has.
  */
 export type OpenChoice =
   | { readonly kind: "fork"; readonly id: number; readonly spanIds: readonly number[] }

@@ -109,14 +109,16 @@ function restoreFiles(draft: ProcedureDraft): Result {
   return { servers };
 }
 
-/** One member gets the newest backup, and the others keep volumes of an earlier epoch instead of being emptied. */
+/** One member gets the newest backup, and the others keep older volumes instead of being emptied. */
 function seedBesideOldVolumes(draft: ProcedureDraft): Result {
   const servers = drawServers(draft);
   const [first, ...old] = draft.shuffled(servers) as [string, ...string[]];
   draft.create(servers);
-  draft.stop(servers);
+  const isSameEpoch = draft.rarely(2);
+  if (!isSameEpoch) draft.stop(servers);
   draft.add({ op: "backup", servers: old });
-  draft.create(servers);
+  if (isSameEpoch) draft.write(servers);
+  else draft.create(servers);
   draft.stop(servers);
   draft.add({ op: "backup", servers: [first] });
   draft.begin();

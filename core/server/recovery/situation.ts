@@ -3,7 +3,7 @@
  * Vivarium server appends a `report` to each message, whose `Standing` describes its data and its operator's command.
  * A situation is immutable, and its getters are the facts that the rows of table.ts and waits.ts test.
  */
-import { epochOf, packZxid, ZXID_ZERO } from "../../base/zxid.ts";
+import { packZxid, ZXID_ZERO } from "../../base/zxid.ts";
 import type { EnsembleReport, MemberReport, Notification, Standing } from "../../protocol/election-messages.ts";
 import { PeerState } from "../../protocol/election-messages.ts";
 import type { QuorumView } from "../../quorum/view.ts";
@@ -113,8 +113,8 @@ export class Situation implements WaitFacts {
   }
 
   /**
-   * A past voter that was given txns ("seeded") of an epoch that a quorum of the others has never accepted. Every quorum
-   * knows every epoch that has txns, so either that quorum has lost data, or the txns are another ensemble's.
+   * A past voter that was given txns ("seeded") that are later than all the txns and epochs of a quorum of the others.
+   * Every quorum has every committed txn, so either that quorum has lost data, or the txns are another ensemble's.
    */
   get seededAhead(): number | undefined {
     const { view } = this;
@@ -128,10 +128,10 @@ export class Situation implements WaitFacts {
     const adopted = voters.filter(({ currentEpoch }) => currentEpoch > 0);
     // A stored wait shows that a quorum was heard before.
     if (stored === undefined && !view.containsQuorum(adopted.map(({ id }) => id))) return undefined;
-    const accepted = Math.max(...adopted.map(({ acceptedEpoch }) => acceptedEpoch));
+    const latest = Math.max(...adopted.map(latestZxidOf));
     return voters.find(
       ({ id, currentEpoch, standing }) =>
-        this.isEmptied(id, currentEpoch) && standing?.isOther === false && epochOf(standing.lastZxid) > accepted,
+        this.isEmptied(id, currentEpoch) && standing?.isOther === false && standing.lastZxid > latest,
     )?.id;
   }
 
@@ -230,4 +230,10 @@ export class Situation implements WaitFacts {
       ? { id, isIntact, epoch: peerEpoch, zxid }
       : { id, isIntact, epoch: 0, zxid: ZXID_ZERO };
   }
+}
+
+/** The latest txn that a member may have. One that does not say how far its data goes may have all of its epoch. */
+function latestZxidOf({ acceptedEpoch, standing }: MemberReport): number {
+  if (standing === undefined) return packZxid(acceptedEpoch + 1, 0) - 1;
+  return Math.max(packZxid(acceptedEpoch, 0), standing.lastZxid);
 }

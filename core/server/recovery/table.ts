@@ -123,7 +123,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
     },
   },
   seededAhead: {
-    when: "No leader exists, and another voter was seeded with data of a later epoch than a quorum has. The member has not served since its start.",
+    when: "No leader exists, and another voter was seeded with later writes than a quorum has. The member has not served since its start.",
     result: "It does not vote until you choose a side or empty the seeded voter, also after a restart.",
     on: "message",
     action(s) {

@@ -33,7 +33,7 @@ export const MAY_BE_AHEAD = "which may have later writes";
 const START = "vivarium serve zoo.cfg";
 const SEED = 'follow "Seed an ensemble" in docs/procedures.md with its files';
 const NO_DATA = "No voter that is present has any data";
-const OF_A_LATER_EPOCH = "of an epoch that the other voters have never had";
+const WITH_LATER_WRITES = "with writes that the other voters have never had";
 const COMPARE =
   'This server may have the only copy of data that the others have lost: compare them first, with "vivarium data verify". ' +
   "Only if the leader's data is the right one";
@@ -95,7 +95,7 @@ const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Director
     const seeded = facts.voters.find(({ id }) => id === facts.seededAhead)!;
     const other = bestOf(facts.voters.filter((copy) => copy !== seeded))!;
     const reason = [
-      `server ${seeded.id} was given data up to ${formatZxid(seeded.zxid)}, ${OF_A_LATER_EPOCH}`,
+      `server ${seeded.id} was given data up to ${formatZxid(seeded.zxid)}, ${WITH_LATER_WRITES}`,
       `Server ${other.id} has data up to ${formatZxid(other.zxid)}`,
       ...describeAbsent(facts),
       ...describeChoice(facts, directories, [seeded, other]),
@@ -201,7 +201,7 @@ function describeLoss(facts: WaitFacts): string[] {
   const lines =
     facts.seededAhead === undefined
       ? [causes.join("; "), "The remaining voters are not a quorum"]
-      : [`server ${facts.seededAhead} was given data ${OF_A_LATER_EPOCH}`];
+      : [`server ${facts.seededAhead} was given data ${WITH_LATER_WRITES}`];
   lines.push(...describeAbsent(facts));
   const observer = observerAhead(facts);
   if (observer === undefined) return lines;

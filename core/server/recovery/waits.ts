@@ -117,7 +117,7 @@ export const WAITS: Readonly<Record<WaitName, Wait>> = {
   seededAhead: {
     kind: "data",
     says: "that the other voters have never had",
-    cause: "One voter was seeded with data of a later epoch than the others have. No member serves.",
+    cause: "One voter was seeded with later writes than the others have. No member serves.",
     wayOut: "[Choose a side](#choose-between-two-ensembles).",
     applies: (facts) => isQuorumLost(facts) && facts.voters.some(({ id }) => id === facts.seededAhead),
   },

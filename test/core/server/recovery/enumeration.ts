@@ -124,7 +124,9 @@ class Trial {
     const facts = { quorum: this.quorum ?? [], wasWarned: this.wasWarned, holder, leader: this.ensemble.leader };
     const rows = Object.entries(UNDETECTED).filter(([, row]) => row.applies(facts) && (row.mayReplace || !holder));
     const isOurs = this.ensemble.running.every(({ server }) => server === undefined);
-    if (holder !== undefined && this.isChoiceOpen && isOurs)
+    // A member of the leader's ensemble that has never waited is no side of a choice.
+    const isSide = holder?.hasWaited || holder?.disk.identity !== this.ensemble.leader?.disk.identity;
+    if (holder !== undefined && this.isChoiceOpen && isOurs && isSide)
       throw new Error(`${what}, while the operator has to choose`);
     if (rows.length === 0) throw new Error(`${what}, without an operator`);
     this.seen.add(rows[0][0]);
@@ -133,7 +135,10 @@ class Trial {
   /** The voters that take a command, with the copies that they offer. They must agree. */
   #inspect() {
     const { running } = this.ensemble;
-    for (const server of running) server.status = server.waiting;
+    for (const server of running) {
+      server.status = server.waiting;
+      server.hasWaited ||= server.disk.openChoice !== undefined;
+    }
     const waits = running.filter(({ status }) => status !== undefined);
     for (const { wait, reason } of waits.map(({ status }) => status)) {
       this.seen.add(wait);

@@ -33,6 +33,7 @@ export const VOLUMES = {
   current: CURRENT,
   /** It has been down since epoch 1, or was given an old copy of its volumes. */
   older: OLDER,
+  "older in the same epoch": { ...CURRENT, last: z(3, 2), writes: [EARLY] },
   empty: EMPTY,
   damaged: { ...CURRENT, damage: "a flipped bit", last: -1, surviving: EARLY.zxid, writes: [EARLY] },
   unreadable: { ...CURRENT, damage: "no snapshot", last: -1, surviving: 0, writes: [] },

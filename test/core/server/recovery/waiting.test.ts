@@ -159,7 +159,7 @@ test.each([
   [
     "a seeded voter that is down",
     { voters: [ONE, emptied(2)], seededAhead: 3 },
-    /^server 3 was given data of an epoch/,
+    /^server 3 was given data with writes/,
   ],
   [
     "only data that was given up",

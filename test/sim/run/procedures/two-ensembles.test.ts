@@ -227,7 +227,30 @@ test("voters wait beside a backup of a later epoch, also with recoverFromBestCop
   const reasons: string[] = [];
   const given = scenario({ ensemble: { recoverFromBestCopy: true }, procedure: { kind: "test", steps } });
   expect(hostsThat(logOf(given, reasons), "a loss of data is accepted")).toEqual([]);
-  expect(reasons.join("\n")).toMatch(/^server 1 was given data of an epoch .* no answer from server 1/m);
+  expect(reasons.join("\n")).toMatch(/^server 1 was given data with writes .* no answer from server 1/m);
+});
+
+test.each([
+  ["backup", { keeps: "all" }, OTHERS],
+  ["others' data", {}, OLD],
+])("voters wait beside later writes of their own epoch, and the operator may choose the %s", (_, choice, givingUp) => {
+  const steps: ProcedureStep[] = [
+    ...PLAIN,
+    { op: "backup", servers: OTHERS },
+    { op: "write", servers: ALL, count: 3 },
+    { op: "awaitLeader", servers: ALL },
+    { op: "stop", servers: ALL },
+    { op: "backup", servers: OLD },
+    { op: "restore", servers: OLD, part: "snapshot" },
+    { op: "restore", servers: OTHERS, part: "directory" },
+    { op: "start", servers: OLD },
+    { op: "start", servers: OTHERS, after: 500 },
+    { op: "awaitReason", servers: ALL, after: 1000 },
+    { op: "awaitLeader", servers: ALL, acceptLoss: true, ...choice },
+  ];
+  // With this seed, an operator who need not keep all writes chooses the old volumes.
+  const lines = logOf(scenario({ seed: 0, procedure: { kind: "test", steps } }));
+  expect(hostsThat(lines, "set aside transactions")).toEqual(givingUp);
 });
 
 test("neither side of a fork is said to have begun empty", () => {
