@@ -7,6 +7,11 @@ import { LongTests } from "./test/support/long-tests.ts";
 // The tests run in threads of this process, and most of their time goes to simulations.
 tuneForSimulations();
 
+// Node 20 reads these certificates at each start, for longer than the rest of the start takes. The tests start
+// many processes that talk only to each other. test/package/checkout.ts gives the certificates back to npm.
+process.env["REGISTRY_CA_CERTS"] ??= process.env["NODE_EXTRA_CA_CERTS"] ?? "";
+delete process.env["NODE_EXTRA_CA_CERTS"];
+
 const ROOT = import.meta.dirname;
 const DIST = path.join(ROOT, "dist");
 
@@ -29,7 +34,7 @@ export const builtModules: Plugin = {
 
 /** Needs to be there before the testing kit is, which replaces what it looks at. */
 const FIRST = "test/testing/runtime/real-work.test.ts";
-/** Campaigns, and tests that start many processes: `npm run test:slow`. */
+/** Tests that simulate many runs, take seconds or start processes: `npm run test:slow`. */
 const SLOW = "test/**/*.slow.test.ts";
 /** `vivarium chaos` needs POSIX signals, and refuses to run on Windows. The container image is for Linux. */
 const POSIX_ONLY = process.platform === "win32" ? ["test/real/{chaos,control}/**", "test/net/container/**"] : [];
@@ -62,7 +67,7 @@ export default defineConfig({
           isolate: false,
         },
       },
-      { extends: true, test: { name: "first", include: [FIRST] } },
+      { extends: true, plugins: [builtModules], test: { name: "first", include: [FIRST] } },
       {
         extends: true,
         plugins: [builtModules],

@@ -62,6 +62,8 @@ export interface Done {
 export function run(cwd: string, command: string, ...args: readonly string[]): Done {
   // Drops the settings of the npm that runs these tests, which a user's shell would not have.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(npm_|VITEST|NODE_ENV)/.test(name)));
+  // vitest.config.ts has set these aside.
+  if (env["REGISTRY_CA_CERTS"]) env["NODE_EXTRA_CA_CERTS"] = env["REGISTRY_CA_CERTS"];
   const { status, stdout, stderr } = spawnSync(command, args, { cwd, env, encoding: "utf8", timeout: 400_000 });
   return { code: status, stdout, stderr };
 }
