@@ -1,27 +1,11 @@
-/** Whatever clients send and whatever fails, their writes take effect one at a time, each between its request and its reply. */
+/** The property of linearizable-writes.ts holds in a short run, and fails with planted bugs. */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { findOrder, zookeeper } from "../../check/index.ts";
 import type { MutantName } from "../../core/mutants.ts";
-import { writesOf } from "../../sim/checkers/history/linearizable.ts";
-import type { Scenario } from "../../sim/index.ts";
-import { scenarios } from "../../testing/fast-check.ts";
-import { runWithHistory } from "../support/simulated.ts";
+import { writesAreLinearizable } from "./linearizable-writes.ts";
 
-const writers = scenarios({ ops: ["create", "setData", "delete", "multi", "reconnect"] });
-
-function writesAreLinearizable(...bugs: MutantName[]): fc.IProperty<[Scenario]> {
-  return fc.property(writers, (scenario) => {
-    const { history, violation } = runWithHistory(scenario, { mutants: new Set(bugs), brief: true });
-    // The check uses only what clients saw: requests, replies and their times.
-    expect(findOrder(writesOf(history)!, zookeeper).kind).toBe("linearizable");
-    // A violation of any other invariant would have ended the run early.
-    expect(violation).toBeUndefined();
-  });
-}
-
-test("writes are linearizable in randomly generated simulated runs", { timeout: 120_000 }, () => {
-  fc.assert(writesAreLinearizable(), { seed: 1, numRuns: 25 });
+test("writes are linearizable in a few simulated runs", () => {
+  fc.assert(writesAreLinearizable(), { seed: 1, numRuns: 3 });
 });
 
 test.each<MutantName>(["version-not-checked", "sequence-reused"])(

@@ -2,9 +2,7 @@ import { expect, test } from "vitest";
 import { LeaderElection, LeaderLatch, Sessions } from "../../recipes/index.ts";
 import type { Lock } from "../../recipes/index.ts";
 import { acrossSessions } from "../../recipes/sessions.ts";
-import type { ScheduledFault } from "../../sim/index.ts";
-import { exclusive, simulate } from "../../testing/index.ts";
-import type { Environment } from "../../testing/index.ts";
+import { simulate } from "../../testing/index.ts";
 import { Code, ZooKeeperError } from "../../core/client/index.ts";
 import type { ZooKeeper } from "../../core/client/index.ts";
 import { childrenCount, TestServer } from "./server.ts";
@@ -144,24 +142,4 @@ test("a closed Sessions provider gives out no more clients", async () => {
   await mine.close();
   expect(zk.state).toBe("closed");
   await expect(mine.current()).rejects.toThrow("the sessions are closed");
-});
-
-test("a deposed LeaderLatch pauses, so that code that polls it notices before another one leads", async () => {
-  const faults = ["server1", "server2"].map((from): ScheduledFault => {
-    return { when: { at: 100 }, fault: { kind: "slow", from, to: "server3", by: 400, lasts: 1500 } };
-  });
-  await simulate({ runs: 20, faults }, (world) => {
-    const office = exclusive(world, "the office");
-    const stand = async ({ connect, sleep }: Environment): Promise<void> => {
-      const sessions = new Sessions((carried) => connect({ sessionTimeout: 1000, ...carried }));
-      const latch = new LeaderLatch(sessions, "/latch");
-      await latch.elected();
-      await office.run(async () => {
-        for (let i = 0; i < 30 && latch.leads; i++) await sleep(50);
-      });
-      await latch.close();
-      await sessions.close();
-    };
-    for (const name of ["ann", "bob", "cat"]) world.process(name, stand, { restartAfter: 100 });
-  });
 });

@@ -3,7 +3,7 @@ import { LostError, Mutex } from "../../recipes/index.ts";
 import type { Lock } from "../../recipes/index.ts";
 import { now } from "../../recipes/instants.ts";
 import { SessionLease } from "../../recipes/session-lease.ts";
-import { exclusive, simulate } from "../../testing/index.ts";
+import { simulate } from "../../testing/index.ts";
 import { withLonelyServer } from "./quorum-loss.ts";
 import { childrenCount, TestServer } from "./server.ts";
 
@@ -162,25 +162,6 @@ test("mutex: a waiter queues again after the queue's nodes are deleted", async (
   expect((await waiting).token).toBeGreaterThan(held.token);
 });
 
-test("mutex: among many held locks, exactly those whose nodes are deleted are promptly reported lost", () =>
-  simulate({ runs: 1, faults: [] }, async (world) => {
-    const sessionTimeout = 3000;
-    const zk = await world.connect({ sessionTimeout });
-    const paths = Array.from({ length: 2500 }, (_, index) => `/many-${index}`);
-    const lost = new Set<string>();
-    while (paths.length > 0) {
-      const some = paths.splice(0, 500);
-      const sentAt = now();
-      await zk.multi(some.map((path) => ({ type: "create", path, mode: "ephemeral" })));
-      await Promise.all(some.map((path) => SessionLease.of(zk).hold(path, sentAt, () => lost.add(path))));
-    }
-    const deleted = Array.from({ length: 50 }, (_, index) => `/many-${index * 50}`);
-    await zk.multi(deleted.map((path) => ({ type: "delete", path })));
-    await world.until(() => lost.size >= deleted.length, sessionTimeout / 3);
-    await world.sleep(sessionTimeout);
-    expect([...lost].sort()).toEqual(deleted.sort());
-  }));
-
 test("mutex: a lock that its holder has lost still blocks all contenders until the holder releases it", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const [zk, other] = [await world.connect({ sessionTimeout: 3000 }), await world.connect({ sessionTimeout: 3000 })];
@@ -201,30 +182,6 @@ test("a transaction that checks the lock's node is refused once the lock is rele
   await lock.release();
   await expect(zk.transaction().check(lock.path).delete("/fenced").commit()).rejects.toMatchObject({ code: "NONODE" });
 });
-
-test("mutex: a client that was paused until its session nearly expired does not then acquire the lock", () =>
-  simulate({ runs: 20, faults: [] }, (world) => {
-    const room = exclusive(world, "the lock", { grace: 5 });
-    const lasts = 800 + 6 * world.seed;
-    // Her second write joins the queue; the first fails because the parent is missing.
-    world.arm({ client: "ann", nth: 2, write: "committed" }, { kind: "pause", host: "ann", lasts });
-    for (const name of ["ann", "bob"]) {
-      world.process(
-        name,
-        async ({ connect, sleep }) => {
-          const zk = await connect({ sessionTimeout: 800 });
-          if (name === "bob") await sleep(50);
-          const lock = await new Mutex(zk, "/late").acquire();
-          const leave = room.enter();
-          const lost = new Promise((resolve) => lock.signal.addEventListener("abort", resolve));
-          await Promise.race([lost.then(leave), sleep(300)]);
-          leave();
-          await zk.close();
-        },
-        { restartAfter: 50 },
-      );
-    }
-  }));
 
 test("mutex: it waits for the nodes of kazoo's Lock and ReadLock, and with the option kazoo names its own alike", async () => {
   const zk = await server.client();

@@ -20,44 +20,12 @@ import { failureOf, messageOf, muteConsole } from "./failure.ts";
 import { running } from "../../testing/runtime/process-actor.ts";
 import { saveRun } from "../../testing/report/saved-run.ts";
 import { register } from "../../check/index.ts";
+import { twoWith } from "./simulate-setup.ts";
 
 muteConsole("warn");
 
-/** A lock that treats every error except session expiry as "held by another process". */
-async function naive({ connect, sleep }: Environment, held: () => Promise<void>): Promise<void> {
-  const zk = await connect({ sessionTimeout: 600 });
-  for (;;) {
-    try {
-      await zk.create("/lock", null, { mode: "ephemeral" });
-      break;
-    } catch (error) {
-      if (isZooKeeperError(error, "SESSIONEXPIRED")) throw error;
-      await sleep(20);
-    }
-  }
-  await held();
-  await zk.close();
-}
-
-function twoWith(world: World, lasts: number): void {
-  const lock = exclusive(world, "the lock");
-  for (const name of ["ann", "bob"]) {
-    world.process(name, (env) => naive(env, () => lock.run(() => env.sleep(lasts))), { restartAfter: 50 });
-  }
-}
-
 test("a naive lock passes without faults", async () => {
   await simulate({ runs: 5, faults: [] }, (world) => twoWith(world, 100));
-});
-
-test("a naive lock fails when its session expires, and the timeline shows the partition", async () => {
-  const failure = await failureOf(simulate({ name: "naive", faults: ["partition"] }, (world) => twoWith(world, 3000)));
-  expect(failure.violation.property).toBe("one at a time: the lock");
-  expect(failure.message).toMatch(/ann .*and bob .*are both in|bob .*and ann .*are both in/);
-  expect(failure.message).toMatch(/partition \{/i);
-  expect(failure.message).toContain("VIVARIUM_REPLAY=.vivarium/naive-");
-  // Vitest cannot say which of several concurrent tests is running, so the command has no `-t`.
-  expect(failure.message).toMatch(/ npx vitest run test\/testing\/simulate\.test\.ts$/);
 });
 
 test("replaying the saved run of another test prints a warning", async () => {
@@ -99,19 +67,6 @@ test("the timeline continues after a process restarts and reuses connection ids"
   expect(failure.message).toMatch(
     /ann creates \/run-1: OK.*ann is killed.*ann connects to server\d.*ann creates \/run-2: OK/is,
   );
-});
-
-test("the report of a hang points out a process that is waiting for its own znode", async () => {
-  const faults = ["server1", "server2", "server3"].map((to): ScheduledFault => ({
-    when: { client: "ann", nth: 1, write: "committed" },
-    fault: { kind: "cut", from: "ann", to, how: "reset" },
-  }));
-  const failure = await failureOf(
-    simulate({ runs: 1, faults, doneWithin: 1000 }, (world) => {
-      world.process("ann", (env) => naive(env, () => env.sleep(1)));
-    }),
-  );
-  expect(failure.message).toContain("ann creates /lock (ephemeral): NODEEXISTS, and the node is ann's own.");
 });
 
 test("the report of a crash loop shows the error behind the restarts", async () => {
@@ -350,21 +305,6 @@ test("world.arm(): cutting a connection when its write commits loses only the re
     expect(await ann.done).toEqual([true, true]);
     expect([...world.tree().keys()]).toEqual(["/a"]);
   });
-});
-
-test("the report of a hang says when a process retries on an expired session", async () => {
-  const run = simulate({ runs: 1, faults: [], doneWithin: 1000 }, async (world) => {
-    const ann = world.process("ann", async ({ connect }) => {
-      const zk = await connect();
-      while ((await zk.exists("/done").catch(() => null)) === null);
-    });
-    await world.sleep(100);
-    await ann.expire();
-  });
-  const failure = await failureOf(run);
-  expect(failure.message).toMatch(
-    /^liveness is violated: ann \(its client is expired;.*\) has not finished \d+ ms after/,
-  );
 });
 
 test("the timeline of a long run includes the write whose reply was lost", async () => {

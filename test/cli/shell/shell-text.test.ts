@@ -3,12 +3,10 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { say } from "../../../cli/data/records.ts";
 import { clientConfig, membersOf } from "../../../cli/shell/ensemble.ts";
 import { formatDate, formatPerms, hexDump, parseAcl } from "../../../cli/shell/format.ts";
-import { NODE_COMMANDS } from "../../../cli/shell/nodes.ts";
 import { parseArguments, scanWords, UsageError } from "../../../cli/shell/parse.ts";
 import { hasUndecoded, readScript } from "../../../cli/shell/script.ts";
 import type { Entry } from "../../../cli/shell/script.ts";
 import { escapeControls } from "../../../cli/shell/terminal.ts";
-import type { ZooKeeper } from "../../../core/client/zookeeper.ts";
 
 test.each([
   ["", []],
@@ -33,15 +31,6 @@ test("shell options may be anywhere, flags may be combined, and -- ends them", (
   expect(() => parseArguments(["-x"], kinds)).toThrow(UsageError);
   expect(() => parseArguments(["-v"], kinds)).toThrow(UsageError);
   expect(() => parseArguments(["-constructor"], kinds)).toThrow(UsageError);
-});
-
-test("the shell prints a child list that is longer than JavaScript's limit on call arguments", async () => {
-  const names = Array.from({ length: 600_000 }, (_, i) => String(i));
-  const zk = { getChildren: (path: string) => Promise.resolve(path === "/" ? names : []) } as ZooKeeper;
-  const ls = NODE_COMMANDS.find(({ name }) => name === "ls")!;
-  const call = parseArguments(["-R", "/"], ls.options);
-  const { json } = await ls.run({ zk, watch: () => {}, warn: () => {}, signal: new AbortController().signal }, call);
-  expect((json as { paths: string[] }).paths).toHaveLength(600_001);
 });
 
 test("an ACL is split at its first and last colon, and an id may contain commas", () => {

@@ -1,27 +1,11 @@
-import fc from "fast-check";
 import { expect, test } from "vitest";
 import { QuorumConfig } from "../../../core/quorum/config.ts";
-import { anyConfig, hierarchical, majority, parsed, servers } from "./arbitraries.ts";
+import { parsed, servers } from "./arbitraries.ts";
 
 function errorOf(text: string): string {
   const config = QuorumConfig.parse(text);
   return "error" in config ? config.error : `understood: ${config.text()}`;
 }
-
-test("quorum config: a configuration round-trips through its text", () => {
-  fc.assert(
-    fc.property(anyConfig, (config) => {
-      const again = parsed(config.text());
-      expect(again.text()).toBe(config.text());
-      expect([...again.members.values()]).toEqual([...config.members.values()]);
-      expect([...again.members.keys()]).toEqual([...config.members.keys()].sort((a, b) => a - b));
-      expect([again.version, again.groups, again.weights]).toEqual([config.version, config.groups, config.weights]);
-      expect(again.equals(config) && again.sameMembers(config)).toBe(true);
-      expect(parsed(config.linesForFile().join(",")).sameMembers(config)).toBe(true);
-    }),
-    { seed: 1, numRuns: 300 },
-  );
-});
 
 test("quorum config: the text matches Java's, with explicit roles, client ports with a host, and the version last", () => {
   const config = parsed(
@@ -119,40 +103,6 @@ test("quorum config: groups must contain every voter once, and at least one vote
   expect(errorOf(`${two}group.1=1:2\nweight.1=0\nweight.2=0,server.3=c:1:2:observer`)).toMatch(/^every server has/);
 });
 
-test("quorum config: no input makes the parser throw, and error messages stay short and printable", () => {
-  const pieces = fc.constantFrom(
-    "server.1=",
-    "a:1:2",
-    "[",
-    "]:",
-    "::",
-    ";",
-    "|",
-    "=",
-    "\n",
-    ",",
-    "group.1=",
-    "weight.",
-    "version=",
-    "\0",
-    "é",
-  );
-  fc.assert(
-    fc.property(
-      fc.oneof(
-        fc.string({ unit: "binary" }),
-        fc.array(pieces).map((parts) => parts.join("")),
-      ),
-      (text) => {
-        const config = QuorumConfig.parse(text);
-        if ("error" in config) expect(config.error).toMatch(/^[\x20-\x7e]{1,400}$/);
-        else expect(parsed(config.text()).text()).toBe(config.text());
-      },
-    ),
-    { seed: 2, numRuns: 2000 },
-  );
-});
-
 test("quorum config: two configurations are equal if their versions or their members are equal", () => {
   const three = servers(3, 5);
   expect(three.equals(servers(4, 5))).toBe(true);
@@ -188,20 +138,6 @@ test("quorum config: a hierarchical quorum is a majority of the groups, each by 
   // An observer's weight raises its group's total, but its vote does not count. A group without weight is not needed.
   const observed = parsed(`${servers(4, 0, 4).text()},group.1=1:2:4,group.2=3,weight.3=0,weight.4=1`);
   expect([observed.containsQuorum([1, 4]), observed.containsQuorum([1, 2])]).toEqual([false, true]);
-});
-
-test("any two quorums of one configuration have a server in common", () => {
-  fc.assert(
-    fc.property(fc.oneof(majority, hierarchical), fc.nat(), (config, mask) => {
-      const one = config.voters.filter((_, i) => (mask >> i) & 1);
-      const others = config.voters.filter((id) => !one.includes(id));
-      expect(config.containsQuorum(one) && config.containsQuorum(others)).toBe(false);
-      expect(config.containsQuorum(config.voters)).toBe(true);
-      // More servers are never fewer.
-      if (config.containsQuorum(one)) expect(config.containsQuorum([...one, ...others.slice(0, 1)])).toBe(true);
-    }),
-    { seed: 3, numRuns: 1000 },
-  );
 });
 
 test.each([

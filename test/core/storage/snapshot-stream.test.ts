@@ -1,70 +1,14 @@
-import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { SessionId } from "../../../core/base/ids.ts";
-import { Prng } from "../../../core/base/prng.ts";
-import type { Zxid } from "../../../core/base/zxid.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import type { Acl } from "../../../core/protocol/data.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { Txn } from "../../../core/protocol/txns.ts";
 import { SnapshotStreamReader, SnapshotStreamWriter } from "../../../core/storage/snapshot-stream.ts";
-import type { StreamStep } from "../../../core/storage/snapshot-stream.ts";
-import { NO_LISTENER, NO_NODE } from "../../../core/tree/data-tree.ts";
-import type { DataTree, StatPersisted } from "../../../core/tree/data-tree.ts";
-import { joined } from "../../support/bytes.ts";
-import { configWith, newTree } from "../../support/storage-history.ts";
-
-const SESSIONS: readonly (readonly [SessionId, number])[] = [
-  [0x0100000efc650000n as SessionId, 30_000],
-  [-5n as SessionId, 4000],
-];
-const CREATOR: readonly Acl[] = [{ perms: 31, scheme: "digest", id: "user:hash" }];
-
-function apply(tree: DataTree, txn: Txn, session = SESSIONS[0]![0]): void {
-  const zxid = (tree.lastProcessedZxid + 1) as Zxid;
-  tree.apply({ clientId: session, cxid: 1, zxid, time: 1_700_000_000_000 + zxid, type: txn.type }, txn, NO_LISTENER);
-}
-function nextCVersion(tree: DataTree, path: string): number {
-  return tree.cversion(tree.find(path.slice(0, path.lastIndexOf("/")))) + 1;
-}
-function create(tree: DataTree, path: string, size = 10, ephemeral = false, acl = OPEN_ACL_UNSAFE): void {
-  const data = size < 0 ? null : new Uint8Array(size).fill(path.length);
-  const parentCVersion = nextCVersion(tree, path);
-  apply(tree, { type: OpCode.create, path, data, acl, ephemeral, parentCVersion });
-}
-function someTree(): DataTree {
-  const tree = newTree();
-  for (const path of ["/a", "/a/b", "/ä €", "/a/b/c"]) create(tree, path);
-  create(tree, "/null", -1);
-  create(tree, "/empty", 0);
-  create(tree, "/large", 20_000);
-  create(tree, "/mine", 5, true);
-  create(tree, "/closed", 5, false, CREATOR);
-  for (let i = 0; i < 200; i++) create(tree, `/a/n${i}`, i);
-  return tree;
-}
-function streamOf(tree: DataTree, records = 7, between: () => void = () => {}): Uint8Array {
-  const w = new Writer();
-  const writer = new SnapshotStreamWriter(tree, SESSIONS);
-  while (!writer.produce(w, records)) between();
-  return w.take();
-}
-function readerOf(): SnapshotStreamReader {
-  return new SnapshotStreamReader(newTree, configWith());
-}
-/** In pieces of the sizes given, the last one over and over. Every piece is overwritten after its call: it was lent. */
-function read(reader: SnapshotStreamReader, bytes: Uint8Array, sizes: readonly number[]): [StreamStep, number] {
-  let at = 0;
-  for (let i = 0; at < bytes.length; i++) {
-    const piece = bytes.slice(at, at + Math.max(1, sizes[Math.min(i, sizes.length - 1)]!));
-    at += piece.length;
-    const step = reader.accept(piece);
-    piece.fill(0xee);
-    if (step !== "more") return [step, at];
-  }
-  return ["more", at];
-}
+import { NO_NODE } from "../../../core/tree/data-tree.ts";
+import type { StatPersisted } from "../../../core/tree/data-tree.ts";
+import { newTree } from "../../support/storage-history.ts";
+import { SESSIONS, CREATOR, apply, nextCVersion, someTree, streamOf, readerOf, read } from "./snapshot-stream-setup.ts";
 
 test("snapshot stream: a tree round-trips with its sessions, ACLs and ephemerals", () => {
   const tree = someTree();
@@ -87,29 +31,6 @@ test("snapshot stream: the bytes match Java's, with no header, the root first, a
   const hex = Buffer.from(w.take()).toString("hex");
   expect(hex.startsWith("00000000" + "00000001" + "0000000000000001" + "00000001" + "00000001")).toBe(true);
   expect(hex.endsWith("000000012f" + "0000000a" + Buffer.from("BenWasHere").toString("hex"))).toBe(true);
-});
-
-test("snapshot stream: the stream may be split anywhere, and the bytes after the signature are kept", () => {
-  const tree = newTree();
-  for (const path of ["/a", "/a/b", "/ä €"]) create(tree, path);
-  create(tree, "/closed", 5, false, CREATOR);
-  const stream = streamOf(tree);
-  const packets = Uint8Array.from({ length: 20 }, (_, i) => i);
-  const both = joined(stream, packets);
-  for (let cut = 1; cut < both.length; cut++) {
-    const reader = readerOf();
-    const [step, at] = read(reader, both, [cut, both.length]);
-    expect(step).toBe("done");
-    expect([...reader.rest]).toEqual([...packets.subarray(0, at - stream.length)]);
-    expect(reader.size).toBe(stream.length);
-    expect(reader.tree.treeDigest.equals(tree.treeDigest)).toBe(true);
-  }
-  const property = fc.property(fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1 }), (sizes) => {
-    const reader = readerOf();
-    expect(read(reader, both, sizes)[0]).toBe("done");
-    expect(reader.tree.treeDigest.equals(tree.treeDigest)).toBe(true);
-  });
-  fc.assert(property, { seed: 3, numRuns: 60 });
 });
 
 test("snapshot stream: a stream written while txns are applied is correct after replaying them", () => {
@@ -222,23 +143,6 @@ test("snapshot stream: a stream with a wrong ending is rejected, with the positi
   expect(read(reader, wrong, [1 << 20])[0]).toBe("malformed");
   expect(reader.failure).toBe(`the nodes are not followed by the signature (offset ${stream.length - 14})`);
   expect(read(readerOf(), stream.subarray(0, stream.length - 1), [100])[0]).toBe("more");
-});
-
-test("snapshot stream: no input makes the reader throw", () => {
-  const stream = streamOf(someTree());
-  const prng = new Prng(5);
-  const seen: Record<string, number> = {};
-  for (let run = 0; run < 1500; run++) {
-    const bytes = stream.slice(0, run % 3 === 0 ? undefined : 3000);
-    for (let i = 1 + prng.below(4); i > 0; i--) bytes[prng.below(Math.min(bytes.length, 1500))] = prng.below(256);
-    const [step] = read(readerOf(), bytes, [1 + prng.below(400), 5000]);
-    seen[step] = (seen[step] ?? 0) + 1;
-  }
-  expect(Object.keys(seen).toSorted()).toEqual(["done", "malformed", "more"]);
-  for (let run = 0; run < 500; run++) {
-    const bytes = Uint8Array.from({ length: prng.below(200) }, () => (prng.chance(2, 3) ? 0 : prng.below(256)));
-    read(readerOf(), bytes, [1 + prng.below(50)]);
-  }
 });
 
 test.each([

@@ -1,40 +1,20 @@
-import fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { adler32 } from "../../../core/base/checksums.ts";
-import type { SessionId } from "../../../core/base/ids.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
-import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
-import type { Acl } from "../../../core/protocol/data.ts";
-import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { SnappyCompressor, snappyBound, snappyDecompress, snappyHeader } from "../../../core/storage/snappy.ts";
+import { snappyHeader } from "../../../core/storage/snappy.ts";
 import { PieceJoiner } from "../../../core/storage/snapshot-body.ts";
 import { decoderFor } from "../../../core/storage/snapshot-codecs.ts";
 import { hasValidChecksum } from "../../../core/storage/snapshot-loading.ts";
 import { SnapshotReader } from "../../../core/storage/snapshot-reader.ts";
 import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
-import { DataTree, NO_LISTENER } from "../../../core/tree/data-tree.ts";
+import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { runJob, snapshotSteps, writeSnapshot } from "../../support/disk-jobs.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import { diskOf } from "./disks.ts";
+import { SESSIONS, newTree, create, bytesOf } from "./snapshots-setup.ts";
 
-const SESSIONS: readonly (readonly [SessionId, number])[] = [
-  [0x100000000000001n as SessionId, 4000],
-  [-0x7f00000000000001n as SessionId, 30_000],
-];
-
-function newTree(digest = true): DataTree {
-  return new DataTree({ extendedTypes: true, emulate353: false, digest });
-}
-function create(tree: DataTree, path: string, data: Uint8Array | null, acl: readonly Acl[] = OPEN_ACL_UNSAFE): void {
-  const zxid = (tree.lastProcessedZxid + 1) as Zxid;
-  const header = { clientId: SESSIONS[1]![0], cxid: 1, zxid, time: 1_700_000_000_000, type: OpCode.create };
-  const parent = tree.find(path.slice(0, path.lastIndexOf("/")));
-  const ephemeral = path.endsWith("~");
-  const parentCVersion = tree.cversion(parent) + 1;
-  tree.apply(header, { type: OpCode.create, path, data, acl, ephemeral, parentCVersion }, NO_LISTENER);
-}
 function someTree(): DataTree {
   const tree = newTree();
   create(tree, "/a", new Uint8Array(0));
@@ -125,21 +105,6 @@ test("snapshots: an oversized length and a node without a parent are rejected, w
   expect(reader.failure).toContain("the node /b/n49 has no parent");
 });
 
-test("snapshots: the writer has at most two chunks in flight, however slow the disk is", () => {
-  const tree = newTree();
-  for (let i = 0; i < 150; i++) create(tree, `/n${i}`, new Uint8Array(200_000).fill(i));
-  const disk = new MemoryDisk();
-  const writer = new SnapshotWriter(tree, [], tree.lastProcessedZxid, DEFAULT_SERVER_CONFIG);
-  let [waits, before] = [0, 0];
-  for (const step of snapshotSteps(disk, writer, 50)) {
-    if (step === "disk") waits++;
-    expect(writer.size - before).toBeLessThan(1_000_000);
-    before = writer.size;
-  }
-  expect(waits).toBeGreaterThan(5);
-  expect(disk.unsyncedBytesMax).toBeLessThan(9.5 * 1024 * 1024);
-});
-
 test("snapshots: the writer's and the reader's buffers do not grow with the tree", () => {
   const tree = newTree();
   for (let i = 0; i < 80; i++) create(tree, `/n${i}`, new Uint8Array(100_000).fill(i));
@@ -163,40 +128,6 @@ test("snapshots: the writer's and the reader's buffers do not grow with the tree
   expect(total()).toBeLessThan(1_000_000);
 });
 
-test("snapshots: snappy blocks round-trip, and garbage is rejected", () => {
-  const compressor = new SnappyCompressor();
-  const input = fc.oneof(
-    fc.uint8Array({ maxLength: 2000, size: "large" }),
-    fc
-      .array(fc.constantFrom("abc", "abcdefgh", "/path/to/", "\0\0\0\0"), { maxLength: 800 })
-      .map((words) => new TextEncoder().encode(words.join(""))),
-  );
-  fc.assert(
-    fc.property(input, fc.nat(), (bytes, spot) => {
-      const output = new Uint8Array(snappyBound(bytes.length));
-      const end = compressor.compress(bytes, 0, bytes.length, output, 0);
-      expect(snappyDecompress(output, 0, end)).toEqual(bytes);
-      if (bytes.length <= 60) expect(end).toBeLessThanOrEqual(bytes.length + 2);
-      expect(snappyDecompress(output, 0, spot % end), "a truncated block").toBeUndefined();
-      output[spot % end]! ^= 1 + (spot % 255);
-      snappyDecompress(output, 0, end);
-    }),
-    { seed: 1, numRuns: 300 },
-  );
-  fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
-      const decoded = snappyDecompress(bytes, 0, bytes.length);
-      expect(decoded === undefined || decoded.length < 20_000_000).toBe(true);
-    }),
-    { seed: 1, numRuns: 300 },
-  );
-  expect(
-    snappyDecompress(bytesOf("05 0061 0101"), 0, 4),
-    "a copy whose distance lies behind the block",
-  ).toBeUndefined();
-});
-
-const bytesOf = (hex: string) => Buffer.from(hex.replaceAll(" ", ""), "hex");
 const BODY = Buffer.from(written(someTree(), { digestEnabled: false }).subarray(0, -13));
 const LAST_ZXID = "0000000000000005";
 

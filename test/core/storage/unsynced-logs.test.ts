@@ -1,23 +1,13 @@
 /** Recovery with forceSync=no, where a power loss can take any page of any recent log. */
-import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { ServerConfig } from "../../../core/config.ts";
-import { intactEntries } from "../../../core/storage/log-scan.ts";
-import { TxnLog } from "../../../core/storage/txn-log.ts";
-import { zxidIn } from "../../../core/storage/txn-log-reader.ts";
-import { MemoryDisk } from "../../support/memory-disk.ts";
+import type { MemoryDisk } from "../../support/memory-disk.ts";
 import { configWith, HistoryWriter, recover, recovered, zxidsIn } from "../../support/storage-history.ts";
 import { entryOffsets } from "./disks.ts";
+import { configFor, AFTER_POWER_LOSS, SAME_BOOT, LOG_1, upTo, zero, zxidsOn } from "./unsynced-logs-setup.ts";
 
-const configFor = (forceSync: boolean, lostPower: boolean): ServerConfig =>
-  configWith({ forceSync, description: { ...configWith().description, lostPower: () => lostPower } });
-const AFTER_POWER_LOSS = configFor(false, true);
-const SAME_BOOT = configFor(false, false);
-const LOG_1 = "log/version-2/log.1";
 const LOG_11 = "log/version-2/log.b";
 const LOG_21 = "log/version-2/log.15";
 const BROKEN = Buffer.from("only its end is right\0\0\0\x01/");
-const upTo = (last: number): number[] => Array.from({ length: last }, (_, i) => i + 1);
 const marksOn = (disk: MemoryDisk): string[] => disk.names().filter((name) => !disk.historyNames().includes(name));
 
 /** Three logs of ten txns, a minute apart, with the marks that 0.2.0 and 0.3.0 wrote in this mode too. */
@@ -31,15 +21,7 @@ function threeLogs(): MemoryDisk {
   writer.disk.write("data/version-2/reached.14", new Uint8Array(0));
   return writer.disk;
 }
-function zero(disk: MemoryDisk, log: string, from = 0, to?: number): void {
-  disk.write(log, disk.read(log).fill(0, from, to));
-}
 const entryOffset = (disk: MemoryDisk, log: string, index: number): number => entryOffsets(disk.read(log))[index]!;
-/** The intact txns in logs and kept files. */
-function zxidsOn(disk: MemoryDisk): number[] {
-  const entries = disk.names().flatMap((name) => (name.includes("log.") ? [...intactEntries(disk.read(name))] : []));
-  return entries.map(({ payload }) => zxidIn(payload, 0)).toSorted((a, b) => a - b);
-}
 
 const LOSSES: [string, number, (disk: MemoryDisk) => void][] = [
   ["the newest log is missing", 20, (disk) => disk.delete(LOG_21)],
@@ -106,52 +88,4 @@ test("forceSync=no: neither logging nor a start creates a mark", () => {
   expect(marksOn(writer.disk)).toEqual([]);
   recovered(writer.disk, SAME_BOOT);
   expect(marksOn(writer.disk)).toEqual([]);
-});
-
-test("forceSync=no: the tail behind a hole is kept whole, even beyond 16 MiB", () => {
-  const writer = new HistoryWriter(SAME_BOOT);
-  for (let i = 0; i < 20; i++) writer.write(1_000_000);
-  writer.commit();
-  zero(writer.disk, LOG_1, 1024 * 1024, 1028 * 1024);
-  expect(recovered(writer.disk, AFTER_POWER_LOSS).lastZxid).toBe(1);
-  expect(zxidsOn(writer.disk)).toEqual(upTo(20).filter((zxid) => zxid !== 2));
-});
-
-test("forceSync=no: whichever sectors are lost, a start serves a prefix that a new epoch can continue", () => {
-  const step = fc.oneof({ weight: 6, arbitrary: fc.nat(900) }, fc.constantFrom("roll", "epoch", "snapshot"));
-  const steps = fc.array(step, { minLength: 5, maxLength: 40 });
-  const property = fc.property(steps, fc.infiniteStream(fc.nat(5)), (program, draws) => {
-    const writer = new HistoryWriter({ ...SAME_BOOT, preAllocSize: 1024 });
-    writer.nextEpoch();
-    for (const each of program) {
-      if (typeof each === "number") writer.write(each);
-      else if (each === "snapshot") writer.snapshot();
-      else writer.roll();
-      if (each === "epoch") writer.nextEpoch();
-    }
-    const disk = new MemoryDisk();
-    for (const [name, bytes] of writer.files()) {
-      for (let at = 0; name.includes("/log.") && at < bytes.length; at += 512)
-        if (draws.next().value === 0) bytes.fill(0, at, at + 512);
-      disk.write(name, bytes);
-    }
-    const intact = zxidsOn(disk);
-    const { tree, lastZxid } = recovered(disk, AFTER_POWER_LOSS);
-    const served = zxidsIn(tree);
-    expect(served).toEqual(writer.zxids.slice(0, served.length));
-    expect(lastZxid).toBeGreaterThanOrEqual(writer.snapshots.at(-1) ?? 0);
-    expect(zxidsOn(disk)).toEqual(intact);
-
-    const next = Object.assign(new HistoryWriter(), {
-      disk,
-      tree,
-      log: new TxnLog(SAME_BOOT, lastZxid),
-      last: writer.last,
-    });
-    next.nextEpoch();
-    served.push(next.write());
-    next.commit();
-    expect(zxidsIn(recovered(disk, SAME_BOOT).tree)).toEqual(served);
-  });
-  fc.assert(property, { seed: 60, numRuns: 200 });
 });

@@ -11,7 +11,6 @@ import type { Origin } from "../../../core/pipeline/request.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { PacketType, readRequestHead, readTouches } from "../../../core/protocol/quorum-packets.ts";
-import { secondsOf } from "../../support/seconds-of.ts";
 import { failSyncs } from "./failing-file.ts";
 import { LearnerBench, MEMBERS, membersWith } from "./learner-bench.ts";
 import type { Said } from "./learner-bench.ts";
@@ -30,9 +29,8 @@ import {
   sync,
   upToDate,
 } from "./scripted-leader.ts";
+import { SESSION, OTHER, follower } from "./learner-broadcast-setup.ts";
 
-const SESSION = 0x0100_0000_0000_0007n as SessionId;
-const OTHER = 0x0100_0000_0000_0008n as SessionId;
 const BODY = Uint8Array.of(9, 8, 7, 6, 5);
 
 class Client implements Origin {
@@ -51,13 +49,6 @@ class Client implements Origin {
   request(xid: number, type: number = OpCode.create): Request {
     return new Request(this, this.session, xid, type, 0);
   }
-}
-
-function follower(): { readonly bench: LearnerBench; readonly history: History } {
-  const history = new History(1);
-  history.createSession(SESSION);
-  history.createSession(OTHER);
-  return { bench: serving(new LearnerBench(), history, 1), history };
 }
 
 function write(bench: LearnerBench, request: Request, body: Uint8Array = BODY): void {
@@ -295,18 +286,6 @@ test("learner: each session revalidation reply is matched to its request", () =>
   expect(answers).toEqual(["other false", "first true", "second false"]);
   bench.say(packet(PacketType.revalidate, 0 as Zxid));
   expect(bench.left).toBe("the leader's answer about a session is cut short");
-});
-
-test("learner: matching a revalidation reply does not scan the other pending revalidations", () => {
-  const { bench } = follower();
-  const ids = Array.from({ length: 150_000 }, (_, i) => (SESSION + BigInt(i)) as SessionId);
-  let valid = 0;
-  bench.ask((cx, learner) => {
-    for (const id of ids) learner.revalidate(cx, id, 4000, () => void valid++);
-  });
-  const answers = Buffer.concat(ids.map((id) => revalidated(id, true)));
-  expect(secondsOf(() => bench.say(answers))).toBeLessThan(10);
-  expect(valid).toBe(ids.length);
 });
 
 test("learner: a ping is answered with the sessions touched since the last ping, and never with null data", () => {

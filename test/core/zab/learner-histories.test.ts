@@ -8,10 +8,8 @@ import { runJob } from "../../support/disk-jobs.ts";
 import { LearnerBench } from "./learner-bench.ts";
 import { asked, betweenRoles, inDiff, introduced, withHistory } from "./learner-scenes.ts";
 import { History, diff, leaderInfo, newLeader, pair, trunc, upToDate } from "./scripted-leader.ts";
+import { setAside, kept, continued } from "./learner-histories-setup.ts";
 
-const setAside = (bench: LearnerBench) => bench.names().flatMap((name) => /set-aside.*\/(.*)/.exec(name)?.[1] ?? []);
-const kept = (bench: LearnerBench, kind: string) =>
-  bench.names().flatMap((name) => new RegExp(`/${kind}-\\d+-(.*)`).exec(name)?.[1] ?? []);
 const setData = (history: History, path: string, version: number, time = 1000) =>
   history.txn({ type: OpCode.setData, path, data: encodeUtf8(`v${version}`), version }, 5n, 1, time);
 
@@ -119,12 +117,6 @@ const LATER_TREES: [string, (mine: History) => History, string[], string[]][] = 
   ["an earlier state", (mine) => mine.forkAt(packZxid(1, 2)), [], ALL],
 ];
 
-function continued(history: History, go: (history: History) => unknown): History {
-  history.beginEpoch(2);
-  go(history);
-  return history;
-}
-
 test.each(LATER_TREES)("SNAP with %s: only the txns that the tree proves are deleted", (_, make, tail, aside) => {
   const mine = new History(1).fill(4);
   setData(mine, "/n0", 1);
@@ -132,47 +124,6 @@ test.each(LATER_TREES)("SNAP with %s: only the txns that the tree proves are del
   bench.say(make(mine).snap());
   bench.run();
   expect([kept(bench, "truncated"), setAside(bench)]).toEqual([tail, aside]);
-});
-
-test.each([false, true])(
-  "SNAP: a crash while old files are archived loses neither history (power loss: %s)",
-  (power) => {
-    const mine = new History(1).fill(3, "/mine");
-    const theirs = new History(1).fill(3, "/theirs");
-    const found = new Set<boolean>();
-    for (let steps = 0, isDone = false; !isDone; steps++) {
-      const bench = withHistory(mine, 3);
-      // The old history has a snapshot with the name of the new one.
-      bench.say(mine.snap());
-      bench.run();
-      betweenRoles(bench);
-      asked(bench, 4).say(theirs.snap());
-      isDone = bench.finishesWithin(steps);
-      bench.restart(power);
-      const isReplaced = bench.tree.treeDigest.equals(theirs.tree.treeDigest);
-      found.add(isReplaced);
-      expect(isReplaced || bench.tree.treeDigest.equals(mine.tree.treeDigest), `step ${steps}`).toBe(true);
-      expect(setAside(bench), `step ${steps}`).toEqual(isReplaced ? ["snapshot.100000003"] : []);
-    }
-    expect([...found]).toEqual([false, true]);
-  },
-);
-
-test.each([false, true])("SNAP: a crash while the end of the log is kept loses no txn (power loss: %s)", (power) => {
-  const mine = new History(1).fill(4);
-  const theirs = continued(mine.forkAt(packZxid(1, 2)), (history) => history.fill(3, "/x"));
-  const found = new Set<boolean>();
-  for (let steps = 0, isDone = false; !isDone; steps++) {
-    const bench = withHistory(mine, 3);
-    bench.say(theirs.snap());
-    isDone = bench.finishesWithin(steps);
-    bench.restart(power);
-    const isReplaced = bench.tree.treeDigest.equals(theirs.tree.treeDigest);
-    found.add(isReplaced);
-    if (isReplaced) expect(kept(bench, "truncated"), `step ${steps}`).toEqual(["log.100000003"]);
-    else expect(bench.tree.treeDigest.equals(mine.tree.treeDigest), `step ${steps}`).toBe(true);
-  }
-  expect([...found]).toEqual([false, true]);
 });
 
 test("SNAP: a fuzzy snapshot and the txns after it recover without damage or a digest mismatch", () => {

@@ -34,10 +34,12 @@ const TESTS = [
   ...["config-file", "ensemble-config"].map((name) => `net/config/${name}.test.ts`),
   ...["", "-dialling", "-iterations", "-misuse.slow", "-reports", "-retry"].map((name) => `net/client${name}.test.ts`),
   ...["server", "http/monitoring.slow", "sasl/sasl.slow"].map((name) => `net/${name}.test.ts`),
-  ...["data-types", "mutex", "names", "sessions", "signals", "tree-cache"].map((name) => `recipes/${name}.test.ts`),
+  ...["data-types", "mutex", "mutex.slow", "names", "sessions", "signals", "tree-cache.slow"].map(
+    (name) => `recipes/${name}.test.ts`,
+  ),
   "cli/shell/shell.test.ts",
-  ...["recovery", "regressions", "replaced-leader"].map((name) => `sim/${name}.test.ts`),
-  ...["found-bugs", "lost-lineage", "procedures/given-up-files", "procedures/two-ensembles"].map(
+  ...["recovery.slow", "regressions.slow", "replaced-leader"].map((name) => `sim/${name}.test.ts`),
+  ...["found-bugs.slow", "lost-lineage.slow", "procedures/given-up-files.slow", "procedures/two-ensembles.slow"].map(
     (name) => `sim/run/${name}.test.ts`,
   ),
   ...["purge", "repair", "restore", "sync", "unsynced-logs"].map((name) => `sim/${name}.slow.test.ts`),

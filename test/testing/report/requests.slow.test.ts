@@ -25,7 +25,7 @@ async function reportOf(body: (world: World) => unknown) {
 
 /** The comment at the end of the line that a request names. */
 const markOf = (text: string): string | undefined =>
-  SOURCE[Number(/, at \S*requests\.test\.ts:(\d+)\.?$/.exec(text)?.[1]) - 1]?.split("// ")[1];
+  SOURCE[Number(/, at \S*requests\.slow\.test\.ts:(\d+)\.?$/.exec(text)?.[1]) - 1]?.split("// ")[1];
 
 const failing = (main: (its: Environment, world: World) => Promise<unknown>) => (world: World) => {
   world.process("ann", async (its) => {
