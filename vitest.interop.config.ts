@@ -3,6 +3,10 @@ import { builtModules } from "./vitest.config.ts";
 
 /** These run one at a time: `chaos` fills two cores by itself, and the others have ticks shorter than half a second. */
 const ALONE = ["test/interop/{chaos,kerberos,probes,replay-real,testing}.interop.ts"];
+/** About half of the time. CI runs these in a part of their own. */
+const ENSEMBLES = [
+  "test/interop/{bad-peers,histories,mixed,procedures,reconfig,repair,run-page,runbooks,undo,upgrade}.interop.ts",
+];
 
 /** Real clients, real data and real crashes: `npm run test:interop`. Needs what `.ci/packages` installs. */
 export default defineConfig({
@@ -12,7 +16,11 @@ export default defineConfig({
     hookTimeout: 120_000,
     projects: [
       // A file waits for its servers about half of the time.
-      { extends: true, test: { name: "paired", include: ["test/**/*.interop.ts"], exclude: ALONE, maxWorkers: 2 } },
+      { extends: true, test: { name: "ensembles", include: ENSEMBLES, maxWorkers: 2 } },
+      {
+        extends: true,
+        test: { name: "paired", include: ["test/**/*.interop.ts"], exclude: [...ENSEMBLES, ...ALONE], maxWorkers: 2 },
+      },
       // More ensembles that start at once stall a client for its whole session timeout, in a run without faults.
       {
         extends: true,

@@ -17,9 +17,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, peers, campaigns, tools, platforms]
+        part: [checkout, commands, libraries, ensembles, clients, runtimes, deployments, platforms]
         full: ["${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}"]
         exclude:
+          - { part: deployments, full: false }
           - { part: platforms, full: false }
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -67,7 +68,7 @@ jobs:
           fast-check@latest @fast-check/vitest@latest
       # That file installs a global plugin of fast-check, which would cause warnings in the other tests.
       - run: npx vitest run test/testing/for-all.test.ts
-      - run: npx vitest run --exclude test/testing/for-all.test.ts test/testing test/docs/examples
+      - run: find test/testing -name '*.test.ts' ! -name for-all.test.ts -exec npx vitest run test/docs/examples {} +
 
   # These jobs have not been run yet.
   platforms:
