@@ -38,7 +38,7 @@ const TESTS = [
     (name) => `recipes/${name}.test.ts`,
   ),
   "cli/shell/shell.test.ts",
-  ...["recovery.slow", "regressions.slow", "replaced-leader"].map((name) => `sim/${name}.test.ts`),
+  ...["recovery.slow", "regressions.slow"].map((name) => `sim/${name}.test.ts`),
   ...["found-bugs.slow", "lost-lineage.slow", "procedures/given-up-files.slow", "procedures/two-ensembles.slow"].map(
     (name) => `sim/run/${name}.test.ts`,
   ),
