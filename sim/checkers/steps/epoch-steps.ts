@@ -88,7 +88,9 @@ export class EpochSteps {
   #onAdopting(server: Server): void {
     const steps = this.#steps;
     const epoch = steps.setup.disks.writtenEpochOf(server.name, "currentEpoch");
-    const term = server.term ?? (server.link === undefined ? steps.lastTerms.get(server.name) : undefined);
+    // A leader's write may end after its role. A server that accepts a loss writes an epoch that it had before.
+    const isLate = server.link === undefined && epoch > server.currentEpoch;
+    const term = server.term ?? (isLate ? steps.lastTerms.get(server.name) : undefined);
     const violation = steps.firstViolationOf(() => {
       if (server.link !== undefined) steps.finishInstall(server.link);
       if (term !== undefined) steps.select(term, epoch);

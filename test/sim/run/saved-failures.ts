@@ -229,6 +229,14 @@ export const FALSE_ALARMS: Readonly<Record<string, Tie>> = {
       "{ server, to, candidate, round, currentEpoch: peerEpoch, history: steps.historyOf(zxid) }",
     ),
   },
+  "leader-of-an-aborted-epoch-accepts-a-loss": {
+    bug: patch(
+      "Q2",
+      "sim/checkers/steps/epoch-steps.js",
+      "server.link === undefined && «epoch > server.currentEpoch»",
+      "true",
+    ),
+  },
   "later-configuration-has-the-first-voters": {
     bug: patch("Q2", "sim/checkers/steps/branch-steps.js", "current.version === 0 && lastSeen.version > 0", "false"),
   },
