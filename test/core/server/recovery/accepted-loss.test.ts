@@ -234,6 +234,15 @@ test("a request that was taken does not return after a power loss, to accept an 
   expect(bench.boot().meet(undefined, OLD).meet().votesFor).toBe(0);
 });
 
+test("on a slow disk a request gets one answer, which is true", () => {
+  const bench = request(emptied().meet(BEST, EMPTIED), "a:0x100000009");
+  Object.assign(bench, { diskHeld: true }).meet().completeDisk();
+  // A second look at the request would now refuse it.
+  bench.disconnect(2).releaseDisk();
+  const refusals = bench.logged.filter((line) => line.startsWith("refusing"));
+  expect([bench.textOf(ACCEPT_LOSS_ANSWER), refusals, bench.says.acceptsLossAfter]).toEqual(["taken", [], AHEAD]);
+});
+
 test("a request that cannot be answered is not taken", () => {
   const bench = Object.assign(emptied().meet(BEST, EMPTIED), { failing: "accept-loss.answer" });
   expect([bench.acceptLoss("a:0x100000009"), bench.votesFor]).toEqual(["unread", 0]);

@@ -62,7 +62,7 @@ test.each([
 ])("in the quorum for a new epoch, %s", (_, start, answer) => {
   expect(
     start()
-      .meet(...led({ currentEpoch: 2000 }))
+      .meet(...led({ currentEpoch: 2000, hasReport: false }))
       .offerEpoch(2000),
   ).toEqual(answer);
 });
@@ -119,6 +119,7 @@ test("a member whose log cannot be read during a repair offers no copy", () => {
   const bench = withData().put("rewriting", REPAIR_REQUESTED);
   [bench.unreadable] = named(bench, /\/log\./);
   expect(bench.boot().meet(EMPTIED).says).toMatchObject({ zxid: -1, lastZxid: 0 });
+  expect(bench.member.waiting!.reason).toContain("The data of server 1 cannot be loaded");
 });
 
 test("a damaged member keeps, through a power loss, a promise whose file a killed process has just renamed", () => {
