@@ -65,7 +65,7 @@ export function* describeGivenUp(config: ServeConfig, copy: CopyName | undefined
   }
   if (logs.length > 0) yield* lines;
   else
-    yield `${config.dataLogDir} holds no log. If this member's dataLogDir is another directory, name it with --log-dir.`;
+    yield `${config.dataLogDir} holds no log, so the writes cannot be listed. A seeded member has none. If this member's dataLogDir is another directory, name it with --log-dir.`;
   if (snapshot !== undefined && snapshot.zxid > after)
     yield `A snapshot may hold more: ${printCommand(pathOf(config, snapshot.file))}`;
   yield "Other members' files were not read. To see their writes, run this command beside each, with --dry-run.";

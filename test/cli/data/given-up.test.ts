@@ -60,5 +60,5 @@ test("a damaged member: the writes past the damage, in a repair, and without a s
   fs.renameSync(site.path(LOG), site.path("data/version-2/damaged-1-log.100000001"));
   expect(shown(site, EMPTY_COPY)).toMatch(/Readable writes: 18,.*damaged-1-log/s);
   fs.rmSync(note);
-  expect(shown(site, EMPTY_COPY)).toContain("holds no log. If this member's dataLogDir is another directory");
+  expect(shown(site, EMPTY_COPY)).toMatch(/holds no log, so the writes cannot be listed.*name it with --log-dir/);
 });
