@@ -2,6 +2,7 @@
 import type { Zxid } from "../../base/zxid.ts";
 import { formatZxid } from "../../base/zxid.ts";
 import type { Notification } from "../../protocol/election-messages.ts";
+import { PeerState } from "../../protocol/election-messages.ts";
 import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../../storage/epochs.ts";
 import type { CopyName } from "../loss-request.ts";
 import { EMPTY_COPY, formatCopy, isEmptyCopy } from "../loss-request.ts";
@@ -28,9 +29,10 @@ export function answerRequest(
   const best = copyNamed(s, wait, named);
   if (named !== undefined && isEmptyCopy(named) && best !== undefined && best.zxid > 0)
     return `server ${best.id} has data up to ${formatZxid(best.zxid)}, so the ensemble would not be empty`;
-  const obstacle = best && hasTwoSides(wait) ? olderServerAhead(s, best) : undefined;
+  const obstacle =
+    best && hasTwoSides(wait) ? (olderServerAhead(s, best) ?? apacheOfOtherSide(s, wait, best)) : undefined;
   if (named !== undefined && obstacle !== undefined)
-    return `server ${obstacle} runs Apache or a release before 0.3.0, so it takes no part in a choice, and its data may replace the copy. Instead, follow "Empty a member" in docs/procedures.md for every member whose data you give up`;
+    return `server ${obstacle} runs Apache or a release before 0.3.0, so it takes no part in a choice, and its data may replace the copy or mix with it. Instead, follow "Empty a member" in docs/procedures.md for every member whose data you give up`;
   if (named !== undefined) return best ? named : `no voter that is present has the copy ${formatCopy(named)}`;
   const withData = all.filter(({ zxid }) => zxid > 0);
   const sides = new Set(withData.map(({ id, isOther }) => isOther === true || id === s.seededAhead));
@@ -70,6 +72,18 @@ function takesPart({ ensemble }: Copy): boolean {
 function olderServerAhead({ present }: Situation, copy: Copy): number | undefined {
   const isAhead = ({ peerEpoch, zxid }: Notification): boolean => (peerEpoch - copy.epoch || zxid - copy.zxid) > 0;
   return present.find(({ n }) => n.report?.standing?.ensemble === undefined && n.zxid >= 0 && isAhead(n))?.id;
+}
+
+/**
+ * A voter without a lineage that may have the data that is given up. A leader would take that data for a part of its
+ * own, if it has the same zxid, and send only the later txns.
+ */
+function apacheOfOtherSide(s: Situation, wait: WaitName | undefined, copy: Copy): number | undefined {
+  const serves = ({ state }: Notification): boolean => state !== PeerState.looking;
+  const holder = s.connected.find(({ id }) => id === copy.id);
+  const isServed = holder === undefined ? s.isServing : serves(holder.n);
+  const hasCopy = (n: Notification): boolean => (wait === "seededAhead" ? !copy.isSeeded : isServed && serves(n));
+  return s.present.find(({ n }) => n.report === undefined && n.peerEpoch > 0 && !hasCopy(n))?.id;
 }
 
 /** The best of `copies` that a command on some member accepts. One on a member with 0.2.0 names only a zxid. */

@@ -49,7 +49,7 @@ export interface Decision {
 
 export const RULES: Readonly<Record<string, Rule>> = {
   otherHistoryWithoutData: {
-    when: "A quorum serves in an epoch that the member's history has skipped, or has under another leader. No client has written a node of the member's history.",
+    when: "The others serve, but their leader is not in the member's history, although the member has reached that epoch. No client has written a node of the member's history.",
     result: "It moves its files to kept files that are never purged, and is repaired.",
     on: "message",
     action(s) {
@@ -183,11 +183,16 @@ export const OTHERWISE: readonly Pick<Rule, "when" | "result">[] = [
   },
   {
     when: "The member has data, and the leader's ensemble began empty without it.",
-    result: "It waits until you choose a side. No restart makes that choice.",
+    result:
+      "It waits until you choose a side. No restart makes that choice. If the leader runs Apache, the member cannot tell, and follows it.",
   },
   {
     when: "The leader lacks some of the member's writes, and is in a later epoch, as after an accepted loss.",
     result: "It follows the leader, and moves those writes to kept files.",
+  },
+  {
+    when: "You run `accept-loss` while fewer than a quorum of voters run.",
+    result: "It refuses the command, and keeps waiting. Start more voters, with empty volumes if theirs are lost.",
   },
   {
     when: "None of these applies.",

@@ -16,7 +16,7 @@ export interface WaitFacts extends Copies {
   readonly followed: number | undefined;
   /** The leader's epoch is over for this server, and that leader will not step down for it. */
   readonly isAhead: boolean;
-  /** A voter that was given txns of an epoch that a quorum of the others has never accepted. */
+  /** A voter that was given later txns than a quorum of the others has. */
   readonly seededAhead: number | undefined;
   /** This server has lost its epoch files, and has yet to hear the other voters' acceptedEpoch. */
   readonly lacksPromises: boolean;

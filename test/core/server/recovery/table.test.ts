@@ -305,6 +305,10 @@ test.each([
 
 const RIVAL = intact(AHEAD, { ensemble: THEIRS });
 const apache = (zxid, currentEpoch = 1) => intact(zxid, { ...APACHE, currentEpoch });
+const SERVED_WITH_APACHE = [
+  { ...RIVAL, state: leading, leader: 2 },
+  { ...apache(0), state: following, leader: 2 },
+];
 test.each([
   ["no wait", {}, [intact(LAST)], "a:0x100000003", "no longer waits"],
   ["a wait for a quorum", {}, [], "a:0x100000003", "no longer waits"],
@@ -331,7 +335,19 @@ test.each([
     "a:0x100000003",
     "taken",
   ],
-  ["Apache with earlier txns", {}, [RIVAL, apache(z(1, 1))], "a:0x100000003", "taken"],
+  ["Apache with earlier txns of either side", {}, [RIVAL, apache(z(1, 1))], "a:0x100000003", "takes no part"],
+  ["an empty Apache server", {}, [RIVAL, apache(0, 0)], "a:0x100000003", "taken"],
+  ["Apache on the serving side, which is given up", {}, SERVED_WITH_APACHE, "a:0x100000003", "takes no part"],
+  ["Apache on the serving side, which is chosen", {}, SERVED_WITH_APACHE, `b:0x${AHEAD.toString(16)}`, "taken"],
+  [
+    "Apache beside a serving side that is chosen",
+    {},
+    [SERVED_WITH_APACHE[0], apache(z(1, 1))],
+    `b:0x${AHEAD.toString(16)}`,
+    "takes no part",
+  ],
+  ["Apache beside a seeded voter that is chosen", HELD, [SEEDED, apache(z(1, 1))], "0:0x500000001", "takes no part"],
+  ["Apache beside a seeded voter that is given up", HELD, [SEEDED, apache(z(1, 1))], "a:0x100000003", "taken"],
   [
     "Apache that is ahead of a seeded voter's rival",
     HELD,
