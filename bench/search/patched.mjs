@@ -1,30 +1,34 @@
-// node bench/search/patched.mjs CHECKOUT [BUG] [--seconds N] [--bugs FILE]: searches for each bug of bugs.json from
-// seed 1, for a minute of CPU time. An earlier release needs a file with edits to its own build.
+// node bench/search/patched.mjs CHECKOUT [BUG] [--seconds N] [--seeds N] [--bugs FILE]: searches for each bug of bugs.json
+// from seed 1, for a minute of CPU time or up to --seeds. An earlier release needs a file with edits to its own build.
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { register } from "node:module";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { builtCheckout, positive, refuse } from "../arguments.mjs";
+import { builtCheckout, count, positive, refuse } from "../arguments.mjs";
 import { cpuSeconds, loadSearch } from "./search.mjs";
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    seconds: { type: "string", default: "60" },
+    seconds: { type: "string" },
+    seeds: { type: "string" },
     bugs: { type: "string", default: fileURLToPath(new URL("./bugs.json", import.meta.url)) },
   },
 });
 const [checkout = ".", name] = positionals;
-if (positionals.length > 2) refuse("usage: node bench/search/patched.mjs CHECKOUT [BUG] [--seconds N] [--bugs FILE]");
+if (positionals.length > 2)
+  refuse("usage: node bench/search/patched.mjs CHECKOUT [BUG] [--seconds N] [--seeds N] [--bugs FILE]");
 builtCheckout(checkout);
-const seconds = positive("--seconds", values.seconds);
+const seeds = values.seeds === undefined ? Infinity : count("--seeds", values.seeds);
+const defaultSeconds = seeds === Infinity ? 60 : Infinity;
+const seconds = values.seconds === undefined ? defaultSeconds : positive("--seconds", values.seconds);
 const bugs = JSON.parse(readFileSync(values.bugs, "utf8"));
 if (bugs.length === 0) refuse(`${values.bugs} has no bugs`);
 
 if (name === undefined) {
-  const options = ["--seconds", values.seconds, "--bugs", values.bugs];
+  const options = Object.entries(values).flatMap(([option, value]) => [`--${option}`, value]);
   // A module is loaded once, so each bug needs a process.
   for (const bug of bugs)
     execFileSync(process.execPath, [fileURLToPath(import.meta.url), checkout, bug.name, ...options], {
@@ -46,7 +50,7 @@ if (name === undefined) {
     process.exit();
   }
   let [seed, violation] = [0, undefined];
-  while (violation === undefined && cpuSeconds() < seconds) ({ violation } = exploreSeed(++seed, {}));
+  while (violation === undefined && seed < seeds && cpuSeconds() < seconds) ({ violation } = exploreSeed(++seed, {}));
   if (seed === 0) refuse(`no seed ran: loading the search took more than --seconds ${seconds}`);
   console.log(
     `${name}: ${violation?.invariant ?? "not found"} after ${seed} seeds and ${cpuSeconds().toFixed(1)} s of CPU time (${process.uptime().toFixed(1)} s elapsed)`,
