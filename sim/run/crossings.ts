@@ -205,7 +205,7 @@ export class Crossings implements Observer {
     const closed = new Set(calls.flatMap(({ request, session }) => (request.op === "closeSession" ? [session] : [])));
     const events = [
       ...this.#events,
-      ...misbehaviours,
+      ...misbehaviours.flatMap(({ how, server, doneAt }) => doneAt.map((at) => ({ how, server, at }))),
       ...reconfigs.map(({ server, answered }) => ({ how: SECOND_RECONFIG, server, at: answered })),
     ];
     for (const { how, server, at } of events) {

@@ -1,7 +1,9 @@
 /**
  * Records the events of a run in order of time, for timelines and run pages. `asked`, `answered` and `told` are a
- * request, its reply and a watch event. `visits` are read-only connections.
+ * request, its reply and a watch event. `visited` is a read-only connection or a misbehaviour.
  */
+import { plural } from "../base/text.ts";
+import { MISBEHAVIOURS } from "../workload/misbehaviours.ts";
 import { formatAct } from "../workload/steps.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import type { Micros } from "../base/time.ts";
@@ -53,7 +55,7 @@ export function formatFaultEvent({ fault, scheduled }: FaultEvent): string {
 }
 
 export type ClientEvents = Pick<ClientHistory, "calls" | "connections" | "visits"> &
-  Partial<Pick<ClientHistory, "unsent">>;
+  Partial<Pick<ClientHistory, "unsent" | "misbehaviours">>;
 /** The txns that are, or were, on the servers' disks. */
 export type Disks = Pick<DiskTruth, "payloads" | "holds"> & Partial<Pick<DiskTruth, "conflicts">>;
 
@@ -93,10 +95,14 @@ export class EventLog implements Observer {
 
   /** The events of servers, faults and clients, in order of time. */
   events(): RunEvent[] {
-    const { calls, connections, visits, unsent = [] } = this.history;
+    const { calls, connections, visits, unsent = [], misbehaviours = [] } = this.history;
     const all: RunEvent[] = visits.map(({ client, server, at }) => {
       return { at, kind: "visited", host: client, text: `connects read-only to ${server}` };
     });
+    for (const { client, how, server, at, cutShort } of misbehaviours) {
+      const early = cutShort === 0 ? "" : `; ${plural(cutShort, "connection")} ended early or got no answer`;
+      all.push({ at, kind: "visited", host: client, text: `${MISBEHAVIOURS[how].does}, at ${server}${early}` });
+    }
     for (const { client, request, at } of unsent)
       all.push({ at, kind: "unsent", host: client, text: `${formatAct(request)}: the call fails before it is sent` });
     for (const connection of connections) {

@@ -257,6 +257,7 @@ export class SimClient implements ScenarioClient {
   #misbehave(cx: Context, step: MisbehaveStep): void {
     const { side } = this.#options;
     if (side === undefined || step.own !== true) return side?.take(cx, step, this.#server);
+    this.#options.history.misbehaves(this.#options.name, step.how, this.#server);
     for (const { bytes } of side.fatalPacketsOf(step)) cx.send(this.#conn!, bytes);
     this.#sentAt = cx.now;
     // If the server does not close the connection, the client times out (L8).

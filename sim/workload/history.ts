@@ -12,6 +12,17 @@ import { Reader } from "../../core/jute/reader.ts";
 import { readMultiResponse } from "../../core/protocol/multi.ts";
 import { hasClass } from "./steps.ts";
 
+/** A `misbehave` step that a client has begun. */
+export interface Misbehaved {
+  readonly client: string;
+  readonly how: MisbehaviourName;
+  readonly server: string;
+  readonly at: Micros;
+  /** When each of its further connections had taken its whole course, and how many did not. */
+  readonly doneAt: Micros[];
+  cutShort: number;
+}
+
 /** The data of a node, for a report. */
 export interface NodeValue {
   format(): string;
@@ -148,8 +159,7 @@ export class ClientHistory {
   readonly unsent: { readonly client: string; readonly request: Request; readonly at: Micros }[] = [];
   readonly keepAlives: KeepAlive[] = [];
   readonly timeouts: Timeout[] = [];
-  /** The misbehaviours that have taken their whole course. */
-  readonly misbehaviours: { readonly how: MisbehaviourName; readonly server: string; readonly at: Micros }[] = [];
+  readonly misbehaviours: Misbehaved[] = [];
   readonly modes: Set<ClientMode> = new Set();
   /** One log for each session of a client that uses the client library. */
   readonly callers: CallerLog[] = [];
@@ -188,8 +198,10 @@ export class ClientHistory {
     this.visits.push({ client, server, at: this.#now() });
   }
 
-  misbehaved(how: MisbehaviourName, server: string): void {
-    this.misbehaviours.push({ how, server, at: this.#now() });
+  misbehaves(client: string, how: MisbehaviourName, server: string): Misbehaved {
+    const record: Misbehaved = { client, how, server, at: this.#now(), doneAt: [], cutShort: 0 };
+    this.misbehaviours.push(record);
+    return record;
   }
 
   timedOut({ client, server, session }: Connection, after: Millis): void {

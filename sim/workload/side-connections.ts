@@ -60,9 +60,11 @@ export class SideConnections {
 
   /** Half of the sessions have the shortest timeout, so that they expire while the clients are still busy. */
   take(cx: Context, { how, variant = 0 }: MisbehaveStep, server: string): void {
-    const { history, sessionTimeout } = this.#options;
+    const { history, name, sessionTimeout } = this.#options;
+    const record = history.misbehaves(name, how, server);
     const onEnd = (outcome: Outcome): void => {
-      if (outcome === "done") history.misbehaved(how, server);
+      if (outcome === "done") record.doneAt.push(history.now);
+      else record.cutShort++;
     };
     this.open(cx, MISBEHAVIOURS[how], server, variant, PATIENCE, onEnd, variant % 4 < 2 ? 1 : sessionTimeout);
   }

@@ -49,8 +49,10 @@ export function checkAftermath(run: HealthyRun, serveAll: () => void): void {
     const repeated = steps.filter((step) => step.op === "misbehave").slice(-REPEATS_PER_CLIENT);
     for (const { how, variant = 0 } of repeated) {
       const { server } = clients[i]!;
+      const record = run.history.misbehaves(`client${i + 1}`, how, server);
       const outcomes = runBeside(run, i, server, [MISBEHAVIOURS[how]], variant);
-      if (outcomes.includes("done")) run.history.misbehaved(how, server);
+      if (outcomes.includes("done")) record.doneAt.push(run.history.now);
+      record.cutShort = outcomes.filter((outcome) => outcome !== "done").length;
       if (outcomes.includes("silent"))
         run.report("L9", finding`${mention(i, server, MISBEHAVIOURS[how])}, and the wait times out`);
     }

@@ -8,7 +8,7 @@ import { ClientRequests } from "../../../core/server/clients/requests.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import { faultAt } from "../../../sim/faults/records.ts";
 import type { ClientPlan, Scenario, Step } from "../../../sim/index.ts";
-import { readScenario, runScenario, scenario, writeScenario } from "../../../sim/index.ts";
+import { formatTimeline, readScenario, runScenario, scenario, timelineOf, writeScenario } from "../../../sim/index.ts";
 import { endsOwnConnection } from "../../../sim/workload/misbehaviours.ts";
 import type { MisbehaveStep } from "../../../sim/workload/steps.ts";
 import { MISBEHAVIOUR_NAMES } from "../../../sim/workload/steps.ts";
@@ -29,6 +29,14 @@ function misbehaving(
   const clients = [clientAt("server1", steps, { sessionTimeout: 400, ...plan }), clientAt("server1", [])];
   return scenario({ clients, calmAt: 400, phases: ["service", "aftermath", "expiry"], ...more });
 }
+
+test.each([
+  [{ how: "crowd" }, {}, /opens five connections and sends nothing, at server1\./],
+  [{ how: "oversized", own: true }, {}, /begins a frame above jute.maxbuffer, at server1\./],
+  [{ how: "manyWatches" }, { maxCnxns: 2 }, /list of watches and leaves, at server1; 1 connection ended early/],
+])("the timeline names the misbehaviour %j under the settings %j", (step, config, line) => {
+  expect(formatTimeline(timelineOf(misbehaving(step, { config, phases: [] })), 200)).toMatch(line);
+});
 
 test.each(MISBEHAVIOUR_NAMES)("%s takes its course, ordinary traffic follows, and a file repeats the run", (how) => {
   const given = misbehaving({ how, variant: 13 });
