@@ -88,7 +88,10 @@ function settings<T extends object>(defaults: T, more: Partial<T>): SettingsKind
   const schema = v.pipe(
     v.unknown(),
     v.check((input) => !Array.isArray(input), "expected { … } with settings"),
-    v.record(v.picklist(names, `expected one of ${names.join(", ")}`), v.union([v.number(), v.boolean(), v.string()])),
+    v.record(
+      v.picklist(names, `there is no such key; there are ${names.join(", ")}`),
+      v.union([v.number(), v.boolean(), v.string()]),
+    ),
     v.check(
       (input) => problemIn(input) === undefined,
       ({ input }) => problemIn(input as object)!,

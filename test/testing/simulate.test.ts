@@ -110,7 +110,7 @@ const wrong: readonly (readonly [options: object, complaint: string])[] = [
   [{ runs: "many" }, "runs: expected a whole number"],
   [{ seed: 1.5 }, "seed: expected a whole number"],
   [{ run: 3 }, "run: there is no such key; there are name, runs, seed, "],
-  [{ config: { ticktime: 5 } }, "config.ticktime: expected one of tickTime, "],
+  [{ config: { ticktime: 5 } }, "config.ticktime: there is no such key; there are tickTime, "],
   [{ faults: ["flood"] }, "faults.0: expected one of crash, "],
   [
     { faults: [{ when: { at: -100 }, fault: { kind: "heal" } }] },

@@ -38,7 +38,7 @@ test.each<[string, string | RegExp]>([
   ['{"config": {"tickTime": "fast"}}', "config: expected tickTime to be a number"],
   ['{"config": {"tickTime": 0}}', "config: expected tickTime to be 1 or more"],
   ['{"config": {"snapshotCompression": "zip"}}', "config: expected snapshotCompression to be one of none, gz, snappy"],
-  ['{"config": {"tickTme": 100}}', "config.tickTme: expected one of tickTime, "],
+  ['{"config": {"tickTme": 100}}', "config.tickTme: there is no such key; there are tickTime, "],
   ['{"calm": 5}', "calm: there is no such key; there are name, about, seed, "],
   ['{"faults": [{"when": {"at": 1}}]}', "faults.0.fault: is missing"],
   [
