@@ -1,4 +1,6 @@
 /** Generates the tables of the docs from the code. */
+import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
+import { limitsOf } from "../../core/limits.ts";
 import { METRICS } from "../../core/server/monitoring/metrics.ts";
 import { OTHERWISE, RULES } from "../../core/server/recovery/table.ts";
 import { WAITS } from "../../core/server/recovery/waits.ts";
@@ -7,6 +9,8 @@ import type { KeyGroup, KeyRow } from "../../net/config/rows.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { DEFAULT_SCENARIO } from "../../sim/scenario/scenario.ts";
+import { LIMIT_MINIMA, LIMIT_NAMES } from "../../sim/scenario/limits.ts";
+import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../../sim/scenario/settings.ts";
 import { plain } from "../../sim/base/schema.ts";
 import { STEP_SCHEMAS } from "../../sim/workload/steps.ts";
 import { MODES } from "../../torture/modes.ts";
@@ -36,6 +40,16 @@ const PARTS: Readonly<Record<string, () => string>> = {
       "<details><summary>Metrics that Apache has too</summary>",
       shared.join(", "),
       "</details>",
+    ].join("\n\n");
+  },
+  settings: () => {
+    const usual = limitsOf(DEFAULT_SERVER_CONFIG);
+    const limits = LIMIT_NAMES.map((name) => [code(name), String(usual[name]), String(LIMIT_MINIMA[name])]);
+    return [
+      `\`config\` takes ${SERVER_SETTINGS.names.map(code).join(", ")}.`,
+      `\`ensemble\` takes ${ENSEMBLE_SETTINGS.names.map(code).join(", ")}.`,
+      "`limits` takes these names. They are internal sizes, such as those of a server's buffers and batches.",
+      table(["limit", "default", "least"], limits),
     ].join("\n\n");
   },
   decisions: () =>
@@ -119,7 +133,8 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   calmAt: "the time in milliseconds at which all faults heal",
   sizes:
     "lowers the servers' internal sizes, so that a short run reaches them: `bytes` for buffers and batches, `nodes` for one step of a snapshot, and `txns` for the transactions that stay in memory",
-  limits: "single internal limits of the servers, which prevail over `sizes`; an unknown name lists them",
+  limits:
+    'sets [internal limits](#names-of-settings-and-limits) by name, as in `{ "heldInputBytes": 1024 }`, and overrides `sizes`',
   weights: "the weight of each voter, from 0 on; like `groups`, not with `reconfigEnabled`",
   groups: "the group of each voter; a quorum has most of the weight in most of the groups",
   turn: "`[least, most]`: the delay of a timer that is already due, in microseconds. A long delay slows work that a server does in steps, such as a snapshot",
