@@ -157,7 +157,10 @@ export class Site {
       const values = trees.flatMap((tree) => (tree.status === "fulfilled" ? [tree.value] : []));
       const isSettled = values.length === members.length && (await this.ensemble.modes()).join() === this.#modes.join();
       const files = (): Counts[] => members.flatMap((member) => Object.values(stored(member)));
-      if (!isSettled) return void (await this.settle());
+      if (!isSettled) {
+        await this.settle();
+        return undefined;
+      }
       const outcome = classify(this.#acknowledged, values, files());
       return outcome === "apart" && members.some(cannotTruncate) ? "exits" : outcome;
     };
