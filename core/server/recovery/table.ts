@@ -60,7 +60,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
     },
   },
   otherHistory: {
-    when: "The same, but the member has data. The quorum has old volumes or was seeded.",
+    when: "The same, but the member has data. This happens if the others have old volumes or were seeded.",
     result: "It waits until you choose a side, also after a restart.",
     on: "message",
     action(s) {
@@ -178,11 +178,15 @@ export const OTHERWISE: readonly Pick<Rule, "when" | "result">[] = [
     result: "It does not vote until a leader has repaired it.",
   },
   {
-    when: "The member is empty or seeded, and no running member lists it as a voter that has served.",
+    when: "The member is an empty observer.",
+    result: "It never votes. It takes the leader's data as soon as the voters have a leader.",
+  },
+  {
+    when: "The member is an empty or seeded voter, and no running member lists it as one that has served.",
     result: "It votes. Empty voters that are a quorum start a new, empty ensemble. A seeded voter among them wins.",
   },
   {
-    when: "The member has data, and the leader's ensemble began empty without it.",
+    when: "The member has another ensemble's data, whatever its zxid, and the leader's ensemble began empty, as most do.",
     result:
       "It waits until you choose a side. No restart makes that choice. If the leader runs Apache, the member cannot tell, and follows it.",
   },
