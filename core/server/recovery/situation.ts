@@ -114,7 +114,7 @@ export class Situation implements WaitFacts {
 
   /**
    * A past voter that was given txns ("seeded") that are later than all the txns and epochs of a quorum of the others.
-   * Every quorum has every committed txn, so either that quorum has lost data, or the txns are another ensemble's.
+   * Every quorum has every committed txn, so that quorum has lost data, or the txns are foreign or uncommitted.
    */
   get seededAhead(): number | undefined {
     const { view } = this;

@@ -181,7 +181,7 @@ test.each([
   ],
   [
     undefined,
-    "it is the voter that is seeded ahead, and nobody has listed it yet",
+    "the member itself is seeded with later writes, and no other voter lists it yet",
     GIVEN,
     [intact(LAST, { joined: [], ensemble: undefined }), intact(LAST, { joined: [], ensemble: undefined })],
   ],
