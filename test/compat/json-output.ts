@@ -36,6 +36,7 @@ export async function jsonFieldsOf(program: string): Promise<FieldsByPlace> {
   await fromStandalone(program, add);
   await fromEnsemble(program, add);
   await fromFiles(program, add);
+  await fromBackupsAndHistory(program, add);
   return Object.fromEntries(Array.from(found, ([place, values]) => [place, fieldsOf(values)]));
 }
 
@@ -54,6 +55,16 @@ async function fromStandalone(program: string, add: Add) {
   add("admin, unknown command", await server.json("unknown"));
   add("admin, refused command", await server.json("top?limit=0"));
   await addShell(program, server.port, SHELL_LINES, add);
+  const exported = new Site().path("export.jsonl");
+  for (const words of [
+    ["export", "/app", exported],
+    ["import", "-y", exported, "/copy"],
+  ]) {
+    const { out } = await run(program, ["shell", "-server", `127.0.0.1:${server.port}`, "--json", ...words]);
+    add(`$ vivarium shell, ${words[0]}`, ...parseLines(out));
+  }
+  const save = ["backup", "save", server.url, new Site().path("backup"), "--json"];
+  add("$ vivarium backup save", JSON.parse((await run(program, save)).out));
   const body = await (await server.http("snapshot")).arrayBuffer();
   add("admin restore, standalone", await server.json("restore", { method: "POST", body }));
 }
@@ -165,6 +176,18 @@ async function fromFiles(program: string, add: Add) {
       add(`$ vivarium data print, ${String(record["type"])}`, record);
 }
 
+async function fromBackupsAndHistory(program: string, add: Add) {
+  const site = new Release("217ddc24").fill("standalone");
+  const truncated = site.write("truncated", fs.readFileSync(release.path("backup")).subarray(0, 500));
+  for (const [state, file] of Object.entries({ intact: release.path("backup"), damaged: truncated }))
+    add(
+      `$ vivarium backup status, ${state}`,
+      JSON.parse((await run(program, ["backup", "status", file, "--json"])).out),
+    );
+  for (const change of parseLines((await run(program, ["data", "history", site.file, "/", "--json", "--data"])).out))
+    add(`$ vivarium data history, ${String(change["type"])}`, change);
+}
+
 /** Starts a server process, which ends with the test. */
 async function serve(program: string, port: number, id: number | undefined, lines: readonly string[]) {
   const adminPort = await freePort();
@@ -180,8 +203,9 @@ async function serve(program: string, port: number, id: number | undefined, line
     child.kill("SIGKILL");
     await exited;
   });
+  const url = `http://127.0.0.1:${adminPort}`;
   const http = (command: string, init?: RequestInit) =>
-    fetch(`http://127.0.0.1:${adminPort}/commands/${command}`, {
+    fetch(`${url}/commands/${command}`, {
       ...init,
       headers: { authorization: `digest ${SUPER}` },
     });
@@ -194,7 +218,7 @@ async function serve(program: string, port: number, id: number | undefined, line
     });
   const awaitMode = async () =>
     String((await awaitReply("status", (reply) => reply["server_state"] !== "not serving"))["server_state"]);
-  return { port, child, http, json, awaitReply, awaitMode };
+  return { port, url, child, http, json, awaitReply, awaitMode };
 }
 
 /** A session with an ephemeral node and a watch. It writes enough for `hash`, which has every 128th digest. */
