@@ -75,6 +75,7 @@ export class Client implements Actor {
   /** The deadline for the first connection. Infinity once there has been one. */
   #giveUpAt: Millis = Infinity;
   #everConnected = false;
+  #refusedHandshakes = 0;
   #lastFailure: string | undefined;
   #closing: Completion<void>[] | undefined;
   #closeBy: Millis = Infinity;
@@ -128,6 +129,15 @@ export class Client implements Actor {
   }
   get server(): Address | undefined {
     return this.#role.kind === "connected" ? this.#role.server : undefined;
+  }
+
+  /** @internal */
+  get refusedHandshakes(): number {
+    return this.#refusedHandshakes;
+  }
+  /** @internal */
+  forgetZxid(): void {
+    if (!this.#everConnected) this.#exchange.forgetZxid();
   }
 
   /** The client has ended, or is about to: every call is refused. */
@@ -248,6 +258,7 @@ export class Client implements Actor {
   onClosed(cx: Context, conn: ConnId, cause: string, detail?: string): void {
     if (this.#search.owns(conn)) return this.#search.onClosed(cx);
     if (!this.#isCurrent(conn)) return;
+    if (this.#role.kind === "handshaking") this.#refusedHandshakes++;
     const why = LOSS_CAUSES[cause] ?? "the server closed the connection";
     const failure = cause === "refused" || cause === "unreachable" ? "down" : "rejected";
     this.#onConnectionLost(cx, detail === undefined ? why : `${why}: ${detail}`, failure);

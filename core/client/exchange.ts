@@ -76,6 +76,10 @@ export class Exchange {
     this.#lastZxid = config.lastZxidSeen;
   }
 
+  forgetZxid(): void {
+    this.#lastZxid = 0 as Zxid;
+  }
+
   get lastZxidSeen(): Zxid {
     return newer(this.#eventZxid, this.#lastZxid);
   }

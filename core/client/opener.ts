@@ -3,8 +3,16 @@
  * failed attempts and end them.
  */
 
+/** A client's attempts to connect. */
+export interface Attempts {
+  /** How often a server has closed the connection in the handshake. It then has no quorum, or is behind the client. */
+  readonly refusedHandshakes: number;
+  /** Drops the option `lastZxidSeen`, unless the client has been connected. */
+  forgetZxid(): void;
+}
+
 /** Returns whether the client replaces an earlier session. */
-type Opener<Client> = (zk: Client) => boolean;
+type Opener<Client> = (zk: Client, attempts: Attempts) => boolean;
 
 /** The key of an {@link Opener} among a client's options. A symbol, so that it replaces no option of the application. */
 export const OPENER: unique symbol = Symbol.for("vivarium.opener");
@@ -22,8 +30,8 @@ export function withOpener<Client, T>(opener: Opener<Client>, open: () => T): T 
   }
 }
 
-export function notifyOpener(zk: object, options: object): boolean {
+export function notifyOpener(zk: object, options: object, attempts: Attempts): boolean {
   const opener = (Reflect.get(options, OPENER) ?? current) as Opener<object> | undefined;
   current = undefined;
-  return opener?.(zk) === true;
+  return opener?.(zk, attempts) === true;
 }

@@ -455,7 +455,8 @@ export function requireVersion(version: number, path: string): void {
 }
 
 /** Checks only that the ACL can be encoded. The server validates it. */
-function requireAcl(acl: readonly Acl[], path: string): void {
+/** @internal */
+export function requireAcl(acl: readonly Acl[], path: string): void {
   const good = Array.isArray(acl) && acl.every((entry) => Number.isInteger(entry.perms) && isIdentity(entry));
   if (!good) throw badArguments("an ACL must be an array of { perms, scheme, id }", path);
 }

@@ -104,7 +104,7 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
       : undefined;
     if (this.#membership !== undefined) void this.#followReconfig(this.#membership);
     const signal = usableSignal("The ZooKeeper client", options);
-    const isSuccessor = notifyOpener(this, options);
+    const isSuccessor = notifyOpener(this, options, this.#client);
     if (signal !== undefined && !this.over) lifecycle.connectUnless(signal, isSuccessor, () => this.#abandon());
   }
 
