@@ -119,6 +119,10 @@ export class Client implements Actor {
   get silences(): number {
     return this.#times.silences;
   }
+  /** @internal From the end of the latest silence to the latest packet; Infinity if there was no silence. */
+  get sinceSilence(): Millis {
+    return this.#times.sinceSilence;
+  }
   /** The highest zxid seen. Unlike Java's, it includes watch events, so a reported change is visible on any server. */
   get lastZxidSeen(): Zxid {
     return this.#exchange.lastZxidSeen;

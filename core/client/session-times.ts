@@ -24,6 +24,7 @@ export class SessionTimes {
   #pingAfter: Millis = 0;
   #lastHeard: Millis = 0;
   #lastSent: Millis = 0;
+  #silenceEndedAt: Millis = -Infinity;
 
   constructor(config: ClientConfig, hosts: Pick<HostList, "attemptsPerTimeout">) {
     this.#hosts = hosts;
@@ -39,18 +40,24 @@ export class SessionTimes {
   negotiated(timeout: Millis, now: Millis): void {
     this.timeout = timeout;
     this.#derive();
+    // The server restarted the timeout when it got the request. A paused client reads the response much later.
+    if (now - this.#lastSent > timeout * LONG_SILENCE) this.#endSilence(now);
     this.#lastHeard = now;
     this.#lastSent = now;
   }
 
   heard(now: Millis): void {
-    if (now - this.#lastHeard > this.timeout * LONG_SILENCE) this.silences++;
+    if (now - this.#lastHeard > this.timeout * LONG_SILENCE) this.#endSilence(now);
     this.#lastHeard = now;
   }
   sent(now: Millis): void {
     this.#lastSent = now;
   }
 
+  /** From the end of the latest silence to the latest packet; Infinity if there was no silence. */
+  get sinceSilence(): Millis {
+    return this.#lastHeard - this.#silenceEndedAt;
+  }
   get silentAt(): Millis {
     return this.#lastHeard + this.#silence;
   }
@@ -63,6 +70,11 @@ export class SessionTimes {
   /** When the session must be over on any server. */
   get expireAt(): Millis {
     return this.#lastHeard + Math.floor((this.timeout * 4) / 3);
+  }
+
+  #endSilence(now: Millis): void {
+    this.silences++;
+    this.#silenceEndedAt = now;
   }
 
   #derive(): void {

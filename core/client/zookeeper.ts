@@ -126,6 +126,10 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
   get silences(): number {
     return this.#client.silences;
   }
+  /** @internal The latest of the `silences` ended at least this long ago; Infinity if there was none. */
+  get sinceSilence(): Millis {
+    return this.#client.sinceSilence;
+  }
   /** The highest zxid seen in a reply or event. The client refuses servers that are behind it. */
   get lastZxidSeen(): number {
     return this.#client.lastZxidSeen;
