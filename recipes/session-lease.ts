@@ -4,6 +4,7 @@
  * A reply from one server proves nothing: a partitioned server keeps answering while the leader expires the session. A
  * committed transaction does. So while anything is held, a heartbeat transaction checks the held nodes every sixth of
  * the session timeout. Each extends the lease to a third of the timeout from when it was sent, even if a check fails.
+ * The next is due a sixth from that same instant, which leaves a sixth for its round trip.
  *
  * Why a third is safe with Apache's servers: a connected client contacts its server every third of the timeout, and the
  * leader learns of that within half a tick. At the commit, the session therefore has two thirds left, less half a tick
@@ -54,9 +55,9 @@ export class SessionLease {
   readonly #held: Map<string, (error: LostError) => void> = new Map();
   /** When the latest committed transaction was sent. */
   #confirmedAt: Instant | undefined;
-  /** The client's count of silences at the last check, and when the latest silence was noticed. */
+  /** The client's count of silences at the last check, and a monotonic time by which the latest had ended. */
   #silences = 0;
-  #silentUntil: Instant | undefined;
+  #silentUntil = -Infinity;
   #inFlight = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
   /** The listeners on the client, while anything is held. */
@@ -114,7 +115,7 @@ export class SessionLease {
         if (isFinal(state)) this.#loseAll(`the session ended (${state})`);
       }),
     ];
-    this.#arm(HEARTBEAT);
+    this.#arm(HEARTBEAT - this.#age());
   }
 
   #onTimer(): void {
@@ -128,12 +129,14 @@ export class SessionLease {
     this.#inFlight = true;
     this.#arm(LEASE);
     const paths = [...this.#held.keys()].slice(0, CHECKS_MAX);
+    const sentAt = now();
     let next: number;
     try {
-      if (!(await this.#check(paths))) await this.#loseMissing(paths);
+      // The search must not delay the next heartbeat. If it fails, a later heartbeat repeats it.
+      if (!(await this.#check(paths))) this.#loseMissing(paths).catch(() => {});
       for (const path of paths) this.#moveToEnd(path);
       // Check every node once per heartbeat interval, however many there are.
-      next = HEARTBEAT * Math.min(CHECKS_MAX / this.#held.size, 1);
+      next = HEARTBEAT * Math.min(CHECKS_MAX / this.#held.size, 1) - since(sentAt) / this.#zk.sessionTimeout;
     } catch {
       next = RETRY;
     }
@@ -172,12 +175,11 @@ export class SessionLease {
 
   /** The fraction of the timeout from this instant until the leader has heard from the client again. */
   #unheardAt({ monotonic }: Instant): number {
-    const { silences, sessionTimeout } = this.#zk;
-    if (silences !== this.#silences) this.#silentUntil = now();
+    // A client from an older copy of the package has no `sinceSilence`.
+    const { silences, sinceSilence = 0, sessionTimeout } = this.#zk;
+    if (silences !== this.#silences) this.#silentUntil = now().monotonic - sinceSilence;
     this.#silences = silences;
-    return this.#silentUntil === undefined
-      ? 0
-      : AFTER_SILENCE - (monotonic - this.#silentUntil.monotonic) / sessionTimeout;
+    return AFTER_SILENCE - (monotonic - this.#silentUntil) / sessionTimeout;
   }
 
   async #untilHeard(): Promise<void> {
