@@ -1,5 +1,6 @@
 /** The connect string (Java: ConnectStringParser). */
 import type { Address } from "../actor.ts";
+import { warnOnce } from "../base/warnings.ts";
 import { pathFault } from "../protocol/paths.ts";
 import { badArguments } from "./errors.ts";
 
@@ -36,6 +37,25 @@ export function parseConnectString(text: string): ConnectString {
   }
   if (servers.length === 0) throw badArguments(`no server in "${text}"`);
   return { servers, chroot };
+}
+
+/** Valid chroots that were probably meant as something else. */
+const CHROOT_MISTAKES: readonly (readonly [pattern: RegExp, advice: string])[] = [
+  [/\?\w+=/, "A connect string has no options: pass them as an object."],
+  [/[,;]|\s\S+:\d|^(\S+)\s[^/]+\1$/, "Write the chroot once, after the last server: host1:2181,host2:2181/app."],
+  [/:\d{4,5}$/, "Write the port before the chroot: host:2181/app."],
+  [/\s$/, "That chroot ends with a space."],
+];
+
+/** Warns once of a chroot that seems to contain servers, a port, options or a stray space. */
+export function warnOfMistakenChroot({ servers, chroot }: ConnectString): void {
+  const advice = CHROOT_MISTAKES.find(([pattern]) => pattern.test(chroot))?.[1];
+  if (advice === undefined) return;
+  warnOnce(
+    `The connect string is read as ${[...new Set(servers)].join()} with the chroot "${chroot}". ${advice} ` +
+      "If that node already has your data, move the data before you change the chroot.",
+    `chroot ${chroot}`,
+  );
 }
 
 function isRecord(text: string): boolean {

@@ -7,10 +7,10 @@ import type { ClientConfig, Credentials, SessionKey } from "./config.ts";
 import type { AbortSignalLike } from "./aborting.ts";
 import { badArguments } from "./errors.ts";
 import type { ClientState, WatchListener } from "./events.ts";
-import { parseConnectString } from "./hosts.ts";
+import { parseConnectString, warnOfMistakenChroot } from "./hosts.ts";
 import { bytesOf, keep } from "./operations.ts";
 import type { CreateOptions, Data, ReconfigOptions } from "./operations.ts";
-import { warnOfUnknownOptions } from "../base/warnings.ts";
+import { warnOfUnknownOptions, warnOnce } from "../base/warnings.ts";
 import type { OptionNames } from "../base/warnings.ts";
 import type { Acl } from "../protocol/data.ts";
 
@@ -148,21 +148,38 @@ export const CALL_OPTIONS: {
 /** Validates `hosts` and `options` and fills in the defaults. Throws `BADARGUMENTS`. */
 export function configOf(hosts: string, options: ClientOptions): ClientConfig {
   const d = DEFAULT_CLIENT_CONFIG;
-  return Object.freeze({
+  const config = Object.freeze({
     ...parseConnectString(hosts),
-    sessionTimeout: duration("sessionTimeout", options.sessionTimeout ?? d.sessionTimeout, 0x7fff_ffff),
-    connectTimeout: duration("connectTimeout", options.connectTimeout ?? d.connectTimeout, Infinity),
-    requestTimeout: duration("requestTimeout", options.requestTimeout ?? d.requestTimeout, Infinity),
-    reconnectDelayMax: duration("reconnectDelayMax", options.reconnectDelayMax ?? d.reconnectDelayMax, 0x7fff_ffff),
+    sessionTimeout: amount("sessionTimeout", options.sessionTimeout ?? d.sessionTimeout, 0x7fff_ffff),
+    connectTimeout: amount("connectTimeout", options.connectTimeout ?? d.connectTimeout, Infinity),
+    requestTimeout: amount("requestTimeout", options.requestTimeout ?? d.requestTimeout, Infinity),
+    reconnectDelayMax: amount("reconnectDelayMax", options.reconnectDelayMax ?? d.reconnectDelayMax, 0x7fff_ffff),
     readOnly: options.readOnly ?? d.readOnly,
-    requestBytesMax: duration("requestBytesMax", options.requestBytesMax ?? d.requestBytesMax, 0x7fff_ffff),
-    replyBytesMax: duration("replyBytesMax", options.replyBytesMax ?? d.replyBytesMax, 0x7fff_ffff),
+    requestBytesMax: amount("requestBytesMax", options.requestBytesMax ?? d.requestBytesMax, 0x7fff_ffff, "bytes"),
+    replyBytesMax: amount("replyBytesMax", options.replyBytesMax ?? d.replyBytesMax, 0x7fff_ffff, "bytes"),
     expireLocally: options.expireLocally ?? d.expireLocally,
     session: options.session ? sessionOf(options.session) : undefined,
     lastZxidSeen: zxidOf(options.lastZxidSeen ?? d.lastZxidSeen),
     saslMechanism: options.saslMechanism,
     credentials: allCredentialsOf(options.auth ?? []),
   });
+  warnOfMistakenChroot(config);
+  warnOfSeconds(config);
+  return config;
+}
+
+/** A shorter timeout was probably meant as seconds, which is kazoo's unit. */
+const PLAUSIBLE_TIMEOUTS_MIN = [
+  ["sessionTimeout", 200],
+  ["connectTimeout", 100],
+  ["requestTimeout", 100],
+] as const;
+
+function warnOfSeconds(config: ClientConfig): void {
+  for (const [name, min] of PLAUSIBLE_TIMEOUTS_MIN) {
+    const value = config[name];
+    if (value < min) warnOnce(`${name} is only ${value} ms. If you meant ${value} s, pass ${value * 1000}.`);
+  }
 }
 
 function allCredentialsOf(list: NonNullable<ClientOptions["auth"]>): Credentials[] {
@@ -192,9 +209,9 @@ function zxidOf(value: number): Zxid {
 
 const NO_BYTES = new Uint8Array(0);
 
-function duration(name: string, value: number, max: number): number {
+function amount(name: string, value: number, max: number, unit = "milliseconds"): number {
   const fits = value === Infinity ? max === Infinity : Number.isInteger(value) && value >= 1 && value <= max;
-  if (!fits) throw badArguments(`${name} must be a positive integer`);
+  if (!fits) throw badArguments(`${name} must be a positive integer, in ${unit}`);
   return value;
 }
 
