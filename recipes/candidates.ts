@@ -2,13 +2,13 @@
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
-import { contendersOf } from "./listing.ts";
 import { childPath } from "./paths.ts";
+import { contendersIn } from "./wait-queue.ts";
 
 /** In election order, as the connected server sees it. The first candidate leads or is about to. */
 export async function candidatesAt(zk: ZooKeeper, path: string, prefix: string): Promise<string[]> {
-  const names = await orNothing(() => zk.getChildren(path));
-  const ids = contendersOf(names ?? [], [prefix]).map(async ({ name }) => {
+  const contenders = await contendersIn(zk, { parent: path, prefixes: [prefix] });
+  const ids = contenders.map(async ({ name }) => {
     const node = await orNothing(() => zk.getData(childPath(path, name)));
     return node === undefined ? [] : [new TextDecoder().decode(node.data ?? undefined)];
   });

@@ -24,6 +24,7 @@ export { PersistentNode } from "./persistent-node.ts";
 export type { PersistentNodeOptions } from "./persistent-node.ts";
 export { Queue } from "./queue.ts";
 export { ReadWriteLock } from "./read-write-lock.ts";
+export type { ReadWriteLockOptions } from "./read-write-lock.ts";
 export { Semaphore } from "./semaphore.ts";
 export { RegisteredService, Services } from "./service-discovery.ts";
 export type { DiscoveryOptions, Registration, ServicesOptions } from "./service-discovery.ts";

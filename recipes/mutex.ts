@@ -1,13 +1,12 @@
 import type { ZooKeeper } from "../core/client/index.ts";
+import { KAZOO_READ, KAZOO_WRITE } from "./kazoo.ts";
 import { QueuedLock } from "./queued-lock.ts";
 import type { NodeOptions } from "./own-node.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
 import { NODE_OPTIONS } from "./own-node.ts";
 
 const PREFIX = "lock-";
-const KAZOO = "__lock__";
-/** The last is that of kazoo's ReadLock. */
-const PREFIXES = [PREFIX, KAZOO, "__rlock__"];
+const PREFIXES = [PREFIX, KAZOO_WRITE, KAZOO_READ];
 
 /** Options of a {@link Mutex}. */
 export interface MutexOptions extends NodeOptions {
@@ -32,7 +31,7 @@ export class Mutex extends QueuedLock {
   /** `path` is the parent of the contenders' nodes, created if missing. A held lock ends with the session of `zk`. */
   constructor(zk: ZooKeeper, path: string, options: MutexOptions = {}) {
     warnOfUnknownOptions("Mutex", options, { ...NODE_OPTIONS, kazoo: true });
-    const own = options?.kazoo ? ({ prefix: KAZOO, parentMode: "persistent" } as const) : { prefix: PREFIX };
+    const own = options?.kazoo ? ({ prefix: KAZOO_WRITE, parentMode: "persistent" } as const) : { prefix: PREFIX };
     super(zk, { parent: path, ...own, prefixes: PREFIXES }, options);
   }
 }

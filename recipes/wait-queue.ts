@@ -19,8 +19,8 @@ export interface WaitQueue {
   readonly parent: string;
   /** The name prefixes of all contenders' nodes. */
   readonly prefixes: readonly string[];
-  /** The prefix of readers, which do not wait for each other. */
-  readonly readers?: string | undefined;
+  /** The prefixes of readers, which do not wait for each other. */
+  readonly readers?: readonly string[] | undefined;
 }
 
 /** Even a lagging server lists every earlier contender, because this client has seen its own node's creation. */
@@ -32,7 +32,7 @@ export async function contendersIn(zk: ZooKeeper, { parent, prefixes }: WaitQueu
 export async function hasTurn(zk: ZooKeeper, queue: WaitQueue, path: string): Promise<boolean> {
   const holders = await shared(zk, `holders ${keyOf(queue)}`, async () => {
     const all = await contendersIn(zk, queue);
-    const writer = all.findIndex(({ prefix }) => prefix !== queue.readers);
+    const writer = all.findIndex((contender) => !isReaderIn(queue, contender));
     return new Set(all.slice(0, writer < 0 ? undefined : Math.max(writer, 1)).map(({ name }) => name));
   });
   return holders.has(nodeName(path));
@@ -41,6 +41,10 @@ export async function hasTurn(zk: ZooKeeper, queue: WaitQueue, path: string): Pr
 /** Resolves with true when no contender blocks `own`, or with false if it was deleted. */
 export function untilTurn(zk: ZooKeeper, queue: WaitQueue, own: OwnNode, signal?: AbortSignal): Promise<boolean> {
   return (waitersOf(zk).get(keyOf(queue)) ?? new Waiters(zk, queue)).add(own, signal);
+}
+
+function isReaderIn({ readers }: WaitQueue, contender: Contender | undefined): boolean {
+  return contender !== undefined && readers !== undefined && readers.includes(contender.prefix);
 }
 
 function keyOf({ parent, prefixes }: WaitQueue): string {
@@ -106,7 +110,7 @@ class Waiters {
   /** Brings the listing up to date as far as the next turns depend on it. Resolves with the length of that part. */
   async #refresh(): Promise<number> {
     const listing = this.#listing;
-    const isReader = (index: number): boolean => (listing.at(index)?.prefix ?? "") === this.#queue.readers;
+    const isReader = (index: number): boolean => isReaderIn(this.#queue, listing.at(index));
     let last = 0;
     while (last < listing.length && !this.#waiting.has(listing.at(last)!.name)) last++;
     while (isReader(last) && isReader(last + 1)) last++;
@@ -129,7 +133,7 @@ class Waiters {
     let writer: Contender | undefined;
     for (let index = 0; index < this.#listing.length; index++) {
       const contender = this.#listing.at(index)!;
-      const isReader = contender.prefix === this.#queue.readers;
+      const isReader = isReaderIn(this.#queue, contender);
       this.#first = this.#waiting.get(contender.name);
       if (this.#first !== undefined) {
         const blocker = isReader ? writer : previous;

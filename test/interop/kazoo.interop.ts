@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { connect } from "../../net/client.ts";
-import { Mutex } from "../../recipes/index.ts";
+import { Mutex, ReadWriteLock } from "../../recipes/index.ts";
 import { childrenCount } from "../recipes/server.ts";
 import { ServerFixture } from "./support/fixture.ts";
 import { Process, run } from "./support/processes.ts";
@@ -36,19 +36,14 @@ import sys
 from kazoo.client import KazooClient
 zk = KazooClient(sys.argv[1])
 zk.start()
-lock = zk.Lock(sys.argv[2], extra_lock_patterns=sys.argv[3:])
+lock = getattr(zk, sys.argv[2])(sys.argv[3], extra_lock_patterns=sys.argv[4:])
 for line in sys.stdin:
     word = line.strip()
     print("=", lock.release() if word == "release" else lock.acquire(blocking=word == "acquire"), flush=True)
 `;
 
-test.for([
-  { name: "the option kazoo", path: "/by-option", kazoo: true, patterns: [] },
-  { name: "extra_lock_patterns", path: "/by-pattern", kazoo: false, patterns: ["-lock-"] },
-])("Mutex and kazoo's Lock wait for each other in both orders, with $name", async ({ path, kazoo, patterns }) => {
-  await using zk = await connect(server.address);
-  const mutex = new Mutex(zk, path, { kazoo });
-  const python = new Process("/usr/bin/python3", ["-c", CONTENDER, server.address, path, ...patterns]);
+function contender(kind: string, path: string, patterns: string[]) {
+  const python = new Process("/usr/bin/python3", ["-c", CONTENDER, server.address, kind, path, ...patterns]);
   onTestFinished(async () => void (await python.stop()));
   const answers = (): string[] => python.output.match(/(?<=^= )\w+/gm) ?? [];
   const ask = (word: string): Promise<string> => {
@@ -56,6 +51,16 @@ test.for([
     python.child.stdin!.write(`${word}\n`);
     return vi.waitUntil(() => answers()[length], { timeout: 60_000, interval: 10 });
   };
+  return { ask, answers };
+}
+
+test.for([
+  { name: "the option kazoo", path: "/by-option", kazoo: true, patterns: [] },
+  { name: "extra_lock_patterns", path: "/by-pattern", kazoo: false, patterns: ["-lock-"] },
+])("Mutex and kazoo's Lock wait for each other in both orders, with $name", async ({ path, kazoo, patterns }) => {
+  await using zk = await connect(server.address);
+  const mutex = new Mutex(zk, path, { kazoo });
+  const { ask, answers } = contender("Lock", path, patterns);
 
   const first = await mutex.acquire();
   expect(await ask("try")).toBe("False");
@@ -71,3 +76,33 @@ test.for([
   expect(await ask("release")).toBe("True");
   await (await second).release();
 });
+
+const PATTERNS = { ReadLock: ["__WRIT__"], WriteLock: ["__WRIT__", "__READ__"] };
+
+test.for([true, false].flatMap((kazoo) => Object.keys(PATTERNS).map((kind) => ({ kazoo, kind }))))(
+  "ReadWriteLock and kazoo's $kind wait for each other unless both read, with kazoo: $kazoo",
+  async ({ kazoo, kind }) => {
+    await using zk = await connect(server.address);
+    const path = `/${kind}-${kazoo}`;
+    if (!kazoo) await zk.create(path);
+    const { read, write } = new ReadWriteLock(zk, path, { kazoo });
+    const { ask } = contender(kind, path, kazoo ? [] : PATTERNS[kind]);
+    for (const side of kind === "ReadLock" ? [write] : [write, read]) {
+      const first = await side.acquire();
+      expect(await ask("try")).toBe("False");
+      const granted = ask("acquire");
+      await childrenCount(zk, path, 2);
+      await first.release();
+      expect(await granted).toBe("True");
+
+      expect(await side.tryAcquire()).toBeUndefined();
+      const second = side.acquire();
+      await childrenCount(zk, path, 2);
+      expect(await ask("release")).toBe("True");
+      await (await second).release();
+    }
+    if (kind !== "ReadLock") return;
+    expect(await read.run(() => ask("try"))).toBe("True");
+    expect(await read.tryAcquire()).toMatchObject({ held: true });
+  },
+);
