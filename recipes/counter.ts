@@ -1,8 +1,9 @@
 import type { Acl, ZooKeeper } from "../core/client/index.ts";
 import { AtomicValue } from "./atomic-value.ts";
 import type { AcquireOptions } from "./require.ts";
-import { lenientSignalOf, requireClient } from "./require.ts";
-import { warnOfUnknownOptions } from "../core/client/options.ts";
+import { lenientSignalOf, requireClient, warnOfBadAcl } from "./require.ts";
+import { requirePath } from "../core/client/paths.ts";
+import { warnOfUnknownOptions, warnOnce } from "../core/client/options.ts";
 
 /**
  * A shared integer, compatible with Curator's DistributedAtomicLong.
@@ -22,6 +23,8 @@ export class Counter {
   constructor(zk: ZooKeeper, path: string, options: { readonly acl?: readonly Acl[] | undefined } = {}) {
     requireClient(zk);
     warnOfUnknownOptions("Counter", options, { acl: true });
+    requirePath(path);
+    warnOfBadAcl("Counter", options.acl, path);
     this.#path = path;
     this.#value = new AtomicValue(zk, path, encode(0), options.acl);
   }
@@ -36,6 +39,11 @@ export class Counter {
   async add(delta: number = 1, options?: AcquireOptions): Promise<number> {
     if (typeof delta === "object" && "signal" in Object(delta))
       throw new RangeError("add takes a number first: add(1, { signal })");
+    if (typeof delta === "bigint" || typeof delta === "string")
+      throw new RangeError(`add takes a number, not a ${typeof delta}`);
+    // No safe integer has a safe sum with such a number.
+    if (!Number.isInteger(0 + delta) || Math.abs(delta) >= 2 ** 54) throw this.#cannotHold(delta);
+    if (typeof delta !== "number") warnOnce("Counter.add takes a number, and has converted its argument to one.");
     let sum = 0;
     await this.#value.change(
       (data) => this.#dataOf((sum = this.#numberIn(data) + delta)),
@@ -46,18 +54,23 @@ export class Counter {
 
   /** Replaces the value. Resolves with the previous one, or undefined if the node did not hold a safe integer. */
   async set(value: number, options?: AcquireOptions): Promise<number | undefined> {
+    const encoded = this.#dataOf(value);
     let previous: number | undefined;
     const replace = (data: Uint8Array | null): Uint8Array => {
       previous = decode(data);
-      return this.#dataOf(value);
+      return encoded;
     };
     await this.#value.change(replace, lenientSignalOf("Counter.set", options));
     return previous;
   }
 
   #dataOf(value: number): Uint8Array {
-    if (!Number.isSafeInteger(value)) throw new RangeError(`${this.#path} cannot hold ${value}: not a safe integer`);
+    if (!Number.isSafeInteger(value)) throw this.#cannotHold(value);
     return encode(value);
+  }
+
+  #cannotHold(value: number): RangeError {
+    return new RangeError(`${this.#path} cannot hold ${value}: not a safe integer`);
   }
 
   #numberIn(data: Uint8Array | null): number {

@@ -6,8 +6,9 @@ import { createOwnNode, removeOwnNode } from "./own-node.ts";
 import type { OwnNode } from "./own-node.ts";
 import { childPath, nodeName } from "./paths.ts";
 import { shared } from "./per-client.ts";
-import { requireClient, requireCount, signalOf } from "./require.ts";
+import { requireClient, requireCount, signalOf, warnOfBadAcl } from "./require.ts";
 import { Signal, waitForChange, unlessAborted, watchFor } from "./waiting.ts";
+import { requirePath } from "../core/client/paths.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
 
 const READY = "ready";
@@ -46,6 +47,8 @@ export class DoubleBarrier {
     requireClient(zk);
     requireCount("count", count);
     warnOfUnknownOptions("DoubleBarrier", options, { acl: true });
+    requirePath(path);
+    warnOfBadAcl("DoubleBarrier", options.acl, path);
     this.#zk = zk;
     this.#path = path;
     this.#ready = childPath(path, READY);

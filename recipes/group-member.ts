@@ -6,10 +6,11 @@ import { PersistentNode } from "./persistent-node.ts";
 import type { PersistentNodeOptions } from "./persistent-node.ts";
 import type { Sessions } from "./sessions.ts";
 import { TreeCache } from "./tree-cache.ts";
+import { requirePath } from "../core/client/paths.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
 import { asRead, orEmpty } from "./bytes.ts";
 import { Reporter } from "./reporter.ts";
-import { lenientSignalOf, requireName, signalOf } from "./require.ts";
+import { callbackOf, lenientSignalOf, nameOf, signalOf } from "./require.ts";
 
 /** Options of a {@link GroupMember}. */
 export interface GroupOptions<Bytes extends Uint8Array = Uint8Array> extends PersistentNodeOptions {
@@ -32,19 +33,27 @@ export class GroupMember<Bytes extends Uint8Array = Uint8Array> implements Async
 
   /**
    * Starts to join the group at `path`. Null `data` is stored as empty, because it would break Curator's members. Throws
-   * a TypeError if `id` has a slash.
+   * a TypeError if `id` has a slash. A number stands for its text.
    */
-  constructor(sessions: Sessions<Bytes>, path: string, id: string, data: Data = "", options: GroupOptions<Bytes> = {}) {
+  constructor(
+    sessions: Sessions<Bytes>,
+    path: string,
+    id: string | number,
+    data: Data = "",
+    options: GroupOptions<Bytes> = {},
+  ) {
     warnOfUnknownOptions("GroupMember", options, { acl: true, onError: true, onChange: true });
-    requireName("a member's id", id);
-    const { acl, onError } = options;
-    this.id = id;
+    requirePath(path);
+    const { acl } = options;
+    const onError = callbackOf("GroupMember", options, "onError");
+    callbackOf("GroupMember", options, "onChange");
+    this.id = nameOf("a member's id", id);
     this.#sessions = sessions;
-    this.#node = new PersistentNode(sessions, childPath(path, id), data ?? "", { acl, onError });
+    this.#node = new PersistentNode(sessions, childPath(path, this.id), data ?? "", { acl, onError });
     this.#reporter = new Reporter(
-      options,
+      onError,
       () => this.#members.size,
-      () => options.onChange?.(this.members),
+      () => typeof options.onChange === "function" && options.onChange(this.members),
     );
     this.#cache = new TreeCache(sessions, path, {
       onError,

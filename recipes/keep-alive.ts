@@ -4,29 +4,20 @@ import type { AbortSignalLike } from "../core/client/aborting.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
 import { acrossSessions, requireSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
-import { Signal, throwIfAborted, unlessAborted } from "./waiting.ts";
+import { Signal, throwIfAborted } from "./waiting.ts";
+import { policyOf } from "./error-policy.ts";
+import type { PolicyOptions } from "./error-policy.ts";
 import { onOutage } from "./outages.ts";
 
 /** Options of the recipes that work in the background. */
 export interface KeepAliveOptions {
   /**
-   * Receives errors that a new session cannot fix, such as `NOAUTH`, and errors thrown by `onChange`. The recipe
-   * retries every second. Without a handler they are unhandled rejections, and the first kind stops the recipe.
+   * Receives what `onChange` or the function of `Sessions` throws or rejects with, and errors that a new session cannot
+   * fix, such as `NOAUTH`. The recipe retries every second, but ends on a wrong argument. Without a handler they are
+   * unhandled rejections, and all but those of `onChange` end the recipe.
    * It also receives a `CONNECTIONLOSS` with the causes each time that no server could be reached.
    */
   readonly onError?: ((error: unknown) => void) | undefined;
-}
-
-const PAUSE = 1000;
-
-/** Calls an application's callback, whose errors must not stop the recipe. */
-export function callSafely({ onError }: KeepAliveOptions, call: () => void): void {
-  try {
-    call();
-  } catch (error) {
-    if (onError === undefined) void Promise.reject(error as Error);
-    else onError(error);
-  }
 }
 
 export class KeepAlive<Bytes extends Uint8Array = Uint8Array> {
@@ -41,13 +32,13 @@ export class KeepAlive<Bytes extends Uint8Array = Uint8Array> {
   constructor(
     what: string,
     sessions: Sessions<Bytes>,
-    options: KeepAliveOptions,
+    options: PolicyOptions,
     task: (zk: ZooKeeper<Bytes>, signal: AbortSignalLike) => Promise<void>,
   ) {
     requireSessions(sessions);
     this.#what = what;
     this.#unsubscribe = onOutage(sessions, options.onError);
-    this.#ended = this.#run(sessions, options.onError, task).catch((error: unknown) => {
+    this.#ended = this.#run(sessions, options, task).catch((error: unknown) => {
       // Reject the waiters, which would otherwise hang.
       this.#stop(error);
       throw error;
@@ -85,7 +76,7 @@ export class KeepAlive<Bytes extends Uint8Array = Uint8Array> {
 
   async #run(
     sessions: Sessions<Bytes>,
-    onError: KeepAliveOptions["onError"],
+    options: PolicyOptions,
     task: (zk: ZooKeeper<Bytes>, signal: AbortSignalLike) => Promise<void>,
   ): Promise<void> {
     const signal = this.#closing;
@@ -95,12 +86,9 @@ export class KeepAlive<Bytes extends Uint8Array = Uint8Array> {
       } catch (error) {
         if (sessions.closed) this.#stop(error);
         if (signal.aborted) return;
-        if (onError === undefined) throw error;
-        onError(error);
+        if (!policyOf(sessions).report(error, options)) return this.#stop(error);
       }
-      let timer: ReturnType<typeof setTimeout> | undefined;
-      await unlessAborted(new Promise((resolve) => (timer = setTimeout(resolve, PAUSE))), signal).catch(() => {});
-      clearTimeout(timer);
+      await policyOf(sessions).pause(signal);
     }
   }
 }

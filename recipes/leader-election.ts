@@ -2,21 +2,32 @@ import { candidatesAt } from "./candidates.ts";
 import { acquire } from "./lock.ts";
 import type { Lock } from "./lock.ts";
 import type { AcquireOptions } from "./require.ts";
+import { removeOwnNode } from "./own-node.ts";
 import type { NodeOptions } from "./own-node.ts";
-import { lenientSignalOf, signalOf } from "./require.ts";
+import { callbackOf, lenientSignalOf, requireFunction, signalOf, warnIfCannotCreate, warnOfBadAcl } from "./require.ts";
 import { acrossSessions, requireSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
+import { requirePath } from "../core/client/paths.ts";
+import { bytesOf } from "../core/client/operations.ts";
+import { policyOf } from "./error-policy.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
 import { unlessAborted } from "./waiting.ts";
 import { onOutage } from "./outages.ts";
 
 /** Options of a {@link LeaderElection}. */
 export interface CandidateOptions extends Pick<NodeOptions, "acl"> {
-  /** Identifies this candidate in `candidates()`. Default: empty. */
+  /** Identifies this candidate in `candidates()`. A number stands for its text. Default: empty. */
   readonly id?: string | undefined;
-  /** While it is a candidate, receives a `CONNECTIONLOSS` with the causes each time that no server could be reached. */
+  /**
+   * Receives the errors of a candidate, which then tries again every second. But if `run` or `elected` is waiting, a
+   * server's refusal such as `NOAUTH` also rejects that call, and ends the candidacy. It also receives a `CONNECTIONLOSS`
+   * with the causes each time that no server could be reached.
+   */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
+
+/** Reports an error, and returns whether to try again. */
+type Report = (error: unknown) => boolean;
 
 export const CANDIDATE_OPTIONS: Readonly<Record<keyof CandidateOptions, true>> = { id: true, acl: true, onError: true };
 
@@ -41,11 +52,16 @@ export class LeaderElection {
   constructor(sessions: Sessions, path: string, options: CandidateOptions = {}, prefix: "lock-" | "latch-" = "lock-") {
     requireSessions(sessions);
     warnOfUnknownOptions("LeaderElection", options, CANDIDATE_OPTIONS);
-    this.#onError = options.onError;
+    requirePath(path);
+    const { id, acl } = options;
+    const data = typeof id === "number" || typeof id === "bigint" ? String(id) : (id ?? "");
+    warnIfCannotCreate("A candidate with this id", () => bytesOf(data));
+    warnOfBadAcl("A candidate", acl, path);
+    this.#onError = callbackOf("LeaderElection", options, "onError");
     this.#sessions = sessions;
     this.#path = path;
     this.#prefix = prefix;
-    this.#node = { data: options.id ?? "", acl: options.acl };
+    this.#node = { data, acl };
   }
 
   /**
@@ -55,17 +71,25 @@ export class LeaderElection {
    */
   async run<T>(lead: (term: Lock) => T | Promise<T>, options?: AcquireOptions): Promise<T> {
     const signal = signalOf("LeaderElection.run", options);
+    requireFunction("LeaderElection.run", lead);
+    return await this.campaign(lead, signal, (error) =>
+      policyOf(this.#sessions).report(error, { onError: this.#onError }, true),
+    );
+  }
+
+  /** @internal As `run`. `report` receives each error but those of `lead`. */
+  async campaign<T>(lead: (term: Lock) => T | Promise<T>, signal: AbortSignal | undefined, report: Report): Promise<T> {
     const unsubscribe = onOutage(this.#sessions, this.#onError);
     try {
       for (;;) {
-        const term = await this.#acquireTerm(signal);
+        const term = await this.#acquireTerm(signal, report);
         try {
           const result = await lead(term);
           if (!isLost(term)) return result;
         } catch (error) {
           if (!isLost(term)) throw error;
         } finally {
-          await term.release();
+          await this.#resign(term, signal, report);
         }
       }
     } finally {
@@ -82,10 +106,31 @@ export class LeaderElection {
     });
   }
 
-  #acquireTerm(signal: AbortSignal | undefined): Promise<Lock> {
+  #acquireTerm(signal: AbortSignal | undefined, report: Report): Promise<Lock> {
     const onWithdraw = (gone: Promise<void>): void => void (this.#withdrawn = this.#withdrawn.then(() => gone));
     const waitQueue = { parent: this.#path, prefix: this.#prefix, prefixes: [this.#prefix], onWithdraw };
-    return acrossSessions(this.#sessions, signal, (zk) => acquire(zk, waitQueue, this.#node, { signal }));
+    return this.#retrying(signal, report, () =>
+      acrossSessions(this.#sessions, signal, (zk) => acquire(zk, waitQueue, this.#node, { signal })),
+    );
+  }
+
+  /** `release` tries only once, and a node that is left blocks every later term. */
+  #resign(term: Lock, signal: AbortSignal | undefined, report: Report): Promise<void> {
+    let attempts = 0;
+    return this.#retrying(signal, report, () =>
+      attempts++ === 0 ? term.release() : acrossSessions(this.#sessions, signal, (zk) => removeOwnNode(zk, term.path)),
+    );
+  }
+
+  async #retrying<T>(signal: AbortSignal | undefined, report: Report, attempt: () => Promise<T>): Promise<T> {
+    for (;;) {
+      try {
+        return await attempt();
+      } catch (error) {
+        if (signal?.aborted === true || this.#sessions.closed || !report(error)) throw error;
+      }
+      await policyOf(this.#sessions).pause(signal);
+    }
   }
 }
 

@@ -2,14 +2,19 @@ import { CANDIDATE_OPTIONS, LeaderElection } from "./leader-election.ts";
 import type { CandidateOptions } from "./leader-election.ts";
 import type { Lock } from "./lock.ts";
 import type { AcquireOptions } from "./require.ts";
-import { lenientSignalOf, signalOf } from "./require.ts";
+import { callbackOf, lenientSignalOf, signalOf } from "./require.ts";
 import type { Sessions } from "./sessions.ts";
 import { Signal, unlessAborted } from "./waiting.ts";
+import { callSafely, policyOf } from "./error-policy.ts";
+import type { PolicyOptions } from "./error-policy.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
 
 /** Options of a {@link LeaderLatch}. */
 export interface LatchOptions extends CandidateOptions {
-  /** Called with each term as it begins; `term.signal` aborts if leadership is lost. */
+  /**
+   * Called with each term as it begins; `term.signal` aborts if leadership is lost. If it throws or rejects, `onError`
+   * receives the error and the term goes on. To resign, call `term.release()`.
+   */
   readonly onElected?: ((term: Lock) => void) | undefined;
 }
 
@@ -29,12 +34,13 @@ export class LeaderLatch implements AsyncDisposable {
   #elected: Signal = new Signal();
   #term: Lock | undefined;
 
-  /** Joins at once. A permanent error such as `NOAUTH` rejects a pending `elected`, or is an unhandled rejection. */
+  /** Joins at once. Without `onError`, an error ends the latch, and rejects a pending `elected` or is an unhandled rejection. */
   constructor(sessions: Sessions, path: string, options: LatchOptions = {}) {
     warnOfUnknownOptions("LeaderLatch", options, { ...CANDIDATE_OPTIONS, onElected: true });
-    const { id, acl, onError } = options;
+    const { id, acl } = options;
+    const onError = callbackOf("LeaderLatch", options, "onError");
     this.#election = new LeaderElection(sessions, path, { id, acl, onError }, "latch-");
-    this.#running = this.#run(sessions, options.onElected);
+    this.#running = this.#run(sessions, callbackOf("LeaderLatch", options, "onElected"), { onError, acl });
   }
 
   /** Whether this process leads at this instant. */
@@ -68,20 +74,27 @@ export class LeaderLatch implements AsyncDisposable {
     return this.close();
   }
 
-  async #run(sessions: Sessions, onElected: LatchOptions["onElected"]): Promise<void> {
+  async #run(sessions: Sessions, onElected: LatchOptions["onElected"], { onError, acl }: PolicyOptions): Promise<void> {
     const { signal } = this.#closing;
     const lead = async (term: Lock): Promise<void> => {
       this.#term = term;
       this.#elected.notify();
       this.#elected = new Signal();
-      onElected?.(term);
+      // Without a handler, a throw ends the latch.
+      if (onError === undefined) onElected?.(term);
+      else callSafely(onError, () => onElected?.(term));
       await term.ended({ signal }).catch(() => {});
       if (term.signal.aborted) await new Promise((resolve) => setTimeout(resolve, RELEASE_DELAY));
     };
+    let hasEnded = false;
+    const report = (error: unknown): boolean => {
+      hasEnded = !policyOf(sessions).report(error, { onError, acl }, this.#elected.awaited);
+      return !hasEnded;
+    };
     try {
-      while (!signal.aborted) await this.#election.run(lead, { signal });
+      while (!signal.aborted) await this.#election.campaign(lead, signal, report);
     } catch (error) {
-      const isReported = signal.aborted || sessions.closed || this.#elected.awaited;
+      const isReported = hasEnded || signal.aborted || sessions.closed || this.#elected.awaited;
       this.#closing.abort(error);
       if (!isReported) throw error;
     } finally {

@@ -1,8 +1,8 @@
 /** Tells the `onError` of each recipe on one `Sessions` that no server can be reached. */
 import type { ZooKeeperError } from "../core/client/index.ts";
 import { warnOnce } from "../core/client/options.ts";
-
-type Handler = (error: unknown) => void;
+import { giveNotice } from "./error-policy.ts";
+import type { ErrorHandler as Handler } from "./error-policy.ts";
 
 export class Outages {
   /** Each settles a promise, whose reaction runs in the async context of the subscriber. */
@@ -50,12 +50,7 @@ export class Outages {
   #call(onError: Handler, error: ZooKeeperError): void {
     if (this.#reported.get(onError) === error) return;
     this.#reported.set(onError, error);
-    try {
-      onError(error);
-    } catch (thrown) {
-      // A handler that rethrows what it does not know must not end the process over an outage.
-      if (thrown !== error) throw thrown;
-    }
+    giveNotice(onError, error);
   }
 }
 

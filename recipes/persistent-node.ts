@@ -4,8 +4,8 @@ import type { Acl, Data, WriteOperation, ZooKeeper } from "../core/client/index.
 import { retry, isRetryable } from "./retry.ts";
 import type { AcquireOptions } from "./require.ts";
 import { withParents } from "./parents.ts";
-import { copyOf, existsCurrent } from "./plain-node.ts";
-import { lenientSignalOf, signalOf } from "./require.ts";
+import { existsCurrent } from "./plain-node.ts";
+import { callbackOf, lenientSignalOf, signalOf } from "./require.ts";
 import { acrossSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
 import { KeepAlive } from "./keep-alive.ts";
@@ -13,7 +13,11 @@ import type { KeepAliveOptions } from "./keep-alive.ts";
 import { Slots } from "./slots.ts";
 import { untilCached } from "./tree-cache.ts";
 import { throwIfAborted, unlessAborted } from "./waiting.ts";
-import { warnOfUnknownOptions } from "../core/client/options.ts";
+import { WantedData } from "./wanted-data.ts";
+import type { Version } from "./wanted-data.ts";
+import { requireAcl } from "../core/client/operations.ts";
+import { requirePath } from "../core/client/paths.ts";
+import { warnOfUnknownOptions, warnOnce } from "../core/client/options.ts";
 
 /**
  * Creates of one client that are under way at once. Without a limit, a burst keeps every request, reply and error in
@@ -46,10 +50,9 @@ export class PersistentNode implements AsyncDisposable {
   readonly #keepAlive: KeepAlive;
   /** Sessions in which this process may have had the node. */
   readonly #owners: Set<bigint> = new Set();
-  #data: Data;
-  /** Versions of the data: the latest set, and the latest written. */
-  #wanted = 1;
-  #written = 0;
+  readonly #wanted: WantedData;
+  /** What the node is known to have. */
+  #written: Version | undefined;
   /** Ends the task's wait. This is smaller than a wait with a signal, and a process may have thousands of nodes. */
   #wake: (() => void) | undefined;
   /** Whether the watch has fired since the last read began. */
@@ -59,30 +62,43 @@ export class PersistentNode implements AsyncDisposable {
   /** Starts to create the node, and any missing parents. Await `ready` to know that it exists. */
   constructor(sessions: Sessions, path: string, data: Data, options: PersistentNodeOptions = {}) {
     warnOfUnknownOptions("PersistentNode", options, { acl: true, onError: true });
+    requirePath(path);
+    if (options.acl !== undefined) requireAcl(options.acl, path);
     this.path = path;
     this.#sessions = sessions;
-    this.#data = copyOf(data);
+    this.#wanted = new WantedData(data ?? null);
     this.#acl = options.acl;
-    this.#keepAlive = new KeepAlive(path, sessions, options, (zk, signal) => this.#keep(zk, signal));
+    const onError = callbackOf("PersistentNode", options, "onError");
+    this.#keepAlive = new KeepAlive(path, sessions, { onError, acl: this.#acl }, (zk, signal) =>
+      this.#keep(zk, signal),
+    );
   }
 
   /** The latest data, which may not be written yet. */
   get data(): Data {
-    return this.#data;
+    return this.#wanted.latest.data;
   }
 
   /** Resolves when the node exists with the newest data. Rejects with the signal's reason, and after `close`. */
   async ready(options?: AcquireOptions): Promise<void> {
     const signal = signalOf("PersistentNode.ready", options);
-    while (this.#written !== this.#wanted) await this.#keepAlive.changed(signal);
+    while (this.#written !== this.#wanted.latest) await this.#keepAlive.changed(signal);
   }
 
-  /** Replaces the data. Resolves and rejects as `ready`; after an abort the data is still written. */
-  setData(data: Data, options?: AcquireOptions): Promise<void> {
-    this.#data = copyOf(data);
-    this.#wanted++;
+  /**
+   * Replaces the data. Resolves and rejects as `ready`; after an abort the data is still written. Rejects with
+   * `BADARGUMENTS` if the data has the wrong type or is too long, and the node keeps its earlier data.
+   */
+  async setData(data: Data, options?: AcquireOptions): Promise<void> {
+    const signal = lenientSignalOf("setData", options);
+    const { length } = this.#wanted.set(data);
+    const earlier = this.#wanted.refusal;
     this.#wake?.();
-    return this.ready({ signal: lenientSignalOf("setData", options) });
+    while (this.#written !== this.#wanted.latest) {
+      await this.#keepAlive.changed(signal);
+      const { refusal } = this.#wanted;
+      if (refusal !== earlier && length >= refusal!.length) throw refusal!.error;
+    }
   }
 
   /**
@@ -125,14 +141,18 @@ export class PersistentNode implements AsyncDisposable {
           : existsCurrent(zk, this.path, changed));
         isCreated = false;
         if (stat === null || (stat.ephemeralOwner !== zk.session.id && this.#owners.has(stat.ephemeralOwner))) {
-          this.#written = 0;
+          this.#written = undefined;
           if (!signal.aborted) isCreated = await this.#create(zk, stat !== null, signal);
           throwIfAborted(signal);
           continue;
         }
+        if (stat.ephemeralOwner === 0n)
+          warnOnce(
+            `The ephemeral node ${this.path} cannot be created while a persistent node has that name. The recipe waits.`,
+          );
         const isOwn = stat.ephemeralOwner === zk.session.id;
         // While another session owns the name, `setData` is ignored until the watch fires.
-        const isDue = (): boolean => isOwn && this.#written !== this.#wanted;
+        const isDue = (): boolean => isOwn && this.#written !== this.#wanted.latest;
         if (isDue() && !(await this.#write(zk, signal))) continue;
         while (!this.#hasChanged && !isDue() && !signal.aborted) await new Promise<void>((wake) => (this.#wake = wake));
         throwIfAborted(signal);
@@ -143,7 +163,7 @@ export class PersistentNode implements AsyncDisposable {
       // which is the owner of every persistent node.
       if (zk.session.id !== 0n) this.#owners.add(zk.session.id);
       // Whether the node exists is unknown until the next session reads it.
-      this.#written = 0;
+      this.#written = undefined;
     }
   }
 
@@ -154,15 +174,15 @@ export class PersistentNode implements AsyncDisposable {
     const slots = replace ? undefined : CREATES.get(zk)!;
     if (slots !== undefined) await slots.enter(undefined);
     const { path } = this;
-    const wanted = this.#wanted;
-    const create: WriteOperation = { type: "create", path, data: this.#data, acl: this.#acl, mode: "ephemeral" };
+    const wanted = this.#wanted.latest;
+    const create: WriteOperation = { type: "create", path, data: wanted.data, acl: this.#acl, mode: "ephemeral" };
     try {
       throwIfAborted(signal);
       if (replace) await zk.multi([{ type: "delete", path }, create]);
       else await withParents(zk, path, this.#acl, (parents) => zk.multi([...parents, create]));
     } catch (error) {
       const raced = isZooKeeperError(error, "NODEEXISTS") || (replace && isZooKeeperError(error, "NONODE"));
-      if (!raced && !(await isRetryable(error))) throw error;
+      if (!raced && !this.#dropIfTooLong(wanted, error) && !(await isRetryable(error))) throw error;
       return false;
     } finally {
       slots?.leave();
@@ -193,21 +213,29 @@ export class PersistentNode implements AsyncDisposable {
     }
   }
 
-  /** Resolves with false when the node is gone. */
+  /** Resolves with false when the node is gone, or the data is too long. */
   async #write(zk: ZooKeeper, signal: AbortSignalLike): Promise<boolean> {
-    const wanted = this.#wanted;
-    const data = this.#data;
+    const wanted = this.#wanted.latest;
     try {
-      await retry(() => zk.setData(this.path, data));
+      await retry(() => zk.setData(this.path, wanted.data));
     } catch (error) {
-      if (isZooKeeperError(error, "NONODE")) return false;
+      if (isZooKeeperError(error, "NONODE") || this.#dropIfTooLong(wanted, error)) return false;
       throw error;
     }
     await this.#wrote(zk, wanted, signal);
     return true;
   }
 
-  async #wrote(zk: ZooKeeper, wanted: number, signal: AbortSignalLike): Promise<void> {
+  /** All arguments but the data's length were checked at the call. */
+  #dropIfTooLong(wanted: Version, error: unknown): boolean {
+    if (!isZooKeeperError(error, "BADARGUMENTS")) return false;
+    this.#wanted.refuse(wanted, error);
+    this.#keepAlive.notify();
+    return true;
+  }
+
+  async #wrote(zk: ZooKeeper, wanted: Version, signal: AbortSignalLike): Promise<void> {
+    wanted.shorter = undefined;
     const cached = untilCached(zk, this.path);
     if (cached !== undefined) {
       await unlessAborted(cached, signal);

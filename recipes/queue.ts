@@ -2,6 +2,8 @@ import { usableSignal } from "../core/client/aborting.ts";
 import { decoderOf } from "../core/client/decoding.ts";
 import { isZooKeeperError, requireOptions } from "../core/client/errors.ts";
 import type { Acl, AsText, Data, EncodingOption, WriteOperation, ZooKeeper } from "../core/client/index.ts";
+import { requirePath } from "../core/client/paths.ts";
+import { bytesOf } from "../core/client/operations.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
 import type { AcquireOptions } from "./require.ts";
 import { childPath } from "./paths.ts";
@@ -9,7 +11,7 @@ import { shared } from "./per-client.ts";
 import { copyOf, createIfMissing } from "./plain-node.ts";
 import { ELEMENT_PREFIX, QueueConsumer } from "./queue-consumer.ts";
 import { Receipts } from "./receipts.ts";
-import { lenientSignalOf, requireClient } from "./require.ts";
+import { lenientSignalOf, requireClient, warnOfBadAcl } from "./require.ts";
 import { unlessAborted } from "./waiting.ts";
 
 /**
@@ -40,6 +42,8 @@ export class Queue<Bytes extends Uint8Array = Uint8Array> {
   constructor(zk: ZooKeeper<Bytes>, path: string, options: { readonly acl?: readonly Acl[] | undefined } = {}) {
     requireClient(zk);
     warnOfUnknownOptions("Queue", options, { acl: true });
+    requirePath(path);
+    warnOfBadAcl("Queue", options.acl, path);
     this.#zk = zk;
     this.#path = path;
     this.#acl = options.acl;
@@ -51,7 +55,7 @@ export class Queue<Bytes extends Uint8Array = Uint8Array> {
   async offer(data: Data, options?: AcquireOptions): Promise<void> {
     const signal = lenientSignalOf("Queue.offer", options);
     // Copied, because the write may wait. Never null: Curator's consumers lose an element without data.
-    const kept = copyOf(data ?? "");
+    const kept = typeof data === "string" ? data : bytesOf(copyOf(data ?? ""));
     const path = childPath(this.#path, ELEMENT_PREFIX);
     const element: WriteOperation = { type: "create", path, data: kept, acl: this.#acl, mode: "persistent_sequential" };
     await this.#receipts.during(signal, () => this.#append(element, signal));

@@ -1,18 +1,18 @@
 /** Calls a listener that gets a whole list after each change, which for a long list would be quadratic. */
-import { callSafely } from "./keep-alive.ts";
-import type { KeepAliveOptions } from "./keep-alive.ts";
+import { callSafely } from "./error-policy.ts";
+import type { ErrorHandler } from "./error-policy.ts";
 
 const ENTRIES_PER_MILLISECOND = 100;
 
 /** After reporting a list it pauses for a millisecond per 100 entries. Changes meanwhile share the next report. */
 export class Reporter {
-  readonly #options: KeepAliveOptions;
+  readonly #onError: ErrorHandler | undefined;
   readonly #sizeOf: (key: string) => number;
-  readonly #report: (key: string) => void;
+  readonly #report: (key: string) => unknown;
   readonly #pauses: Map<string, { readonly timer: ReturnType<typeof setTimeout>; isDue: boolean }> = new Map();
 
-  constructor(options: KeepAliveOptions, sizeOf: (key: string) => number, report: (key: string) => void) {
-    this.#options = options;
+  constructor(onError: ErrorHandler | undefined, sizeOf: (key: string) => number, report: (key: string) => unknown) {
+    this.#onError = onError;
     this.#sizeOf = sizeOf;
     this.#report = report;
   }
@@ -20,7 +20,7 @@ export class Reporter {
   changed(key: string): void {
     const pause = this.#pauses.get(key);
     if (pause !== undefined) return void (pause.isDue = true);
-    callSafely(this.#options, () => this.#report(key));
+    callSafely(this.#onError, () => this.#report(key));
     const delay = Math.floor(this.#sizeOf(key) / ENTRIES_PER_MILLISECOND);
     if (delay > 0)
       this.#pauses.set(key, { timer: setTimeout(() => this.#endPause(key) && this.changed(key), delay), isDue: false });
@@ -28,7 +28,7 @@ export class Reporter {
 
   /** Reports all that is due, and leaves no timer. */
   flush(): void {
-    for (const key of this.#pauses.keys()) if (this.#endPause(key)) callSafely(this.#options, () => this.#report(key));
+    for (const key of this.#pauses.keys()) if (this.#endPause(key)) callSafely(this.#onError, () => this.#report(key));
   }
 
   /** Whether a report is due. */

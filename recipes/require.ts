@@ -1,7 +1,8 @@
 /** Argument checks for callers without a type checker. */
 import { usableSignal } from "../core/client/aborting.ts";
 import { requireOptions } from "../core/client/errors.ts";
-import type { ZooKeeper } from "../core/client/index.ts";
+import type { Acl, ZooKeeper } from "../core/client/index.ts";
+import { requireAcl } from "../core/client/operations.ts";
 import { warnOfUnknownOptions, warnOnce } from "../core/client/options.ts";
 
 /** Options of a recipe's calls that wait. An aborted `close` stops waiting, and the recipe still closes. */
@@ -27,7 +28,7 @@ export function requireClient(zk: ZooKeeper): void {
 export function signalOf(method: string, options: AcquireOptions | undefined): AbortSignal | undefined {
   requireOptions(options);
   warnOfUnknownOptions(method, options, { signal: true });
-  return options?.signal;
+  return usableSignal(method, options);
 }
 
 /** As {@link signalOf}, but only warns: for methods that may be a listener, or whose argument earlier releases ignored. */
@@ -47,8 +48,47 @@ export function trySignalOf(options: AcquireOptions | undefined): AbortSignal | 
   return usableSignal("tryAcquire", options);
 }
 
-/** Throws a TypeError unless `name` can be the name of one node. */
-export function requireName(what: string, name: string): void {
-  if (name !== undefined && name !== null && /^[^/]+$/.test(name)) return;
+/** The text of an id or name. Warns unless it is text or a number. */
+export function textOf(what: string, value: unknown): string {
+  const text = String(value);
+  if (typeof value !== "string" && typeof value !== "bigint" && !Number.isFinite(value))
+    warnOnce(`Expected text or a number as ${what}. It is used as ${JSON.stringify(text)}.`, what);
+  return text;
+}
+
+/** The text of `name`. Throws a TypeError unless it can be the name of one node. */
+export function nameOf(what: string, name: string | number): string {
+  if (name !== undefined && name !== null && /^[^/]+$/.test(String(name))) return textOf(what, name);
   throw new TypeError(`${what} is a node's name, so it must be text without a slash, not ${JSON.stringify(name)}`);
+}
+
+/** Throws a TypeError unless `value` is a function. */
+export function requireFunction(subject: string, value: unknown): void {
+  if (typeof value !== "function")
+    throw new TypeError(`${subject} takes a function, not a value of type ${typeof value}`);
+}
+
+/** The callback among `options`. Anything but a function is ignored with a warning. */
+export function callbackOf<T, Name extends keyof T & string>(
+  subject: string,
+  options: T,
+  name: Name,
+): T[Name] | undefined {
+  const callback = options?.[name] ?? undefined;
+  if (callback === undefined || typeof callback === "function") return callback;
+  warnOnce(`${subject} ignores the option "${name}": it is not a function.`);
+  return undefined;
+}
+
+/** Warns if `check` throws. For an argument that only a new node needs, since the recipe works on existing nodes. */
+export function warnIfCannotCreate(subject: string, check: () => unknown): void {
+  try {
+    check();
+  } catch (error) {
+    warnOnce(`${subject} will fail to create a node: ${(error as Error).message}`);
+  }
+}
+
+export function warnOfBadAcl(subject: string, acl: readonly Acl[] | undefined, path: string): void {
+  if (acl !== undefined) warnIfCannotCreate(subject, () => requireAcl(acl, path));
 }

@@ -4,13 +4,13 @@ import type { AcquireOptions } from "./require.ts";
 import { childPath, parentPath } from "./paths.ts";
 import { PersistentNode } from "./persistent-node.ts";
 import { Reporter } from "./reporter.ts";
-import { requireName } from "./require.ts";
+import { callbackOf, nameOf, textOf } from "./require.ts";
 import { copyOfInstance, decodeInstance, encodeInstance } from "./service-instance.ts";
 import type { ServiceInstance } from "./service-instance.ts";
 import type { Sessions } from "./sessions.ts";
 import { TreeCache } from "./tree-cache.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
-import { warnOfUnknownOptions } from "../core/client/options.ts";
+import { warnOfUnknownOptions, warnOnce } from "../core/client/options.ts";
 
 /** Options of a {@link RegisteredService}. */
 export interface DiscoveryOptions extends KeepAliveOptions {
@@ -55,10 +55,14 @@ export class RegisteredService implements AsyncDisposable {
   constructor(sessions: Sessions, path: string, registration: Registration, options: DiscoveryOptions = {}) {
     warnOfUnknownOptions("RegisteredService", options, { acl: true, onError: true });
     warnOfUnknownOptions("A service's registration", registration, REGISTRATION);
-    const { name, id = crypto.randomUUID(), address = null, port = null, sslPort = null } = registration;
+    const { id: givenId = crypto.randomUUID(), address = null, port = null, sslPort = null } = registration;
     const { payload = null, uriSpec = null } = registration;
-    if (`${name ?? ""}` === "") throw new TypeError("a registration needs the name of its service");
-    requireName("an instance's id", id);
+    if (`${registration.name ?? ""}` === "") throw new TypeError("a registration needs the name of its service");
+    const name = textOf("a service's name", registration.name);
+    const id = nameOf("an instance's id", givenId);
+    for (const [field, value] of Object.entries({ port, sslPort }))
+      if (value !== null && !Number.isInteger(value))
+        warnOnce(`The "${field}" of a service's registration should be an integer.`);
     // Curator cannot read it, and then finds no other instance of the service either.
     if (Array.isArray(payload)) throw new TypeError("a payload cannot be an array: wrap it in an object");
     const registrationTimeUTC = Date.now();
@@ -67,7 +71,7 @@ export class RegisteredService implements AsyncDisposable {
     const node = childPath(childPath(path, name), id);
     this.#node = new PersistentNode(sessions, node, encodeInstance(this.instance), {
       acl: options.acl,
-      onError: options.onError,
+      onError: callbackOf("RegisteredService", options, "onError"),
     });
   }
 
@@ -99,9 +103,10 @@ export class Services implements AsyncDisposable {
   constructor(sessions: Sessions, path: string, options: ServicesOptions = {}) {
     warnOfUnknownOptions("Services", options, { onError: true, onChange: true });
     this.#path = path;
-    const { onError, onChange } = options;
+    const onError = callbackOf("Services", options, "onError");
+    const onChange = callbackOf("Services", options, "onChange");
     const sizeOf = (name: string): number => this.#instances.get(name)?.size ?? 0;
-    this.#reporter = new Reporter(options, sizeOf, (name) => onChange?.(name, this.instances(name)));
+    this.#reporter = new Reporter(onError, sizeOf, (name) => onChange?.(name, this.instances(name)));
     this.#cache = new TreeCache(sessions, path, { onError, onChange: (changed, node) => this.#update(changed, node) });
   }
 
@@ -111,8 +116,8 @@ export class Services implements AsyncDisposable {
   }
 
   /** Copies of the cached instances of a service; empty for an unknown name. */
-  instances(name: string): ServiceInstance[] {
-    return Array.from(this.#instances.get(name)?.values() ?? [], copyOfInstance);
+  instances(name: string | number): ServiceInstance[] {
+    return Array.from(this.#instances.get(String(name))?.values() ?? [], copyOfInstance);
   }
 
   /** Resolves when all instances have been read and reported, as {@link TreeCache.ready}. Rejects with the signal's reason. */

@@ -3,9 +3,12 @@ import { isFinal, isZooKeeperError } from "../core/client/index.ts";
 import type { Credentials, ZooKeeper } from "../core/client/index.ts";
 import { isConnectionLost } from "../core/client/errors.ts";
 import { OPENER, withOpener } from "../core/client/opener.ts";
+import type { Attempts } from "../core/client/opener.ts";
 import { warnOfUnknownOptions, warnOnce } from "../core/client/options.ts";
+import { catchUp, refusalsOf } from "./data-loss.ts";
+import { ErrorPolicy, PAUSE } from "./error-policy.ts";
 import { Outages } from "./outages.ts";
-import { lenientSignalOf } from "./require.ts";
+import { callbackOf, lenientSignalOf, requireFunction } from "./require.ts";
 import type { AcquireOptions } from "./require.ts";
 import { throwIfAborted, unlessAborted } from "./waiting.ts";
 
@@ -24,11 +27,15 @@ export type OpenSession<Bytes extends Uint8Array = Uint8Array> = (carried: Carri
 
 /** Options of {@link Sessions}. */
 export interface SessionsOptions {
-  /** Receives a `CONNECTIONLOSS` with the causes each time that no server could be reached. */
+  /**
+   * Receives what `open` throws or rejects with, after which the recipes try again. It also receives a `CONNECTIONLOSS`
+   * with the causes each time that no server could be reached.
+   */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 
 const CLOSED = "the sessions are closed";
+const NO_CLIENT = "the function of Sessions must return a client, like (carried) => connect(hosts, carried)";
 const ENDED_BY_SIGNAL =
   "A signal has ended the attempt of Sessions to open the next session. If it is the client's option, " +
   "write (carried) => connect(hosts, { ...options, ...carried }): it then limits only the first connection.";
@@ -37,10 +44,11 @@ const ENDED_BY_SIGNAL =
  * Opens a new session when the previous one ends, for recipes that outlive a session. Share one per process.
  *
  * It has one client at a time. It carries `addAuth` credentials over, and `lastZxidSeen` so that reads do not go back
- * in time. If no server accepts that zxid, as after a restore, it starts afresh.
+ * in time. If a quorum is behind that zxid, as after a restore, it starts afresh. It finds that out after `connectTimeout`,
+ * or when servers have refused the zxid for 30 s.
  */
 export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDisposable {
-  readonly #open: OpenSession<Bytes>;
+  readonly #open: (carried: Carried) => ZooKeeper<Bytes> | Promise<ZooKeeper<Bytes>>;
   #current: Promise<ZooKeeper<Bytes>> | undefined;
   /** The client of the current session, once there is one. */
   #client: ZooKeeper<Bytes> | undefined;
@@ -49,6 +57,8 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
   /** The client that `open` has made last. It may still be connecting. */
   #newest: ZooKeeper<Bytes> | undefined;
   #carried: Carried = {};
+  /** Whether the client that is being opened does without the carried zxid. */
+  #isAfresh = false;
   /** From `addAuth` on earlier sessions. Not part of `Carried`, where it would replace the `auth` option of `open`. */
   #credentials: readonly Credentials[] = [];
   readonly #closing: AbortController = new AbortController();
@@ -56,13 +66,19 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
   #unsubscribe: (() => void) | undefined;
   /** @internal */
   readonly outages: Outages = new Outages();
+  /** @internal */
+  readonly errors: ErrorPolicy;
 
   /** Calls `open` on first use, and again on the first use after a session ends. */
-  constructor(open: OpenSession<Bytes>, options: SessionsOptions = {}) {
+  constructor(open: OpenSession<Bytes> | ((carried: Carried) => ZooKeeper<Bytes>), options: SessionsOptions = {}) {
     warnOfUnknownOptions("Sessions", options, { onError: true });
-    const unsubscribe = this.outages.subscribe(options?.onError);
+    requireFunction("Sessions", open);
+    const onError = callbackOf("Sessions", options, "onError");
+    this.errors = new ErrorPolicy(onError);
+    const unsubscribe = this.outages.subscribe(onError);
     const onClosing = (): void => {
       unsubscribe();
+      this.errors.endPause();
       this.#unsubscribe?.();
     };
     this.#closing.signal.addEventListener("abort", onClosing, { once: true });
@@ -93,7 +109,10 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
     if (this.#client !== undefined && isFinal(this.#client.state)) this.#leave(this.#client);
     if (this.#current === undefined) {
       this.#current = unlessAborted(this.#openNext(), this.#closing.signal);
-      this.#current.catch(() => (this.#current = undefined));
+      this.#current.catch((error: unknown) => {
+        this.#current = undefined;
+        if (!this.closed) this.errors.openFailed(error);
+      });
     }
     return unlessAborted(this.#current, lenientSignalOf("Sessions.current", options));
   }
@@ -117,16 +136,12 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
 
   async #openNext(): Promise<ZooKeeper<Bytes>> {
     let failure: unknown;
-    for (let afresh = false; ;) {
+    for (this.#isAfresh = false; ;) {
+      const [began, previous] = [performance.now(), this.#newest];
       try {
-        const carried = { ...(afresh ? {} : this.#carried), [OPENER]: this.#opener };
-        const zk = await withOpener(this.#opener, () => this.#open(carried));
-        if (zk === this.#last) throw this.#sameClientError(zk);
-        if (this.#credentials.length > 0 && !(await this.#authenticate(zk))) continue;
-        if (!afresh || zk.state !== "connectedReadOnly") return this.#onOpened(zk);
-        // A read-only server may lack what earlier sessions have seen.
-        await zk.close();
-        afresh = false;
+        const zk = await this.#openOnce();
+        if (zk !== undefined) return this.#onOpened(zk);
+        this.#isAfresh = false;
       } catch (error) {
         const isAbort = /^(Abort|Timeout)Error$/.test((error as Error | undefined)?.name ?? "");
         if (isAbort && this.#last !== undefined && !this.closed) warnOnce(ENDED_BY_SIGNAL);
@@ -135,22 +150,47 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
         failure = error;
         this.outages.gaveUp(error);
         // An ensemble that was restored from a backup may never reach that zxid.
-        afresh = this.#carried.lastZxidSeen !== undefined;
+        this.#isAfresh = this.#carried.lastZxidSeen !== undefined;
       }
+      // A client that has given up has paused between its own attempts.
+      const hasGivenUp = this.#newest !== previous && this.#newest?.session.id === 0n;
+      if (!hasGivenUp && performance.now() - began < PAUSE) await this.errors.pause(this.#closing.signal);
+      throwIfAborted(this.#closing.signal);
     }
   }
 
-  readonly #opener = (zk: ZooKeeper): boolean => {
+  /** Undefined if the client has proved unusable, and has ended. */
+  async #openOnce(): Promise<ZooKeeper<Bytes> | undefined> {
+    const carried = { ...(this.#isAfresh ? {} : this.#carried), [OPENER]: this.#opener };
+    const zk = await withOpener(this.#opener, () => this.#open(carried));
+    if (typeof zk?.onUnreachable !== "function") throw new TypeError(NO_CLIENT);
+    if (zk === this.#last) throw this.#sameClientError(zk);
     this.#adopt(zk);
+    // The function may return a client that is still connecting, and whose zxid the servers refuse.
+    if (this.#last !== undefined && zk.state === "connecting") await zk.connected();
+    if (this.#credentials.length > 0 && !(await this.#authenticate(zk))) return undefined;
+    if (!this.#isAfresh || (await catchUp(zk, this.#carried.lastZxidSeen!, this.#closing.signal))) return zk;
+    return undefined;
+  }
+
+  readonly #opener = (zk: ZooKeeper, attempts?: Attempts): boolean => {
+    this.#adopt(zk, attempts);
     return this.#last !== undefined;
   };
 
-  #adopt(zk: ZooKeeper): void {
+  #adopt(zk: ZooKeeper, attempts?: Attempts): void {
     if (zk === this.#newest) return;
     this.#newest = zk as ZooKeeper<Bytes>;
     this.#unsubscribe?.();
-    if (this.closed) this.#discard(zk);
-    else this.#unsubscribe = zk.onUnreachable((error) => this.outages.report(error));
+    if (this.closed) return this.#discard(zk);
+    // A zxid that the application has chosen stays.
+    const isRefused = attempts && zk.lastZxidSeen === this.#carried.lastZxidSeen ? refusalsOf(attempts) : undefined;
+    this.#unsubscribe = zk.onUnreachable((error) => {
+      this.outages.report(error);
+      if (isRefused?.() !== true) return;
+      this.#isAfresh = true;
+      attempts!.forgetZxid();
+    });
   }
 
   /** Closes a client that no recipe has used. Without a connection it has no session to wait for. */

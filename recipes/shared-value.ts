@@ -5,12 +5,15 @@ import { retry } from "./retry.ts";
 import type { AcquireOptions } from "./require.ts";
 import { copyOf, createIfMissing } from "./plain-node.ts";
 import { AtomicValue } from "./atomic-value.ts";
-import { lenientSignalOf, signalOf } from "./require.ts";
+import { callbackOf, lenientSignalOf, requireFunction, signalOf, warnIfCannotCreate, warnOfBadAcl } from "./require.ts";
 import { acrossSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
-import { callSafely, KeepAlive } from "./keep-alive.ts";
+import { callSafely } from "./error-policy.ts";
+import { KeepAlive } from "./keep-alive.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
 import { Signal, unlessAborted } from "./waiting.ts";
+import { requirePath } from "../core/client/paths.ts";
+import { badArguments } from "../core/client/errors.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
 import { bytesOf } from "../core/client/operations.ts";
 import { asRead, orEmpty } from "./bytes.ts";
@@ -37,6 +40,7 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
   readonly #sessions: Sessions<Bytes>;
   readonly #initial: Data;
   readonly #options: SharedValueOptions;
+  readonly #onError: KeepAliveOptions["onError"];
   readonly #keepAlive: KeepAlive<Bytes>;
   #seen: NodeData<Bytes> | undefined;
   /** The client that `#seen` came from. */
@@ -46,12 +50,19 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
 
   /** Starts to watch the node, and creates it with `initial` whenever it is missing. */
   constructor(sessions: Sessions<Bytes>, path: string, initial: Data, options: SharedValueOptions<Bytes> = {}) {
+    requirePath(path);
     this.path = path;
     this.#sessions = sessions;
     this.#initial = copyOf(initial ?? "");
     warnOfUnknownOptions("SharedValue", options, { acl: true, onError: true, onChange: true });
     this.#options = options as SharedValueOptions;
-    this.#keepAlive = new KeepAlive(path, sessions, options, (zk, signal) => this.#follow(zk, signal));
+    warnIfCannotCreate("SharedValue", () => bytesOf(this.#initial));
+    warnOfBadAcl("SharedValue", options.acl, path);
+    this.#onError = callbackOf("SharedValue", options, "onError");
+    callbackOf("SharedValue", options, "onChange");
+    this.#keepAlive = new KeepAlive(path, sessions, { onError: this.#onError, acl: options.acl }, (zk, signal) =>
+      this.#follow(zk, signal),
+    );
   }
 
   /** The newest value that this object has seen or written; undefined before the first. */
@@ -71,7 +82,7 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
    * the session ends before the reply arrives, and with the signal's reason only if nothing was written.
    */
   async set(value: Data, options?: AcquireOptions): Promise<void> {
-    const kept = copyOf(value);
+    const kept = bytesOf(copyOf(value));
     await this.update(() => kept, { signal: lenientSignalOf("SharedValue.set", options) });
   }
 
@@ -81,10 +92,12 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
    */
   async update(change: (value: Bytes) => Data, options?: AcquireOptions): Promise<void> {
     const signal = lenientSignalOf("SharedValue.update", options);
+    requireFunction("SharedValue.update", change);
     const unknown = await acrossSessions(this.#sessions, signal, async (zk) => {
       // Copied both ways, because the data also belongs to the updates before and after. Curator does not expect null.
       const next = inThisContext(
-        (data: Uint8Array | null) => new Uint8Array(bytesOf(change(asRead(zk, new Uint8Array(data ?? [])))) ?? []),
+        (data: Uint8Array | null) =>
+          new Uint8Array(this.#resultOf(change(asRead(zk, new Uint8Array(data ?? [])))) ?? []),
       );
       const writer = (this.#writer = new AtomicValue(zk, this.path, this.#initial, this.#options.acl));
       try {
@@ -129,21 +142,34 @@ export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements Async
     }
   }
 
+  /** Updates share a write, so one that was awaited would hold up the others. */
+  #resultOf(result: Data | Promise<unknown>): Uint8Array | null {
+    if (!(result instanceof Promise)) return bytesOf(result);
+    callSafely(this.#onError, () => result);
+    throw badArguments("the function of an update must return the data, not a promise", this.path);
+  }
+
   #bytesOf({ data }: NodeData<Bytes>): Bytes {
     return orEmpty(this.#sessions.newest, data);
   }
 
   /** Reads and writes can get here out of order. Only a new session, after a restore from a backup, may go back. */
-  #isNew(zk: ZooKeeper<Bytes>, { stat }: NodeData): boolean {
+  #isNew(zk: ZooKeeper<Bytes>, { stat, data }: NodeData): boolean {
     const seen = this.#seen?.stat.mzxid ?? -Infinity;
-    return stat.mzxid > seen || (stat.mzxid < seen && zk !== this.#seenBy && !zk.over);
+    if (stat.mzxid > seen) return true;
+    if (zk === this.#seenBy || zk.over) return false;
+    if (stat.mzxid < seen) return true;
+    // After a restore, the same zxid may belong to another write.
+    const known = this.value!;
+    return known.length !== (data?.length ?? 0) || known.some((byte, index) => byte !== data![index]);
   }
 
   #see(zk: ZooKeeper<Bytes>, node: NodeData<Bytes>): void {
     this.#seen = node;
     this.#seenBy = zk;
     this.#keepAlive.notify();
-    if (!this.#keepAlive.closed) callSafely(this.#options, () => this.#options.onChange?.(this.#bytesOf(node)));
+    if (!this.#keepAlive.closed && typeof this.#options.onChange === "function")
+      callSafely(this.#onError, () => this.#options.onChange?.(this.#bytesOf(node)));
   }
 }
 

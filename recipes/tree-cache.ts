@@ -6,12 +6,14 @@ import { retry } from "./retry.ts";
 import type { AcquireOptions } from "./require.ts";
 import { childPath, nodeName, parentPath } from "./paths.ts";
 import { perClient } from "./per-client.ts";
-import { lenientSignalOf, signalOf } from "./require.ts";
+import { callbackOf, lenientSignalOf, signalOf } from "./require.ts";
 import type { Sessions } from "./sessions.ts";
-import { callSafely, KeepAlive } from "./keep-alive.ts";
+import { callSafely } from "./error-policy.ts";
+import { KeepAlive } from "./keep-alive.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
 import { Signal, unlessAborted } from "./waiting.ts";
-import { warnOfUnknownOptions } from "../core/client/options.ts";
+import { requirePath } from "../core/client/paths.ts";
+import { warnOfUnknownOptions, warnOnce } from "../core/client/options.ts";
 
 /** Options of a {@link TreeCache}. */
 export interface TreeCacheOptions<Bytes extends Uint8Array = Uint8Array> extends KeepAliveOptions {
@@ -58,6 +60,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
   /** The root of the cached subtree. */
   readonly path: string;
   readonly #options: TreeCacheOptions;
+  readonly #onError: KeepAliveOptions["onError"];
   readonly #keepAlive: KeepAlive<Bytes>;
   readonly #nodes: Map<string, NodeData<Bytes>> = new Map();
   readonly #children: Map<string, Set<string>> = new Map();
@@ -65,10 +68,13 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
 
   /** Starts to load `path`, which need not exist. Await `ready` before the first read. */
   constructor(sessions: Sessions<Bytes>, path: string, options: TreeCacheOptions<Bytes> = {}) {
+    requirePath(path);
     this.path = path;
     warnOfUnknownOptions("TreeCache", options, { onError: true, onChange: true });
     this.#options = options as TreeCacheOptions;
-    this.#keepAlive = new KeepAlive(`the cache of ${path}`, sessions, options, (zk, signal) =>
+    this.#onError = callbackOf("TreeCache", options, "onError");
+    callbackOf("TreeCache", options, "onChange");
+    this.#keepAlive = new KeepAlive(`the cache of ${path}`, sessions, { onError: this.#onError }, (zk, signal) =>
       this.#follow(zk, signal),
     );
   }
@@ -169,7 +175,7 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
       if (batch.push(path) === READS_MAX) break;
     }
     if (!deep) pending.taken += batch.length;
-    const reads = await Promise.all(batch.map((path) => read(zk, path, deep, signal)));
+    const reads = await Promise.all(batch.map((path) => read(zk, this.path, path, deep, signal)));
     for (const [index, path] of batch.entries()) {
       const { node, names } = reads[index] ?? {};
       if (node === undefined) this.#remove(path);
@@ -195,7 +201,8 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
       if (siblings === undefined) this.#children.set(parent, new Set([nodeName(path)]));
       else siblings.add(nodeName(path));
     }
-    if (known?.stat.mzxid !== node.stat.mzxid) this.#emit(path, node);
+    // An ensemble that has lost its data uses the same zxids again.
+    if (known?.stat.mzxid !== node.stat.mzxid || known.stat.mtime !== node.stat.mtime) this.#emit(path, node);
   }
 
   #remove(path: string): void {
@@ -206,13 +213,15 @@ export class TreeCache<Bytes extends Uint8Array = Uint8Array> implements AsyncDi
   }
 
   #emit(path: string, node: NodeData<Bytes> | undefined): void {
-    callSafely(this.#options, () => this.#options.onChange?.(path, node));
+    if (typeof this.#options.onChange === "function")
+      callSafely(this.#onError, () => this.#options.onChange?.(path, node));
   }
 }
 
 /** A node, and with `deep` its children's names. Undefined if it is missing or unreadable. */
 async function read<Bytes extends Uint8Array>(
   zk: ZooKeeper<Bytes>,
+  root: string,
   path: string,
   deep: boolean,
   signal: AbortSignalLike,
@@ -222,6 +231,10 @@ async function read<Bytes extends Uint8Array>(
     if (!deep) return { node };
     return { node, names: node.stat.numChildren === 0 ? [] : await retry(() => zk.getChildren(path, { signal })) };
   } catch (error) {
+    if (path === root && isZooKeeperError(error, "NOAUTH"))
+      warnOnce(
+        `The ACL of ${root} does not let this client read it, so a TreeCache, Services or GroupMember finds nothing there.`,
+      );
     if (isZooKeeperError(error, "NONODE", "NOAUTH")) return undefined;
     throw error;
   }

@@ -68,12 +68,13 @@ test("closing a PersistentNode twice deletes it only once", async () => {
 
 test("a PersistentNode that stopped after an error is still removed on close", async () => {
   const own = sessions();
-  const node = new PersistentNode(own, "/large", "small");
+  const node = new PersistentNode(own, "/refused", "first");
   await node.ready();
-  const refused = { code: "BADARGUMENTS" };
-  await expect(node.setData(new Uint8Array(2_000_000))).rejects.toMatchObject(refused);
+  await (await own.current()).setACL("/refused", [{ perms: 1, scheme: "world", id: "anyone" }]);
+  const refused = { code: "NOAUTH" };
+  await expect(node.setData("other")).rejects.toMatchObject(refused);
   await expect(node.close()).rejects.toMatchObject(refused);
-  expect(await (await own.current()).exists("/large")).toBe(null);
+  expect(await (await own.current()).exists("/refused")).toBe(null);
 });
 
 test("a PersistentNode does not adopt an existing non-ephemeral node, even if its client never connected", async () => {
