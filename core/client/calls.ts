@@ -18,6 +18,15 @@ export interface Completion<T> {
   withdrawn?(): boolean;
 }
 
+/**
+ * How a request waits while it cannot be sent.
+ *
+ * - `once`: behind the earlier calls, until each server has been tried once.
+ * - `retried`: behind the earlier calls, until the session ends.
+ * - `ahead`: before all calls of the other two kinds, until the session ends. It is sent even while those are held back.
+ */
+export type Queueing = "once" | "retried" | "ahead";
+
 export interface Call {
   readonly operation: Operation<unknown>;
   readonly completion: Completion<unknown>;
@@ -26,17 +35,20 @@ export interface Call {
   /** When it was sent, once it has been. */
   since: Millis;
   xid: Xid;
-  /** The encoded request without its xid, while there is no connection. */
+  /** The encoded request without its xid, while it waits. */
   frame: Uint8Array | undefined;
-  /** How many more failed connection attempts the call waits for: one for each server. */
+  /** How many more failed connection attempts the call waits for: one for each server, or Infinity. */
   attemptsLeft: number;
 }
 
 const XID_MAX = 0x7fff_ffff;
 
 export class Calls {
+  /** Earlier calls may be retried, so only requests that go `ahead` are sent. */
+  isHeld = false;
   readonly #inFlight: Deque<Call> = new Deque();
   readonly #unsent: Deque<Call> = new Deque();
+  readonly #unsentAhead: Deque<Call> = new Deque();
   /** For each path, the last call in flight that sets a watch. */
   readonly #watching: Map<string | undefined, Call> = new Map();
   #lastXid: Xid;
@@ -59,14 +71,14 @@ export class Calls {
     return this.#lastXid;
   }
 
-  postpone(call: Call): void {
-    this.#unsent.push(call);
+  postpone(call: Call, queueing: Queueing): void {
+    (queueing === "ahead" ? this.#unsentAhead : this.#unsent).push(call);
   }
 
-  /** The next unsent call that was not aborted. */
+  /** The next unsent call that was not aborted, and is not held back. */
   takeUnsent(): Call | undefined {
     for (;;) {
-      const call = this.#unsent.shift();
+      const call = this.#unsentAhead.shift() ?? (this.isHeld ? undefined : this.#unsent.shift());
       if (call?.completion.withdrawn?.() !== true) return call;
     }
   }
@@ -92,19 +104,19 @@ export class Calls {
     }
   }
 
-  /** An attempt to connect failed: gives up on the calls that have waited for every server. */
+  /** An attempt to connect failed: gives up on the calls that have waited for every server, or were aborted. */
   attemptFailed(detail: string): void {
     for (let left = this.#unsent.length; left > 0; left--) {
       const call = this.#unsent.shift()!;
       call.attemptsLeft--;
-      if (call.attemptsLeft > 0) this.#unsent.push(call);
+      if (call.attemptsLeft > 0 && call.completion.withdrawn?.() !== true) this.#unsent.push(call);
       else reject(call, Code.CONNECTIONLOSS, detail, false);
     }
   }
 
   failUnsent(errno: number, detail?: string): void {
-    for (let call = this.#unsent.shift(); call !== undefined; call = this.#unsent.shift()) {
-      reject(call, errno, detail, false);
+    for (const queue of [this.#unsentAhead, this.#unsent]) {
+      for (let call = queue.shift(); call !== undefined; call = queue.shift()) reject(call, errno, detail, false);
     }
   }
 
@@ -120,7 +132,10 @@ export class Calls {
     const calls = this.#inFlight.toArray();
     const watching = new Map(calls.filter((call) => call.operation.watch).map((call) => [call.operation.path, call]));
     audit.sameItems("the calls that set watches", this.#watching.values(), watching.values());
-    audit.holds((isConnected ? this.#unsent : calls).length === 0, "calls are in flight just while connected");
+    const sendable = this.#unsentAhead.length + (this.isHeld ? 0 : this.#unsent.length);
+    audit.holds((isConnected ? sendable : calls.length) === 0, "calls are in flight just while connected");
+    const checks = calls.length + this.#unsentAhead.length;
+    audit.holds(!this.isHeld || checks > 0, "calls are held back only while lost writes are checked");
     return calls;
   }
 }

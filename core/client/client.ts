@@ -17,7 +17,7 @@ import { readConnectResponse } from "../protocol/headers.ts";
 import { Backoff } from "./backoff.ts";
 import type { Failure } from "./backoff.ts";
 import { IGNORED } from "./calls.ts";
-import type { Completion } from "./calls.ts";
+import type { Completion, Queueing } from "./calls.ts";
 import type { ClientConfig, Credentials, SessionKey } from "./config.ts";
 import { ZooKeeperError } from "./errors.ts";
 import type { ClientState, WatchEvent, WatcherType, WatchListener } from "./events.ts";
@@ -157,11 +157,23 @@ export class Client implements Actor {
     return new ZooKeeperError(errno, path, detail);
   }
 
-  /** Sends a request, in submission order. While disconnected, it waits until each server has been tried once. */
-  submit<T>(cx: Context, operation: Operation<T>, completion: Completion<T>): void {
-    const refusal = this.refusal(operation.path);
+  /** Sends a request, in submission order. `queueing` says how it waits while the client is disconnected. */
+  submit<T>(cx: Context, operation: Operation<T>, completion: Completion<T>, queueing: Queueing = "once"): void {
+    // A retry belongs to a call that was made before `close`.
+    const refusal = queueing === "ahead" && this.#role.kind !== "ended" ? undefined : this.refusal(operation.path);
     if (refusal !== undefined) return completion.reject(refusal);
-    this.#exchange.send(cx, operation as Operation<unknown>, completion as Completion<unknown>);
+    this.#exchange.send(cx, operation as Operation<unknown>, completion as Completion<unknown>, queueing);
+  }
+
+  /** @internal Sends only the requests that go `ahead`, until `releaseCalls`. A completion may call this. */
+  holdCalls(): void {
+    this.#exchange.calls.isHeld = true;
+  }
+
+  /** @internal */
+  releaseCalls(cx: Context): void {
+    this.#exchange.calls.isHeld = false;
+    if (this.#role.kind === "connected") this.#exchange.sendWaiting(cx, this.#role.conn);
   }
 
   /** Resolves when a server has accepted them. They are sent again on every later connection. */
@@ -465,7 +477,7 @@ export class Client implements Actor {
   }
 
   #sendClose(cx: Context): void {
-    this.#exchange.send(cx, closeSession() as Operation<unknown>, IGNORED);
+    this.#exchange.send(cx, closeSession() as Operation<unknown>, IGNORED, "once");
   }
 
   /** @internal */

@@ -3,16 +3,17 @@ import type { Context } from "../actor.ts";
 import { warnOfUnknownOptions } from "../base/warnings.ts";
 import type { OptionNames } from "../base/warnings.ts";
 import { Aborts } from "./aborting.ts";
-import type { Completion } from "./calls.ts";
+import type { Completion, Queueing } from "./calls.ts";
 import type { Client } from "./client.ts";
 import { later, Pending, restack, runIn } from "./delivery.ts";
 import { requireOptions } from "./errors.ts";
 import type { ZooKeeperError } from "./errors.ts";
+import { isFinal } from "./events.ts";
 import type { HostOf, InContext } from "./host.ts";
 import type { Operation } from "./operations.ts";
 import type { CallOptions } from "./options.ts";
-import { submitRepeatedly } from "./repeating.ts";
-import type { Repeater } from "./repeating.ts";
+import { Repeater } from "./repeating.ts";
+import type { RepeatedCall } from "./repeating.ts";
 
 export class Dispatcher<Owner> {
   readonly aborts: Aborts = new Aborts();
@@ -27,7 +28,11 @@ export class Dispatcher<Owner> {
     this.#client = client;
     this.#host = host;
     this.#retry = retry;
-    this.#repeater = { client, submit: (operation, each) => this.#submit(operation, each), later };
+    this.#repeater = new Repeater({
+      client,
+      submitAhead: (calls, release) => this.#submitAhead(calls, release),
+      later,
+    });
   }
 
   /** Sends the request that `build` returns. */
@@ -96,8 +101,9 @@ export class Dispatcher<Owner> {
   ): void => {
     const operation = build();
     if (operation.watch !== undefined) operation.watch.context = this.#host.captureContext?.();
-    if (options?.retry ?? this.#retry) submitRepeatedly(this.#repeater, operation, completion);
-    else this.#submit(operation, completion);
+    if (!(options?.retry ?? this.#retry)) return this.#submit(operation, completion, "once");
+    const call = this.#repeater.track(operation, completion);
+    this.#submit(call.operation, call, "retried");
   };
 
   /** Runs `f` as an event, or rejects `completion` if the client has ended. */
@@ -109,8 +115,17 @@ export class Dispatcher<Owner> {
     else this.#host.run(f);
   }
 
-  #submit<T>(operation: Operation<T>, completion: Completion<T>): void {
-    this.run(completion, operation.path, (cx) => this.#client.submit(cx, operation, completion));
+  #submit<T>(operation: Operation<T>, completion: Completion<T>, queueing: Queueing): void {
+    this.run(completion, operation.path, (cx) => this.#client.submit(cx, operation, completion, queueing));
+  }
+
+  #submitAhead(calls: readonly RepeatedCall[], release: boolean): void {
+    const client = this.#client;
+    if (isFinal(client.state)) return calls.forEach((call) => call.reject(client.refusal(call.operation.path)!));
+    this.#host.run((cx) => {
+      for (const call of calls) client.submit(cx, call.operation, call, "ahead");
+      if (release) client.releaseCalls(cx);
+    });
   }
 }
 

@@ -12,7 +12,7 @@ import { Code } from "../protocol/codes.ts";
 import { readWatcherEvent, Xids } from "../protocol/headers.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import { Calls, IGNORED } from "./calls.ts";
-import type { Call, Completion } from "./calls.ts";
+import type { Call, Completion, Queueing } from "./calls.ts";
 import type { ClientConfig } from "./config.ts";
 import { CredentialStore } from "./credentials.ts";
 import { badArguments, ZooKeeperError } from "./errors.ts";
@@ -91,14 +91,24 @@ export class Exchange {
     const relativeZxid = this.#lastZxid;
     this.#renewals.reset();
     for (const batch of this.watching.batches()) {
-      this.send(cx, setWatches(relativeZxid, batch), IGNORED, Xids.setWatches);
+      this.send(cx, setWatches(relativeZxid, batch), IGNORED, "ahead", Xids.setWatches);
     }
+    this.sendWaiting(cx, conn);
+  }
+
+  sendWaiting(cx: Context, conn: ConnId): void {
     for (let call = this.calls.takeUnsent(); call !== undefined; call = this.calls.takeUnsent()) {
       this.#sendPostponed(cx, conn, call);
     }
   }
 
-  send(cx: Context, operation: Operation<unknown>, completion: Completion<unknown>, xid?: Xid): void {
+  send(
+    cx: Context,
+    operation: Operation<unknown>,
+    completion: Completion<unknown>,
+    queueing: Queueing,
+    xid?: Xid,
+  ): void {
     const covered = this.watching.covers(operation);
     const packet = this.packets.request(operation, this.#root, covered);
     const length = packet.length - LENGTH_BYTES;
@@ -107,22 +117,23 @@ export class Exchange {
       return completion.reject(badArguments(`the request has ${length} bytes, the limit is ${limit}`, operation.path));
     }
     const frame: Uint8Array | undefined = undefined;
-    const attemptsLeft = this.#session.hosts.round;
+    const attemptsLeft = queueing === "once" ? this.#session.hosts.round : Infinity;
     const call: Call = { operation, completion, covered, since: cx.now, xid: 0, frame, attemptsLeft };
     const conn = this.#session.connected();
-    if (conn !== undefined) {
+    if (conn !== undefined && (!this.calls.isHeld || queueing === "ahead")) {
       this.packets.number(this.calls.sent(call, xid));
       return this.transmit(cx, conn, packet);
     }
-    // Encoded now, because the caller may change its buffers before there is a connection.
+    // Encoded now, because the caller may change its buffers before the request is sent.
     call.frame = packet.take();
     released?.(packet.bytes, 0, packet.length);
-    this.calls.postpone(call);
+    this.calls.postpone(call, queueing);
   }
 
   #sendPostponed(cx: Context, conn: ConnId, call: Call): void {
     // The persistent watch that covered it has been removed meanwhile.
-    if (call.covered && !this.watching.covers(call.operation)) return this.send(cx, call.operation, call.completion);
+    if (call.covered && !this.watching.covers(call.operation))
+      return this.send(cx, call.operation, call.completion, "ahead");
     const frame = call.frame!;
     call.frame = undefined;
     call.since = cx.now;
@@ -134,7 +145,7 @@ export class Exchange {
   watchServer(cx: Context): WatchServer {
     return {
       mayWatch: (path) => this.calls.mayWatch(path),
-      forget: (path, serverPath, type, each) => this.send(cx, removeWatches(path, serverPath, type), each),
+      forget: (path, serverPath, type, each) => this.send(cx, removeWatches(path, serverPath, type), each, "ahead"),
       setAgain: (serverPath, batches) => this.#setAgain(cx, serverPath, batches),
     };
   }
@@ -215,7 +226,7 @@ export class Exchange {
     };
     for (const batch of batches) {
       this.#renewals.sent(serverPath, batch);
-      this.send(cx, setWatches(seen, batch), { resolve, reject }, Xids.setWatches);
+      this.send(cx, setWatches(seen, batch), { resolve, reject }, "ahead", Xids.setWatches);
     }
   }
 

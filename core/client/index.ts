@@ -61,6 +61,7 @@ export { /** @deprecated Internal. */ Aborts } from "./aborting.ts";
 export { /** @deprecated Internal. */ Client } from "./client.ts";
 export type { /** @deprecated Internal. */ ClientSink } from "./client.ts";
 export type { /** @deprecated Internal. */ Completion } from "./calls.ts";
+export type { /** @deprecated Internal. */ Queueing } from "./calls.ts";
 export { /** @deprecated Internal. */ DEFAULT_CLIENT_CONFIG } from "./config.ts";
 export type { /** @deprecated Internal. */ ClientConfig } from "./config.ts";
 export { /** @deprecated Internal. */ requireOptions } from "./errors.ts";

@@ -61,7 +61,10 @@ export type StateListener = (state: ClientState) => void;
 export interface ClientHost extends HostOf<ZooKeeper> {}
 
 /**
- * A client with one session. Get one from `connect` or `open`. It reconnects by itself, and calls execute in order.
+ * A client with one session. Get one from `connect` or `open`. It reconnects by itself.
+ *
+ * The calls that succeed take effect in the order in which they were made, with or without `retry`. The exceptions are
+ * `recursive` calls, `addAuth` and the removal of watches, whose comments say how.
  *
  * Methods that return a promise never throw. They reject with a {@link ZooKeeperError}: `BADARGUMENTS` before anything
  * is sent, `CONNECTIONLOSS` (check `outcomeUnknown`), `SESSIONEXPIRED` once the client has ended, `NOAUTH` if an ACL
@@ -179,6 +182,7 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
   /**
    * Creates a node and resolves with its path, which has a ten-digit suffix in sequential modes. Rejects with
    * `NODEEXISTS`, `NONODE` if the parent is missing and `recursive` is not set, or `NOCHILDRENFOREPHEMERALS`.
+   * If `recursive` has to create parents, the call takes several requests, and later calls may take effect before it.
    */
   create(path: string, data?: Data, options?: CreateCallOptions): Promise<string> {
     return this.#create("create", path, data, options, operations.create);
@@ -191,7 +195,8 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
 
   /**
    * Deletes a node. Rejects with `NONODE`, `BADVERSION` or `NOTEMPTY`. With `recursive` it takes several requests, goes
-   * on after a lost connection, and also deletes what other clients create below the node meanwhile.
+   * on after a lost connection, and also deletes what other clients create below the node meanwhile. Later calls may then
+   * take effect before it.
    */
   delete(path: string, options?: DeleteOptions): Promise<void> {
     if (options?.recursive === true) return this.#deleteSubtree(path, options);
@@ -306,7 +311,10 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
     );
   }
 
-  /** Removes the watches of `listener` on `path`. Rejects with `NOWATCHER` if it has none of this type. */
+  /**
+   * Removes the watches of `listener` on `path`. Rejects with `NOWATCHER` if it has none of this type. It does not wait
+   * for earlier calls, so await the call that sets the watch.
+   */
   removeWatches(
     path: string,
     listener: WatchListener,
@@ -316,7 +324,7 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
     return this.#removeWatches(path, type, { listener }, options);
   }
 
-  /** Removes this client's watches of `type` on `path`, for all listeners. Rejects with `NOWATCHER` if there are none. */
+  /** As `removeWatches`, for all of this client's listeners. Rejects with `NOWATCHER` if there are none. */
   removeAllWatches(path: string, type: WatcherType = "any", options?: CallOptions): Promise<void> {
     return this.#removeWatches(path, type, undefined, options);
   }
@@ -360,7 +368,10 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
     return this.#follow(path, options?.signal, read, ({ stat }) => stat.pzxid);
   }
 
-  /** Adds credentials to this and all later connections. If they are refused, the client ends with `AUTHFAILED`. */
+  /**
+   * Adds credentials to this and all later connections. If they are refused, the client ends with `AUTHFAILED`. They also
+   * apply to earlier calls that still wait for a connection or a retry.
+   */
   addAuth(scheme: string, auth: Data, options?: CallOptions): Promise<void> {
     return this.#calls.promise("addAuth", undefined, options, CALL_OPTIONS.call, (completion) => {
       const credentials = credentialsOf(scheme, auth);

@@ -77,3 +77,41 @@ test("a write that is aborted while the client checks its outcome is not retried
   // One request at a time, as the client sends them.
   for (let i = 0; i < 5; i++) expect(await zk.getChildren("/jobs")).not.toContain("late");
 });
+
+/** Calls `f` when the client next has the state. */
+const at = (wanted, f) =>
+  new Promise((resolve) => {
+    const stop = zk.onState((state) => state === wanted && (stop(), resolve(f())));
+  });
+
+test("later calls wait for a write that is being retried, with the data that they were given", async () => {
+  link.loseRequest("first");
+  const stats = await Promise.all([
+    zk.setData("/jobs", "first"),
+    at("connecting", () => zk.setData("/jobs", "second")),
+    at("connected", () => {
+      const data = Buffer.from("third");
+      const set = zk.setData("/jobs", data, { retry: false });
+      data.fill(0);
+      return set;
+    }),
+  ]);
+  expect(stats.map(({ version }) => version - stats[0].version)).toEqual([0, 1, 2]);
+  expect((await zk.getData("/jobs", { encoding: "utf8" })).data).toBe("third");
+});
+
+test("close waits for a write that is being retried", async () => {
+  link.loseRequest("/jobs/last");
+  const [created] = await Promise.all([zk.create("/jobs/last"), at("connected", () => zk.close())]);
+  expect([created, zk.state]).toEqual(["/jobs/last", "closed"]);
+});
+
+test("a client that ends during a retry settles the lost write as unknown, and the later one as not sent", async () => {
+  link.loseRequest("first");
+  const [lost, waiting] = await Promise.allSettled([
+    zk.setData("/jobs", "first"),
+    at("connecting", () => Promise.all([zk.setData("/jobs", "second"), zk.close()])),
+  ]);
+  expect(lost.reason).toMatchObject({ code: "CONNECTIONLOSS", outcomeUnknown: true });
+  expect(waiting.reason).toMatchObject({ code: "SESSIONEXPIRED", outcomeUnknown: false });
+});

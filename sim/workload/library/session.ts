@@ -146,8 +146,10 @@ export class LibrarySession {
     this.#checkDeadline();
     const isOver = isFinal(this.#state);
     const isConnected = this.#isConnected;
-    const stuck = this.#pending.find(({ sent }) =>
-      sent === undefined ? isConnected : !isConnected || sent.answered !== Infinity,
+    const stuck = this.#pending.find(({ sent, queueing }) =>
+      sent === undefined
+        ? isConnected && (queueing === "ahead" || !this.#retries.isChecking)
+        : !isConnected || sent.answered !== Infinity,
     );
     const left = stuck ?? (isOver ? (this.#pending[0] ?? this.#local[0]) : undefined);
     if (left !== undefined) this.#reportCall(left.request, `the call hangs in the state ${this.#state}`);
@@ -287,7 +289,7 @@ export class LibrarySession {
         this.#listeners.add((listener = { ...watch, since: sent!.zxid, users: sent!.users }), onEvent);
       this.#onResult(request, sent);
     };
-    if (retry) this.#retries.call(request, operation, settled);
+    if (retry) this.#retries.call(cx, request, operation, settled);
     else this.#send(cx, { request }, operation, settled);
   }
 
@@ -319,13 +321,15 @@ export class LibrarySession {
       else if (sent.zxid > 0) this.#log.push({ kind: "result", at: sent.answered, zxid: sent.zxid });
       settled(outcome, sent);
     });
-    this.client.submit(cx, operation, completion);
+    this.client.submit(cx, operation, completion, call.queueing);
   }
 
   /** Keeps the call in `calls` until it settles. `check` gets its value or its error. */
   #track(calls: PendingCall[], call: PendingCall, check: Settled): Completion<unknown> {
     const { request } = call;
-    calls.push(call);
+    const waiting = call.queueing === "ahead" ? calls.findIndex((one) => !one.sent && one.queueing !== "ahead") : -1;
+    if (waiting < 0) calls.push(call);
+    else calls.splice(waiting, 0, call);
     const settle = (outcome: unknown): void => {
       const { sent } = call;
       const at = calls.indexOf(call);

@@ -3,6 +3,7 @@
  * sees no xids and no zxids, and the history checkers need them. It reports requests that the caller did not make
  * (invariant K1), replies out of order (C2) and a decreasing zxid (C3).
  */
+import type { Queueing } from "../../../core/client/calls.ts";
 import type { ConnId, Millis } from "../../../core/actor.ts";
 import { SESSION_NONE } from "../../../core/base/ids.ts";
 import type { Reader } from "../../../core/jute/reader.ts";
@@ -40,6 +41,7 @@ import type { InvariantId } from "../../base/invariants.ts";
 
 export interface PendingCall {
   readonly request: Request;
+  readonly queueing?: Queueing;
   /** The lost request of which it is a retry. */
   readonly repeats?: Call | undefined;
   sent?: Call;

@@ -7,8 +7,7 @@ import { DEFAULT_CLIENT_CONFIG } from "../../../core/client/config.ts";
 import type { ZooKeeperError } from "../../../core/client/errors.ts";
 import { create, getChildren2, getData, remove, setData } from "../../../core/client/operations.ts";
 import type { Operation } from "../../../core/client/operations.ts";
-import { submitRepeatedly } from "../../../core/client/repeating.ts";
-import type { Repeater } from "../../../core/client/repeating.ts";
+import { Repeater } from "../../../core/client/repeating.ts";
 import { Peer } from "../../../core/server/peer.ts";
 import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
 import type { EnsembleOptions } from "../../../sim/ensemble/ensemble.ts";
@@ -19,10 +18,12 @@ const FAULTS_UNTIL = 8000;
 /** So that a virtual second holds few calls. */
 const SLOW_NETWORK: NetworkProfile = { ...FAST_NETWORK, latency: [1000, 4000] };
 
-/** Asks again and again by way of {@link submitRepeatedly}. */
+/** Asks again and again by way of a {@link Repeater}. */
 class Application {
   readonly #ensemble: Ensemble;
   readonly #repeater: Repeater;
+  readonly #submit;
+  readonly #later = (f) => this.#ensemble.world.at(Math.ceil(this.#ensemble.world.now / 1000), f);
 
   constructor(ensemble: Ensemble, name: string) {
     this.#ensemble = ensemble;
@@ -31,20 +32,23 @@ class Application {
     const client = new Client({ ...config, sessionTimeout: 2000, expireLocally: false }, ensemble.world.seed, sink);
     const host = ensemble.world.addHost({ name, boot: () => client });
     host.start();
-    this.#repeater = {
-      client,
-      submit: (operation, completion) => host.run((cx) => client.submit(cx, operation, completion)),
-      later: (f) => ensemble.world.at(Math.ceil(ensemble.world.now / 1000), f),
-    };
+    this.#submit = (call) => host.run((cx) => client.submit(cx, call.operation, call, "retried"));
+    const submitAhead = (calls, release) =>
+      host.run((cx) => {
+        for (const call of calls) client.submit(cx, call.operation, call, "ahead");
+        if (release) client.releaseCalls(cx);
+      });
+    this.#repeater = new Repeater({ client, submitAhead, later: this.#later });
   }
 
   ask<T>(operation: Operation<T>, done: (value: T | undefined, error: ZooKeeperError | undefined) => void): void {
     const settle = (value: T | undefined, error: ZooKeeperError | undefined): void =>
-      this.#repeater.later(() => done(value, error));
-    submitRepeatedly(this.#repeater, operation, {
+      this.#later(() => done(value, error));
+    const call = this.#repeater.track(operation, {
       resolve: (value) => settle(value, undefined),
       reject: (error) => settle(undefined, error),
     });
+    this.#submit(call);
   }
 
   /** Runs the world until the answer is there. */

@@ -74,10 +74,21 @@ function seesTheFuture(): unknown {
     return (this.state === "connected" ? Number.MAX_SAFE_INTEGER : original.get!.call(this)) as Zxid;
   });
 }
+const writesInOutage = plan(
+  { retry: true, pipeline: 4 },
+  [create("OK"), { at: 321, op: "exists", path }],
+  [blocked, broken],
+);
 const setsTwice = plan({ retry: true }, [{ at: 300, op: "setData", path: "/" }], [replyLost]);
 
 test.each<[string, string, Scenario, () => unknown]>([
   ["retries a write that took effect", "but the library sent it again", setsTwice, seesTheFuture],
+  [
+    "sends a later call before a retry",
+    "overtakes one that is being retried",
+    writesInOutage,
+    returning(Client, "holdCalls"),
+  ],
   ["ignores its request timeout", "would not act", timedOut, returning(Calls, "oldest")],
   [
     "does not wait for its login",
