@@ -374,6 +374,10 @@ export class Client implements Actor {
       const expired = "the server has expired the session";
       return this.#end(cx, "expired", Code.SESSIONEXPIRED, expired);
     }
+    if (!this.#provisional && this.#session.id !== SESSION_NONE && response.sessionId !== this.#session.id) {
+      // The ephemeral nodes and the locks belong to the session that was asked for.
+      return this.#end(cx, "expired", Code.SESSIONEXPIRED, "the server answered with another session");
+    }
     this.#session = { id: response.sessionId, password: keep(response.passwd, false) ?? PASSWORD_NONE };
     if (!response.readOnly) this.#provisional = false;
     this.#times.negotiated(response.timeOut, cx.now);

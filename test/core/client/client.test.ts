@@ -284,6 +284,21 @@ test("client: resumes another client's session, or is refused for a wrong passwo
   expect(bench.client.state).toBe("expired");
 });
 
+test("client: a session that is resumed with another id has expired", () => {
+  bench.drop();
+  const waiting = bench.call(create("/b"));
+  bench.advance(1000);
+  bench.establish({ sessionId: SESSION + 1n });
+  expect([bench.client.state, bench.client.session.id, bench.peer.closed]).toEqual(["expired", SESSION, true]);
+  expect(waiting.error).toMatchObject({ code: "SESSIONEXPIRED", outcomeUnknown: false });
+});
+
+test("client: the session of a client that never connected stands for a new session", () => {
+  bench = new ClientBench({ session: new ClientBench().client.session });
+  bench.establish();
+  expect([bench.client.state, bench.client.session.id]).toEqual(["connected", SESSION]);
+});
+
 test("client: the next handshake carries the highest zxid seen, including those of notifications", () => {
   bench.call(getData("/a"));
   bench.call(create("/b"));
