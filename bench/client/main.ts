@@ -8,7 +8,6 @@ import { fork } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import net from "node:net";
 import path from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -18,6 +17,7 @@ import { connect } from "../../net/client.ts";
 import { startServer } from "../../test/interop/support/servers.ts";
 import type { RunningServer } from "../../test/interop/support/servers.ts";
 import { script } from "../../test/support/script.ts";
+import { Door } from "./door.ts";
 import type { Outage, Result, Round } from "./load.ts";
 import { SUBJECTS } from "./subjects.ts";
 
@@ -49,43 +49,6 @@ const names = Object.keys(SUBJECTS).filter((name) => name !== "zookeeper" || nat
 
 const children = new Set<ChildProcess>();
 process.once("exit", () => children.forEach(end));
-
-/** A TCP proxy that can be killed and restarted in place of the server. */
-class Door {
-  readonly #target: number;
-  readonly #sockets: Set<net.Socket> = new Set();
-  #server: net.Server | undefined;
-  port = 0;
-
-  constructor(target: number) {
-    this.#target = target;
-  }
-
-  get used(): boolean {
-    return this.#sockets.size > 0;
-  }
-
-  async open(): Promise<void> {
-    this.#server = net.createServer({ noDelay: true }, (near) => {
-      const far = net.connect({ port: this.#target, host: "127.0.0.1", noDelay: true });
-      this.#sockets.add(near);
-      near.on("close", () => {
-        this.#sockets.delete(near);
-        far.destroy();
-      });
-      for (const socket of [near, far]) socket.on("error", () => near.destroy());
-      near.pipe(far).pipe(near);
-    });
-    this.#server.listen(this.port, "127.0.0.1");
-    await once(this.#server, "listening");
-    this.port = (this.#server.address() as net.AddressInfo).port;
-  }
-
-  kill(): void {
-    this.#server!.close();
-    for (const socket of this.#sockets) socket.resetAndDestroy();
-  }
-}
 
 async function start(name: string, hosts: string): Promise<ChildProcess> {
   // The C client writes a line for every attempt to connect, and it makes thousands in a second.
