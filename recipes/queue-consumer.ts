@@ -3,7 +3,7 @@ import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, WatchOption, ZooKeeper } from "../core/client/index.ts";
 import { asRead, orEmpty } from "./bytes.ts";
 import { Calls } from "./calls.ts";
-import { contendersOf, Listing } from "./listing.ts";
+import { byCreation, contendersOf, Listing } from "./listing.ts";
 import type { Contender } from "./listing.ts";
 import { childPath } from "./paths.ts";
 import { Receipts } from "./receipts.ts";
@@ -152,9 +152,13 @@ export class QueueConsumer<Bytes extends Uint8Array> {
       const [, { children, stat }] = await retry(() =>
         Promise.all([syncs ? zk.sync(path) : undefined, zk.getChildren2(path, options)]),
       );
-      this.#listing = new Listing(zk, path, contendersOf(children, [ELEMENT_PREFIX]));
       // Some servers restore too low a pzxid from a snapshot.
-      this.#listedAt = Math.max(stat.pzxid, zk.lastZxidSeen);
+      const listedAt = Math.max(stat.pzxid, zk.lastZxidSeen);
+      const listed = contendersOf(children, [ELEMENT_PREFIX]);
+      const ordered = await byCreation(zk, path, listed);
+      // The queue need not be empty if all listed elements were taken meanwhile.
+      this.#listing = new Listing(zk, path, ordered.length > 0 ? ordered : listed);
+      this.#listedAt = listedAt;
       return true;
     } catch (error) {
       if (!isZooKeeperError(error, "NONODE")) throw error;

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { candidatesAt } from "../../recipes/candidates.ts";
-import { ReadWriteLock } from "../../recipes/index.ts";
+import { Queue, ReadWriteLock } from "../../recipes/index.ts";
 import { childrenCount, TestServer } from "./server.ts";
 
 const server = new TestServer();
@@ -54,4 +54,12 @@ test("candidates are listed in the order of their arrival after the sequence has
     }),
     { numRuns: 20 },
   );
+});
+
+test("a queue gives its oldest element first after the sequence has overflowed", async () => {
+  const zk = await server.client();
+  await zk.create("/queue/qn--2147483648", "first", { recursive: true });
+  await zk.create("/queue/qn-2147483647", "second");
+  const queue = new Queue(zk, "/queue");
+  for (const element of ["first", "second"]) expect(await queue.take({ encoding: "utf8" })).toBe(element);
 });
