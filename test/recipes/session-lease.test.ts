@@ -61,3 +61,12 @@ test("lease: a pause during the handshake delays a lock as any other pause does"
     world.pause("ann", 11_000);
     expect(await ann.done).toBeGreaterThanOrEqual(4000);
   }));
+
+test("lease: a slow reply to a ping counts as a silence, and delays a lock by less than five round trips", () =>
+  asAnn(3000, 105, async (world, zk) => {
+    await world.sleep(1215);
+    expect(zk.silences).toBe(1);
+    const askedAt = world.now;
+    await new Mutex(zk, "/").acquire();
+    expect(world.now - askedAt).toBeLessThan((2 + 5) * 210);
+  }));
