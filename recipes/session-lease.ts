@@ -175,9 +175,9 @@ export class SessionLease {
 
   /** The fraction of the timeout from this instant until the leader has heard from the client again. */
   #unheardAt({ monotonic }: Instant): number {
+    const { silences, sessionTimeout } = this.#zk;
     // A client from an older copy of the package has no `sinceSilence`.
-    const { silences, sinceSilence = 0, sessionTimeout } = this.#zk;
-    if (silences !== this.#silences) this.#silentUntil = now().monotonic - sinceSilence;
+    if (silences !== this.#silences) this.#silentUntil = now().monotonic - (this.#zk.sinceSilence ?? 0);
     this.#silences = silences;
     return AFTER_SILENCE - (monotonic - this.#silentUntil) / sessionTimeout;
   }
