@@ -129,7 +129,7 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
   get silences(): number {
     return this.#client.silences;
   }
-  /** @internal The latest of the `silences` ended at least this long ago; Infinity if there was none. */
+  /** The latest of the `silences` ended at least this long ago; Infinity if there was none. */
   get sinceSilence(): Millis {
     return this.#client.sinceSilence;
   }
