@@ -1,9 +1,12 @@
 import type { ZooKeeper } from "../core/client/index.ts";
+import { bytesOf } from "../core/client/operations.ts";
+import { requirePath } from "../core/client/paths.ts";
+import { childPath } from "./paths.ts";
 import { acquire, tryAcquire } from "./lock.ts";
 import type { LockQueue, Lock } from "./lock.ts";
 import type { AcquireOptions } from "./require.ts";
 import type { NodeOptions } from "./own-node.ts";
-import { requireClient, trySignalOf } from "./require.ts";
+import { requireClient, trySignalOf, warnIfCannotCreate, warnOfBadAcl } from "./require.ts";
 import { runWith } from "./run-with.ts";
 
 /** A fair lock whose contenders queue as sequential nodes: a {@link Mutex}, or one side of a {@link ReadWriteLock}. */
@@ -14,6 +17,11 @@ export class QueuedLock {
 
   constructor(zk: ZooKeeper, waitQueue: LockQueue, options: NodeOptions) {
     requireClient(zk);
+    warnIfCannotCreate("A lock", () => {
+      requirePath(childPath(waitQueue.parent, waitQueue.prefix));
+      bytesOf(options?.data ?? null);
+    });
+    warnOfBadAcl("A lock", options?.acl, waitQueue.parent);
     this.#zk = zk;
     this.#waitQueue = waitQueue;
     this.#node = options;
@@ -34,6 +42,6 @@ export class QueuedLock {
    * `work` throws, or with a {@link LostError} if `work` returns after the lock was lost.
    */
   run<T>(work: (lock: Lock) => T | Promise<T>, options?: AcquireOptions): Promise<T> {
-    return runWith(this.acquire(options), work);
+    return runWith(() => this.acquire(options), work);
   }
 }

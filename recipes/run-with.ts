@@ -1,8 +1,10 @@
 import type { Lock } from "./lock.ts";
+import { requireFunction } from "./require.ts";
 
 /** Calls `work` while holding a lock. Rejects with a `LostError` if the lock was lost before `work` returned. */
-export async function runWith<T>(acquiring: Promise<Lock>, work: (lock: Lock) => T | Promise<T>): Promise<T> {
-  const lock = await acquiring;
+export async function runWith<T>(acquire: () => Promise<Lock>, work: (lock: Lock) => T | Promise<T>): Promise<T> {
+  requireFunction("run", work);
+  const lock = await acquire();
   try {
     const result = await work(lock);
     if (!lock.held) lock.signal.throwIfAborted();

@@ -77,7 +77,7 @@ export class Semaphore {
 
   /** Calls `work` while holding a permit, as {@link Mutex.run}. */
   run<T>(work: (permit: Lock) => T | Promise<T>, options?: AcquireOptions): Promise<T> {
-    return runWith(this.acquire(options), work);
+    return runWith(() => this.acquire(options), work);
   }
 
   /** False if the lease was deleted, and the contender must queue again. */

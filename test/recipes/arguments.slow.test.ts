@@ -59,6 +59,8 @@ const CALLS = {
   "Counter.set": (s) => (x) => new recipes.Counter(s.newest, "/a").set(x),
   "Queue.offer": (s) => (x) => new recipes.Queue(s.newest, "/a").offer(x),
   "Mutex's data": (s) => (x) => new recipes.Mutex(s.newest, "/a", { data: x }).acquire(),
+  "Mutex.run": (s) => (x) => new recipes.Mutex(s.newest, "/a").run(x),
+  "Semaphore.run": (s) => (x) => new recipes.Semaphore(s.newest, "/a", 1).run(x),
   "Semaphore's path": (s) => (x) => new recipes.Semaphore(s.newest, x, 1).acquire(),
   "DoubleBarrier's path": (s) => (x) => new recipes.DoubleBarrier(s.newest, x, 1).enter(),
 };
@@ -86,4 +88,10 @@ test.each(Object.keys(CALLS))("any value as the argument works, or fails and cha
       expect(contents()).toEqual(before);
     }),
   );
+});
+
+test("a lock's constructor warns of a path with which it can never be acquired", async () => {
+  const zk = { multi() {} };
+  expect(await warningsOf(() => new recipes.Mutex(zk, "/", { data: "ann" }))).toEqual([]);
+  expect(await warningsOf(() => new recipes.Mutex(zk, "no/root"))).toEqual([expect.stringContaining("no/root")]);
 });
