@@ -15,6 +15,8 @@
  * After a "silence", a long time without a packet from the server, a client may find its session alive just before it
  * expires. Commits then prove nothing until the leader has heard from the client again.
  */
+import { AHEAD } from "../core/client/calls.ts";
+import { isConnectionLost } from "../core/client/errors.ts";
 import { recognizeCopies } from "../core/client/copies.ts";
 import { isFinal, isZooKeeperError } from "../core/client/index.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
@@ -46,6 +48,8 @@ const RETRY = 1 / 48;
 const AFTER_SILENCE = 1 / 3;
 /** Nodes per heartbeat, to stay below the request size limit. The rest go in the next. */
 const CHECKS_MAX = 500;
+/** After a reconnection, the lease must not run out while the application's calls are retried. */
+const CHECK_OPTIONS = { retry: false, [AHEAD]: true };
 
 const LEASES: WeakMap<ZooKeeper, SessionLease> = new WeakMap();
 
@@ -137,8 +141,9 @@ export class SessionLease {
       for (const path of paths) this.#moveToEnd(path);
       // Check every node once per heartbeat interval, however many there are.
       next = HEARTBEAT * Math.min(CHECKS_MAX / this.#held.size, 1) - since(sentAt) / this.#zk.sessionTimeout;
-    } catch {
-      next = RETRY;
+    } catch (error) {
+      // Without a connection, the next request waits in the client.
+      next = isConnectionLost(error) ? 0 : RETRY;
     }
     this.#inFlight = false;
     this.#arm(next);
@@ -149,7 +154,10 @@ export class SessionLease {
     const sentAt = now();
     let exist = true;
     try {
-      await this.#zk.multi(paths.map((path) => ({ type: "check", path })));
+      await this.#zk.multi(
+        paths.map((path) => ({ type: "check", path })),
+        CHECK_OPTIONS,
+      );
     } catch (error) {
       if (!isZooKeeperError(error, "NONODE")) throw error;
       exist = false;

@@ -27,6 +27,9 @@ export interface Completion<T> {
  */
 export type Queueing = "once" | "retried" | "ahead";
 
+/** The key of a call's option that sends it `ahead`, and only once. It is for a request that changes nothing. */
+export const AHEAD: unique symbol = Symbol.for("vivarium.ahead");
+
 export interface Call {
   readonly operation: Operation<unknown>;
   readonly completion: Completion<unknown>;

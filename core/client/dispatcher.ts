@@ -3,6 +3,7 @@ import type { Context } from "../actor.ts";
 import { warnOfUnknownOptions } from "../base/warnings.ts";
 import type { OptionNames } from "../base/warnings.ts";
 import { Aborts } from "./aborting.ts";
+import { AHEAD } from "./calls.ts";
 import type { Completion, Queueing } from "./calls.ts";
 import type { Client } from "./client.ts";
 import { later, Pending, restack, runIn } from "./delivery.ts";
@@ -101,6 +102,7 @@ export class Dispatcher<Owner> {
   ): void => {
     const operation = build();
     if (operation.watch !== undefined) operation.watch.context = this.#host.captureContext?.();
+    if ((options as { [AHEAD]?: true } | undefined)?.[AHEAD]) return this.#submit(operation, completion, "ahead");
     if (!(options?.retry ?? this.#retry)) return this.#submit(operation, completion, "once");
     const call = this.#repeater.track(operation, completion);
     this.#submit(call.operation, call, "retried");

@@ -454,8 +454,7 @@ export function requireVersion(version: number, path: string): void {
   if (version !== (version | 0)) throw badArguments("a version must be a 32-bit integer", path);
 }
 
-/** Checks only that the ACL can be encoded. The server validates it. */
-/** @internal */
+/** @internal Checks only that the ACL can be encoded. The server validates it. */
 export function requireAcl(acl: readonly Acl[], path: string): void {
   const good = Array.isArray(acl) && acl.every((entry) => Number.isInteger(entry.perms) && isIdentity(entry));
   if (!good) throw badArguments("an ACL must be an array of { perms, scheme, id }", path);

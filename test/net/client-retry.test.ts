@@ -1,5 +1,6 @@
 /** The client's retries, over a TCP proxy that drops requests and replies. */
 import { beforeEach, expect, test } from "vitest";
+import { AHEAD } from "../../core/client/calls.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import type { LossyProxy } from "../support/lossy-proxy.ts";
 import { TestServer } from "../recipes/server.ts";
@@ -98,6 +99,15 @@ test("later calls wait for a write that is being retried, with the data that the
   ]);
   expect(stats.map(({ version }) => version - stats[0].version)).toEqual([0, 1, 2]);
   expect((await zk.getData("/jobs", { encoding: "utf8" })).data).toBe("third");
+});
+
+test("a request that goes ahead, as a lock's heartbeat does, does not wait for a retry", async () => {
+  link.loseRequest("first");
+  const [written, seen] = await Promise.all([
+    zk.setData("/jobs", "first"),
+    at("connecting", () => zk.exists("/jobs", { [AHEAD]: true })),
+  ]);
+  expect(seen.version).toBe(written.version - 1);
 });
 
 test("close waits for a write that is being retried", async () => {
