@@ -55,6 +55,8 @@ function isWrongArgument(error: unknown, acl: PolicyOptions["acl"]): boolean {
 
 interface OpenFailure {
   readonly error: unknown;
+  /** Every attempt fails like this, unless the application changes what the function returns. */
+  readonly isLasting: boolean;
   /** The handlers that have received it without throwing. Several recipes may share one. */
   readonly handledBy: Set<ErrorHandler | undefined>;
 }
@@ -74,9 +76,9 @@ export class ErrorPolicy {
   }
 
   /** An attempt to open a session has failed. The recipes that wait for it get the error next. */
-  openFailed(error: unknown): void {
+  openFailed(error: unknown, isLasting: boolean): void {
     const onError = this.#onError;
-    const { handledBy } = (this.#openFailure = { error, handledBy: new Set() });
+    const { handledBy } = (this.#openFailure = { error, isLasting, handledBy: new Set() });
     if (onError === undefined) return;
     giveNotice(() => {
       const result = onError(error);
@@ -96,9 +98,13 @@ export class ErrorPolicy {
       onError(error);
       handledBy?.add(onError);
     }
+    if (handledBy !== undefined) {
+      if (this.#openFailure!.isLasting) return !hasCaller && onError !== undefined;
+      // Other codes come from the function's own requests, such as one for a password.
+      return !(hasCaller && isZooKeeperError(error, "AUTHFAILED", "BADARGUMENTS"));
+    }
     if (hasCaller && isZooKeeperError(error) && error.code !== "SESSIONEXPIRED") return false;
-    // The function of `Sessions` may have other arguments next time, but a recipe does not.
-    return handledBy !== undefined || !isWrongArgument(error, acl);
+    return !isWrongArgument(error, acl);
   }
 
   /** Resolves when it is time to retry, or on an abort. The recipes share a pause, and so their next attempt to open. */

@@ -8,6 +8,7 @@ import { existsCurrent } from "./plain-node.ts";
 import { callbackOf, lenientSignalOf, signalOf } from "./require.ts";
 import { acrossSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
+import { giveNotice } from "./error-policy.ts";
 import { KeepAlive } from "./keep-alive.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
 import { Slots } from "./slots.ts";
@@ -46,6 +47,7 @@ export class PersistentNode implements AsyncDisposable {
   /** The node's path. */
   readonly path: string;
   readonly #acl: readonly Acl[] | undefined;
+  readonly #onError: KeepAliveOptions["onError"];
   readonly #sessions: Sessions;
   readonly #keepAlive: KeepAlive;
   /** Sessions in which this process may have had the node. */
@@ -68,8 +70,8 @@ export class PersistentNode implements AsyncDisposable {
     this.#sessions = sessions;
     this.#wanted = new WantedData(data ?? null);
     this.#acl = options.acl;
-    const onError = callbackOf("PersistentNode", options, "onError");
-    this.#keepAlive = new KeepAlive(path, sessions, { onError, acl: this.#acl }, (zk, signal) =>
+    this.#onError = callbackOf("PersistentNode", options, "onError");
+    this.#keepAlive = new KeepAlive(path, sessions, { onError: this.#onError, acl: this.#acl }, (zk, signal) =>
       this.#keep(zk, signal),
     );
   }
@@ -82,7 +84,10 @@ export class PersistentNode implements AsyncDisposable {
   /** Resolves when the node exists with the newest data. Rejects with the signal's reason, and after `close`. */
   async ready(options?: AcquireOptions): Promise<void> {
     const signal = signalOf("PersistentNode.ready", options);
-    while (this.#written !== this.#wanted.latest) await this.#keepAlive.changed(signal);
+    while (this.#written !== this.#wanted.latest) {
+      if (this.#wanted.isRefused) throw this.#wanted.refusal!.error;
+      await this.#keepAlive.changed(signal);
+    }
   }
 
   /**
@@ -91,6 +96,10 @@ export class PersistentNode implements AsyncDisposable {
    */
   async setData(data: Data, options?: AcquireOptions): Promise<void> {
     const signal = lenientSignalOf("setData", options);
+    if (data === undefined && this.#written === undefined && this.#owners.size === 0) {
+      warnOnce("setData takes undefined for null only until the node exists. Pass null.");
+      data = null;
+    }
     const { length } = this.#wanted.set(data);
     const earlier = this.#wanted.refusal;
     this.#wake?.();
@@ -135,6 +144,10 @@ export class PersistentNode implements AsyncDisposable {
       // The name is usually free. A server that has just confirmed the create needs no `sync`.
       let isCreated = this.#owners.size === 0 && !signal.aborted && (await this.#create(zk, false, signal));
       for (;;) {
+        while (this.#wanted.isRefused) {
+          throwIfAborted(signal);
+          await new Promise<void>((wake) => (this.#wake = wake));
+        }
         this.#hasChanged = false;
         const stat = await (isCreated
           ? retry(() => zk.exists(this.path, { watch: changed }))
@@ -230,6 +243,11 @@ export class PersistentNode implements AsyncDisposable {
   #dropIfTooLong(wanted: Version, error: unknown): boolean {
     if (!isZooKeeperError(error, "BADARGUMENTS")) return false;
     this.#wanted.refuse(wanted, error);
+    if (this.#wanted.isRefused) {
+      // With a handler, the recipe waits for shorter data.
+      if (this.#onError === undefined) throw error;
+      giveNotice(this.#onError, error);
+    }
     this.#keepAlive.notify();
     return true;
   }

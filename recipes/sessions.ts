@@ -59,6 +59,8 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
   #carried: Carried = {};
   /** Whether the client that is being opened does without the carried zxid. */
   #isAfresh = false;
+  /** The latest error that another attempt would repeat. */
+  #lastingFailure: unknown;
   /** From `addAuth` on earlier sessions. Not part of `Carried`, where it would replace the `auth` option of `open`. */
   #credentials: readonly Credentials[] = [];
   readonly #closing: AbortController = new AbortController();
@@ -111,7 +113,7 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
       this.#current = unlessAborted(this.#openNext(), this.#closing.signal);
       this.#current.catch((error: unknown) => {
         this.#current = undefined;
-        if (!this.closed) this.errors.openFailed(error);
+        if (!this.closed) this.errors.openFailed(error, error === this.#lastingFailure);
       });
     }
     return unlessAborted(this.#current, lenientSignalOf("Sessions.current", options));
@@ -145,6 +147,7 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
       } catch (error) {
         const isAbort = /^(Abort|Timeout)Error$/.test((error as Error | undefined)?.name ?? "");
         if (isAbort && this.#last !== undefined && !this.closed) warnOnce(ENDED_BY_SIGNAL);
+        if (error === failure) this.#lastingFailure = error;
         // The same error object again means that `open` returns one client, which has given up.
         if (!isConnectionLost(error) || this.closed || error === failure) throw error;
         failure = error;
@@ -163,8 +166,12 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
   async #openOnce(): Promise<ZooKeeper<Bytes> | undefined> {
     const carried = { ...(this.#isAfresh ? {} : this.#carried), [OPENER]: this.#opener };
     const zk = await withOpener(this.#opener, () => this.#open(carried));
-    if (typeof zk?.onUnreachable !== "function") throw new TypeError(NO_CLIENT);
-    if (zk === this.#last) throw this.#sameClientError(zk);
+    if (typeof zk?.onUnreachable !== "function") {
+      const error = new TypeError(NO_CLIENT);
+      if (this.#last === undefined) this.#lastingFailure = error;
+      throw error;
+    }
+    if (zk === this.#last) throw (this.#lastingFailure = this.#sameClientError(zk));
     this.#adopt(zk);
     // The function may return a client that is still connecting, and whose zxid the servers refuse.
     if (this.#last !== undefined && zk.state === "connecting") await zk.connected();
@@ -183,6 +190,8 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
     this.#newest = zk as ZooKeeper<Bytes>;
     this.#unsubscribe?.();
     if (this.closed) return this.#discard(zk);
+    // Only the client's signal causes another kind of error, and a signal stays aborted.
+    zk.connected().catch((error: unknown) => isZooKeeperError(error) || (this.#lastingFailure = error));
     // A zxid that the application has chosen stays.
     const isRefused = attempts && zk.lastZxidSeen === this.#carried.lastZxidSeen ? refusalsOf(attempts) : undefined;
     this.#unsubscribe = zk.onUnreachable((error) => {

@@ -17,6 +17,7 @@ export class WantedData {
   latest: Version;
   /** The last refusal. It holds for all data of at least this length. */
   refusal: { readonly length: number; readonly error: unknown } | undefined;
+  #refused: Version | undefined;
 
   constructor(data: Data) {
     this.latest = this.set(data);
@@ -28,11 +29,16 @@ export class WantedData {
     return (this.latest = { data: copyOf(data), length, shorter: shorterThan(length, this.latest) });
   }
 
-  /** Drops all data that is as long as the refused version. Throws `error` if none would be left. */
+  /** Whether the latest data is too long, and no earlier data could take its place. */
+  get isRefused(): boolean {
+    return this.latest === this.#refused;
+  }
+
+  /** Drops all data that is as long as the refused version, unless none would be left. */
   refuse({ length }: Version, error: unknown): void {
     const shorter = shorterThan(length, this.latest);
-    if (shorter === undefined) throw error;
-    this.latest = shorter;
+    if (shorter === undefined) this.#refused = this.latest;
+    else this.latest = shorter;
     this.refusal = { length, error };
   }
 }

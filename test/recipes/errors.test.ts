@@ -109,3 +109,43 @@ test("an unreadable root, a name that a persistent node has, and unused wrong ar
   const parts = ["ACL of /secret", "will fail to create", '"onError"', "/taken cannot be created while a persistent"];
   expect(warnings).toEqual(parts.map((part) => expect.stringContaining(part)));
 });
+
+test.each([
+  [
+    "returns its expired client",
+    ({ expired }) =>
+      () =>
+        expired,
+    "the same client",
+  ],
+  ["returns nothing", () => () => {}, "must return a client"],
+  [
+    "has an aborted signal",
+    ({ connect }) =>
+      (carried) =>
+        connect({ signal: AbortSignal.abort(new Error("late")), ...carried }),
+    "late",
+  ],
+])("with onError, a waiting election rejects if the function of Sessions %s", (_, openOf, message) =>
+  run(async ({ world, connect, zk, onError }) => {
+    world.partition([["ann"], world.servers], Infinity);
+    await world.until(() => zk.over);
+    await using sessions = new Sessions(openOf({ connect, expired: zk }), { onError });
+    await expect(new recipes.LeaderElection(sessions, "/leader").run(() => {})).rejects.toThrow(message);
+  }),
+);
+
+test("a waiting latch tries again if a request of the function of Sessions fails", () =>
+  run(async ({ connect, zk, errors, onError }) => {
+    await using sessions = new Sessions((carried) => (errors.length === 0 ? zk.getData("/secret") : connect(carried)));
+    await new LeaderLatch(sessions, "/leader", { onError }).elected();
+    expect(errors).toEqual(["NONODE"]);
+  }));
+
+test("with onError, a node whose only data is too long waits for shorter data", () =>
+  run(async ({ world, sessions, errors, onError }) => {
+    await using node = new PersistentNode(sessions, "/a", "x".repeat(2000), { onError });
+    await expect(node.ready()).rejects.toThrow("BADARGUMENTS");
+    await node.setData("short");
+    expect([errors, world.tree().get("/a").data]).toEqual([["BADARGUMENTS"], "short"]);
+  }));
