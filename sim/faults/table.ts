@@ -12,6 +12,7 @@ import { type Garble, garble } from "./kinds/garble.ts";
 import { type Heal, heal } from "./kinds/heal.ts";
 import { type Late, late } from "./kinds/late.ts";
 import { type LoseDisk, loseDisk } from "./kinds/lose-disk.ts";
+import { type Lossy, lossy } from "./kinds/lossy.ts";
 import { type LyingSync, lyingSync } from "./kinds/lying-sync.ts";
 import { type Misdirect, misdirect } from "./kinds/misdirect.ts";
 import { type MoveAddress, moveAddress } from "./kinds/move-address.ts";
@@ -47,6 +48,7 @@ export type Fault =
   | Heal
   | Late
   | LoseDisk
+  | Lossy
   | LyingSync
   | Misdirect
   | MoveAddress
@@ -79,7 +81,7 @@ const KINDS: { readonly [K in Fault["kind"]]: FaultKind<Extract<Fault, { kind: K
   crash, stop, pause, slowProcess, moveAddress, twin,
   partition, block, cut, refuse, slow, narrow, slowReader, garble,
   slowDisk, diskError, diskFull, rot, misdirect, lyingSync, loseFiles, loseDisk, oldDisk,
-  stepWall, drift, heal, cutFrame, late,
+  stepWall, drift, heal, cutFrame, late, lossy,
 };
 
 /** A {@link FaultKind}, with the names that its members had in earlier releases. */

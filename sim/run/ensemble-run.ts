@@ -32,6 +32,7 @@ import { finding } from "../base/finding.ts";
 import type { InvariantId } from "../base/invariants.ts";
 import { afterDelays, runUntil, serverOptionsOf } from "./shared.ts";
 import { DerivedState } from "../checkers/derived-state.ts";
+import { LeaderLog } from "./leader-log.ts";
 
 /** Conditions are evaluated at this interval; most events change none of them. */
 const POLL_MICROS = 5000;
@@ -45,6 +46,11 @@ export class EnsembleRun {
   /** Counts the rare protocol branches that the run reached. */
   readonly marks: Marks = new Marks();
   readonly admin: Admin = new Admin(() => this.ensemble.world);
+  /** Empty unless the scenario expects something of the leader. */
+  readonly leaders: LeaderLog = new LeaderLog(
+    () => this.ensemble.world.now,
+    (servers) => this.checkers.voters.current.isQuorum(servers),
+  );
   /** For each checker, how many checks it made. */
   readonly premises: Map<string, number> = new Map();
   /** What the phases could not check. */
@@ -98,6 +104,7 @@ export class EnsembleRun {
         this.crossings,
         this.operator,
         this.admin,
+        ...(scenario.expect === undefined ? [] : [this.leaders]),
         ...(options.listeners ?? []),
       ],
       onExit: (host, exit) => this.operator.restart(host, exit, this.probes.provoked !== undefined),

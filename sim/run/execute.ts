@@ -17,6 +17,7 @@ import { stayHealthy } from "./phases/healthy.ts";
 import { withTripwires } from "../world/kernel/tripwires.ts";
 import { poison } from "../world/kernel/poison.ts";
 import { withReleased } from "../../core/released.ts";
+import { checkExpectations, expectationsEndOf } from "./expectations.ts";
 
 const AFTER_LOSS = "the clients' results, after a loss of data";
 
@@ -38,8 +39,9 @@ export function execute(given: Scenario, options: RunOptions, createProbes: Crea
 /** After a violation the simulation stops, and the remaining phases do nothing. */
 function runPhases(run: EnsembleRun): void {
   run.runTo(run.scenario.calmAt);
-  if (run.isOver) return;
+  if (run.isOver) return awaitExpectations(run);
   recover(run);
+  awaitExpectations(run);
   // Clients that have seen lost writes are never served again, and histories need not converge.
   if (!mustHold(run.waivers, "L1")) return void run.unchecked.push(AFTER_LOSS);
   if (run.has("service")) serveClients(run);
@@ -57,4 +59,12 @@ function runPhases(run: EnsembleRun): void {
   if (!run.isOver && !isWaived(run.waivers, "memory")) run.probes.runConformance(run.ensemble, run.checkers.truth);
   if (run.probes.conformance.length > 0) run.unchecked.push("the steps during conformance probes");
   checkBusyWaiting(run.ensemble, run.report);
+}
+
+function awaitExpectations(run: EnsembleRun): void {
+  const { scenario, verdict, history, leaders, report } = run;
+  const end = expectationsEndOf(scenario, run.now);
+  if (end === undefined) return;
+  run.runTo(end);
+  verdict.checkUnlessFailed(() => checkExpectations(scenario, history, leaders.changes, report));
 }

@@ -45,6 +45,7 @@ import { Verdict } from "./verdict.ts";
 import { finding } from "../base/finding.ts";
 import { afterDelays, diskRecordOf, EVENTS_MAX, serverOptionsOf } from "./shared.ts";
 import { DerivedState } from "../checkers/derived-state.ts";
+import { checkExpectations, expectationsEndOf } from "./expectations.ts";
 
 const SERVER = "server1";
 const WAIT_LIMIT: Millis = 10_000;
@@ -168,11 +169,19 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     if (run(Math.max(...clients.map((_, i) => expiryLimitOf(scenario, i))), hasExpired) !== "when")
       report("E2", finding`a session that no client keeps alive does not expire in time`);
   };
+  const awaitExpectations = (): void => {
+    const end = expectationsEndOf(scenario, now());
+    if (end === undefined) return;
+    run(end - now(), () => false);
+    verdict.checkUnlessFailed(() => checkExpectations(scenario, history, [], report));
+  };
   const checkLiveness = (): void => {
     const healedAt = world.now;
     ensemble.heal();
     ensemble.start(SERVER, ...clientsOf(scenario));
-    if (!expect("clients do not finish", settled, DONE_WITHIN + WAIT_LIMIT)) return;
+    expect("clients do not finish", settled, DONE_WITHIN + WAIT_LIMIT);
+    awaitExpectations();
+    if (verdict.isOver) return;
     // The first attempt may only discover a half-open connection.
     const [isDelayed, serve] = [world.delayLeft > 0, (): boolean => serveAll() || serveAll()];
     const serveAfterDelays = (): boolean => isDelayed && (run(world.delayLeft, () => false), serve());
@@ -198,7 +207,8 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
 
   ensemble.start();
   if (run(scenario.calmAt, () => false) === "events") report("L1", finding`the run exceeds its event limit`);
-  if (!verdict.isOver) checkLiveness();
+  if (verdict.isOver) awaitExpectations();
+  else checkLiveness();
   // A zxid is used again if a crash came before the commit point, so only its last use can have taken effect.
   const isLastUse = (zxid: number, restore: RestoreCall): boolean =>
     admin.restores.findLast(({ stored }) => stored.includes(zxid)) === restore;

@@ -83,6 +83,11 @@ export class Verdict {
     this.#violation ??= stalled;
   }
 
+  /** Runs a check that applies even to an ensemble that has stalled through no fault of its servers. */
+  checkUnlessFailed(check: () => void): void {
+    if (this.#unexcusedViolation() === undefined) this.checkHistory(check);
+  }
+
   /** The fields of the run's report. Harm comes before a wrong step, and that before latent wrong state. */
   result(): Pick<Report, "violation" | "wrongStep"> {
     const harm = this.#unexcusedViolation() ?? this.#deferredViolation();

@@ -9,6 +9,7 @@ import type { Fault, ScheduledFault } from "../faults/table.ts";
 import { targetsOf, traitsOf } from "../faults/table.ts";
 import type { Scenario } from "./scenario.ts";
 import { serversOf } from "./scenario.ts";
+import { LOSS_DELAY_MAX } from "../world/network/impairments.ts";
 
 /** A margin for the slowest disks and networks that are generated, on which a write takes up to `USUAL_WRITE`. */
 const MARGIN: Millis = 400;
@@ -117,14 +118,19 @@ export function aftereffectsOf(scenario: Scenario): Millis {
 export function addedLatencyOf(faults: Scenario["faults"]): Millis {
   const delayByTarget = new Map<string, Millis>();
   for (const { fault } of faults) {
-    if (traitsOf(fault).slows !== "latency" || !("by" in fault)) continue;
+    const takes = latencyOf(fault);
+    if (takes === 0) continue;
     const target = targetsOf(fault).join();
-    const tail = fault.kind === "slow" ? (fault.tail ?? 0) : 0;
-    // A disk operation queues behind earlier ones.
-    const takes = fault.kind === "slow" ? fault.by + tail : 3 * fault.by;
     delayByTarget.set(target, (delayByTarget.get(target) ?? 0) + takes);
   }
   return Math.max(0, ...delayByTarget.values());
+}
+
+function latencyOf(fault: Fault): Millis {
+  if (fault.kind === "lossy") return LOSS_DELAY_MAX;
+  if (traitsOf(fault).slows !== "latency" || !("by" in fault)) return 0;
+  // A disk operation queues behind earlier ones.
+  return fault.kind === "slow" ? fault.by + (fault.tail ?? 0) : 3 * fault.by;
 }
 
 /** How long a partitioned server may still serve stale reads. */

@@ -35,9 +35,13 @@ import { parseJson } from "../base/json.ts";
 import { problemsOf } from "./validate.ts";
 import { procedureSchema } from "./procedure.ts";
 import { recipeSchema } from "../workload/recipes.ts";
-import { scheduledFaultSchema } from "../faults/table.ts";
+import { faultSchema } from "../faults/table.ts";
 import { stepSchema } from "../workload/steps.ts";
 import type { OptionNames } from "../../core/base/warnings.ts";
+import { repeatSchema } from "../base/repeat.ts";
+import { whenSchema } from "../faults/when.ts";
+import { eventExpectationsSchema, leaderExpectationsSchema } from "./expectations.ts";
+import { unrolled } from "./unroll.ts";
 
 /** One minute, in microseconds. */
 const RANGE_MAX = 60_000_000;
@@ -99,7 +103,14 @@ const CLIENT = {
   requestTimeout: v.exactOptional(count),
   sasl: v.exactOptional(flag),
   dialect: v.exactOptional(dialectSchema),
+  expect: v.exactOptional(eventExpectationsSchema),
 };
+const FAULT = exactly({
+  when: whenSchema,
+  fault: faultSchema,
+  repeat: v.exactOptional(repeatSchema),
+  optional: v.exactOptional(flag),
+});
 const SCENARIO = {
   name: v.optional(text, DEFAULT_SCENARIO.name),
   about: v.optional(text, ""),
@@ -115,7 +126,8 @@ const SCENARIO = {
   disk: v.optional(v.partial(DISK), {}),
   clocks: v.optional(v.array(v.partial(CLOCK)), []),
   clients: v.optional(v.array(exactly(CLIENT)), []),
-  faults: v.optional(v.array(scheduledFaultSchema), []),
+  faults: v.optional(v.array(FAULT), []),
+  expect: v.exactOptional(leaderExpectationsSchema),
   calmAt: v.optional(atMost(instant, HEAL_TIME_MAX), DEFAULT_SCENARIO.calmAt),
   phases: v.exactOptional(v.array(oneOf(PHASE_NAMES))),
   trouble: v.exactOptional(
@@ -154,7 +166,10 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
   $schema: v.optional(text),
 });
 
-/** Parses and validates a scenario file. Throws a {@link ScenarioError} that says where it is wrong. */
+/**
+ * Parses and validates a scenario file, and writes out its repetitions. Throws a {@link ScenarioError} that says where
+ * it is wrong.
+ */
 export function readScenario(json: string): Scenario {
   let input: unknown;
   try {
@@ -172,7 +187,7 @@ export function readScenario(json: string): Scenario {
   } as Scenario;
   const problems = [...problemsOf(scenario)];
   if (problems.length > 0) throw new ScenarioError(formatProblems(problems));
-  return scenario;
+  return unrolled(scenario);
 }
 
 /** Serializes a scenario for {@link readScenario}, without defaults, and with one line per step and fault. */

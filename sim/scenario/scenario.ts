@@ -15,6 +15,8 @@ import type { Dialect } from "../workload/dialect.ts";
 import type { ScenarioLimits } from "./limits.ts";
 import type { Procedure } from "./procedure.ts";
 import type { ProbeName } from "./probe-names.ts";
+import type { Repeat } from "../base/repeat.ts";
+import type { EventExpectation, LeaderExpectation } from "./expectations.ts";
 
 /** One client of a {@link Scenario}. Clients are named `client1`, `client2`, … */
 export interface ClientPlan {
@@ -44,6 +46,16 @@ export interface ClientPlan {
   readonly sasl?: boolean;
   /** Without `library`: how its handshake and its re-registration of watches differ from the usual ones. */
   readonly dialect?: Dialect;
+  /** The watch events that it must get, or miss. */
+  readonly expect?: readonly EventExpectation[];
+}
+
+/** An entry of a scenario's schedule. */
+export interface ScenarioFault extends ScheduledFault {
+  /** Repeats the fault. A role such as `leader` is resolved each time. */
+  readonly repeat?: Repeat;
+  /** The scenario is a valid test even if this fault does not strike, has no effect or ends early. */
+  readonly optional?: boolean;
 }
 
 /** The fields of a client that need `library`. */
@@ -95,7 +107,9 @@ export interface Scenario {
   /** The clients and their steps. */
   readonly clients: readonly ClientPlan[];
   /** The fault schedule. */
-  readonly faults: readonly ScheduledFault[];
+  readonly faults: readonly ScenarioFault[];
+  /** When there must be a leader, or none, or the same one. */
+  readonly expect?: readonly LeaderExpectation[];
   /** When all faults heal and the ensemble must start to recover. Default 3000. */
   readonly calmAt: Millis;
   /** The optional phases that run after `calmAt`. Default: all except `quorum`, `aftermath` and `answers`. */

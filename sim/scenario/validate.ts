@@ -8,6 +8,10 @@ import { hostsOfWhen } from "../faults/when.ts";
 import { whyNotInLibrary } from "../workload/library/operations.ts";
 import { endsOwnConnection } from "../workload/misbehaviours.ts";
 import { serverIdMax } from "./server-ids.ts";
+import { spanOf } from "./unroll.ts";
+import type { EventExpectation } from "./expectations.ts";
+import type { Step } from "../workload/steps.ts";
+import { covers } from "../workload/watches.ts";
 
 /** Each client is a simulated host; the limit is that of `observers`. */
 const CLIENTS_MAX = 10_000;
@@ -48,7 +52,7 @@ export function* problemsOf(scenario: Scenario): Iterable<string> {
     names.flatMap((name) =>
       hosts.includes(name) ? [] : [`${where}: there is no ${name}; there are ${hosts.join(", ")}`],
     );
-  for (const [i, { when, fault }] of faults.entries()) {
+  for (const [i, { when, fault, repeat }] of faults.entries()) {
     const role = hostsOfWhen(when).find((name) => SERVER_ROLES.includes(name));
     if (role !== undefined) yield `faults.${i}.when: a trigger names a host; only the fault can name the role ${role}`;
     yield* unknownHosts(hostsOf(faults[i]!), `faults.${i}`, [...allHosts, ...roles]);
@@ -57,6 +61,8 @@ export function* problemsOf(scenario: Scenario): Iterable<string> {
     }
     if ("at" in when && when.at >= calmAt) {
       yield `faults.${i}.when.at: all faults heal at ${calmAt} ms; use an earlier time or a later "calmAt"`;
+    } else if ("at" in when && when.at + spanOf(repeat) >= calmAt) {
+      yield `faults.${i}.repeat: the last repetition is at ${when.at + spanOf(repeat)} ms, but all faults heal at ${calmAt} ms; use a later "calmAt"`;
     }
     if ("logs" in when)
       yield `faults.${i}.when.logs: clients of scenarios log nothing; processes of vivarium/testing do`;
@@ -81,10 +87,46 @@ export function* problemsOf(scenario: Scenario): Iterable<string> {
       if (step.op === "misbehave" && step.own === true && !endsOwnConnection(step.how))
         yield `${where}: "${step.how}" needs a connection of its own; remove "own"`;
       if (step.op === "reconnect" && step.to !== undefined) yield* unknownHosts([step.to], where, servers);
+      if ((step.within ?? Infinity) <= (step.notWithin ?? -1)) yield `${where}: "within" must be more than "notWithin"`;
+      if (step.at <= last && step.at + spanOf(step.repeat) > last)
+        yield `${where}.repeat: the last repetition is at ${step.at + spanOf(step.repeat)} ms, but clients must finish by ${last} ms; use a later "calmAt"`;
       if (step.at > last)
         yield `${where}.at: clients must finish by ${last} ms; use an earlier time or a later "calmAt"`;
     }
   }
+  yield* problemsOfExpectations(scenario);
+}
+
+/** Refuses the expectations that cannot be checked, and those that could never fail. */
+function* problemsOfExpectations({ expect = [], clients, calmAt, standalone, procedure }: Scenario): Iterable<string> {
+  const last = calmAt + DONE_WITHIN;
+  function* ofTimes(where: string, { at = 0, until }: EventExpectation): Iterable<string> {
+    if (until !== undefined && until <= at) yield `${where}.until: expected a time after ${at} ms`;
+    if ((until ?? at) > last)
+      yield `${where}: expectations must end by ${last} ms; use an earlier time or a later "calmAt"`;
+  }
+  if (expect.length > 0 && standalone === true) yield "expect: a standalone server has no leader";
+  if (expect.length > 0 && procedure !== undefined)
+    yield 'expect: cannot be combined with "procedure"; use the step "awaitLeader"';
+  for (const [i, one] of expect.entries()) {
+    yield* ofTimes(`expect.${i}`, one);
+    if (one.leader === "same" && one.until === undefined) yield `expect.${i}: "same" needs "until"`;
+  }
+  for (const [i, client] of clients.entries()) {
+    for (const [k, one] of (client.expect ?? []).entries()) {
+      const [where, { gets, misses = [] }] = [`clients.${i}.expect.${k}`, one];
+      yield* ofTimes(where, one);
+      if (gets === undefined && misses.length === 0) yield `${where}: expected "gets", or an event in "misses"`;
+      for (const { path } of client.plays === undefined ? misses : [])
+        if (!client.steps.some((step) => watches(step, path)))
+          yield `${where}.misses: no step of this client watches ${path}`;
+    }
+  }
+}
+
+function watches(step: Step, path: string): boolean {
+  if (step.op !== "addWatch") return "watch" in step && step.watch === true && step.path === path;
+  return covers({ kind: step.recursive === true ? "persistent recursive" : "persistent", path: step.path }, path);
 }
 
 function* problemsOfProcedure(scenario: Scenario, procedure: Procedure): Iterable<string> {

@@ -1,4 +1,4 @@
-/** Compares the result of a step with its `expect`. */
+/** Compares the result of a step with its `expect`, `within` and `notWithin`. */
 import { Reader } from "../../core/jute/reader.ts";
 import { readStat, readStringVector } from "../../core/protocol/data.ts";
 import { errorOf, pathsOf } from "./history.ts";
@@ -8,6 +8,8 @@ import type { ExpectedReply, Step } from "./steps.ts";
 import { formatAct } from "./steps.ts";
 import type { Finding } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
+import { WRITTEN_INDEX } from "../base/repeat.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
 
 export type StepResult = Pick<Call, "request" | "answered" | "err" | "body">;
 
@@ -16,7 +18,24 @@ export const EXPECTED_RESULT = "unexpected result";
 
 /** Undefined if the call went as its step expects. A call without a reply has lost its connection. */
 export function unmetExpectation(call: StepResult, program: Program): Finding | undefined {
-  const { at, expect } = call.request as Step;
+  const step = call.request as Step;
+  const wrong = wrongResult(call, step) ?? wrongTime(call, step);
+  if (wrong === undefined) return undefined;
+  const place = `steps.${WRITTEN_INDEX.get(step) ?? program.steps?.indexOf(step)}, due at ${step.at} ms`;
+  return finding`${{ paths: pathsOf(call), as: formatAct(call.request) }} and gets ${wrong} (${place})`;
+}
+
+function wrongTime({ answered }: StepResult, { at, expect, within, notWithin }: Step): string | undefined {
+  if (within === undefined && notWithin === undefined) return undefined;
+  // `wrongResult` has found that the step allows a lost connection.
+  if (answered === Infinity && expect !== undefined) return undefined;
+  const took = answered / MICROS_PER_MILLI - at;
+  const got = answered === Infinity ? "no reply" : `its reply after ${Math.ceil(took)} ms`;
+  if (took > (within ?? Infinity)) return `${got}, but the step expects one within ${within} ms`;
+  return took <= (notWithin ?? -Infinity) ? `${got}, but the step expects none within ${notWithin} ms` : undefined;
+}
+
+function wrongResult(call: StepResult, { expect }: Step): string | undefined {
   if (expect === undefined) return undefined;
   const status = call.answered === Infinity ? "CONNECTIONLOSS" : (errorOf(call)?.split(" ", 1)[0] ?? "OK");
   const reply = status === "OK" ? replyOf(call) : undefined;
@@ -25,8 +44,7 @@ export function unmetExpectation(call: StepResult, program: Program): Finding | 
   const formatValue = (result: string | ExpectedReply): string =>
     typeof result === "string" ? result : JSON.stringify(result);
   const got = reply !== undefined && allowed.some((one) => typeof one !== "string") ? reply : status;
-  const place = `steps.${program.steps?.indexOf(call.request as Step)}, due at ${at} ms`;
-  return finding`${{ paths: pathsOf(call), as: formatAct(call.request) }} and gets ${formatValue(got)}, but the step expects ${allowed.map(formatValue).join(" or ")} (${place})`;
+  return `${formatValue(got)}, but the step expects ${allowed.map(formatValue).join(" or ")}`;
 }
 
 function matches(expected: ExpectedReply, reply: ExpectedReply | undefined): boolean {

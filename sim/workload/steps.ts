@@ -7,6 +7,8 @@ import type { Millis } from "../../core/actor.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import type { Schema } from "../base/schema.ts";
 import { atMost, chosenFrom, exactly, flag, instant, int32, millis, natural, oneOf, text } from "../base/schema.ts";
+import type { Repeat } from "../base/repeat.ts";
+import { repeatSchema } from "../base/repeat.ts";
 
 export const CREATE_MODES = [
   "persistent",
@@ -190,6 +192,12 @@ export type Step = Act & {
   readonly at: Millis;
   /** The expected result of a request, or a list of allowed ones. Any other result fails the run. */
   readonly expect?: ExpectedResult | readonly ExpectedResult[];
+  /** The request must have its reply at most this long after `at`. A wait for a connection counts. */
+  readonly within?: Millis;
+  /** The request must have no reply for this long after `at`, as in an outage. */
+  readonly notWithin?: Millis;
+  /** Repeats the step. The repetitions run between the client's later steps, in order of time. */
+  readonly repeat?: Repeat;
 };
 
 const version = v.exactOptional(int32);
@@ -265,6 +273,8 @@ function expectEntry(op: Act["op"]): v.ObjectEntries {
   const several = v.pipe(v.array(result), v.minLength(1, "expected one result or more"));
   return {
     expect: v.exactOptional(chosenFrom([result, several], (input) => (Array.isArray(input) ? several : result))),
+    within: v.exactOptional(millis),
+    notWithin: v.exactOptional(millis),
   };
 }
 
@@ -276,6 +286,7 @@ export const STEP_SCHEMAS: ReadonlyMap<string, Schema<Step>> = new Map(
       at: instant,
       op: v.literal(op),
       ...expectEntry(op as Act["op"]),
+      repeat: v.exactOptional(repeatSchema),
     }) as unknown as Schema<Step>,
   ]),
 );

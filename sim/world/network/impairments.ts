@@ -1,4 +1,4 @@
-/** The active faults of links, except blocks: added latency, limited bandwidth, refusals and corrupted bytes. */
+/** The active faults of links, except blocks: added latency, loss, limited bandwidth, refusals and corrupted bytes. */
 import type { Millis, Port } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import type { Micros } from "../../base/time.ts";
@@ -11,6 +11,8 @@ export interface Impairment {
   readonly tail?: Micros;
   /** The bandwidth. The rest is queued at the sender. */
   readonly bytesPerMilli?: number;
+  /** The probability that a segment is lost, and arrives only with a retransmission. */
+  readonly loss?: number;
 }
 
 /** New connections to a host fail. Open ones are not affected. */
@@ -24,6 +26,8 @@ export interface Refusal {
 interface Impaired extends Impairment {
   /** With limited bandwidth: when the last byte sent will have passed. */
   passedAt: Micros;
+  /** Decides the losses. It is separate, so that a link that loses nothing changes no other random choice. */
+  prng?: Prng;
 }
 
 export type End = () => void;
@@ -33,6 +37,12 @@ const NONE: readonly Impaired[] = [];
 const IN_FLIGHT: Millis = 50;
 /** The resolution of the random jitter ({@link Impairment.tail}). */
 const TAIL_STEPS = 1024;
+const LOSS_STEPS = 1_000_000;
+/** Linux's least retransmission timeout. It doubles with each further loss of the segment. */
+const RETRANSMIT_AFTER: Millis = 200;
+const LOSSES_MAX = 5;
+/** The longest delay of a segment on a lossy link. */
+export const LOSS_DELAY_MAX: Millis = RETRANSMIT_AFTER * (2 ** LOSSES_MAX - 1);
 
 export class Impairments {
   readonly #prng: Prng;
@@ -84,6 +94,7 @@ export class Impairments {
     let delay = 0;
     for (const one of this.#impaired.get(`${from}>${to}`) ?? NONE) {
       delay += one.by ?? 0;
+      if (one.loss !== undefined) delay += this.#retransmissionDelay(one, `${from}>${to}`, now);
       if (one.tail !== undefined) {
         const share = this.#prng.below(TAIL_STEPS) / TAIL_STEPS;
         delay += Math.floor(one.tail * share * share * share);
@@ -109,6 +120,13 @@ export class Impairments {
     bytes[start + (at % length)]! ^= 0xff;
     this.#garbled.delete(`${from}>${to}`);
     this.#updateAny();
+  }
+
+  #retransmissionDelay(one: Impaired, link: string, now: Micros): Micros {
+    const prng = (one.prng ??= this.#prng.fork(`loss ${link} ${now}`));
+    let losses = 0;
+    while (losses < LOSSES_MAX && prng.below(LOSS_STEPS) < one.loss! * LOSS_STEPS) losses++;
+    return RETRANSMIT_AFTER * (2 ** losses - 1) * MICROS_PER_MILLI;
   }
 
   #updateAny(): void {
