@@ -1,15 +1,14 @@
 /** `vivarium data history`: every change at or below a path, from a server's logs. */
 import { formatSession } from "../../core/base/ids.ts";
-import type { SessionId } from "../../core/base/ids.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import type { Change, Stretch } from "../../core/storage/past/changes.ts";
 import { changesBelow, isDelete } from "../../core/storage/past/changes.ts";
-import type { Moment } from "../../core/storage/past/files.ts";
 import { compareWith } from "../../core/storage/past/files.ts";
 import { plural } from "../../sim/base/text.ts";
 import { aclJson, dataJson } from "../shell/format.ts";
 import type { LogDirOption } from "./arguments.ts";
 import { refuse } from "./arguments.ts";
+import { Deletions } from "./deletions.ts";
 import { commandFor, formatMoment, isBackup, note, openPast, pathArgument, targetArgument } from "./past.ts";
 import type { DataRecord } from "./records.ts";
 import { hex, recordLine, say } from "./records.ts";
@@ -21,16 +20,6 @@ export interface HistoryOptions extends LogDirOption {
   readonly json?: true;
 }
 
-interface Deletes {
-  readonly first: Moment;
-  last: Moment;
-  count: number;
-  /** The deleted node that is nearest to the root. */
-  top: string;
-}
-
-const SESSIONS_SHOWN = 3;
-
 /** False if a file is damaged. */
 export async function history(source: string, given: string, options: HistoryOptions): Promise<boolean> {
   const root = pathArgument(given);
@@ -40,21 +29,21 @@ export async function history(source: string, given: string, options: HistoryOpt
   let isIntact = true;
   const files = openPast(source, options, () => (isIntact = false));
   const stretches: Stretch[] = [];
-  const deletes = new Map<SessionId, Deletes>();
+  const deletions = new Deletions();
   let count = 0;
   for (const change of changesBelow(files, root)) {
     if (change.kind === "stretch") stretches.push(change);
     else if (compareWith(change, since) >= 0 && compareWith(change, until) <= 0) {
       count++;
-      countDelete(deletes, change);
+      deletions.add(change);
       const record = recordOf(change, options.data === true);
       await say(options.json ? JSON.stringify(record) : recordLine(record));
     }
   }
   await note(`${plural(count, "change")} at or below ${root}.`);
   await describeStretches(stretches);
-  const most = [...deletes].sort(([, a], [, b]) => b.count - a.count).slice(0, SESSIONS_SHOWN);
-  for (const [id, { first, last, count, top }] of most) {
+  const shown = deletions.notable();
+  for (const { session: id, first, last, count, top } of shown) {
     const session = formatSession(id);
     await note(
       `The session ${session} deleted ${plural(count, "node")}, among them ${top}, from ${formatMoment(first)} on.`,
@@ -63,17 +52,12 @@ export async function history(source: string, given: string, options: HistoryOpt
       `  To export them: ${commandFor("export", source, root, options)} --deleted-by ${session} --since ${hex(first.zxid)} --until ${hex(last.zxid)} --out deleted.jsonl`,
     );
   }
+  const others = deletions.sessions - shown.length;
+  if (others > 0)
+    await note(
+      `${plural(others, "other session")} deleted nodes too. Name a deeper path or a shorter time to see them.`,
+    );
   return isIntact;
-}
-
-function countDelete(deletes: Map<SessionId, Deletes>, change: Change): void {
-  const { txn, session, endsSession } = change;
-  if (txn.type !== OpCode.delete || endsSession) return;
-  const known = deletes.get(session) ?? { first: change, last: change, count: 0, top: txn.path };
-  known.count++;
-  known.last = change;
-  if (txn.path.length < known.top.length) known.top = txn.path;
-  deletes.set(session, known);
 }
 
 /** Data and ACLs may hold secrets, so they are shown only on request. */

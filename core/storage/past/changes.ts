@@ -15,6 +15,8 @@ export interface Change extends Moment {
   readonly txn: ChangeTxn;
   /** The end of the session has deleted its ephemeral node. */
   readonly endsSession: boolean;
+  /** It deletes a node that the files show to be ephemeral. */
+  readonly deletesEphemeral: boolean;
 }
 
 /** Consecutive txns of the logs. Between two such stretches, the logs lack txns. */
@@ -47,8 +49,9 @@ export function* changesBelow(files: PastFiles, root: string): Generator<Change 
     const txns = endsSession ? owners.closed(session, txn.paths ?? []) : changesIn(txn);
     for (const one of txns) {
       if (!isAtOrBelow(one.path, root)) continue;
+      const deletesEphemeral = endsSession || (isDelete(one) && owners.has(one.path));
       owners.changed(session, one);
-      yield { kind: "change", zxid, time, session, txn: one, endsSession };
+      yield { kind: "change", zxid, time, session, txn: one, endsSession, deletesEphemeral };
     }
   }
   if (stretch !== undefined) yield { kind: "stretch", ...stretch };
@@ -105,6 +108,9 @@ class Owners {
     }
   }
 
+  has(path: string): boolean {
+    return this.#ownerOf.has(path);
+  }
   knowsAllOf(session: SessionId, zxid: Zxid): boolean {
     return zxid > this.#knownFrom || this.#opened.has(session);
   }

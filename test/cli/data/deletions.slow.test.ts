@@ -1,0 +1,38 @@
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { Deletions } from "../../../cli/data/deletions.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { Site } from "../../net/site.ts";
+import { COMMAND } from "../../support/project.ts";
+
+const subtree = (root, children) => [...Array.from({ length: children }, (_, i) => `${root}/${i}`), root];
+
+test("history: a removed subtree comes first, however many consumers delete more", () => {
+  const consumer = fc.record({ queue: fc.nat(9), jobs: fc.integer({ min: 5, max: 60 }), parts: fc.nat(3) });
+  const root = fc.constantFrom("/app", "/app/queue0", "/app/a/very/deep/setting");
+  fc.assert(
+    fc.property(fc.array(consumer, { maxLength: 30 }), root, fc.nat(20), fc.nat(30), (consumers, top, children, at) => {
+      const sessions = consumers.map(({ queue, jobs, parts }, n) =>
+        Array.from({ length: jobs }, (_, job) => subtree(`/app/queue${queue}/${n}-${job}`, parts)).flat(),
+      );
+      const deletions = new Deletions();
+      let zxid = 0;
+      for (const [session, paths] of sessions.toSpliced(at, 0, subtree(top, children)).entries())
+        for (const path of paths) deletions.add({ zxid: ++zxid, session, txn: { type: OpCode.delete, path } });
+      expect(deletions.notable()[0]).toMatchObject({ top, count: children + 1 });
+    }),
+  );
+});
+
+test("history: the summary offers no export for the releases of locks", async () => {
+  const site = await new Site("forceSync=no").start();
+  const [operator, ...workers] = await Promise.all(Array.from({ length: 5 }, () => site.connect()));
+  await operator.create("/app/lock", "", { recursive: true });
+  for (const zk of workers)
+    for (let i = 0; i < 5; i++) await zk.delete(await zk.create("/app/lock/l-", "", { mode: "ephemeral_sequential" }));
+  await operator.delete("/app", { recursive: true });
+  const { stderr } = await promisify(execFile)(process.execPath, [COMMAND, "data", "history", site.file, "/app"]);
+  expect(stderr.match(/(?<=--deleted-by )\w+/g).map(BigInt)).toEqual([operator.session.id]);
+});
