@@ -5,6 +5,7 @@ import { outliveOutput } from "../data/records.ts";
 import type { AdminOptions } from "./admin-client.ts";
 import { adminOf } from "./admin-client.ts";
 import { EXIT_OUTCOME_UNKNOWN, restore } from "./restore.ts";
+import type { RestoreOptions } from "./restore.ts";
 import { save } from "./save.ts";
 import type { SeedOptions } from "./seed.ts";
 import { seedServer } from "./seed.ts";
@@ -62,7 +63,8 @@ export function register(command: Command): void {
   adminCommand("restore", "replace the data of a running ensemble: says what it would do, and asks")
     .argument("<file>", "a backup")
     .option("-y, --yes", "do not ask")
-    .action((server: string, file: string, options: AdminOptions & { yes?: true }) =>
+    .option("--memory-only", "on Apache's server: replace the data in its memory, which a restart undoes")
+    .action((server: string, file: string, options: AdminOptions & RestoreOptions) =>
       act(() => restore(adminOf(server, options), file, options)),
     );
   command

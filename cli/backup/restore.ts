@@ -2,6 +2,7 @@
 import fs from "node:fs";
 import { OUTCOME_UNKNOWN } from "../../net/http/command.ts";
 import { ExitCode, StartError } from "../../net/start-error.ts";
+import { refuse } from "../data/arguments.ts";
 import { confirm } from "../data/confirm.ts";
 import { hex, say } from "../data/records.ts";
 import type { Admin, Reply } from "./admin-client.ts";
@@ -15,17 +16,29 @@ const CONTINUE_WAIT_MS = 5000;
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 const SEED = '"Seed an ensemble, or put a backup in place" in docs/procedures.md';
 
+const NOT_ON_APACHE =
+  "this is Apache ZooKeeper, which restores only its memory, so a restart would bring the present data back. " +
+  'For a restore that lasts, stop the clients and every member, run "vivarium backup seed" with this backup on ' +
+  'every member, and then start them. See "Restore on Apache\'s servers" in docs/backup.md';
+
+export interface RestoreOptions {
+  readonly yes?: true;
+  readonly memoryOnly?: true;
+}
+
 interface Target {
   readonly isApache: boolean;
   readonly isStandalone: boolean;
   readonly state: string;
 }
 
-export async function restore(admin: Admin, file: string, options: { readonly yes?: true }): Promise<boolean> {
+export async function restore(admin: Admin, file: string, options: RestoreOptions): Promise<boolean> {
   const backup = inspect(file);
   if ("damage" in backup) notRestored(`${file} is not a usable backup: ${backup.damage}`);
   if (backup.compression !== "none") notRestored(`${file} is compressed, which no server accepts; follow ${SEED}`);
   const { isApache, isStandalone, state } = await targetOf(admin);
+  if (isApache && !options.memoryOnly) notRestored(NOT_ON_APACHE);
+  if (!isApache && options.memoryOnly) refuse("--memory-only is for Apache's servers. A restore of this server lasts");
   const isPartial = isApache && !isStandalone;
   await say(`${admin.url} serves now: ${state}`);
   await describe(`${file} has`, backup);
@@ -41,7 +54,11 @@ export async function restore(admin: Admin, file: string, options: { readonly ye
   if (reply.status !== 200 || reply.fields === undefined || typeof error === "string")
     (isRefusal(reply, isApache) ? notRestored : unknown)(describeReply(reply));
   await say(`Restored: ${isPartial ? "this member, and no other, has" : "clients now get"} the data of ${file}.`);
-  if (!isApache) await say('The previous files are kept; "vivarium data kept" lists them.');
+  await say(
+    isApache
+      ? "Only the server's memory has changed. At a restart, it serves what its files hold."
+      : 'The previous files are kept; "vivarium data kept" lists them.',
+  );
   return true;
 }
 

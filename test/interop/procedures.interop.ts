@@ -32,6 +32,7 @@ import { Ensemble, type Member } from "./support/ensemble.ts";
 import { serverUnderTest, type Settings } from "./support/servers.ts";
 import { freePort, run, temporaryDirectory } from "./support/processes.ts";
 import { fullOnly, fullTest } from "../support/size.ts";
+import { expectLastingInEnsemble } from "../support/restarts.ts";
 
 const KIND = serverUnderTest();
 const IS_OURS = KIND === "vivarium";
@@ -136,6 +137,7 @@ describe("starting an ensemble from a backup", () => {
       await site.expectServed(members, { kept: 20 });
       expect(members.map((member) => stored(member)["old"])).toContainEqual({ kept: 20, later: 5 });
       expectNothingSetAside(members);
+      await expectLastingInEnsemble(site.ensemble);
     },
   );
 
@@ -154,6 +156,7 @@ describe("starting an ensemble from a backup", () => {
     const [one, two, three] = site.members;
     await site.seed({ BACKUP }, [one], [two, three]);
     await site.expectServed(site.members, { kept: 20 });
+    await expectLastingInEnsemble(site.ensemble);
   });
 
   fullTest(
@@ -174,6 +177,7 @@ describe("starting an ensemble from a backup", () => {
       await reconfig(site, "remove", two, [one, three]);
       await site.ensemble.restart(one);
       await site.expectServed([one, three], { kept: 20 });
+      await expectLastingInEnsemble(site.ensemble, [one, three]);
     },
   );
 
@@ -243,6 +247,7 @@ describe("cloning an ensemble", () => {
         await clone.serve(three);
       }
       await write(one, "cloned", 3);
+      await expectLastingInEnsemble(clone.ensemble);
       await clone.expectServed(clone.members, { kept: 20, cloned: 3 });
       await source.expectServed(source.members, { kept: 20, later: 5 });
       expect(epochs()).toEqual(before);
@@ -420,6 +425,7 @@ describe("recovering after a quorum lost its data", () => {
     for (const member of [one, four, five]) site.configure(member, [one, four, five]);
     await site.seed(filesOf(one, onlyDirectory(one, "old")), [one], [four, five]);
     await site.expectServed([one, four, five], { kept: 20 });
+    await expectLastingInEnsemble(site.ensemble, [one, four, five]);
   });
 
   fullTest("the surviving member serves alone once its configuration lists no other member", async () => {

@@ -9,6 +9,7 @@ import { addAdminServers } from "./support/admin.ts";
 import type { EnsembleOptions, Member } from "./support/ensemble.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { until } from "../support/until.ts";
+import { expectLastingInEnsemble } from "../support/restarts.ts";
 import { fullTest, sized } from "../support/size.ts";
 
 /** RESTORE_NODES=1000000 is the full size. */
@@ -102,6 +103,7 @@ test(`a restore of ${NODES} nodes is atomic when servers are killed`, { timeout:
   if (NODES <= 100_000) await ensemble.restart(one, "apache");
   await ensemble.awaitServing(120_000);
   expect(await namesAt(one)).toEqual(["big", "last"]);
+  if (NODES <= 100_000) await expectLastingInEnsemble(ensemble);
   expect(ensemble.alarms()).toEqual([]);
 });
 
@@ -122,6 +124,7 @@ test("a restore that the other members adopt while its receiving server is pause
   await until("it follows", async () => (await first.mode()) === "follower", 60_000);
   expect(await namesAt(first)).toEqual(["later"]);
   expect(first.log().split(RESTORE_STORED).length - 1).toBe(1);
+  await expectLastingInEnsemble(ensemble);
 });
 
 fullTest.each([

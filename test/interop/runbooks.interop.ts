@@ -7,6 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { sized } from "../support/size.ts";
+import { expectLastingInEnsemble } from "../support/restarts.ts";
 import { until } from "../support/until.ts";
 import {
   Deployment,
@@ -292,6 +293,7 @@ runbookTest(
 
     expect(await restore.run(site, only, 0, { variables, ...YES })).toContain("Restored");
     await site.expectServed([only], { kept: 20 });
+    await expectLastingInEnsemble(site.ensemble);
 
     const files = { FROM_DATA: "copy/version-2", FROM_LOGS: "copy/version-2" };
     for (const [block, counts] of [{ kept: 20 }, { kept: 20, later: 5 }].entries()) {
@@ -299,6 +301,7 @@ runbookTest(
       expect(await seed.run(site, only, block, { variables: { ...variables, ...files }, ...YES })).toMatch(/^Seeded/m);
       await site.serve(only);
       await site.expectServed([only], counts);
+      await expectLastingInEnsemble(site.ensemble);
     }
   },
 );

@@ -11,6 +11,7 @@ import { freePort } from "../../../real/servers/free-port.ts";
 import { ADMIN, certificate, leaderFirst, Site, threeSites } from "../../net/site.ts";
 import { has } from "../../support/features.ts";
 import { COMMAND } from "../../support/project.ts";
+import { expectLastingAtSites } from "../../support/restarts.ts";
 
 interface Result {
   readonly code: unknown;
@@ -60,9 +61,11 @@ test("backup: save, status and restore bring back the saved tree, after a confir
   const restore = ["backup", "restore", addressOf(site), saved.file];
   expect(await vivarium(site, restore)).toEqual(result(1, "serves now: 6 nodes at zxid 0x3, as standalone"));
   expect(await zk.exists("/later")).toBeTruthy();
+  expect(await vivarium(site, [...restore, "--memory-only"])).toEqual(result(2, "is for Apache's servers"));
   expect(await vivarium(site, restore, { input: "yes\n" })).toEqual(result(0, "Restored"));
   expect((await (await site.connect()).getChildren("/")).toSorted()).toEqual(["saved", "zookeeper"]);
   expect(await vivarium(site, [...restore, "--yes"])).toEqual(result(1, "the data is unchanged: HTTP 429"));
+  await expectLastingAtSites([site]);
 });
 
 test("backup: credentials come from a file or a variable, and no message repeats them", async () => {
@@ -101,6 +104,7 @@ test("backup: HTTPS with a client certificate, from a zoo.cfg's stores or from a
   expect(await backup(site, "restore", url, "a", "--yes", ...flags)).toEqual(result(0, "Restored"));
   expect(await backup(site, "save", url, "b")).toEqual(result(1, "--client-configuration"));
   expect(await backup(site, "save", addressOf(site), "b", ...flags)).toEqual(result(2, "is plain HTTP"));
+  await expectLastingAtSites([site]);
 });
 
 test("backup save: a failed download leaves no file", async () => {
@@ -142,7 +146,8 @@ test("backup restore: only a reply that proves it counts as restored or as uncha
         response.end(JSON.stringify({ command: "server_stats", version, node_count: 5, server_stats: stats }));
       else request.resume().on("end", () => (status === 0 ? response.destroy() : response.writeHead(status).end(body)));
     });
-    expect(await backup(site, "restore", address, "download", "--yes"), `${status} ${body}`).toEqual(
+    const flags = version === "vivarium" ? ["--yes"] : ["--yes", "--memory-only"];
+    expect(await backup(site, "restore", address, "download", ...flags), `${status} ${body}`).toEqual(
       result(code, code === 4 ? "may or may not take effect" : "the data is unchanged"),
     );
   }
@@ -166,6 +171,7 @@ test("backup seed: a download under any name starts an ensemble, and verify refu
   await Promise.all(sites.slice(0, 2).map((site) => site.start()));
   await leaderFirst(sites.slice(0, 2));
   expect(await (await sites[1]!.connect()).exists("/saved")).toBeTruthy();
+  await expectLastingAtSites(sites.slice(0, 2));
 });
 
 test("backup seed: a running server, a bad backup or a missing confirmation changes nothing", async () => {
@@ -192,6 +198,7 @@ test("backup seed: a running server, a bad backup or a missing confirmation chan
   const old = files().find((name) => name.startsWith("old."))!;
   expect(await backup(site, "seed", "zoo.cfg", `data/${old}`, "--yes")).toEqual(result(0, "6 nodes at zxid 0x4"));
   expect(await (await (await site.start()).connect()).exists("/later")).toBeTruthy();
+  await expectLastingAtSites([site]);
 });
 
 test("backup: the exit code tells the outcome, also if the output is closed", async () => {
@@ -212,6 +219,7 @@ test("backup: the exit code tells the outcome, also if the output is closed", as
 
   other.write("data/version-2/snapshot.3", bytes.subarray(0, -60));
   expect(await unread("data", "verify", other.path("zoo.cfg"))).toBe(1);
+  await expectLastingAtSites([site]);
 });
 
 test("backup seed: a server does not start from a seed that has died or failed halfway", async () => {
@@ -239,4 +247,5 @@ test("backup seed: a server does not start from a seed that has died or failed h
 
   expect(await backup(site, "seed", "zoo.cfg", "download")).toEqual(result(0, "Seeded"));
   expect(await (await (await site.start()).connect()).exists("/saved")).toBeTruthy();
+  await expectLastingAtSites([site]);
 });

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { digestId } from "../../../core/auth/providers.ts";
 import type { ZooKeeper } from "../../../core/client/zookeeper.ts";
 import { ADMIN, leaderFirst, Site, startThree } from "../site.ts";
+import { expectLastingAtSites } from "../../support/restarts.ts";
 
 const headers = { authorization: "digest root:secret" };
 const SUPER = `DigestAuthenticationProvider.superDigest=${digestId("root:secret", "SHA1")}`;
@@ -72,6 +73,7 @@ test("a backup taken under load restores, on every member, the tree as of its zx
       await client.close();
       expect(site.log).not.toMatch(/^error/m);
     }
+    if (member !== 0) await expectLastingAtSites(ensemble);
   }
 });
 
@@ -102,6 +104,7 @@ test("a restore that a crash interrupted is finished by the next start", async (
   fs.copyFileSync(site.path("data/version-2/snapshot.100000001"), crashed.path("data/restore.100000001"));
   fs.rmSync(crashed.path("data/version-2/snapshot.0"));
   expect((await (await (await crashed.start()).connect()).getChildren("/")).sort()).toEqual(["kept", "zookeeper"]);
+  await expectLastingAtSites([crashed]);
 });
 
 test("unauthenticated, damaged and oversized restores change nothing", async () => {
