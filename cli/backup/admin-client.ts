@@ -12,6 +12,7 @@ import { readTextFile } from "../../net/config/read-file.ts";
 import { splitAddress } from "../../net/host/tcp.ts";
 import { tlsContext } from "../../net/tls/context.ts";
 import { refuse } from "../data/arguments.ts";
+import { readTime } from "../options/time.ts";
 
 export interface AdminOptions {
   readonly authFile?: string;
@@ -47,9 +48,11 @@ const HINTS: Readonly<Record<number, string>> = {
 };
 
 export function adminOf(server: string, options: AdminOptions): Admin {
-  const seconds = /^\d+$/.test(options.timeout) ? Number(options.timeout) : 0;
-  if (seconds < 1 || seconds > TIMEOUT_SECONDS_MAX)
-    refuse(`--timeout ${options.timeout}: expected a number of seconds from 1 to ${TIMEOUT_SECONDS_MAX}`);
+  const seconds = readTime(options.timeout, "s");
+  if (Number.isNaN(seconds) || seconds < 1 || seconds > TIMEOUT_SECONDS_MAX)
+    refuse(
+      `--timeout ${options.timeout}: expected a number of seconds from 1 to ${TIMEOUT_SECONDS_MAX}, or a time such as 5min`,
+    );
   const isFile = fs.statSync(server, { throwIfNoEntry: false })?.isFile() === true;
   const { url, stores } = isFile ? addressIn(server) : { url: urlOf(server), stores: undefined };
   const isSecure = url.startsWith("https:");

@@ -18,6 +18,8 @@ import { UsageError } from "../options/usage.ts";
 import type { Choices } from "./invocation.ts";
 import { Invocation } from "./invocation.ts";
 import { removeReport } from "./report-files.ts";
+import type { TimeUnit } from "../options/time.ts";
+import { wholeDuration } from "../options/time.ts";
 
 interface ChaosOptions extends Partial<Settings>, Partial<Choices>, Partial<Omit<Workload, "command">> {
   readonly schedule?: string;
@@ -31,9 +33,10 @@ const REPLAY_DEFAULTS = { runs: 1, shrinkSeconds: 0, repeat: 0 };
 
 export function register(command: Command): void {
   // Without commander's defaults, so that only given options override a schedule file.
-  const setting = (flags: string, about: string): Option => {
+  const setting = (flags: string, about: string, unit?: TimeUnit): Option => {
     const name = new Option(flags).attributeName() as keyof Settings;
-    return new Option(flags, `${about} (default: ${DEFAULTS[name]})`).argParser(whole(...RANGES[name]));
+    const parse = unit === undefined ? whole(...RANGES[name]) : wholeDuration(unit, ...RANGES[name]);
+    return new Option(flags, `${about} (default: ${DEFAULTS[name]})`).argParser(parse);
   };
   const defaults = (name: keyof typeof GENERATED_DEFAULTS): string =>
     `(default: ${GENERATED_DEFAULTS[name]}; with --schedule ${REPLAY_DEFAULTS[name]})`;
@@ -52,7 +55,7 @@ export function register(command: Command): void {
     .option(
       "--duration <seconds>",
       "run the commands as services for this long, then stop them with SIGTERM",
-      whole(...RANGES.duration),
+      wholeDuration("s", ...RANGES.duration),
     )
     .option("--check <command>", "a shell command that must pass once the faults have healed", notEmpty)
     .option("--port <port>", "the first of the ports that clients connect to (default: free ones)", whole(1, PORT_MAX))
@@ -67,10 +70,16 @@ export function register(command: Command): void {
     .addOption(
       new Option("--schedule <file>", "read the faults and settings from a file").conflicts(["faults", "span"]),
     )
-    .addOption(setting("--timeout <seconds>", "a run that takes longer, apart from the time under faults, has hung"))
-    .addOption(setting("--session-timeout <ms>", "the timeout that every session is granted"))
-    .addOption(setting("--grace <ms>", "time that a client has after a pause to leave its sections"))
-    .option("--shrink-seconds <n>", `time limit for shrinking ${defaults("shrinkSeconds")}`, whole(0, 86_400))
+    .addOption(
+      setting("--timeout <seconds>", "a run that takes longer, apart from the time under faults, has hung", "s"),
+    )
+    .addOption(setting("--session-timeout <ms>", "the timeout that every session is granted", "ms"))
+    .addOption(setting("--grace <ms>", "time that a client has after a pause to leave its sections", "ms"))
+    .option(
+      "--shrink-seconds <n>",
+      `time limit for shrinking ${defaults("shrinkSeconds")}`,
+      wholeDuration("s", 0, 86_400),
+    )
     .option("--repeat <n>", `runs that measure how often a failure reproduces ${defaults("repeat")}`, whole(0, 1000))
     .option("--out <directory>", "where failures, report.json and junit.xml are saved", ".vivarium/chaos")
     .option("--keep <path>", "a file or directory to save from the failing run; can be repeated", repeated)

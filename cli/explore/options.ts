@@ -13,6 +13,7 @@ import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { ScenarioError } from "../../sim/index.ts";
 import { seedUpTo } from "../options/seed.ts";
 import { whole } from "../options/integer.ts";
+import { duration, wholeDuration } from "../options/time.ts";
 
 export interface ExploreOptions {
   readonly seeds: number;
@@ -70,7 +71,9 @@ export function addOptions(command: Command): Command {
     .addOption(standaloneOption())
     .addOption(new Option("-n, --seeds <n>", "how many seeds").argParser(whole(1)).default(SEEDS))
     .addOption(
-      new Option("-m, --minutes <m>", "run for this many minutes instead").argParser(minutes).conflicts("seeds"),
+      new Option("-m, --minutes <m>", "run for this many minutes instead, or for a time such as 30s")
+        .argParser(duration("min"))
+        .conflicts("seeds"),
     )
     .addOption(new Option("--from <seed>", "the first seed, a number or text").argParser(seedUpTo(FROM_MAX)).default(1))
     .addOption(
@@ -100,9 +103,9 @@ export function addOptions(command: Command): Command {
         .argParser((text) => (text === "all" ? availableParallelism() : whole(0)(text)))
         .default(availableParallelism(), "all"),
     )
-    .option("--hang-seconds <s>", "CPU time after which one run counts as hung", whole(1), HANG_SECONDS)
+    .option("--hang-seconds <s>", "CPU time after which one run counts as hung", wholeDuration("s", 1), HANG_SECONDS)
     .option("-o, --out <directory>", "write report.json, junit.xml and failures there; resumes an existing campaign")
-    .option("--shrink-seconds <s>", "CPU time for shrinking each failure", whole(1), 25)
+    .option("--shrink-seconds <s>", "CPU time for shrinking each failure", duration("s"), 25)
     .option("--no-shrink", "do not shrink failures")
     .option("--no-timeline", "do not print their timelines")
     .option("--no-html", "do not write their run pages")
@@ -151,12 +154,6 @@ export function seedsOf({ seeds, minutes, from, shard }: ExploreOptions): Seeds 
 
 export function formatEmptyShard({ shard, seeds }: ExploreOptions): string {
   return `shard ${shard.number}/${shard.of} has no seed with --seeds ${seeds}`;
-}
-
-function minutes(text: string): number {
-  const value = Number(text);
-  if (/^\d*\.?\d+$/.test(text) && value > 0) return value;
-  throw new InvalidArgumentError("Write a number of minutes, e.g. 10 or 0.5.");
 }
 
 function shard(text: string): Shard {

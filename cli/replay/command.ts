@@ -32,6 +32,7 @@ import { UsageError } from "../options/usage.ts";
 import { VERSION } from "../../real/version.ts";
 import { compareWithRecord, findFailingSeed, writeFailure } from "../../sim/explore/failure-file.ts";
 import { recordScenario, withCauses } from "../../viewer/record/scenario.ts";
+import { instant } from "../options/time.ts";
 import { whole } from "../options/integer.ts";
 import type { PageOptions } from "../options/page.ts";
 import { writePage } from "../options/page.ts";
@@ -109,8 +110,8 @@ export function register(command: Command): void {
     .option("--full", "print the unabridged timeline")
     .option("-t, --transcript", "print every event instead")
     .option("-p, --packets", "print every packet instead")
-    .addOption(new Option("--from <seconds>", "start of the printed range").argParser(seconds))
-    .addOption(new Option("--until <seconds>", "end of the printed range").argParser(seconds))
+    .addOption(new Option("--from <seconds>", "start of the printed range, e.g. 2.5 or 400ms").argParser(instant("s")))
+    .addOption(new Option("--until <seconds>", "end of the printed range").argParser(instant("s")))
     .option("-s, --step", "step through the timeline, showing each server's state")
     .option("--save <file>", "write the scenario to a file, to change it by hand")
     .option("--history <file>", "save the history of client writes, as JSON or Jepsen's .edn")
@@ -321,10 +322,6 @@ function save(file: string, text: string): void {
   }
 }
 
-function seconds(text: string): number {
-  if (/^\d+(\.\d+)?$/.test(text)) return Number(text);
-  throw new InvalidArgumentError("Write seconds since the beginning, e.g. 2.5.");
-}
 function times(text: string): number {
   const value = Number(text);
   if (/^\d{1,2}$/.test(text) && value >= 1) return value;

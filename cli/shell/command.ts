@@ -14,6 +14,7 @@ import { Exit, Shell } from "./session.ts";
 import type { ShellSettings } from "./session.ts";
 import { formatError } from "./format.ts";
 import { writeLine } from "./terminal.ts";
+import { readTime } from "../options/time.ts";
 
 interface ShellOptions {
   readonly server: string;
@@ -30,7 +31,7 @@ interface ShellOptions {
 const HELP = `
 Options, as zkCli has them (one dash or two):
   -server host:port[,...][/chroot]   where to connect (localhost:2181)
-  -timeout ms                        the session's timeout (30000)
+  -timeout ms                        the session's timeout (30000, or 30s)
   -r                                 allow read-only servers
   -waitforconnection                 wait for a connection before running commands
   -client-configuration file         Java client properties: zookeeper.client.secure=true, zookeeper.ssl.*
@@ -98,7 +99,7 @@ function parseOptions(given: readonly string[]): ShellOptions | string {
       if (value === undefined) return `-${option} needs a value`;
       if (option === "server") server = value;
       else if (option === "client-configuration") configuration = value;
-      else if (/^[1-9][0-9]{0,8}$/.test(value)) timeout = Number(value);
+      else if (/^[1-9][0-9]{0,8}$/.test(String(readTime(value, "ms")))) timeout = readTime(value, "ms");
       else return `not a timeout in milliseconds: ${value}`;
     } else return `unknown option ${given[at]!}`;
   }

@@ -3,7 +3,7 @@
  * file and as a test. A mutant is a bug that is planted on purpose.
  */
 import path from "node:path";
-import { InvalidArgumentError, Option } from "commander";
+import { Option } from "commander";
 import type { Command } from "commander";
 import type { MutantName } from "../../core/mutants.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
@@ -28,6 +28,7 @@ import { quoted, UsageError } from "../options/usage.ts";
 import { VERSION } from "../../real/version.ts";
 import type { Smallest } from "./run.ts";
 import { describeShrinking, shrinkInWorker } from "./run.ts";
+import { duration } from "../options/time.ts";
 
 export interface ShrinkCommandOptions {
   readonly servers?: Choices["servers"];
@@ -54,7 +55,7 @@ export function register(command: Command): void {
         .argParser(orMutantHelp(oneMore))
         .default([], "as recorded"),
     )
-    .addOption(new Option("--seconds <s>", "limit of CPU time").argParser(seconds).default(SECONDS))
+    .addOption(new Option("--seconds <s>", "limit of CPU time").argParser(duration("s")).default(SECONDS))
     .option("-o, --out <directory>", "where to write the scenario and the test", ".")
     .addOption(new Option("--servers <n>", "number of voters for a seed, as in explore").argParser(servers))
     .addOption(new Option("--only <kinds>", "fault kinds for a seed").argParser(faultKinds))
@@ -154,9 +155,4 @@ function renamed(shrunk: Smallest, from: string): Smallest {
   const name = from.startsWith(`${id}-`) ? from : `${id}-${from}`;
   const rule = invariantOf(violation.invariant)?.holds;
   return { ...shrunk, scenario: { ...scenario, name, about: rule === undefined ? "" : `Invariant: ${rule}` } };
-}
-
-function seconds(text: string): number {
-  if (/^\d+(\.\d+)?$/.test(text) && Number(text) > 0) return Number(text);
-  throw new InvalidArgumentError("Write a number of seconds, e.g. 60.");
 }

@@ -152,7 +152,7 @@ const unusable: readonly (readonly [args: string, complaint: string])[] = [
   ["--seeds 2 --shard 3/4", "vivarium: shard 3/4 has no seed with --seeds 2"],
   ["--minutes 0.00000000001", "vivarium: no seed has run: --minutes is too short"],
   ["--standalone --only partition,rot --seeds 1", "vivarium: --only: a standalone server gets no fault of these kinds"],
-  ["--minutes soon", "Write a number of minutes, e.g. 10 or 0.5."],
+  ["--minutes soon", "Write a number of minutes above 0, or such a time with a unit"],
   ["--servers 7..3", "Write a number from 1 to 9, or a range such as 3..7."],
   ["--only crash,flood", 'Unknown fault kind "flood"; there are crash, '],
   ["--set colour=red", 'no setting is "colour"; there are tickTime, '],
