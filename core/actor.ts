@@ -184,6 +184,10 @@ export interface Facts {
 
   /** A member stops leading, following or observing, and goes on running. `reason` is for people. */
   leftRole?(role: RoleName, reason: string): void;
+  /** The server closes the connection of a session, given in hexadecimal, and goes on serving. `reason` is for people. */
+  droppedClient?(session: string, reason: string): void;
+  /** A leader closes a learner's connection. `reason` is for people. */
+  droppedLearner?(learner: number, reason: string): void;
   /** The server has reached a rare branch. `detail` is the session of an expiry, and otherwise for people. */
   mark?(mark: ServerMark, detail?: string): void;
   /** The server has refused a file or a message, or a write has failed, and it goes on without. */
@@ -243,6 +247,8 @@ export const NO_FACTS: Required<Facts> = {
   committed() {},
   activated() {},
   leftRole() {},
+  droppedClient() {},
+  droppedLearner() {},
   mark() {},
   refused() {},
 };

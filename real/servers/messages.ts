@@ -49,7 +49,7 @@ export interface Fact {
   readonly a: number | bigint;
   readonly b: number;
 }
-const REPORTED = ["onLeftRole", "onMark", "onRefused"] as const;
+const REPORTED = ["onLeftRole", "onDroppedClient", "onDroppedLearner", "onMark", "onRefused"] as const;
 type Reported = (typeof REPORTED)[number];
 
 /** Calls the observer's method for a protocol event, if it has one. */

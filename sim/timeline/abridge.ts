@@ -1,6 +1,6 @@
 /**
  * Shortens a run's timeline: collapses repetitions, and keeps the end and the weightiest lines. `key` lines always
- * stay, then `turn` lines (milestones such as faults and new leaders), then `minor` ones.
+ * stay, then faults, then `turn` lines (milestones such as new leaders), then `minor` ones.
  */
 import type { Micros } from "../base/time.ts";
 import type { Line } from "./interval.ts";
@@ -9,17 +9,20 @@ import { plural } from "../base/text.ts";
 
 const LINES_MAX = 40;
 const LAST_LINES = 12;
+const FAULTS_MAX = LINES_MAX - LAST_LINES;
 /** The longest sequence of lines whose repetition is collapsed. */
 const PERIOD_MAX = 3;
 const TIMES_MIN = 3;
 
-export function abridge(lines: readonly Line[], statesAt: (at: Micros) => ServerStates): Line[] {
+/** `faults`: the lines of injected faults, each with its kind. */
+export function abridge(
+  lines: readonly Line[],
+  faults: ReadonlyMap<Line, string>,
+  statesAt: (at: Micros) => ServerStates,
+): Line[] {
   const all = withoutRepetitions(lines);
   if (all.length <= LINES_MAX) return all;
-  const kept = new Set(all.filter((line, i) => line.weight === "key" || i >= all.length - LAST_LINES));
-  for (const weight of ["turn", "minor"] as const) {
-    for (const line of all.toReversed()) if (line.weight === weight && kept.size < LINES_MAX) kept.add(line);
-  }
+  const kept = linesToKeep(all, faults);
   const short: Line[] = [];
   let omitted: Line[] = [];
   let shownStates: string | undefined;
@@ -35,9 +38,11 @@ export function abridge(lines: readonly Line[], statesAt: (at: Micros) => Server
       const states = statesAt(at).format();
       const isKnown = states === shownStates && states === statesAt(short.at(-1)!.at).format();
       shownStates = states;
+      const lost = omitted.filter((one) => faults.has(one)).length;
+      const including = lost === 0 ? "" : `, including ${plural(lost, "fault")}`;
       short.push({
         at,
-        text: `(${plural(milestones, "event")} omitted)${isKnown ? "" : ` ${states}`}`,
+        text: `(${plural(milestones, "event")} omitted${including})${isKnown ? "" : ` ${states}`}`,
         weight: "turn",
       });
     }
@@ -45,6 +50,21 @@ export function abridge(lines: readonly Line[], statesAt: (at: Micros) => Server
     short.push(line);
   }
   return short;
+}
+
+function linesToKeep(all: readonly Line[], faults: ReadonlyMap<Line, string>): Set<Line> {
+  const newestFirst = all.toReversed();
+  const struck = newestFirst.filter((line) => faults.has(line));
+  // The first fault of each kind stays, so that a fault which repeats does not hide another.
+  const kept = new Set(new Map(struck.map((line) => [faults.get(line), line])).values());
+  for (const line of struck) if (kept.size < FAULTS_MAX) kept.add(line);
+  // Requests get no line as long as a fault has none.
+  const eligible = kept.size === struck.length ? newestFirst : newestFirst.filter(({ weight }) => weight !== "minor");
+  for (const [i, line] of eligible.entries()) if (line.weight === "key" || i < LAST_LINES) kept.add(line);
+  for (const weight of ["turn", "minor"] as const) {
+    for (const line of eligible) if (line.weight === weight && kept.size < LINES_MAX) kept.add(line);
+  }
+  return kept;
 }
 
 function withoutRepetitions(lines: readonly Line[]): Line[] {

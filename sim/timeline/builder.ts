@@ -48,7 +48,11 @@ interface NewEpoch {
   readonly more: string[];
 }
 
+const VERBS: Partial<Record<RoleName, string>> = { following: "follow", observing: "observe" };
+
 export class TimelineBuilder {
+  /** The lines of injected faults, each with the kind of its fault. */
+  readonly faultLines: Map<Line, string> = new Map();
   readonly #operations: Operations;
   readonly #listing: Listing;
   readonly #healAt: Micros;
@@ -87,7 +91,11 @@ export class TimelineBuilder {
       case "ended":
         return this.#onEnded(at, event.host, event.exit);
       case "left":
-        return this.#onLeft(at, event.host, event.reason);
+        return this.#onLeft(at, event.host, event.role, event.reason);
+      case "closed":
+        // A learner that has exited or elected another leader has its own line.
+        if (event.learner !== undefined && this.#servers.of(event.learner).chosen !== event.host) return;
+        return interval.add(at, `${event.host} ${event.text}`);
       case "visited":
         return interval.add(at, `${event.host} ${event.text}`, this.#listing.weightOf(event));
       case "unsent":
@@ -127,6 +135,8 @@ export class TimelineBuilder {
     if (isCheck && fault.kind === "heal") return this.#milestone(at, "all faults healed; checking recovery");
     const isKill = isCheck && fault.kind === "crash" && fault.down === Infinity;
     this.#milestone(at, isKill ? `${fault.host} is killed; its session must expire` : formatFaultEvent(event), weight);
+    const isInjected = at < this.#healAt && !ERROR_EXITS.has(event.scheduled);
+    if (isInjected && weight !== "minor") this.faultLines.set(this.#lines.at(-1)!, fault.kind);
   }
 
   #onEnded(at: Micros, host: string, exit: Exit): void {
@@ -137,13 +147,22 @@ export class TimelineBuilder {
   }
 
   /** No line is printed for a follower that leaves a leader that has already stopped leading. */
-  #onLeft(at: Micros, host: string, reason: string): void {
+  #onLeft(at: Micros, host: string, role: RoleName, reason: string): void {
     const server = this.#servers.of(host);
     const { leader } = server;
     server.leader = "";
     if (leader === host) return this.#milestone(at, `${host} stops leading: ${reason}`);
-    if (leader === "" || this.#servers.of(leader).leader !== leader) return;
+    if (leader === "") return this.#onFailedAttempt(at, host, role, reason);
+    if (this.#servers.of(leader).leader !== leader) return;
     this.#interval.add(at, `${host} stops following ${leader}: ${reason}`);
+  }
+
+  /** The server leaves a role in which it has not served. */
+  #onFailedAttempt(at: Micros, host: string, role: RoleName, reason: string): void {
+    if (role === "leading") return this.#interval.add(at, `${host} fails to lead: ${reason}`);
+    const verb = VERBS[role];
+    const { chosen } = this.#servers.of(host);
+    if (verb !== undefined) this.#interval.add(at, `${host} fails to ${verb} ${chosen || "its leader"}: ${reason}`);
   }
 
   #onStep(event: RunEvent & { readonly host: string }, server: Server): void {

@@ -7,6 +7,7 @@ import { MISBEHAVIOURS } from "../workload/misbehaviours.ts";
 import { formatAct } from "../workload/steps.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import type { Micros } from "../base/time.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { Simulator } from "../faults/simulator.ts";
 import type { Fault } from "../faults/table.ts";
 import { kindOf } from "../faults/table.ts";
@@ -32,6 +33,8 @@ type ServerEvent =
   | { readonly kind: "ended"; readonly exit: Exit }
   | { readonly kind: "left"; readonly role: RoleName; readonly reason: string }
   | { readonly kind: "said"; readonly text: string }
+  /** The host closes a connection: that of `learner`, or else one between a client and a server. */
+  | { readonly kind: "closed"; readonly text: string; readonly learner?: string }
   | { readonly kind: "repair" | "visited" | "unsent"; readonly text: string };
 
 export type RunEvent = { readonly at: Micros } & (
@@ -55,7 +58,7 @@ export function formatFaultEvent({ fault, scheduled }: FaultEvent): string {
 }
 
 export type ClientEvents = Pick<ClientHistory, "calls" | "connections" | "visits"> &
-  Partial<Pick<ClientHistory, "unsent" | "misbehaviours">>;
+  Partial<Pick<ClientHistory, "unsent" | "misbehaviours" | "timeouts">>;
 /** The txns that are, or were, on the servers' disks. */
 export type Disks = Pick<DiskTruth, "payloads" | "holds"> & Partial<Pick<DiskTruth, "conflicts">>;
 
@@ -95,7 +98,7 @@ export class EventLog implements Observer {
 
   /** The events of servers, faults and clients, in order of time. */
   events(): RunEvent[] {
-    const { calls, connections, visits, unsent = [], misbehaviours = [] } = this.history;
+    const { calls, connections, visits, unsent = [], misbehaviours = [], timeouts = [] } = this.history;
     const all: RunEvent[] = visits.map(({ client, server, at }) => {
       return { at, kind: "visited", host: client, text: `connects read-only to ${server}` };
     });
@@ -105,6 +108,10 @@ export class EventLog implements Observer {
     }
     for (const { client, request, at } of unsent)
       all.push({ at, kind: "unsent", host: client, text: `${formatAct(request)}: the call fails before it is sent` });
+    for (const { client, server, from, to } of timeouts) {
+      const text = `closes its connection to ${server}: no reply for ${Math.round((to - from) / MICROS_PER_MILLI)} ms`;
+      all.push({ at: to, kind: "closed", host: client, text });
+    }
     for (const connection of connections) {
       all.push({ at: connection.began, kind: "connected", connection });
       for (const heard of connection.heard) {
@@ -173,6 +180,16 @@ export class EventLog implements Observer {
   }
   onLeftRole(host: string, role: RoleName, reason: string): void {
     this.#add(host, { kind: "left", role, reason });
+  }
+  onDroppedClient(host: string, session: string, reason: string): void {
+    const id = BigInt(session);
+    const client = this.history.connections.findLast((one) => BigInt.asUintN(64, one.session) === id)?.client;
+    // The sessions of probes and of misbehaviours are not in the history.
+    if (client !== undefined) this.#add(host, { kind: "closed", text: `closes ${client}'s connection: ${reason}` });
+  }
+  onDroppedLearner(host: string, id: number, reason: string): void {
+    const learner = nameOf(id);
+    this.#add(host, { kind: "closed", learner, text: `closes ${learner}'s connection: ${reason}` });
   }
   onExit(host: string, _power: boolean, exit: Exit): void {
     this.#add(host, { kind: "ended", exit });

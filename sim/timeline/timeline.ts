@@ -8,6 +8,7 @@ import { clientsOf, serversOf } from "../scenario/scenario.ts";
 import type { Report, RunOptions, Violation } from "../run/report.ts";
 import { invariantOf, labelOf } from "../base/invariants.ts";
 import { whyIdle } from "./ineffective.ts";
+import { expectedCallsToList } from "./expected-calls.ts";
 import { abridge } from "./abridge.ts";
 import type { EventLog, RunEvent } from "./event-log.ts";
 import type { Operation } from "./operations.ts";
@@ -97,11 +98,11 @@ export function buildTimeline(
   for (const call of ending.keyCalls ?? []) keys.add(operations.ofCall(call));
   const servers = serversOf(scenario);
   const steps: ReadonlySet<Act> = new Set(scenario.clients.flatMap((client) => client.steps));
+  const expected = expectedCallsToList(log.history.calls, scenario.faults.length, violation);
   const builder = new TimelineBuilder(
     operations,
     {
-      isKey: (operation) =>
-        keys.has(operation) || subjects?.isKey(operation) === true || "expect" in (operation.call?.request ?? {}),
+      isKey: (operation) => keys.has(operation) || subjects?.isKey(operation) === true || expected.has(operation.call),
       isStep: ({ call }) => call !== undefined && steps.has(call.request),
       weightOf: (event) => options.weightOf?.(event) ?? "turn",
     },
@@ -112,7 +113,7 @@ export function buildTimeline(
   const standingsAt = (at: number): ServerStates => statesOf(scenario, events, at);
   return {
     opening: formatOpening(scenario, struck, mutants),
-    lines: withViolation(full ? all : abridge(all, standingsAt), violation),
+    lines: withViolation(full ? all : abridge(all, builder.faultLines, standingsAt), violation),
     verdict:
       subjects === undefined
         ? [

@@ -45,6 +45,7 @@ export class HostItems {
         return this.#onFault(at, event.fault, formatFaultEvent(event));
       case "left":
         return this.#point(event.host, at, `stops ${event.role}: ${event.reason}`);
+      case "closed":
       case "visited":
       case "unsent":
       case "repair":

@@ -44,7 +44,7 @@ export class ClientAuth {
   enforce(cx: Context, link: ClientLink, xid: number): boolean {
     if (this.#auth.satisfiesEnforcement(link.ids)) return true;
     this.#answer(cx, link, xid, Code.SESSIONCLOSEDREQUIRESASLAUTH);
-    this.#connections.close(cx, link);
+    this.#connections.close(cx, link, "the client has not authenticated");
     return false;
   }
 
@@ -58,7 +58,7 @@ export class ClientAuth {
       const checked = this.#config.ensembleNames.length > 0 && packet.auth?.length;
       this.#stats.count(`ensemble_auth_${result.kind === "misdirected" ? "fail" : checked ? "success" : "skip"}`);
     }
-    if (result.kind === "misdirected") return this.#connections.close(cx, link);
+    if (result.kind === "misdirected") return this.#connections.close(cx, link, "the client names another ensemble");
     const ids = result.kind === "ok" ? mergeIds(link.ids, result.add) : undefined;
     const accepted = ids !== undefined && lengthOf(ids) <= CLIENT_IDS_LENGTH;
     if (accepted) link.ids = ids;
@@ -67,7 +67,7 @@ export class ClientAuth {
     if (err === Code.OK) return;
     this.#stats.authFailed++;
     cx.facts.log("warn", "authentication failed", { remote: link.remote, scheme: packet.scheme });
-    this.#connections.close(cx, link);
+    this.#connections.close(cx, link, "authentication failed");
   }
 
   /** One step of a SASL exchange. Java: ZooKeeperServer.processSasl. */
@@ -75,7 +75,7 @@ export class ClientAuth {
     // This happens only after the client has closed its socket, because held input is then parsed too.
     if (this.#pending.has(link)) return;
     const token = reader.buffer();
-    if (reader.failed || token === null) return this.#connections.close(cx, link);
+    if (reader.failed || token === null) return this.#connections.close(cx, link, "a SASL packet is malformed");
     const { sasl } = this.#config;
     // Without a JAAS section Apache answers with no token.
     if (sasl === undefined) return this.#answer(cx, link, xid, Code.OK, null);
@@ -130,7 +130,7 @@ export class ClientAuth {
     const required = this.#config.enforcedSchemes.includes("sasl");
     if (this.#config.allowSaslFailedClients && !required) return this.#answer(cx, link, xid, Code.OK, null);
     this.#answer(cx, link, xid, required ? Code.SESSIONCLOSEDREQUIRESASLAUTH : Code.AUTHFAILED, null);
-    this.#connections.close(cx, link);
+    this.#connections.close(cx, link, "authentication failed");
   }
 
   /** Not counted as the connection's last operation in `cons`. */

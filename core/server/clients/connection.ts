@@ -41,7 +41,7 @@ export type LinkPhase =
 /** The operations that port.ts offers to the other files of this directory. */
 export interface ConnectionControl {
   /** Closes `link`. Its queued output is still sent, within a time limit if it has a session. */
-  close(cx: Context, link: ClientLink): void;
+  close(cx: Context, link: ClientLink, reason?: string): void;
   /** Clears one {@link Hold}, and parses the buffered input if none is left. */
   release(cx: Context, link: ClientLink, hold: number): void;
   /** The client is alive: renews its session and its connection. */

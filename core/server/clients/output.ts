@@ -150,6 +150,7 @@ export class ClientOutput {
 
   #giveUp(cx: Context, link: ClientLink, why: string): void {
     cx.facts.log("warn", `closed a connection: ${why}`, { remote: link.remote, session: formatSession(link.session) });
+    if (link.phase === "open") cx.facts.droppedClient?.(formatSession(link.session), why);
     this.abort(cx, link, 0);
   }
 

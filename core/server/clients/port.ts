@@ -6,6 +6,7 @@
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../actor.ts";
 import { isLoopback } from "../../auth/ip-addresses.ts";
 import type { AuthProviders } from "../../auth/providers.ts";
+import { formatSession } from "../../base/ids.ts";
 import type { SessionId } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { ServerConfig } from "../../config.ts";
@@ -294,9 +295,10 @@ export class ClientPort implements ConnectionControl {
     for (const link of this.#timeouts.idle.takeExpired(cx.now, this.#limits.expiriesPerTurn)) {
       this.#stats.count("sessionless_connections_expired");
       if (link.phase !== "open") this.#limits.crossed?.("sessionlessCnxnTimeout");
-      this.close(cx, link);
+      this.close(cx, link, "the client was silent for its session timeout");
     }
-    for (const link of this.#leases.takeExpired(cx, this.#links)) this.close(cx, link);
+    for (const link of this.#leases.takeExpired(cx, this.#links))
+      this.close(cx, link, "the server has no contact with a quorum");
     this.#sessions.onDeadline(cx);
     this.#requests.onDeadline(cx);
     this.#clientAuth.onDeadline(cx);
@@ -305,8 +307,9 @@ export class ClientPort implements ConnectionControl {
     this.#turns.nextTurn((link) => this.#resume(cx, link, Hold.turn));
   }
 
-  close(cx: Context, link: ClientLink): void {
+  close(cx: Context, link: ClientLink, reason?: string): void {
     if (link.phase === "closing") return;
+    if (reason !== undefined && link.phase === "open") cx.facts.droppedClient?.(formatSession(link.session), reason);
     const within = this.#leases.graceOf(cx, link);
     link.phase = "closing";
     link.frames.clear();
@@ -337,7 +340,7 @@ export class ClientPort implements ConnectionControl {
           length: link.frames.peekInt(),
           max: this.#config.juteMaxBuffer,
         });
-        return this.close(cx, link);
+        return this.close(cx, link, "a request's length is negative or above jute.maxbuffer");
       }
       const { bytes, start, end } = link.frames;
       const mayWait = !this.#turns.hasRoom && link.phase === "open";

@@ -126,7 +126,7 @@ export class ClientRequests implements ThrottleSink {
   onRequest(cx: Context, link: ClientLink, reader: Reader, size: number): void {
     const xid = reader.int();
     const type = reader.int();
-    if (reader.failed) return this.#connections.close(cx, link);
+    if (reader.failed) return this.#connections.close(cx, link, "a request's header is malformed");
     // Requests after closeSession are dropped.
     if (link.tracked!.closing) return;
     if (type === OpCode.auth || type === OpCode.sasl) this.#turns.spend(workOf(type, size));
@@ -138,12 +138,12 @@ export class ClientRequests implements ThrottleSink {
     if (!this.#admitLarge(size)) {
       this.#stats.count("large_requests_rejected");
       this.#state.limits.crossed?.("largeRequestMaxBytes");
-      return this.#connections.close(cx, link);
+      return this.#connections.close(cx, link, "too many large requests are in progress");
     }
     if (!READS.has(type) && !WRITES.has(type) && type !== OpCode.sync && type !== OpCode.closeSession) {
       cx.facts.log("warn", "closed a connection: unknown request type", { remote: link.remote, type });
       this.#reads.refuse(cx, link, xid, type, ZXID_UNKNOWN, Code.UNIMPLEMENTED);
-      return this.#connections.close(cx, link);
+      return this.#connections.close(cx, link, "a request has an unknown type");
     }
     if (this.#throttle !== undefined) {
       if (xid > 0) link.outstanding++;
@@ -271,7 +271,7 @@ export class ClientRequests implements ThrottleSink {
     if (link === undefined) return;
     this.#finish(request);
     if (link.closed) return;
-    if (request.moved) return this.#connections.close(cx, link);
+    if (request.moved) return this.#connections.close(cx, link, "the session has moved to another server");
     if (request.xid > 0) link.outstanding--;
     request.done = true;
     link.inFlight--;
@@ -283,7 +283,7 @@ export class ClientRequests implements ThrottleSink {
     const link = request.origin as ClientLink | undefined;
     if (link === undefined) return;
     this.#finish(request);
-    if (!link.closed) this.#connections.close(cx, link);
+    if (!link.closed) this.#connections.close(cx, link, "a write cannot become durable");
   }
 
   /** Answers the queued requests of `link`, up to the first write or sync that is still in the pipeline. */
@@ -334,7 +334,7 @@ export class ClientRequests implements ThrottleSink {
 
   #closeUnread(cx: Context, link: ClientLink): void {
     cx.facts.log("warn", "closed a connection: it does not read its replies", { remote: link.remote });
-    this.#connections.close(cx, link);
+    this.#connections.close(cx, link, "the client does not read its replies");
   }
 
   /** Reads blocked by backpressure stop counting as in process, so that they do not throttle other clients. */
@@ -452,7 +452,7 @@ export class ClientRequests implements ThrottleSink {
     this.#stats.count("stale_requests_dropped");
     this.#forgetLarge(request);
     const link = request.origin as ClientLink;
-    if (!link.closed) this.#connections.close(cx, link);
+    if (!link.closed) this.#connections.close(cx, link, "a stale request was dropped");
   }
 
   sessionTimeoutOf(request: Request): Millis {

@@ -140,6 +140,7 @@ export class Learners {
   drop(cx: Context, link: LearnerLink, why: string): void {
     if (link.state === "closed") return;
     cx.facts.log("warn", "closing a learner's connection", { learner: link.id, remote: link.remote, why });
+    if (link.id >= 0) cx.facts.droppedLearner?.(link.id, why);
     this.#onLeaving(link);
     this.#close(cx, link);
   }

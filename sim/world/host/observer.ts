@@ -42,6 +42,10 @@ export interface HostObserver {
   onActivated?(host: string, version: number): void;
   /** A member stops leading, following or observing. `reason` is for people. */
   onLeftRole?(host: string, role: RoleName, reason: string): void;
+  /** The server closes the connection of a session, given in hexadecimal, and goes on serving. `reason` is for people. */
+  onDroppedClient?(host: string, session: string, reason: string): void;
+  /** A leader closes a learner's connection. `reason` is for people. */
+  onDroppedLearner?(host: string, learner: number, reason: string): void;
   /** The server has reached a rare branch. `detail` is the session of an expiry, and otherwise for people. */
   onMark?(host: string, mark: ServerMark, detail?: string): void;
   /** The server has refused a file or a message, or a write has failed. `detail` is for people. */
@@ -63,6 +67,7 @@ export function observersOf(...observers: readonly HostObserver[]): Observers {
     onLogged: [], onDurable: [], onApplied: [], onSessionOpened: [], onSessionClosed: [], onRecovered: [], onRole: [],
     onElected: [], onPromised: [], onAdopted: [], onEstablished: [], onSynced: [], onProposed: [], onAcknowledged: [],
     onCommitted: [], onActivated: [], onLeftRole: [], onMark: [], onRefused: [], onLog: [], onDiskOp: [], onExit: [],
+    onDroppedClient: [], onDroppedLearner: [],
   };
   for (const observer of observers) addObserver(all, observer);
   return all;
@@ -136,6 +141,12 @@ export class HostFacts implements Facts {
   }
   leftRole(role: RoleName, reason: string): void {
     for (const one of this.#all.onLeftRole) one.onLeftRole(this.#host, role, reason);
+  }
+  droppedClient(session: string, reason: string): void {
+    for (const one of this.#all.onDroppedClient) one.onDroppedClient(this.#host, session, reason);
+  }
+  droppedLearner(learner: number, reason: string): void {
+    for (const one of this.#all.onDroppedLearner) one.onDroppedLearner(this.#host, learner, reason);
   }
   mark(mark: ServerMark, detail?: string): void {
     for (const one of this.#all.onMark) one.onMark(this.#host, mark, detail);
