@@ -66,7 +66,8 @@ export function register(command: Command): void {
       "after",
       `
 Removes faults, requests, clients and servers, and rounds settings and times, as long as the same invariant is
-violated. Prints the timeline, and writes a scenario for "vivarium replay" and a vitest test that fails until the bug
+violated. If the original passes without its faults, so does the result.
+Prints the timeline, and writes a scenario for "vivarium replay" and a vitest test that fails until the bug
 is fixed. With a planted bug, the test passes and checks that the bug is caught.
 Ctrl-C ends the search and keeps what it has found. So does a run that exhausts memory, or that takes more CPU time
 than both ${HANG_SECONDS} s and --seconds.

@@ -1,6 +1,7 @@
 /**
  * Holds the smallest failing scenario so far, and tries smaller candidates. A candidate is accepted if it violates the
  * same invariant. Any change shifts all later latencies, so a candidate that passes may be retried with other seeds.
+ * A candidate must also keep the cause: it passes without its faults, if the original does.
  * Trials take shortcuts, so a failure is confirmed by a full run of the saved file.
  */
 import type { Millis } from "../../core/actor.ts";
@@ -15,6 +16,7 @@ import { ScenarioError } from "../scenario/scenario.ts";
 import type { RunOptions, Violation } from "../run/report.ts";
 import { runScenario } from "../replay/run-scenario.ts";
 import type { Simulator } from "../faults/simulator.ts";
+import { EXPECTED_RESULT } from "../workload/expect.ts";
 
 /** The size of a scenario, by the effort of reading it. */
 export interface Size {
@@ -92,6 +94,8 @@ export class Search {
   readonly #brief: boolean;
   /** A scenario from code may have values that no file can hold. */
   readonly #hasFile: boolean;
+  /** The controls that the original passes, and so must each candidate. */
+  readonly #controls: readonly Control[];
   readonly #tried: Set<string> = new Set();
   #best: Failure;
   /** With how many of {@link COMPARED} seeds the best one fails, {@link RELIABLE} at most; undefined while it is large. */
@@ -113,6 +117,7 @@ export class Search {
     this.#invariant = failure.violation.invariant;
     this.#brief = brief;
     this.#hasFile = asSaved(failure.scenario) !== undefined;
+    this.#controls = controlsOf(failure, options).filter((passes) => passes(failure.scenario));
     this.#best = failure;
   }
 
@@ -145,7 +150,8 @@ export class Search {
   #confirm(candidate: Scenario): Failure | undefined {
     const saved = this.#hasFile ? asSaved(candidate) : candidate;
     const failure = saved && fail(saved, this.#options);
-    return failure?.violation.invariant === this.#invariant ? failure : undefined;
+    if (failure?.violation.invariant !== this.#invariant) return undefined;
+    return this.#controls.every((passes) => passes(failure.scenario)) ? failure : undefined;
   }
 
   /** Whether a run with shortcuts violates the invariant. A large scenario has to fail about as soon as the best one. */
@@ -225,6 +231,18 @@ export class Search {
     }
     return -1;
   }
+}
+
+/** Whether a failing scenario passes once a possible cause of its failure is taken away. */
+type Control = (scenario: Scenario) => boolean;
+
+function controlsOf({ violation }: Failure, options: SearchOptions): Control[] {
+  const withoutFaults: Control = (scenario) =>
+    scenario.faults.length > 0 && fail({ ...scenario, faults: [] }, options) === undefined;
+  const withoutBugs: Control = (scenario) => fail(scenario, { ...options, mutants: new Set() }) === undefined;
+  // Correct servers violate no invariant, but they do fail an expectation whose premise was removed.
+  const needsBugs = violation.invariant === EXPECTED_RESULT && (options.mutants?.size ?? 0) > 0;
+  return needsBugs ? [withoutFaults, withoutBugs] : [withoutFaults];
 }
 
 /** The outcome that a procedure expects depends on these settings, so without them it would fail for another reason. */
