@@ -12,7 +12,7 @@ import { scenario } from "../../sim/scenario/scenario.ts";
 import { ignoredSettings } from "../../sim/timeline/ineffective.ts";
 import { CampaignDirectory, readReportOf } from "./directory.ts";
 import type { ExploreOptions } from "./options.ts";
-import { addOptions, choicesOf, formatEmptyShard, HANG_SECONDS, seedsOf } from "./options.ts";
+import { addOptions, choicesOf, formatEmptyShard, HANG_SECONDS, seedsOf, VERBOSE_HELP } from "./options.ts";
 import { list } from "../../sim/base/text.ts";
 import { Exploration } from "./run.ts";
 import { tuneForSimulations } from "../workers/v8-flags.ts";
@@ -27,8 +27,9 @@ export function register(command: Command): void {
     .description("merge the reports of shards and print the summary")
     .argument("<directory...>", "the --out directory of each shard")
     .addOption(new Option("-o, --out <directory>", "write the merged report.json and junit.xml there"))
-    .action(async (directories: readonly string[], { out }: { readonly out?: string }) => {
-      process.exitCode = await withErrorExit(() => merge(directories, out));
+    .option("--verbose", VERBOSE_HELP)
+    .action(async (directories: readonly string[], { out, verbose }: Pick<ExploreOptions, "out" | "verbose">) => {
+      process.exitCode = await withErrorExit(() => merge(directories, out, verbose));
     });
 }
 
@@ -43,7 +44,7 @@ async function withErrorExit(run: () => number | Promise<number>): Promise<numbe
   }
 }
 
-function merge(directories: readonly string[], out: string | undefined): number {
+function merge(directories: readonly string[], out: string | undefined, verbose = false): number {
   const parts = directories.map((name) => ({ name, report: readReportOf(name) }));
   const report = joinReports(parts);
   if (report.seeds.every(({ count }) => count === 0))
@@ -65,7 +66,7 @@ function merge(directories: readonly string[], out: string | undefined): number 
   }
   const open = parts.filter((part) => !part.report.finished).map(({ name }) => name);
   const more = open.length === 0 ? [] : [`not finished: ${list(open)}; rerun the original command to resume`];
-  process.stdout.write(`${[...more, ...formatCampaign(report)].join("\n")}\n`);
+  process.stdout.write(`${[...more, ...formatCampaign(report, verbose)].join("\n")}\n`);
   return report.failures.length === 0 ? 0 : 1;
 }
 

@@ -34,6 +34,7 @@ export interface ExploreOptions {
   readonly timeline: boolean;
   readonly html: boolean;
   readonly open?: true;
+  readonly verbose?: true;
   readonly out?: string;
 }
 interface Shard {
@@ -44,6 +45,7 @@ interface Shard {
 const SEEDS = 1000;
 /** Hundreds of times the usual CPU time of a run. */
 export const HANG_SECONDS = 60;
+export const VERBOSE_HELP = "also print what the runs covered, and which checks were relaxed";
 const VOTERS_MAX = 9;
 /** Half of the safe integers, so that a campaign cannot run past them. */
 const FROM_MAX = 2 ** 52;
@@ -106,6 +108,7 @@ export function addOptions(command: Command): Command {
     .option("--hang-seconds <s>", "CPU time after which one run counts as hung", wholeDuration("s", 1), HANG_SECONDS)
     .option("-o, --out <directory>", "write report.json, junit.xml and failures there; resumes an existing campaign")
     .option("--shrink-seconds <s>", "CPU time for shrinking each failure", duration("s"), 25)
+    .option("--verbose", VERBOSE_HELP)
     .option("--no-shrink", "do not shrink failures")
     .option("--no-timeline", "do not print their timelines")
     .option("--no-html", "do not write their run pages")

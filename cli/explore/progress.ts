@@ -58,7 +58,7 @@ export class ProgressLine {
       `${bar(done)}${Math.floor(done * 100)}%`,
       plural(tally.failures, "failure"),
       `${plural(tally.count, "seed")}, ${perSecond(tally.count, before.count)}/s`,
-      ...(done > before.done ? [`${formatSpan(left)} left`] : []),
+      done > before.done ? `${formatSpan(left)} left` : `${formatSpan(milliseconds / 1000)} so far`,
       `${tally.marks} branches`,
       `${perSecond(tally.simulated / 1000, before.simulated / 1000)} simulated s/s`,
       `${perSecond(tally.events, before.events)} events/s`,

@@ -71,8 +71,8 @@ export class Exploration {
     const report = this.#report();
     await this.#explainFailures();
     if (hadNothingToDo) printLines(["this campaign is already complete; ask for more seeds to extend it"]);
-    printLines(formatCampaign(report));
     if (this.#stopping && !report.finished) printLines([this.#formatResumeHint()]);
+    printLines(formatCampaign(report, this.#options.verbose));
     if (this.#saveError !== undefined) throw new StartError(this.#saveError, ExitCode.invocation);
     return report.failures.length === 0 ? 0 : 1;
   }

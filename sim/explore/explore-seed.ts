@@ -123,9 +123,15 @@ function drawServers(prng: Prng, range: Choices["servers"]): Pick<DrawOptions, "
 }
 
 /** The scenario that fails in this seed with these planted bugs, or else its first one. */
-export function scenarioToReplay(seed: number, choices: Choices, mutants: ReadonlySet<MutantName>): Scenario {
+export function scenarioToReplay(
+  seed: number,
+  choices: Choices,
+  mutants: ReadonlySet<MutantName>,
+  onRun?: () => void,
+): Scenario {
   return (
-    (choices.planner === false ? undefined : exploreSeed(seed, choices, mutants).scenario) ?? scenarioOf(seed, choices)
+    (choices.planner === false ? undefined : exploreSeed(seed, choices, mutants, onRun).scenario) ??
+    scenarioOf(seed, choices)
   );
 }
 

@@ -17,12 +17,27 @@ import type { Waiver } from "../faults/waivers.ts";
 
 const waiverLabel = (name: string): string => WAIVER_NAMES[name as Waiver["what"]] ?? name;
 
-/** The summary, as lines. Coverage is left out if a failure ended the campaign early. */
-export function formatCampaign(report: CampaignReport): string[] {
-  const { seeds, finished, seconds, events, simulatedSeconds, marks, premises, failures, hash } = report;
+/** The summary, as lines that end with the verdict. `verbose` adds the coverage, unless a failure ended the campaign early. */
+export function formatCampaign(report: CampaignReport, verbose = false): string[] {
+  const { seeds, finished, seconds, events, simulatedSeconds, search, failures, hash } = report;
   const done = seeds.reduce((sum, { count }) => sum + count, 0);
   const first = Math.min(...seeds.map((part) => part.first));
   const last = Math.max(...seeds.map((part) => part.first + (part.count - 1) * part.every));
+  const runs = search?.runs ?? done;
+  const violations = failures.filter(({ invariant }) => invariant !== ABORTED).map(formatViolated);
+  return [
+    `${plural(done, "seed")}${done > 1 ? ` from ${first} to ${last}` : ""} in ${grouped(seconds)} s: ` +
+      `${plural(runs, "run")}, ${plural(Math.round(simulatedSeconds), "simulated second")}, ${plural(events, "event")}`,
+    ...(verbose && (finished || failures.length === 0) ? formatDetails(report, runs) : []),
+    `hash ${hash}`,
+    ...(failures.length === 0 ? [formatPass(report)] : []),
+    ...(violations.length === 0 ? [] : [`violated: ${violations.join("; ")}`]),
+    ...failures.flatMap((one) => (one.invariant === ABORTED ? `did not finish: ${formatSeeds(one)}` : [])),
+  ];
+}
+
+function formatDetails(report: CampaignReport, runs: number): string[] {
+  const { marks, premises, search } = report;
   const expected = report.choices.standalone === true ? STANDALONE_MARKS : MARKS;
   const missing = expected.filter((mark) => marks[mark] === undefined);
   const idle = Object.keys(premises).filter((name) => premises[name] === 0);
@@ -31,34 +46,22 @@ export function formatCampaign(report: CampaignReport): string[] {
       name.startsWith(PROCEDURE_PREMISE) ? [`${name.slice(PROCEDURE_PREMISE.length)} ${times}`] : [],
     )
     .sort();
-  const { search } = report;
-  const runs = search?.runs ?? done;
   const waivers = Object.entries(report.waivers ?? {})
     .map(([name, times]) => `${waiverLabel(name)} ${times} (${((100 * times) / runs).toFixed(1)} %)`)
     .sort();
-  const violations = failures.filter(({ invariant }) => invariant !== ABORTED).map(formatViolated);
   return [
-    `${plural(done, "seed")}${done > 1 ? ` from ${first} to ${last}` : ""} in ${grouped(seconds)} s: ` +
-      `${plural(runs, "run")}, ${plural(Math.round(simulatedSeconds), "simulated second")}, ${plural(events, "event")}`,
-    ...(finished || failures.length === 0
-      ? [
-          `protocol branches covered: ${expected.length - missing.length} of ${expected.length}`,
-          ...(missing.length === 0 ? [] : [`not covered: ${missing.map(formatMark).join(", ")}`]),
-          ...formatCrossed(search?.crossed),
-          ...formatCoverage(search?.faultPoints ?? {}),
-          ...(search === undefined || search.triggers === 0
-            ? []
-            : [`faults at protocol points: ${grouped(search.struck)} of ${grouped(search.triggers)} struck`]),
-          ...(procedures.length === 0 ? [] : [`runs of procedures: ${procedures.join(", ")}`]),
-          ...(waivers.length === 0 ? [] : [`runs under a waiver: ${waivers.join(", ")}`]),
-          ...(search?.partlyChecked === undefined ? [] : [`runs checked in part: ${grouped(search.partlyChecked)}`]),
-          ...idle.map((name) => `never exercised: ${[name, meaningOf(name)].filter(Boolean).join(": ")}`),
-        ]
-      : []),
-    ...(failures.length === 0 ? formatPass(report) : []),
-    ...(violations.length === 0 ? [] : [`violated: ${violations.join("; ")}`]),
-    ...failures.flatMap((one) => (one.invariant === ABORTED ? `did not finish: ${formatSeeds(one)}` : [])),
-    `hash ${hash}`,
+    `protocol branches covered: ${expected.length - missing.length} of ${expected.length}`,
+    ...(missing.length === 0 ? [] : [`not covered: ${missing.map(formatMark).join(", ")}`]),
+    ...formatCrossed(search?.crossed),
+    ...formatCoverage(search?.faultPoints ?? {}),
+    ...(search === undefined || search.triggers === 0
+      ? []
+      : [`faults at protocol points: ${grouped(search.struck)} of ${grouped(search.triggers)} struck`]),
+    ...(procedures.length === 0 ? [] : [`runs of procedures: ${procedures.join(", ")}`]),
+    ...(waivers.length === 0 ? [] : [`runs under a waiver: ${waivers.join(", ")}`]),
+    ...(search?.partlyChecked === undefined ? [] : [`runs checked in part: ${grouped(search.partlyChecked)}`]),
+    ...idle.map((name) => `never exercised: ${[name, meaningOf(name)].filter(Boolean).join(": ")}`),
+    ...formatExcused(report),
   ];
 }
 
@@ -73,17 +76,19 @@ function formatCrossed(crossed: Readonly<Record<string, number>> | undefined): s
 }
 
 /** The `uptime` waiver lets a server exit, and suspends no invariant. */
-function formatPass({ waivers = {}, search }: CampaignReport): string[] {
-  if (Object.keys(waivers).every((name) => name === "uptime")) return ["All invariants held"];
+function formatPass({ waivers = {} }: CampaignReport): string {
+  if (Object.keys(waivers).every((name) => name === "uptime")) return "All invariants held";
+  return "Passed, with relaxed checks in the runs whose faults destroy or corrupt data";
+}
+
+function formatExcused({ waivers = {}, search }: CampaignReport): string[] {
   const excused = Object.entries(search?.excused ?? {})
     .map(([id, runs]) => `${labelOf(id)} in ${plural(runs, "run")}`)
     .sort();
-  const verdict = "No violation of an invariant that was not waived";
-  if (excused.length === 0) return [verdict];
+  if (excused.length === 0) return [];
   const faults = Object.keys(waivers).flatMap((name) => (name === "uptime" ? [] : waiverLabel(name)));
   return [
     `Injected faults that Zab does not tolerate (${faults.sort(byName).join(", ")}) excuse ${excused.join(", ")}`,
-    verdict,
   ];
 }
 

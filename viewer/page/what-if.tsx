@@ -78,6 +78,7 @@ export function WhatIf({ experiment, simulator, cursor, onRun }: Props): VNode {
           min="0"
           placeholder="or a seed"
           aria-label="Generate from seed"
+          aria-describedby="seed-note"
           onChange={(e) => attempt(simulator("generate", Math.trunc(Number(e.currentTarget.value))).then(run))}
         />
         <select
@@ -93,6 +94,10 @@ export function WhatIf({ experiment, simulator, cursor, onRun }: Props): VNode {
         <button onClick={() => attempt(download())}>Download</button>
         <button onClick={() => onRun(undefined)}>Reset</button>
       </div>
+      <p id="seed-note">
+        A seed has several runs, and the seed box shows only the first. <code>vivarium replay SEED</code> tries them
+        all, and shows the one that fails.
+      </p>
       <div>
         <select
           aria-label="Add a fault"

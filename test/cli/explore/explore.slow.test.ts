@@ -35,7 +35,7 @@ fullTest("explore: worker threads give the same result as the main thread", asyn
   ]);
   expect(threads.code).toBe(0);
   expect(threads.out).toMatch(/^6 seeds from 1 to 6 in .*: \d+ runs, [\d,]+ simulated seconds, [\d,]+ events\n/);
-  expect(threads.out).toMatch(/^(All invariants held|No violation of an invariant that was not waived)$/m);
+  expect(threads.out).toMatch(/^(All invariants held|Passed, with relaxed checks .*)$/m);
   expect(hashOf(threads)).toMatch(/./);
   expect(hashOf(main)).toBe(hashOf(threads));
 });

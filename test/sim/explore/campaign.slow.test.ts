@@ -79,14 +79,16 @@ test("the hash of a campaign's results changes if two seeds swap their runs", ()
 
 test("a campaign's summary gives its fault coverage, and does not claim that unchecked invariants held", () => {
   const report = shard(1, 1);
-  const summary = formatCampaign({ ...report, waivers: { uptime: 1 } });
+  const summary = formatCampaign({ ...report, waivers: { uptime: 1 } }, true);
   expect(summary.join("\n")).toMatch(/^fault points: tried [1-9]\d* of [\d,]+ pairs.*\n {2}not tried: .+ at ".+"$/m);
   expect(summary).toContain("All invariants held");
   const search = { ...report.search!, excused: { D1: 2 } };
-  expect(formatCampaign({ ...report, search, waivers: { durability: 3 } }).slice(-3, -1)).toEqual([
+  expect(formatCampaign({ ...report, search, waivers: { durability: 3 } }, true).slice(-3)).toEqual([
     expect.stringMatching(/^Injected faults that Zab does not tolerate \(lost commits\) excuse D1 .* in 2 runs$/),
-    "No violation of an invariant that was not waived",
+    `hash ${report.hash}`,
+    "Passed, with relaxed checks in the runs whose faults destroy or corrupt data",
   ]);
+  expect(formatCampaign({ ...report, waivers: {} }).slice(1)).toEqual([`hash ${report.hash}`, "All invariants held"]);
 });
 
 test("a campaign counts the runs that were checked against the specification only in part, over all shards", () => {
@@ -97,14 +99,14 @@ test("a campaign counts the runs that were checked against the specification onl
     tally.add({ ...outcome, runs: [{ ...first!, uncheckedSteps: ["the rest"] }, ...rest] });
     return named(readReport(JSON.stringify(tally.report(1, true))), `shard ${number}`);
   });
-  expect(formatCampaign(joinReports(shards))).toContain("runs checked in part: 2");
+  expect(formatCampaign(joinReports(shards), true)).toContain("runs checked in part: 2");
 });
 
 test("a campaign's summary names the thresholds and modes that no run crossed", () => {
   const report = shard(1, 1);
   const { snapCount: runs, ...rest } = report.search!.crossed!;
   expect(runs).toBe(OUTCOMES.flatMap((one) => one.runs).filter(({ crossed }) => crossed?.includes("snapCount")).length);
-  const summary = formatCampaign({ ...report, search: { ...report.search!, crossed: rest } }).join("\n");
+  const summary = formatCampaign({ ...report, search: { ...report.search!, crossed: rest } }, true).join("\n");
   expect(summary).toMatch(/^thresholds and modes crossed: \d+ of \d+\nnever crossed: .*\bsnapCount\b/m);
 });
 
@@ -178,7 +180,7 @@ test("merge: refuses reports of different campaigns, with the reason", () => {
 
 test("the summary lists a seed that did not finish apart from the violations", () => {
   const tally = new Tally(newReport({}, 1, 1));
-  const verdict = (): string[] => formatCampaign(tally.report(1, false)).slice(1, -1);
+  const verdict = (): string[] => formatCampaign(tally.report(1, false)).slice(2);
   tally.add(abortedOutcome(1, "it ran out of memory"));
   expect(verdict()).toEqual(["did not finish: seed 1"]);
   tally.add({ ...OUTCOMES[0]!, seed: 2, violation: { invariant: "C7", what: "a wrong reply", at: 5 } });
