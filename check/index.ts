@@ -24,6 +24,7 @@ export { HistoryError } from "./history.ts";
 export type { History, Operation, Process } from "./history.ts";
 export { partitionByKey } from "./model.ts";
 export type { Model, Part } from "./model.ts";
+export { withInitial } from "./models/initial.ts";
 export { map } from "./models/map.ts";
 export type { MapInput, MapOutput } from "./models/map.ts";
 export { multiRegister } from "./models/multi-register.ts";

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
-import type { Recorded, Verdict } from "../check/index.ts";
+import type { AnyModel, Recorded, Value, Verdict } from "../check/index.ts";
 import {
   findInvalidOperation,
   findOrder,
@@ -12,9 +12,11 @@ import {
   MODELS,
   readHistory,
   verifyOrder,
+  withInitial,
   writeEdn,
   writeJson,
 } from "../check/index.ts";
+import { DataReader } from "../check/formats/data-reader.ts";
 import { findIgnored } from "../check/models/unchecked.ts";
 import { decodeText } from "../net/config/read-file.ts";
 import { recordHistory } from "../viewer/record/history.ts";
@@ -24,6 +26,7 @@ import { UsageError } from "./options/usage.ts";
 
 interface CheckOptions extends PageOptions {
   readonly model?: string;
+  readonly initial?: string;
   readonly claimed?: true;
   readonly steps?: number;
   readonly to?: "json" | "edn";
@@ -56,12 +59,16 @@ export function register(command: Command): void {
         Object.keys(MODELS),
       ),
     )
+    .option(
+      "--initial <json>",
+      "the state before the first operation, such as 0 for registers; @FILE reads it from a file",
+    )
     .option("--claimed", 'do not search: verify the order that the operations claim in "order", such as their zxids')
     .option("--steps <number>", "give up after this many model steps (default: 10 million, a few seconds)", wholeNumber)
     .addOption(
       new Option("--to <format>", "do not check: print the history in this format")
         .choices(["json", "edn"])
-        .conflicts(["html", "open", "claimed"]),
+        .conflicts(["html", "open", "claimed", "initial"]),
     )
     .option("--html <file>", "draw the history as a self-contained page")
     .option("--open", "open that page in the browser")
@@ -93,7 +100,8 @@ async function check(file: string, options: CheckOptions): Promise<number> {
     for (const warning of findIgnored(recorded, modelName!))
       process.stderr.write(`vivarium check: ${name}: warning: ${warning}\n`);
     const limits = options.steps === undefined ? {} : { steps: options.steps };
-    const verdict = (options.claimed ? verifyOrder : findOrder)(recorded, known.model, limits);
+    const model = options.initial === undefined ? known.model : beginningWith(known.model, options.initial);
+    const verdict = (options.claimed ? verifyOrder : findOrder)(recorded, model, limits);
     const code = report(verdict, recorded, modelName!);
     const title = `${name}: ${recorded.operations.length} operations, model ${modelName}`;
     await writePage(options, () => ({ recording: recordHistory(title, recorded!, known.model, verdict) }), console.log);
@@ -104,6 +112,18 @@ async function check(file: string, options: CheckOptions): Promise<number> {
     if (error instanceof FormatError || error instanceof UsageError) return printError(name, error.message);
     if (error instanceof Error && "code" in error) return printError(name, `cannot be read: ${error.message}`);
     throw error;
+  }
+}
+
+function beginningWith(model: AnyModel, given: string): AnyModel {
+  try {
+    const text = given.startsWith("@") ? decodeText(readFileSync(given.slice(1))) : given;
+    // The history's reader, so that large integers compare equal. It takes the elements of an outer list for its items.
+    const [item, ...more] = new DataReader(`[${text}\n]`, "json").items();
+    if (item === undefined || more.length > 0) throw new Error("expected one JSON value");
+    return withInitial(model, item.value as Value);
+  } catch (error) {
+    throw new UsageError(`--initial: ${(error as Error).message}`);
   }
 }
 

@@ -15,6 +15,8 @@ const ID_LIMIT = 2 ** 26;
 /** The interning tables that all maps of one family share. */
 class Family<Value> {
   readonly keys: Map<string, number> = new Map();
+  /** Each key at its number. */
+  readonly names: string[] = [];
   readonly #leaves: Map<string, Branch<Value>> = new Map();
   readonly #forks: Map<number, Branch<Value>> = new Map();
   readonly #textOf: (value: Value) => string;
@@ -74,11 +76,26 @@ export class CanonicalMap<Value> {
     return at?.key === number ? at.value : undefined;
   }
 
+  /** An empty map of the same family. */
+  cleared(): CanonicalMap<Value> {
+    return new CanonicalMap(this.#family, undefined);
+  }
+
+  keys(): string[] {
+    const keys: string[] = [];
+    for (const open = [this.#root]; open.length > 0;) {
+      const at = open.pop();
+      if (at?.kind === "fork") open.push(at.even, at.odd);
+      else if (at !== undefined) keys.push(this.#family.names[at.key]!);
+    }
+    return keys;
+  }
+
   /** A copy with another value for `key`, or without it. */
   with(key: string, value: Value | undefined): CanonicalMap<Value> {
-    const { keys } = this.#family;
+    const { keys, names } = this.#family;
     let number = keys.get(key);
-    if (number === undefined) keys.set(key, (number = keys.size));
+    if (number === undefined) keys.set(key, (number = names.push(key) - 1));
     const leaf = value === undefined ? undefined : this.#family.leaf(number, value);
     const root = this.#replace(this.#root, number, number, 0, leaf);
     return root === this.#root ? this : new CanonicalMap(this.#family, root);

@@ -19,6 +19,8 @@ class Entity {
   link: Entity = this;
   /** An operation creates exactly this path. */
   hasCreate = false;
+  /** It exists before the history begins. */
+  isInitial = false;
   /** The operation that created it, if that certainly succeeded and did nothing else. */
   created: NodeOperation | undefined;
   /** An operation tries to delete it, or its session may end. */
@@ -49,15 +51,25 @@ class Entity {
   /** Whether the node exists during all operations below it, or during none. */
   get isStable(): boolean {
     if (this.parent === undefined) return true;
+    if (this.isInitial) return !this.isRemovable && this.parent.isStable;
     if (!this.hasCreate) return !this.parent.hasSequentialChildren;
     if (this.created === undefined || this.isRemovable) return false;
     return this.created.returned < this.used && this.parent.isStable;
   }
 }
 
-export function partitionNodes(operations: readonly NodeOperation[]): Part<ZooKeeperInput, ZooKeeperOutput>[] {
+export function partitionNodes(
+  operations: readonly NodeOperation[],
+  initial: Iterable<readonly [path: string, node: { readonly session?: string }]> = [],
+): Part<ZooKeeperInput, ZooKeeperOutput>[] {
   const entities = new Map<string, Entity>();
   const touched = operations.map((operation) => touch(entities, operation));
+  for (const [path, { session }] of initial) {
+    const entity = find(entities, path);
+    entity.isInitial = true;
+    entity.isRemovable ||= session !== undefined;
+    if (session !== undefined) find(entities, session).union(entity);
+  }
   for (const entity of entities.values()) {
     const { parent } = entity;
     if (parent !== undefined && (parent.hasSequentialChildren || !parent.isStable)) entity.union(parent);

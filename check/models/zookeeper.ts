@@ -3,7 +3,7 @@
  * PrepRequestProcessor. The guarantees are those of Hunt et al., 2010, section 2.3.
  */
 import type { Model } from "../model.ts";
-import { byUnit, textOf } from "../values.ts";
+import { textOf } from "../values.ts";
 import { CanonicalMap } from "./canonical-map.ts";
 import { nodeComplaint } from "./zookeeper-form.ts";
 import { parentOf, partitionNodes } from "./zookeeper-parts.ts";
@@ -17,8 +17,8 @@ interface Node {
   readonly created: number;
   readonly session: string | undefined;
 }
-/** A session's state: the paths of its ephemeral nodes, or "ended". */
-type Session = readonly string[] | "ended";
+/** A session's state: a map whose keys are the paths of its ephemeral nodes, or "ended". */
+type Session = Nodes | "ended";
 type Nodes = CanonicalMap<Node | Session>;
 
 /** The errors that the model predicts. Any other error is accepted without a check. */
@@ -56,6 +56,32 @@ export const zookeeper: Model<Nodes, ZooKeeperInput, ZooKeeperOutput> = {
   complaint: nodeComplaint,
 };
 
+/** A node that exists before a history begins. */
+export interface InitialNode {
+  readonly data?: string;
+  readonly version?: number;
+  /** The next sequence number of a child. Default: the number of its children. */
+  readonly counter?: number;
+  /** The owner of an ephemeral node. */
+  readonly session?: string;
+}
+
+/** `initial` has each parent before its children. */
+export function treeWith(initial: ReadonlyMap<string, InitialNode>): Nodes {
+  let nodes = zookeeper.init();
+  for (const [path, { session }] of initial) {
+    if (RESERVED.includes(path) && session === undefined) continue;
+    const outcome = create(nodes, { f: "create", path, ...(session !== undefined && { session }) });
+    if (outcome.answer.error !== undefined) throw new TypeError(`${path} cannot exist: ${outcome.answer.error}`);
+    ({ nodes } = outcome);
+  }
+  for (const [path, { data = "", version = 0, counter }] of initial) {
+    const node = nodeAt(nodes, path)!;
+    nodes = nodes.with(path, { ...node, data, version, created: counter ?? node.created });
+  }
+  return nodes;
+}
+
 function apply(nodes: Nodes, input: ZooKeeperInput): Outcome {
   switch (input.f) {
     case "create":
@@ -90,7 +116,7 @@ function create(nodes: Nodes, input: NodeWrite & { readonly f: "create" }): Outc
     const owned = sessionOf(nodes, session);
     // A closed session makes no more changes.
     if (owned === "ended") return refused(nodes, "SESSIONEXPIRED");
-    after = after.with(session, [...owned, path].sort(byUnit));
+    after = after.with(session, owned.with(path, FRESH));
   }
   const { children, created } = parent;
   after = after.with(parentPath, { ...parent, children: children + 1, created: created + 1 });
@@ -135,9 +161,9 @@ function multi(nodes: Nodes, operations: readonly NodeWrite[]): Outcome {
 
 function closeSession(nodes: Nodes, session: string): Outcome {
   const owned = sessionOf(nodes, session);
-  let after = nodes;
-  if (owned !== "ended") for (const path of owned) after = remove(after, path, nodeAt(after, path)!).nodes;
-  return { nodes: after.with(session, "ended"), answer: DONE };
+  let after = nodes.with(session, "ended");
+  if (owned !== "ended") for (const path of owned.keys()) after = remove(after, path, nodeAt(after, path)!).nodes;
+  return { nodes: after, answer: DONE };
 }
 
 function refused(nodes: Nodes, error: string): Outcome {
@@ -161,14 +187,15 @@ function nodeAt(nodes: Nodes, path: string): Node | undefined {
 }
 /** Sessions share the map with nodes, whose keys begin with a slash. */
 function sessionOf(nodes: Nodes, session: string): Session {
-  return (nodes.get(session) as Session | undefined) ?? [];
+  return (nodes.get(session) as Session | undefined) ?? nodes.cleared();
 }
-function without(paths: readonly string[], path: string): readonly string[] | undefined {
-  const rest = paths.filter((other) => other !== path);
-  return rest.length === 0 ? undefined : rest;
+function without(paths: Nodes, path: string): Nodes | undefined {
+  const rest = paths.with(path, undefined);
+  return rest.id === 0 ? undefined : rest;
 }
 function textOfEntry(entry: Node | Session): string {
-  if (typeof entry === "string" || !("version" in entry)) return JSON.stringify(entry);
+  if (typeof entry === "string") return entry;
+  if (entry instanceof CanonicalMap) return `owns ${entry.id}`;
   const { version, children, created, session, data } = entry;
   return `${version} ${children} ${created} ${session} ${data}`;
 }

@@ -116,3 +116,10 @@ test("check: exits quietly when the reader closes the pipe", () => {
   const { stderr } = spawnSync(`{ ${command}; } | true`, { cwd: place, encoding: "utf8", shell: "sh" });
   expect(stderr).toBe("exit code 0\n");
 });
+
+test("check: --initial gives the first state, as JSON or in a file", () => {
+  writeFileSync(path.join(place, "state"), "\uFEFF8 // at the start\r\n");
+  expect(["8", "@state", "9"].map((initial) => check(WRONG, "--initial", initial)[0])).toEqual([0, 0, 1]);
+  for (const initial of ["", "{", "@missing"])
+    expect(check(WRONG, "--initial", initial)).toEqual([2, expect.stringContaining("--initial: ")]);
+});
