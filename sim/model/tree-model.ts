@@ -81,8 +81,8 @@ export class TreeModel {
     this.nodes.get("/zookeeper")!.children.add("quota").add("config");
   }
 
-  /** Applies the next txn. Returns why it is invalid in this state, or undefined. */
-  apply({ header, txn }: TxnEntry): Finding | undefined {
+  /** Applies the next txn. Returns why it is invalid in this state, or undefined. `room`: as for `listsRightly`. */
+  apply({ header, txn }: TxnEntry, room?: number): Finding | undefined {
     // Counters are consecutive within an epoch. A later epoch may start at any counter.
     const follows = header.zxid === this.lastZxid + 1 || epochOf(header.zxid) > epochOf(this.lastZxid as Zxid);
     if (!follows) return finding`zxid ${{ zxid: header.zxid }} follows ${{ zxid: this.lastZxid }}`;
@@ -93,7 +93,7 @@ export class TreeModel {
         this.sessions.set(header.clientId, txn.timeOut);
         return undefined;
       case OpCode.closeSession:
-        return this.#closeSession(header, txn.paths);
+        return this.#closeSession(header, txn.paths, room);
       case OpCode.multi: {
         if (txn.txns.some((sub) => sub.type === OpCode.error)) return undefined;
         for (const sub of txn.txns) {
@@ -280,16 +280,31 @@ export class TreeModel {
     return undefined;
   }
 
-  #closeSession(header: TxnHeader, paths: readonly string[] | undefined): Finding | undefined {
+  #closeSession(header: TxnHeader, paths: readonly string[] | undefined, room?: number): Finding | undefined {
     // A session may be closed and expire at the same time. The second closeSession has no effect.
     this.sessions.delete(header.clientId);
     const owned = [...this.nodes].filter(([, node]) => node.owner === header.clientId).map(([path]) => path);
-    if (paths !== undefined && [...paths].sort(byUnit).join() !== owned.sort(byUnit).join()) {
+    if (paths !== undefined && !listsRightly(paths, owned.sort(byUnit), room)) {
       return finding`closeSession deletes ${paths.join()} and not ${owned.join()}`;
     }
     for (const path of owned) this.#delete(header, path);
     return undefined;
   }
+}
+
+/**
+ * A closeSession lists all ephemeral nodes if they fit in `room`, which is jute.maxbuffer. Otherwise it lists one for each
+ * parent, until the next does not fit. Without `room`, either form is right.
+ */
+function listsRightly(listed: readonly string[], owned: readonly string[], room: number | undefined): boolean {
+  if (listed.toSorted(byUnit).join() === owned.join()) return true;
+  const [all, parents] = [new Set(owned), new Set(listed.map(parentOf))];
+  if (parents.size < listed.length || !listed.every((path) => all.has(path))) return false;
+  if (room === undefined) return true;
+  const bytesOf = (paths: readonly string[]): number => paths.reduce((sum, path) => sum + 4 + utf8Length(path), 0);
+  const left = room - bytesOf(listed);
+  const omitted = owned.filter((path) => !parents.has(parentOf(path)));
+  return bytesOf(owned) > room && (omitted.length === 0 || omitted.some((path) => bytesOf([path]) > left));
 }
 
 function freshNode(data: Uint8Array | null, acl: readonly Acl[]): ModelNode {
@@ -322,6 +337,11 @@ function nameOf(path: string): string {
 }
 export function parentOf(path: string): string {
   return path.slice(0, Math.max(1, path.lastIndexOf("/")));
+}
+export function ancestorsOf(path: string): string[] {
+  const ancestors: string[] = [];
+  for (let at = path; at.length > 1;) ancestors.push((at = parentOf(at)));
+  return ancestors;
 }
 function copyOf(data: Uint8Array | null): Uint8Array | null {
   return data === null ? null : data.slice();

@@ -1,6 +1,6 @@
 /**
- * Reference model of one connection's watches (Java: WatchManager, DataTree.setWatches): a list that is scanned for
- * every change, and the queue of events that the server must still deliver.
+ * Reference model of one connection's watches (Java: WatchManager, DataTree.setWatches): the watches of each
+ * path, and the queue of events that the server must still deliver.
  */
 import type { Acl } from "../../core/protocol/data.ts";
 import { Perms } from "../../core/protocol/data.ts";
@@ -9,7 +9,8 @@ import type { Rearmed } from "../workload/history.ts";
 import type { Rules } from "./request-model.ts";
 import { mayDo } from "./request-model.ts";
 import type { Change, TreeModel } from "./tree-model.ts";
-import { parentOf } from "./tree-model.ts";
+import { Groups } from "../base/groups.ts";
+import { ancestorsOf, parentOf } from "./tree-model.ts";
 import type { Watch as ClientWatch } from "../workload/steps.ts";
 import { eventName } from "../workload/watches.ts";
 import type { Finding } from "../base/finding.ts";
@@ -20,7 +21,6 @@ type Mode = "standard" | "persistent" | "recursive";
 interface Watch {
   readonly table: Table;
   readonly mode: Mode;
-  readonly path: string;
 }
 export interface PendingEvent {
   readonly type: number;
@@ -52,7 +52,7 @@ const REMOVES: Readonly<Record<string, (watch: Watch) => boolean>> = {
 };
 
 export class WatchModel {
-  #watches: readonly Watch[] = [];
+  readonly #watches = new Groups<string, Watch>();
   readonly pending: PendingEvent[] = [];
   users: readonly string[] = [];
   /** With the users that were added since the last reply that has a zxid. */
@@ -73,8 +73,8 @@ export class WatchModel {
   }
 
   #add(table: Table, path: string, mode: Mode = "standard"): void {
-    if (this.#watches.some((one) => one.table === table && one.path === path && one.mode === mode)) return;
-    this.#watches = [...this.#watches, { table, mode, path }];
+    if (this.#watches.get(path).some((one) => one.table === table && one.mode === mode)) return;
+    this.#watches.add(path, { table, mode });
   }
   add({ kind, path }: ClientWatch): void {
     if (kind === "persistent recursive") return this.#add("data", path, "recursive");
@@ -83,15 +83,15 @@ export class WatchModel {
     this.#add("child", path, "persistent");
   }
   has(path: string, type: string): boolean {
-    return this.#watches.some((watch) => watch.path === path && REMOVES[type]!(watch));
+    return this.#watches.get(path).some(REMOVES[type]!);
   }
   remove(path: string, type: string): void {
-    this.#watches = this.#watches.filter((watch) => watch.path !== path || !REMOVES[type]!(watch));
+    this.#watches.remove(path, REMOVES[type]!);
   }
 
   /** Call it for each applied change. `acl`: the node's ACL, or its last one if it was deleted. */
   onChange(path: string, change: Change, zxid: number, acl: readonly Acl[], parentAcl: readonly Acl[]): void {
-    if (this.#watches.length === 0) return;
+    if (this.#watches.size === 0) return;
     if (change === "changed") return void this.#fire("data", EventType.nodeDataChanged, path, zxid, acl);
     if (change === "created") this.#fire("data", EventType.nodeCreated, path, zxid, acl);
     // A client with a data watch and a child watch on the node gets only one NodeDeleted.
@@ -137,8 +137,11 @@ export class WatchModel {
 
   /** Returns whether a watch matched. Without READ permission no event is sent, but a one-shot watch is used up. */
   #fire(table: Table, type: number, path: string, zxid: number, acl: readonly Acl[]): boolean {
-    const hit = this.#watches.some((watch) => isHit(watch, table, path));
-    if (!hit) return false;
+    const isRecursive = (watch: Watch): boolean => watch.table === table && watch.mode === "recursive";
+    const isHit =
+      this.#watches.get(path).some((watch) => watch.table === table) ||
+      ancestorsOf(path).some((above) => this.#watches.get(above).some(isRecursive));
+    if (!isHit) return false;
     this.#consume(table, path);
     if (mayDo(acl, Perms.READ, this.users, this.#rules)) this.pending.push({ type, path, zxid });
     else if (mayDo(acl, Perms.READ, this.#newUsers, this.#rules))
@@ -146,13 +149,6 @@ export class WatchModel {
     return true;
   }
   #consume(table: Table, path: string): void {
-    if (!this.#watches.some((watch) => watch.mode === "standard" && isHit(watch, table, path))) return;
-    this.#watches = this.#watches.filter((watch) => watch.mode !== "standard" || !isHit(watch, table, path));
+    this.#watches.remove(path, (watch) => watch.table === table && watch.mode === "standard");
   }
-}
-
-function isHit(watch: Watch, table: Table, path: string): boolean {
-  if (watch.table !== table) return false;
-  if (watch.path === path) return true;
-  return watch.mode === "recursive" && (watch.path === "/" || path.startsWith(`${watch.path}/`));
 }

@@ -5,6 +5,7 @@
 import type { Millis } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../../core/base/zxid.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import { CONTAINER_OWNER } from "../../../core/tree/owner.ts";
@@ -37,6 +38,7 @@ export function rulesOf({ config, ensemble, clients, faults, limits }: Scenario)
     neverUsedMax: config.containerMaxNeverUsedInterval ?? 0,
     localSessions: ensemble.localSessionsEnabled ?? false,
     limitsMultiRead: limits?.multiReadReplyMaxBytes !== undefined,
+    juteMaxBuffer: config.juteMaxBuffer,
     firstCounter: ensemble.initialCounter ?? 0,
   };
 }
@@ -101,7 +103,7 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
       if (early !== undefined)
         report("data model", finding`${{ zxid }} removes ${{ path: entry.txn.path }}, which ${early}`);
     }
-    const wrong = model.apply(entry);
+    const wrong = model.apply(entry, options.juteMaxBuffer ?? DEFAULT_SERVER_CONFIG.juteMaxBuffer);
     if (wrong !== undefined) report("E1", finding`the history is inconsistent at ${{ zxid }}: ${wrong}`);
     writes.after(entry);
   }

@@ -62,5 +62,6 @@ export interface HistoryOptions extends Rules {
   readonly mayRefuseWrites?: boolean;
   /** The restores among the txns, in order. */
   readonly restored?: readonly Restored[];
+  readonly juteMaxBuffer?: number | undefined;
   readonly report: ReportViolation;
 }

@@ -9,7 +9,9 @@ import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import type { Rules } from "../../model/request-model.ts";
 import { mayDo } from "../../model/request-model.ts";
-import { parentOf, TreeModel } from "../../model/tree-model.ts";
+import { Groups } from "../../base/groups.ts";
+import { ObservationIndex } from "./observations.ts";
+import { ancestorsOf, parentOf, TreeModel } from "../../model/tree-model.ts";
 import type { CallerLog, Listener, ListenerCall, Observation } from "../../workload/library/caller-log.ts";
 import { isPersistent, mentionWatch, triggers } from "../../workload/watches.ts";
 import { formatEvent } from "../../model/watch-model.ts";
@@ -41,23 +43,24 @@ export function checkListeners(
   options: ListenerOptions,
 ): number {
   const { restoredAt, report } = options;
-  let changes: readonly Change[] | undefined;
+  let coveredBy: ((listener: Listener) => readonly Change[]) | undefined;
   let checked = 0;
   for (const { client, observations: all } of logs) {
     const isBefore = (one: Observation): boolean => one.kind === "result" && one.zxid < restoredAt;
     const observations = restoredAt === Infinity ? all : all.slice(0, all.findLastIndex(isBefore) + 1);
     checkOrder(client, observations, report);
+    const index = new ObservationIndex(observations);
     for (const [i, one] of observations.entries()) {
       if (one.kind !== "set") continue;
       checked++;
-      changes ??= changesOf(txns.filter(({ header }) => header.zxid < restoredAt));
+      coveredBy ??= byWatch(changesOf(txns.filter(({ header }) => header.zxid < restoredAt)));
       const wasSuppressed = ({ zxid, path, acl }: Change): boolean =>
         observations.slice(0, i).some((earlier) => {
           const other = earlier.kind === "set" ? earlier.listener : undefined;
           if (other === undefined || isPersistent(other) || other.path !== path || other.since >= zxid) return false;
           return !mayDo(acl, Perms.READ, other.users, options);
         });
-      checkListener(one.listener, observations.slice(i + 1), changes, wasSuppressed, {
+      checkListener(one.listener, index, coveredBy(one.listener), wasSuppressed, {
         ...options,
         report: (invariant, what, at) =>
           report(invariant, finding`${{ host: client }}'s ${mentionWatch(one.listener)} ${what}`, at),
@@ -82,6 +85,21 @@ function checkOrder(client: string, observations: readonly Observation[], report
   }
 }
 
+function byWatch(changes: readonly Change[]): (listener: Listener) => readonly Change[] {
+  const [at, atOrBelow] = [new Groups<string, Change>(), new Groups<string, Change>()];
+  for (const change of changes) {
+    at.add(change.path, change);
+    for (const path of [change.path, ...ancestorsOf(change.path)]) atOrBelow.add(path, change);
+  }
+  return ({ kind, path }) => (kind === "persistent recursive" ? atOrBelow : at).get(path);
+}
+
+/** The first of `changes`, up to and including the zxid `last`. */
+function upTo(changes: readonly Change[], last: number): Change[] {
+  const end = changes.findIndex(({ zxid }) => zxid > last);
+  return changes.slice(0, end < 0 ? undefined : end);
+}
+
 function changesOf(txns: readonly TxnEntry[]): Change[] {
   const changes: Change[] = [];
   const model = new TreeModel((path, change, { acl }) => {
@@ -100,12 +118,12 @@ function changesOf(txns: readonly TxnEntry[]): Change[] {
 }
 
 /**
- * `observations`: those after the watch was set. `wasSuppressed`: an ACL kept the change from an earlier one-shot watch
+ * `allChanges`: those that the watch covers. `wasSuppressed`: an ACL kept the change from an earlier one-shot watch
  * of the same client, which may have logged in since.
  */
 function checkListener(
   listener: Listener,
-  observations: readonly Observation[],
+  observations: ObservationIndex,
   allChanges: readonly Change[],
   wasSuppressed: (change: Change) => boolean,
   options: ListenerOptions,
@@ -113,7 +131,7 @@ function checkListener(
   const { report } = options;
   const changes = allChanges.filter(({ type }) => type !== NEW_ACL);
   /** The changes that the listener has not received yet, in order. */
-  let undelivered = changes.filter((change) => change.zxid > listener.since && triggers(listener, change));
+  const undelivered = changes.filter((change) => change.zxid > listener.since && triggers(listener, change));
   const isVisible = ({ acl }: Change): boolean => mayDo(acl, Perms.READ, listener.users, options);
   /** Since the last result, there was a time at which no server had the watch. */
   let hasGap = false;
@@ -121,13 +139,15 @@ function checkListener(
   let mustHold = true;
   /** Since the last result, the watches were set again. Another watch's packet may then come first, and bring the event. */
   let isResuming = false;
-  for (const one of observations) {
+  // Other results change nothing below.
+  const wanted = (): number => (hasGap || isResuming ? 0 : (undelivered[0]?.zxid ?? Infinity));
+  for (const one of observations.after(listener, wanted)) {
     if (one.kind === "disconnected") {
       isResuming = true;
       hasGap ||= listener.kind === "exists";
     } else if (one.kind === "result") {
-      let due = undelivered.filter(({ zxid }) => zxid <= one.zxid);
-      undelivered = undelivered.slice(due.length);
+      let due = upTo(undelivered, one.zxid);
+      undelivered.splice(0, due.length);
       // A watch that is set again is used up without an event if the caller may not read the node as it is by then.
       const hides = (change: Change): boolean =>
         change.path === listener.path && due[0]!.zxid <= change.zxid && change.zxid <= one.zxid && !isVisible(change);
@@ -167,14 +187,15 @@ function checkListener(
           one.at,
         );
       if (one.zxid === undefined && isPersistent(listener)) continue;
-      const skipped = undelivered.filter(({ zxid }) => zxid < (one.zxid ?? 0));
+      const skipped = upTo(undelivered, (one.zxid ?? 0) - 1);
       const mayMiss = hasGap || !mustHold || (!isPersistent(listener) && !skipped.every(isVisible));
       const isCovered = ({ type }: Change): boolean => isResuming && !isPersistent(listener) && type === one.type;
       const missed = mayMiss ? undefined : skipped.find((change) => isVisible(change) && !isCovered(change));
       if (missed !== undefined)
         return report("K2", finding`did not get ${formatEvent(missed)} before ${formatEvent(one)}`, one.at);
       if (!isPersistent(listener)) return;
-      undelivered = undelivered.toSpliced(at, 1).slice(skipped.length);
+      undelivered.splice(at, 1);
+      undelivered.splice(0, skipped.length);
     }
   }
 }

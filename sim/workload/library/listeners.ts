@@ -5,6 +5,7 @@
 import type { WatchEvent, WatcherType, WatchListener } from "../../../core/client/events.ts";
 import { isFinal } from "../../../core/client/events.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
+import { Groups } from "../../base/groups.ts";
 import type { Watch } from "../steps.ts";
 import { isPersistent, mentionWatch, REMOVES } from "../watches.ts";
 import type { Listener, Observation } from "./caller-log.ts";
@@ -17,6 +18,10 @@ export class Listeners {
   readonly #log: Observation[];
   /** With the function that the library was given for each. */
   readonly #active: Map<Listener, WatchListener> = new Map();
+  readonly #byPath = new Groups<string, Listener>();
+  /** The connection of the last check of the server's watches, and the paths that have got a listener since. */
+  #checked: ServerWatches | undefined;
+  readonly #unchecked: string[] = [];
   /** The listeners that a removeWatches in progress covers, once per call. */
   readonly #leaving: Listener[] = [];
 
@@ -27,6 +32,8 @@ export class Listeners {
 
   add(listener: Listener, given: WatchListener): void {
     this.#active.set(listener, given);
+    this.#byPath.add(listener.path, listener);
+    this.#unchecked.push(listener.path);
     this.#log.push({ kind: "set", listener });
   }
 
@@ -47,10 +54,10 @@ export class Listeners {
     if (isRemoval && !this.#leaving.includes(listener))
       caller.report("K2", finding`got ${type} for its ${mentionWatch(listener)}, which it has not removed`);
     if (isRemoval || type === "none") {
-      this.#active.delete(listener);
+      this.#end(listener);
       return void this.#log.push({ kind: "ended", listener });
     }
-    if (!isPersistent(listener)) this.#active.delete(listener);
+    if (!isPersistent(listener)) this.#end(listener);
     this.#log.push({ kind: "event", at: caller.history.now, listener, type: EventType[type], path: path!, zxid });
     return EventType[type];
   }
@@ -61,7 +68,7 @@ export class Listeners {
     type: WatcherType,
     oldest: boolean,
   ): { only: WatchListener | undefined; settled: (isRemoved: boolean) => void } {
-    const all = [...this.#active.keys()].filter((one) => one.path === path && REMOVES[type].includes(one.kind));
+    const all = this.#byPath.get(path).filter((one) => REMOVES[type].includes(one.kind));
     const named = oldest ? all.slice(0, 1) : all;
     this.#leaving.push(...named);
     const settled = (isRemoved: boolean): void => {
@@ -77,18 +84,27 @@ export class Listeners {
 
   /** A watch that the server lacks is wrong at once, although a later call may set it again before any change. */
   checkAllSet(watches: ServerWatches): void {
-    const missing = watches.findMissing(this.#active.keys());
+    const paths = new Set([...watches.update(), ...this.#unchecked.splice(0)]);
+    const affected =
+      watches === this.#checked ? [...paths].flatMap((path) => this.#byPath.get(path)) : [...this.#active.keys()];
+    this.#checked = watches;
+    const missing = affected.find((listener) => !watches.serves(listener));
     if (missing !== undefined)
       this.#caller.report("K2", finding`has a ${mentionWatch(missing)} that its server does not have`);
   }
 
   has({ kind, path }: Watch): boolean {
-    return [...this.#active.keys()].some((one) => one.kind === kind && one.path === path);
+    return this.#byPath.get(path).some((one) => one.kind === kind);
   }
 
   checkAllEnded(): void {
     const [left] = this.#active.keys();
     if (left !== undefined)
       this.#caller.report("K2", finding`ended its session, but its ${mentionWatch(left)} was not told`);
+  }
+
+  #end(listener: Listener): void {
+    this.#active.delete(listener);
+    this.#byPath.remove(listener.path, (one) => one === listener);
   }
 }

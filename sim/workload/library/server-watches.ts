@@ -12,18 +12,27 @@ export class ServerWatches {
     this.#connection = connection;
   }
 
-  /** The first of `needed` whose events the server would not send. A persistent watch can stand in for a one-shot one. */
-  findMissing<Needed extends Watch>(needed: Iterable<Needed>): Needed | undefined {
+  /** Reads the packets since the last call, and returns the paths at which they may have ended a watch. */
+  update(): string[] {
     const watches = this.#watches;
     const { heard } = this.#connection;
+    const paths: string[] = [];
     for (const packet of heard.slice(this.#packetsRead)) {
-      if (packet.kind === "event") watches.onEvent(packet.type, packet.path);
-      else if (packet.kind === "reply") watches.onReply(packet.call);
-      else watches.onRearmed(packet.watches);
+      if (packet.kind === "event") {
+        watches.onEvent(packet.type, packet.path);
+        paths.push(packet.path);
+      } else if (packet.kind === "reply") {
+        watches.onReply(packet.call);
+        if (packet.call.request.op === "removeWatches") paths.push(packet.call.request.path);
+      } else watches.onRearmed(packet.watches);
     }
     this.#packetsRead = heard.length;
-    for (const watch of needed) if (!kindsServing(watch).some((kind) => watches.has(kind, watch.path))) return watch;
-    return undefined;
+    return paths;
+  }
+
+  /** Whether the server would send the watch's events. A persistent watch can stand in for a one-shot one. */
+  serves(watch: Watch): boolean {
+    return kindsServing(watch).some((kind) => this.#watches.has(kind, watch.path));
   }
 }
 
