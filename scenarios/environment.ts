@@ -140,7 +140,7 @@ export const ENVIRONMENT: readonly NamedScenario[] = [
         },
       ],
       faults: [
-        crashAt(300, "server1", { down: 6000 }),
+        crashAt(300, "server1", { down: Infinity }),
         faultAt(400, { kind: "twin", host: "server2", id: 1, lasts: 1520 }),
         faultAt(1650, { kind: "slowDisk", host: "server3", by: 250, lasts: 1000 }),
       ],

@@ -212,13 +212,15 @@ export const HISTORIES: readonly NamedScenario[] = [
           fault: { kind: "crash", host: i === 0 ? "server1" : "server3", power: "nothing", seed: 0, down } as const,
         })),
         // The other two adopt an epoch, and log no txn.
-        ...[100, 5000].map((down, i) => ({
+        ...[100, Infinity].map((down, i) => ({
           when: { host: "server1", fact: "adopted", value: 3, nth: 1 } as const,
           fault: { kind: "crash", host: i === 0 ? "server1" : "server2", seed: 0, down } as const,
         })),
-        ...["server1", "server2"].map((host) =>
-          faultAt(500, { kind: "refuse", host, port: "client", how: "refused", lasts: 2500 } as const),
-        ),
+        // The client picks its servers at random, so it may try only one of them.
+        ...["server1", "server2"].map((host) => ({
+          ...faultAt(500, { kind: "refuse", host, port: "client", how: "refused", lasts: 2500 }),
+          optional: true,
+        })),
         // Two servers are a quorum, so the client gets its reply before the third returns.
         crashAt({ client: "client1", nth: 1, write: "answered" }, "server3", { down: 100 }),
       ],

@@ -8,11 +8,12 @@ import { runScenario } from "../sim/replay/run-scenario.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { serversOf } from "../sim/scenario/scenario.ts";
 import { EventLog } from "../sim/timeline/event-log.ts";
-import { missedOf } from "../sim/timeline/timeline.ts";
 import type { ClientHistory } from "../sim/workload/history.ts";
 import { formatResults } from "./client-results.ts";
 import { warnOfUnknownOptions } from "../core/base/warnings.ts";
 import { RUN_OPTIONS } from "../sim/run/report.ts";
+import { runChecked } from "../sim/scenario/checked.ts";
+import { departuresOf } from "../sim/run/account-notes.ts";
 
 /** An entry of the catalogue: a scenario and its expected results. */
 export interface NamedScenario {
@@ -39,6 +40,10 @@ export interface NamedScenarioReport extends Report {
 /** Runs the scenario, and also checks the protocol branches and client results that the entry expects. */
 export function runNamedScenario(entry: NamedScenario, options: RunOptions = {}): NamedScenarioReport {
   warnOfUnknownOptions("runNamedScenario", options, RUN_OPTIONS);
+  return runChecked(entry.scenario, (scenario) => runEntry({ ...entry, scenario }, options));
+}
+
+function runEntry(entry: NamedScenario, options: RunOptions): NamedScenarioReport {
   const log = new EventLog();
   const { faults, voters } = entry.scenario;
   // An entry must survive its faults, so only one server's exit (`uptime`) or data loss (`memory`) is waived.
@@ -53,7 +58,12 @@ export function runNamedScenario(entry: NamedScenario, options: RunOptions = {})
       options.attach?.(world, clients, inside);
     },
   });
-  const missing = missingOf(entry, report, missedOf(faults, log));
+  const unstruck = departuresOf(entry.scenario, report.account).filter(({ outcome }) => outcome === "never struck");
+  const missing = missingOf(
+    entry,
+    report,
+    unstruck.map((one) => one.entry),
+  );
   const what = report.violation === undefined ? missingResultOf(entry, log.history) : undefined;
   if (what === undefined) return { ...report, missing };
   return { ...report, missing, violation: { invariant: "story", what, at: report.lasted } };

@@ -18,6 +18,8 @@ const OLD_LEADER_COMES_BACK: readonly ScheduledFault[] = [
   faultAt(450, { kind: "refuse", host: "server3", port: "client", how: "refused", lasts: 490 }),
 ];
 
+const CONFIG_CHANGED = { type: "NodeDataChanged", path: "/config" } as const;
+
 export const READS: readonly NamedScenario[] = [
   {
     scenario: scenario({
@@ -116,6 +118,32 @@ export const READS: readonly NamedScenario[] = [
     told: ["client1 hears that /watched has new data"],
     historic: "ZOOKEEPER-1412",
     mutant: "missed-changes-untold",
+  },
+  {
+    scenario: scenario({
+      name: "one-shot-watch-misses-a-change",
+      about: "A one-shot watch misses a change between its event and the next read; a persistent watch gets both.",
+      clients: [
+        {
+          steps: [
+            { at: 400, op: "getData", path: "/config", watch: true, expect: { data: "a" } },
+            { at: 1000, op: "getData", path: "/config", watch: true, expect: { data: "c", version: 2 } },
+          ],
+          expect: [{ gets: [CONFIG_CHANGED] }, { at: 800, misses: [CONFIG_CHANGED] }],
+        },
+        { steps: [{ at: 400, op: "addWatch", path: "/config" }], expect: [{ gets: [CONFIG_CHANGED, CONFIG_CHANGED] }] },
+        {
+          steps: [
+            { at: 200, op: "create", path: "/config", data: "a" },
+            { at: 600, op: "setData", path: "/config", data: "b", expect: "OK", within: 200 },
+            { at: 800, op: "setData", path: "/config", data: "c", expect: "OK", within: 200 },
+          ],
+        },
+      ],
+      expect: [{ at: 200, until: 1200, leader: "same" }],
+    }),
+    shows: [],
+    told: ["client1 hears that /config has new data", 'client1 getData /config: "c"'],
   },
   {
     scenario: scenario({

@@ -18,12 +18,9 @@ function slowDisk(at: Millis, host: string, by: Millis): ScheduledFault {
   return faultAt(at, { kind: "slowDisk", host, by, lasts: 100 });
 }
 /** Partitions `host` from the new voters, which include the leader, server3. */
-function cutOff(when: When, host: string): ScheduledFault[] {
+function cutOff(when: When, host: string, lasts = 2000): ScheduledFault[] {
   const groups = [[host], ["server3", "server4", "server5"]];
-  return [
-    { when, fault: reset("server3", host) },
-    faultAt(when, { kind: "partition", groups, oneWay: false, lasts: 2000 }),
-  ];
+  return [{ when, fault: reset("server3", host) }, faultAt(when, { kind: "partition", groups, oneWay: false, lasts })];
 }
 /** These start after the first election, so that server3 leads. */
 const LATE = ["server4", "server5"].map((host) => crash({ at: 0 }, host, 200));
@@ -198,7 +195,7 @@ export const RECONFIGURATION_FAILOVER: readonly NamedScenario[] = [
           { kind: "slow", from: "server1", to: "server3", by: 15, lasts: 3000 },
         ),
         ...cutOff({ says: "COMMITANDACTIVATE", from: "server3", to: "server2", nth: 2 }, "server2"),
-        ...cutOff({ host: "server1", disk: "rename", name: "snapshot.1000", nth: 1 }, "server1"),
+        ...cutOff({ host: "server1", disk: "rename", name: "snapshot.1000", nth: 1 }, "server1", Infinity),
       ],
     }),
     shows: ["configuration activated"],

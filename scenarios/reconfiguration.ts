@@ -134,7 +134,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
         // server3 misses the write, takes part in one more election, and then stays down.
         faultAt(1000, { kind: "pause", host: "server3", lasts: 300 }),
         crashAt(1025, "server3", { down: 500 }),
-        crashAt({ host: "server3", fact: "elected", nth: 3 }, "server3", { down: 6000 }),
+        crashAt({ host: "server3", fact: "elected", nth: 3 }, "server3", { down: Infinity }),
         crashAt(1026, "server2", { down: 50 }),
         ...["server4", "server5"].map((host) =>
           crashAt({ host: "server2", fact: "established", value: 3, nth: 1 }, host, { power: "nothing", down: 300 }),

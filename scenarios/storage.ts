@@ -49,7 +49,7 @@ export const STORAGE: readonly NamedScenario[] = [
         crashAt(700, "server3", { down: 1000 }),
         // server1 has the newest epoch, so it wins the election against server3 and must have the committed writes.
         crashAt({ host: "server1", fact: "adopted", value: 2, nth: 1 }, "server1", { power: "nothing", down: 1000 }),
-        crashAt({ host: "server1", fact: "adopted", value: 2, nth: 1 }, "server2", { down: 5000 }),
+        crashAt({ host: "server1", fact: "adopted", value: 2, nth: 1 }, "server2", { down: Infinity }),
       ],
     }),
     shows: ["epoch changed"],

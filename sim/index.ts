@@ -48,6 +48,7 @@ export { ScenarioError } from "./scenario/scenario.ts";
 export type { Repeat } from "./base/repeat.ts";
 export type { EventExpectation, ExpectedEvent, LeaderExpectation } from "./scenario/expectations.ts";
 export type { ClientPlan, Scenario, ScenarioFault } from "./scenario/scenario.ts";
+export type { Account, FaultAccount, StepAccount } from "./run/account.ts";
 export type { Report, RunOptions, Violation } from "./run/report.ts";
 export type { Shrunk } from "./shrink/shrink.ts";
 export type { ShrinkOptions } from "./shrink/search.ts";

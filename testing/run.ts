@@ -130,7 +130,7 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   if (runner.violation === undefined) {
     runner.requireHosts();
     const services = runner.clients.filter((name) => runner.supervisorOf(name).isService);
-    coverage.cutShort ??= runner.writtenFaults.describeUnfinished(runner.now, timing.from, services);
+    coverage.cutShort ??= runner.writtenFaults.describeUnfinished(timing.from, services);
     reportUnfinished(runner, { lateChecks: runner.finalChecks.slice(checked), hasSearch: drawn });
     if (plan.expectsChecks === true) runner.checks.report(checked > 0);
   }
@@ -181,7 +181,7 @@ async function letOutageEnd(runner: Runner, periodEnd: Millis): Promise<boolean>
   if (timeouts.outageUntil <= runner.now) return false;
   const mustHeal = (): boolean =>
     (plan.faultPeriod ?? plan.troubleFor) !== undefined ||
-    writtenFaults.isAnyActive(runner.now) ||
+    writtenFaults.isAnyActive ||
     coverage.timing.isBodyTimed(runner);
   await runner.pass(Math.max(0, Math.min(periodEnd, timeouts.outageUntil) - runner.now));
   await runner.pass(Math.max(0, timeouts.outageUntil - runner.now), mustHeal);

@@ -65,7 +65,10 @@ export class Runner implements ProcessControl {
   readonly treeReads: TreeReads = new TreeReads();
   readonly checks: Checks = new Checks(this.coverage.findings);
   readonly timeouts: Timeouts = new Timeouts(this);
-  readonly writtenFaults: WrittenFaults = new WrittenFaults();
+  readonly writtenFaults: WrittenFaults = new WrittenFaults(
+    () => this.backend.faultLog,
+    () => [...this.#processes.keys()],
+  );
   /** The crashes that stand for an exit that the test has not asked for with `stop`. */
   readonly exits: WeakSet<Fault> = new WeakSet();
   /** Of the violation, unless its text explains it, as that of a history does. */
@@ -119,8 +122,7 @@ export class Runner implements ProcessControl {
       this.coverage.struck(fault, backend.network, scheduled);
       const isWritten =
         !this.coverage.generated.has(scheduled) && !GENERATED.has(scheduled) && !this.exits.has(scheduled);
-      if (isWritten) this.writtenFaults.struck(fault, this.now, [...this.#processes.keys()]);
-      const overlap = this.writtenFaults.noteOverlap(fault, this.now, isWritten, this.servers);
+      const overlap = this.writtenFaults.struck(isWritten);
       if (!this.exits.has(scheduled)) this.coverage.cutShort ??= overlap;
       if (fault.kind === "pause") this.#processes.get(fault.host)?.process.actor?.notePause();
       if (fault.kind === "stop" && this.coverage.generated.has(fault)) this.#processes.get(fault.host)?.redeploy();

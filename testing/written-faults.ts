@@ -1,7 +1,10 @@
-/** Follows the faults that the test itself injects in one run, and says when one does not last as written. */
+/** Reads the fault log of a run, and says when a fault that the test itself injects does not last as written. */
 import type { Millis } from "../core/actor.ts";
 import type { Fault } from "../sim/faults/table.ts";
 import { kindOf } from "../sim/faults/table.ts";
+import type { FaultLog, Strike } from "../sim/faults/fault-log.ts";
+import type { Micros } from "../sim/base/time.ts";
+import { MICROS_PER_MILLI } from "../sim/base/time.ts";
 
 /** How long a fault lasts unless it is healed. The healing starts the servers that are down, but not `processes`. */
 export function durationOf(fault: Fault, processes: readonly string[]): Millis {
@@ -9,55 +12,51 @@ export function durationOf(fault: Fault, processes: readonly string[]): Millis {
   return "down" in fault && !processes.includes(fault.host) ? fault.down : 0;
 }
 
-/** A fault that keeps a host paused or down. */
-interface Halt {
-  readonly fault: Fault;
-  readonly until: Millis;
-  readonly isWritten: boolean;
-}
-
 const quote = (fault: Fault): string => `"${kindOf(fault).format(fault)}"`;
+const toMillis = (time: Micros): Millis => Math.floor(time / MICROS_PER_MILLI);
 
 export class WrittenFaults {
-  readonly #halts = new Map<string, Halt>();
-  #active: { readonly fault: Fault; readonly at: Millis; readonly until: Millis }[] = [];
+  readonly #log: () => FaultLog;
+  readonly #processes: () => readonly string[];
+  readonly #written = new Set<Strike>();
 
-  struck(fault: Fault, at: Millis, processes: readonly string[]): void {
-    this.#active = fault.kind === "heal" ? [] : this.#active.filter(({ until }) => until > at);
-    this.#active.push({ fault, at, until: at + durationOf(fault, processes) });
+  constructor(log: () => FaultLog, processes: () => readonly string[]) {
+    this.#log = log;
+    this.#processes = processes;
   }
 
-  /** Takes every fault, also a generated one. Returns a warning if it overlaps with another at the cost of a written one. */
-  noteOverlap(fault: Fault, at: Millis, isWritten: boolean, servers: readonly string[]): string | undefined {
-    if (fault.kind === "heal") {
-      for (const [host, halt] of this.#halts)
-        if (halt.fault.kind === "pause" || servers.includes(host)) this.#halts.delete(host);
+  /** Call it at every fault. Returns a warning if the fault overlaps with another at the cost of a written one. */
+  struck(isWritten: boolean): string | undefined {
+    const strike = this.#log().strikes.at(-1)!;
+    const { fault, during, dueUntil } = strike;
+    if (isWritten) {
+      this.#written.add(strike);
+      if (during === undefined || dueUntil <= during.until) return undefined;
+      return `${quote(fault)} had no effect, because it struck during ${quote(during.fault)}. Only a running host can be paused.`;
     }
-    if (fault.kind !== "pause" && fault.kind !== "crash") return undefined;
-    const until = at + durationOf(fault, []);
-    const earlier = this.#halts.get(fault.host);
-    if (fault.kind === "pause" && earlier !== undefined && earlier.until > at) {
-      if (!isWritten || until <= earlier.until) return undefined;
-      return `${quote(fault)} had no effect, because it struck during ${quote(earlier.fault)}. Only a running host can be paused.`;
-    }
-    // A host that is down restarts at the later of the two times.
-    if (earlier?.fault.kind === "crash" && earlier.until > until) return undefined;
-    this.#halts.set(fault.host, { fault, until, isWritten });
-    if (isWritten || earlier?.isWritten !== true || earlier.until <= until) return undefined;
-    return `${quote(earlier.fault)} was ended early by the generated fault ${quote(fault)}. To let it last, leave "crash" out of faults.`;
+    if (fault.kind !== "crash") return undefined;
+    const ended = [...this.#written].find((one) => one.endedBy === strike && one.dueUntil > dueUntil);
+    if (ended === undefined) return undefined;
+    return `${quote(ended.fault)} was ended early by the generated fault ${quote(fault)}. To let it last, leave "crash" out of faults.`;
   }
 
-  /** The warning for a run that ends at `now`, if one of `services` has yet to restart or resume. */
-  describeUnfinished(now: Millis, from: Millis, services: readonly string[]): string | undefined {
-    for (const [host, { fault, until, isWritten }] of this.#halts) {
-      if (isWritten && until > now && until < Infinity && services.includes(host))
-        return `The run ended during ${quote(fault)}, so ${host} never ran again. To test its recovery, set faultPeriod: ${periodFor(from, until)}.`;
+  /** The warning for a run that ends now, if one of `services` has yet to restart or resume. */
+  describeUnfinished(from: Millis, services: readonly string[]): string | undefined {
+    for (const { fault, until } of this.#active) {
+      if ((fault.kind === "pause" || fault.kind === "crash") && until < Infinity && services.includes(fault.host))
+        return `The run ended during ${quote(fault)}, so ${fault.host} never ran again. To test its recovery, set faultPeriod: ${periodFor(from, toMillis(until))}.`;
     }
     return undefined;
   }
 
-  isAnyActive(now: Millis): boolean {
-    return this.#active.some(({ until }) => until > now);
+  get isAnyActive(): boolean {
+    return this.#healable.length > 0;
+  }
+  get #active(): Strike[] {
+    return this.#log().active.filter((one) => this.#written.has(one));
+  }
+  get #healable(): Strike[] {
+    return this.#active.filter(({ fault }) => durationOf(fault, this.#processes()) > 0);
   }
 
   /**
@@ -65,7 +64,8 @@ export class WrittenFaults {
    * the fault period, if its end is the reason.
    */
   describeCutShort(now: Millis, from: Millis | undefined): string | undefined {
-    const [last] = this.#active
+    const [last] = this.#healable
+      .map(({ fault, at, until }) => ({ fault, at: toMillis(at), until: toMillis(until) }))
       .filter(({ until }) => until > now && until < Infinity)
       .sort((a, b) => b.until - a.until);
     if (last === undefined) return undefined;

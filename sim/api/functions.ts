@@ -11,8 +11,9 @@ import * as shrinking from "../shrink/shrink.ts";
 import type { Timeline, TimelineOptions } from "../timeline/timeline.ts";
 import { CLIENT_FIELDS, SCENARIO_FIELDS } from "../scenario/file.ts";
 import type { ShrinkOptions } from "../shrink/search.ts";
+import { runChecked } from "../scenario/checked.ts";
 
-/** Fills in the defaults of a partial scenario. It does not validate it, but warns of unknown fields. */
+/** Fills in the defaults of a partial scenario. It warns of unknown fields; a run validates the rest. */
 export function scenario(
   given: Partial<Omit<Scenario, "clients">> & { clients?: readonly Partial<ClientPlan>[] },
 ): Scenario {
@@ -29,11 +30,11 @@ export function drawScenario(seed: number, options: drawing.DrawOptions = {}): S
 
 /**
  * Runs a scenario, heals its faults, and checks every invariant. It is synchronous and deterministic. A violation is
- * returned in the report, not thrown. The scenario is not validated: {@link readScenario} does that.
+ * returned in the report, not thrown. It warns of every problem for which {@link readScenario} refuses a file.
  */
 export function runScenario(given: Scenario, options: RunOptions = {}): Report {
   warnOfUnknownOptions("runScenario", options, RUN_OPTIONS);
-  return running.runScenario(given, options);
+  return runChecked(given, (checked) => running.runScenario(checked, options));
 }
 
 /**
@@ -42,7 +43,7 @@ export function runScenario(given: Scenario, options: RunOptions = {}): Report {
  */
 export function timelineOf(given: Scenario, options: TimelineOptions = {}): Timeline {
   warnOfUnknownOptions("timelineOf", options, { ...RUN_OPTIONS, full: true, toldMax: true, weightOf: true });
-  return timelines.timelineOf(given, options);
+  return runChecked(given, (checked) => timelines.timelineOf(checked, options));
 }
 
 /**
@@ -51,5 +52,5 @@ export function timelineOf(given: Scenario, options: TimelineOptions = {}): Time
  */
 export function shrink(given: Scenario, options: ShrinkOptions = {}): shrinking.Shrunk | undefined {
   warnOfUnknownOptions("shrink", options, { mutants: true, runs: true, goOn: true, onRun: true, onFound: true });
-  return shrinking.shrink(given, options);
+  return runChecked(given, (checked) => shrinking.shrink(checked, options));
 }

@@ -89,7 +89,7 @@ export class DeadSessions implements Observer {
     if (!("lasts" in fault)) return;
     const until = this.#world().now + fault.lasts * MICROS_PER_MILLI;
     const { slows } = traitsOf(fault);
-    if (slows === "process" || slows === "latency") {
+    if (slows === "process" || slows === "latency" || fault.kind === "lossy") {
       this.#delaying.push({ when: { at: 0 }, fault });
       this.#delayedUntil = Math.max(this.#delayedUntil, until + addedLatencyOf(this.#delaying) * MICROS_PER_MILLI);
     }

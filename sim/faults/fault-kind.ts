@@ -41,7 +41,12 @@ export interface FaultWorld extends AnyWorld {
   readonly network: Network;
   host(name: string): SimHost;
   hosts(): Iterable<SimHost>;
+  /** The hosts of the faults that a heal would end or cancel now. */
+  healable(): readonly string[];
 }
+
+/** Lists the hosts, and the links as `from>to`, that a fault has affected so far. */
+export type Effect = () => readonly string[];
 
 /** The hosts and times from which random faults are chosen. */
 export interface Stage {
@@ -110,6 +115,13 @@ export interface FaultKind<F extends FaultRecord> {
   /** How it is injected into real processes, such as "SIGKILL"; see {@link RealFaultKind}. */
   readonly real?: string;
   inject(this: void, world: FaultWorld, fault: F): void;
+  /**
+   * Starts to measure the fault's effect, just before `inject`, and must only read. It may report no effect only if the
+   * run would be the same without the fault.
+   */
+  effect(this: void, world: FaultWorld, fault: F): Effect;
+  /** One clause that says why a fault of this kind has had no effect. */
+  readonly withoutEffect: string;
   /** One clause for a timeline: "server2 loses power". */
   format(this: void, fault: F): string;
   /** Generates faults for a random schedule. Absent: random schedules never have this kind. */

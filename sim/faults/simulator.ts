@@ -14,7 +14,10 @@ import { observerOf } from "./fact-listener.ts";
 import { World } from "../world/world.ts";
 import type { WorldOptions } from "../world/world.ts";
 import type { OptionNames } from "../../core/base/warnings.ts";
-import { warnOfUnknownOptions } from "../../core/base/warnings.ts";
+import { warnOfUnknownOptions, warnOnce } from "../../core/base/warnings.ts";
+import type { Strike } from "./fault-log.ts";
+import { FaultLog } from "./fault-log.ts";
+import type { Exit } from "../world/host/types.ts";
 
 /** Options of a {@link Simulator}. */
 export interface SimulatorOptions extends WorldOptions {
@@ -34,16 +37,24 @@ const ROLE_RETRY: Millis = 5;
  * run, and the same {@link Simulator.hash}, on every JavaScript engine.
  */
 export class Simulator extends World implements FaultWorld {
+  /** @internal */
+  readonly faultLog: FaultLog = new FaultLog(() => this.now);
   readonly #observers: Observer[] = [];
   readonly #triggers: Triggers = new Triggers(this.network);
   readonly #hostsInRole: ResolveName | undefined;
   /** Counts `disarm` calls, so that `after` can tell that its call was cancelled. */
   #generation = 0;
+  /** The strike whose `inject` is running. What that schedules with `after` is its end. */
+  #injecting: Strike | undefined;
+  /** The faults that wait for a protocol event or a role. */
+  readonly #waiting = new Set<Fault>();
 
   constructor(options: SimulatorOptions) {
     super(options);
     warnOfUnknownOptions("Simulator", options, SIMULATOR_OPTIONS);
     this.#hostsInRole = options.hostsInRole;
+    super.hear({ onExit: (host) => this.faultLog.exited(host) });
+    if ((options.onExit?.length ?? 0) < 2) super.hear({ onExit: (host, _power, exit) => warnOfError(host, exit) });
     for (const listener of [this.#triggers, ...(options.listeners ?? [])]) this.hear(listener);
     for (const fault of options.faults ?? []) this.arm(fault);
   }
@@ -65,6 +76,7 @@ export class Simulator extends World implements FaultWorld {
     const { when, fault } = scheduled;
     if ("at" in when) return this.at(when.at, () => this.strike(fault));
     if ("process" in when) throw new RangeError('the triggers "logs" and "passes" need a process of the testing kit');
+    this.#waiting.add(fault);
     this.#triggers.arm({ when, fault });
   }
 
@@ -76,23 +88,34 @@ export class Simulator extends World implements FaultWorld {
   /** Calls `end` after `delay`, unless all faults are healed first. */
   after(delay: Millis, end: () => void): void {
     if (delay === Infinity) return;
-    const generation = this.#generation;
+    const [generation, strike] = [this.#generation, this.#injecting];
     this.schedule(this.now + delay * MICROS_PER_MILLI, () => {
-      if (generation === this.#generation) end();
+      if (generation !== this.#generation) return;
+      end();
+      if (strike !== undefined) this.faultLog.settle(strike);
     });
   }
   /** Cancels the faults that wait for a protocol point, and the calls of `after`. */
   disarm(): void {
     this.#generation++;
+    this.#waiting.clear();
     this.#triggers.disarm();
+  }
+  /** The hosts of the faults that a heal would end or cancel now. */
+  healable(): readonly string[] {
+    return [...this.faultLog.healable.map(({ fault }) => fault), ...this.#waiting].flatMap(targetsOf);
   }
 
   /** Injects a fault now. One that names a vacant role waits for it, until all faults are healed. */
   strike(fault: Fault): void {
+    this.#waiting.delete(fault);
     const names = targetsOf(fault);
     if (!names.some((name) => this.#isRole(name))) return this.#inject(fault, fault);
     const resolved = resolveRoles(fault, this.#resolve);
-    if (resolved.length === 0) this.after(ROLE_RETRY, () => this.strike(fault));
+    if (resolved.length === 0) {
+      this.#waiting.add(fault);
+      this.after(ROLE_RETRY, () => this.strike(fault));
+    }
     for (const one of resolved) if (!("from" in one) || one.from !== one.to) this.#inject(one, fault);
   }
 
@@ -108,16 +131,28 @@ export class Simulator extends World implements FaultWorld {
     this.trace.text(fault.kind);
     if (this.trace.wordy) this.trace.detail(kind.format(fault));
     this.trace.end();
+    const strike = this.faultLog.struck(fault, scheduled, kind.effect(this, fault));
     for (const observer of this.#observers) observer.onFault!(fault, scheduled);
+    const outer = this.#injecting;
+    this.#injecting = strike;
     kind.inject(this, fault);
+    this.#injecting = outer;
+    if (!("lasts" in fault || "down" in fault || kind.traits.isDeferred)) this.faultLog.settle(strike);
   }
 
   protected override crashesInEvent(host: SimHost): boolean {
     return this.#triggers.crashes(host.name, this.#resolve);
   }
   protected override afterEvent(host: SimHost, event: Traced, request?: DiskRequest): void {
+    if (event === "started") this.faultLog.started(host.name);
     for (const fault of this.#triggers.afterEvent(host.name, event, request)) this.strike(fault);
   }
+}
+
+function warnOfError(host: string, exit: Exit): void {
+  if (exit.kind !== "threw") return;
+  const error = (exit.error instanceof Error && exit.error.stack) || String(exit.error);
+  warnOnce(`The actor of host "${host}" has ended with an error. To handle it, pass onExit(host, exit).\n${error}`);
 }
 
 export const SIMULATOR_OPTIONS: OptionNames<SimulatorOptions> = {

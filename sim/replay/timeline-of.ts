@@ -2,10 +2,12 @@ import { EventLog } from "../timeline/event-log.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { Ending, Timeline, TimelineOptions } from "../timeline/timeline.ts";
-import { buildTimeline, missedOf } from "../timeline/timeline.ts";
+import { buildTimeline } from "../timeline/timeline.ts";
 import { runScenario } from "./run-scenario.ts";
 import { seconds } from "../base/text.ts";
 import { formatIneffective } from "../timeline/ineffective.ts";
+import { departuresOf, formatDepartures, formatLateSteps } from "../run/account-notes.ts";
+import { EXPECTED_RESULT } from "../workload/expect.ts";
 
 /** api/functions.ts describes it. */
 export function timelineOf(
@@ -23,13 +25,24 @@ export function timelineOf(
   });
   const { violation, events, lasted, conformance = [], uncheckedSteps = [] } = report;
   const end = `${events} events in ${seconds(lasted * MICROS_PER_MILLI)} s of virtual time`;
-  const missed = missedOf(scenario.faults, log);
+  const departures = departuresOf(scenario, report.account);
+  const missed = departures.map(({ entry }) => entry);
+  // A failed run ends early, so its faults may have had no time to act.
+  const noted = violation === undefined ? departures : departures.filter(({ outcome }) => outcome === "cut short");
+  const hasNotes = violation === undefined || violation.invariant === EXPECTED_RESULT;
+  const notes = hasNotes ? [...formatDepartures(scenario, noted), ...formatLateSteps(scenario, report.account)] : [];
   const stalled = report.marks.has("too many damaged to repair");
   const timeline = buildTimeline(
     scenario,
     log,
-    { violation, wrongStep: report.wrongStep, end, missed, conformance, stalled, uncheckedSteps },
+    { violation, wrongStep: report.wrongStep, end, conformance, stalled, uncheckedSteps },
     { ...options, ...(report.waived && { budget: scenario.strict === true ? { givesUp: [] } : report.waived }) },
   );
-  return { report, missed, ...timeline, opening: [...timeline.opening, ...formatIneffective(scenario)] };
+  return {
+    report,
+    missed,
+    ...timeline,
+    verdict: [...timeline.verdict, ...notes],
+    opening: [...timeline.opening, ...formatIneffective(scenario)],
+  };
 }

@@ -33,6 +33,7 @@ import type { InvariantId } from "../base/invariants.ts";
 import { afterDelays, runUntil, serverOptionsOf } from "./shared.ts";
 import { DerivedState } from "../checkers/derived-state.ts";
 import { LeaderLog } from "./leader-log.ts";
+import { accountOf } from "./account.ts";
 
 /** Conditions are evaluated at this interval; most events change none of them. */
 const POLL_MICROS = 5000;
@@ -144,6 +145,7 @@ export class EnsembleRun {
     return {
       hash: world.hash,
       ...this.verdict.result(),
+      account: accountOf(this.scenario, world.faultLog, this.history),
       events: world.events,
       lasted: this.now,
       premises: this.premises,

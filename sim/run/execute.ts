@@ -18,10 +18,18 @@ import { withTripwires } from "../world/kernel/tripwires.ts";
 import { poison } from "../world/kernel/poison.ts";
 import { withReleased } from "../../core/released.ts";
 import { checkExpectations, expectationsEndOf } from "./expectations.ts";
+import { departuresOf, formatDepartures } from "./account-notes.ts";
 
 const AFTER_LOSS = "the clients' results, after a loss of data";
 
 export function execute(given: Scenario, options: RunOptions, createProbes: CreateProbes): Report {
+  const report = simulate(given, options, createProbes);
+  if (options.requireFaults !== true || report.violation !== undefined) return report;
+  const what = formatDepartures(given, departuresOf(given, report.account)).join(" ");
+  return what === "" ? report : { ...report, violation: { invariant: "required faults", what, at: report.lasted } };
+}
+
+function simulate(given: Scenario, options: RunOptions, createProbes: CreateProbes): Report {
   // The liveness checks need a client.
   const scenario = given.clients.length > 0 ? given : { ...given, clients: [DEFAULT_CLIENT] };
   // Installs the traps for real clocks and randomness once for the whole run, instead of once per wait.

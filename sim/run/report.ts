@@ -10,6 +10,7 @@ import type { OptionNames } from "../../core/base/warnings.ts";
 import type { FactListener, Observer } from "../faults/fact-listener.ts";
 import type { Subjects } from "../base/finding.ts";
 import type { InvariantId } from "../base/invariants.ts";
+import type { Account } from "./account.ts";
 
 /** A violated invariant. */
 export interface Violation {
@@ -35,6 +36,8 @@ export interface RunOptions {
   readonly brief?: boolean;
   /** The guarantees not to check. Default: those that the scenario's faults, such as a lost disk, can break. */
   readonly budget?: Waivers;
+  /** A fault that never strikes, has no effect or is cut short is a violation, unless the fault is `optional`. */
+  readonly requireFaults?: boolean;
 }
 
 /** The result of {@link runScenario}. */
@@ -45,6 +48,8 @@ export interface Report {
   readonly violation: Violation | undefined;
   /** An earlier step that the specification forbids, or a failed recovery of a copy of a disk. */
   readonly wrongStep?: Violation;
+  /** What became of each fault and each step. */
+  readonly account: Account;
   /** The number of events. */
   readonly events: number;
   /** Milliseconds of virtual time. */
@@ -69,4 +74,5 @@ export const RUN_OPTIONS: OptionNames<RunOptions> = {
   listeners: true,
   brief: true,
   budget: true,
+  requireFaults: true,
 };

@@ -46,6 +46,7 @@ import { finding } from "../base/finding.ts";
 import { afterDelays, diskRecordOf, EVENTS_MAX, serverOptionsOf } from "./shared.ts";
 import { DerivedState } from "../checkers/derived-state.ts";
 import { checkExpectations, expectationsEndOf } from "./expectations.ts";
+import { accountOf } from "./account.ts";
 
 const SERVER = "server1";
 const WAIT_LIMIT: Millis = 10_000;
@@ -234,6 +235,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   return {
     hash: world.hash,
     ...verdict.result(),
+    account: accountOf(scenario, world.faultLog, history),
     events: world.events,
     lasted: now(),
     premises,

@@ -32,7 +32,9 @@ export function startClients(
   return scenario.clients.map((plan, i) => {
     const { steps, plays, pipeline, sessionTimeout, readOnly = false, library, dialect } = plan;
     const name = names[i]!;
-    const program = plays === undefined ? new Script(steps) : programOf(plays);
+    const takenAt: number[] = [];
+    history.stepsTakenAt.set(name, takenAt);
+    const program = plays === undefined ? new Script(steps, () => takenAt.push(world.now)) : programOf(plays);
     const side = hasSides ? new SideConnections({ ...common, name, frameMax, sessionTimeout }) : undefined;
     const options = { ...common, name, pipeline, sessionTimeout, prng: world.fork(name), program, side };
     const client =

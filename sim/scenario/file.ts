@@ -1,12 +1,11 @@
 /** Reads and writes scenario files. */
 import * as v from "valibot";
-import { DEFAULT_CLIENT, DEFAULT_SCENARIO, PHASE_NAMES, ScenarioError } from "./scenario.ts";
+import { DEFAULT_CLIENT, DEFAULT_SCENARIO, HEAL_TIME_MAX, PHASE_NAMES, ScenarioError } from "./scenario.ts";
 import { EARLIER_TROUBLE_NAMES, TROUBLE_NAMES } from "./troubles.ts";
 import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "./settings.ts";
 import type { EarlierTroubleName } from "./troubles.ts";
 import { FAST_DISK } from "../world/disk/disk.ts";
 import { FAST_NETWORK } from "../world/network/network.ts";
-import type { Millis } from "../../core/actor.ts";
 import { PROBE_NAMES } from "./probe-names.ts";
 import { STEADY_CLOCK } from "../world/host/clock.ts";
 import type { ClientPlan, Scenario } from "./scenario.ts";
@@ -77,8 +76,6 @@ const CLOCK = exactly({
   timerSlack: atMost(natural, RANGE_MAX),
 });
 
-/** Faults must heal within 30 minutes. A longer run would hit the event limit and be reported as endless. */
-const HEAL_TIME_MAX: Millis = 1_800_000;
 /** Version 2 added `failure` (failure-file.ts), and 3 its `subjects`. A file without `version` is version 1. */
 export const FORMAT_VERSION = 3;
 

@@ -155,6 +155,8 @@ export const FEATURES = [
 
 /** The time after `calmAt` within which clients must finish. Recipes may have to wait for each other many times. */
 export const DONE_WITHIN: Millis = 60_000;
+/** Faults must heal within 30 minutes. A longer run would hit the event limit and be reported as endless. */
+export const HEAL_TIME_MAX: Millis = 1_800_000;
 export const DEFAULT_CLIENT: ClientPlan = Object.freeze<ClientPlan>({ sessionTimeout: 1000, pipeline: 4, steps: [] });
 export const DEFAULT_SCENARIO: Scenario = Object.freeze<Scenario>({
   name: "unnamed",

@@ -74,10 +74,18 @@ function settingForm(name: string, usual: unknown): Schema<unknown> {
 /** The settings that a scenario may set: those whose default is a number, a boolean or a string. */
 export interface SettingsKind<T> {
   readonly names: readonly string[];
+  /** The other settings of `T`, which a program can pass. */
+  readonly namesOnlyInCode: readonly string[];
   readonly schema: Schema<Partial<T>>;
 }
 
-function settings<T extends object>(defaults: T, more: Partial<T>): SettingsKind<T> {
+type OptionalKey<T> = { [Key in keyof T]-?: object extends Pick<T, Key> ? Key : never }[keyof T];
+
+function settings<T extends object>(
+  defaults: T,
+  more: Partial<T>,
+  optional: Record<OptionalKey<T>, true>,
+): SettingsKind<T> {
   const known = { ...defaults, ...more } as Readonly<Record<string, unknown>>;
   const isPlain = (key: string): boolean => ["number", "boolean", "string"].includes(typeof known[key]);
   const names = Object.keys(known).filter((key) => isPlain(key) && !FIXED.has(key));
@@ -98,12 +106,26 @@ function settings<T extends object>(defaults: T, more: Partial<T>): SettingsKind
     ),
   ) as unknown as Schema<Partial<T>>;
   const fields = Object.fromEntries(names.map((name) => [name, v.optional(settingForm(name, known[name]))]));
-  return { names, schema: chosenFrom([exactly(fields)], () => schema) };
+  const namesOnlyInCode = Object.keys({ ...known, ...optional }).filter((key) => !names.includes(key));
+  return { names, namesOnlyInCode, schema: chosenFrom([exactly(fields)], () => schema) };
 }
 
-export const SERVER_SETTINGS: SettingsKind<ServerConfig> = settings(DEFAULT_SERVER_CONFIG, FAST_ENSEMBLE);
-export const ENSEMBLE_SETTINGS: SettingsKind<EnsembleConfig> = settings(DEFAULT_ENSEMBLE_CONFIG, {
-  ...FAST_ELECTION,
-  recoverFromBestCopy: false,
-  leaderServes: true,
+export const SERVER_SETTINGS: SettingsKind<ServerConfig> = settings(DEFAULT_SERVER_CONFIG, FAST_ENSEMBLE, {
+  maxWatchBytesPerConnection: true,
+  multiReadMaxOps: true,
+  multiReadMaxResponseBytes: true,
+  forceSync: true,
+  keptSizeLimit: true,
+  audit: true,
+  sizes: true,
+  limits: true,
 });
+export const ENSEMBLE_SETTINGS: SettingsKind<EnsembleConfig> = settings(
+  DEFAULT_ENSEMBLE_CONFIG,
+  {
+    ...FAST_ELECTION,
+    recoverFromBestCopy: false,
+    leaderServes: true,
+  },
+  { recoverFromBestCopy: true, leaderServes: true, multiAddress: true },
+);

@@ -11,6 +11,7 @@ import { FAST_NETWORK } from "../world/network/network.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf, serversOf } from "../scenario/scenario.ts";
 import { list } from "../base/text.ts";
+import { WRITTEN_INDEX } from "../base/repeat.ts";
 
 /** A server keeps at least the default number. */
 const COMMITTED_TXNS_MIN = DEFAULT_SERVER_CONFIG.commitLogCount;
@@ -97,7 +98,11 @@ function unwaivedLoss({ ensemble, procedure, standalone }: Scenario): string[] {
 }
 
 function idleFaults({ faults }: Scenario): string[] {
-  return faults.flatMap(({ fault }, i) => (whyIdle(fault) ? `faults.${i} has no effect: ${whyIdle(fault)}.` : []));
+  const notes = faults.flatMap((entry, i) => {
+    const why = whyIdle(entry.fault);
+    return why === undefined ? [] : `faults.${WRITTEN_INDEX.get(entry) ?? i} has no effect: ${why}.`;
+  });
+  return [...new Set(notes)];
 }
 
 /** Undefined for a fault that can have an effect. */
@@ -115,8 +120,10 @@ function ignoredTtls({ clients }: Scenario): string[] {
     steps.flatMap((step, k) => {
       const parts = step.op === "multi" ? step.ops : [step];
       const isIgnored = parts.some((part) => "ttl" in part && part.mode?.endsWith("Ttl") !== true);
-      return isIgnored ? [`clients.${i}.steps.${k}`] : [];
+      return isIgnored ? [`clients.${i}.steps.${WRITTEN_INDEX.get(step) ?? k}`] : [];
     }),
   );
-  return places.length === 0 ? [] : [`ttl is ignored without a mode that ends in "WithTtl": ${places.join(", ")}.`];
+  return places.length === 0
+    ? []
+    : [`ttl is ignored without a mode that ends in "WithTtl": ${[...new Set(places)].join(", ")}.`];
 }

@@ -233,7 +233,9 @@ function formatProbes(scenario: Scenario, ran: readonly ProbeStart[]): string[] 
 /** A run under waivers may end before its clients do. */
 function formatUnsent(steps: ReadonlySet<Act>, { history }: EventLog): string[] {
   const sent = new Set<Act>([...history.calls, ...(history.unsent ?? [])].map(({ request }) => request));
-  const left = [...steps].filter((step) => "expect" in step && !sent.has(step)).length;
+  const left = [...steps].filter(
+    (step) => ["expect", "within", "notWithin"].some((key) => key in step) && !sent.has(step),
+  ).length;
   return left === 0 ? [] : [`Not checked: "expect" of ${plural(left, "step")}, which the run did not reach.`];
 }
 

@@ -157,6 +157,8 @@ export class ClientHistory {
   readonly visits: Visit[] = [];
   /** The steps with an `expect` that ended in the client library's queue. */
   readonly unsent: { readonly client: string; readonly request: Request; readonly at: Micros }[] = [];
+  /** For each client, when it took each of its steps. */
+  readonly stepsTakenAt: Map<string, readonly Micros[]> = new Map();
   readonly keepAlives: KeepAlive[] = [];
   readonly timeouts: Timeout[] = [];
   readonly misbehaviours: Misbehaved[] = [];

@@ -20,9 +20,11 @@ export interface Program {
 
 export class Script implements Program {
   readonly steps: readonly Step[];
+  readonly #onTaken: (() => void) | undefined;
   #at = 0;
 
-  constructor(steps: readonly Step[]) {
+  constructor(steps: readonly Step[], onTaken?: () => void) {
+    this.#onTaken = onTaken;
     this.steps = steps;
   }
 
@@ -34,5 +36,6 @@ export class Script implements Program {
   }
   taken(): void {
     this.#at++;
+    this.#onTaken?.();
   }
 }

@@ -30,7 +30,10 @@ export interface WorldOptions {
   readonly network?: NetworkProfile;
   /** A variant of the seed that changes only the network's latencies, and nothing else that the seed decides. */
   readonly latencies?: number | undefined;
-  /** Called when an actor ends, for any reason. It may restart it with {@link SimHost.startLater}. */
+  /**
+   * Called when an actor ends, for any reason. It may restart it with {@link SimHost.startLater}. An error that the actor
+   * has thrown is in `exit`. Unless this function takes that parameter, a `Simulator` prints the error as a warning.
+   */
   readonly onExit?: (host: SimHost, exit: Exit) => void;
 }
 

@@ -83,11 +83,11 @@ const PARTS: Readonly<Record<string, () => string>> = {
   steps: () => {
     const ops = new Map<string, string[]>();
     for (const [op, schema] of STEP_SCHEMAS) {
-      const fields = fieldsOf(schema, "op").replace(/(, )?`at`(, `expect\?`)?/, "");
+      const fields = fieldsOf(schema, "op").replace(/(, )?`at`.*/, "");
       ops.set(fields, [...(ops.get(fields) ?? []), code(op)]);
     }
     const rows = Array.from(ops, ([fields, names]) => [names.join(", "), fields]);
-    return table(["`op`", "fields besides `at` and `expect`"], rows);
+    return table(["`op`", "fields of its own"], rows);
   },
   modes: () => {
     const ofLibrary = MODES.filter(({ whose }) => whose === "client").map(({ number }) => number);
@@ -128,8 +128,10 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   disk: "operation times in microseconds, and capacity in bytes",
   clocks: "per server: `drift` (parts per million), `monotonicOrigin`, `wallOrigin`, `timerSlack`",
   clients:
-    "`client1`, …, 10000 at most: each with `sessionTimeout`, `pipeline` (most requests in flight), `steps` or `plays` (a recipe), `readOnly` (accepts read-only servers), a [`dialect`](#dialects), or `library` ([uses the client library](#library-clients)) with `chroot`, `watchBatch`, `fastFailover`, `retry`, `requestTimeout` and `sasl`",
-  faults: "the schedule: each entry has `when` and `fault`",
+    "`client1`, …, 10000 at most: each with `sessionTimeout`, `pipeline` (most requests in flight), `steps` or `plays` (a recipe), `expect` ([watch events](#watch-events)), `readOnly` (accepts read-only servers), a [`dialect`](#dialects), or `library` ([uses the client library](#library-clients)) with `chroot`, `watchBatch`, `fastFailover`, `retry`, `requestTimeout` and `sasl`",
+  faults:
+    "the schedule: each entry has `when` and `fault`, and may have [`repeat`](#repetition) and [`optional`](#faults-that-do-not-act-as-written)",
+  expect: "when there must be [a leader](#the-leader), or none, or the same one",
   calmAt: "the time in milliseconds at which all faults heal",
   sizes:
     "lowers the servers' internal sizes, so that a short run reaches them: `bytes` for buffers and batches, `nodes` for one step of a snapshot, and `txns` for the transactions that stay in memory",

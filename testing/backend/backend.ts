@@ -8,6 +8,7 @@ import type { When } from "../../sim/faults/when.ts";
 import type { ProcessActor, ProcessHost } from "../runtime/process-actor.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import type { NodeSeen } from "../tree.ts";
+import type { FaultLog } from "../../sim/faults/fault-log.ts";
 
 /** A session that the servers hold open. */
 export interface OpenSession {
@@ -40,6 +41,8 @@ export interface ServerWatch {
 export interface Backend {
   /** Called just before a fault takes effect. `scheduled` may have roles where `fault` has hosts. */
   onFault: (fault: Fault, scheduled?: Fault) => void;
+  /** It has each fault before `onFault` is called. */
+  readonly faultLog: FaultLog;
   /** Sessions that have timed out. Real servers do not report them. */
   readonly expiries: number;
   /** The newest committed transaction. Real servers do not report it. */

@@ -35,6 +35,7 @@ import type { BackendOptions } from "./simulated.ts";
 import type { NodeSeen } from "../tree.ts";
 import { TreeUnavailable } from "../violation.ts";
 import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
+import { FaultLog } from "../../sim/faults/fault-log.ts";
 
 /** Processes start slowly on a busy machine. */
 const START_MS = 60_000;
@@ -70,6 +71,7 @@ export class RealBackend implements Backend {
   lateness: Millis = 0;
   readonly #traffic: TrafficLog = new TrafficLog(this.history);
   onFault: Backend["onFault"] = () => {};
+  readonly faultLog: FaultLog = new FaultLog(() => this.now);
   readonly expiries = 0;
   readonly #services: RealServices;
   readonly #actors = new Map<string, ProcessActor>();
@@ -114,6 +116,7 @@ export class RealBackend implements Backend {
       );
       if (resolved.length === 0) world.after(POLL_MS, () => world.strike(scheduled));
       for (const fault of namesRole(scheduled) ? resolved : [scheduled]) {
+        this.faultLog.struck(fault, scheduled);
         this.onFault(fault, scheduled);
         strike(fault);
       }
@@ -215,6 +218,7 @@ export class RealBackend implements Backend {
       const { world } = this.ensemble;
       world.strike({ kind: "heal" });
       for (const server of world.servers) server.start();
+      for (const { name } of world.servers) this.faultLog.started(name);
     });
   }
 

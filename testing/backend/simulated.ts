@@ -30,6 +30,7 @@ import { ServedTrees } from "./served-trees.ts";
 import type { NodeSeen } from "../tree.ts";
 import { countFrom } from "../tree.ts";
 import type { FactListener, Observer } from "../../sim/faults/fact-listener.ts";
+import type { FaultLog } from "../../sim/faults/fault-log.ts";
 
 /** The delay before a server that exited is restarted. */
 const SERVER_DELAY: Micros = 100_000;
@@ -105,6 +106,9 @@ export class SimulatedBackend implements Backend {
   get simulator(): Simulator {
     return this.#ensemble.world;
   }
+  get faultLog(): FaultLog {
+    return this.simulator.faultLog;
+  }
   get network(): Tappable {
     return this.simulator.network;
   }
@@ -148,6 +152,7 @@ export class SimulatedBackend implements Backend {
   heal(): void {
     this.#ensemble.heal();
     this.#ensemble.start();
+    for (const server of this.servers) this.faultLog.started(server);
   }
 
   tree(below: string): ReadonlyMap<string, NodeSeen> {

@@ -4,6 +4,7 @@ import type { RealFaultKind } from "../fault-kind.ts";
 import { drawDuration, pickClient, pickOther, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { exactly, lasting, text } from "../../base/schema.ts";
+import { onLink } from "../effects.ts";
 
 /** No bytes pass from one host to the other. TCP delivers them when the fault ends. */
 export interface Block {
@@ -26,6 +27,8 @@ export const block: RealFaultKind<Block> = {
     network.block(from, to);
     world.after(lasts, () => network.unblock(from, to));
   },
+  effect: (world, { from, to }) => onLink(world, "blocked", from, to),
+  withoutEffect: "nothing was sent on that link",
   format: ({ from, to, lasts }) => `traffic from ${from} to ${to} is blocked ${formatDuration(lasts)}`,
   draw: (prng, stage) => {
     const { servers } = stage;

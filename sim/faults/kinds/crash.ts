@@ -7,6 +7,7 @@ import type { RealFaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { restart } from "../fault-kind.ts";
 import { count, exactly, lasting, oneOf, text, whole } from "../../base/schema.ts";
+import { known, ofRestart } from "../effects.ts";
 
 /**
  * The process is killed, and restarts after `down`. With `power`, the machine loses power too, and the value says which
@@ -47,6 +48,9 @@ export const crash: RealFaultKind<Crash> = {
     // The events are counted from the restart.
     if (again !== undefined) world.arm({ when: { host, nth: again }, fault: once });
   },
+  effect: (world, { host, power, down, again }) =>
+    again === undefined ? ofRestart(world.host(host), power !== undefined, down) : known(true, host),
+  withoutEffect: "the host was already down",
   format({ host, power, down, again }) {
     const how = power === undefined ? `${host} is killed` : `${host} loses power (${LABELS[power]})`;
     const back = down === Infinity ? how : `${how} and restarts after ${down} ms`;

@@ -1,6 +1,7 @@
 import * as v from "valibot";
 import type { FaultKind } from "../fault-kind.ts";
 import { count, exactly, oneOf, text } from "../../base/schema.ts";
+import { known } from "../effects.ts";
 
 /**
  * Each connection with bytes in flight from one host to the other breaks before the last `lost` of them arrive. At least
@@ -22,9 +23,14 @@ export const cutFrame: FaultKind<CutFrame> = {
   traits: { targets: "links", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
   inject({ network }, { from, to, lost, how }) {
-    for (const side of network.standing())
-      if (side.host.name === from && side.peer?.host.name === to) side.cutShort(lost, how);
+    for (const side of network.between(from, to)) side.cutShort(lost, how);
   },
+  effect: (world, { from, to }) =>
+    known(
+      world.network.between(from, to).some(({ outgoing }) => outgoing.tail - outgoing.arrived > 1),
+      `${from}>${to}`,
+    ),
+  withoutEffect: "no bytes were in flight",
   format: ({ from, to, lost, how }) =>
     `connections with bytes in flight from ${from} to ${to} are ${how === "reset" ? "reset" : "closed"} ${lost} ${lost === 1 ? "byte" : "bytes"} before the end of what was sent`,
   *simpler(fault) {

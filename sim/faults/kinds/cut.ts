@@ -3,6 +3,7 @@ import type { RealFaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { pickClient, pickOther } from "../fault-kind.ts";
 import { exactly, oneOf, text } from "../../base/schema.ts";
+import { known } from "../effects.ts";
 
 /** Connections between two hosts break. `half`: `from` sees a reset, `to` is not told. */
 export interface Cut {
@@ -21,6 +22,8 @@ export const cut: RealFaultKind<Cut> = {
   waives: undefined,
   real: "proxy",
   inject: (world, { from, to, how }) => void world.network.cut(from, to, how),
+  effect: (world, { from, to }) => known(world.network.between(from, to).length > 0, `${from}>${to}`),
+  withoutEffect: "the hosts had no connection",
   format: ({ from, to, how }) =>
     how === "reset"
       ? `connections between ${from} and ${to} are reset`

@@ -5,6 +5,8 @@ import type { FaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { count, exactly, oneOf, text } from "../../base/schema.ts";
 import { DISK_VERBS, formatDiskOperation } from "../when.ts";
+import { onHost } from "../effects.ts";
+import { keyOf } from "../../world/disk/faults.ts";
 
 /** The next `times` operations of a kind, on files whose names contain `name`, fail. */
 export interface DiskError {
@@ -49,6 +51,8 @@ export const diskError: FaultKind<DiskError> = {
   waives: ({ verb, name }) =>
     verb === "sync" && "log/version-2/log.".includes(name) ? ["uptime", "memory"] : ["uptime"],
   inject: (world, { host, verb, name, error, times }) => world.host(host).disk.fail({ verb, name, error, times }),
+  effect: (world, fault) => onHost(world, "disk fault", fault.host, keyOf(fault)),
+  withoutEffect: "there was no such operation on a file with that name",
   format: ({ host, verb, name, error, times }) => {
     const what = formatDiskOperation(verb, name);
     return `${host}'s disk fails (${error}) at the next ${times === 1 ? what : `${times} of ${what}`}`;

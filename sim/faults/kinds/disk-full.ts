@@ -4,6 +4,7 @@ import type { FaultKind } from "../fault-kind.ts";
 import { drawDuration, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { exactly, lasting, text, whole } from "../../base/schema.ts";
+import { onHost } from "../effects.ts";
 
 /** Only `room` more bytes fit on a disk. The server is allowed to exit, which `waives` calls "uptime". */
 export interface DiskFull {
@@ -23,6 +24,8 @@ export const diskFull: FaultKind<DiskFull> = {
   inject(world, { host, room, lasts }) {
     world.after(lasts, world.host(host).disk.fill(room));
   },
+  effect: (world, { host }) => onHost(world, "disk full", host),
+  withoutEffect: "every write had room",
   format: ({ host, room, lasts }) => `${host}'s disk has room for ${room} more bytes ${formatDuration(lasts)}`,
   draw: (prng, { servers }) => {
     const fault: DiskFull = {

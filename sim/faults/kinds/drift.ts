@@ -4,6 +4,7 @@ import type { FaultKind } from "../fault-kind.ts";
 import { drawDuration, pickClient, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { exactly, lasting, text, whole } from "../../base/schema.ts";
+import { known } from "../effects.ts";
 
 /** Both clocks of a machine run fast or slow, so its ticks and timeouts differ from those of the others. */
 export interface Drift {
@@ -33,6 +34,8 @@ export const drift: FaultKind<Drift> = {
     host.drift(permille * MILLIONTHS);
     world.after(lasts, () => host.drift(-permille * MILLIONTHS));
   },
+  effect: (_world, { host, permille }) => known(permille !== 0, host),
+  withoutEffect: "the clocks kept their rate",
   format: ({ host, permille, lasts }) =>
     `${host}'s clocks ${permille < 0 ? "lose" : "gain"} ${Math.abs(permille)} ms in a second ${formatDuration(lasts)}`,
   draw: (prng, stage) => {

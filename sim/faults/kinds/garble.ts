@@ -1,6 +1,7 @@
 import * as v from "valibot";
 import type { RealFaultKind } from "../fault-kind.ts";
 import { exactly, text, whole } from "../../base/schema.ts";
+import { onLink } from "../effects.ts";
 
 /**
  * One byte is corrupted in transit, undetected by TCP's checksum. ZooKeeper has no checksum on the wire and believes a
@@ -28,5 +29,7 @@ export const garble: RealFaultKind<Garble> = {
   real: "proxy",
   waives: () => ["truth"],
   inject: (world, { from, to, at }) => world.network.garble(from, to, at),
+  effect: (world, { from, to }) => onLink(world, "garbled", from, to),
+  withoutEffect: "nothing was sent on that link",
   format: ({ from, to, at }) => `byte ${at} of the next segment from ${from} to ${to} is corrupted`,
 };

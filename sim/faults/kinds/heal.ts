@@ -1,6 +1,7 @@
 import * as v from "valibot";
 import type { RealFaultKind } from "../fault-kind.ts";
 import { exactly } from "../../base/schema.ts";
+import { anyOf, known } from "../effects.ts";
 
 /** Ends all active faults, and cancels those that wait for a trigger. Crashed hosts stay down. */
 export interface Heal {
@@ -20,5 +21,7 @@ export const heal: RealFaultKind<Heal> = {
     world.disarm();
     for (const host of world.hosts()) host.heal();
   },
+  effect: (world) => anyOf(world.healable().map((host) => known(true, host))),
+  withoutEffect: "no fault was active, and a heal starts no host",
   format: () => "all faults healed",
 };

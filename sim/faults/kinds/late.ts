@@ -5,6 +5,7 @@ import { exactly, lasting, millis, oneOf, text } from "../../base/schema.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import { drawDuration, formatDuration, pickClient } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
+import { onHost } from "../effects.ts";
 
 const EVENTS = ["close", "dial", "disk"] as const;
 const NOUNS = { close: "closed connections", dial: "the results of dials", disk: "the results of disk operations" };
@@ -33,6 +34,8 @@ export const late: FaultKind<Late> = {
     lateness[event] += by * MICROS_PER_MILLI;
     world.after(lasts, () => void (lateness[event] -= by * MICROS_PER_MILLI));
   },
+  effect: (world, { host, event }) => onHost(world, `late ${event}`, host),
+  withoutEffect: "it delayed no such event",
   format: ({ host, event, by, lasts }) => `${host} is told of ${NOUNS[event]} ${by} ms late ${formatDuration(lasts)}`,
   draw: (prng, stage) => {
     const event = pick(prng, EVENTS);

@@ -4,6 +4,7 @@ import { exactly, lasting, text } from "../../base/schema.ts";
 import type { RealFaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { restart } from "../fault-kind.ts";
+import { anyOf, known, ofRestart } from "../effects.ts";
 
 /** A server restarts with its configuration and myid, but an empty disk. Checkers allow the data loss (`waives`). */
 export interface LoseDisk {
@@ -25,6 +26,9 @@ export const loseDisk: RealFaultKind<LoseDisk> = {
     host.disk.replace(new Map());
     restart(host, "nothing", 0, down);
   },
+  effect: (world, { host, down }) =>
+    anyOf([ofRestart(world.host(host), true, down), known(world.host(host).disk.names().length > 0, host)]),
+  withoutEffect: "the host was already down, with an empty disk",
   format: ({ host, down }) =>
     `${host} loses its disk${down === Infinity ? "" : ` and comes back after ${down} ms with an empty one`}`,
   draw: (prng, { servers }) => [{ fault: { kind: "loseDisk", host: pick(prng, servers), down: 1 + prng.below(3000) } }],

@@ -4,6 +4,7 @@ import { exactly, lasting, oneOf, text } from "../../base/schema.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { restart } from "../fault-kind.ts";
+import { anyOf, known, ofRestart } from "../effects.ts";
 
 /** For each group of files, the substrings that identify their names. */
 const NAMES = {
@@ -40,12 +41,23 @@ export const loseFiles: FaultKind<LoseFiles> = {
     const { disk } = host;
     restart(host, "everything", 0, down);
     const isLost = (file: string): boolean =>
-      NAMES[files].some((part) => file.includes(`version-2/${part}`)) &&
-      (files !== "newestLog" || disk.file(file) === disk.newest("/log."));
+      isAmong(files, file) && (files !== "newestLog" || disk.file(file) === disk.newest("/log."));
     for (const file of disk.names().filter(isLost)) disk.put(file, undefined);
     // A second crash makes the checkers see the loss: they read the disk again whenever a process ends.
     restart(host, "everything", 0, down);
   },
+  effect: (world, { host, files, down }) =>
+    anyOf([
+      ofRestart(world.host(host), true, down),
+      known(
+        world
+          .host(host)
+          .disk.names()
+          .some((file) => isAmong(files, file)),
+        host,
+      ),
+    ]),
+  withoutEffect: "the host was already down, without such files",
   format: ({ host, files, down }) =>
     `${host} loses its ${LABELS[files]}${down === Infinity ? "" : ` and restarts after ${down} ms`}`,
   draw: (prng, { servers }) => {
@@ -53,3 +65,7 @@ export const loseFiles: FaultKind<LoseFiles> = {
     return [{ fault: { kind: "loseFiles", host, files, down } }];
   },
 };
+
+function isAmong(files: LoseFiles["files"], file: string): boolean {
+  return NAMES[files].some((part) => file.includes(`version-2/${part}`));
+}

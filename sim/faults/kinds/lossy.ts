@@ -3,6 +3,7 @@ import type { Millis } from "../../../core/actor.ts";
 import type { RealFaultKind } from "../fault-kind.ts";
 import { formatDuration } from "../fault-kind.ts";
 import { exactly, lasting, text } from "../../base/schema.ts";
+import { onLink } from "../effects.ts";
 
 /** Segments from one host to the other are lost at random. TCP sends them again, and later bytes wait for them. */
 export interface Lossy {
@@ -31,6 +32,8 @@ export const lossy: RealFaultKind<Lossy> = {
   real: "proxy",
   inject: (world, { from, to, percent, lasts }) =>
     world.after(lasts, world.network.impair(from, to, { loss: percent / 100 })),
+  effect: (world, { from, to }) => onLink(world, "lost", from, to),
+  withoutEffect: "no segment was lost",
   format: ({ from, to, percent, lasts }) =>
     `${percent}% of the segments from ${from} to ${to} are lost ${formatDuration(lasts)}`,
 };

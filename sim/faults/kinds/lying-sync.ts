@@ -5,6 +5,8 @@ import type { FaultKind } from "../fault-kind.ts";
 import { drawDuration, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import type { Crash } from "./crash.ts";
+import { anyOf, known, onHost } from "../effects.ts";
+import { keyOf } from "../../world/disk/faults.ts";
 
 /**
  * A disk reports syncs as done, but keeps the data in a volatile cache until the fault ends. If the host also loses
@@ -15,6 +17,8 @@ export interface LyingSync {
   readonly host: string;
   readonly lasts: Millis;
 }
+
+const VERBS = ["sync", "syncDirectory"] as const;
 
 export const lyingSync: FaultKind<LyingSync> = {
   kind: "lyingSync",
@@ -28,14 +32,19 @@ export const lyingSync: FaultKind<LyingSync> = {
   },
   inject(world, { host, lasts }) {
     const { disk } = world.host(host);
-    const ends = (["sync", "syncDirectory"] as const).map((verb) =>
-      disk.fail({ verb, name: "", error: "lost", times: Infinity }),
-    );
+    const ends = VERBS.map((verb) => disk.fail({ verb, name: "", error: "lost", times: Infinity }));
     world.after(lasts, () => {
       for (const end of ends) end();
       disk.settleUp();
     });
   },
+  effect: (world, { host }) =>
+    anyOf([
+      // Its end also makes the syncs that an earlier fault has skipped.
+      known(world.host(host).disk.skipsSyncs, host),
+      ...VERBS.map((verb) => onHost(world, "disk fault", host, keyOf({ verb, name: "", error: "lost" }))),
+    ]),
+  withoutEffect: "there was no fsync",
   format: ({ host, lasts }) => `${host}'s disk ignores fsync ${formatDuration(lasts)}`,
   draw: (prng, { servers }) => [
     { fault: { kind: "lyingSync", host: pick(prng, servers), lasts: 2 * drawDuration(prng) } },

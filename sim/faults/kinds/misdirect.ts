@@ -3,6 +3,8 @@ import { exactly, text, whole } from "../../base/schema.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { formatFileName } from "../when.ts";
+import { onHost } from "../effects.ts";
+import { keyOf } from "../../world/disk/faults.ts";
 
 /** The next append to a file whose name contains `name` overwrites older bytes, and leaves zeros where it belongs. */
 export interface Misdirect {
@@ -28,6 +30,9 @@ export const misdirect: FaultKind<Misdirect> = {
   waives: () => ["uptime", "memory", "agreement"],
   inject: (world, { host, name, to }) =>
     void world.host(host).disk.fail({ verb: "append", name, error: "astray", to, times: 1 }),
+  effect: (world, { host, name }) =>
+    onHost(world, "disk fault", host, keyOf({ verb: "append", name, error: "astray" })),
+  withoutEffect: "nothing was appended to a file with that name",
   format: ({ host, name, to }) =>
     `${host}'s disk misdirects the next append to ${formatFileName(name)} to offset ${to}`,
   draw: (prng, { servers }) => {

@@ -4,6 +4,7 @@ import type { RealFaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { restart, formatDuration } from "../fault-kind.ts";
 import { exactly, lasting, millis, text } from "../../base/schema.ts";
+import { anyOf, ofRestart, onHost } from "../effects.ts";
 
 /**
  * A server restarts on another machine, with its disk and its name. Connected peers are not told. New connections go to
@@ -29,6 +30,8 @@ export const moveAddress: RealFaultKind<MoveAddress> = {
     restart(world.host(host), "everything", 0, down);
     world.after(down + stale, world.network.refuse({ host, port: undefined, how: "refused" }));
   },
+  effect: (world, { host, down }) => anyOf([ofRestart(world.host(host), true, down), onHost(world, "refused", host)]),
+  withoutEffect: "the host was already down, and no host tried to connect",
   format: ({ host, down, stale }) =>
     `${host} restarts after ${down} ms at a new address; DNS is stale ${formatDuration(stale)}`,
   draw: (prng, { servers }) => {

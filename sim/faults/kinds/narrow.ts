@@ -4,6 +4,7 @@ import type { RealFaultKind } from "../fault-kind.ts";
 import { drawDuration, pickOther, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { count, exactly, lasting, text } from "../../base/schema.ts";
+import { onLink } from "../effects.ts";
 
 /** The bandwidth from one host to another is limited, over all their connections. */
 export interface Narrow {
@@ -24,6 +25,8 @@ export const narrow: RealFaultKind<Narrow> = {
   real: "proxy",
   inject: (world, { from, to, bytesPerMilli, lasts }) =>
     world.after(lasts, world.network.impair(from, to, { bytesPerMilli })),
+  effect: (world, { from, to }) => onLink(world, "impaired", from, to),
+  withoutEffect: "nothing was sent on that link",
   format: ({ from, to, bytesPerMilli, lasts }) =>
     `bandwidth from ${from} to ${to} is limited to ${bytesPerMilli} bytes/ms ${formatDuration(lasts)}`,
   draw: (prng, { servers }) => {

@@ -4,6 +4,7 @@ import { exactly, millis, text } from "../../base/schema.ts";
 import type { RealFaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { restart } from "../fault-kind.ts";
+import { onHost } from "../effects.ts";
 
 /**
  * A disk is copied, as for a backup. After `age`, the server is killed and restarts from the copy, unless all faults
@@ -32,6 +33,8 @@ export const oldDisk: RealFaultKind<OldDisk> = {
       restart(host, "nothing", 0, down);
     });
   },
+  effect: (world, { host }) => onHost(world, "disk replaced", host),
+  withoutEffect: "the faults healed before the restart",
   format: ({ host, age, down }) =>
     `${host}'s disk is copied; ${age} ms later it is killed, and restarts from the copy after ${down} ms`,
   draw: (prng, { servers }) => {

@@ -5,6 +5,7 @@ import type { RealFaultKind, Stage } from "../fault-kind.ts";
 import { drawDuration, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { exactly, flag, lasting, text } from "../../base/schema.ts";
+import { anyOf, onLink } from "../effects.ts";
 
 /**
  * Hosts that share no group cannot reach each other; a host in no group reaches all. A host in two groups is a bridge,
@@ -38,6 +39,8 @@ export const partition: RealFaultKind<Partition> = {
       for (const [from, to] of pairs) network.unblock(from, to);
     });
   },
+  effect: (world, fault) => anyOf(separatedPairs(fault).map(([from, to]) => onLink(world, "blocked", from, to))),
+  withoutEffect: "it separated no hosts that had traffic for each other",
   format({ groups, oneWay, lasts }) {
     const sides = groups.map((group) => `{${group.join(", ")}}`);
     const how = oneWay ? `one-way partition ${sides.join(" -/-> ")}` : `partition ${sides.join(" | ")}`;

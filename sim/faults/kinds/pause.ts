@@ -5,6 +5,7 @@ import type { RealFaultKind } from "../fault-kind.ts";
 import { drawDuration, pickClient, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { exactly, lasting, text } from "../../base/schema.ts";
+import { known } from "../effects.ts";
 
 /** The process handles no events, but its kernel still accepts connections and bytes. */
 export interface Pause {
@@ -22,6 +23,8 @@ export const pause: RealFaultKind<Pause> = {
   waives: undefined,
   real: "SIGSTOP",
   inject: (world, { host, lasts }) => world.host(host).pause(lasts * MICROS_PER_MILLI),
+  effect: (world, { host }) => known(world.host(host).running && !world.host(host).stopped, host),
+  withoutEffect: "the host was down or already paused",
   format: ({ host, lasts }) => `${host} is paused ${formatDuration(lasts)}`,
   draw: (prng, stage) => {
     const host = prng.chance(1, 4) ? pickClient(prng, stage) : pick(prng, stage.servers);

@@ -4,6 +4,7 @@ import type { RealFaultKind } from "../fault-kind.ts";
 import { drawDuration, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { exactly, lasting, oneOf, text } from "../../base/schema.ts";
+import { onHost } from "../effects.ts";
 
 const PORTS = ["client", "quorum", "election"] as const;
 
@@ -33,6 +34,8 @@ export const refuse: RealFaultKind<Refuse> = {
   waives: undefined,
   real: "proxy",
   inject: (world, { host, port, how, lasts }) => world.after(lasts, world.network.refuse({ host, port, how })),
+  effect: (world, { host, port }) => onHost(world, "refused", host, port),
+  withoutEffect: "no host tried to connect",
   format: ({ host, port, how, lasts }) =>
     `new connections to ${host}${port === undefined ? "" : `'s ${port} port`} are ` +
     `${how === "refused" ? "refused" : "not answered"} ${formatDuration(lasts)}`,

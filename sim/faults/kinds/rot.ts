@@ -3,6 +3,7 @@ import { exactly, text, whole } from "../../base/schema.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { formatFileName } from "../when.ts";
+import { onHost } from "../effects.ts";
 
 /** Bits of one durable byte flip, in the newest file whose name contains `name`. */
 export interface Rot {
@@ -30,7 +31,12 @@ export const rot: FaultKind<Rot> = {
   traits: { targets: "servers", slows: "nothing", damagesDisk: true, restarts: false, isDeferred: false },
   // Logs and snapshots have checksums, and a leader repairs them. A corrupt epoch file may cause an exit or data loss.
   waives: ({ name }) => (/\b(log|snapshot)\./.test(name) ? [] : ["uptime", "memory"]),
-  inject: (world, { host, name, offset, mask }) => void world.host(host).disk.newest(name)?.rot(offset, mask),
+  inject(world, { host, name, offset, mask }) {
+    if (world.host(host).disk.newest(name)?.rot(offset, mask))
+      world.network.agenda.interference.note("corrupted", host);
+  },
+  effect: (world, { host }) => onHost(world, "corrupted", host),
+  withoutEffect: "no file with that name had durable bytes",
   format: ({ host, name, offset }) =>
     `byte ${offset} of the newest ${formatFileName(name)} on ${host}'s disk is corrupted`,
   draw: (prng, { servers }) => {

@@ -5,6 +5,7 @@ import { exactly, lasting, millis, text } from "../../base/schema.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import { drawDuration, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
+import { onHost } from "../effects.ts";
 
 /** Every disk operation takes `by` longer, as on an overloaded or failing disk. */
 export interface SlowDisk {
@@ -26,6 +27,8 @@ export const slowDisk: FaultKind<SlowDisk> = {
     disk.slow(by * MICROS_PER_MILLI);
     world.after(lasts, () => disk.slow(-by * MICROS_PER_MILLI));
   },
+  effect: (world, { host }) => onHost(world, "slow disk", host),
+  withoutEffect: "it delayed no disk operation",
   format: ({ host, by, lasts }) => `${host}'s disk operations take ${by} ms longer ${formatDuration(lasts)}`,
   draw: (prng, { servers }) => {
     const by = 1 + prng.below(prng.chance(1, 3) ? 1000 : 60);

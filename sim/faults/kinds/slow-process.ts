@@ -5,6 +5,7 @@ import type { FaultKind } from "../fault-kind.ts";
 import { drawDuration, pickClient, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { exactly, lasting, millis, text } from "../../base/schema.ts";
+import { onHost } from "../effects.ts";
 
 /** A process needs `by` for every event, as on an overloaded machine. No input is lost. */
 export interface SlowProcess {
@@ -26,6 +27,8 @@ export const slowProcess: FaultKind<SlowProcess> = {
     host.slow(by * MICROS_PER_MILLI);
     world.after(lasts, () => host.slow(-by * MICROS_PER_MILLI));
   },
+  effect: (world, { host }) => onHost(world, "slow event", host),
+  withoutEffect: "it slowed no event",
   format: ({ host, by, lasts }) => `${host} takes ${by} ms per event ${formatDuration(lasts)}`,
   draw: (prng, stage) => {
     const host = prng.chance(1, 4) ? pickClient(prng, stage) : pick(prng, stage.servers);

@@ -4,6 +4,7 @@ import type { RealFaultKind } from "../fault-kind.ts";
 import { drawDuration, pickClient, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { count, exactly, lasting, text } from "../../base/schema.ts";
+import { anyOf, onLink } from "../effects.ts";
 
 /** A host reads slowly and has a small receive window, so the send queues of all its peers grow. */
 export interface SlowReader {
@@ -26,6 +27,8 @@ export const slowReader: RealFaultKind<SlowReader> = {
       if (name !== host) world.after(lasts, world.network.impair(name, host, { bytesPerMilli }));
     }
   },
+  effect: (world, { host }) => anyOf(Array.from(world.hosts(), ({ name }) => onLink(world, "impaired", name, host))),
+  withoutEffect: "nothing was sent to the host",
   format: ({ host, bytesPerMilli, lasts }) =>
     `${host} reads only ${bytesPerMilli} bytes/ms from each of the others ${formatDuration(lasts)}`,
   draw: (prng, stage) => {

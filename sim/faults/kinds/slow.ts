@@ -5,6 +5,7 @@ import type { RealFaultKind } from "../fault-kind.ts";
 import { drawDuration, pickClient, pickOther, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { exactly, lasting, millis, text } from "../../base/schema.ts";
+import { onLink } from "../effects.ts";
 
 /** The latency from one host to the other rises by `by`. Segments keep their order. */
 export interface Slow {
@@ -36,6 +37,8 @@ export const slow: RealFaultKind<Slow> = {
     const impairment = { by: by * MICROS_PER_MILLI, tail: tail * MICROS_PER_MILLI };
     world.after(lasts, world.network.impair(from, to, impairment));
   },
+  effect: (world, { from, to, by, tail = 0 }) => (by + tail > 0 ? onLink(world, "impaired", from, to) : () => []),
+  withoutEffect: "it delayed no segment",
   format({ from, to, by, tail = 0, lasts }) {
     const longer = tail === 0 ? `${by} ms` : by === 0 ? `up to ${tail} ms` : `${by} to ${by + tail} ms`;
     return `latency from ${from} to ${to} rises by ${longer} ${formatDuration(lasts)}`;

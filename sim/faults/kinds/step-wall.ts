@@ -4,6 +4,7 @@ import type { FaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { pickClient } from "../fault-kind.ts";
 import { exactly, text, whole } from "../../base/schema.ts";
+import { known } from "../effects.ts";
 
 /** The wall clock jumps, either way. */
 export interface StepWall {
@@ -20,6 +21,8 @@ export const stepWall: FaultKind<StepWall> = {
   traits: { targets: "processes", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },
   waives: undefined,
   inject: (world, { host, by }) => world.host(host).clock.stepWall(by),
+  effect: (_world, { host, by }) => known(by !== 0, host),
+  withoutEffect: "the clock kept its time",
   format: ({ host, by }) => `${host}'s wall clock is set ${by < 0 ? `back by ${-by}` : `forward by ${by}`} ms`,
   draw: (prng, stage) => {
     const by = prng.chance(1, 4) ? prng.below(80_000_000) - 40_000_000 : prng.below(20_000) - 10_000;

@@ -2,6 +2,7 @@ import * as v from "valibot";
 import type { RealFaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { exactly, text } from "../../base/schema.ts";
+import { known } from "../effects.ts";
 
 /** SIGTERM. The run restarts the server after it has exited. */
 export interface Stop {
@@ -18,6 +19,8 @@ export const stop: RealFaultKind<Stop> = {
   waives: undefined,
   real: "SIGTERM",
   inject: (world, { host }) => world.host(host).requestStop(),
+  effect: (world, { host }) => known(world.host(host).running, host),
+  withoutEffect: "the host was already down",
   format: ({ host }) => `${host} is asked to stop`,
   draw: (prng, { servers }) => [{ fault: { kind: "stop", host: pick(prng, servers) } }],
 };

@@ -27,6 +27,11 @@ export const twin: RealFaultKind<Twin> = {
     host.pose(id);
     world.after(lasts, () => host.pose(undefined));
   },
+  effect: (world, { host }) => {
+    const { running, runs } = world.host(host);
+    return () => (running || world.host(host).runs > runs ? [host] : []);
+  },
+  withoutEffect: "the host was down all the time",
   format: ({ host, id, lasts }) => `${host} runs with myid ${id} ${formatDuration(lasts)}`,
   draw: (prng, { voters }) => {
     const host = pick(prng, voters);

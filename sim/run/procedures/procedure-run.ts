@@ -25,6 +25,7 @@ import type { Observer } from "../../faults/fact-listener.ts";
 import type { ReportViolation } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
 import { afterDelays, diskRecordOf, runUntil } from "../shared.ts";
+import { accountOf } from "../account.ts";
 
 const POLL_MICROS = 1000;
 
@@ -52,6 +53,7 @@ export class ProcedureRun {
   /** No fault lasts, and none is still to come. */
   isHealed = false;
   readonly #listeners: readonly Observer[];
+  readonly #history: ClientHistory;
   readonly verdict: Verdict;
   readonly report: ReportViolation;
   /** The latest epoch of the source, and of its clone. */
@@ -83,6 +85,7 @@ export class ProcedureRun {
       () => world.now,
       (server) => roles.of(server).epoch,
     );
+    this.#history = history;
     history.onAnswer = ({ request, server, err }) => {
       if (request.op !== "create" || err !== Code.OK) return;
       this.histories.acknowledged.set(request.path, server);
@@ -147,6 +150,7 @@ export class ProcedureRun {
     return {
       hash,
       ...this.verdict.result(),
+      account: accountOf(this.scenario, this.world.faultLog, this.#history),
       events,
       lasted: this.now,
       premises,

@@ -11,7 +11,7 @@ import { DiskFile, drawSurvival } from "./file-image.ts";
 import type { Move } from "./directory.ts";
 import { Directory } from "./directory.ts";
 import type { DiskFault, DiskVerb } from "./faults.ts";
-import { DiskFaults } from "./faults.ts";
+import { DiskFaults, keyOf } from "./faults.ts";
 import type { Agenda, Subject } from "../kernel/agenda.ts";
 import type { Micros } from "../../base/time.ts";
 import type { Range } from "../../base/random.ts";
@@ -58,6 +58,7 @@ export interface DiskRequest {
 export type DiskCopy = ReadonlyMap<string, Directory>;
 
 export interface DiskUser {
+  readonly name: string;
   /** It cannot receive completions now. */
   readonly paused: boolean;
   /** By how much faults delay completions. */
@@ -144,6 +145,7 @@ export class Disk implements Subject {
     const earliest = ofDirectory ? place.busyWithin : Math.max(place.busyUntil, other.busyUntil);
     const at = Math.max(this.#agenda.now, earliest) + latency;
     if (slowness > 0) this.#agenda.noteDelay((this.slowUntil = Math.max(this.slowUntil, at)));
+    if (slowness > 0) this.#agenda.interference.note("slow disk", this.#user.name);
     place.busyUntil = at;
     other.busyUntil = at;
     // Any operation may create a name, which a later directory operation must see.
@@ -215,6 +217,7 @@ export class Disk implements Subject {
     for (const [path, directory] of copy) this.#directories.set(path, directory.copy());
     this.#skippedSyncs.clear();
     this.wasReplaced = true;
+    this.#agenda.interference.note("disk replaced", this.#user.name);
   }
 
   /** Drops the pending operations. With `survival`, power is lost too. */
@@ -305,6 +308,7 @@ export class Disk implements Subject {
   #delayed({ verb, name, otherName }: DiskRequest, due: Micros): Micros {
     const lateness = this.#user.lateness?.disk ?? 0;
     if (lateness === 0 && due > this.slowUntil) return due;
+    if (lateness > 0) this.#agenda.interference.note("late disk", this.#user.name);
     const places = [this.#entryOf(name), this.#entryOf(otherName || name)];
     const at = Math.max(due + lateness, ...places.map(({ lateUntil }) => lateUntil));
     if (at === due) return due;
@@ -316,6 +320,7 @@ export class Disk implements Subject {
 
   #execute(request: DiskRequest, number: number): DiskOutcome {
     const fault = this.#faults.take(request);
+    if (fault !== undefined) this.#agenda.interference.note("disk fault", `${this.#user.name} ${keyOf(fault)}`);
     if (fault?.error === "lost") return this.#skipSync(request, number);
     if (fault?.error === "astray") return this.#misdirect(request, fault.to!);
     const error = fault?.error;
@@ -347,6 +352,7 @@ export class Disk implements Subject {
     if (earlier !== undefined) return failed(earlier, request);
     const before = file.filled;
     const room = Math.max(0, Math.min(this.#profile.capacity, this.#faults.capacity) - this.#used);
+    if (bytes.length > room) this.#agenda.interference.note("disk full", this.#user.name);
     if (error !== undefined) file.appendFailed(NO_BYTES, error);
     // A full disk takes what fits.
     else if (bytes.length > room) file.appendFailed(bytes.subarray(0, room), "full");

@@ -17,6 +17,11 @@ export interface DiskFault {
   times: number;
 }
 
+/** Tells the faults of one disk apart. */
+export function keyOf({ verb, error, name }: Omit<DiskFault, "times">): string {
+  return `${verb} ${error} ${name}`;
+}
+
 export class DiskFaults {
   #faults: DiskFault[] = [];
   /** Added to the latency of every operation that reports its completion. */

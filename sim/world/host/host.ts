@@ -72,6 +72,8 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   longestSpin = 0;
   /** @internal By how much faults delay the close of a connection, the end of a dial and the outcome of a disk operation. */
   readonly lateness: Record<"close" | "dial" | "disk", Micros> = { close: 0, dial: 0, disk: 0 };
+  /** @internal False from a power loss until the next start. */
+  hasPower = true;
   #spin = 0;
   readonly #world: HostWorld;
   readonly #parts: HostParts;
@@ -154,6 +156,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   start(): void {
     invariant(this.#actor === undefined, "a host runs one actor at a time");
     this.#run++;
+    this.hasPower = true;
     this.#restartAt = Infinity;
     this.#exit = undefined;
     this.#outbox = this.#newOutbox();
@@ -191,6 +194,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   /** Kills the actor. With `survival` the power fails too, and the disk keeps only that part of unsynced writes. */
   crash(survival: Survival | undefined, prng: Prng): void {
     this.#restartAt = Infinity;
+    this.hasPower &&= survival === undefined;
     if (this.#actor !== undefined) {
       this.#note("crashed", survival ?? "process only");
       return this.#finish({ kind: "crashed" }, survival, prng);
@@ -427,7 +431,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
       this.#world.inspect?.(this, event);
     }
     this.#world.afterEvent(this, event);
-    if (this.#actor !== undefined) this.#pauseQueue.passed();
+    if (this.#actor !== undefined) this.#pauseQueue.passed(this.name);
   }
 
   /** A handler threw: its effects are dropped, and the process ends. */

@@ -54,8 +54,9 @@ export class PauseQueue implements Subject {
     this.#perEvent += by;
   }
   /** Call it after each event: a slow process is then busy for a while. */
-  passed(): void {
+  passed(host: string): void {
     if (this.#perEvent <= 0) return;
+    this.#agenda.interference.note("slow event", host);
     this.#busy = true;
     this.#agenda.noteDelay(this.#agenda.now + this.#perEvent);
     this.#schedule(this.#perEvent, Kind.free);

@@ -4,6 +4,7 @@
  */
 import { invariant } from "../../../core/invariant.ts";
 import type { Micros } from "../../base/time.ts";
+import { Interference } from "./interference.ts";
 
 /** The receiver of an event: a host, one side of a connection, a disk, or the simulator. */
 export interface Subject {
@@ -35,6 +36,7 @@ export class Agenda {
   #happened = 0;
   /** When the last event is due that a fault has delayed. A heal does not bring it forward. */
   delayedUntil: Micros = 0;
+  readonly interference: Interference = new Interference();
 
   /** The time of the current event, or of the last one. */
   get now(): Micros {

@@ -40,7 +40,7 @@ interface Links {
   readonly profile: { readonly highWater?: number };
   readonly tap: ((side: Side, to: string, bytes: Uint8Array, start: number, end: number) => void) | undefined;
   readonly onDelivery: ((pipe: Pipe, bytes: Uint8Array) => void) | undefined;
-  blocked(from: NetworkUser, to: NetworkUser): boolean;
+  blocked(from: NetworkUser, to: NetworkUser, hasTraffic?: boolean): boolean;
   reaches(from: NetworkUser, to: NetworkUser): boolean;
   forget(side: Side): void;
   portOf(side: Side): Port;
@@ -125,9 +125,12 @@ export class Side implements Subject {
   get #isLive(): boolean {
     return this.#state !== "closed";
   }
-  /** The delay of the event that ends its present state. */
+  /** The delay of the event that ends its present state. Read it only to apply it. */
   get #lateness(): Micros {
-    return this.host.lateness[this.#state === "connecting" ? "dial" : "close"];
+    const event = this.#state === "connecting" ? "dial" : "close";
+    const lateness = this.host.lateness[event];
+    if (lateness > 0) this.#network.agenda.interference.note(`late ${event}`, this.host.name);
+    return lateness;
   }
   /** Bytes sent by the actor and not yet given to the network. */
   get queued(): number {
@@ -147,7 +150,7 @@ export class Side implements Subject {
     if (this.#in === undefined || out.finSent) return;
     const peer = this.peer;
     if (peer === undefined) return this.#sendHalfOpen();
-    if (this.#network.blocked(this.host, peer.host)) return this.#noteBacklog();
+    if (this.#network.blocked(this.host, peer.host, out.tail > out.handed || out.finishing)) return this.#noteBacklog();
     const window = this.#network.windowOf(this, peer);
     const room = window - (out.handed - out.head);
     const waiting = out.tail - out.handed;

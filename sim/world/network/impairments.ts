@@ -3,6 +3,7 @@ import type { Millis, Port } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
+import type { Interference } from "../kernel/interference.ts";
 
 /** Several impairments of one link add up. */
 export interface Impairment {
@@ -46,6 +47,7 @@ export const LOSS_DELAY_MAX: Millis = RETRANSMIT_AFTER * (2 ** LOSSES_MAX - 1);
 
 export class Impairments {
   readonly #prng: Prng;
+  readonly #interference: Interference | undefined;
   /** By link, as `from>to`. */
   readonly #impaired: Map<string, readonly Impaired[]> = new Map();
   /** By link: the offset of the byte to corrupt in the next segment. */
@@ -54,7 +56,8 @@ export class Impairments {
   /** Whether any link is impaired. The network skips this class otherwise. */
   any = false;
 
-  constructor(prng: Prng) {
+  constructor(prng: Prng, interference?: Interference) {
+    this.#interference = interference;
     this.#prng = prng;
   }
 
@@ -92,9 +95,11 @@ export class Impairments {
   /** The extra latency of `length` bytes that are sent now. */
   delay(from: string, to: string, length: number, now: Micros): Micros {
     let delay = 0;
-    for (const one of this.#impaired.get(`${from}>${to}`) ?? NONE) {
+    const link = `${from}>${to}`;
+    for (const one of this.#impaired.get(link) ?? NONE) {
+      this.#interference?.note("impaired", link);
       delay += one.by ?? 0;
-      if (one.loss !== undefined) delay += this.#retransmissionDelay(one, `${from}>${to}`, now);
+      if (one.loss !== undefined) delay += this.#retransmissionDelay(one, link, now);
       if (one.tail !== undefined) {
         const share = this.#prng.below(TAIL_STEPS) / TAIL_STEPS;
         delay += Math.floor(one.tail * share * share * share);
@@ -118,6 +123,7 @@ export class Impairments {
     const at = this.#garbled.get(`${from}>${to}`);
     if (at === undefined) return;
     bytes[start + (at % length)]! ^= 0xff;
+    this.#interference?.note("garbled", `${from}>${to}`);
     this.#garbled.delete(`${from}>${to}`);
     this.#updateAny();
   }
@@ -126,6 +132,7 @@ export class Impairments {
     const prng = (one.prng ??= this.#prng.fork(`loss ${link} ${now}`));
     let losses = 0;
     while (losses < LOSSES_MAX && prng.below(LOSS_STEPS) < one.loss! * LOSS_STEPS) losses++;
+    if (losses > 0) this.#interference?.note("lost", link);
     return RETRANSMIT_AFTER * (2 ** losses - 1) * MICROS_PER_MILLI;
   }
 

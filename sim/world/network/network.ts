@@ -75,7 +75,7 @@ export class Network {
     this.agenda = agenda;
     this.profile = profile;
     this.#prng = prng;
-    this.#impairments = new Impairments(prng.fork("impairments"));
+    this.#impairments = new Impairments(prng.fork("impairments"), agenda.interference);
   }
 
   /** Adds a tap until {@link End} is called. A tap must not change the simulation. */
@@ -90,6 +90,11 @@ export class Network {
   /** The sides of all connections that are open or connecting. */
   standing(): Iterable<Side> {
     return this.#sides;
+  }
+
+  /** The sides at `from` of its connections with `to`. */
+  between(from: string, to: string): Side[] {
+    return [...this.#sides].filter((side) => side.host.name === from && side.peer?.host.name === to);
   }
 
   listen(address: Address, host: NetworkUser, port: Port): void {
@@ -141,8 +146,14 @@ export class Network {
     this.#impairments.heal();
     for (const side of this.#sides) side.pump();
   }
-  blocked(from: NetworkUser, to: NetworkUser): boolean {
-    return this.#blocks.size > 0 && this.#blocks.has(`${from.name}>${to.name}`);
+  /** `hasTraffic`: something would pass now if the link were open. */
+  blocked(from: NetworkUser, to: NetworkUser, hasTraffic = true): boolean {
+    return this.#blocks.size > 0 && this.#isBlocked(`${from.name}>${to.name}`, hasTraffic);
+  }
+  #isBlocked(link: string, hasTraffic = true): boolean {
+    if (!this.#blocks.has(link)) return false;
+    if (hasTraffic) this.agenda.interference.note("blocked", link);
+    return true;
   }
 
   /** Resets every connection between two hosts. `half`: only at the first host; the other is not told. */
@@ -180,6 +191,8 @@ export class Network {
     if (listener !== undefined) {
       const { host, port } = listener;
       const refusal = this.#impairments.refusalOf(host.name, port);
+      if (refusal !== undefined)
+        for (const subject of [host.name, `${host.name} ${port}`]) this.agenda.interference.note("refused", subject);
       if (refusal === "refused") return this.#refused(side);
       if (refusal === "unreachable" || !this.reaches(side.host, host) || !this.reaches(host, side.host))
         return this.#unanswered(side, retries);
@@ -189,8 +202,8 @@ export class Network {
     }
     // The RST of a closed port does not cross a partition either.
     const [from, to] = [side.host.name, side.to.slice(0, side.to.lastIndexOf(":"))];
-    const isBlocked = this.#blocks.has(`${from}>${to}`) || this.#blocks.has(`${to}>${from}`);
-    if (isBlocked && this.profile.synRetries !== undefined) return this.#unanswered(side, retries);
+    if (this.profile.synRetries !== undefined && (this.#isBlocked(`${from}>${to}`) || this.#isBlocked(`${to}>${from}`)))
+      return this.#unanswered(side, retries);
     this.#refused(side);
   }
   #unanswered(side: Side, retries: number): void {
@@ -225,7 +238,11 @@ export class Network {
   /** The bytes that may be in flight or unread from one side to the other. */
   windowOf(from: Side, to: Side): number {
     const { window } = this.profile;
-    return this.#impairments.any ? this.#impairments.window(from.host.name, to.host.name, window) : window;
+    if (!this.#impairments.any) return window;
+    const narrowed = this.#impairments.window(from.host.name, to.host.name, window);
+    if (narrowed < window && from.queued > 0)
+      this.agenda.interference.note("impaired", `${from.host.name}>${to.host.name}`);
+    return narrowed;
   }
 
   /** Schedules `kind` at `side` after one round trip. */

@@ -127,7 +127,8 @@ test("a timeline names disk faults of a client, which count as missed, and readO
     "No server becomes read-only for client1: readOnly needs config.readOnlyModeEnabled.",
     ...[0, 1].map((i) => `faults.${i} has no effect: client1 has no disk.`),
   ]);
-  expect(missed).toHaveLength(2);
+  // The client does not dial during the third fault.
+  expect(missed).toHaveLength(3);
 });
 
 test.each([

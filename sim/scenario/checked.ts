@@ -1,0 +1,48 @@
+/** Validates a scenario that a program has built, as if it came from a file. */
+import { warnOnce } from "../../core/base/warnings.ts";
+import { plain } from "../base/schema.ts";
+import { readScenario } from "./file.ts";
+import type { Scenario } from "./scenario.ts";
+import { ScenarioError } from "./scenario.ts";
+import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "./settings.ts";
+import { unrolled } from "./unroll.ts";
+
+/**
+ * Calls `run` with the scenario's repetitions written out. An invalid scenario gets only a warning, because earlier
+ * releases ran it. If it cannot run at all, a {@link ScenarioError} names its problems.
+ */
+export function runChecked<T>(given: Scenario, run: (scenario: Scenario) => T): T {
+  const problems = problemsIn(given);
+  if (problems === undefined) return run(unrolled(given));
+  warnOnce(`The scenario "${given.name}" is invalid, so its run may not test what it says:\n${problems}`);
+  try {
+    return run(unrolled(given));
+  } catch (error) {
+    throw error instanceof TypeError ? new ScenarioError(problems, { cause: error }) : error;
+  }
+}
+
+function problemsIn(given: Scenario): string | undefined {
+  // The types allow some fields that a file cannot have.
+  const file = {
+    ...given,
+    config: without(given.config, SERVER_SETTINGS.namesOnlyInCode),
+    ensemble: without(given.ensemble, ENSEMBLE_SETTINGS.namesOnlyInCode),
+    network: without(given.network, ["highWater"]),
+  };
+  try {
+    readScenario(JSON.stringify(file, (key, value: unknown) => (key === "fromNow" ? undefined : asJson(key, value))));
+    return undefined;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+/** `JSON.stringify` would drop a function silently. The schema refuses null, and says where. */
+function asJson(key: string, value: unknown): unknown {
+  return typeof value === "function" || typeof value === "bigint" ? null : plain(key, value);
+}
+
+function without(fields: object | undefined, names: readonly string[]): object {
+  return Object.fromEntries(Object.entries(fields ?? {}).filter(([name]) => !names.includes(name)));
+}
