@@ -151,8 +151,9 @@ export class Simulator extends World implements FaultWorld {
 
 function warnOfError(host: string, exit: Exit): void {
   if (exit.kind !== "threw") return;
-  const error = (exit.error instanceof Error && exit.error.stack) || String(exit.error);
-  warnOnce(`The actor of host "${host}" has ended with an error. To handle it, pass onExit(host, exit).\n${error}`);
+  warnOnce(
+    `The actor of host "${host}" has ended with an error. To get the error itself, pass onExit(host, exit).\n${String(exit.error)}`,
+  );
 }
 
 export const SIMULATOR_OPTIONS: OptionNames<SimulatorOptions> = {

@@ -1,7 +1,7 @@
 /** Validates a scenario that a program has built, as if it came from a file. */
-import { warnOnce } from "../../core/base/warnings.ts";
+import { knownOptions, warnOfUnknownOptions, warnOnce } from "../../core/base/warnings.ts";
 import { plain } from "../base/schema.ts";
-import { readScenario } from "./file.ts";
+import { readScenario, SCENARIO_FIELDS } from "./file.ts";
 import type { Scenario } from "./scenario.ts";
 import { ScenarioError } from "./scenario.ts";
 import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "./settings.ts";
@@ -12,6 +12,7 @@ import { unrolled } from "./unroll.ts";
  * releases ran it. If it cannot run at all, a {@link ScenarioError} names its problems.
  */
 export function runChecked<T>(given: Scenario, run: (scenario: Scenario) => T): T {
+  warnOfUnknownOptions("scenario", given, SCENARIO_FIELDS);
   const problems = problemsIn(given);
   if (problems === undefined) return run(unrolled(given));
   warnOnce(`The scenario "${given.name}" is invalid, so its run may not test what it says:\n${problems}`);
@@ -25,7 +26,7 @@ export function runChecked<T>(given: Scenario, run: (scenario: Scenario) => T): 
 function problemsIn(given: Scenario): string | undefined {
   // The types allow some fields that a file cannot have.
   const file = {
-    ...given,
+    ...knownOptions(given, SCENARIO_FIELDS),
     config: without(given.config, SERVER_SETTINGS.namesOnlyInCode),
     ensemble: without(given.ensemble, ENSEMBLE_SETTINGS.namesOnlyInCode),
     network: without(given.network, ["highWater"]),
