@@ -10,8 +10,8 @@ import { writeScenario } from "../sim/scenario/file.ts";
 import { wrap } from "../sim/base/text.ts";
 import { nearest } from "../core/base/nearest.ts";
 import { differencesOf } from "../real/world.ts";
-import type { Terminal } from "./replay/command.ts";
-import { TERMINAL } from "./replay/command.ts";
+import type { Terminal } from "./replay/terminal.ts";
+import { TERMINAL } from "./replay/terminal.ts";
 
 export interface ScenariosOptions {
   readonly json?: true;

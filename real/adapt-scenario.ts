@@ -1,11 +1,12 @@
 /** Adapts a scenario to real servers. Its times can be stretched, or a busy machine would cause false timeouts. */
 import { FAST_ELECTION, FAST_ENSEMBLE } from "../sim/ensemble/ensemble.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
+import { WRITTEN_INDEX } from "../sim/base/repeat.ts";
 
 /** The names of all fields in milliseconds, in clients, faults and configurations. */
 const TIMES: ReadonlySet<string> = new Set(
   (
-    "calmAt at sessionTimeout from holds ttl lasts down by tail stale " +
+    "calmAt at sessionTimeout from holds ttl lasts down by tail stale within notWithin until " +
     "tickTime minSessionTimeout maxSessionTimeout containerCheckInterval purgeInterval flushDelay " +
     "electionConnectTimeout finalizeWait minNotificationInterval maxNotificationInterval " +
     "observerElectionDelay observerReconnectDelay leaderConnectRetryDelay maxTimeToWaitForEpoch"
@@ -26,7 +27,9 @@ function slowedPart(part: unknown, factor: number): unknown {
     if (TIMES.has(key) && value > 0) return [key, value * factor];
     return [key, key === RATE ? Math.max(1, Math.round(value / factor)) : value];
   });
-  return Object.fromEntries(entries) as object;
+  const copy = Object.fromEntries(entries) as object;
+  if (WRITTEN_INDEX.has(part)) WRITTEN_INDEX.set(copy, WRITTEN_INDEX.get(part)!);
+  return copy;
 }
 
 /** Limits the preallocation of txn logs, since they are read in full after the run. */

@@ -47,7 +47,7 @@ export class RealEnsemble {
     this.#voters = scenario.voters;
     this.network = new FaultProxy(scenario.seed, proxyOptions);
     this.events = new ServerEvents(this.names, failed);
-    this.world = new RealWorld(scenario, this.network, this.events);
+    this.world = new RealWorld(scenario, this.network, this.events, (name) => this.hostsOf(name));
   }
 
   /** Creates the servers' directories. `lines` are added to every zoo.cfg. */

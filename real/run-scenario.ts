@@ -40,13 +40,24 @@ import type { Finding, ReportViolation } from "../sim/base/finding.ts";
 import { finding } from "../sim/base/finding.ts";
 import type { InvariantId } from "../sim/base/invariants.ts";
 import { Verdict } from "../sim/run/verdict.ts";
+import { searchForOrder } from "../sim/checkers/history/linearizable.ts";
+import type { Waivers } from "../sim/faults/waivers.ts";
+import { checkExpectations, expectationsEndOf } from "../sim/run/expectations.ts";
+import { LeaderLog } from "../sim/run/leader-log.ts";
+import { apacheServersOf } from "./apache-scenario.ts";
+import type { RealStrike } from "./fault-account.ts";
+import { hasTarget } from "./fault-account.ts";
 
 export interface RealOptions {
   readonly keep?: boolean;
+  /** Use Apache ZooKeeper's servers. They report no protocol events, so only what clients see is checked. */
+  readonly apache?: boolean;
   /** The factor by which all times of the scenario are stretched. Default 1. */
   readonly slower?: number;
   /** Include every event in the timeline. */
   readonly full?: boolean;
+  /** List the waived invariants in the verdict. Default true. */
+  readonly verbose?: boolean;
   /** Called before the run starts, to observe its clock and network. */
   readonly attach?: (source: TranscriptSource) => void;
   /** Aborts the run. The promise rejects with the signal's reason. */
@@ -57,12 +68,14 @@ export interface RealReport {
   readonly violation: Violation | undefined;
   readonly timeline: Omit<Timeline, "report">;
   readonly log: EventLog;
+  /** The guarantees that the faults can break, which were not checked. */
+  readonly waived: Waivers;
   /** How many checks were made, by invariant. */
   readonly premises: ReadonlyMap<string, number>;
   /** Branches of the protocol that were seen, and how often. */
   readonly marks: Report["marks"];
-  /** The indexes of the scenario's faults that were injected. */
-  readonly struck: ReadonlySet<number>;
+  /** The scenario's faults that were injected, by their index. */
+  readonly struck: ReadonlyMap<number, RealStrike>;
   readonly history: Pick<ClientHistory, "calls" | "connections">;
   /** The worst timer delay. A large one can cause spurious timeouts between servers. */
   readonly lateness: Millis;
@@ -72,11 +85,13 @@ export interface RealReport {
 
 /** Added to time limits, for slow process starts and disk writes on a busy machine. */
 const SLACK: Millis = 20_000;
+/** The time that the report of a change of role may take to reach this process. */
+const REPORT_DELAY: Millis = 100;
 const POLL_MS = 5;
 const KEEP_LOGS_MS = 100;
 const READER: Omit<ClientPlan, "steps"> = { pipeline: 16, sessionTimeout: 2000 };
 
-/** Ends every process it started, whatever happens. */
+/** The scenario's repetitions must be written out. Ends every process it started, whatever happens. */
 export async function runOnRealServers(scenario: Scenario, options: RealOptions = {}): Promise<RealReport> {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-real-"));
   const run = new RealRun(slowed(withDefaults(scenario), options.slower ?? 1), options, directory);
@@ -100,11 +115,14 @@ class RealRun {
   readonly #options: RealOptions;
   readonly #directory: string;
   readonly #ensemble: RealEnsemble;
+  /** Further lines of each zoo.cfg. */
+  readonly #lines: readonly string[];
   readonly #logs: Logs;
   readonly #history: ClientHistory;
   readonly #prng: Prng;
   readonly #verdict: Verdict = new Verdict({ now: () => this.#elapsed, circumstancesAt: () => this.#world.waivers });
   readonly #report: ReportViolation = this.#verdict.report;
+  readonly #struck = new Map<number, RealStrike>();
   #lateness: Millis = 0;
 
   constructor(scenario: Scenario, options: RealOptions, directory: string) {
@@ -113,9 +131,19 @@ class RealRun {
     this.#directory = directory;
     this.#prng = new Prng(scenario.seed);
     this.#logs = new Logs(path.join(directory, "logs"));
-    const ensemble = new RealEnsemble(scenario, (what, server) => this.#report("L2", finding`${{ server, as: what }}`));
+    const apache = options.apache === true ? apacheServersOf(scenario) : undefined;
+    this.#lines = apache?.lines ?? [];
+    const ensemble = new RealEnsemble(
+      scenario,
+      (what, server) => this.#report("L2", finding`${{ server, as: what }}`),
+      apache?.launch,
+    );
     this.#ensemble = ensemble;
     const now = (): Micros => (ensemble.serves ? this.#elapsed : 0);
+    ensemble.world.onStrike = (index, resolved) => {
+      const hadTarget = resolved.some((fault) => hasTarget(ensemble.world, ensemble.network, fault));
+      this.#struck.set(index, { at: now() / MICROS_PER_MILLI / (options.slower ?? 1), hadTarget });
+    };
     options.attach?.({
       get now() {
         return now();
@@ -130,7 +158,7 @@ class RealRun {
   }
 
   async run(): Promise<RealReport> {
-    const locals = await this.#ensemble.layOut(path.join(this.#directory, "servers"));
+    const locals = await this.#ensemble.layOut(path.join(this.#directory, "servers"), this.#lines);
     const keeping = setInterval(() => this.#logs.keep(this.#world.servers), KEEP_LOGS_MS);
     try {
       await this.#ensemble.start((message, condition) => this.#expect("L1", message, SLACK, condition));
@@ -138,7 +166,7 @@ class RealRun {
       this.#world.begin();
       await this.#until(this.#scenario.calmAt, () => false);
       await this.#healAndRecover();
-      await this.#endSession();
+      if (this.#options.apache !== true) await this.#endSession();
       const tip = await this.#readAll(locals);
       this.#events.ordered.close();
       await this.#world.end(false);
@@ -163,6 +191,8 @@ class RealRun {
       const program = plan.plays === undefined ? new Script(plan.steps) : programOf(plan.plays);
       this.#world.addClient(this.#client(name, ports, program, plan));
     }
+    // Steps, faults and expectations count from the same instant.
+    this.#ensemble.began = monotonicMicros();
     for (const client of this.#world.clients) client.start();
   }
 
@@ -192,8 +222,25 @@ class RealRun {
     const { clients } = this.#world;
     const served = (): boolean => clients.every(({ client }) => client.settled);
     await this.#expect("L1", "clients do not finish", timeout + DONE_WITHIN, served);
+    await this.#awaitExpectations();
     clients.forEach((client, i) => client.play(new Script(livenessSteps(i, this.#scenario.ensemble))));
     await this.#expect("L1", "clients are not served", timeout, served);
+  }
+
+  /** Checks what the scenario expects of the leader and of watch events. */
+  async #awaitExpectations(): Promise<void> {
+    const scenario = this.#scenario;
+    const end = expectationsEndOf(scenario, this.#now);
+    if (end === undefined) return;
+    await this.#until(end + REPORT_DELAY, () => false);
+    const voters = this.#ensemble.names.slice(0, scenario.voters);
+    let now: Micros = 0;
+    const leaders = new LeaderLog(
+      () => now,
+      (servers) => 2 * voters.filter((voter) => servers.has(voter)).length > voters.length,
+    );
+    this.#events.ordered.deliver(this.#ensemble.began, [leaders], (instant) => (now = instant));
+    this.#verdict.checkUnlessFailed(() => checkExpectations(scenario, this.#history, leaders.changes, this.#report));
   }
 
   /** Injects a crash of the first client. Its session, and no other, must expire in time on every server. */
@@ -238,6 +285,7 @@ class RealRun {
     this.#logs.read(this.#report);
     let checked: Checked = { premises: new Map(), txns: [] };
     this.#verdict.checkHistory((hasStalled) => {
+      if (this.#options.apache === true) return searchForOrder(this.#history, this.#report, () => {});
       checked = ordered.check({
         scenario: this.#scenario,
         history: this.#history,
@@ -257,13 +305,16 @@ class RealRun {
     ordered.deliver(this.#ensemble.began, [marks, eventLog], (instant) => (clock.now = instant));
     const end = `${factCount} events from ${this.#ensemble.names.length} processes in ${lasted} s`;
     const { violation } = this.#verdict.result();
+    const waived = this.#verdict.withExcused(this.#world.waivers);
+    const ending = { violation, end, stalled: this.#verdict.hasStalled, isClientsView: this.#options.apache === true };
     return {
       violation,
-      timeline: buildTimeline(this.#scenario, eventLog, { violation, end }, this.#options),
+      waived,
+      timeline: buildTimeline(this.#scenario, eventLog, ending, { ...this.#options, budget: waived }),
       log: eventLog,
       premises: checked.premises,
       marks: marks.seen,
-      struck: this.#world.struck,
+      struck: this.#struck,
       history,
       lateness: this.#lateness,
       directory: this.#options.keep === true ? this.#directory : undefined,
@@ -273,9 +324,14 @@ class RealRun {
   /** The history of the scenario's clients, without the final readers. */
   #scenarioHistory(): ClientEvents {
     const names = new Set(clientsOf(this.#scenario));
-    const { calls, connections, visits } = this.#history;
+    const { calls, connections, visits, timeouts } = this.#history;
     const isOwn = ({ client }: { readonly client: string }): boolean => names.has(client);
-    return { calls: calls.filter(isOwn), connections: connections.filter(isOwn), visits: visits.filter(isOwn) };
+    return {
+      calls: calls.filter(isOwn),
+      connections: connections.filter(isOwn),
+      visits: visits.filter(isOwn),
+      timeouts: timeouts.filter(isOwn),
+    };
   }
 
   get #world(): RealWorld {

@@ -27,6 +27,8 @@ import type { ServerEvents } from "./servers/controller.ts";
 import { RealServer } from "./servers/controller.ts";
 import type { Fact, StartOptions, Point } from "./servers/messages.ts";
 import { pointOf, reaches } from "./servers/messages.ts";
+import type { ResolveName } from "../sim/faults/roles.ts";
+import { namesRole, resolveRoles } from "../sim/faults/roles.ts";
 
 export interface WorldEvents extends Pick<ServerEvents, "fact" | "reported"> {
   struck(fault: Fault): void;
@@ -83,12 +85,16 @@ function asReal(fault: Fault): Fault {
 /** The delay before a server restarts after a clean shutdown. */
 const OPERATOR_DELAY = 150_000;
 const REPLACED_AFTER = 2_000_000;
+const ROLE_POLL: Millis = 5;
 const EXIT_CLEAN = 0;
 
 export class RealWorld implements AnyWorld {
   readonly network: FaultProxy;
   /** The guarantees that are not checked, because the scenario's faults may break them. */
-  readonly waivers: Waivers;
+  waivers: Waivers;
+  /** The faults that the waivers are computed from. One that names a role is added once its hosts are known. */
+  readonly #resolved: ScheduledFault[];
+  readonly #resolve: ResolveName;
   readonly #scenario: Scenario;
   readonly #events: WorldEvents;
   readonly #hosts: Map<string, AnyHost> = new Map();
@@ -96,6 +102,8 @@ export class RealWorld implements AnyWorld {
   readonly clients: RealClient[] = [];
   /** The indexes of the scenario's faults that were injected. */
   readonly struck: Set<number> = new Set();
+  /** Called just before a fault of the scenario is injected, with its index and one record for each of its hosts. */
+  onStrike: (index: number, resolved: readonly Fault[]) => void = () => {};
   #factTriggers: readonly Point[];
   /** Triggers on facts that were armed after the start. The servers do not know them, so they do not block there. */
   #lateTriggers: { readonly point: Pick<Point, "when" | "left">; readonly act: Action }[] = [];
@@ -104,12 +112,14 @@ export class RealWorld implements AnyWorld {
   readonly #startTimers: Timers = new Set();
   readonly #endTimers: Timers = new Set();
 
-  constructor(scenario: Scenario, network: FaultProxy, events: WorldEvents) {
+  constructor(scenario: Scenario, network: FaultProxy, events: WorldEvents, resolve: ResolveName) {
+    this.#resolve = resolve;
     this.#scenario = scenario;
     this.network = network;
     this.#events = events;
     const faults = scenario.faults.filter((one) => whyNotReal(one) === undefined);
-    this.waivers = waiversFor({ ...scenario, faults });
+    this.#resolved = faults.filter(({ fault }) => !namesRole(fault));
+    this.waivers = waiversFor({ ...scenario, faults: this.#resolved });
     this.#packets = new PacketTriggers<Action>(network, (act) => act());
     this.#writes = new WriteTriggers<Action>(network, (act) => act());
     for (const one of faults) if ("says" in one.when || "client" in one.when) this.arm(one);
@@ -128,7 +138,10 @@ export class RealWorld implements AnyWorld {
       points: this.#factTriggers.filter(({ when, left }) => when.host === name && left > 0),
     });
     const restarts = this.#scenario.faults.filter(
-      ({ fault }) => traitsOf(fault).restarts && kindOf(fault).real !== undefined && targetsOf(fault).includes(name),
+      ({ fault }) =>
+        traitsOf(fault).restarts &&
+        kindOf(fault).real !== undefined &&
+        (namesRole(fault) || targetsOf(fault).includes(name)),
     );
     const server = new RealServer(name, local, launch, restarts.length, startOptions, {
       started: () => this.network.setPresent(name, true),
@@ -192,7 +205,21 @@ export class RealWorld implements AnyWorld {
 
   strike(fault: Fault): void {
     const index = this.#scenario.faults.findIndex((one) => one.fault === fault);
-    if (index >= 0) this.struck.add(index);
+    const scheduled = this.#scenario.faults[index];
+    if (scheduled === undefined) return this.#inject(fault);
+    const resolved = namesRole(fault) ? resolveRoles(fault, this.#resolve) : [fault];
+    // As in the simulator, the fault waits until a server has the role.
+    if (resolved.length === 0) return this.after(ROLE_POLL, () => this.strike(fault));
+    this.struck.add(index);
+    this.onStrike(index, resolved);
+    if (namesRole(fault)) {
+      this.#resolved.push(...resolved.map((one) => ({ ...scheduled, fault: one })));
+      this.waivers = waiversFor({ ...this.#scenario, faults: this.#resolved });
+    }
+    for (const one of resolved) if (!("from" in one) || one.from !== one.to) this.#inject(one);
+  }
+
+  #inject(fault: Fault): void {
     const real = asReal(fault);
     // The caller reports unknown hosts. A fault on links acts in the proxy, so it needs no process of its host.
     if ("host" in real && traitsOf(real).targets !== "links" && !this.#hosts.has(real.host)) return;

@@ -32,12 +32,19 @@ export interface Source {
   readonly warnings?: readonly string[];
 }
 
-/** Throws a {@link UsageError}. `choices` and `bugs` are for seeds. */
-export async function scenarioFrom(what: string, choices: Choices, bugs: readonly string[] | false): Promise<Source> {
+/** Throws a {@link UsageError}. `choices`, `bugs` and `progress` are for seeds. */
+export async function scenarioFrom(
+  what: string,
+  choices: Choices,
+  bugs: readonly string[] | false,
+  progress?: (text: string) => void,
+): Promise<Source> {
   if (/^\d+$/.test(what)) {
     const seed = Number(what);
     if (!Number.isSafeInteger(seed)) throw new UsageError(`${what} is too large for a seed`);
-    return { scenario: scenarioToReplay(seed, choices, mutantsFrom(bugs)) };
+    let runs = 0;
+    const onRun = (): void => progress?.(`searching seed ${seed} for a failure: run ${++runs}`);
+    return { scenario: scenarioToReplay(seed, choices, mutantsFrom(bugs), onRun) };
   }
   const written = findScenario(what) ?? (isFile(what) ? await fromFile(what) : undefined);
   if (written !== undefined) {

@@ -2,16 +2,12 @@
  * `vivarium replay`: simulates a seed or a scenario (servers, requests and faults) and prints its timeline. Exit code 1
  * on a violation. A mutant is a bug that is planted on purpose.
  */
-import { writeFileSync } from "node:fs";
-import { InvalidArgumentError, Option } from "commander";
+import { existsSync, writeFileSync } from "node:fs";
 import type { Command } from "commander";
 import { findScenario } from "../../scenarios/catalogue.ts";
 import { writeEdn, writeJson } from "../../check/index.ts";
 import type { Micros } from "../../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
-import type { Choices } from "../../sim/explore/explore-seed.ts";
-import type { Settings } from "../../sim/explore/settings.ts";
-import { namesRole } from "../../sim/faults/roles.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { writesOf } from "../../sim/checkers/history/linearizable.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
@@ -23,173 +19,111 @@ import type { Timeline } from "../../sim/timeline/timeline.ts";
 import { formatCauses, formatLine, formatTimeline } from "../../sim/timeline/timeline.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
 import type { ClientHistory } from "../../sim/workload/history.ts";
-import { plannerOption, servers, settings, standaloneOption } from "../explore/options.ts";
 import { StartError } from "../../net/start-error.ts";
-import { argumentOrSeed, seedOption } from "../options/seed.ts";
-import { orMutantHelp } from "../options/mutants.ts";
+import { argumentOrSeed } from "../options/seed.ts";
 import { mutantsFrom, scenarioFrom } from "../options/scenario-source.ts";
 import { UsageError } from "../options/usage.ts";
 import { VERSION } from "../../real/version.ts";
 import { compareWithRecord, findFailingSeed, writeFailure } from "../../sim/explore/failure-file.ts";
 import { recordScenario, withCauses } from "../../viewer/record/scenario.ts";
-import { instant } from "../options/time.ts";
-import { whole } from "../options/integer.ts";
-import type { PageOptions } from "../options/page.ts";
 import { writePage } from "../options/page.ts";
 import type { Source } from "../options/scenario-source.ts";
 import type { RealReplay } from "./real.ts";
 import type { Stop } from "./steps.ts";
 import { walk } from "./steps.ts";
-import { formatUntested } from "./untested.ts";
 import { tuneForSimulations } from "../workers/v8-flags.ts";
-
-export interface ReplayOptions extends PageOptions {
-  readonly servers?: Choices["servers"];
-  /** Hosts and kinds of fault. */
-  readonly only?: readonly string[];
-  readonly set?: Settings;
-  readonly mutant: readonly string[] | false;
-  readonly latencies?: number;
-  readonly standalone?: true;
-  readonly planner?: boolean;
-  readonly strict?: true;
-  readonly requireFaults?: true;
-  readonly full?: true;
-  readonly transcript?: true;
-  readonly packets?: true;
-  /** Seconds. */
-  readonly from?: number;
-  readonly until?: number;
-  readonly step?: true;
-  readonly save?: string;
-  readonly history?: string;
-  /** Use real server processes instead of the simulator. */
-  readonly real?: true;
-  readonly slower?: number;
-  readonly keep?: true;
-}
-
-/** A command's output streams. */
-export interface Terminal {
-  readonly print: (text: string) => void;
-  /** Prints an error or warning on standard error. */
-  readonly complain: (text: string) => void;
-}
-export const TERMINAL: Terminal = {
-  print: (text) => void process.stdout.write(`${text}\n`),
-  complain: (text) => void process.stderr.write(`vivarium: ${text}\n`),
-};
+import { seconds } from "../../sim/base/text.ts";
+import { departuresOf } from "../../sim/run/account-notes.ts";
+import type { Report } from "../../sim/run/report.ts";
+import { unrolled } from "../../sim/scenario/unroll.ts";
+import type { ReplayOptions } from "./options.ts";
+import { addOptions } from "./options.ts";
+import type { Result } from "./result.ts";
+import { EXIT_CODES, hintsOn, resultOf } from "./result.ts";
+import { isSuite, replaySuite } from "./suite.ts";
+import type { Terminal } from "./terminal.ts";
+import { TERMINAL } from "./terminal.ts";
 
 export function register(command: Command): void {
   tuneForSimulations();
-  command
-    .argument("[what]", "a seed, a scenario file (JSON, JS or TS), a run page, or a name from the catalogue")
-    .addOption(seedOption())
-    .addOption(standaloneOption())
-    .addOption(plannerOption())
-    .addOption(new Option("--servers <n>", "number of voters for a seed, as in explore").argParser(servers))
-    .addOption(
-      new Option("--only <list>", "fault kinds for a seed; hosts for --transcript and --packets").argParser(words),
-    )
-    .addOption(new Option("--set <settings>", "server settings for a seed, as in explore").argParser(settings))
-    .addOption(
-      new Option("-m, --mutant <name>", 'plant a known bug; can be repeated; "help" lists them')
-        .argParser(orMutantHelp(oneMore))
-        .default([], "as recorded"),
-    )
-    .option("--no-mutant", "leave out the bug that a failure file recorded")
-    .addOption(
-      new Option("--latencies <n>", "if the run passes, try its schedule with up to n other seeds")
-        .argParser(whole(1, 100_000))
-        .conflicts("real"),
-    )
-    .option("--strict", "waive no invariant: data that the faults lose is a violation")
-    .option("--require-faults", "fail if a fault of the scenario never strikes")
-    .option("--html <file>", "draw the run as a self-contained page")
-    .option("--open", "open that page in the browser")
-    .option("--full", "print the unabridged timeline")
-    .option("-t, --transcript", "print every event instead")
-    .option("-p, --packets", "print every packet instead")
-    .addOption(new Option("--from <seconds>", "start of the printed range, e.g. 2.5 or 400ms").argParser(instant("s")))
-    .addOption(new Option("--until <seconds>", "end of the printed range").argParser(instant("s")))
-    .option("-s, --step", "step through the timeline, showing each server's state")
-    .option("--save <file>", "write the scenario to a file, to change it by hand")
-    .option("--history <file>", "save the history of client writes, as JSON or Jepsen's .edn")
-    .option("--real", "use real server processes over TCP, with the faults that they support")
-    .addOption(
-      new Option("--slower <times>", "with --real: multiply all times by this factor, for a busy machine").argParser(
-        times,
-      ),
-    )
-    .option("--keep", "with --real: keep the servers' directories")
-    .addHelpText(
-      "after",
-      `
-Examples:
-  vivarium replay 4711                                 what happens with seed 4711
-  vivarium replay 4711 --servers 5 --only crash,pause  as "vivarium explore" drew it
-  vivarium replay failure.json --open                  draw it in the browser
-  vivarium replay failure.json --step                  one line at a time
-  vivarium replay 4711 --packets --only server1 --from 2.5 --until 3
-  vivarium replay 4711 --mutant diff-when-absent       with a bug of ZooKeeper's history
-  vivarium replay uncommitted-write-truncated --real   with kill -9, SIGSTOP and cut connections
-
-Exit code: 0 all invariants held or were waived, 1 one was violated or a step got an unexpected result, 2 invalid input.
-With --require-faults, a fault that never strikes also gives 1.`,
-    )
-    .action(async (what: string | undefined, options: ReplayOptions) => {
-      process.exitCode = await replay(argumentOrSeed(command, what), options, TERMINAL);
-    });
+  addOptions(command).action(async ([first, ...more]: string[], options: ReplayOptions) => {
+    process.exitCode = await replay([argumentOrSeed(command, first), ...more], options, TERMINAL);
+  });
 }
 
 /** Returns the exit code. */
-export async function replay(what: string, options: ReplayOptions, terminal: Terminal): Promise<number> {
+export async function replay(
+  what: string | readonly string[],
+  options: ReplayOptions,
+  terminal: Terminal,
+): Promise<number> {
+  const given = [what].flat();
   try {
-    const { hosts, kinds } = splitOnly(options.only ?? []);
-    const source = await scenarioFrom(
-      what,
-      {
-        ...(options.servers !== undefined && { servers: options.servers }),
-        ...(kinds.length > 0 && { only: kinds }),
-        ...options.set,
-        ...(options.real && { standalone: false, planner: false }),
-        ...(options.standalone && { standalone: true }),
-        ...(options.planner === false && { planner: false }),
-      },
-      options.mutant,
-    );
-    for (const warning of source.warnings ?? []) terminal.complain(warning);
-    const scenario = options.strict ? { ...source.scenario, strict: true } : source.scenario;
-    requireHosts(scenario, hosts);
-    rejectUnusedOptions(options, hosts);
-    if (options.save !== undefined) save(options.save, writeScenario(scenario));
-    if (options.real === true && options.mutant !== false && (source.failure ?? source).mutants?.length)
-      terminal.print("The recorded planted bug is left out: real servers have none.");
-    if (options.real === true) return await replayOnRealServers(scenario, hosts, findScenario(what), options, terminal);
-    return await simulate({ ...source, scenario }, hosts, options, terminal);
+    if (options.real && given.includes("apache") && !existsSync("apache"))
+      throw new UsageError("--real takes no value: for Apache's servers, write --apache in place of --real apache");
+    if (isSuite(given, options)) {
+      rejectUnusedOptions(options, splitOnly(options.only ?? []).hosts);
+      return await replaySuite(given, options, terminal, replayOne);
+    }
+    const { status, verdict } = await replayOne(given[0]!, options, terminal);
+    terminal.print(verdict);
+    return EXIT_CODES[status];
   } catch (error) {
     if (!(error instanceof UsageError || error instanceof StartError)) throw error;
     terminal.complain(error.message);
-    return 2;
+    return EXIT_CODES.error;
   }
+}
+
+/** Prints everything but the last line, which is the result's verdict. */
+async function replayOne(what: string, options: ReplayOptions, terminal: Terminal): Promise<Result> {
+  const { hosts, kinds } = splitOnly(options.only ?? []);
+  const source = await scenarioFrom(
+    what,
+    {
+      ...(options.servers !== undefined && { servers: options.servers }),
+      ...(kinds.length > 0 && { only: kinds }),
+      ...options.set,
+      ...(options.real && { standalone: false, planner: false }),
+      ...(options.standalone && { standalone: true }),
+      ...(options.planner === false && { planner: false }),
+    },
+    options.mutant,
+    terminal.progress,
+  );
+  for (const warning of source.warnings ?? []) terminal.complain(warning);
+  const scenario = unrolled(options.strict ? { ...source.scenario, strict: true } : source.scenario);
+  requireHosts(scenario, hosts);
+  rejectUnusedOptions(options, hosts);
+  if (options.save !== undefined) save(options.save, writeScenario(scenario));
+  if (options.real === true && options.mutant !== false && (source.failure ?? source).mutants?.length)
+    terminal.print("The recorded planted bug is left out: real servers have none.");
+  if (options.real === true) return await replayOnRealServers(scenario, hosts, findScenario(what), options, terminal);
+  return await simulate({ ...source, scenario }, hosts, options, terminal);
 }
 
 async function simulate(
   source: Source,
   hosts: readonly string[],
   options: ReplayOptions,
-  { print }: Terminal,
-): Promise<number> {
+  { print, progress }: Terminal,
+): Promise<Result> {
   const { transcript = false, packets = false, requireFaults = false, latencies } = options;
   const { scenario: given, failure } = source;
   const mutants = mutantsFrom(options.mutant, failure ?? source);
-  const scenario = latencies === undefined ? given : (findFailingSeed(given, mutants, latencies) ?? given);
+  const fails = ({ violation, account }: Report, nth: number): boolean => {
+    progress?.(`trying other latencies: ${nth} of ${latencies}`);
+    return violation !== undefined || (requireFaults && departuresOf(given, account).length > 0);
+  };
+  const scenario = latencies === undefined ? given : (findFailingSeed(given, mutants, latencies, fails) ?? given);
   const [from, until] = spanOf(options);
   const recorded = new Transcript({ transcript, packets, from, until, ...(hosts.length > 0 && { hosts }) });
   let clientHistory: ClientHistory | undefined;
   const timeline = timelineOf(scenario, {
     mutants,
     full: options.full === true || options.step === true,
+    verbose: options.verbose === true,
+    listeners: [{ onDiskOp: () => progress?.(`simulating: at ${seconds(clientHistory?.now ?? 0)} s of virtual time`) }],
     attach(world, history) {
       recorded.attach(world);
       clientHistory = history;
@@ -202,7 +136,11 @@ async function simulate(
     options,
     print,
   );
-  const passed = timeline.report.violation === undefined;
+  const { report } = timeline;
+  const departures = departuresOf(scenario, report.account);
+  const stalled = report.marks.has("too many damaged to repair");
+  const result = resultOf({ ...report, scenario, departures, stalled }, requireFaults);
+  const passed = result.status === "passed";
   const notes = failure === undefined ? [] : compareWithRecord(failure, scenario, mutants, timeline.report, VERSION);
   // Version 1 recorded a failure only in its description.
   const [, invariant, bug] = /^Breaks (\w+|data model)(?: with --mutant ([a-z-]+))?: /.exec(scenario.about) ?? [];
@@ -219,12 +157,11 @@ async function simulate(
   else if (passed && latencies !== undefined) notes.push(`The schedule also passes with ${latencies} other seeds.`);
   else if (passed && notes.length + mutants.size > 0)
     notes.push("To try the schedule under other latencies, add --latencies 100.");
-  const isMissed = passed && timeline.missed.length > 0;
-  if (isMissed) notes.push(formatUntested(timeline.missed, requireFaults));
+  notes.push(...hintsOn(result, options));
   if (notes.length > 0) print(`\n${notes.join("\n")}`);
   if (options.save !== undefined) save(options.save, writeFailure(scenario, mutants, timeline.report, VERSION));
   await writePage(options, () => recordScenario(scenario, mutants), print);
-  return passed && !(isMissed && requireFaults) ? 0 : 1;
+  return result;
 }
 
 /** Formats the history as EDN or JSON, by the file's extension. Throws a {@link UsageError}. */
@@ -240,16 +177,14 @@ async function replayOnRealServers(
   entry: RealReplay["entry"],
   options: ReplayOptions,
   { print }: Terminal,
-): Promise<number> {
-  const { transcript = false, packets = false, mutant, slower = 1, keep = false, requireFaults = false } = options;
+): Promise<Result> {
+  const { transcript = false, packets = false, mutant } = options;
   if (transcript) throw new UsageError("--transcript is for the simulator; with --real there are --packets and --keep");
   if (options.history !== undefined) throw new UsageError("--history is for the simulator");
   if (scenario.standalone === true) throw new UsageError("--real runs ensembles, and this scenario is standalone");
   if (scenario.procedure !== undefined) throw new UsageError("--real does not run a scenario's procedure");
-  if (scenario.faults.some(({ fault }) => namesRole(fault)))
-    throw new UsageError(
-      "--real needs faults that name hosts; roles such as leader work in the simulator and in chaos",
-    );
+  if (options.apache && scenario.faults.some(({ fault }) => fault.kind === "twin"))
+    throw new UsageError('--apache does not support the fault "twin"');
   if (mutant !== false && mutant.length > 0)
     throw new UsageError("--mutant is for the simulator: real servers have no planted bugs");
   const [from, until] = spanOf(options);
@@ -257,10 +192,8 @@ async function replayOnRealServers(
   const attach = (source: TranscriptSource): void => recorded.attach(source);
   const full = options.full ?? options.step ?? false;
   const { replayForReal } = await import("./real.ts");
-  return replayForReal(
-    { scenario, entry, slower, keep, full, requireFaults, attach, page: options },
-    print,
-    (timeline) => printRun(timeline, packets ? recorded.lines : undefined, options, print),
+  return replayForReal({ scenario, entry, full, attach, options }, print, (timeline) =>
+    printRun(timeline, packets ? recorded.lines : undefined, options, print),
   );
 }
 
@@ -320,17 +253,4 @@ function save(file: string, text: string): void {
   } catch (error) {
     throw new UsageError(`cannot write ${file}: ${(error as Error).message}`, { cause: error });
   }
-}
-
-function times(text: string): number {
-  const value = Number(text);
-  if (/^\d{1,2}$/.test(text) && value >= 1) return value;
-  throw new InvalidArgumentError("Write a whole number from 1 to 99.");
-}
-function words(text: string): string[] {
-  return text.split(",").filter((word) => word !== "");
-}
-/** The parser of an option that can be repeated. */
-export function oneMore(text: string, before: readonly string[] | false): string[] {
-  return [...(before || []), text];
 }

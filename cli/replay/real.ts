@@ -13,65 +13,88 @@ import { requireSignals } from "../../real/servers/signals.ts";
 import { differencesOf, whyNotReal } from "../../real/world.ts";
 import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
 import { recordRun } from "../../viewer/record/run.ts";
-import type { PageOptions } from "../options/page.ts";
 import { writePage } from "../options/page.ts";
-import { formatUntested } from "./untested.ts";
+import { differencesOnApache, requireApache, slowerForApache } from "../../real/apache-scenario.ts";
+import { faultAccountsOf } from "../../real/fault-account.ts";
+import { departuresOf, formatDepartures } from "../../sim/run/account-notes.ts";
+import type { ReplayOptions } from "./options.ts";
+import type { Result } from "./result.ts";
+import { hintsOn, resultOf } from "./result.ts";
 
 export interface RealReplay extends Pick<RealOptions, "attach"> {
   readonly scenario: Scenario;
   /** Set if the scenario is built in. The entry says what is expected to happen. */
   readonly entry: CatalogueEntry | undefined;
-  readonly slower: number;
-  readonly keep: boolean;
   readonly full: boolean;
-  readonly requireFaults: boolean;
-  readonly page: PageOptions;
+  readonly options: ReplayOptions;
 }
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
-const EXIT_INTERRUPTED = 130;
 /** With more event loop lag than this, in milliseconds, servers with short ticks time each other out. */
 const LATENESS_MAX = 100;
 
 class Interrupted extends Error {}
 
-/** Returns the exit code. */
 export async function replayForReal(
   replay: RealReplay,
   print: (text: string) => void,
   show: (timeline: Omit<Timeline, "report">) => Promise<void>,
-): Promise<number> {
+): Promise<Result> {
   requireSignals();
-  const { scenario } = replay;
-  print(["Replayed with real processes.", ...differencesOf(scenario), ...formatIneffective(scenario), ""].join("\n"));
+  const { scenario, options } = replay;
+  const { apache = false, keep = false, verbose = false, requireFaults = false } = options;
+  const { slower = apache ? slowerForApache(scenario) : 1 } = options;
+  if (apache) requireApache();
+  const leftOut = [
+    ...differencesOf(scenario),
+    ...skippedSteps(scenario),
+    ...(apache ? differencesOnApache(scenario) : []),
+  ];
+  const stretched = slower > 1 ? ` All times are multiplied by ${slower} (--slower).` : "";
+  const heading = apache ? `Replayed with Apache ZooKeeper's servers.${stretched}` : "Replayed with real processes.";
+  print([heading, ...leftOut, ...formatIneffective(scenario), ""].join("\n"));
   const interrupted = new AbortController();
   const interrupt = (): void => interrupted.abort(new Interrupted());
   for (const signal of SIGNALS) process.once(signal, interrupt);
   try {
-    const report = await runOnRealServers(scenario, { ...replay, signal: interrupted.signal });
+    const report = await runOnRealServers(scenario, {
+      ...replay,
+      apache,
+      keep,
+      verbose,
+      slower,
+      signal: interrupted.signal,
+    });
     await show(report.timeline);
     for (const line of remarksOn(replay, report)) print(line);
-    const missed = scenario.faults.filter((_, i) => !report.struck.has(i));
-    const isMissed = report.violation === undefined && missed.length > 0;
-    if (isMissed) print(formatUntested(missed, replay.requireFaults));
+    const departures = departuresOf(scenario, { faults: faultAccountsOf(scenario, report.struck), steps: [] });
+    const result = resultOf({ ...report, scenario, departures, leftOut }, requireFaults);
+    if (report.violation === undefined)
+      for (const line of [...formatDepartures(scenario, departures), ...hintsOn(result, options)]) print(line);
     const hosts = { servers: serversOf(scenario), clients: clientsOf(scenario) };
-    await writePage(replay.page, () => ({ recording: recordRun({ ...hosts, ...report }) }), print);
-    return report.violation === undefined && !(isMissed && replay.requireFaults) ? 0 : 1;
+    await writePage(options, () => ({ recording: recordRun({ ...hosts, ...report }) }), print);
+    return result;
   } catch (error) {
     if (!(error instanceof Interrupted)) throw error;
-    print("Interrupted; the server processes were stopped.");
-    return EXIT_INTERRUPTED;
+    return { status: "interrupted", verdict: "Interrupted; the server processes were stopped." };
   } finally {
     for (const signal of SIGNALS) process.off(signal, interrupt);
   }
 }
 
-function remarksOn({ scenario, entry }: RealReplay, report: RealReport): string[] {
+function skippedSteps({ clients }: Scenario): string[] {
+  const ops = new Set(clients.flatMap(({ steps }) => steps.map(({ op }) => op)));
+  const skipped = (["misbehave", "backup", "restore"] as const).filter((op) => ops.has(op));
+  return skipped.map((op) => `left out: the steps "${op}" (simulator only)`);
+}
+
+function remarksOn({ scenario, entry, options }: RealReplay, report: RealReport): string[] {
   const { violation, struck, history, lateness, directory } = report;
   const remarks: string[] = [];
   if (entry !== undefined && violation === undefined) {
     const missed = scenario.faults.filter((fault, i) => whyNotReal(fault) === undefined && !struck.has(i));
-    const other = missingOf(entry, report, missed) ?? missingResultOf(entry, history);
+    // Apache's servers do not report the branches of the protocol that they take.
+    const other = (options.apache ? undefined : missingOf(entry, report, missed)) ?? missingResultOf(entry, history);
     if (other !== undefined) remarks.push(`The run did not go as the scenario intends: ${other}.`);
   }
   if (lateness > LATENESS_MAX) {

@@ -18,8 +18,9 @@ import { prepareDirectory } from "../../net/directories.ts";
 import { StartError } from "../../net/start-error.ts";
 import { replace } from "../explore/directory.ts";
 import { faultKinds, HANG_SECONDS, plannerOption, servers, settings, standaloneOption } from "../explore/options.ts";
-import type { Terminal } from "../replay/command.ts";
-import { oneMore, TERMINAL } from "../replay/command.ts";
+import { oneMore } from "../replay/options.ts";
+import type { Terminal } from "../replay/terminal.ts";
+import { TERMINAL } from "../replay/terminal.ts";
 import { argumentOrSeed, seedOption } from "../options/seed.ts";
 import { withCauses } from "../../viewer/record/scenario.ts";
 import { orMutantHelp } from "../options/mutants.ts";
@@ -98,6 +99,7 @@ export async function shrinkFailure(what: string, options: ShrinkCommandOptions,
         ...(options.planner === false && { planner: false }),
       },
       options.mutant,
+      terminal.progress,
     );
     const mutants = mutantsFrom(options.mutant, failure);
     const shrunk = await shrinkInWorker({ scenario, mutants, seconds: within }, HANG_SECONDS, () =>

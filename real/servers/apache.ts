@@ -39,6 +39,8 @@ const LINES: readonly string[] = ["admin.enableServer=false", "initLimit=100", "
 const POLL_MS = 50;
 const ANSWER_MS = 1000;
 const STDERR_MAX = 2000;
+/** The exit code of a JVM that has shut down on request. */
+const EXIT_SIGTERM = 143;
 const NO_EPOCH = { epoch: 0, since: 0 };
 /** Kills the process with this id when standard input closes, that is, when the parent exits. */
 const WATCHDOG = 'read _; kill -9 "$0"';
@@ -82,13 +84,16 @@ export class ApacheProcess implements Launched {
   readonly ready = true;
   readonly #server: LocalServer;
   readonly #classPath: string;
+  readonly #flags: readonly string[];
   readonly #events: ProcessEvents;
   #child: ChildProcess | undefined;
   #gone: Promise<void> = Promise.resolve();
   #ending = false;
   #role = "";
 
-  constructor(classPath: string, server: LocalServer, events: ProcessEvents) {
+  /** `flags`: further arguments of the JVM. */
+  constructor(classPath: string, server: LocalServer, events: ProcessEvents, flags: readonly string[] = []) {
+    this.#flags = [...SMALL_JVM, ...flags];
     this.#server = server;
     this.#classPath = classPath;
     this.#events = events;
@@ -101,7 +106,7 @@ export class ApacheProcess implements Launched {
   answer(): void {
     if (this.#child !== undefined) return;
     const log = fs.openSync(this.#server.logFile, "a");
-    const child = spawn("java", prepareApache(this.#server, this.#classPath), {
+    const child = spawn("java", prepareApache(this.#server, this.#classPath, this.#flags), {
       stdio: ["ignore", log, log],
       detached: true,
     });
@@ -120,7 +125,7 @@ export class ApacheProcess implements Launched {
         else resolve();
         if (!this.#ending) this.#events.ended({ code, signal, stderr: why ?? this.#stderr() });
       };
-      child.once("exit", ended);
+      child.once("exit", (code, signal) => ended(code === EXIT_SIGTERM ? 0 : code, signal));
       child.once("error", (error) => child.pid === undefined && ended(null, null, error.message));
     });
   }

@@ -42,7 +42,13 @@ export function runScenario(given: Scenario, options: RunOptions = {}): Report {
  * set, a long timeline keeps only major events, the operations that the violation names, and its end.
  */
 export function timelineOf(given: Scenario, options: TimelineOptions = {}): Timeline {
-  warnOfUnknownOptions("timelineOf", options, { ...RUN_OPTIONS, full: true, toldMax: true, weightOf: true });
+  warnOfUnknownOptions("timelineOf", options, {
+    ...RUN_OPTIONS,
+    full: true,
+    verbose: true,
+    toldMax: true,
+    weightOf: true,
+  });
   return runChecked(given, (checked) => timelines.timelineOf(checked, options));
 }
 

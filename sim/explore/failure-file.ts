@@ -98,10 +98,15 @@ export function compareWithRecord(
 }
 
 /** Runs a scenario with its own seed and `count` others, which vary the latencies. Returns the first that fails. */
-export function findFailingSeed(scenario: Scenario, mutants: Mutants, count: number): Scenario | undefined {
+export function findFailingSeed(
+  scenario: Scenario,
+  mutants: Mutants,
+  count: number,
+  fails: (report: Report, nth: number) => boolean = ({ violation }) => violation !== undefined,
+): Scenario | undefined {
   for (let i = 0; i <= count; i++) {
     const other = { ...scenario, seed: scenario.seed + i };
-    if (runScenario(other, { mutants }).violation !== undefined) return other;
+    if (fails(runScenario(other, { mutants }), i)) return other;
   }
   return undefined;
 }

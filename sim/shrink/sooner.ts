@@ -60,6 +60,6 @@ function instantsOf(scenario: Scenario): Millis[] {
 
 export function movedBy(scenario: Scenario, to: (at: Millis) => Millis): Scenario {
   const moved = withSteps(scenario, (steps) => steps.map((step) => ({ ...step, at: to(step.at) })).sort(byTime));
-  const faults = scenario.faults.map(({ when, fault }) => ({ when: "at" in when ? { at: to(when.at) } : when, fault }));
+  const faults = scenario.faults.map((one) => ("at" in one.when ? { ...one, when: { at: to(one.when.at) } } : one));
   return { ...moved, faults, calmAt: to(scenario.calmAt) };
 }

@@ -1,4 +1,4 @@
-/** Chooses the steps with an `expect` that a timeline always lists. Too many of them would crowd out the faults. */
+/** Chooses the steps with an expectation that a timeline always lists. Too many of them would crowd out the faults. */
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { Violation } from "../run/report.ts";
 import type { Call } from "../workload/history.ts";
@@ -14,7 +14,7 @@ export function expectedCallsToList(
   faults: number,
   violation: Violation | undefined,
 ): ReadonlySet<Call | undefined> {
-  const expected = calls.filter(({ request }) => "expect" in request);
+  const expected = calls.filter(({ request }) => ["expect", "within", "notWithin"].some((key) => key in request));
   if (expected.length + faults <= LISTED_MAX) return new Set(expected);
   if (violation === undefined) return new Set();
   const { hosts = [], paths = [] } = violation.subjects ?? {};

@@ -6,11 +6,15 @@ import { list, sentence } from "../base/text.ts";
 
 const LISTED_MAX = 3;
 
-/** `end`: the size of the run. `stalled`: it ended early, because too many servers were damaged. */
-export function formatPassed(end: string, waivers: Waivers, stalled: boolean): string[] {
+/**
+ * `end`: the size of the run. `stalled`: it ended early, because too many servers were damaged.
+ * Without `verbose`, the waived invariants are not listed.
+ */
+export function formatPassed(end: string, waivers: Waivers, stalled: boolean, verbose = true): string[] {
   const ids = INVARIANTS.map(({ id }) => id);
   const waived = ids.filter((id) => !mustHold(waivers, id));
   if (waived.length === 0 && !stalled) return [`All invariants held: ${end}.`, ...formatWaivers(waivers)];
+  if (!verbose) return [...formatWaivers(waivers), `The remaining checks passed: ${end}.`];
   const waivedViolations = [...new Set(waivers.givesUp.flatMap(({ excused = [] }) => excused))];
   const isPerServer = ({ invariant }: WaivedViolation): boolean => PER_SERVER.some((id) => id === invariant);
   // Violations of the whole ensemble come before those of one server's disk.
@@ -28,6 +32,15 @@ export function formatPassed(end: string, waivers: Waivers, stalled: boolean): s
     ...(more.length > 0 ? [`Also violated and waived: ${list(more)}.`] : []),
     ...(stalled ? ["The ensemble did not recover: too many servers are damaged. Liveness was not checked."] : []),
     ...(waived.length > 0 ? [`Not checked, or only in part, once the faults took effect: ${unchecked}.`] : []),
+  ];
+}
+
+/** For servers that report no protocol events. */
+export function formatClientsView(waivers: Waivers): string[] {
+  return [
+    "The scenario's expectations were met, and the clients saw no violation.",
+    "Not checked: the servers' own steps, and the reads, watch events and expiries that have no expectation.",
+    ...formatWaivers(waivers),
   ];
 }
 

@@ -17,7 +17,7 @@ import { Operations } from "./operations.ts";
 import type { Line, Weight } from "./interval.ts";
 import { ServerStates } from "./server-states.ts";
 import { TimelineBuilder } from "./builder.ts";
-import { firstFew, formatPassed } from "./passed.ts";
+import { firstFew, formatClientsView, formatPassed } from "./passed.ts";
 import { formatVerdict, NamedOperations } from "./violation.ts";
 import { plural, seconds, sentence, wrap } from "../base/text.ts";
 import type { Call } from "../workload/history.ts";
@@ -29,6 +29,8 @@ import type { ProbeStart } from "../run/probe-runner.ts";
 export interface TimelineOptions extends RunOptions {
   /** Leave nothing out. */
   readonly full?: boolean;
+  /** Whether the verdict lists the invariants that were waived, and their violations. Default true. */
+  readonly verbose?: boolean;
   /**
    * If there are more requests than this between two faults or leader changes, they are counted, not listed. Default 5.
    */
@@ -68,6 +70,8 @@ export interface Ending {
   readonly conformance?: readonly ProbeStart[];
   /** The run ended early without a violation, because too many servers were damaged. */
   readonly stalled?: boolean;
+  /** Only what the clients see was checked. */
+  readonly isClientsView?: boolean;
   /** See {@link Report.uncheckedSteps}. */
   readonly uncheckedSteps?: readonly string[];
   /** The number of faults for the heading. Default: those of the scenario. */
@@ -85,7 +89,7 @@ export function buildTimeline(
   scenario: Scenario,
   log: EventLog,
   ending: Ending,
-  options: Pick<TimelineOptions, "full" | "toldMax" | "mutants" | "budget" | "weightOf">,
+  options: Pick<TimelineOptions, "full" | "verbose" | "toldMax" | "mutants" | "budget" | "weightOf">,
 ): Omit<Timeline, "report"> {
   const { violation, end, missed = [], conformance = [], stalled = false, struck = scenario.faults.length } = ending;
   const { full = false, toldMax = full ? Infinity : LISTED_MAX, mutants, budget = waiversFor(scenario) } = options;
@@ -117,7 +121,7 @@ export function buildTimeline(
     verdict:
       subjects === undefined
         ? [
-            ...formatPassed(end, budget, stalled),
+            ...(ending.isClientsView ? formatClientsView(budget) : formatPassed(end, budget, stalled, options.verbose)),
             ...(ending.uncheckedSteps ?? []).map((part) => `Not checked against the specification: ${part}.`),
             ...formatProbes(scenario, conformance),
             ...formatMissed(missed),

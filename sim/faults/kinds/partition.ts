@@ -82,7 +82,7 @@ function drawGroups(prng: Prng, { servers, clients }: Stage): string[][] {
 }
 
 /** Every ordered pair of hosts that a partition keeps apart. */
-function separatedPairs({ groups, oneWay }: Partition): (readonly [string, string])[] {
+export function separatedPairs({ groups, oneWay }: Partition): (readonly [string, string])[] {
   const pairs: (readonly [string, string])[] = [];
   const together = (one: string, other: string): boolean =>
     groups.some((group) => group.includes(one) && group.includes(other));

@@ -8,7 +8,7 @@ import { afterAll, beforeEach, expect, test } from "vitest";
 import { findOrder, readHistory, zookeeper } from "../../../check/index.ts";
 import type { History, ZooKeeperInput, ZooKeeperOutput } from "../../../check/index.ts";
 import { replay } from "../../../cli/replay/command.ts";
-import type { ReplayOptions } from "../../../cli/replay/command.ts";
+import type { ReplayOptions } from "../../../cli/replay/options.ts";
 import { walk } from "../../../cli/replay/steps.ts";
 import { runNamedScenario } from "../../../scenarios/catalogue.ts";
 import { drawScenario } from "../../../sim/explore/draw-scenario.ts";
@@ -43,10 +43,10 @@ test("replay: says that a fault never struck, and fails for it with --require-fa
   const faults = [{ at: 500 }, { host: "server1", fact: "adopted", nth: 99 }].map((when) => ({ when, fault }));
   writeFileSync(file, JSON.stringify({ faults }));
   expect(await run(file)).toBe(0);
-  expect(out).toMatch(/\nThis run is no test of the whole scenario: 1 fault never struck\. .*\n$/);
+  expect(out).toMatch(/\nThis run is no test of the whole scenario\. .*\nPassed, but 1 fault .*\n$/);
   expect(await run(file, { requireFaults: true })).toBe(1);
   expect(out).toMatch(
-    /\nFailed, because 1 fault never struck:\n {2}as server1 reports "adopted" for the 99th time.*\n$/,
+    /never triggered: as server1 reports "adopted" for the 99th time[^]*\nFailed: 1 fault did not happen as written\.\n$/,
   );
   const named = () => runNamedScenario({ scenario: readScenario(readFileSync(file, "utf8")), shows: [] }).missing;
   expect(named()).toContain("for the 99th time");
@@ -207,8 +207,6 @@ test("replay --strict fails on data loss that the faults would excuse, and so do
   expect(await run(file, { strict: true, save: file })).toBe(1);
   expect(await run(file)).toBe(1);
   expect(out).toContain("The recorded failure reproduced");
-  expect(await run(file, { real: true })).toBe(2);
-  expect(err).toContain("--real needs faults that name hosts");
 });
 
 test("replay warns of a duplicate key in a scenario file", async () => {

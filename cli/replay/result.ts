@@ -1,0 +1,107 @@
+/** The result of replaying one scenario, and the sentence that states it. */
+import { invariantOf, labelOf } from "../../sim/base/invariants.ts";
+import { plural, seconds } from "../../sim/base/text.ts";
+import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
+import type { Waiver, Waivers } from "../../sim/faults/waivers.ts";
+import type { Violation } from "../../sim/run/report.ts";
+import type { Scenario } from "../../sim/scenario/scenario.ts";
+import { EXPECTED_RESULT } from "../../sim/workload/expect.ts";
+import { formatFault } from "../../sim/faults/table.ts";
+import type { departuresOf } from "../../sim/run/account-notes.ts";
+import type { ReplayOptions } from "./options.ts";
+
+export const EXIT_CODES = { passed: 0, failed: 1, error: 2, interrupted: 130 } as const;
+
+/** These are fields of `replay --json`. A scenario that did not run to its end has only the first two. */
+export interface Result {
+  readonly status: keyof typeof EXIT_CODES;
+  /** For people. */
+  readonly verdict: string;
+  /** Checks were relaxed, or a part of the scenario did not happen as written. */
+  readonly partial?: boolean;
+  readonly name?: string;
+  readonly seed?: number;
+  readonly hash?: string | undefined;
+  readonly violation?: Violation | undefined;
+  readonly waivers?: Waivers["givesUp"];
+  readonly unmetFaults?: readonly { readonly index: number; readonly outcome: string; readonly fault: string }[];
+  readonly leftOut?: readonly string[];
+}
+
+export interface FinishedRun {
+  readonly scenario: Scenario;
+  readonly violation: Violation | undefined;
+  readonly hash?: number;
+  readonly waived?: Waivers | undefined;
+  /** The ensemble did not recover, because too many servers were damaged. */
+  readonly stalled?: boolean;
+  /** The faults that did not happen as written. */
+  readonly departures: ReturnType<typeof departuresOf>;
+  /** A sentence for each part of the scenario that real servers skipped or weakened. */
+  readonly leftOut?: readonly string[];
+}
+
+export function resultOf(run: FinishedRun, requireFaults: boolean): Result {
+  const { scenario, violation, hash, leftOut = [] } = run;
+  const failure = violation === undefined ? requireFaults && formatUnmet(run) : formatViolated(violation);
+  const limits = limitsOf(run);
+  const pass = limits.length === 0 ? "Passed." : `Passed, but ${limits.join("; ")}.`;
+  return {
+    status: failure === false ? "passed" : "failed",
+    verdict: failure === false ? pass : `Failed: ${failure}.`,
+    partial: limits.length > 0,
+    name: scenario.name,
+    seed: scenario.seed,
+    hash: hash?.toString(16),
+    violation,
+    waivers: waiversOf(run),
+    unmetFaults: unmetFaultsOf(run).map(({ index, outcome, entry }) => ({ index, outcome, fault: formatFault(entry) })),
+    leftOut,
+  };
+}
+
+/** The options that tell more about a run that passed only in part. */
+export function hintsOn({ status, unmetFaults = [], waivers = [] }: Result, { verbose }: ReplayOptions): string[] {
+  if (status !== "passed") return [];
+  return [
+    ...(unmetFaults.length > 0 ? ["This run is no test of the whole scenario. With --require-faults it fails."] : []),
+    ...(!verbose && waivers.some(relaxes) ? ["--verbose lists the relaxed checks, and --strict enforces them."] : []),
+  ];
+}
+
+/** The waiver `uptime` lets a server exit, and suspends no invariant. */
+function relaxes({ what }: Waiver): boolean {
+  return what !== "uptime";
+}
+
+function waiversOf({ scenario, waived }: FinishedRun): readonly Waiver[] {
+  return scenario.strict === true ? [] : (waived?.givesUp ?? []);
+}
+
+function formatViolated({ invariant, at }: Violation): string {
+  const when = `at ${seconds(at * MICROS_PER_MILLI)} s`;
+  if (invariant === EXPECTED_RESULT) return `an expectation of the scenario is not met ${when}`;
+  return `${invariantOf(invariant) === undefined ? invariant : `a violation of ${labelOf(invariant)}`} ${when}`;
+}
+
+/** A violation ends a run, so its faults may have had no time to act. */
+function unmetFaultsOf({ violation, departures }: FinishedRun): FinishedRun["departures"] {
+  return violation === undefined ? departures : [];
+}
+
+function formatUnmet(run: FinishedRun): string | false {
+  const unmetFaults = unmetFaultsOf(run);
+  return unmetFaults.length > 0 && `${plural(unmetFaults.length, "fault")} did not happen as written`;
+}
+
+function limitsOf(run: FinishedRun): string[] {
+  const { stalled, leftOut = [] } = run;
+  const relaxed = waiversOf(run).filter(relaxes);
+  return [
+    relaxed.length > 0 && "some checks were relaxed, because the faults destroy or corrupt data",
+    relaxed.some(({ what }) => what === "durability") && "committed writes may be lost",
+    stalled === true && "the ensemble did not recover",
+    formatUnmet(run),
+    leftOut.length > 0 && `real servers skipped or weakened ${plural(leftOut.length, "part")} of the scenario`,
+  ].filter((clause) => clause !== false);
+}

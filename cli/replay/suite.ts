@@ -1,0 +1,133 @@
+/** `vivarium replay` as a test suite: a line for each scenario, JSON and JUnit reports, and one exit code. */
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import path from "node:path";
+import { makeDirectories } from "../../net/directories.ts";
+import { plural } from "../../sim/base/text.ts";
+import type { TestCase } from "../../sim/explore/junit.ts";
+import { formatJunit } from "../../sim/explore/junit.ts";
+import { UsageError } from "../options/usage.ts";
+import { isFolder, scenarioFilesIn } from "./folders.ts";
+import type { ReplayOptions } from "./options.ts";
+import type { Result } from "./result.ts";
+import { EXIT_CODES } from "./result.ts";
+import type { Terminal } from "./terminal.ts";
+
+type ReplayOne = (what: string, options: ReplayOptions, terminal: Terminal) => Promise<Result>;
+
+interface Entry extends Result {
+  /** The file, seed or name. */
+  readonly source: string;
+  readonly seconds: number;
+  /** What a replay of this scenario alone prints. */
+  readonly output: string;
+}
+
+const LISTED_MAX = 3;
+const FOR_ONE_RUN = ["html", "open", "step", "save", "history"] as const;
+/** Each of these asks for the output of every run. */
+const SHOWS_OUTPUT = ["verbose", "full", "transcript", "packets", "from", "until", "keep"] as const;
+
+export function isSuite(given: readonly string[], { json, junit }: ReplayOptions): boolean {
+  return given.length > 1 || given.some(isFolder) || json === true || junit !== undefined;
+}
+
+/** Returns the exit code. Throws a {@link UsageError} for options or folders that cannot be used. */
+export async function replaySuite(
+  given: readonly string[],
+  options: ReplayOptions,
+  terminal: Terminal,
+  replayOne: ReplayOne,
+): Promise<number> {
+  const { json = false, junit } = options;
+  const single = FOR_ONE_RUN.find((name) => options[name] !== undefined);
+  if (single !== undefined) throw new UsageError(`--${single} is for one scenario, without --json and --junit`);
+  // This also keeps the report of an earlier run from standing for a run that does not finish.
+  if (junit !== undefined) writeJunit(junit, "");
+  const sources = new Set(given.flatMap((what) => (isFolder(what) ? scenarioFilesIn(what, terminal.complain) : what)));
+  const showsOutput = SHOWS_OUTPUT.some((name) => options[name] !== undefined);
+  const entries: Entry[] = [];
+  for (const source of sources) {
+    const entry = await entryOf(source, options, terminal, replayOne);
+    entries.push(entry);
+    if (!json) terminal.print(showsOutput ? `${entry.output}\n${formatEntry(entry)}\n` : formatEntry(entry));
+    if (entry.status === "interrupted") break;
+  }
+  const servers = options.apache ? "apache" : options.real ? "vivarium" : "simulated";
+  const count = (status: Result["status"]): number => entries.filter((one) => one.status === status).length;
+  const [passed, failed] = [count("passed"), count("failed")];
+  const counts = { passed, failed, errors: sources.size - passed - failed };
+  terminal.print(
+    json ? JSON.stringify({ servers, ...counts, scenarios: entries }, undefined, 2) : formatTotal(entries, counts),
+  );
+  const seconds = Number(entries.reduce((sum, one) => sum + one.seconds, 0).toFixed(3));
+  if (junit !== undefined) writeJunit(junit, formatJunit("replay", seconds, { servers }, entries.map(testCaseOf)));
+  return entries.reduce<number>((worst, { status }) => Math.max(worst, EXIT_CODES[status]), 0);
+}
+
+/** An error in one scenario does not keep the others from running. */
+async function entryOf(
+  source: string,
+  options: ReplayOptions,
+  terminal: Terminal,
+  replayOne: ReplayOne,
+): Promise<Entry> {
+  const began = performance.now();
+  const lines: string[] = [];
+  const result = await replayOne(source, options, {
+    print: (text) => void lines.push(text),
+    complain: terminal.complain,
+    progress: (text) => terminal.progress?.(`${escaped(source)}: ${text}`),
+  }).catch((error: Error): Result => ({ status: "error", verdict: `Could not run: ${error.message}` }));
+  return { source, ...result, seconds: Math.round(performance.now() - began) / 1000, output: lines.join("\n") };
+}
+
+/** The verdict, and then its reasons. */
+function linesOf({ verdict, violation, seed, unmetFaults = [], leftOut = [] }: Entry): string[] {
+  const unmet = unmetFaults
+    .slice(0, LISTED_MAX)
+    .map(({ index, outcome, fault }) => `seed ${seed}: faults.${index}, ${outcome}: ${fault}`);
+  const reasons = violation === undefined ? unmet : [`seed ${seed}: ${violation.what}`];
+  return [verdict, ...reasons, ...leftOut.slice(0, LISTED_MAX)].flatMap((text) => text.split("\n"));
+}
+
+function formatEntry(entry: Entry): string {
+  return `${escaped(entry.source)}: ${linesOf(entry).map(escaped).join("\n    ")}`;
+}
+
+/** A file's name or content must not control the terminal. */
+function escaped(text: string): string {
+  return text.replace(/\p{Cc}/gu, (found) => `\\x${found.charCodeAt(0).toString(16).padStart(2, "0")}`);
+}
+
+function formatTotal(
+  entries: readonly Entry[],
+  { passed, failed, errors }: Record<"passed" | "failed" | "errors", number>,
+): string {
+  if (failed + errors > 0) {
+    const unfinished = errors > 0 ? `, ${errors} could not run` : "";
+    return `\nFailed: of ${plural(passed + failed + errors, "scenario")}, ${passed} passed, ${failed} failed${unfinished}.`;
+  }
+  const partial = entries.filter((one) => one.partial).length;
+  const limits = partial > 0 ? `, ${partial} of them with relaxed checks or not as written` : "";
+  return `\nPassed: ${plural(passed, "scenario")}${limits}.`;
+}
+
+function testCaseOf(entry: Entry): TestCase {
+  const { source: name, seconds, status, violation, output: text } = entry;
+  if (status === "passed") return { name, seconds };
+  const isError = status !== "failed";
+  const type = isError ? status : (violation?.invariant ?? "--require-faults");
+  return { name, seconds, problem: { isError, type, message: linesOf(entry).join("\n"), text } };
+}
+
+function writeJunit(file: string, text: string): void {
+  try {
+    // A slip such as `--junit a.json b.json` must not destroy a scenario.
+    if (existsSync(file) && statSync(file).isFile() && !/<testsuite|^$/.test(readFileSync(file, "utf8")))
+      throw new Error("it exists and is not a JUnit report");
+    makeDirectories(path.dirname(file));
+    writeFileSync(file, text);
+  } catch (error) {
+    throw new UsageError(`--junit: cannot write ${file}: ${(error as Error).message}`, { cause: error });
+  }
+}
