@@ -44,7 +44,7 @@ export async function seedServer(file: string, source: string, options: SeedOpti
       await say("Writes that the backup lacks are no longer served. The server must be stopped.");
       if (!(await confirm("Replace this server's data?", options))) return false;
     }
-    for (const directory of await seed(config, backup.image)) await say(`The previous files are in ${directory}`);
+    for (const directory of await seed(config, backup)) await say(`The previous files are in ${directory}`);
   } finally {
     for (const lock of locks) releaseDirectory(lock);
   }

@@ -13,7 +13,7 @@ export const OPEN_ACL_ID = -1;
 const ACL_ID_MAX = 0x7fff_ffff;
 
 /** For a node whose ACL is missing from its snapshot. It allows nothing, unless log replay restores the ACL. */
-const CLOSED_ACL: readonly Acl[] = Object.freeze([Object.freeze({ perms: 0, scheme: "world", id: "anyone" })]);
+export const CLOSED_ACL: readonly Acl[] = Object.freeze([Object.freeze({ perms: 0, scheme: "world", id: "anyone" })]);
 
 interface Entry {
   readonly id: number;

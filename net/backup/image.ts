@@ -69,10 +69,16 @@ export async function takeImage(
   return image;
 }
 
-/** An uncompressed snapshot with all three sections, which is what Apache's restore command reads. */
+/**
+ * An uncompressed snapshot with all three sections, which is what Apache's restore command reads.
+ *
+ * A matching digest would certify a fuzzy tree as exact. So that gets a digest that does not match, as its source had.
+ * It is recorded for the zxid before, because servers ignore a digest that is older than its snapshot.
+ */
 export async function* encodeImage(
   { tree, sessions }: Image,
   { digestEnabled }: ServerConfig,
+  isFuzzy: boolean = false,
 ): AsyncIterable<Uint8Array> {
   const w = new Writer();
   const body = new SnapshotBodyWriter(tree, sessions);
@@ -91,10 +97,10 @@ export async function* encodeImage(
   }
   writeChecksum();
   const hasDigest = digestEnabled && counterOf(tree.lastProcessedZxid) > 0;
-  w.long(hasDigest ? tree.lastProcessedZxid : 0);
+  w.long(hasDigest ? tree.lastProcessedZxid - Number(isFuzzy) : 0);
   w.int(DIGEST_VERSION);
   w.int(hasDigest ? tree.treeDigest.high : 0);
-  w.int(hasDigest ? tree.treeDigest.low : 0);
+  w.int(hasDigest ? tree.treeDigest.low ^ Number(isFuzzy) : 0);
   writeChecksum();
   w.long(tree.lastProcessedZxid);
   writeChecksum();

@@ -7,12 +7,13 @@ import fs from "node:fs";
 import path from "node:path";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import { baseNameOf, snapshotFileName } from "../../core/storage/files.ts";
-import type { Image } from "../../core/storage/restore-files.ts";
+import { hasAllAcls } from "../../core/storage/past/replay.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { SEED_MARK } from "../data-directory.ts";
 import { tryStart } from "../data/dry-runs.ts";
 import { syncFile } from "../data/writing-host.ts";
 import { isSameDirectory, makeDirectories, syncDirectory } from "../directories.ts";
+import type { Backup } from "./file.ts";
 import { encodeImage } from "./image.ts";
 
 /** Beside `version-2`. It holds only a copy of the backup, so a leftover may be removed. */
@@ -31,14 +32,15 @@ export function occupiedDirectories(config: ServeConfig): string[] {
 }
 
 /** The caller holds the directories' locks. Returns the directories to which the server's own files have moved. */
-export async function seed(config: ServeConfig, image: Image): Promise<string[]> {
+export async function seed(config: ServeConfig, { image, isExact }: Backup): Promise<string[]> {
   const staging = path.join(config.dataDir, STAGING);
   const staged = path.join(staging, "version-2");
   fs.rmSync(staging, { recursive: true, force: true });
   try {
     makeDirectories(staged);
     const snapshot = path.join(staged, baseNameOf(snapshotFileName(image.tree.lastProcessedZxid, "none")));
-    await fs.promises.writeFile(snapshot, encodeImage(image, config.server));
+    const isFuzzy = isExact === false || !hasAllAcls(image.tree);
+    await fs.promises.writeFile(snapshot, encodeImage(image, config.server, isFuzzy));
     syncFile(snapshot);
     syncDirectory(staged);
     const description = {

@@ -8,9 +8,8 @@ import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO } from "../../base/zxid.ts";
 import type { TxnEntry } from "../../protocol/txns.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
-import { OPEN_ACL_ID } from "../../tree/acl-cache.ts";
-import { PreorderCursor } from "../../tree/preorder-cursor.ts";
-import { NO_LISTENER, NO_NODE } from "../../tree/data-tree.ts";
+import { CLOSED_ACL } from "../../tree/acl-cache.ts";
+import { NO_LISTENER } from "../../tree/data-tree.ts";
 import { DIGEST_VERSION } from "../../tree/digest.ts";
 import { emptyTree } from "../empty-tree.ts";
 import type { SnapshotFile } from "../files.ts";
@@ -87,11 +86,6 @@ export class PastTree {
 }
 
 /** Apache writes the table of ACLs before the nodes, so it lacks one that was first used in between. */
-function hasAllAcls(tree: DataTree): boolean {
-  const ids = new Set([OPEN_ACL_ID, ...tree.aclEntries().map(([id]) => id)]);
-  const cursor = new PreorderCursor(tree);
-  let node = cursor.next();
-  while (node !== NO_NODE && ids.has(tree.aclId(node))) node = cursor.next();
-  cursor.close();
-  return node === NO_NODE;
+export function hasAllAcls(tree: DataTree): boolean {
+  return tree.aclEntries().every(([, acl]) => acl !== CLOSED_ACL);
 }
