@@ -1,44 +1,81 @@
 /** Carries out the plan of an import. Any prefix of its writes is safe, and a new plan then finds the rest. */
 import { isConnectionLost, isZooKeeperError } from "../../core/client/errors.ts";
-import type { ZooKeeperError } from "../../core/client/errors.ts";
 import type { CreateOptions } from "../../core/client/operations.ts";
 import type { Acl } from "../../core/protocol/data.ts";
+import { Perms } from "../../core/protocol/data.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
+import { parentPath } from "../../core/tree/paths.ts";
 import { CommandError } from "../shell/types.ts";
-import type { Counter, Differing, Plan, Session } from "./plan.ts";
-import { counterOf, isProvisional, PROVISIONAL, UNFINISHED } from "./plan.ts";
+import { isOpenToAll, isProvisional, PROVISIONAL, UNFINISHED } from "./acls.ts";
+import { advanceCounter, advanceVersion } from "./advance.ts";
+import { bySequence, findCopies, isDisplaced, isSequential, movedTo, prefixOf } from "./displaced.ts";
+import type { Session } from "./live.ts";
+import { ATTEMPTS, BATCH_BYTES, BATCH_NODES, counterOf, groupBy, inspect, inWindow, isSameData } from "./live.ts";
+import type { Compared, Displaced } from "./plan.ts";
+import { addSubtrees, Plan, splitOff } from "./plan.ts";
 
-/** A batch is one txn, which other clients wait for. It stays far below the default jute.maxbuffer. */
-const BATCH_NODES = 100;
-const BATCH_BYTES = 64 * 1024;
-/** Ctrl-C cannot take back the requests that are in flight. */
-const IN_FLIGHT = 16;
-const ATTEMPTS = 10;
-/** Created and deleted in one txn, to advance the counter of its parent. */
-const SCRATCH = "vivarium-import-counter";
-
-export class Importer {
+export class Outcome {
   created = 0;
   readonly overwritten: Set<string> = new Set();
-  /** Nodes that another client has created or changed since the preview. They are kept. */
+  /** Nodes that another client has created, changed or deleted since the preview. They stay so. */
   readonly overtaken: Set<string> = new Set();
-  readonly failures: { readonly path: string; readonly error: ZooKeeperError }[] = [];
+  readonly renumbered: { readonly path: string; readonly to: string }[] = [];
+  readonly advanced: Record<"counters" | "versions", number> = { counters: 0, versions: 0 };
+  /** `error` is a server's code, or DISPLACED, OVERLIMIT or UNREADABLE. */
+  readonly failed: { readonly path: string; readonly error: string; readonly kind: string }[] = [];
+  /** The first message for each kind and error, by `KIND ERROR`. */
+  readonly messages: Map<string, string> = new Map();
+
+  fail(kind: string, path: string, { code, message }: { readonly code: string; readonly message: string }): void {
+    this.failed.push({ path, error: code, kind });
+    if (!this.messages.has(`${kind} ${code}`)) this.messages.set(`${kind} ${code}`, message);
+  }
+}
+
+const UNREADABLE = {
+  code: "UNREADABLE",
+  message: "this client may not read enough to compare them. Log in with addauth, and repeat the import",
+};
+
+export class Importer {
   readonly #session: Session;
   readonly #plan: Plan;
-  #provisional: Acl | undefined;
+  readonly #outcome: Outcome;
+  /** With those that were displaced after the preview. */
+  #displaced: readonly Displaced[];
+  /** The paths of those later ones and their descendants. The plan no longer applies to them. */
+  readonly #taken = new Set<string>();
+  #identity: Omit<Acl, "perms"> | undefined;
 
-  constructor(session: Session, plan: Plan) {
+  constructor(session: Session, plan: Plan, outcome: Outcome) {
     this.#session = session;
     this.#plan = plan;
+    this.#outcome = outcome;
+    this.#displaced = plan.displaced;
+  }
+
+  /** ACLs come last, because they may take this client's access away. */
+  async run(): Promise<void> {
+    const { choices, unchecked } = this.#plan;
+    if (choices.creates) await this.#createMissing();
+    await this.#advance("counters", advanceCounter);
+    await this.#settleDisplaced();
+    const denied = await this.#replaceData();
+    await this.#advance("versions", advanceVersion);
+    await this.#finishAcls();
+    await this.#replaceAcls();
+    await this.#replace(denied, (one) => this.#setData(one));
+    for (const path of unchecked) this.#outcome.fail("node", path, UNREADABLE);
   }
 
   /** Requests of one session are carried out in order, so a batch need not wait for the one with its parents. */
-  async createMissing(): Promise<void> {
+  async #createMissing(): Promise<void> {
     const { zk, signal } = this.#session;
-    if (this.#plan.guarded.size > 0) this.#provisional = await this.#ownEntry();
+    const { missing, guarded } = this.#plan;
+    if (guarded.size > 0) this.#identity = await identityOf(this.#session);
     const refused = new Set<ExportedNode>();
     const unsure = new Set<ExportedNode>();
-    await inWindow(batchesOf(this.#plan.missing), async (batch) => {
+    await inWindow(batchesOf(missing), async (batch) => {
       const writes = batch.map((node) => ({
         type: "create" as const,
         path: node.path,
@@ -47,7 +84,7 @@ export class Importer {
       }));
       try {
         await zk.multi(writes, { signal });
-        this.created += batch.length;
+        this.#outcome.created += batch.length;
       } catch (error) {
         if (!isZooKeeperError(error) || zk.over) throw error;
         for (const node of batch) (error.outcomeUnknown ? unsure : refused).add(node);
@@ -56,131 +93,224 @@ export class Importer {
       }
     });
     // One node that exists by now fails its whole batch, and the batches of its descendants.
-    const rest = this.#plan.missing.filter((node) => refused.has(node) || unsure.has(node));
-    await this.#each(rest, async (node) => {
-      try {
-        await zk.create(node.path, node.data, { ...this.#optionsOf(node), signal });
-        this.created++;
-      } catch (error) {
-        if (isZooKeeperError(error) && error.outcomeUnknown) unsure.add(node);
-        if (!isZooKeeperError(error, "NODEEXISTS")) throw error;
-        if (unsure.has(node)) this.created++;
-        else this.overtaken.add(node.path);
-      }
-    });
+    const rest = missing.filter((node) => refused.has(node) || unsure.has(node));
+    for (const [, level] of [...groupBy(rest, ({ path }) => path.split("/").length)].sort(([a], [b]) => a - b))
+      await this.#each("node", level, (node) => this.#createOne(node, unsure));
+    if (this.#taken.size > 0)
+      this.#displaced = [...this.#displaced, ...splitOff(missing, ({ path }) => this.#taken.has(path)).moved];
   }
 
-  /** Data comes before the ACL, which may forbid the write. If the present ACL forbids it, it is tried again after. */
-  async overwrite(): Promise<void> {
+  async #createOne(node: ExportedNode, unsure: Set<ExportedNode>): Promise<void> {
     const { zk, signal } = this.#session;
-    // An ephemeral node belongs to a running client.
-    const nodes = this.#plan.differing.filter(({ stat }) => stat.ephemeralOwner === 0n);
-    const denied: Differing[] = [];
-    const setData = ({ node, stat }: Differing): Promise<unknown> =>
-      zk.setData(node.path, node.data, { version: stat.version, signal });
-    await this.#overwrite(
-      nodes.filter(({ hasOtherData }) => hasOtherData),
+    const parent = parentPath(node.path);
+    if (this.#taken.has(parent)) return void this.#taken.add(node.path);
+    try {
+      await zk.create(node.path, node.data, { ...this.#optionsOf(node), signal });
+      this.#outcome.created++;
+    } catch (error) {
+      if (isZooKeeperError(error) && error.outcomeUnknown) unsure.add(node);
+      if (!isZooKeeperError(error, "NODEEXISTS")) throw error;
+      if (isSequential(node, this.#plan.recorded.get(parent))) {
+        const live = await inspect(this.#session, node.path);
+        const isTaken = live === undefined ? !unsure.has(node) : isDisplaced(node, live);
+        if (isTaken === undefined) return this.#outcome.fail("node", node.path, UNREADABLE);
+        if (isTaken) return void this.#taken.add(node.path);
+      }
+      if (unsure.has(node)) this.#outcome.created++;
+      else this.#outcome.overtaken.add(node.path);
+    }
+  }
+
+  async #advance(kind: "counters" | "versions", advance: typeof advanceCounter): Promise<void> {
+    const [plan, outcome] = [this.#plan, this.#outcome];
+    const noun = kind.slice(0, -1);
+    const failed = new Set(outcome.failed.map(({ path }) => path));
+    const all = plan.advances(kind).filter(({ path }) => !this.#taken.has(path));
+    // A counter with many batches fills the window by itself.
+    const turns = groupBy(all, ({ path, wanted, next }) =>
+      kind === "counters" && wanted - next > BATCH_NODES ? path : "",
+    );
+    for (const turn of turns.values()) {
+      await this.#each(noun, turn, async ({ path, wanted }) => {
+        try {
+          await advance(this.#session, path, wanted);
+          outcome.advanced[kind]++;
+        } catch (error) {
+          if (!isZooKeeperError(error, "NONODE")) throw error;
+          if (!failed.has(path)) outcome.overtaken.add(path);
+        }
+      });
+    }
+    if (!plan.choices[kind] || plan.choices.skipsOverLimit) return;
+    const far = plan[kind].filter((one) => plan.isOverLimit(one));
+    const most = far.reduce((steps, { wanted, next }) => Math.max(steps, wanted - next), 0);
+    const message = `over the limit. Repeat the import with -limit ${most}, or accept that with -skip over-limit`;
+    for (const { path } of far) outcome.fail(noun, path, { code: "OVERLIMIT", message });
+  }
+
+  async #settleDisplaced(): Promise<void> {
+    const { choices, copies, unchecked } = this.#plan;
+    if (choices.displaced === "skip" || this.#displaced.length === 0) return;
+    const displaced = this.#displaced.filter(({ path }) => !unchecked.has(path)).sort(bySequence);
+    if (choices.displaced !== "renumber") {
+      const message =
+        "newer nodes have their names. Repeat the import with -counters -renumber, or give them up with -skip displaced";
+      for (const { path } of displaced) this.#outcome.fail("node", path, { code: "DISPLACED", message });
+      return;
+    }
+    const roots = displaced.map(({ nodes }) => nodes[0]!);
+    if (roots.some(({ acl }) => !isOpenToAll(acl, Perms.ALL))) this.#identity ??= await identityOf(this.#session);
+    for (const [parent, siblings] of groupBy(roots, ({ path }) => parentPath(path)))
+      await this.#renumber(parent, siblings);
+    const back = displaced.filter(({ path }) => copies.has(path));
+    for (const { path } of back) this.#outcome.renumbered.push({ path, to: copies.get(path)! });
+    // The copies still lack their descendants, counters, versions and final ACLs.
+    const subtrees = back.map(({ path, nodes }) => movedTo(copies.get(path)!, nodes));
+    let rest = new Plan({ ...choices, data: false, acls: false }, false);
+    for (let left = subtrees; ; rest = new Plan(rest.choices, false)) {
+      await addSubtrees(this.#session, rest, left);
+      // A copy that a client has consumed already must not be created again.
+      const missing = new Set(rest.missing);
+      if (!left.some(([root]) => missing.has(root!))) break;
+      left = left.filter(([root]) => !missing.has(root!));
+    }
+    await new Importer(this.#session, rest, this.#outcome).run();
+  }
+
+  /** A sequential create must not be repeated blindly, so after a lost connection this looks for the copies first. */
+  async #renumber(parent: string, siblings: readonly ExportedNode[]): Promise<void> {
+    const { zk, signal } = this.#session;
+    const { copies, recorded } = this.#plan;
+    const counter = recorded.get(parent)!;
+    const left = (): ExportedNode[] => siblings.filter(({ path }) => !copies.has(path));
+    let reason = {
+      code: "DISPLACED",
+      message: "they get new numbers only once the counter of their parent is restored",
+    };
+    let isRepeated = false;
+    await this.#each("parent", [{ path: parent }], async () => {
+      if (counterOf((await zk.getACL(parent, { signal })).stat) < counter) return;
+      if (isRepeated && !(await findCopies(this.#session, left(), counter, copies))) return void (reason = UNREADABLE);
+      isRepeated = true;
+      reason = { code: "DISPLACED", message: "the connection was lost. Repeat the import" };
+      await inWindow(left(), async ({ path, data, acl, ttl }) => {
+        const own = isOpenToAll(acl, Perms.ALL) ? [] : [{ ...this.#identity!, perms: Perms.ALL }];
+        const kind: CreateOptions =
+          ttl === undefined ? { mode: "persistent_sequential" } : { mode: "persistent_sequential_with_ttl", ttl };
+        try {
+          copies.set(
+            path,
+            await zk.create(prefixOf(path), data, { ...kind, acl: [...acl, ...own, UNFINISHED], signal }),
+          );
+        } catch (error) {
+          if (!isZooKeeperError(error) || isConnectionLost(error) || zk.over) throw error;
+          reason = { code: "DISPLACED", message: `no copy could be created: ${error.message}` };
+        }
+      });
+    });
+    for (const { path } of left()) this.#outcome.fail("node", path, reason);
+  }
+
+  /** Returns the nodes whose present ACL forbids that, and is about to be replaced. */
+  async #replaceData(): Promise<Compared[]> {
+    const plan = this.#plan;
+    const denied: Compared[] = [];
+    await this.#replace(
+      plan.differing.filter((one) => plan.replacesData(one)),
       (one) =>
-        setData(one).catch((error: unknown) => {
-          if (!isZooKeeperError(error, "NOAUTH") || !one.hasOtherAcl) throw error;
+        this.#setData(one).catch((error: unknown) => {
+          if (!isZooKeeperError(error, "NOAUTH") || !plan.replacesAcl(one)) throw error;
           denied.push(one);
         }),
     );
-    await this.#overwrite(
-      nodes.filter(({ hasOtherAcl }) => hasOtherAcl),
-      ({ node, stat }) => zk.setACL(node.path, node.acl, { version: stat.aversion, signal }),
-    );
-    await this.#overwrite(denied, setData);
+    return denied;
   }
 
-  async advanceCounters(): Promise<void> {
-    for (const counter of this.#plan.counters) await this.#each([counter], () => this.#advance(counter));
-  }
-
-  /** Comes last, because an ACL may take this client's access away. */
-  async setAcls(): Promise<void> {
+  async #setData({ node, version, hasOtherData }: Compared): Promise<void> {
     const { zk, signal } = this.#session;
-    await this.#each([...this.#plan.unfinished, ...this.#plan.guarded], async ({ path, acl }) => {
+    if (hasOtherData ?? !isSameData((await zk.getData(node.path, { signal })).data, node.data))
+      await zk.setData(node.path, node.data, { version, signal });
+  }
+
+  async #replaceAcls(): Promise<void> {
+    const { zk, signal } = this.#session;
+    await this.#replace(
+      this.#plan.differing.filter((one) => this.#plan.replacesAcl(one)),
+      ({ node, aversion }) => zk.setACL(node.path, node.acl, { version: aversion, signal }),
+    );
+  }
+
+  async #finishAcls(): Promise<void> {
+    const { zk, signal } = this.#session;
+    await this.#each("node", [...this.#plan.unfinished, ...this.#plan.guarded], async ({ path, acl }) => {
       const live = await zk.getACL(path, { signal }).catch((error: unknown) => {
         // The node was not created, which has been reported, or it has its final ACL.
         if (!isZooKeeperError(error, "NONODE", "NOAUTH")) throw error;
       });
-      if (live?.stat.aversion === 0 && isProvisional(live.acl, acl)) await zk.setACL(path, acl, { version: 0, signal });
+      if (live?.stat.aversion !== 0 || !isProvisional(live.acl, acl)) return;
+      await zk.setACL(path, acl, { version: 0, signal }).catch((error: unknown) => {
+        if (!isZooKeeperError(error, "NONODE")) throw error;
+      });
     });
   }
 
-  async #overwrite(nodes: readonly Differing[], write: (differing: Differing) => Promise<unknown>): Promise<void> {
-    const items = nodes
-      .filter(({ node }) => !this.overtaken.has(node.path))
-      .map((differing) => ({ path: differing.node.path, differing }));
-    await this.#each(items, async ({ path, differing }) => {
+  /** Each write is on condition of the version from the preview. */
+  async #replace(nodes: readonly Compared[], write: (compared: Compared) => Promise<unknown>): Promise<void> {
+    const { overwritten, overtaken } = this.#outcome;
+    const items = nodes.map((compared) => ({ path: compared.node.path, compared }));
+    await this.#each("node", items, async ({ path, compared }) => {
+      if (overtaken.has(path)) return;
       try {
-        await write(differing);
-        this.overwritten.add(path);
+        await write(compared);
+        overwritten.add(path);
       } catch (error) {
-        if (!isZooKeeperError(error, "BADVERSION", "NONODE")) throw error;
-        this.overtaken.add(path);
+        if (isZooKeeperError(error, "BADVERSION", "NONODE")) return void overtaken.add(path);
+        overwritten.delete(path);
+        throw error;
       }
     });
   }
 
-  async #advance({ path, wanted }: Counter): Promise<void> {
-    const { zk, signal } = this.#session;
-    const steps = wanted - counterOf((await zk.getACL(path, { signal })).stat);
-    const scratch = `${path === "/" ? "" : path}/${SCRATCH}`;
-    const step = [{ type: "create", path: scratch } as const, { type: "delete", path: scratch } as const];
-    function* sizes(): Generator<number> {
-      for (let left = steps; left > 0; left -= BATCH_NODES) yield Math.min(left, BATCH_NODES);
-    }
-    await inWindow(sizes(), (size) => zk.multi(Array.from({ length: size }, () => step).flat(), { signal }));
-  }
-
-  /** Acts on the items in order. After a lost connection, it repeats all that failed, since their parents may have. */
+  /** Acts on the items in order, and repeats those that have lost their connection. */
   async #each<Item extends { readonly path: string }>(
+    kind: string,
     items: readonly Item[],
     act: (item: Item) => Promise<unknown>,
   ): Promise<void> {
     const { zk, signal } = this.#session;
-    for (let [left, attempt] = [items, 1]; left.length > 0; attempt++) {
-      const errors = new Map<Item, ZooKeeperError>();
-      await inWindow(left, (item) =>
-        act(item).catch(async (error: unknown) => {
-          if (!isZooKeeperError(error) || zk.over) throw error;
-          errors.set(item, error);
-          if (isConnectionLost(error)) await zk.sync("/", { signal, retry: true });
-        }),
-      );
-      const lost = [...errors.values()].some(isConnectionLost);
-      if (!lost || attempt === ATTEMPTS) {
-        for (const [{ path }, error] of errors) {
-          this.overwritten.delete(path);
-          this.failures.push({ path, error });
-        }
-        return;
-      }
-      left = left.filter((item) => errors.has(item));
-    }
+    const attempt = (item: Item, count: number): Promise<unknown> =>
+      act(item).catch(async (error: unknown) => {
+        if (!isZooKeeperError(error) || zk.over) throw error;
+        if (!isConnectionLost(error) || count === ATTEMPTS) return this.#outcome.fail(kind, item.path, error);
+        await zk.sync("/", { signal, retry: true });
+        if (count === 1) return again.push(item);
+        return attempt(item, count + 1);
+      });
+    const again: Item[] = [];
+    await inWindow(items, (item) => attempt(item, 1));
+    // One at a time, because a request that makes the server close the connection fails all others in flight.
+    for (const item of again) await attempt(item, 2);
   }
 
   #optionsOf(node: ExportedNode): CreateOptions {
-    const acl = this.#plan.guarded.has(node) ? [...node.acl, this.#provisional!, UNFINISHED] : node.acl;
+    const perms = this.#plan.choices.versions && node.version !== 0 ? Perms.ALL : PROVISIONAL;
+    const acl = this.#plan.guarded.has(node) ? [...node.acl, { ...this.#identity!, perms }, UNFINISHED] : node.acl;
     if (node.mode === "ttl") return { mode: "persistent_with_ttl", ttl: node.ttl, acl };
     return { mode: node.mode, acl };
   }
+}
 
-  /** The scheme `auth` stands for the identities that this client has proved. Without any, it has only its address. */
-  async #ownEntry(): Promise<Acl> {
-    const { zk, signal } = this.#session;
-    const proved = { scheme: "auth", id: "", perms: PROVISIONAL };
-    if (zk.addedAuth().some(({ scheme }) => scheme === "digest")) return proved;
-    const identities = await zk.whoAmI({ signal, retry: true }).catch((error: unknown) => {
-      if (!isZooKeeperError(error, "UNIMPLEMENTED")) throw error;
-      return [];
-    });
-    if (identities.some(({ scheme }) => scheme !== "ip")) return proved;
-    if (identities[0] !== undefined) return { scheme: "ip", id: identities[0].user, perms: PROVISIONAL };
-    throw new CommandError("The export has parents with restricted ACLs. Authenticate with addauth first");
-  }
+/** The scheme `auth` stands for the identities that this client has proved. Without any, it has only its address. */
+async function identityOf({ zk, signal }: Session): Promise<Omit<Acl, "perms">> {
+  const proved = { scheme: "auth", id: "" };
+  if (zk.addedAuth().some(({ scheme }) => scheme === "digest")) return proved;
+  const identities = await zk.whoAmI({ signal, retry: true }).catch((error: unknown) => {
+    if (!isZooKeeperError(error, "UNIMPLEMENTED")) throw error;
+    return [];
+  });
+  if (identities.some(({ scheme }) => scheme !== "ip")) return proved;
+  if (identities[0] !== undefined) return { scheme: "ip", id: identities[0].user };
+  throw new CommandError("The export has nodes with restricted ACLs. Authenticate with addauth first");
 }
 
 function* batchesOf(nodes: readonly ExportedNode[]): Generator<ExportedNode[]> {
@@ -196,16 +326,4 @@ function* batchesOf(nodes: readonly ExportedNode[]): Generator<ExportedNode[]> {
     bytes += size;
   }
   if (batch.length > 0) yield batch;
-}
-
-/** Begins `act` for the items in order, with a limited number under way. The first error ends it. */
-async function inWindow<Item>(items: Iterable<Item>, act: (item: Item) => Promise<unknown>): Promise<void> {
-  const iterator = items[Symbol.iterator]();
-  const errors: unknown[] = [];
-  const work = async (): Promise<void> => {
-    for (let next = iterator.next(); next.done !== true && errors.length === 0; next = iterator.next())
-      await act(next.value).catch((error: unknown) => errors.push(error));
-  };
-  await Promise.all(Array.from({ length: IN_FLIGHT }, work));
-  if (errors.length > 0) throw errors[0];
 }

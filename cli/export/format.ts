@@ -3,10 +3,10 @@
  * was not cut short. docs/undo.md describes the fields.
  */
 import { isUtf8 } from "node:buffer";
+import { formatZxid } from "../../core/base/zxid.ts";
 import type { Acl } from "../../core/protocol/data.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { aclJson } from "../shell/format.ts";
-import { escapeControls } from "../shell/terminal.ts";
 
 export const EXPORT_VERSION = 1;
 
@@ -18,25 +18,36 @@ export interface ExportHead {
   readonly time?: string | undefined;
   /** The session whose deletes the export undoes. */
   readonly deletedBy?: string | undefined;
+  /** The files did not prove this state. It may lack writes, or have a part of a multi. */
+  readonly inexact?: true | undefined;
 }
 
 /** Printable ASCII that needs no escape in JSON. */
 const PLAIN = /^[ !#-[\]-~]*$/;
 /** Most nodes share a few ACLs, and a tree returns the same array for each use of one. */
 const aclTexts = new WeakMap<readonly Acl[], string>();
+const escapes: Record<number, string> = {};
+
+/** Only ASCII survives a shell that decodes the output with a legacy code page. */
+function asciiJson(value: unknown): string {
+  return JSON.stringify(value).replaceAll(
+    /[^ -~]/g,
+    (unit) => (escapes[unit.charCodeAt(0)] ??= `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`),
+  );
+}
 
 function quote(text: string): string {
-  return PLAIN.test(text) ? `"${text}"` : escapeControls(JSON.stringify(text));
+  return PLAIN.test(text) ? `"${text}"` : asciiJson(text);
 }
 
 export function headLine(head: ExportHead): string {
-  return `${escapeControls(JSON.stringify({ type: "export", version: EXPORT_VERSION, ...head }))}\n`;
+  return `${asciiJson({ type: "export", version: EXPORT_VERSION, ...head })}\n`;
 }
 
-export function nodeLine({ path, data, acl, mode, ttl, version }: ExportedNode): string {
-  if (!aclTexts.has(acl)) aclTexts.set(acl, escapeControls(JSON.stringify(aclJson(acl))));
+export function nodeLine({ path, data, acl, mode, ttl, version, counter, czxid }: ExportedNode): string {
+  if (!aclTexts.has(acl)) aclTexts.set(acl, asciiJson(aclJson(acl)));
   const kind = mode === "persistent" ? "" : `,"mode":"${mode}"${ttl === undefined ? "" : `,"ttl":${ttl}`}`;
-  return `{"type":"node","path":${quote(path)},"data":${dataFields(data)},"acl":${aclTexts.get(acl)!}${kind},"version":${version}}\n`;
+  return `{"type":"node","path":${quote(path)},"data":${dataFields(data)},"acl":${aclTexts.get(acl)!}${kind},"version":${version},"counter":${counter!},"czxid":"${formatZxid(czxid!)}"}\n`;
 }
 
 function dataFields(data: Uint8Array | null): string {

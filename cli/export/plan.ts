@@ -1,218 +1,324 @@
 /** Compares an export with a running ensemble, to find what an import has to do. It only reads. */
-import { isZooKeeperError } from "../../core/client/errors.ts";
-import type { ZooKeeper } from "../../core/client/zookeeper.ts";
-import type { Acl, Stat } from "../../core/protocol/data.ts";
 import { Perms } from "../../core/protocol/data.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { isAtOrBelow, parentPath, ZOOKEEPER_PATH } from "../../core/tree/paths.ts";
 import { CommandError } from "../shell/types.ts";
+import { isOpenToAll, isProvisional, isSameAcl } from "./acls.ts";
+import type { Choices } from "./choices.ts";
+import { bySequence, findCopies, isDisplaced, isSequential, movedTo, sequenceOf } from "./displaced.ts";
+import type { Existing, Session } from "./live.ts";
+import { counterOf, fullPath, groupBy, inspect, isSameData, NODES_IN_FLIGHT, unlessDenied } from "./live.ts";
 import type { Export } from "./read.ts";
 
-/**
- * A parent whose ACL may keep the importing client out is created with one more entry, which has these permissions. The
- * import removes it at its end.
- */
-export const PROVISIONAL: number = Perms.CREATE | Perms.DELETE | Perms.ADMIN;
-/** It follows that entry, so that a repeated import knows its own unfinished nodes. No client has this address. */
-export const UNFINISHED: Acl = { scheme: "ip", id: "0.0.0.0/32", perms: PROVISIONAL };
-/** Each step of a counter is a create and a delete in the log. A greater number is most likely a time in a name. */
-export const COUNTER_STEPS_MAX = 10_000_000;
-/** Each reply may have a megabyte. */
-export const NODES_IN_FLIGHT = 200;
-const SEQUENTIAL = /\d{10}$/;
-
-export interface Session {
-  readonly zk: ZooKeeper;
-  readonly signal: AbortSignal;
-}
-
-/** A node that exists with other data or another ACL. */
-export interface Differing {
+/** How an existing node compares with the exported one. A field is undefined if this client may not read it. */
+export interface Compared {
   readonly node: ExportedNode;
-  readonly stat: Stat;
-  readonly hasOtherData: boolean;
-  readonly hasOtherAcl: boolean;
+  readonly version: number | undefined;
+  readonly aversion: number | undefined;
+  readonly counter: number | undefined;
+  readonly hasOtherData: boolean | undefined;
+  readonly hasOtherAcl: boolean | undefined;
+  readonly isDisplaced: boolean | undefined;
+  /** It has the exported czxid. */
+  readonly isOriginal: boolean;
+  readonly isEphemeral: boolean;
+  readonly isUnfinished: boolean;
 }
 
-/** A parent of sequential nodes, whose next sequential child could get a number that it has had before. */
-export interface Counter {
+/** A sequence counter or a version that is lower than it was. */
+export interface Advance {
   readonly path: string;
-  /** The lowest number that is above those of all its exported children. */
   readonly wanted: number;
-  /** The number that the next child would get after the import. */
+  /** Its value once the missing nodes are created. */
   readonly next: number;
+}
+
+export interface Displaced {
+  readonly path: string;
+  /** The node and its descendants, parents first. */
+  readonly nodes: ExportedNode[];
 }
 
 /** All paths are those of the destination. */
 export class Plan {
+  readonly choices: Choices;
   /** Parents first. */
   readonly missing: ExportedNode[] = [];
-  readonly differing: Differing[] = [];
+  readonly differing: Compared[] = [];
+  readonly displaced: Displaced[] = [];
+  /** The new paths of the displaced nodes that are back, by their exported paths. */
+  readonly copies: Map<string, string> = new Map();
   /** They exist, and this client may not read their data. */
-  readonly unreadable: string[] = [];
-  /** Parents that an interrupted import has left with a provisional ACL. */
+  readonly unreadable: Compared[] = [];
+  /** This client may not read enough of them to do what was asked. */
+  readonly unchecked: Set<string> = new Set();
+  /** Nodes that an interrupted import has left with a provisional ACL. */
   readonly unfinished: ExportedNode[] = [];
   /** The missing nodes that will get a provisional ACL. */
   readonly guarded: Set<ExportedNode> = new Set();
-  readonly counters: Counter[] = [];
-  /** The parents whose counter is too far behind to advance it. */
-  readonly farCounters: string[] = [];
+  /** The exported counter of each node that has children in the export. */
+  readonly recorded: Map<string, number | undefined> = new Map();
+  readonly counters: Advance[] = [];
+  readonly versions: Advance[] = [];
+  /** Parents without a recorded counter, with a child whose number is over the limit. That is most likely a time. */
+  readonly farNames: string[] = [];
+  /** Parents that were created again, and have had children since. Their counter has begun at 0. */
+  readonly restarted: string[] = [];
+  readonly ephemeral: string[] = [];
+  readonly reserved: string[] = [];
   same = 0;
-  ephemeral = 0;
-  reserved = 0;
+  readonly #isOfDeletes: boolean;
+
+  constructor(choices: Choices, isOfDeletes: boolean) {
+    this.choices = choices;
+    this.#isOfDeletes = isOfDeletes;
+  }
+
+  /** An ephemeral node belongs to a running client. */
+  replacesData({ hasOtherData, isEphemeral, version }: Compared): boolean {
+    return this.choices.data && hasOtherData !== false && !isEphemeral && version !== undefined;
+  }
+
+  /** The ACL of a parent that has survived a deletion is no part of that mistake, and may have been narrowed since. */
+  replacesAcl({ hasOtherAcl, isEphemeral, isOriginal }: Compared): boolean {
+    const { acls, overwrites } = this.choices;
+    return acls && hasOtherAcl === true && !isEphemeral && (overwrites || !(isOriginal && this.#isOfDeletes));
+  }
+
+  isOverLimit({ wanted, next }: Advance): boolean {
+    return wanted - next > this.choices.limit;
+  }
+
+  /** Those that the import carries out. */
+  advances(kind: "counters" | "versions"): Advance[] {
+    return this.choices[kind] ? this[kind].filter((one) => !this.isOverLimit(one)) : [];
+  }
 }
 
-/** What the export says of a parent's children. */
-interface Children {
-  /** The highest sequence number, or -1. */
-  highest: number;
-  missing: number;
-}
-
-export async function planImport(session: Session, exported: Export, destination: string): Promise<Plan> {
+export async function planImport(
+  session: Session,
+  exported: Export,
+  destination: string,
+  choices: Choices,
+): Promise<Plan> {
   const { zk, signal } = session;
-  const plan = new Plan();
+  const plan = new Plan(choices, exported.isOfDeletes);
   await zk.sync("/", { signal, retry: true });
   const parent = parentPath(destination);
   if ((await zk.exists(parent, { signal, retry: true }).catch(unlessDenied)) === null)
-    throw new CommandError(`${parent} does not exist. Create it first, or export from a higher path`);
-  const wanted = relocate(plan, exported, destination, zk.chroot);
-  const parents = parentsAmong(wanted);
-  const absent = new Set<string>();
-  const counters = new Map<string, number>();
-  for (let at = 0; at < wanted.length; at += NODES_IN_FLIGHT) {
-    const some = wanted.slice(at, at + NODES_IN_FLIGHT);
-    const asked = some.filter(({ path }) => {
-      if (!absent.has(parentPath(path))) return true;
-      if (parents.has(path)) absent.add(path);
-      return false;
-    });
-    const answers = await Promise.all(asked.map(({ path }) => inspect(session, path)));
-    const found = new Map(asked.map((node, i) => [node, answers[i]]));
-    for (const node of some) {
-      const isParent = parents.has(node.path);
-      const existing = found.get(node);
-      if (existing !== undefined) {
-        if (isParent && existing.stat !== undefined) counters.set(node.path, counterOf(existing.stat));
-        classify(plan, node, existing);
-        continue;
-      }
-      plan.missing.push(node);
-      const siblings = parents.get(parentPath(node.path));
-      if (siblings !== undefined) siblings.missing++;
-      if (!isParent) continue;
-      absent.add(node.path);
-      counters.set(node.path, 0);
-      if (!isOpenToAll(node.acl)) plan.guarded.add(node);
-    }
-  }
-  for (const [path, counter] of counters) {
-    const { highest, missing } = parents.get(path)!;
-    const behind = highest + 1 - (counter + missing);
-    if (behind > COUNTER_STEPS_MAX) plan.farCounters.push(path);
-    else if (behind > 0) plan.counters.push({ path, wanted: highest + 1, next: counter + missing });
-  }
+    throw new CommandError(
+      `${fullPath(zk.chroot, parent)} does not exist. Create it first, or export from a higher path`,
+    );
+  await addSubtrees(session, plan, [relocate(plan, exported, destination, zk.chroot)]);
   return plan;
 }
 
-/** The nodes that can be imported, at their new paths. Counts the others. */
+/** Each subtree begins with its root. */
+export async function addSubtrees(session: Session, plan: Plan, subtrees: readonly ExportedNode[][]): Promise<void> {
+  const nodes = subtrees.length === 1 ? subtrees[0]! : subtrees.flat();
+  recordParents(plan, subtrees);
+  const found = await compareAll(session, plan, nodes);
+  await findEarlierCopies(session, plan, nodes, found);
+  const isMoved = (node: ExportedNode): boolean =>
+    plan.copies.has(node.path) ||
+    (found.get(node)?.isDisplaced === true && (plan.choices.displaced !== "overwrite" || found.get(node)!.isEphemeral));
+  const { inPlace, moved } = found.size === 0 ? { inPlace: nodes, moved: [] } : splitOff(nodes, isMoved);
+  addNodes(plan, inPlace, found);
+  const copied: ExportedNode[][] = [];
+  for (const one of moved) {
+    if (plan.copies.has(one.path)) copied.push(movedTo(plan.copies.get(one.path)!, one.nodes));
+    else plan.displaced.push(one);
+  }
+  if (copied.length > 0) await addSubtrees(session, plan, copied);
+}
+
+/** What the displaced nodes and their descendants will need once they are renumbered, under their exported paths. */
+export function planOfRenumbered({ choices, displaced }: Plan): Plan {
+  const plan = new Plan(choices, false);
+  const subtrees = choices.displaced === "renumber" ? displaced.map(({ nodes }) => nodes) : [];
+  recordParents(plan, subtrees);
+  addNodes(plan, subtrees.flat(), new Map());
+  return plan;
+}
+
+/** Separates the subtrees whose roots are `isMoved` from the other nodes. */
+export function splitOff(
+  nodes: readonly ExportedNode[],
+  isMoved: (node: ExportedNode) => boolean,
+): { inPlace: ExportedNode[]; moved: Displaced[] } {
+  const inPlace: ExportedNode[] = [];
+  const moved: Displaced[] = [];
+  const subtrees = new Map<string, ExportedNode[]>();
+  for (const node of nodes) {
+    let subtree = subtrees.size === 0 ? undefined : subtrees.get(parentPath(node.path));
+    if (subtree === undefined && isMoved(node)) moved.push({ path: node.path, nodes: (subtree = [node]) });
+    else (subtree ?? inPlace).push(node);
+    if (subtree !== undefined) subtrees.set(node.path, subtree);
+  }
+  return { inPlace, moved };
+}
+
+/** The nodes that can be imported, at their new paths. Lists the others. */
 function relocate(plan: Plan, { root, nodes }: Export, destination: string, chroot: string): ExportedNode[] {
   const wanted: ExportedNode[] = [];
+  const pathOf = ({ path }: ExportedNode): string => {
+    const below = path === root ? "" : path.slice(root === "/" ? 0 : root.length);
+    return destination === "/" ? below || "/" : destination + below;
+  };
   for (const node of nodes) {
-    const below = node.path === root ? "" : node.path.slice(root === "/" ? 0 : root.length);
-    const path = destination === "/" ? below || "/" : destination + below;
-    if (isAtOrBelow(chroot + path, ZOOKEEPER_PATH)) plan.reserved++;
-    else if (node.mode === "ephemeral") plan.ephemeral++;
+    const path = root === destination ? node.path : pathOf(node);
+    if (isAtOrBelow(fullPath(chroot, path), ZOOKEEPER_PATH)) plan.reserved.push(path);
+    else if (node.mode === "ephemeral") plan.ephemeral.push(path);
     else wanted.push(path === node.path ? node : { ...node, path });
   }
   return wanted;
 }
 
-/** The first node is the root. */
-function parentsAmong(nodes: readonly ExportedNode[]): Map<string, Children> {
+function recordParents({ recorded }: Plan, subtrees: readonly ExportedNode[][]): void {
+  for (const nodes of subtrees) {
+    for (const { path } of nodes.slice(1)) recorded.set(parentPath(path), undefined);
+    for (const { path, counter } of nodes) if (recorded.has(path)) recorded.set(path, counter);
+  }
+}
+
+/** Has only the nodes that exist. */
+type Found = Map<ExportedNode, Compared>;
+
+async function compareAll(session: Session, { recorded }: Plan, nodes: readonly ExportedNode[]): Promise<Found> {
+  const found: Found = new Map();
+  const absent = new Set<string>();
+  let asked: Promise<void>[] = [];
+  const ask = async (node: ExportedNode): Promise<void> => {
+    const existing = await inspect(session, node.path);
+    if (existing !== undefined) found.set(node, compare(node, existing, recorded.get(parentPath(node.path))));
+    else if (recorded.has(node.path)) absent.add(node.path);
+  };
+  for (const node of nodes) {
+    if (!absent.has(parentPath(node.path))) asked.push(ask(node));
+    else if (recorded.has(node.path)) absent.add(node.path);
+    if (asked.length < NODES_IN_FLIGHT) continue;
+    await Promise.all(asked);
+    asked = [];
+  }
+  await Promise.all(asked);
+  return found;
+}
+
+function compare(node: ExportedNode, existing: Existing, parentCounter: number | undefined): Compared {
+  const { data, acl, stat } = existing;
+  const isUnfinished = acl !== undefined && stat?.aversion === 0 && isProvisional(acl, node.acl);
+  return {
+    node,
+    version: stat?.version,
+    aversion: stat?.aversion,
+    counter: stat && counterOf(stat),
+    hasOtherData: data === undefined ? (isUnfinished ? false : undefined) : !isSameData(data, node.data),
+    hasOtherAcl: acl && !isUnfinished && !isSameAcl(acl, node.acl),
+    isDisplaced: !isUnfinished && isSequential(node, parentCounter) && isDisplaced(node, existing),
+    isOriginal: stat !== undefined && stat.czxid === node.czxid,
+    isEphemeral: stat !== undefined && stat.ephemeralOwner !== 0n,
+    isUnfinished,
+  };
+}
+
+/** A missing node may have a copy too: the newer node that had displaced it may be gone by now. */
+async function findEarlierCopies(
+  session: Session,
+  plan: Plan,
+  nodes: readonly ExportedNode[],
+  found: Found,
+): Promise<void> {
+  const ahead = new Map<string, number>();
+  for (const { node, counter = Infinity } of found.values())
+    if (counter > (plan.recorded.get(node.path) ?? Infinity)) ahead.set(node.path, node.counter!);
+  if (ahead.size === 0) return;
+  const away = nodes.filter(
+    (node) =>
+      isSequential(node, ahead.get(parentPath(node.path))) &&
+      (!found.has(node) || found.get(node)!.isDisplaced === true),
+  );
+  for (const [parent, siblings] of groupBy(away, ({ path }) => parentPath(path))) {
+    siblings.sort((a, b) => Number(found.has(b)) - Number(found.has(a)) || bySequence(a, b));
+    if ((await findCopies(session, siblings, ahead.get(parent)!, plan.copies)) || plan.choices.displaced !== "renumber")
+      continue;
+    for (const node of siblings) if (found.has(node) && !plan.copies.has(node.path)) plan.unchecked.add(node.path);
+  }
+}
+
+/** What the export says of a parent's children. */
+interface Children {
+  /** The highest sequence number, or -1. Only for a parent without a recorded counter. */
+  highest: number;
+  created: number;
+  /** Those that exist, most likely from an earlier import. */
+  present: number;
+}
+const NO_CHILDREN: Readonly<Children> = { highest: -1, created: 0, present: 0 };
+
+function childrenByParent(plan: Plan, nodes: readonly ExportedNode[], found: Found): Map<string, Children> {
   const parents = new Map<string, Children>();
-  for (const { path } of nodes.slice(1)) {
-    const children = parents.get(parentPath(path)) ?? { highest: -1, missing: 0 };
-    const number = Number(SEQUENTIAL.exec(path)?.[0] ?? -1);
+  for (const node of nodes) {
+    if (node.path === "/") continue;
+    const parent = parentPath(node.path);
+    let children = parents.get(parent);
+    if (children === undefined) parents.set(parent, (children = { ...NO_CHILDREN }));
+    if (found.has(node)) children.present++;
+    else if (plan.choices.creates) children.created++;
+    const number = plan.recorded.get(parent) === undefined ? sequenceOf(node.path) : NaN;
     // A counter has 31 bits, so a greater number is part of an ordinary name.
     if (number < 2 ** 31 - 1) children.highest = Math.max(children.highest, number);
-    parents.set(parentPath(path), children);
   }
   return parents;
 }
 
-/** The number of the next sequential child. A stat's cversion counts creates and deletes. */
-export function counterOf({ cversion, numChildren }: Stat): number {
-  return ((cversion + numChildren) >>> 0) / 2;
-}
-
-interface Existing {
-  /** Each is undefined if this client may not read it. */
-  readonly data: Uint8Array | null | undefined;
-  readonly acl: readonly Acl[] | undefined;
-  readonly stat: Stat | undefined;
-}
-
-/** Undefined if there is no such node. */
-async function inspect({ zk, signal }: Session, path: string): Promise<Existing | undefined> {
-  const options = { signal, retry: true };
-  try {
-    const [content, access] = await Promise.all([
-      zk.getData(path, options).catch(unlessDenied),
-      zk.getACL(path, options).catch(unlessDenied),
-    ]);
-    return { data: content?.data, acl: access?.acl, stat: content?.stat ?? access?.stat };
-  } catch (error) {
-    if (isZooKeeperError(error, "NONODE")) return undefined;
-    throw error;
+function addNodes(plan: Plan, nodes: readonly ExportedNode[], found: Found): void {
+  const { creates, counters, versions } = plan.choices;
+  const parents = childrenByParent(plan, nodes, found);
+  for (const node of nodes) {
+    const live = found.get(node);
+    const children = parents.get(node.path) ?? NO_CHILDREN;
+    if (live === undefined) plan.missing.push(node);
+    else addExisting(plan, live);
+    if (live === undefined ? !creates : live.counter === undefined) continue;
+    addCounter(plan, node, live, children);
+    if (versions && live?.isEphemeral !== true) addVersion(plan, node, live);
+    const needed =
+      (children.created > 0 || (counters && Boolean(node.counter)) ? Perms.CREATE | Perms.DELETE : 0) |
+      (counters && (node.counter ?? 0) > children.created ? Perms.READ : 0) |
+      (versions && node.version !== 0 ? Perms.READ | Perms.WRITE : 0);
+    if (live === undefined && needed !== 0 && !isOpenToAll(node.acl, needed)) plan.guarded.add(node);
   }
 }
 
-function unlessDenied(error: unknown): undefined {
-  if (!isZooKeeperError(error, "NOAUTH")) throw error;
-  return undefined;
-}
-
-function classify(plan: Plan, node: ExportedNode, { data, acl, stat }: Existing): void {
-  if (acl !== undefined && stat?.aversion === 0 && isProvisional(acl, node.acl)) return void plan.unfinished.push(node);
-  if (data === undefined) plan.unreadable.push(node.path);
+function addExisting(plan: Plan, live: Compared): void {
+  const { node, hasOtherData, hasOtherAcl, isUnfinished } = live;
+  const { data, acls, counters, versions, displaced } = plan.choices;
+  const needsStat = data || acls || (counters && Boolean(node.counter)) || (versions && node.version !== 0);
+  if (
+    (live.version === undefined && needsStat) ||
+    (live.isDisplaced === undefined && (displaced === "renumber" || displaced === "fail"))
+  )
+    plan.unchecked.add(node.path);
+  if (isUnfinished) plan.unfinished.push(node);
+  if (hasOtherData === undefined) plan.unreadable.push(live);
+  if (plan.unchecked.has(node.path)) return;
   // A client with ADMIN may put back an ACL that has taken its READ away.
-  if (acl === undefined || stat === undefined) return;
-  const hasOtherData =
-    data !== undefined &&
-    (data === null || node.data === null ? data !== node.data : Buffer.compare(data, node.data) !== 0);
-  const hasOtherAcl = !isSameAcl(acl, node.acl);
-  if (hasOtherData || hasOtherAcl) plan.differing.push({ node, stat, hasOtherData, hasOtherAcl });
-  else if (data !== undefined) plan.same++;
+  if (hasOtherData === true || hasOtherAcl === true) plan.differing.push(live);
+  else if (hasOtherData === false && !isUnfinished) plan.same++;
+  else if (hasOtherData === undefined && data) plan.unchecked.add(node.path);
 }
 
-/** A server shows only the user's name of a digest to a client without ADMIN. */
-export function isMasked({ scheme, id }: Acl): boolean {
-  return scheme === "digest" && id.endsWith(":x");
+function addCounter(plan: Plan, { path, counter }: ExportedNode, live: Compared | undefined, children: Children): void {
+  const [wanted, next] = [counter ?? children.highest + 1, (live?.counter ?? 0) + children.created];
+  if (live?.isOriginal === false && Boolean(counter) && live.counter! > children.present) plan.restarted.push(path);
+  if (wanted <= next) return;
+  if (counter === undefined && plan.isOverLimit({ path, wanted, next })) plan.farNames.push(path);
+  else plan.counters.push({ path, wanted, next });
 }
 
-function isSameAcl(live: readonly Acl[], exported: readonly Acl[]): boolean {
-  return (
-    live.length === exported.length &&
-    live.every((entry, i) => {
-      const { scheme, id, perms } = exported[i]!;
-      const isSameId = entry.id === id || (isMasked(entry) && id.startsWith(entry.id.slice(0, -1)));
-      return entry.scheme === scheme && entry.perms === perms && isSameId;
-    })
-  );
-}
-
-export function isProvisional(live: readonly Acl[], exported: readonly Acl[]): boolean {
-  const added = live.slice(exported.length);
-  return (
-    added.length > 0 &&
-    isSameAcl(added.slice(-1), [UNFINISHED]) &&
-    added.every(({ perms }) => perms === PROVISIONAL) &&
-    isSameAcl(live.slice(0, exported.length), exported)
-  );
-}
-
-function isOpenToAll(acl: readonly Acl[]): boolean {
-  const needed = Perms.CREATE | Perms.DELETE;
-  return acl.some(({ scheme, id, perms }) => scheme === "world" && id === "anyone" && (perms & needed) === needed);
+function addVersion(plan: Plan, { path, version }: ExportedNode, live: Compared | undefined): void {
+  // With other data at the exported version, a conditional write from before the mistake would succeed.
+  const keepsOtherData = version !== 0 && live?.hasOtherData === true && !plan.replacesData(live);
+  const [wanted, next] = [(version >>> 0) + Number(keepsOtherData), (live?.version ?? 0) >>> 0];
+  if (wanted > next) plan.versions.push({ path, wanted, next });
 }

@@ -1,18 +1,20 @@
 /** Reads and validates a whole export, so that an import does not begin with a file that turns out to be wrong. */
-import fs from "node:fs";
 import { requirePath } from "../../core/client/paths.ts";
 import type { Acl } from "../../core/protocol/data.ts";
 import { Perms } from "../../core/protocol/data.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { isAtOrBelow, parentPath } from "../../core/tree/paths.ts";
-import { hasUndecoded, readLines } from "../shell/script.ts";
+import { hasUndecoded } from "../shell/script.ts";
 import { CommandError } from "../shell/types.ts";
 import { EXPORT_VERSION } from "./format.ts";
+import { MORE_MEMORY, NODES_BYTES_MAX } from "./memory.ts";
+import { readRecords } from "./records.ts";
 
-/** An import keeps all nodes in memory. */
-const BYTES_MAX = 2 ** 30;
+/** Upper estimates of the heap that a node or an ACL takes during an import, with its part of the plan. */
+const ITEM_BYTES = 550;
+const CHARACTER_BYTES = 4;
 const MODES: readonly unknown[] = ["persistent", "ephemeral", "container", "ttl"];
-const FIELDS = new Set(["type", "path", "data", "encoding", "acl", "mode", "ttl", "version"]);
+const FIELDS = new Set(["type", "path", "data", "encoding", "acl", "mode", "ttl", "version", "counter", "czxid"]);
 const BITS: Readonly<Record<string, number>> = {
   c: Perms.CREATE,
   d: Perms.DELETE,
@@ -29,32 +31,26 @@ export interface Export {
   readonly nodes: readonly ExportedNode[];
   /** The number of nodes that it had when it was written. */
   readonly written: number;
+  readonly isInexact: boolean;
+  /** It has the nodes that a session deleted, and their parents. */
+  readonly isOfDeletes: boolean;
 }
 
 /** Throws a {@link CommandError} that names the line. */
 export async function readExport(file: string): Promise<Export> {
-  const stat = fs.statSync(file, { throwIfNoEntry: false });
-  if (stat === undefined || stat.isDirectory()) throw new CommandError(`${file} is not a file`);
-  if (stat.size > BYTES_MAX) throw new CommandError(`${file} is larger than 1 GiB. Export its subtrees one by one`);
   const reader = new ExportReader();
-  let number = 0;
-  for await (const line of readLines(fs.createReadStream(file, { highWaterMark: 2 ** 20 }))) {
-    number++;
-    try {
-      if (line.trim() !== "") reader.take(line.trim());
-    } catch (error) {
-      throw new CommandError(`${file}, line ${number}: ${(error as Error).message}`);
-    }
-  }
-  const { root, nodes, written } = reader;
+  await readRecords(file, (text) => reader.take(text));
+  const { root, head, nodes, written } = reader;
   if (root === undefined) throw new CommandError(`${file} is empty`);
   if (written === undefined) throw new CommandError(`${file} is cut short: it lacks its last line, of the type "end"`);
-  return { root, nodes, written };
+  return { root, nodes, written, isInexact: Boolean(head["inexact"]), isOfDeletes: "deletedBy" in head };
 }
 
 class ExportReader {
   root: string | undefined;
+  head: Fields = {};
   written: number | undefined;
+  #heapBytes = 0;
   readonly nodes: ExportedNode[] = [];
   readonly #paths = new Set<string>();
   readonly #acls = new Map<string, readonly Acl[]>();
@@ -62,8 +58,10 @@ class ExportReader {
   #last: { readonly entries: readonly Fields[]; readonly acl: readonly Acl[] } | undefined;
 
   take(line: string): void {
+    if (this.root === undefined && /^\[\s*(\{|$)/.test(line))
+      throw new Error(`this is a JSON array, and an export is a series of objects. Convert it with: jq -c ".[]"`);
     const fields = this.#parse(line);
-    if (this.root === undefined) this.root = rootOf(fields);
+    if (this.root === undefined) [this.root, this.head] = [rootOf(fields), fields];
     else if (this.written !== undefined) throw new Error("there is more behind the end. Import one export at a time");
     else if (fields["type"] === "end") this.written = Number(fields["nodes"]);
     else if (fields["type"] === "node") this.nodes.push(this.#nodeOf(fields, this.root));
@@ -81,7 +79,7 @@ class ExportReader {
   }
 
   #nodeOf(fields: Fields, root: string): ExportedNode {
-    const { path, data, encoding, acl, mode = "persistent", ttl, version = 0 } = fields;
+    const { path, data, encoding, acl, mode = "persistent", ttl, version = 0, counter, czxid } = fields;
     for (const name in fields) if (!FIELDS.has(name)) throw new Error(`a node has no field ${JSON.stringify(name)}`);
     if (typeof path !== "string") throw new Error("a node needs a path");
     requirePath(path);
@@ -92,8 +90,31 @@ class ExportReader {
     if (!MODES.includes(mode)) throw new Error(`mode: expected one of ${MODES.join(", ")}`);
     if (mode === "ttl" ? !(Number.isSafeInteger(ttl) && Number(ttl) > 0) : ttl !== undefined)
       throw new Error('ttl: expected milliseconds, with the mode "ttl"');
-    const node = { path, data: dataOf(data, encoding), acl: this.#aclOf(acl), mode, ttl, version };
+    if (!Number.isInteger(version)) throw new Error("version: expected a whole number");
+    if (counter !== undefined && counter !== Number(counter) >>> 0)
+      throw new Error("counter: expected a whole number of 32 bits, from 0 on");
+    if (czxid !== undefined && !(typeof czxid === "string" && /^0x[\da-f]{1,16}$/i.test(czxid)))
+      throw new Error('czxid: expected a zxid such as "0x1f"');
+    this.#reserve(path);
+    const node = {
+      path,
+      data: dataOf(data, encoding),
+      acl: this.#aclOf(acl),
+      mode,
+      ttl,
+      version,
+      counter,
+      czxid: czxid === undefined ? undefined : Number(czxid),
+    };
     return node as ExportedNode;
+  }
+
+  #reserve(text: string): void {
+    this.#heapBytes += ITEM_BYTES + CHARACTER_BYTES * text.length;
+    if (this.#heapBytes > NODES_BYTES_MAX)
+      throw new Error(
+        `the heap is too small for more nodes, so nothing was imported. Export the subtrees one by one, or ${MORE_MEMORY}`,
+      );
   }
 
   #aclOf(entries: unknown): readonly Acl[] {
@@ -102,6 +123,7 @@ class ExportReader {
     const key = JSON.stringify(entries);
     if (!this.#acls.has(key)) {
       if (!Array.isArray(entries) || entries.length === 0) throw new Error("acl: expected a list of entries");
+      this.#reserve(key);
       this.#acls.set(key, entries.map(aclEntryOf));
     }
     this.#last = { entries: entries as Fields[], acl: this.#acls.get(key)! };

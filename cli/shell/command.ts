@@ -7,13 +7,14 @@ import { createInterface } from "node:readline";
 import type { Command } from "commander";
 import { ZooKeeperError } from "../../core/client/errors.ts";
 import { open } from "../../net/client.ts";
-import { readClientConfig } from "../../net/config/client.ts";
+import { readClientConfig, readClientLimits } from "../../net/config/client.ts";
 import { Repl } from "./repl.ts";
 import { markUndecoded, readScript } from "./script.ts";
 import { Exit, Shell } from "./session.ts";
 import type { ShellSettings } from "./session.ts";
 import { formatError } from "./format.ts";
 import { writeLine } from "./terminal.ts";
+import { CommandError } from "./types.ts";
 import { readTime } from "../options/time.ts";
 
 interface ShellOptions {
@@ -34,7 +35,8 @@ Options, as zkCli has them (one dash or two):
   -timeout ms                        the session's timeout (30000, or 30s)
   -r                                 allow read-only servers
   -waitforconnection                 wait for a connection before running commands
-  -client-configuration file         Java client properties: zookeeper.client.secure=true, zookeeper.ssl.*
+  -client-configuration file         Java client properties: zookeeper.client.secure=true, zookeeper.ssl.*,
+                                     jute.maxbuffer
   --json                             one JSON value per result, error and event
 For SASL, set CLIENT_JVMFLAGS=-Djava.security.auth.login.config=FILE, a JAAS file with a Client section.
 Without a command it reads lines; "help" lists the commands.
@@ -113,7 +115,12 @@ function settingsOf(options: ShellOptions, printEvent: ShellSettings["printEvent
     json,
     client: { sessionTimeout: timeout, connectTimeout: options.waitForConnection ? timeout : Infinity, readOnly },
     version: `vivarium ${packageVersion()}`,
-    open: (hosts, client) => open(hosts, { ...client, ...readClientConfig(configuration, process.env) }),
+    open: (hosts, client) =>
+      open(hosts, {
+        ...client,
+        ...readClientConfig(configuration, process.env),
+        ...readClientLimits(configuration, process.env),
+      }),
     print: (text) => writeLine(process.stdout, text),
     printError: (text) => writeLine(process.stderr, text),
     // The output of a single command is its result and nothing else.
@@ -142,10 +149,16 @@ function packageVersion(): string {
 /** Runs the lines in order. The exit code is that of the last command that failed. */
 async function readPipe(session: Shell): Promise<void> {
   let failed: number = Exit.ok;
-  for await (const { text, line } of readScript(process.stdin)) {
-    await session.runLine(text, { line });
-    if (session.exitCode !== Exit.ok) failed = session.exitCode;
-    if (session.finished) break;
+  try {
+    for await (const { text, line } of readScript(process.stdin)) {
+      await session.runLine(text, { line });
+      if (session.exitCode !== Exit.ok) failed = session.exitCode;
+      if (session.finished) break;
+    }
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    session.fail(new CommandError(`The rest of the script was not run: ${error.message}`));
+    return;
   }
   session.exitCode = failed;
 }

@@ -3,7 +3,8 @@ import { isZooKeeperError } from "../../core/client/errors.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { ZOOKEEPER_PATH } from "../../core/tree/paths.ts";
 import { plural } from "../../sim/base/text.ts";
-import { isMasked, NODES_IN_FLIGHT } from "../export/plan.ts";
+import { isMasked } from "../export/acls.ts";
+import { childPath, counterOf, fullPath, NODES_IN_FLIGHT } from "../export/live.ts";
 import { whyUnusable, writeExport } from "../export/write.ts";
 import type { Command, CommandContext, Result } from "./types.ts";
 import { CommandError } from "./types.ts";
@@ -33,7 +34,11 @@ async function exportLive({ zk, signal, warn }: CommandContext, root: string, fi
       const listed = stat.numChildren === 0 ? { children: [], stat } : await zk.getChildren2(path, options);
       if (Math.max(stat.mzxid, listed.stat.pzxid) > began) changed++;
       const mode = stat.ephemeralOwner === 0n ? "persistent" : "ephemeral";
-      return { node: { path, data, acl, mode, version: stat.version }, children: listed.children };
+      const { version, czxid } = stat;
+      return {
+        node: { path, data, acl, mode, version, counter: counterOf(listed.stat), czxid },
+        children: listed.children,
+      };
     } catch (error) {
       if (path === root || !isZooKeeperError(error, "NONODE")) throw error;
       changed++;
@@ -48,8 +53,8 @@ async function exportLive({ zk, signal, warn }: CommandContext, root: string, fi
       const found = (await Promise.all(some.map(read))).filter((one) => one !== undefined);
       for (const { node, children } of found) {
         for (const name of children.sort()) {
-          const path = node.path === "/" ? `/${name}` : `${node.path}/${name}`;
-          if (zk.chroot + path !== ZOOKEEPER_PATH) paths.push(path);
+          const path = childPath(node.path, name);
+          if (fullPath(zk.chroot, path) !== ZOOKEEPER_PATH) paths.push(path);
         }
       }
       yield found.map(({ node }) => node);

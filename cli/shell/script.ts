@@ -1,6 +1,8 @@
 /** Turns the shell's input into commands: decodes its lines, and joins those of a quoted word. */
 import { isUtf8 } from "node:buffer";
+import { LINE_LENGTH_MAX, MORE_MEMORY } from "../export/memory.ts";
 import { isComment, openQuoteOf } from "./parse.ts";
+import { CommandError } from "./types.ts";
 
 export interface Entry {
   /** One command, or a comment or a blank line. Its lines are joined with `\n`. */
@@ -58,13 +60,14 @@ export function hasUndecoded(text: string): boolean {
 
 type Encoding = "utf8" | "utf16le" | "utf16be";
 
-/** Lines end with LF, CRLF or CR. A byte order mark stays, and counts as white space. */
+/** Lines end with LF, CRLF or CR. A byte order mark stays, and counts as white space. Throws at a line that is too long. */
 export async function* readLines(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
   let encoding: Encoding | undefined;
   let unread: Buffer = Buffer.alloc(0);
   /** The code units of the unfinished line. For UTF-8 these are bytes, so that each line is validated by itself. */
   let units = "";
   let isAfterCr = false;
+  let count = 0;
   for await (const chunk of input) {
     unread = Buffer.concat([unread, chunk]);
     if (encoding === undefined && unread.length < 2) continue;
@@ -78,6 +81,11 @@ export async function* readLines(input: AsyncIterable<Buffer>): AsyncGenerator<s
     parts[0] = units + parts[0]!;
     units = parts.pop()!;
     for (const part of parts) yield decodeLine(part, encoding);
+    count += parts.length;
+    if (units.length > LINE_LENGTH_MAX)
+      throw new CommandError(
+        `line ${count + 1} is longer than ${LINE_LENGTH_MAX >> 20} MiB. A line may take a sixteenth of the heap, up to 256 MiB. For a larger heap, ${MORE_MEMORY}`,
+      );
   }
   // What is left unread is an input of one byte, or half a code unit of UTF-16.
   if (unread.length > 0) units += encoding === undefined ? unread.toString("latin1") : markUndecoded("\ufffd");

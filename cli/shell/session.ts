@@ -124,6 +124,12 @@ export class Shell {
     await this.#run(words, findMistake(words), {});
   }
 
+  /** Reports a failure that belongs to no command. */
+  fail(error: CommandError): void {
+    this.exitCode = Exit.failed;
+    this.#showError("", error);
+  }
+
   async #run(words: readonly Word[], mistake: string | undefined, options: RunOptions): Promise<void> {
     const { signal = new AbortController().signal, line } = options;
     const [name = "", ...given] = words.map(({ text }) => text);
@@ -151,7 +157,8 @@ export class Shell {
     const warn = (message: string): void => this.#settings.printError(message);
     const { json, confirm } = this.#settings;
     const inform = json ? () => {} : warn;
-    this.#show(await command.run({ zk, watch: this.#watch, warn, inform, confirm, signal }, call));
+    const print = json ? undefined : this.#settings.print;
+    this.#show(await command.run({ zk, watch: this.#watch, warn, inform, print, confirm, signal }, call));
   }
 
   /** Commands that work without a connection. */

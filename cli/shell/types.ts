@@ -13,6 +13,8 @@ export interface CommandContext {
   readonly warn: (message: string) => void;
   /** As `warn`, for text that the command's JSON result repeats. With `--json` it prints nothing. */
   readonly inform: (message: string) => void;
+  /** Prints a line on standard output, ahead of the result. Undefined with `--json`. */
+  readonly print: ((text: string) => void) | undefined;
   /** Asks on the terminal. Undefined unless the command is the shell's only one, and a person can answer. */
   readonly confirm: ((question: string) => Promise<boolean>) | undefined;
 }

@@ -1,4 +1,5 @@
-/** Reads the shell's TLS and SASL settings from the same places as zkCli. Java: ZKClientConfig, ClientX509Util. */
+/** Reads the shell's TLS, SASL and size settings from the same places as zkCli. Java: ZKClientConfig, ClientX509Util. */
+import { DEFAULT_CLIENT_CONFIG } from "../../core/client/config.ts";
 import { DigestService } from "../../core/protocol/digest-md5.ts";
 import type { ConnectOptions } from "../client.ts";
 import { JAAS_KEY, Logins } from "../sasl/logins.ts";
@@ -12,7 +13,7 @@ import { CLIENT_TLS, row, tlsRows } from "./rows.ts";
 import type { ConfigDraft, TlsSettings } from "./rows.ts";
 import { systemProperties, withoutPrefix } from "./system-properties.ts";
 import type { Environment } from "./system-properties.ts";
-import { flag } from "./values.ts";
+import { flag, integer } from "./values.ts";
 import { ON_SOCKET } from "../client-dialling.ts";
 import type { ClientTlsOptions, SocketObserver } from "../client-dialling.ts";
 
@@ -27,16 +28,7 @@ export function readClientConfig(
   env: Environment,
   zooCfg?: string,
 ): Pick<ConnectOptions, "saslMechanism"> & { readonly tls?: (ClientTlsOptions & SocketObserver) | undefined } {
-  const read = parseProperties(file === undefined ? "" : readTextFile(file));
-  if (read.kind === "malformed") throw new StartError(`${file}:${read.line}: ${read.reason}`, ExitCode.invocation);
-  const flags = systemProperties(env, ["CLIENT_JVMFLAGS", "JVMFLAGS"]);
-  const given = [...flags, ...read.properties];
-  const properties = new Map(
-    [...given, ...storesIn(zooCfg, given)].map((property) => [withoutPrefix(property.key), property]),
-  );
-  const get: Lookup<string | undefined> = (key) => properties.get(key)?.value;
-  const where: Lookup<string> = (key) =>
-    `${properties.get(key)?.variable ?? `${file}:${properties.get(key)?.line ?? 1}`}: ${key}`;
+  const { get, where, flags } = propertiesOf(file, env, zooCfg);
   const tls = tlsOf(get, where);
   const jaasFile = get(JAAS_KEY);
   if (jaasFile === undefined || get("sasl.client")?.toLowerCase() === "false") return { tls };
@@ -52,6 +44,41 @@ export function readClientConfig(
         ? undefined
         : logins.initiator(section, DigestService.client, realm ? `${service}@${realm}` : service),
   };
+}
+
+/** `jute.maxbuffer`, from the same places. It never lowers the limit for replies. Throws {@link StartError}. */
+export function readClientLimits(
+  file: string | undefined,
+  env: Environment,
+): Pick<ConnectOptions, "requestBytesMax" | "replyBytesMax"> {
+  const { get, where } = propertiesOf(file, env);
+  const text = get("jute.maxbuffer")?.trim();
+  if (text === undefined) return {};
+  const bytes = integer("bytes", 1_048_575, 1).parse(text);
+  if (bytes === undefined)
+    throw new StartError(
+      `${where("jute.maxbuffer")}: expected bytes from 1 to 2147483647, not "${text}"`,
+      ExitCode.invocation,
+    );
+  return { requestBytesMax: bytes, replyBytesMax: Math.max(bytes, DEFAULT_CLIENT_CONFIG.replyBytesMax) };
+}
+
+function propertiesOf(
+  file: string | undefined,
+  env: Environment,
+  zooCfg?: string,
+): { get: Lookup<string | undefined>; where: Lookup<string>; flags: ReturnType<typeof systemProperties> } {
+  const read = parseProperties(file === undefined ? "" : readTextFile(file));
+  if (read.kind === "malformed") throw new StartError(`${file}:${read.line}: ${read.reason}`, ExitCode.invocation);
+  const flags = systemProperties(env, ["CLIENT_JVMFLAGS", "JVMFLAGS"]);
+  const given = [...flags, ...read.properties];
+  const properties = new Map(
+    [...given, ...storesIn(zooCfg, given)].map((property) => [withoutPrefix(property.key), property]),
+  );
+  const get: Lookup<string | undefined> = (key) => properties.get(key)?.value;
+  const where: Lookup<string> = (key) =>
+    `${properties.get(key)?.variable ?? `${file}:${properties.get(key)?.line ?? 1}`}: ${key}`;
+  return { get, where, flags };
 }
 
 /** The lines of `ssl.client.keyStore` and `ssl.trustStore`. A store is taken whole, so that its password fits. */

@@ -16,10 +16,12 @@ const linesOf = (text: string) =>
     .split("\n")
     .map((line) => JSON.parse(line));
 
-/** The nodes of an export by their paths, without their versions, which an import does not restore. */
+/** The nodes of an export by their paths, without their versions and the fields that 0.5.0 did not write. */
 function nodesOf(text: string) {
   const nodes = linesOf(text).slice(1, -1);
-  return Object.fromEntries(nodes.map(({ version: _version, ...node }) => [node.path, node]));
+  return Object.fromEntries(
+    nodes.map(({ version: _version, counter: _counter, czxid: _czxid, ...node }) => [node.path, node]),
+  );
 }
 
 test("a standalone server's data directory written by 0.5.0 still opens, with all its znodes", async () => {
@@ -77,6 +79,7 @@ test.each(["export.jsonl", "live-export.jsonl"])(
   async (file) => {
     const site = await new Site(...SETTINGS).start();
     const output = await shell(`127.0.0.1:${site.server.clientPort}`, `import -y "${release.path(file)}"\n`);
+    expect(output).toContain("this export lacks sequence counters");
     await site.server.stop();
     const { stdout } = runVivarium(["data", "export", site.file, "/app"]);
     expect(nodesOf(stdout), output).toEqual(nodesOf(release.read(file)));

@@ -57,9 +57,15 @@ export interface Deleted {
 }
 
 /** Replays the logs onto `past`. Undefined if they lack a txn, since that may have been a delete. */
-export function deletedBy(files: PastFiles, past: PastTree, { root, session, until }: Deletion): Deleted | undefined {
+export function deletedBy(
+  files: PastFiles,
+  past: PastTree,
+  { root, session, until }: Deletion,
+  onNode?: (path: string) => void,
+): Deleted | undefined {
   const { tree } = past;
   const own = new Map<string, ExportedNode>();
+  const counters = new Map<string, number>();
   const repeated = new Map<string, Zxid>();
   /** With their state, if another session or the server has deleted them afterwards. */
   const ancestors = new Map<string, ExportedNode | undefined>();
@@ -72,9 +78,13 @@ export function deletedBy(files: PastFiles, past: PastTree, { root, session, unt
         const { path, type } = change;
         const node = isInScope(change, root) ? tree.find(path) : NO_NODE;
         if (node === NO_NODE) continue;
+        // Each life of a path has given out numbers from 0 on, and the export may have children from any of them.
+        if (own.has(path) || ancestors.has(path))
+          counters.set(path, Math.max(counters.get(path) ?? 0, tree.cversion(node) >>> 0));
         if (type !== OpCode.delete || header.clientId !== session) {
           if (ancestors.has(path)) ancestors.set(path, ancestors.get(path) ?? nodeOf(tree, node, path));
         } else if (!own.has(path)) {
+          onNode?.(path);
           own.set(path, nodeOf(tree, node, path));
           for (let above = path; above !== root && !ancestors.has((above = parentPath(above)));)
             ancestors.set(above, undefined);
@@ -86,5 +96,9 @@ export function deletedBy(files: PastFiles, past: PastTree, { root, session, unt
   }
   const nodes = [...own.values()];
   for (const [path, state] of ancestors) if (!own.has(path)) nodes.push(state ?? nodeOf(tree, tree.find(path), path));
+  for (const [i, node] of nodes.entries()) {
+    const counter = counters.get(node.path) ?? 0;
+    if (counter > node.counter!) nodes[i] = { ...node, counter };
+  }
   return { nodes: nodes.sort((a, b) => (a.path < b.path ? -1 : 1)), repeated };
 }

@@ -1,5 +1,6 @@
 /** The nodes of a past tree, as an export has them. Parents come first. */
 import type { Millis } from "../../actor.ts";
+import type { Zxid } from "../../base/zxid.ts";
 import type { Acl } from "../../protocol/data.ts";
 import type { DataTree, NodeRef } from "../../tree/data-tree.ts";
 import { NO_NODE, OwnerKind } from "../../tree/data-tree.ts";
@@ -14,6 +15,9 @@ export interface ExportedNode {
   readonly mode: "persistent" | "ephemeral" | "container" | "ttl";
   readonly ttl?: Millis | undefined;
   readonly version: number;
+  /** The number of its next sequential child. Exports of 0.5.0 lack this and `czxid`. */
+  readonly counter: number | undefined;
+  readonly czxid: Zxid | undefined;
 }
 
 const MODES = ["persistent", "ephemeral", "container", "ttl"] as const;
@@ -25,7 +29,16 @@ export function nodeOf(tree: DataTree, node: NodeRef, path: string): ExportedNod
   const hidden = owner !== 0n && isTtlOwner(owner) ? Number(BigInt.asUintN(40, owner)) : undefined;
   const ttl = kind === OwnerKind.ttl ? tree.ttl(node) : hidden;
   const mode = ttl === undefined ? MODES[kind] : "ttl";
-  return { path, data: tree.data(node), acl: tree.acl(node), mode, ttl, version: tree.version(node) };
+  return {
+    path,
+    data: tree.data(node),
+    acl: tree.acl(node),
+    mode,
+    ttl,
+    version: tree.version(node),
+    counter: tree.cversion(node) >>> 0,
+    czxid: tree.czxid(node),
+  };
 }
 
 /** The digests leave out /zookeeper, whose nodes also change without a txn. So no export has it. */

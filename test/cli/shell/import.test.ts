@@ -1,57 +1,8 @@
 /** The shell's `export` and `import`, against a server in this process. */
 import fs from "node:fs";
-import { tmpdir } from "node:os";
-import path from "node:path";
-import { expect, onTestFinished, test, vi } from "vitest";
-import { Shell } from "../../../cli/shell/session.ts";
-import { connect, open, startServer } from "../../../net/index.ts";
-
-const OPEN = [{ scheme: "world", id: "anyone", perms: "cdrwa" }];
-const node = (path, fields = {}) => ({ type: "node", path, data: "old", acl: OPEN, ...fields });
-const linesOf = (...nodes) =>
-  [{ type: "export", version: 1, path: nodes[0].path }, ...nodes, { type: "end", nodes: nodes.length }].map((one) =>
-    JSON.stringify(one),
-  );
-
-async function setUp() {
-  const directory = fs.mkdtempSync(path.join(tmpdir(), "vivarium-import-"));
-  const settings = {
-    clientPort: 0,
-    clientPortAddress: "127.0.0.1",
-    dataDir: directory,
-    preAllocSize: 4,
-    forceSync: "no",
-  };
-  const server = await startServer(settings);
-  const hosts = `127.0.0.1:${server.clientPort}`;
-  const zk = await connect(hosts);
-  let output: string[] = [];
-  const print = (text) => void output.push(text);
-  const shell = new Shell({
-    server: hosts,
-    client: {},
-    json: false,
-    version: "",
-    open,
-    print,
-    printError: print,
-    printEvent() {},
-  });
-  await shell.connect().connected();
-  onTestFinished(async () => {
-    await Promise.all([zk.close(), shell.close()]);
-    await server.stop();
-    fs.rmSync(directory, { recursive: true });
-  });
-  const file = path.join(directory, "export.jsonl");
-  const run = async (...words: string[]) => {
-    output = [];
-    await shell.run(words);
-    return { code: shell.exitCode, text: output.join("\n") };
-  };
-  const text = async (path) => (await zk.getData(path, { encoding: "utf8" })).data;
-  return { zk, shell, run, file, text, write: (...nodes) => fs.writeFileSync(file, linesOf(...nodes).join("\n")) };
-}
+import { gzipSync } from "node:zlib";
+import { expect, test, vi } from "vitest";
+import { linesOf, node, setUp } from "./import-bench.ts";
 
 test("a live export and an import copy a subtree, with binary data and restricted ACLs, and without ephemerals", async () => {
   const { zk, run, file } = await setUp();
@@ -128,7 +79,7 @@ test("an ACL that resembles a provisional one is kept", async () => {
     { scheme: "ip", id: "127.0.0.1", perms: 28 },
   ];
   await zk.create("/a", "new", { acl });
-  expect((await run("import", "-y", file)).text).toContain("1 with other data or another ACL");
+  expect((await run("import", "-y", file)).text).toContain("1 with another ACL, which will be kept");
   expect((await zk.getACL("/a")).acl).toEqual(acl);
 });
 
@@ -145,7 +96,7 @@ test("an import warns of a sequence counter that is behind, and -counters advanc
   const { zk, run, file, write } = await setUp();
   write(node("/q"), node("/q/job-0000000002"), node("/q/job-0000000333"), node("/q/job-0000000333/b-1700000000"));
   expect((await run("import", "-y", file)).text).toContain(
-    "/q has the number 333, and its next sequential node would get 2",
+    "/q has given out the number 333, and its next sequential node would get 2",
   );
   expect((await run("import", "-y", "-counters", file)).code).toBe(0);
   expect(await zk.create("/q/job-", "", { mode: "persistent_sequential" })).toBe("/q/job-0000000334");
@@ -190,4 +141,42 @@ test("an export that PowerShell has saved is imported", async () => {
   fs.writeFileSync(file, Buffer.from(`\ufeff${linesOf(node("/a", { data: "é" })).join("\r\n")}\r\n\r\n`, "utf16le"));
   await run("import", "-y", file);
   expect(await text("/a")).toBe("é");
+});
+
+test("an export is ASCII, and is read indented or gzipped", async () => {
+  const { zk, run, file, text } = await setUp();
+  const data = 'Zürich 🦓 "}\\';
+  await zk.create("/é", data);
+  await run("export", "/é", file);
+  const plain = fs.readFileSync(file, "latin1");
+  expect(plain).toMatch(/^[ -~\n]+$/);
+  const indented = plain.replaceAll(/.+/g, (line) => JSON.stringify(JSON.parse(line), null, 2));
+  for (const [i, content] of [indented, gzipSync(plain), gzipSync(indented)].entries()) {
+    fs.writeFileSync(file, content);
+    await run("import", "-y", file, `/${i}`);
+    expect(await text(`/${i}`)).toBe(data);
+  }
+  fs.writeFileSync(file, gzipSync(plain).subarray(0, -4));
+  expect((await run("import", file)).text).toContain("is a gzip file that is damaged or cut short");
+  fs.writeFileSync(file, plain.replace("}", ',"inexact":true}'));
+  expect((await run("import", file)).text).toContain("this export is INEXACT");
+});
+
+test("-acls does not widen the ACL of a parent that has survived the deletion", async () => {
+  const { zk, run, file } = await setUp();
+  await zk.create("/a");
+  await run("export", "/a", file);
+  fs.writeFileSync(file, fs.readFileSync(file, "utf8").replace("}", ',"deletedBy":"0x1"}'));
+  const acl = [{ scheme: "world", id: "anyone", perms: 17 }];
+  await zk.setACL("/a", acl);
+  expect([(await run("import", "-y", "-acls", file)).code, (await zk.getACL("/a")).acl]).toEqual([0, acl]);
+});
+
+test("a live export and an import leave out /zookeeper", async () => {
+  const { zk, run, file, write } = await setUp();
+  await run("export", "/", file);
+  expect(fs.readFileSync(file, "utf8")).not.toContain("/zookeeper");
+  write(node("/"), node("/zookeeper"), node("/zookeeper/a"));
+  expect((await run("import", "-y", file)).text).toContain("2 in /zookeeper");
+  expect(await zk.exists("/zookeeper/a")).toBeNull();
 });

@@ -1,0 +1,59 @@
+/** No request sets a sequence counter or a version, so an import advances them by ordinary writes, from their live values. */
+import { isZooKeeperError } from "../../core/client/errors.ts";
+import type { Session } from "./live.ts";
+import { ATTEMPTS, BATCH_BYTES, BATCH_NODES, childPath, counterOf, inWindow } from "./live.ts";
+
+/** Created and deleted in one txn, to advance the counter of its parent. */
+const SCRATCH = "vivarium-import-counter";
+
+export async function advanceCounter({ zk, signal }: Session, path: string, wanted: number): Promise<void> {
+  const scratch = childPath(path, SCRATCH);
+  const step = [{ type: "create", path: scratch } as const, { type: "delete", path: scratch } as const];
+  await withBatchSize(2 * scratch.length, async (most) => {
+    const steps = wanted - counterOf((await zk.getACL(path, { signal })).stat);
+    function* sizes(): Generator<number> {
+      for (let left = steps; left > 0; left -= most) yield Math.min(left, most);
+    }
+    await inWindow(sizes(), (size) => zk.multi(Array.from({ length: size }, () => step).flat(), { signal }));
+  });
+}
+
+/**
+ * Writes the live data again, on condition of its version. A batch waits for the one before it: if that one failed,
+ * the writes of a client could lead to just the version that the next one expects.
+ */
+export async function advanceVersion({ zk, signal }: Session, path: string, wanted: number): Promise<void> {
+  await withBatchSize(path.length, async (most) => {
+    for (let conflicts = 1; ; conflicts++) {
+      const { data, stat } = await zk.getData(path, { signal });
+      // Clients see only the last write of a txn, so large data need not be logged for each step.
+      const interim = (data?.length ?? 0) * most > BATCH_BYTES ? null : data;
+      try {
+        for (let version = stat.version >>> 0; version < wanted; version += most, conflicts = 0) {
+          const length = Math.min(most, wanted - version);
+          const writes = Array.from({ length }, (_, i) => ({
+            type: "setData" as const,
+            path,
+            data: i === length - 1 ? data : interim,
+            version: (version + i) | 0,
+          }));
+          await zk.multi(writes, { signal });
+        }
+        return;
+      } catch (error) {
+        if (!isZooKeeperError(error, "BADVERSION") || conflicts === ATTEMPTS) throw error;
+      }
+    }
+  });
+}
+
+/** Repeats `act` with smaller batches while the client refuses them as longer than jute.maxbuffer. */
+async function withBatchSize(stepBytes: number, act: (most: number) => Promise<void>): Promise<void> {
+  for (let most = Math.min(BATCH_NODES, Math.ceil(BATCH_BYTES / stepBytes)); ; most >>= 1) {
+    try {
+      return await act(most);
+    } catch (error) {
+      if (!isZooKeeperError(error, "BADARGUMENTS") || most === 1) throw error;
+    }
+  }
+}

@@ -1,0 +1,38 @@
+/** What the operator has asked an import to do about each kind of conflict. */
+import type { Arguments } from "../shell/parse.ts";
+import { numberOf, UsageError } from "../shell/parse.ts";
+
+const STEPS_MAX = 10_000_000;
+const SKIPPABLE = ["missing", "displaced", "over-limit"];
+
+export interface Choices {
+  readonly creates: boolean;
+  readonly data: boolean;
+  readonly acls: boolean;
+  /** Replaces data and ACLs without the exceptions that `data` and `acls` make. */
+  readonly overwrites: boolean;
+  readonly counters: boolean;
+  readonly versions: boolean;
+  readonly displaced: "renumber" | "skip" | "overwrite" | "fail";
+  /** The most steps by which one counter or version is advanced. */
+  readonly limit: number;
+  readonly skipsOverLimit: boolean;
+}
+
+export function choicesOf({ flags, values }: Arguments): Choices {
+  const skipped = values.get("skip")?.split(",") ?? [];
+  const unknown = skipped.find((kind) => !SKIPPABLE.includes(kind));
+  if (unknown !== undefined) throw new UsageError(`-skip ${unknown}: expected any of ${SKIPPABLE.join(",")}`);
+  const [overwrites, counters, versions] = [flags.has("overwrite"), flags.has("counters"), flags.has("versions")];
+  const [creates, skipsOverLimit] = [!skipped.includes("missing"), skipped.includes("over-limit")];
+  const limit = values.has("limit") ? numberOf(values.get("limit")!, "-limit") : STEPS_MAX;
+  if (limit < 0) throw new UsageError("-limit must not be negative");
+  if ((values.has("limit") || skipsOverLimit) && !counters && !versions)
+    throw new UsageError("-limit and -skip over-limit go with -counters or -versions");
+  const [renumbers, skips] = [flags.has("renumber"), skipped.includes("displaced") || !creates];
+  if (renumbers && !counters) throw new UsageError("-renumber needs -counters, so that the new numbers are unused");
+  if (renumbers && skips) throw new UsageError("-renumber does not go with -skip missing or -skip displaced");
+  const displaced = renumbers ? "renumber" : skips ? "skip" : overwrites ? "overwrite" : "fail";
+  const [data, acls] = [overwrites || flags.has("data"), overwrites || flags.has("acls")];
+  return { creates, data, acls, overwrites, counters, versions, displaced, limit, skipsOverLimit };
+}
