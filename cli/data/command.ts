@@ -108,6 +108,14 @@ export function register(command: Command): void {
     )
     .option("--since <zxid or time>", "with --deleted-by: leave out earlier deletes")
     .option("--until <zxid or time>", "with --deleted-by: leave out later deletes")
+    .option("--kept <name>", 'read this set of "vivarium data kept" instead of the current files')
+    .addOption(
+      new Option("--inexact", "export the newest state even if the files do not prove it, and mark it so").conflicts([
+        "at",
+        "before",
+        "deletedBy",
+      ]),
+    )
     .option("-o, --out <file>", "write a new file instead of standard output")
     .addHelpText("after", `${TIMES_HELP}\n\nExit code 1: the files do not prove that state, or the path did not exist.`)
     .action((source: string, path: string, options: ExportOptions) => run(() => exportSubtree(source, path, options)));

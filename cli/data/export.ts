@@ -1,5 +1,6 @@
-/** `vivarium data export`: a subtree as it was, from a server's files or a backup. It is exact, or it is refused. */
+/** `vivarium data export`: a subtree as it was, from a server's files or a backup. It is inexact only on request. */
 import { formatSession } from "../../core/base/ids.ts";
+import { shellQuote } from "../../core/base/printable.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import type { Deletion } from "../../core/storage/past/deleted.ts";
 import { deletedBy, firstDelete } from "../../core/storage/past/deleted.ts";
@@ -9,11 +10,13 @@ import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { subtreeOf } from "../../core/storage/past/nodes.ts";
 import { reachOf } from "../../core/storage/past/reach.ts";
 import type { PastTree } from "../../core/storage/past/replay.ts";
-import { newestTree, treeAt, treeAtTime, treeBefore } from "../../core/storage/past/tree-at.ts";
+import { newestTree, treeAt, treeAtTime, treeBefore, unprovenTree } from "../../core/storage/past/tree-at.ts";
+import { CLOSED_ACL } from "../../core/tree/acl-cache.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { isAtOrBelow, ZOOKEEPER_PATH } from "../../core/tree/paths.ts";
 import { plural } from "../../sim/base/text.ts";
 import type { ExportHead } from "../export/format.ts";
+import { MORE_MEMORY, NODES_BYTES_MAX } from "../export/memory.ts";
 import { whyUnusable, writeExport } from "../export/write.ts";
 import type { LogDirOption } from "./arguments.ts";
 import { refuse } from "./arguments.ts";
@@ -21,12 +24,17 @@ import * as past from "./past.ts";
 import { formatMoment, note } from "./past.ts";
 import { hex } from "./records.ts";
 
+/** An upper estimate of the heap that a deleted node takes, without its path. */
+const NODE_BYTES = 330;
+
 export interface ExportOptions extends LogDirOption {
   readonly at?: string;
   readonly before?: string;
   readonly deletedBy?: string;
   readonly since?: string;
   readonly until?: string;
+  readonly kept?: string;
+  readonly inexact?: true;
   readonly out?: string;
 }
 
@@ -51,23 +59,55 @@ export async function exportSubtree(source: string, given: string, options: Expo
   const before = await past.targetArgument("--before", options.before);
   const since = await past.targetArgument("--since", options.since);
   const until = await past.targetArgument("--until", options.until);
-  const files = past.openPast(source, options);
+  const files =
+    options.kept === undefined ? past.openPast(source, options) : await past.openKept(source, options.kept, options);
 
-  const found =
+  let found =
     session === undefined
       ? await findSubtree(files, root, findTree(files, at, before))
       : await findDeleted(files, { root, session, since, until });
-  if (found === undefined) await explainRefusal(files, session !== undefined);
-  else if (typeof found === "string")
+  if (options.inexact) found ??= await findInexact(files, root);
+  if (found === undefined) {
+    await explainRefusal(files, session !== undefined);
+    if ((session ?? at ?? before) === undefined && unprovenTree(files) !== undefined)
+      await note("To export what the files hold, add --inexact. That export may lack writes, or mix several states.");
+  } else if (typeof found === "string")
     await note(
-      `Nothing is exported: ${found}.${files.logs.length > 0 ? ` See: ${past.commandFor("history", source, root, options)}` : ""}`,
+      `Nothing is exported: ${found}.${files.logs.length > 0 && options.kept === undefined ? ` See: ${past.commandFor("history", source, root, options)}` : ""}`,
     );
   else {
     const count = await writeExport(options.out, found.head, [found.nodes]);
     await note(`Exported ${plural(count, "node")} ${found.what}.`);
+    await adviseImport(options);
     return true;
   }
   return false;
+}
+
+async function adviseImport({ out, deletedBy: session }: ExportOptions): Promise<void> {
+  const file = out === undefined ? "FILE" : shellQuote(out.startsWith("-") ? `./${out}` : out);
+  await note(
+    `  To bring back deleted nodes: vivarium shell import -counters -renumber ${session === undefined ? "" : "-acls "}${file}`,
+  );
+  await note(
+    "  If the application uses versions as epochs, add -versions. Unless the server is localhost:2181, put -server HOST:PORT before import.",
+  );
+}
+
+async function findInexact(files: PastFiles, root: string): Promise<Found | string> {
+  const tree = unprovenTree(files)?.tree;
+  if (tree === undefined) return "no snapshot can be read";
+  if (tree.find(root) === NO_NODE) return `these files do not have ${root}`;
+  for (const { path, acl } of subtreeOf(tree, root))
+    if (acl === CLOSED_ACL)
+      await note(
+        `The snapshot lacks the ACL of ${path}, so its exported ACL admits no client. Edit that before an import.`,
+      );
+  return {
+    head: { path: root, inexact: true },
+    nodes: subtreeOf(tree, root),
+    what: `of ${root}. The export is INEXACT: it may lack writes, or mix several states`,
+  };
 }
 
 function findTree(files: PastFiles, at: Target | undefined, before: Target | undefined): PastTree | undefined {
@@ -110,7 +150,13 @@ async function findDeleted(files: PastFiles, deletion: Deletion): Promise<Found 
   if (first.mayLackEarlier)
     return `the logs do not reach back far enough to show all deletes of that session. The files of another member, or a backup, may have the earlier nodes. For only the nodes from ${formatMoment(first)} on, pass --since ${hex(first.zxid)}`;
   const state = treeBefore(files, first.zxid);
-  const { nodes, repeated } = (state && deletedBy(files, state, deletion)) ?? {};
+  let heapBytes = 0;
+  const reserve = (path: string): void => {
+    heapBytes += NODE_BYTES + 2 * path.length;
+    if (heapBytes > NODES_BYTES_MAX)
+      refuse(`the heap is too small for all deleted nodes. Export the subtrees one by one, or ${MORE_MEMORY}`);
+  };
+  const { nodes, repeated } = (state && deletedBy(files, state, deletion, reserve)) ?? {};
   if (nodes === undefined || repeated === undefined) return undefined;
   const [[path, zxid] = []] = repeated;
   if (zxid !== undefined)

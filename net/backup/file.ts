@@ -8,7 +8,6 @@ import type { ServerConfig } from "../../core/config.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import type { Compression } from "../../core/storage/files.ts";
 import { snapshotsIn } from "../../core/storage/files.ts";
-import { GZIP_MAGIC, SNAPPY_MAGIC } from "../../core/storage/formats.ts";
 import { recover } from "../../core/storage/recovery.ts";
 import type { Image } from "../../core/storage/restore-files.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
@@ -19,7 +18,7 @@ import { configFromSettings } from "../config/file.ts";
 import { dataFiles } from "../data-directory.ts";
 import { tryStart } from "../data/dry-runs.ts";
 import type { Damage } from "../data/read-files.ts";
-import { originalName, readPart, readSnapshot } from "../data/read-files.ts";
+import { compressionIn, originalName, readSnapshot } from "../data/read-files.ts";
 import { runJobReadOnly } from "../data/read-only-host.ts";
 
 export interface Backup {
@@ -38,9 +37,7 @@ export interface BackupFile extends Backup {
 
 /** The file's contents decide, so it may have any name. Only a snapshot from before ZooKeeper 3.6 needs its own. */
 export function readBackupFile(file: string, config: ServerConfig): BackupFile | Damage {
-  const start = readPart(file, 0, SNAPPY_MAGIC.length);
-  const begins = (magic: ArrayLike<number>): boolean => Array.from(magic).every((byte, i) => start[i] === byte);
-  const compression = begins(GZIP_MAGIC) ? "gz" : begins(SNAPPY_MAGIC) ? "snappy" : "none";
+  const compression = compressionIn(file);
   const read = readSnapshot(file, config, compression);
   if ("damage" in read) return read;
   const { tree, reader } = read;

@@ -5,12 +5,12 @@ import type { FileName } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
-import { compressionOf, LINEAGE_FILE, REWRITE_NOTE, snapshotsIn } from "../../core/storage/files.ts";
+import { baseNameOf, LINEAGE_FILE, logsIn, REWRITE_NOTE, snapshotsIn } from "../../core/storage/files.ts";
 import { parseSpans } from "../../core/storage/lineage.ts";
 import type { PastFiles } from "../../core/storage/past/files.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { hasEpochs, historyOf } from "./dry-runs.ts";
-import { originalName } from "./read-files.ts";
+import { compressionIn, originalName } from "./read-files.ts";
 import { pathOf } from "./read-only-host.ts";
 
 /** Gets each damage once, with the path of its file. */
@@ -35,9 +35,22 @@ export function pastFilesOfBackup(file: string, config: ServerConfig, onDamage: 
     file: path.basename(file) as FileName,
     zxid: named?.zxid ?? (-1 as Zxid),
     size: fs.statSync(file).size,
-    compression: compressionOf(file),
+    compression: compressionIn(file),
   };
   return { snapshots: [snapshot], logs: [], spans: [], ...access(config, () => file, onDamage) };
+}
+
+/** The snapshots and logs among `files`, which may be in any directories. `prefix` precedes the usual name of each. */
+export function pastFilesAmong(
+  files: readonly string[],
+  prefix: string,
+  config: ServerConfig,
+  onDamage: OnDamage,
+): PastFiles {
+  const byName = new Map(files.map((file) => [path.basename(file).slice(prefix.length), file]));
+  const entries = Array.from(byName, ([name, file]) => ({ name, size: fs.statSync(file).size }));
+  const locate = (file: FileName): string => byName.get(baseNameOf(file))!;
+  return { snapshots: snapshotsIn(entries), logs: logsIn(entries), spans: [], ...access(config, locate, onDamage) };
 }
 
 function access(

@@ -8,6 +8,7 @@ import { emptyTree } from "../../core/storage/empty-tree.ts";
 import type { Compression, LogFile } from "../../core/storage/files.ts";
 import { KEPT_PREFIX } from "../../core/storage/kept-files.ts";
 import { compressionOf, logsIn } from "../../core/storage/files.ts";
+import { GZIP_MAGIC, SNAPPY_MAGIC } from "../../core/storage/formats.ts";
 import type { FoundEntry } from "../../core/storage/log-scan.ts";
 import { intactEntries, valuesEnd } from "../../core/storage/log-scan.ts";
 import type { LoadedSnapshot } from "../../core/storage/snapshot-loading.ts";
@@ -77,6 +78,13 @@ export function kindOfFile(file: string): "log" | "snapshot" | undefined {
   const magic = Buffer.from(readPart(file, 0, 4)).toString("latin1");
   if (magic === "ZKLG" || (magic !== "ZKSN" && originalName(file).startsWith("log."))) return "log";
   return magic === "ZKSN" || originalName(file).startsWith("snapshot.") ? "snapshot" : undefined;
+}
+
+/** By the file's first bytes, since a backup may have any name. */
+export function compressionIn(file: string): Compression {
+  const start = readPart(file, 0, SNAPPY_MAGIC.length);
+  const begins = (magic: ArrayLike<number>): boolean => Array.from(magic).every((byte, i) => start[i] === byte);
+  return begins(GZIP_MAGIC) ? "gz" : begins(SNAPPY_MAGIC) ? "snappy" : "none";
 }
 
 /** The name that a kept file had. */

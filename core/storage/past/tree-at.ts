@@ -1,4 +1,4 @@
-/** Finds the tree as it was at a zxid or a time. Each function returns undefined unless the files prove its result. */
+/** Finds the tree as it was at a zxid or a time. Only {@link unprovenTree} returns a tree that the files do not prove. */
 import type { Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { counterOf } from "../../base/zxid.ts";
@@ -79,4 +79,12 @@ export function newestTree(files: PastFiles): PastTree | undefined {
       return Object.assign(past, { zxid: past.provenAt, isExact: true });
   }
   return undefined;
+}
+
+/** The newest snapshot that loads, with every later txn that can be read. The ensemble may never have had this tree. */
+export function unprovenTree(files: PastFiles): PastTree | undefined {
+  const [past] = basesFor(files, Infinity as Zxid);
+  if (past === undefined) return undefined;
+  for (const logged of loggedFrom(files, past.zxid + 1)) if (logged.zxid > past.zxid) past.apply(logged);
+  return past;
 }

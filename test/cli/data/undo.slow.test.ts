@@ -2,7 +2,11 @@
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
+import { gzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
+import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
+import { readBackupFile } from "../../../net/backup/file.ts";
+import { encodeImage } from "../../../net/backup/image.ts";
 import { connect, startServer } from "../../../net/index.ts";
 import { runVivarium } from "../../support/launch.ts";
 import { ROOT } from "../../support/project.ts";
@@ -91,4 +95,56 @@ test("a backup gives its one state", () => {
   expect([status, records.at(-1)]).toEqual([0, { type: "end", nodes: records.length - 2 }]);
   expect(data("export", backup, "/", "--at", records[0].zxid).records).toEqual(records);
   expect(data("export", backup, "/", "--at", "0x1").stderr).toContain(`They cover ${records[0].zxid}.`);
+});
+
+test("a gzipped backup is exported under any name, and --inexact does not mark an exact one", () => {
+  const [backup, packed] = [path.join(FIXTURES, "aac487d5/backup"), directory().file("saved")];
+  fs.writeFileSync(packed, gzipSync(fs.readFileSync(backup)));
+  expect(data("export", packed, "/", "--inexact")).toMatchObject({
+    status: 0,
+    stdout: data("export", backup, "/").stdout,
+  });
+});
+
+test("a fuzzy backup is exported on request and marked, also after a seed", async () => {
+  const { dataDir, file } = directory();
+  const { image } = readBackupFile(path.join(FIXTURES, "aac487d5/backup"), DEFAULT_SERVER_CONFIG);
+  image.tree.treeDigest.high += 1;
+  await fs.promises.writeFile(file("saved"), encodeImage(image, DEFAULT_SERVER_CONFIG));
+  const seeded = path.join(dataDir, "seeded");
+  fs.writeFileSync(file("zoo.cfg"), `clientPort=0\ndataDir=${seeded.replaceAll("\\", "/")}\n`);
+  expect(runVivarium(["backup", "seed", file("zoo.cfg"), file("saved")]).status).toBe(0);
+  for (const source of [file("saved"), file("zoo.cfg")]) {
+    expect(data("export", source, "/app")).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining("add --inexact"),
+    });
+    const { records } = data("export", source, "/app", "--inexact");
+    expect(records[0]).toEqual({ type: "export", version: 1, path: "/app", inexact: true });
+    expect(records[1]).toMatchObject({ type: "node", path: "/app" });
+  }
+  expect(data("verify", file("zoo.cfg")).status).toBe(0);
+  // The states that the seeded server has served are its own, and its digests prove them.
+  const server = await startServer({ clientPort: 0, clientPortAddress: "127.0.0.1", dataDir: seeded, preAllocSize: 4 });
+  await (await connect(`127.0.0.1:${server.clientPort}`)).close();
+  await server.stop();
+  expect(data("export", seeded, "/app").status).toBe(0);
+});
+
+test("a kept set is exported by its name, or as a directory without version-2", () => {
+  const placeOf = (fixture: string, set = "") => [
+    path.join(FIXTURES, fixture, "data", set),
+    "/",
+    "--log-dir",
+    path.join(FIXTURES, fixture, "log", set),
+  ];
+  const [single, set] = ["aac487d5/standalone-with-kept", "before-restore.100000001"];
+  const { records } = data("export", ...placeOf(single), "--kept", set);
+  expect(records[0].zxid).toMatch(/^0x..$/);
+  expect(data("export", ...placeOf(single, set)).records).toEqual(records);
+  expect(data("export", ...placeOf(single), "--kept", "other").stderr).toContain(`keeps only ${set}`);
+  expect(data("export", ...placeOf(single), "--kept", "damaged-1798563736150").stderr).toContain("has no snapshot");
+  expect(
+    data("export", ...placeOf("ecc76f8/member-in-repair"), "--kept", "damaged-1798278407068-*").records[0].zxid,
+  ).toMatch(/^0x1/);
 });
