@@ -1,4 +1,4 @@
-/** `npx tsx bench/undo.ts`: an export against a restart on the same files, and an import against the workload W5. */
+/** `npx tsx bench/undo.ts`: an export against a restart on the same files, an import against W5, and its advancing. */
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
@@ -8,11 +8,13 @@ import { Process, temporaryDirectory } from "../test/interop/support/processes.t
 import { COMMAND, ROOT } from "../test/support/project.ts";
 import { script } from "../test/support/script.ts";
 
-const { nodes, runs } = script("bench/undo.ts", "time an export and an import")
+const { nodes, runs, steps, beside } = script("bench/undo.ts", "time an export and an import")
   .option("--nodes <n>", "nodes of 100 bytes, each created by a txn of its own", whole(1000), 1_000_000)
   .option("--runs <n>", "repetitions of the restart and the exports, in turns", whole(1), 3)
+  .option("--steps <n>", "by which a counter and a version are advanced", whole(1000), 1_000_000)
+  .option("--beside <checkout>", "also time the export and import of another built checkout, in turns")
   .parse()
-  .opts<{ nodes: number; runs: number }>();
+  .opts<{ nodes: number; runs: number; steps: number; beside?: string }>();
 
 function newServer(): string {
   const directory = temporaryDirectory("undo");
@@ -45,9 +47,11 @@ const load = (flags: string): string =>
 const since = (began: number): number => (performance.now() - began) / 1000;
 const median = (values: readonly number[]): number => values.toSorted((a, b) => a - b)[values.length >> 1]!;
 
-function secondsOf(...args: string[]): number {
+const secondsOf = (...args: string[]): number => secondsWith(COMMAND, ...args);
+
+function secondsWith(command: string, ...args: string[]): number {
   const began = performance.now();
-  execFileSync(process.execPath, [COMMAND, ...args], { stdio: "pipe" });
+  execFileSync(process.execPath, [command, ...args], { stdio: "pipe" });
   return since(began);
 }
 
@@ -92,4 +96,38 @@ await withServer(newServer(), (hosts) => {
   console.log(
     `import: ${seconds.toFixed(2)} s, ${Math.round(nodes / seconds)} nodes/s, ${ratio} of W5's ${Math.round(rate)}/s`,
   );
+  for (const field of ["counter", "version"]) {
+    const acl = [{ scheme: "world", id: "anyone", perms: "cdrwa" }];
+    const lines = [
+      { type: "export", version: 1, path: `/${field}` },
+      { type: "node", path: `/${field}`, data: "x".repeat(100), acl, [field]: steps },
+      { type: "end", nodes: 1 },
+    ];
+    fs.writeFileSync(file, lines.map((line) => JSON.stringify(line)).join("\n"));
+    const pace = steps / secondsOf("shell", "-server", hosts, "import", "-y", `-${field}s`, "-limit", `${steps}`, file);
+    console.log(`advance of a ${field}: ${Math.round(pace)} steps/s, ${(pace / rate).toFixed(2)} of W5`);
+  }
 });
+
+if (beside !== undefined) {
+  const sides = [COMMAND, path.resolve(beside, "dist/cli/main.js")].map((command) => ({
+    command,
+    export: [] as number[],
+    import: [] as number[],
+  }));
+  for (let run = 0; run < runs; run++) {
+    for (const side of run % 2 === 0 ? sides : sides.toReversed()) {
+      fs.rmSync(file);
+      side.export.push(secondsWith(side.command, "data", "export", source, "/", "--out", file));
+      side.import.push(
+        await withServer(newServer(), (hosts) =>
+          secondsWith(side.command, "shell", "-server", hosts, "import", "-y", "-counters", file),
+        ),
+      );
+    }
+  }
+  for (const step of ["export", "import"] as const) {
+    const [own, other] = sides.map((side) => median(side[step])) as [number, number];
+    console.log(`${step}: ${own.toFixed(2)} s, ${(own / other).toFixed(2)} of the time of ${beside}`);
+  }
+}

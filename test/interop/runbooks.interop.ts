@@ -22,9 +22,9 @@ import {
   write,
 } from "./support/deployment.ts";
 import { Ensemble, type Member } from "./support/ensemble.ts";
-import { fourLetterWord, freePort, type Process, temporaryDirectory } from "./support/processes.ts";
+import { fourLetterWord, freePort, type Process, run, temporaryDirectory } from "./support/processes.ts";
 import { commandsOf, Section, SECTIONS } from "./support/runbooks.ts";
-import type { Settings } from "./support/servers.ts";
+import { repositoryPath, type Settings } from "./support/servers.ts";
 
 const STATUS = 'vivarium status "$CFG"';
 const YES = { input: "yes\n" };
@@ -390,6 +390,70 @@ runbookTest(
     );
   },
 );
+
+runbookTest(
+  "runbooks: undo a deleteall and a setAcl -R",
+  {
+    deleted: "undo.md: Bring back deleted nodes",
+    acl: "undo.md: Undo a wrong ACL",
+    history: "undo.md: The history of a path",
+    subtree: "undo.md: A subtree as it was",
+    login: "undo.md: Import",
+  },
+  async ({ deleted, acl, history, subtree, login }) => {
+    const site = await running(1);
+    const [member] = site.members;
+    const SERVERS = `127.0.0.1:${member.clientPort}`;
+    const enqueue = (job: string) =>
+      withClient(member, (zk) => zk.create("/app/n-", job, { mode: "persistent_sequential" }));
+    const changes = () => history.run(site, member, 'vivarium data history "$CFG" /app');
+    const exported = () => subtree.run(site, member, 'vivarium data export "$CFG" /app');
+    // Without a terminal, an import only previews. Its advice is to repeat it with -y.
+    const confirm = async (block: string) => {
+      const command = /vivarium shell.*/.exec(block)![0].replace(" import ", " import -y ");
+      expect(await run("sh", ["-uc", command], site.shellOf(member, { SERVERS }))).toMatchObject({ code: 0 });
+    };
+    // It would take the default port.
+    deleted.take("npx vivarium serve --data data");
+    await withClient(member, (zk) => zk.create("/app"));
+    for (const job of ["first", "second"]) await enqueue(job);
+    await withClient(member, (zk) => zk.delete("/app", { recursive: true }));
+    await withClient(member, (zk) => zk.create("/app"));
+    await enqueue("newer");
+    const [, SESSION, FIRST, LAST] = /--deleted-by (\S+) --since (\S+) --until (\S+)/.exec(await changes())!;
+    const advice = await deleted.run(site, member, 0, { variables: { SESSION, FIRST, LAST } });
+    expect(advice).toContain(deleted.take(1).replace(' -server "$SERVERS"', ""));
+    expect(await deleted.run(site, member, 1, { variables: { SERVERS }, code: 1 })).toContain("1 displaced");
+    await confirm(deleted.take(1));
+    expect((await exported()).match(/"(first|second|newer)"/g)).toHaveLength(3);
+
+    await withClient(member, (zk) => zk.setACL("/app", [{ scheme: "world", id: "anyone", perms: 25 }]));
+    await withClient(member, (zk) => zk.delete("/app/n-0000000001"));
+    const variables = { SERVERS, FIRST: /setAcl path=\/app zxid=(\S+)/.exec(await changes())![1] };
+    expect(await acl.run(site, member, 0, { variables, code: 1 })).toContain("1 with another ACL");
+    await confirm(acl.take(0));
+    expect(await exported()).not.toMatch(/"dra"|"second"/);
+    const piped = `printf '%s\\n' "addauth digest $LOGIN" "import -y $FILE" | vivarium shell -server "$SERVERS"`;
+    await login.run(site, member, piped, { variables: { SERVERS, LOGIN: "app:secret", FILE: "before.jsonl" } });
+    expect(await exported()).toContain('"second"');
+  },
+);
+
+test("runbooks: the files that a single server kept before a restore are served", async () => {
+  const site = await prepare(1);
+  const kept = repositoryPath("test/compat/fixtures/aac487d5/standalone-with-kept");
+  const variables = {
+    DATA: `${kept}/data`,
+    LOGS: `${kept}/log`,
+    ASIDE: "before-restore.100000001",
+    PORT: await freePort(),
+  };
+  const server = new Section("procedures.md: Serve data that was set aside").start(site, site.members[0], 0, {
+    variables,
+  });
+  await awaitServer(server, variables.PORT);
+  expect(await withClient({ clientPort: variables.PORT }, (zk) => zk.getChildren("/"))).toContain("app");
+});
 
 test("runbooks: commands are found in blocks and in the text, and names of commands are not", () => {
   const block = "<!-- not run: elsewhere -->\n\n```sh\n# a comment\ntrue\n```";
