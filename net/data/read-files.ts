@@ -92,7 +92,7 @@ export function originalName(file: string): string {
   return path.basename(file).replace(KEPT_PREFIX, "");
 }
 
-export function readPart(file: string, offset: number, length: number): Uint8Array {
+function readPart(file: string, offset: number, length: number): Uint8Array {
   const fd = fs.openSync(file, "r");
   try {
     const bytes = new Uint8Array(length);
