@@ -29,6 +29,7 @@ export interface Source {
   readonly failure?: RecordedFailure | undefined;
   /** The planted bugs of a run page, which has them even if its run passed. */
   readonly mutants?: readonly MutantName[];
+  readonly isSeed?: true;
   readonly warnings?: readonly string[];
 }
 
@@ -44,7 +45,7 @@ export async function scenarioFrom(
     if (!Number.isSafeInteger(seed)) throw new UsageError(`${what} is too large for a seed`);
     let runs = 0;
     const onRun = (): void => progress?.(`searching seed ${seed} for a failure: run ${++runs}`);
-    return { scenario: scenarioToReplay(seed, choices, mutantsFrom(bugs), onRun) };
+    return { scenario: scenarioToReplay(seed, choices, mutantsFrom(bugs), onRun), isSeed: true };
   }
   const written = findScenario(what) ?? (isFile(what) ? await fromFile(what) : undefined);
   if (written !== undefined) {

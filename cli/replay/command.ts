@@ -119,7 +119,12 @@ async function simulate(
   const [from, until] = spanOf(options);
   const recorded = new Transcript({ transcript, packets, from, until, ...(hosts.length > 0 && { hosts }) });
   let clientHistory: ClientHistory | undefined;
-  const timeline = timelineOf(scenario, {
+  // A seed's faults are random, so those that did nothing are listed only on request.
+  const isQuiet = source.isSeed && !requireFaults && !options.verbose;
+  const shown = isQuiet
+    ? { ...scenario, faults: scenario.faults.map((one) => ({ ...one, optional: true })) }
+    : scenario;
+  const timeline = timelineOf(shown, {
     mutants,
     full: options.full === true || options.step === true,
     verbose: options.verbose === true,
@@ -137,7 +142,7 @@ async function simulate(
     print,
   );
   const { report } = timeline;
-  const departures = departuresOf(scenario, report.account);
+  const departures = departuresOf(shown, report.account);
   const stalled = report.marks.has("too many damaged to repair");
   const result = resultOf({ ...report, scenario, departures, stalled }, requireFaults);
   const passed = result.status === "passed";

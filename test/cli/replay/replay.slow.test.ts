@@ -66,12 +66,12 @@ test("replay: given the saved run of a user's test, says to rerun that test with
 });
 
 test("replay: a seed gives the same run as in explore, and so does its saved file", async () => {
-  expect(await run("5", { servers: [3, 3], only: ["crash"], save: file })).toBe(0);
+  expect(await run("5", { servers: [3, 3], only: ["crash"], save: file, verbose: true })).toBe(0);
   const drawn = drawScenario(5, { servers: 3, only: ["crash"] });
   expect(readScenario(readFileSync(file, "utf8"))).toEqual({ ...drawn, failFast: true });
   const first = out;
   out = "";
-  expect(await run(file)).toBe(0);
+  expect(await run(file, { verbose: true })).toBe(0);
   expect(out).toBe(first);
 });
 
