@@ -56,7 +56,8 @@ test("a timeline shows the leader, the faults, a write's outcome and a server's 
 
 test("the timeline of a passing run lists the invariants that its faults switched off", () => {
   const fault = { kind: "diskError", host: "server1", verb: "append", name: "/log.", error: "io", times: 1 } as const;
-  const { verdict } = timelineOf(scenario({ faults: [{ when: { at: 300 }, fault }] }));
+  const clients = [{ steps: [{ at: 400, op: "create", path: "/a" } as const] }];
+  const { verdict } = timelineOf(scenario({ clients, faults: [{ when: { at: 300 }, fault }] }));
   expect(verdict).toEqual([
     expect.stringMatching(/^All invariants held/),
     "These faults relax some checks: a server may exit: server1's disk fails (io) at the next append of log.",
