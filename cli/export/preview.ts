@@ -184,12 +184,12 @@ export class Preview {
     const [first] = counters;
     if (first !== undefined && !choices.counters)
       lines.push(
-        `Warning: ${plural(counters.length, "sequence counter")} will be lower than before: ${this.#names(counters)}. ${this.#names([first])} has given out the number ${first.wanted - 1}, and its next sequential node would get ${first.next}. An application that gets a number twice can lose data. To prevent that, add -counters.`,
+        `Warning: ${plural(counters.length, "sequence counter")} will be lower than before (${this.#names(counters)}). ${this.#names([first])} has given out the number ${first.wanted - 1}, and its next sequential node would get ${first.next}. An application that gets a number twice can lose data. To prevent that, add -counters.`,
       );
     const isInUse = restarted.length > 0 && choices.creates && this.hasWork;
     if (isInUse)
       lines.push(
-        `Warning: ${plural(restarted.length, "parent")} may have given out numbers twice, after being created again: ${this.#names(restarted)}. If the application keeps a position among those numbers, check that position after the import.`,
+        `Warning: ${plural(restarted.length, "parent")} may have given out numbers twice, after being created again (${this.#names(restarted)}). If the application keeps a position among those numbers, check that position after the import.`,
       );
     if (
       isInUse ||

@@ -36,9 +36,9 @@ export interface Export {
   readonly isOfDeletes: boolean;
 }
 
-/** Throws a {@link CommandError} that names the line. */
-export async function readExport(file: string): Promise<Export> {
-  const reader = new ExportReader();
+/** Throws a {@link CommandError} that names the line. `weight` is the memory for a node, relative to a plain import. */
+export async function readExport(file: string, weight: number): Promise<Export> {
+  const reader = new ExportReader(weight);
   await readRecords(file, (text) => reader.take(text));
   const { root, head, nodes, written } = reader;
   if (root === undefined) throw new CommandError(`${file} is empty`);
@@ -50,12 +50,16 @@ class ExportReader {
   root: string | undefined;
   head: Fields = {};
   written: number | undefined;
-  #heapBytes = 0;
+  #bytesLeft: number;
   readonly nodes: ExportedNode[] = [];
   readonly #paths = new Set<string>();
   readonly #acls = new Map<string, readonly Acl[]>();
   /** Most nodes have the ACL of the node before them. */
   #last: { readonly entries: readonly Fields[]; readonly acl: readonly Acl[] } | undefined;
+
+  constructor(weight: number) {
+    this.#bytesLeft = NODES_BYTES_MAX / weight;
+  }
 
   take(line: string): void {
     if (this.root === undefined && /^\[\s*(\{|$)/.test(line))
@@ -110,8 +114,8 @@ class ExportReader {
   }
 
   #reserve(text: string): void {
-    this.#heapBytes += ITEM_BYTES + CHARACTER_BYTES * text.length;
-    if (this.#heapBytes > NODES_BYTES_MAX)
+    this.#bytesLeft -= ITEM_BYTES + CHARACTER_BYTES * text.length;
+    if (this.#bytesLeft < 0)
       throw new Error(
         `the heap is too small for more nodes, so nothing was imported. Export the subtrees one by one, or ${MORE_MEMORY}`,
       );

@@ -39,12 +39,15 @@ async function importFile(context: CommandContext, call: Arguments): Promise<Res
   const { chroot } = context.zk;
   const choices = choicesOf(call);
   if (path !== undefined) requirePath(path);
-  const exported = await readExport(file);
+  const lists = call.flags.has("list");
+  // A JSON result is built in memory, and a node that gets another path is copied.
+  const ofResult = context.print === undefined ? (lists ? 2 : 0.5) : 0;
+  const ofCopies = (path === undefined ? 0 : 0.5) + (choices.displaced === "renumber" ? 1.5 : 0);
+  const exported = await readExport(file, 1 + ofResult + ofCopies);
   const destination = path ?? exported.root;
   const plan = await planImport(context, exported, destination, choices);
   const preview = new Preview(plan, chroot);
   const lacksCounters = exported.nodes.some(({ counter, czxid }) => counter === undefined || czxid === undefined);
-  const lists = call.flags.has("list");
   if (lists && context.print !== undefined) for (const line of preview.list()) context.print(line);
   const json = {
     ...preview.json(),
