@@ -93,6 +93,7 @@ export class Importer {
       }
     });
     // One node that exists by now fails its whole batch, and the batches of its descendants.
+    if (refused.size + unsure.size === 0) return;
     const rest = missing.filter((node) => refused.has(node) || unsure.has(node));
     for (const [, level] of [...groupBy(rest, ({ path }) => path.split("/").length)].sort(([a], [b]) => a - b))
       await this.#each("node", level, (node) => this.#createOne(node, unsure));

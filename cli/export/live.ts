@@ -55,7 +55,7 @@ export function isSameData(a: Uint8Array | null, b: Uint8Array | null): boolean 
 
 /** The path on the server. A client without a chroot has the chroot "/". */
 export function fullPath(chroot: string, path: string): string {
-  return path === "/" ? chroot : childPath(chroot, path.slice(1));
+  return chroot === "/" ? path : path === "/" ? chroot : chroot + path;
 }
 
 export function childPath(parent: string, name: string): string {
