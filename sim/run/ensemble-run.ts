@@ -8,7 +8,7 @@ import { votersIn } from "../checkers/voters.ts";
 import type { ServerDatabase } from "../checkers/whole-state.ts";
 import { WaiverTracker } from "../checkers/waivers/tracker.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
-import { recoveryLimitOf } from "../scenario/bounds.ts";
+import { recoveryLimitOf, silenceLimitOf } from "../scenario/bounds.ts";
 import { withQuorumAuth } from "../scenario/features.ts";
 import type { PhaseName, Scenario } from "../scenario/scenario.ts";
 import { DEFAULT_PHASES } from "../scenario/scenario.ts";
@@ -48,10 +48,7 @@ export class EnsembleRun {
   readonly marks: Marks = new Marks();
   readonly admin: Admin = new Admin(() => this.ensemble.world);
   /** Empty unless the scenario expects something of the leader. */
-  readonly leaders: LeaderLog = new LeaderLog(
-    () => this.ensemble.world.now,
-    (servers) => this.checkers.voters.current.isQuorum(servers),
-  );
+  readonly leaders: LeaderLog;
   /** For each checker, how many checks it made. */
   readonly premises: Map<string, number> = new Map();
   /** What the phases could not check. */
@@ -78,6 +75,11 @@ export class EnsembleRun {
     const { mutants, brief = false } = options;
     this.#phases = (scenario.phases ?? DEFAULT_PHASES).filter((name) => !brief || name !== "idle");
     this.recoveryLimit = recoveryLimitOf(scenario);
+    this.leaders = new LeaderLog(
+      () => this.ensemble.world.now,
+      (servers) => this.checkers.voters.current.isQuorum(servers),
+      silenceLimitOf(scenario),
+    );
     this.waivers = new WaiverTracker(scenario, (host) => this.ensemble.host(host).disk, options.budget);
     this.verdict = new Verdict({
       ...scenario,

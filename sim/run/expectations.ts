@@ -14,10 +14,11 @@ import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf } from "../scenario/scenario.ts";
 import { EXPECTED_RESULT } from "../workload/expect.ts";
 import type { ClientHistory } from "../workload/history.ts";
-import { eventName } from "../workload/watches.ts";
+import { asksToWatch, eventName } from "../workload/watches.ts";
 import type { LeaderChange } from "./leader-log.ts";
+import { showsChange } from "./shown-changes.ts";
 
-type History = Pick<ClientHistory, "connections" | "now">;
+type History = Pick<ClientHistory, "calls" | "connections" | "now">;
 
 interface Unmet {
   readonly at: Micros;
@@ -52,7 +53,13 @@ export function checkExpectations(
   const [first] = [
     ...(scenario.expect ?? []).flatMap((one, i) => decide(`expect.${i}`, one, unmetLeader(one, leaders))),
     ...scenario.clients.flatMap(({ expect = [] }, i) =>
-      expect.flatMap((one, k) => decide(`clients.${i}.expect.${k}`, one, unmetEvents(one, names[i]!, history))),
+      expect.flatMap((one, k) =>
+        decide(
+          `clients.${i}.expect.${k}`,
+          one,
+          unmetEvents(one, names[i]!, history) ?? unshownChange(one, names[i]!, history),
+        ),
+      ),
     ),
   ].sort((a, b) => a.at - b.at);
   if (first !== undefined) report(EXPECTED_RESULT, first.found, first.at);
@@ -73,6 +80,28 @@ function unmetLeader(
   const who = wrong.leader === undefined ? "no server" : { host: wrong.leader };
   const time = until === at ? `at ${at} ms` : `from ${at} to ${until} ms`;
   return { at: wrong.at, found: finding`${who} leads a quorum, but the scenario expects ${LEADERS[expected]} ${time}` };
+}
+
+/** A client can miss only a change that took place. Without `at`, the writes that precede its watch do not count. */
+function unshownChange(
+  { at, until, misses = [] }: EventExpectation,
+  host: string,
+  { calls, now }: History,
+): Unmet | undefined {
+  const to = until === undefined ? now : until * MICROS_PER_MILLI;
+  for (const event of misses) {
+    const { type, path } = event;
+    const watch = calls.find(({ client, request }) => client === host && asksToWatch(request, path));
+    const from = at === undefined ? (watch?.asked ?? 0) : at * MICROS_PER_MILLI;
+    const inPeriod = calls.filter(({ asked, answered }) => answered >= from && answered <= now && asked <= to);
+    if (showsChange(inPeriod, event)) continue;
+    const period = `from ${Math.floor(from / MICROS_PER_MILLI)} to ${Math.floor(to / MICROS_PER_MILLI)} ms`;
+    return {
+      at: to,
+      found: finding`the scenario expects ${{ host }} to miss ${type} for ${{ paths: [path], as: path }}, but no reply ${period} shows such a change; that takes a successful write, or a read before and after the change`,
+    };
+  }
+  return undefined;
 }
 
 function unmetEvents(

@@ -32,6 +32,11 @@ export function recoveryLimitOf(scenario: Scenario): Millis {
   return 6000 + 4 * timeoutsOf(scenario) + 20 * slownessOf(scenario);
 }
 
+/** After this time of silence, a server's peers have given up on it. */
+export function silenceLimitOf({ config, ensemble: { syncLimit = 5 } }: Scenario): Millis {
+  return tickOf(config) * (syncLimit + 1);
+}
+
 /** `initLimit` plus `syncLimit`, as a time. */
 function timeoutsOf({ config, ensemble: { initLimit = 10, syncLimit = 5 } }: Scenario): Millis {
   return tickOf(config) * (initLimit + syncLimit);
@@ -110,8 +115,7 @@ export function safeSilenceOf(scenario: Scenario, timeout: Millis): Millis {
  * that its leader has dropped it.
  */
 export function aftereffectsOf(scenario: Scenario): Millis {
-  const { syncLimit = 5 } = scenario.ensemble;
-  return Math.max(tickOf(scenario.config) * (syncLimit + 1), addedLatencyOf(scenario.faults)) + slownessOf(scenario);
+  return Math.max(silenceLimitOf(scenario), addedLatencyOf(scenario.faults)) + slownessOf(scenario);
 }
 
 /** The longest delay that the faults add to a message or a disk operation. */

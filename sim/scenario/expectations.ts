@@ -30,7 +30,7 @@ export interface EventExpectation {
   readonly until?: Millis;
   /** It receives exactly these, in this order. */
   readonly gets?: readonly ExpectedEvent[];
-  /** It receives none of these. */
+  /** It receives none of these, although replies show that each change took place. */
   readonly misses?: readonly ExpectedEvent[];
 }
 

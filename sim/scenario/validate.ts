@@ -10,8 +10,7 @@ import { endsOwnConnection } from "../workload/misbehaviours.ts";
 import { serverIdMax } from "./server-ids.ts";
 import { spanOf } from "./unroll.ts";
 import type { EventExpectation } from "./expectations.ts";
-import type { Step } from "../workload/steps.ts";
-import { covers } from "../workload/watches.ts";
+import { asksToWatch } from "../workload/watches.ts";
 
 /** Each client is a simulated host; the limit is that of `observers`. */
 const CLIENTS_MAX = 10_000;
@@ -113,20 +112,21 @@ function* problemsOfExpectations({ expect = [], clients, calmAt, standalone, pro
     if (one.leader === "same" && one.until === undefined) yield `expect.${i}: "same" needs "until"`;
   }
   for (const [i, client] of clients.entries()) {
+    let earliest = 0;
+    for (const [k, { at, notWithin = Infinity }] of client.steps.entries()) {
+      earliest = Math.max(earliest, at);
+      if (at + notWithin <= earliest)
+        yield `clients.${i}.steps.${k}.notWithin: always holds, because it ends at ${at + notWithin} ms, and the client does not reach this step before ${earliest} ms`;
+    }
     for (const [k, one] of (client.expect ?? []).entries()) {
       const [where, { gets, misses = [] }] = [`clients.${i}.expect.${k}`, one];
       yield* ofTimes(where, one);
       if (gets === undefined && misses.length === 0) yield `${where}: expected "gets", or an event in "misses"`;
       for (const { path } of client.plays === undefined ? misses : [])
-        if (!client.steps.some((step) => watches(step, path)))
+        if (!client.steps.some((step) => asksToWatch(step, path)))
           yield `${where}.misses: no step of this client watches ${path}`;
     }
   }
-}
-
-function watches(step: Step, path: string): boolean {
-  if (step.op !== "addWatch") return "watch" in step && step.watch === true && step.path === path;
-  return covers({ kind: step.recursive === true ? "persistent recursive" : "persistent", path: step.path }, path);
 }
 
 function* problemsOfProcedure(scenario: Scenario, procedure: Procedure): Iterable<string> {

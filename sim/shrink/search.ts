@@ -151,6 +151,7 @@ export class Search {
     const saved = this.#hasFile ? asSaved(candidate) : candidate;
     const failure = saved && fail(saved, this.#options);
     if (failure?.violation.invariant !== this.#invariant) return undefined;
+    if (expectationOf(failure.violation) !== expectationOf(this.#best.violation)) return undefined;
     return this.#controls.every((passes) => passes(failure.scenario)) ? failure : undefined;
   }
 
@@ -231,6 +232,13 @@ export class Search {
     }
     return -1;
   }
+}
+
+/** Unmet expectations share one id. Their subjects tell those of events, of nodes and of the leader apart. */
+function expectationOf({ invariant, subjects }: Violation): "event" | "node" | "other" | undefined {
+  if (invariant !== EXPECTED_RESULT) return undefined;
+  if (subjects?.watches !== undefined) return "event";
+  return subjects?.paths === undefined ? "other" : "node";
 }
 
 /** Whether a failing scenario passes once a possible cause of its failure is taken away. */

@@ -56,7 +56,7 @@ function matches(expected: ExpectedReply, reply: ExpectedReply | undefined): boo
 }
 
 /** The reply's fields that a step may expect: those of `REPLIES` in steps.ts. Other ops have none. */
-function replyOf({ request, body }: StepResult): ExpectedReply {
+export function replyOf({ request, body }: StepResult): ExpectedReply {
   const r = new Reader(body);
   switch (request.op) {
     case "create":

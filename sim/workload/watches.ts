@@ -2,7 +2,7 @@
 import { Code } from "../../core/protocol/codes.ts";
 import { EventType } from "../../core/protocol/headers.ts";
 import type { Call, Rearmed } from "./history.ts";
-import type { Watch, WATCHER_TYPES } from "./steps.ts";
+import type { Act, Watch, WATCHER_TYPES } from "./steps.ts";
 import type { Mention } from "../base/finding.ts";
 
 /** The kinds of watch that each type of removeWatches removes. */
@@ -43,6 +43,11 @@ export function covers(watch: Watch, path: string): boolean {
     watch.path === path ||
     (watch.kind === "persistent recursive" && (watch.path === "/" || path.startsWith(`${watch.path}/`)))
   );
+}
+
+export function asksToWatch(step: Act, path: string): boolean {
+  if (step.op !== "addWatch") return "watch" in step && step.watch === true && step.path === path;
+  return covers({ kind: step.recursive === true ? "persistent recursive" : "persistent", path: step.path }, path);
 }
 
 export function triggers(watch: Watch, { type, path }: { readonly type: number; readonly path: string }): boolean {

@@ -23,8 +23,8 @@ export const pause: RealFaultKind<Pause> = {
   waives: undefined,
   real: "SIGSTOP",
   inject: (world, { host, lasts }) => world.host(host).pause(lasts * MICROS_PER_MILLI),
-  effect: (world, { host }) => known(world.host(host).running && !world.host(host).stopped, host),
-  withoutEffect: "the host was down or already paused",
+  effect: (world, { host, lasts }) => known(lasts > 0 && world.host(host).running && !world.host(host).stopped, host),
+  withoutEffect: "the host was down or already paused, or the pause lasts 0 ms",
   format: ({ host, lasts }) => `${host} is paused ${formatDuration(lasts)}`,
   draw: (prng, stage) => {
     const host = prng.chance(1, 4) ? pickClient(prng, stage) : pick(prng, stage.servers);

@@ -1,6 +1,6 @@
 /** Each kind of expectation holds in one run, and fails in another. */
 import { expect, test } from "vitest";
-import { readScenario, runScenario, writeScenario } from "../../../sim/index.ts";
+import { readScenario, runScenario, shrink, writeScenario } from "../../../sim/index.ts";
 
 const read = (file) => readScenario(JSON.stringify({ phases: [], calmAt: 1000, ...file }));
 const verdictOf = (file) => runScenario(readScenario(writeScenario(read(file)))).violation?.what ?? "passes";
@@ -42,6 +42,64 @@ test.each([
   expect(verdictOf({ ...standalone, clients: [{ ...watcher, library: true }, writer] })).toContain(verdict);
 });
 
+const request = (at, op, path = "/a", more = {}) => ({ at, op, path, ...more });
+const CHANGED = { type: "NodeDataChanged", path: "/a" };
+const CHILDREN = { type: "NodeChildrenChanged", path: "/a" };
+const NUMBERED = { type: "NodeCreated", path: "/a/n0000000000" };
+const SEQUENTIAL = { op: "create", path: "/a/n", mode: "persistentSequential" };
+const multi = (...ops) => ({ at: 500, op: "multi", ops });
+const EXPIRY = [request(150, "create", "/a/e", { mode: "ephemeral" }), { at: 400, op: "abandon" }];
+const aroundExpiry = (op, path) => [EXPIRY[0], request(350, op, path), EXPIRY[1], request(3000, op, path)];
+
+test.each([
+  ["no write", false, DELETED, []],
+  ["a write", true, DELETED, [request(500, "delete")]],
+  ["a failed write", false, DELETED, [request(500, "delete", "/a", { version: 7 })]],
+  ["another kind of write", false, DELETED, [request(500, "setData")]],
+  ["a write before the watch", false, CREATED, []],
+  ["a write before the watch, in the period", true, CREATED, [], { at: 0 }],
+  ["a write before the period", false, CHANGED, [request(500, "setData")], { at: 600 }],
+  ["a write after the period", false, CHANGED, [request(500, "setData")], { until: 400 }],
+  ["a new child", true, CHILDREN, [{ at: 500, ...SEQUENTIAL }]],
+  ["a multi", true, NUMBERED, [multi(SEQUENTIAL)]],
+  ["a failed multi", false, CHILDREN, [multi(SEQUENTIAL, { op: "check", path: "/b" })]],
+  ["an expiry between reads", true, { ...DELETED, path: "/a/e" }, aroundExpiry("exists", "/a/e")],
+  ["an expiry between listings", true, CHILDREN, aroundExpiry("getChildren", "/a")],
+  ["equal reads", false, CHANGED, aroundExpiry("getData", "/a")],
+])("misses needs a change; with %s it holds: %s", (_, holds, event, steps, period = {}) => {
+  const watcher = {
+    steps: [request(200, "addWatch", "/a", { recursive: true }), { at: 300, op: "closeSession" }],
+    expect: [{ ...period, misses: [event] }],
+  };
+  for (const library of [false, true]) {
+    const clients = [watcher, { library, steps: [request(100, "create"), ...steps] }];
+    expect(verdictOf({ clients })).toContain(holds ? "passes" : "shows such a change");
+  }
+});
+
+test("shrinking keeps the write whose event should have been missed", () => {
+  const steps = [request(100, "exists", "/a", { watch: true }), WRITE];
+  const { violation } = shrink(
+    read({ voters: 1, calmAt: 600, clients: [{ steps, expect: [{ misses: [CREATED] }] }] }),
+    { runs: 20 },
+  );
+  expect(violation.what).toContain("gets NodeCreated");
+});
+
+const pause = (host, lasts) => ({ when: { at: 400 }, fault: { kind: "pause", host, lasts } });
+
+test("servers that are all paused have no leader, unless the pause is short", () => {
+  const run = (lasts, ...expected) => verdictOf({ calmAt: 2500, faults: [pause("servers", lasts)], expect: expected });
+  expect(run(200, { at: 300, until: 2000, leader: "same" })).toBe("passes");
+  expect(run(2000, { at: 300, until: 2000, leader: "exists" })).toContain("no server leads");
+  for (const lasts of [2000, "forever"])
+    expect(run(lasts, { at: 1100, until: 2300, leader: "none" }, { at: 4000, leader: "exists" })).toBe("passes");
+});
+
+test("a pause of 0 ms has no effect", () => {
+  expect(runScenario(read({ faults: [pause("server1", 0)] })).account.faults[0].outcome).toBe("no effect");
+});
+
 test("a lossy link delays replies, and violates no invariant", () => {
   const faults = [
     { when: { at: 400 }, fault: { kind: "lossy", from: "servers", to: "servers", percent: 50, lasts: 500 } },
@@ -59,6 +117,8 @@ test.each([
   [{ expect: [{ at: 1e9, leader: "none" }] }, "must end by 61000 ms"],
   [{ clients: [{ expect: [{}] }] }, 'expected "gets"'],
   [{ clients: [{ expect: [{ misses: [CREATED] }] }] }, "no step of this client watches /a"],
+  [withStep({ notWithin: 0 }), "notWithin: always holds"],
+  [{ clients: [{ steps: [WRITE, { ...WRITE, at: 100, notWithin: 300 }] }] }, "does not reach this step before 500 ms"],
   [withStep({ within: 5, notWithin: 5 }), 'more than "notWithin"'],
   [withStep({ repeat: { times: 100, every: 1000 } }), "the last repetition is at 99500 ms"],
   [withStep({ repeat: { times: 100_000, every: 0 } }, 2), "100000 repetitions at most"],
