@@ -92,6 +92,12 @@ test.each(sized(["--apache"], ["--apache", "--real"]))(
 );
 
 for (const flag of ["--real", "--apache"]) {
+  fullTest(`replay ${flag} shows the symptom of each outage in examples/outages`, { timeout: 250_000 }, async () => {
+    const results = await replayFolder(repositoryPath("examples/outages"), flag, 240_000);
+    expect(results).toHaveLength(3);
+    for (const result of results) expect(result, result.output).toMatchObject({ status: "passed", partial: false });
+  });
+
   fullTest(`replay ${flag} fails for each kind of unmet expectation, and for faults that do not act`, async () => {
     const results = await replayWritten(
       UNMET.map(([scenario]) => scenario),
@@ -107,6 +113,10 @@ async function replayWritten(scenarios, flag) {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-suite-"));
   onTestFinished(() => fs.rmSync(folder, { recursive: true }));
   scenarios.forEach((one, i) => fs.writeFileSync(path.join(folder, `${i}.json`), JSON.stringify(one)));
+  return replayFolder(folder, flag, 110_000);
+}
+
+async function replayFolder(folder, flag, timeout) {
   const command = [
     repositoryPath("dist/cli/main.js"),
     "replay",
@@ -118,7 +128,7 @@ async function replayWritten(scenarios, flag) {
     "--json",
   ];
   const { output } = await run(process.execPath, command, {
-    timeout: 110_000,
+    timeout,
     env: { VIVARIUM_APACHE: apacheRelease() },
   });
   return JSON.parse(output).scenarios;
