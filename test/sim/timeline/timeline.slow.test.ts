@@ -61,7 +61,6 @@ test("the timeline of a passing run lists the invariants that its faults switche
   expect(verdict).toEqual([
     expect.stringMatching(/^All invariants held/),
     "These faults relax some checks: a server may exit: server1's disk fails (io) at the next append of log.",
-    expect.stringMatching(/^1 fault had no effect/),
   ]);
 });
 
