@@ -8,7 +8,8 @@ import type { Acl } from "../../core/protocol/data.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { aclJson } from "../shell/format.ts";
 
-export const EXPORT_VERSION = 1;
+/** Version 2 adds `counter` and `czxid`, which a reader of version 1 refuses. */
+export const EXPORT_VERSION = 2;
 
 export interface ExportHead {
   /** The root of the subtree. */

@@ -147,7 +147,8 @@ function rootOf({ type, version, path }: Fields): string {
   if (type !== "export" || typeof path !== "string")
     throw new Error('this is not the head of an export. Make one with "vivarium data export", or the shell\'s export');
   if (typeof version !== "number") throw new Error("version: expected a number");
-  if (version !== EXPORT_VERSION) throw new Error(`an export of version ${version} needs a newer Vivarium`);
+  if (!Number.isInteger(version) || version < 1) throw new Error("version: expected a whole number, from 1 on");
+  if (version > EXPORT_VERSION) throw new Error(`an export of version ${version} needs a newer Vivarium`);
   requirePath(path);
   return path;
 }

@@ -120,7 +120,7 @@ test("a fuzzy backup is exported on request and marked, also after a seed", asyn
       stderr: expect.stringContaining("add --inexact"),
     });
     const { records } = data("export", source, "/app", "--inexact");
-    expect(records[0]).toEqual({ type: "export", version: 1, path: "/app", inexact: true });
+    expect(records[0]).toEqual({ type: "export", version: 2, path: "/app", inexact: true });
     expect(records[1]).toMatchObject({ type: "node", path: "/app" });
   }
   expect(data("verify", file("zoo.cfg")).status).toBe(0);
