@@ -11,7 +11,8 @@ import { subtreeOf } from "../../core/storage/past/nodes.ts";
 import { reachOf } from "../../core/storage/past/reach.ts";
 import type { PastTree } from "../../core/storage/past/replay.ts";
 import { newestTree, treeAt, treeAtTime, treeBefore, unprovenTree } from "../../core/storage/past/tree-at.ts";
-import { CLOSED_ACL } from "../../core/tree/acl-cache.ts";
+import { CLOSED_ACL, OPEN_ACL_ID } from "../../core/tree/acl-cache.ts";
+import type { DataTree } from "../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { isAtOrBelow, ZOOKEEPER_PATH } from "../../core/tree/paths.ts";
 import { plural } from "../../sim/base/text.ts";
@@ -89,6 +90,7 @@ async function adviseImport({ out, deletedBy: session }: ExportOptions): Promise
   await note(
     `  To bring back deleted nodes: vivarium shell import -counters -renumber ${session === undefined ? "" : "-acls "}${file}`,
   );
+  await note("  If the application stores how far it has read a log of sequential nodes, add -append.");
   await note(
     "  If the application uses versions as epochs, add -versions. Unless the server is localhost:2181, put -server HOST:PORT before import.",
   );
@@ -98,16 +100,24 @@ async function findInexact(files: PastFiles, root: string): Promise<Found | stri
   const tree = unprovenTree(files)?.tree;
   if (tree === undefined) return "no snapshot can be read";
   if (tree.find(root) === NO_NODE) return `these files do not have ${root}`;
-  for (const { path, acl } of subtreeOf(tree, root))
+  for (const { path, acl } of withKnownAcls(tree, root))
     if (acl === CLOSED_ACL)
       await note(
         `The snapshot lacks the ACL of ${path}, so its exported ACL admits no client. Edit that before an import.`,
       );
   return {
     head: { path: root, inexact: true },
-    nodes: subtreeOf(tree, root),
+    nodes: withKnownAcls(tree, root),
     what: `of ${root}. The export is INEXACT: it may lack writes, or mix several states`,
   };
+}
+
+/** A snapshot has the server's own open ACL in place of one that was set while it was written. Only the log has that. */
+function* withKnownAcls(tree: DataTree, root: string): Generator<ExportedNode> {
+  for (const node of subtreeOf(tree, root)) {
+    const found = tree.find(node.path);
+    yield tree.aclId(found) === OPEN_ACL_ID && tree.aversion(found) !== 0 ? { ...node, acl: CLOSED_ACL } : node;
+  }
 }
 
 function findTree(files: PastFiles, at: Target | undefined, before: Target | undefined): PastTree | undefined {

@@ -3,6 +3,7 @@ import { promisify } from "node:util";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Deletions } from "../../../cli/data/deletions.ts";
+import { formatSession } from "../../../core/base/ids.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { Site } from "../../net/site.ts";
 import { COMMAND } from "../../support/project.ts";
@@ -35,4 +36,18 @@ test("history: the summary offers no export for the releases of locks", async ()
   await operator.delete("/app", { recursive: true });
   const { stderr } = await promisify(execFile)(process.execPath, [COMMAND, "data", "history", site.file, "/app"]);
   expect(stderr.match(/(?<=--deleted-by )\w+/g).map(BigInt)).toEqual([operator.session.id]);
+});
+
+test("export: --deleted-by refuses more nodes than the heap holds", async () => {
+  const site = await new Site("forceSync=no").start();
+  const zk = await site.connect();
+  await zk.create("/app");
+  for (let i = 0; i < 150; i++) await zk.delete(await zk.create(`/app/${i}${"x".repeat(1e5)}`));
+  const heap = ["--max-old-space-size=36", "--max-semi-space-size=1"];
+  const args = [COMMAND, "data", "export", site.file, "/app", "--deleted-by", formatSession(zk.session.id)];
+  await expect(promisify(execFile)(process.execPath, [...heap, ...args])).rejects.toMatchObject({
+    code: 2,
+    stdout: "",
+    stderr: expect.stringContaining("the heap is too small for all deleted nodes"),
+  });
 });

@@ -5,6 +5,8 @@ import path from "node:path";
 import { gzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { NO_LISTENER } from "../../../core/tree/data-tree.ts";
 import { readBackupFile } from "../../../net/backup/file.ts";
 import { encodeImage } from "../../../net/backup/image.ts";
 import { connect, startServer } from "../../../net/index.ts";
@@ -147,4 +149,30 @@ test("a kept set is exported by its name, or as a directory without version-2", 
   expect(
     data("export", ...placeOf("ecc76f8/member-in-repair"), "--kept", "damaged-1798278407068-*").records[0].zxid,
   ).toMatch(/^0x1/);
+});
+
+test("a backup whose table lacks an ACL is inexact, although its digest matches", async () => {
+  const saved = directory().file("saved");
+  const { image } = readBackupFile(path.join(FIXTURES, "aac487d5/backup"), DEFAULT_SERVER_CONFIG);
+  await fs.promises.writeFile(saved, encodeImage(image, DEFAULT_SERVER_CONFIG));
+  expect(data("export", saved, "/app").status).toBe(0);
+  const { tree } = image;
+  const write = tree.writeSnapshotNode.bind(tree);
+  tree.writeSnapshotNode = (w, node, acl) => write(w, node, node === tree.find("/app/secret") ? 9999 : acl);
+  await fs.promises.writeFile(saved, encodeImage(image, DEFAULT_SERVER_CONFIG));
+  expect(data("export", saved, "/app")).toMatchObject({ status: 1, stdout: "" });
+  expect(data("export", saved, "/app", "--inexact").stderr).toContain("lacks the ACL of /app/secret,");
+});
+
+test("--inexact does not open a node whose ACL was set while the snapshot was written", async () => {
+  const saved = directory().file("snapshot.16");
+  const { image } = readBackupFile(path.join(FIXTURES, "aac487d5/backup"), DEFAULT_SERVER_CONFIG);
+  const table = image.tree.aclEntries();
+  const txn = { type: OpCode.setACL, path: "/app", acl: [{ scheme: "ip", id: "127.0.0.9", perms: 31 }], version: 1 };
+  image.tree.apply({ clientId: 1n, cxid: 1, zxid: 0x17, time: 1, type: txn.type }, txn, NO_LISTENER);
+  image.tree.aclEntries = () => table;
+  await fs.promises.writeFile(saved, encodeImage(image, DEFAULT_SERVER_CONFIG));
+  const { records, stderr } = data("export", saved, "/app", "--inexact");
+  expect(records.slice(1, 3).map(({ acl }) => acl[0].perms)).toEqual(["", "cdrwa"]);
+  expect(stderr).toContain("lacks the ACL of /app,");
 });
