@@ -39,3 +39,11 @@ export function isProvisional(live: readonly Acl[], exported: readonly Acl[]): b
 export function isOpenToAll(acl: readonly Acl[], needed: number): boolean {
   return acl.some(({ scheme, id, perms }) => scheme === "world" && id === "anyone" && (perms & needed) === needed);
 }
+
+/** `exported` gives an identity a permission that `live` gives neither to it nor to everyone. */
+export function grantsMore(exported: readonly Acl[], live: readonly Acl[]): boolean {
+  return exported.some(({ scheme, id, perms }) => {
+    const own = live.filter((entry) => entry.scheme === "world" || (entry.scheme === scheme && entry.id === id));
+    return own.reduce((left, entry) => left & ~entry.perms, perms) !== 0;
+  });
+}

@@ -11,17 +11,19 @@ import { advanceCounter, advanceVersion } from "./advance.ts";
 import { bySequence, findCopies, isDisplaced, isSequential, movedTo, prefixOf } from "./displaced.ts";
 import type { Session } from "./live.ts";
 import { ATTEMPTS, BATCH_BYTES, BATCH_NODES, counterOf, groupBy, inspect, inWindow, isSameData } from "./live.ts";
+import { findNewer, moveToEnd } from "./newer.ts";
 import type { Compared, Displaced } from "./plan.ts";
 import { addSubtrees, Plan, splitOff } from "./plan.ts";
 
 export class Outcome {
   created = 0;
+  appended = 0;
   readonly overwritten: Set<string> = new Set();
   /** Nodes that another client has created, changed or deleted since the preview. They stay so. */
   readonly overtaken: Set<string> = new Set();
   readonly renumbered: { readonly path: string; readonly to: string }[] = [];
   readonly advanced: Record<"counters" | "versions", number> = { counters: 0, versions: 0 };
-  /** `error` is a server's code, or DISPLACED, OVERLIMIT or UNREADABLE. */
+  /** `error` is a server's code, or DISPLACED, OVERLIMIT, BEHIND, UNMOVABLE or UNREADABLE. */
   readonly failed: { readonly path: string; readonly error: string; readonly kind: string }[] = [];
   /** The first message for each kind and error, by `KIND ERROR`. */
   readonly messages: Map<string, string> = new Map();
@@ -36,6 +38,8 @@ const UNREADABLE = {
   code: "UNREADABLE",
   message: "this client may not read enough to compare them. Log in with addauth, and repeat the import",
 };
+const UNMOVABLE = { code: "UNMOVABLE", message: "-append cannot move a node that is ephemeral or has children" };
+const BEHIND = { code: "BEHIND", message: "-append moves them only once the counter of their parent is restored" };
 
 export class Importer {
   readonly #session: Session;
@@ -60,6 +64,7 @@ export class Importer {
     if (choices.creates) await this.#createMissing();
     await this.#advance("counters", advanceCounter);
     await this.#settleDisplaced();
+    if (choices.appends) await this.#appendNewer();
     const denied = await this.#replaceData();
     await this.#advance("versions", advanceVersion);
     await this.#finishAcls();
@@ -167,7 +172,7 @@ export class Importer {
     for (const { path } of back) this.#outcome.renumbered.push({ path, to: copies.get(path)! });
     // The copies still lack their descendants, counters, versions and final ACLs.
     const subtrees = back.map(({ path, nodes }) => movedTo(copies.get(path)!, nodes));
-    let rest = new Plan({ ...choices, data: false, acls: false }, false);
+    let rest = new Plan({ ...choices, data: false, acls: false, appends: false }, false);
     for (let left = subtrees; ; rest = new Plan(rest.choices, false)) {
       await addSubtrees(this.#session, rest, left);
       // A copy that a client has consumed already must not be created again.
@@ -210,6 +215,27 @@ export class Importer {
       });
     });
     for (const { path } of left()) this.#outcome.fail("node", path, reason);
+  }
+
+  /** Lists the children again, because a client may have got a low number since the preview. */
+  async #appendNewer(): Promise<void> {
+    const [session, outcome] = [this.#session, this.#outcome];
+    const isRestored = (path: string): boolean => this.#plan.restored.has(path) && !this.#taken.has(path);
+    const parents = Array.from(this.#plan.recreated, ([path, counter]) => ({ path, counter }));
+    for (const { path, counter } of this.#plan.missing)
+      if (counter !== undefined && outcome.overtaken.has(path)) parents.push({ path, counter });
+    await this.#each("parent", parents, async ({ path: parent, counter }) => {
+      const newer = await findNewer(session, parent, counter, isRestored);
+      if (newer.length === 0) return;
+      const isBehind = counterOf((await session.zk.getACL(parent, { signal: session.signal })).stat) < counter;
+      // One at a time, so that they keep their order if a move fails.
+      for (const { path } of newer) {
+        const result = isBehind ? "behind" : await moveToEnd(session, path);
+        if (result === "moved") outcome.appended++;
+        else if (result !== "gone")
+          outcome.fail("node", path, { behind: BEHIND, unreadable: UNREADABLE, unmovable: UNMOVABLE }[result]);
+      }
+    });
   }
 
   /** Returns the nodes whose present ACL forbids that, and is about to be replaced. */

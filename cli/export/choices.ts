@@ -14,6 +14,8 @@ export interface Choices {
   readonly counters: boolean;
   readonly versions: boolean;
   readonly displaced: "renumber" | "skip" | "overwrite" | "fail";
+  /** Moves newer nodes with reused numbers behind the restored ones. */
+  readonly appends: boolean;
   /** The most steps by which one counter or version is advanced. */
   readonly limit: number;
   readonly skipsOverLimit: boolean;
@@ -32,7 +34,9 @@ export function choicesOf({ flags, values }: Arguments): Choices {
   const [renumbers, skips] = [flags.has("renumber"), skipped.includes("displaced") || !creates];
   if (renumbers && !counters) throw new UsageError("-renumber needs -counters, so that the new numbers are unused");
   if (renumbers && skips) throw new UsageError("-renumber does not go with -skip missing or -skip displaced");
+  const appends = flags.has("append");
+  if (appends && !renumbers) throw new UsageError("-append needs -counters -renumber");
   const displaced = renumbers ? "renumber" : skips ? "skip" : overwrites ? "overwrite" : "fail";
   const [data, acls] = [overwrites || flags.has("data"), overwrites || flags.has("acls")];
-  return { creates, data, acls, overwrites, counters, versions, displaced, limit, skipsOverLimit };
+  return { creates, data, acls, overwrites, counters, versions, displaced, appends, limit, skipsOverLimit };
 }

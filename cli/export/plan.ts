@@ -3,11 +3,12 @@ import { Perms } from "../../core/protocol/data.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { isAtOrBelow, parentPath, ZOOKEEPER_PATH } from "../../core/tree/paths.ts";
 import { CommandError } from "../shell/types.ts";
-import { isOpenToAll, isProvisional, isSameAcl } from "./acls.ts";
+import { grantsMore, isOpenToAll, isProvisional, isSameAcl } from "./acls.ts";
 import type { Choices } from "./choices.ts";
 import { bySequence, findCopies, isDisplaced, isSequential, movedTo, sequenceOf } from "./displaced.ts";
 import type { Existing, Session } from "./live.ts";
-import { counterOf, fullPath, groupBy, inspect, isSameData, NODES_IN_FLIGHT, unlessDenied } from "./live.ts";
+import { counterOf, fullPath, groupBy, inspect, inWindow, isSameData, NODES_IN_FLIGHT, unlessDenied } from "./live.ts";
+import { findNewer } from "./newer.ts";
 import type { Export } from "./read.ts";
 
 /** How an existing node compares with the exported one. A field is undefined if this client may not read it. */
@@ -18,6 +19,7 @@ export interface Compared {
   readonly counter: number | undefined;
   readonly hasOtherData: boolean | undefined;
   readonly hasOtherAcl: boolean | undefined;
+  readonly hasNarrowerAcl: boolean | undefined;
   readonly isDisplaced: boolean | undefined;
   /** It has the exported czxid. */
   readonly isOriginal: boolean;
@@ -64,6 +66,13 @@ export class Plan {
   readonly farNames: string[] = [];
   /** Parents that were created again, and have had children since. Their counter has begun at 0. */
   readonly restarted: string[] = [];
+  /** For -append: the exported counters of the parents that were created again, and the numbered nodes that stay. */
+  readonly recreated: Map<string, number> = new Map();
+  readonly restored: Set<string> = new Set();
+  /** The nodes that -append moves. */
+  readonly newer: string[] = [];
+  /** Sequential nodes with the exported data and another czxid. Each is restored already, or is a newer node. */
+  readonly ambiguous: string[] = [];
   readonly ephemeral: string[] = [];
   readonly reserved: string[] = [];
   same = 0;
@@ -124,12 +133,27 @@ export async function addSubtrees(session: Session, plan: Plan, subtrees: readon
     (found.get(node)?.isDisplaced === true && (plan.choices.displaced !== "overwrite" || found.get(node)!.isEphemeral));
   const { inPlace, moved } = found.size === 0 ? { inPlace: nodes, moved: [] } : splitOff(nodes, isMoved);
   addNodes(plan, inPlace, found);
+  if (plan.choices.appends) await addNewer(session, plan, inPlace, found);
   const copied: ExportedNode[][] = [];
   for (const one of moved) {
     if (plan.copies.has(one.path)) copied.push(movedTo(plan.copies.get(one.path)!, one.nodes));
     else plan.displaced.push(one);
   }
   if (copied.length > 0) await addSubtrees(session, plan, copied);
+}
+
+async function addNewer(session: Session, plan: Plan, inPlace: readonly ExportedNode[], found: Found): Promise<void> {
+  for (const { path } of inPlace) if (sequenceOf(path) >= 0) plan.restored.add(path);
+  const parents = inPlace.filter((node) => Boolean(node.counter) && found.get(node)?.isOriginal === false);
+  await inWindow(parents, async (node) => {
+    const { path, counter } = node;
+    const newer = await findNewer(session, path, counter!, (child) => plan.restored.has(child)).catch(unlessDenied);
+    // An interrupted import has created it, and its provisional ACL may lack READ.
+    if (newer === undefined && found.get(node)!.isUnfinished) return;
+    if (newer === undefined) return void plan.unchecked.add(path);
+    plan.recreated.set(path, counter!);
+    for (const one of newer) plan.newer.push(one.path);
+  });
 }
 
 /** What the displaced nodes and their descendants will need once they are renumbered, under their exported paths. */
@@ -214,6 +238,7 @@ function compare(node: ExportedNode, existing: Existing, parentCounter: number |
     counter: stat && counterOf(stat),
     hasOtherData: data === undefined ? (isUnfinished ? false : undefined) : !isSameData(data, node.data),
     hasOtherAcl: acl && !isUnfinished && !isSameAcl(acl, node.acl),
+    hasNarrowerAcl: acl && grantsMore(node.acl, acl),
     isDisplaced: !isUnfinished && isSequential(node, parentCounter) && isDisplaced(node, existing),
     isOriginal: stat !== undefined && stat.czxid === node.czxid,
     isEphemeral: stat !== undefined && stat.ephemeralOwner !== 0n,
@@ -302,6 +327,9 @@ function addExisting(plan: Plan, live: Compared): void {
   if (isUnfinished) plan.unfinished.push(node);
   if (hasOtherData === undefined) plan.unreadable.push(live);
   if (plan.unchecked.has(node.path)) return;
+  const isRecreatedAlike = hasOtherData === false && !live.isOriginal && !isUnfinished;
+  if (displaced === "renumber" && isRecreatedAlike && isSequential(node, plan.recorded.get(parentPath(node.path))))
+    plan.ambiguous.push(node.path);
   // A client with ADMIN may put back an ACL that has taken its READ away.
   if (hasOtherData === true || hasOtherAcl === true) plan.differing.push(live);
   else if (hasOtherData === false && !isUnfinished) plan.same++;

@@ -1,12 +1,14 @@
 /** Describes the plan of an import: as a summary, as a list of every conflict, and as JSON. */
+import { parentPath } from "../../core/tree/paths.ts";
 import { plural } from "../../sim/base/text.ts";
+import { isSequential } from "./displaced.ts";
 import { fullPath } from "./live.ts";
 import type { Advance, Compared, Plan } from "./plan.ts";
 import { planOfRenumbered } from "./plan.ts";
 
 const EXAMPLES = 3;
 const DISPLACED_FATES = {
-  renumber: "will come back under new numbers, after the newer nodes",
+  renumber: "will come back under new numbers",
   skip: "will be left out",
   fail: "will stay LOST (-counters -renumber brings them back, and -skip displaced gives them up)",
 };
@@ -66,6 +68,8 @@ export class Preview {
     for (const { path: root, nodes } of plan.displaced)
       for (const { path } of nodes)
         yield { kind: "displaced", action: unchecked.has(root) ? "fail" : this.#displaced, path };
+    for (const path of plan.ambiguous) yield { kind: "ambiguous", action: "keep", path };
+    for (const path of plan.newer) yield { kind: "newer", action: "append", path };
     for (const [path, to] of plan.copies) yield { kind: "renumbered", action: "keep", path, to };
     for (const kind of ["counters", "versions"] as const) {
       for (const one of this.#behind[kind]) {
@@ -135,6 +139,7 @@ export class Preview {
         "displaced by newer nodes, which will be OVERWRITTEN (-counters -renumber keeps both)",
       ],
       [plan.displaced, `displaced by newer nodes with the same names, and ${DISPLACED_FATES[this.#displaced]}`],
+      [plan.newer, "newer, with reused numbers, and will be MOVED behind the restored nodes"],
       [[...plan.copies.values()], "renumbered by an earlier import"],
       [plan.unreadable, "whose data this client may not read"],
       [[...plan.unchecked], "for which the import will FAIL, because this client may not read enough to compare them"],
@@ -179,7 +184,7 @@ export class Preview {
   }
 
   #warnings(): string[] {
-    const { choices, counters, restarted, displaced } = this.#plan;
+    const { choices, counters, restarted, displaced, differing, missing, recorded, newer, ambiguous } = this.#plan;
     const lines: string[] = [];
     const [first] = counters;
     if (first !== undefined && !choices.counters)
@@ -187,12 +192,32 @@ export class Preview {
         `Warning: ${plural(counters.length, "sequence counter")} will be lower than before (${this.#names(counters)}). ${this.#names([first])} has given out the number ${first.wanted - 1}, and its next sequential node would get ${first.next}. An application that gets a number twice can lose data. To prevent that, add -counters.`,
       );
     const isInUse = restarted.length > 0 && choices.creates && this.hasWork;
-    if (isInUse)
+    if (isInUse && !choices.appends)
       lines.push(
-        `Warning: ${plural(restarted.length, "parent")} may have given out numbers twice, after being created again (${this.#names(restarted)}). If the application keeps a position among those numbers, check that position after the import.`,
+        `Warning: ${plural(restarted.length, "parent")} may have given out numbers twice, after being created again (${this.#names(restarted)}). A reader that goes on from its position before the deletion would SKIP the newer nodes. For such an application, import with -counters -renumber -append.`,
+      );
+    const parents = new Set(isInUse ? restarted : []);
+    const doubtful = (isInUse ? [...missing, ...displaced.map(({ nodes }) => nodes[0]!)] : []).filter(
+      (node) => parents.has(parentPath(node.path)) && isSequential(node, recorded.get(parentPath(node.path))),
+    );
+    if (doubtful.length > 0)
+      lines.push(
+        `If the application has run since an earlier import of this file, it may already have consumed or rewritten ${plural(doubtful.length, "sequential node")} (${this.#names(doubtful)}). Remove the lines of such nodes from a copy of the file, and import that.`,
+      );
+    if (ambiguous.length > 0)
+      lines.push(
+        `Warning: ${plural(ambiguous.length, "sequential node")} with the exported name and data will count as restored (${this.#names(ambiguous)}). Unless an earlier import has created them, they are newer nodes, and the exported ones do not come back.`,
+      );
+    const opened = differing.filter(
+      (one) => one.hasNarrowerAcl === true && !one.isOriginal && this.#plan.replacesAcl(one),
+    );
+    if (opened.length > 0)
+      lines.push(
+        `Warning: ${plural(opened.length, "node")} that a client has created again will get a WIDER ACL than now (${this.#names(opened)}).`,
       );
     if (
       isInUse ||
+      newer.length > 0 ||
       this.#writes("counters") + this.#writes("versions") > 0 ||
       (choices.displaced === "renumber" && displaced.length > 0)
     )

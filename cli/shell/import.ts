@@ -1,4 +1,4 @@
-/** The shell's `import`: previews what an export would add to the ensemble, and then adds it. It deletes no node. */
+/** The shell's `import`: previews what an export would add to the ensemble, and then adds it. */
 import { requirePath } from "../../core/client/paths.ts";
 import { plural } from "../../sim/base/text.ts";
 import { Importer, Outcome } from "../export/apply.ts";
@@ -17,12 +17,13 @@ const FAILURES_NAMED = 100;
 export const IMPORT: Command = {
   name: "import",
   usage:
-    "[-y] [-list] [-counters] [-renumber] [-versions] [-acls] [-data] [-overwrite] [-skip kinds] [-limit steps] file [path]",
+    "[-y] [-list] [-counters] [-renumber] [-append] [-versions] [-acls] [-data] [-overwrite] [-skip kinds] [-limit steps] file [path]",
   options: {
     y: "flag",
     list: "flag",
     counters: "flag",
     renumber: "flag",
+    append: "flag",
     versions: "flag",
     acls: "flag",
     data: "flag",
@@ -74,7 +75,9 @@ async function importFile(context: CommandContext, call: Arguments): Promise<Res
     await new Importer(context, plan, outcome).run();
   } catch (error) {
     const acls = plan.guarded.size + plan.unfinished.length > 0 ? ", and to give the nodes their final ACLs" : "";
-    context.inform(`The import has stopped after ${plural(outcome.created, "node")}. Repeat it to go on${acls}.`);
+    context.inform(
+      `The import has stopped after ${plural(outcome.created, "node")}. Repeat it to go on${acls}. Keep the application stopped until then, or the nodes that it consumes meanwhile come back again.`,
+    );
     throw error;
   }
   const { created, overwritten, overtaken, renumbered, advanced, failed } = outcome;
@@ -88,6 +91,7 @@ async function importFile(context: CommandContext, call: Arguments): Promise<Res
       overwritten: overwritten.size,
       overtaken: overtaken.size,
       renumbered,
+      appended: outcome.appended,
       advanced,
       failed,
     },
@@ -100,7 +104,10 @@ function headline(file: string, { nodes, written }: Export, destination: string)
   return `${file} has ${plural(nodes.length, "node")} for ${destination}${edited}.`;
 }
 
-function describeWrites({ created, overwritten, overtaken, renumbered, advanced }: Outcome, chroot: string): string[] {
+function describeWrites(
+  { created, overwritten, overtaken, renumbered, appended, advanced }: Outcome,
+  chroot: string,
+): string[] {
   const lines = [
     `Created ${plural(created, "node")}${overwritten.size === 0 ? "" : `, and overwrote ${overwritten.size}`}.`,
   ];
@@ -111,6 +118,7 @@ function describeWrites({ created, overwritten, overtaken, renumbered, advanced 
     );
   if (copies.length > 0)
     lines.push(`Renumbered ${plural(copies.length, "displaced node")}, as ${namesOf(chroot, copies)}`);
+  if (appended > 0) lines.push(`Moved ${plural(appended, "newer node")} behind the restored ones.`);
   if (advanced.counters > 0) lines.push(`Advanced ${plural(advanced.counters, "sequence counter")}.`);
   if (advanced.versions > 0) lines.push(`Advanced ${plural(advanced.versions, "version")}.`);
   return lines;

@@ -36,11 +36,12 @@ function applicationOf(zk, kind: string, root: string) {
       await (kind === "log" ? zk.setData(pointer, `${numberOf(name) + 1}`) : zk.delete(`${items}/${name}`));
       return true;
     },
-    async run(steps: readonly string[], acl?) {
-      for (const path of app.paths) await zk.create(path, "0", { acl });
+    async run(steps: readonly string[], acl?, parts = app.paths.length) {
+      for (const path of app.paths.slice(0, parts)) await zk.create(path, "0", { acl });
+      if (parts === 1) return;
       for (const step of steps) {
         if (step === "give") app.numbers.push(await app.give());
-        else await app.take();
+        else if (parts >= app.paths.length) await app.take();
       }
     },
     held: async () => Promise.all((await names()).map((name) => text(`${items}/${name}`))),
@@ -54,6 +55,8 @@ const application = fc.record({
   isRestricted: fc.boolean(),
   before: steps,
   afterLoss: fc.option(steps, { freq: 3 }),
+  // How many of its paths the application creates again. With 2, a log has its writer, but no read pointer.
+  parts: fc.constantFrom(1, 2, 2, 3, 3),
 });
 const drill = fc.tuple(fc.array(application, { minLength: 8, maxLength: 12 }), fc.array(fc.nat(25), { maxLength: 3 }));
 
@@ -75,13 +78,15 @@ test.each(fc.sample(drill, { seed: 1, numRuns: sized(3, 25) }))(
     const session = formatSession(operator.session.id);
     await operator.close();
     if (apps.some(({ afterLoss }) => afterLoss !== null)) await zk.create("/apps");
-    for (const app of apps) if (app.afterLoss !== null) await app.run(app.afterLoss);
+    for (const app of apps) if (app.afterLoss !== null) await app.run(app.afterLoss, undefined, app.parts);
 
     const history = runVivarium(["data", "history", directory, "/apps"]).stderr;
     const [, words] = new RegExp(`(\\S+ --deleted-by ${session} .*--out) `).exec(history)!;
     const advice = runVivarium(["data", "export", directory, ...words!.split(" "), file]).stderr;
     const flags = /vivarium shell import((?: -\S+)*)/.exec(advice)?.[1]!.trim().split(" ") ?? [];
     if (apps.some(({ kind }) => kind === "configuration")) flags.push(...(/-versions/.exec(advice) ?? []));
+    if (apps.some(({ kind, parts, afterLoss }) => kind === "log" && parts === 2 && afterLoss !== null))
+      flags.push(...(/-append/.exec(advice) ?? []));
     await run("addauth", ...LOGIN);
     const undo = () => run("import", "-y", ...flags, file);
     for (const writes of interruptions) await interrupted(shell, writes, undo);
@@ -94,7 +99,7 @@ test.each(fc.sample(drill, { seed: 1, numRuns: sized(3, 25) }))(
       const held = await app.held();
       expect(held).toEqual([...new Set(held)]);
       while (await app.take());
-      // A reader that has started again from 0 reads old entries a second time.
+      // A reader sees an entry a second time if it has started again from 0, or if the entry has a new number.
       const done = app.kind === "log" && app.afterLoss !== null ? [...new Set(app.done)] : app.done;
       expect(done.toSorted(), app.kind).toEqual(app.jobs.toSorted());
     }

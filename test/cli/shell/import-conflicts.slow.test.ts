@@ -158,9 +158,58 @@ test("under a chroot, the preview and the list have full paths", async () => {
 
 test("flags that would have no effect are refused", async () => {
   const { run, file } = await queue([], []);
-  for (const flags of ["-renumber", "-limit 5", "-skip all", "-renumber -counters -skip displaced"])
+  for (const flags of ["-renumber", "-append", "-limit 5", "-skip all", "-renumber -counters -skip displaced"])
     expect(await run("import", ...flags.split(" "), file)).toEqual({
       code: 1,
       text: expect.stringMatching(`^${flags.split(" ")[0]} `),
     });
+});
+
+test("-append moves the newer nodes once and in order, wherever it is interrupted", async () => {
+  for (let writes = 0, wasCut = true; wasCut; writes++) {
+    const { zk, shell, run, file, jobs } = await queue(["a"], ["X"]);
+    await zk.create("/q/job-", "Y", { ...SEQUENTIAL, acl: world(1) });
+    const undo = () => run(...UNDO, "-append", file);
+    wasCut = await interrupted(shell, writes, undo);
+    expect([(await undo()).code, await jobs(), (await zk.getACL(job(5))).acl]).toEqual([0, "aXY", world(1)]);
+  }
+});
+
+test("-append moves no node whose number was never used before", async () => {
+  const { run, file, jobs } = await queue([], ["W", "X", "Y", "Z"]);
+  const { code } = await run(...UNDO, "-append", file);
+  expect([code, await jobs()]).toEqual([0, "YZWX"]);
+});
+
+test("-append names and keeps the nodes that it cannot move", async () => {
+  const { zk, run, file } = await queue(["a", "b"], ["X"]);
+  await zk.create(`${job(0)}/part`);
+  await zk.create("/q/job-", "Y", { mode: "ephemeral_sequential" });
+  expect((await run(...UNDO, "-append", "-limit", "0", file)).text).toContain("moves them only once the counter");
+  expect(await run(...UNDO, "-append", file)).toEqual({
+    code: 1,
+    text: expect.stringContaining(`FAILED for 2 nodes: ${job(0)}, ${job(1)} (-append cannot move`),
+  });
+  expect(await zk.getChildren("/q")).toHaveLength(4);
+});
+
+test("the preview of a repeated import names the jobs that a client may have had", async () => {
+  const { zk, run, file } = await queue(["a", "b", "c"], []);
+  expect((await run(...UNDO, file)).text).not.toContain("consumed");
+  await zk.delete(job(0));
+  await zk.setData(job(1), "done");
+  expect((await run("import", file)).text).toContain(`rewritten 2 sequential nodes (${job(0)}, ${job(1)})`);
+});
+
+test("the preview warns if -acls widens the ACL of a recreated node", async () => {
+  const { zk, run, file, write } = await setUp();
+  write(recorded("/a", { acl: world("r") }), recorded("/a/secret"));
+  await zk.create("/a");
+  await zk.create("/a/secret", "new", { acl: [{ scheme: "ip", id: "127.0.0.1", perms: 31 }] });
+  expect((await run("import", "-acls", file)).text).toContain("WIDER ACL than now (/a/secret)");
+});
+
+test("the preview names a newer job that cannot be told from the exported one", async () => {
+  const { run, file } = await queue(["a", "b"], ["a", "X"]);
+  expect((await run(...UNDO, file)).text).toContain(`will count as restored (${job(0)})`);
 });
