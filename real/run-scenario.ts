@@ -8,7 +8,7 @@ import path from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Address, Millis } from "../core/actor.ts";
 import { Prng } from "../core/base/prng.ts";
-import { expiryLimitOf, recoveryLimitOf } from "../sim/scenario/bounds.ts";
+import { expiryLimitOf, recoveryLimitOf, silenceLimitOf } from "../sim/scenario/bounds.ts";
 import type { Micros } from "../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../sim/base/time.ts";
 import { Marks } from "../sim/run/marks.ts";
@@ -238,8 +238,10 @@ class RealRun {
     const leaders = new LeaderLog(
       () => now,
       (servers) => 2 * voters.filter((voter) => servers.has(voter)).length > voters.length,
+      silenceLimitOf(scenario),
     );
     this.#events.ordered.deliver(this.#ensemble.began, [leaders], (instant) => (now = instant));
+    now = this.#history.now;
     this.#verdict.checkUnlessFailed(() => checkExpectations(scenario, this.#history, leaders.changes, this.#report));
   }
 

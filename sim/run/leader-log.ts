@@ -24,7 +24,7 @@ export class LeaderLog implements Observer {
   readonly #now: () => Micros;
   readonly #isQuorum: (servers: ReadonlySet<string>) => boolean;
 
-  constructor(now: () => Micros, isQuorum: (servers: ReadonlySet<string>) => boolean, pauseLimit: Millis = Infinity) {
+  constructor(now: () => Micros, isQuorum: (servers: ReadonlySet<string>) => boolean, pauseLimit: Millis) {
     this.#pauseLimit = pauseLimit;
     this.#now = now;
     this.#isQuorum = isQuorum;

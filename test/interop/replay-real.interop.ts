@@ -39,6 +39,15 @@ const FAILOVER = {
 };
 const SMALL = { voters: 1, calmAt: 200 };
 const UNMET = [
+  [
+    {
+      voters: 1,
+      calmAt: 1000,
+      faults: [at(50, { kind: "pause", host: "servers", lasts: 900 })],
+      expect: [{ at: 850, leader: "exists" }],
+    },
+    /no server leads a quorum/,
+  ],
   [{ ...SMALL, expect: [{ at: 100, leader: "none" }] }, /expects no leader/],
   [{ ...SMALL, clients: [{ steps: [WATCH], expect: [{ until: 100, gets: CREATED }] }] }, /gets no event/],
   [{ ...SMALL, clients: [{ steps: [{ ...WATCH, notWithin: 2000 }] }] }, /expects none within 10000 ms/],
