@@ -22,7 +22,7 @@ export function abridge(
 ): Line[] {
   const all = withoutRepetitions(lines);
   if (all.length <= LINES_MAX) return all;
-  const kept = linesToKeep(all, faults);
+  const kept = linesToKeep(all, faults, recurrencesIn(all, new Set(lines)));
   const short: Line[] = [];
   let omitted: Line[] = [];
   let shownStates: string | undefined;
@@ -52,7 +52,26 @@ export function abridge(
   return short;
 }
 
-function linesToKeep(all: readonly Line[], faults: ReadonlyMap<Line, string>): Set<Line> {
+/**
+ * The later lines of a loop without a fixed period, such as a client's attempts at random servers. They would displace
+ * the beginning of the loop. A line that is not `original` counts repetitions, and goes with the line before it.
+ */
+function recurrencesIn(all: readonly Line[], original: ReadonlySet<Line>): Set<Line> {
+  const byText = new Map<string, Line[]>();
+  for (const line of all) {
+    if (!byText.has(line.text)) byText.set(line.text, []);
+    byText.get(line.text)!.push(line);
+  }
+  const later = new Set([...byText.values()].flatMap((same) => (same.length > LAST_LINES ? same.slice(1) : [])));
+  for (const [i, line] of all.entries()) if (!original.has(line) && later.has(all[i - 1]!)) later.add(line);
+  return later;
+}
+
+function linesToKeep(
+  all: readonly Line[],
+  faults: ReadonlyMap<Line, string>,
+  recurrences: ReadonlySet<Line>,
+): Set<Line> {
   const newestFirst = all.toReversed();
   const struck = newestFirst.filter((line) => faults.has(line));
   // The first fault of each kind stays, so that a fault which repeats does not hide another.
@@ -62,7 +81,10 @@ function linesToKeep(all: readonly Line[], faults: ReadonlyMap<Line, string>): S
   const eligible = kept.size === struck.length ? newestFirst : newestFirst.filter(({ weight }) => weight !== "minor");
   for (const [i, line] of eligible.entries()) if (line.weight === "key" || i < LAST_LINES) kept.add(line);
   for (const weight of ["turn", "minor"] as const) {
-    for (const line of eligible) if (line.weight === weight && kept.size < LINES_MAX) kept.add(line);
+    for (const line of eligible)
+      if (line.weight === weight && !recurrences.has(line) && kept.size < LINES_MAX) kept.add(line);
+    // Each lesser line would split a run of omitted lines, and so add another note.
+    if (eligible.some((line) => line.weight === weight && !kept.has(line))) break;
   }
   return kept;
 }

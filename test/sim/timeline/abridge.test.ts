@@ -1,0 +1,11 @@
+import { expect, test } from "vitest";
+import { abridge } from "../../../sim/timeline/abridge.ts";
+
+test("a long loop without a short period does not displace its beginning", () => {
+  const loop = Array.from({ length: 200 }, (_, i) => `server${i % 5} closes the connection`);
+  const lines = ["client1 reconnects", ...loop].map((text, at) => ({ at, text, weight: "turn" }));
+  const short = abridge(lines, new Map(), () => ({ format: () => "" }));
+  expect(short.slice(0, 6)).toEqual(lines.slice(0, 6));
+  expect(short[6].text).toContain("183 events omitted");
+  expect(short.slice(7)).toEqual(lines.slice(-12));
+});
