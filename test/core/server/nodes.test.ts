@@ -212,6 +212,35 @@ test("a shorter container check interval does not raise the deletion rate", () =
   expect(client.children("/").length).toBe(1 + 9 - 4);
 });
 
+test.each(["containers", "TTL nodes"])("a node of the other kind expires while %s pile up", (kind) => {
+  const config = { containerCheckInterval: 1000, containerMaxPerMinute: 60, extendedTypesEnabled: true };
+  const { bench, client } = serverWithClient(config, LONG);
+  const kinds = [(path) => createEmptied(client, path), (path) => client.createTtl(path, 5, 1)];
+  const [many, one] = kind === "containers" ? kinds : kinds.toReversed();
+  for (let i = 0; i < 30; i++) many(`/n${i}`);
+  one("/one");
+  for (let i = 30; i < 60; i++) {
+    many(`/n${i}`);
+    bench.pass(100);
+  }
+  expect([client.stat("/one"), client.stat("/n0"), client.stat("/n1")]).toEqual([undefined, undefined, undefined]);
+});
+
+test.each([45_000, 600_000])("containers are deleted at a rate of %i a minute", (containerMaxPerMinute) => {
+  const { bench, client } = serverWithClient({ containerCheckInterval: 1000, containerMaxPerMinute }, LONG);
+  for (let i = 0; i < 500; i++) createEmptied(client, `/c${i}`);
+  bench.pass(1000 + 40);
+  expect(Math.abs(501 - client.children("/").length - (40 * containerMaxPerMinute) / 60_000)).toBeLessThanOrEqual(1);
+});
+
+test("a check of containers that takes longer than its interval leaves time for deletions", () => {
+  const config = { containerCheckInterval: 20, containerMaxPerMinute: 60_000, limits: { itemsPerTurn: 1 } };
+  const { bench, client } = serverWithClient(config, LONG);
+  for (let i = 0; i < 50; i++) createEmptied(client, `/c${i}`);
+  bench.pass(300);
+  expect(client.children("/")).toEqual(["zookeeper"]);
+});
+
 test("quota usage is counted, only hard quotas are enforced, and usage is recounted after a restart", () => {
   const { bench, client } = serverWithClient({ enforceQuota: true });
   client.created("/q", "12");
