@@ -78,6 +78,13 @@ export function planStart(
   const directories = [...new Set(named.map((each) => path.resolve(each)))];
   const source = isWritten ? (settings.lines.get("dataDir")?.variable ?? "ZOO_DATA_DIR") : file;
   checkPersistence(directories, source, env["VIVARIUM_CONTAINER"] === "image", mounts, findings);
+  if (directories[1] === "/data/log" && !settings.given.has("ZOO_DATA_LOG_DIR") && !settings.lines.has("dataLogDir")) {
+    findings.add(
+      "warning",
+      "the transaction logs are in /data/log. Set ZOO_DATA_LOG_DIR=/data/log before you run Apache's image on this " +
+        "volume; without that, it serves an old tree and reports no error",
+    );
+  }
   const id = dataDir ? newId(settings, directories[0]!, isWritten, findings) : undefined;
   // The default member line, which has the client port, is that of server 1.
   const hasPort = ["clientPort", "secureClientPort", `server.${Number(id ?? 1)}`].some((name) => values.has(name));

@@ -46,12 +46,14 @@ export function plan(variables: Variables, { data = [], mounts = [], zooCfg, fil
   const warnings = findings.messages("strict", "warning");
   const passing = warnings.filter((text) => text.includes("ends with the container"));
   const defaults = warnings.filter((text) => /^\w+ is not set/.test(text));
+  const wayBack = warnings.filter((text) => text.includes("before you run Apache's image"));
   return {
     ...result,
     lines: result.text?.split("\n"),
     errors: findings.messages("error"),
-    warnings: warnings.filter((text) => ![...passing, ...defaults].includes(text)),
+    warnings: warnings.filter((text) => ![...passing, ...defaults, ...wayBack].includes(text)),
     passing,
     defaults,
+    wayBack,
   };
 }

@@ -274,6 +274,15 @@ describe("directories", () => {
     expect(plan(variables, container)).toMatchObject({ directories, errors: [] });
   });
 
+  test("each start with logs in /data/log says what Apache's image needs, until the variable is set", () => {
+    const used = { mounts: ["/data"], data: ["/data", "/data/log"] };
+    for (const container of [{ mounts: ["/data"] }, used, { ...used, zooCfg: plan(OFFICIAL, used).text }])
+      expect(plan(OFFICIAL, container).wayBack).toEqual([expect.stringContaining("ZOO_DATA_LOG_DIR=/data/log")]);
+    const advised = plan({ ...OFFICIAL, ZOO_DATA_LOG_DIR: "/data/log" }, used);
+    expect(advised).toMatchObject({ directories: used.data, errors: [], warnings: [], wayBack: [] });
+    expect(plan(OFFICIAL, { mounts: ["/data", "/datalog"] }).wayBack).toEqual([]);
+  });
+
   test("two with data stop the start", () => {
     expect(plan(BITNAMI, { data: ["/data", bitnami] })).toMatchObject({
       directories: [],
