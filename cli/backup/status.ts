@@ -1,4 +1,5 @@
 /** `vivarium backup status`, and the description of a backup that the other commands print too. */
+import { pathsWithoutAcl } from "../../core/storage/past/replay.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import type { Backup, BackupFile } from "../../net/backup/file.ts";
@@ -44,6 +45,10 @@ export async function describe(subject: string, backup: Backup): Promise<void> {
   const newest = time === null ? "" : `, newest data from ${time}`;
   await say(`${subject}: ${image.tree.nodeCount} nodes at zxid ${hex(zxid)}${newest}`);
   if (isExact === false) await say(FUZZY);
+  for (const path of pathsWithoutAcl(image.tree))
+    await say(
+      `Warning: it lacks the ACL of ${path}, so a server opens that node to all clients. Set its ACL before they connect.`,
+    );
 }
 
 function timeOf({ newestData }: Backup): string | null {

@@ -11,7 +11,8 @@ import { subtreeOf } from "../../core/storage/past/nodes.ts";
 import { reachOf } from "../../core/storage/past/reach.ts";
 import type { PastTree } from "../../core/storage/past/replay.ts";
 import { newestTree, treeAt, treeAtTime, treeBefore, unprovenTree } from "../../core/storage/past/tree-at.ts";
-import { CLOSED_ACL, OPEN_ACL_ID } from "../../core/tree/acl-cache.ts";
+import { pathsWithoutAcl } from "../../core/storage/past/replay.ts";
+import { CLOSED_ACL } from "../../core/tree/acl-cache.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { isAtOrBelow, ZOOKEEPER_PATH } from "../../core/tree/paths.ts";
@@ -112,12 +113,9 @@ async function findInexact(files: PastFiles, root: string): Promise<Found | stri
   };
 }
 
-/** A snapshot has the server's own open ACL in place of one that was set while it was written. Only the log has that. */
 function* withKnownAcls(tree: DataTree, root: string): Generator<ExportedNode> {
-  for (const node of subtreeOf(tree, root)) {
-    const found = tree.find(node.path);
-    yield tree.aclId(found) === OPEN_ACL_ID && tree.aversion(found) !== 0 ? { ...node, acl: CLOSED_ACL } : node;
-  }
+  const unknown = new Set(pathsWithoutAcl(tree));
+  for (const node of subtreeOf(tree, root)) yield unknown.has(node.path) ? { ...node, acl: CLOSED_ACL } : node;
 }
 
 function findTree(files: PastFiles, at: Target | undefined, before: Target | undefined): PastTree | undefined {

@@ -8,7 +8,9 @@ import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO } from "../../base/zxid.ts";
 import type { TxnEntry } from "../../protocol/txns.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
-import { CLOSED_ACL } from "../../tree/acl-cache.ts";
+import { PreorderCursor } from "../../tree/preorder-cursor.ts";
+import { NO_NODE } from "../../tree/data-tree.ts";
+import { CLOSED_ACL, OPEN_ACL_ID } from "../../tree/acl-cache.ts";
 import { NO_LISTENER } from "../../tree/data-tree.ts";
 import { DIGEST_VERSION } from "../../tree/digest.ts";
 import { emptyTree } from "../empty-tree.ts";
@@ -87,5 +89,15 @@ export class PastTree {
 
 /** Apache writes the table of ACLs before the nodes, so it lacks one that was first used in between. */
 export function hasAllAcls(tree: DataTree): boolean {
-  return tree.aclEntries().every(([, acl]) => acl !== CLOSED_ACL);
+  return tree.aclEntries().every(([, acl]) => acl !== CLOSED_ACL) && pathsWithoutAcl(tree).length === 0;
+}
+
+/** Our snapshots have the server's own open ACL in place of one that was set while they were written. Only the log has that. */
+export function pathsWithoutAcl(tree: DataTree): string[] {
+  const paths: string[] = [];
+  const cursor = new PreorderCursor(tree);
+  for (let node = cursor.next(); node !== NO_NODE; node = cursor.next())
+    if (tree.aclId(node) === OPEN_ACL_ID && tree.aversion(node) > 0) paths.push(tree.path(node));
+  cursor.close();
+  return paths;
 }

@@ -175,4 +175,8 @@ test("--inexact does not open a node whose ACL was set while the snapshot was wr
   const { records, stderr } = data("export", saved, "/app", "--inexact");
   expect(records.slice(1, 3).map(({ acl }) => acl[0].perms)).toEqual(["", "cdrwa"]);
   expect(stderr).toContain("lacks the ACL of /app,");
+  const renamed = directory().file("renamed");
+  fs.renameSync(saved, renamed);
+  expect(data("export", renamed, "/app").status).toBe(1);
+  expect(runVivarium(["backup", "status", renamed]).stdout).toContain("lacks the ACL of /app,");
 });
