@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { ROOT } from "../support/project.ts";
-import { changedSince } from "./mutation/sweep/command.ts";
+import { changedSince, TESTS as LISTED } from "./mutation/sweep/command.ts";
 import { instrument } from "./mutation/sweep/guards.ts";
 import { report } from "./mutation/sweep/report.ts";
 import type { Verdict } from "./mutation/sweep/sweep.ts";
@@ -132,4 +132,10 @@ test("sweep: --changed selects the changed lines and new files", () => {
   expect(lines).toEqual([3]);
   expect(isChanged({ file: "core/new.ts", line: 1, lastLine: 1 })).toBe(true);
   expect(() => changedSince(root, "nowhere")).toThrow("git cannot compare");
+});
+
+test("the sweep refuses a listed test that does not exist, and its own list has none", async () => {
+  const tests = ["test/core", "test/gone.test.ts"];
+  await expect(sweep({ root: project().root, tests })).rejects.toThrow("do not exist: test/gone.test.ts");
+  expect(LISTED.filter((file) => !fs.existsSync(path.join(ROOT, file)))).toEqual([]);
 });

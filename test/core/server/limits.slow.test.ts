@@ -38,6 +38,17 @@ test("maxClientCnxns: a connection over the limit is closed at once, and other h
   expect([4, 5].map((port) => bench.accept(`10.0.0.9:${port}`).closed)).toEqual([false, true]);
 });
 
+test("clients with IPv6 addresses are told apart by maxClientCnxns and by ACLs", () => {
+  const bench = new ServerBench({ maxClientCnxns: 1 });
+  const hosts = ["2001:db8::1", "2001:db8::2", "2001:db8::1:1", "::1", "::2"];
+  const clients = hosts.map((host) => new RawClient(bench, { from: `[${host}]:1` }));
+  expect(clients.filter(({ closed }) => closed)).toEqual([]);
+  clients[0].created("/own", "", 0, [{ perms: 31, scheme: "ip", id: hosts[1] }]);
+  expect(hosts.filter((_, i) => clients[i].getData("/own").err === 0)).toEqual([hosts[1]]);
+  clients[2].peer.cut();
+  expect(hosts.filter((host) => !bench.accept(`[${host}]:2`).closed)).toEqual([hosts[2]]);
+});
+
 test("maxCnxns counts connections from all hosts, but not refused ones", () => {
   const bench = new ServerBench({ maxCnxns: 2 });
   const peers = [1, 2, 3, 4].map((host) => bench.accept(`10.0.0.${host}:1`));

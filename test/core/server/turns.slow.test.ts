@@ -358,6 +358,25 @@ test("time that the server is stalled does not count towards session timeouts; d
   expect(alive.stat("/dead")).toBeUndefined();
 });
 
+test("long after a stall, sessions from before and after it expire on time", () => {
+  const bench = new TurnBench({ tickTime: 1000 });
+  const [observer, earlier] = [new RawClient(bench, { timeout: 6000 }), new RawClient(bench, { timeout: 6000 })];
+  const pass = (seconds, ...clients) => {
+    for (let i = 0; i < seconds; i++) {
+      bench.pass(1000);
+      for (const client of clients) client.ping();
+    }
+  };
+  bench.advance(60_000);
+  pass(120, observer, earlier);
+  const silent = [earlier, new RawClient(bench, { timeout: 6000 })];
+  for (const [i, client] of silent.entries()) client.created(`/${i}`, "", EPHEMERAL);
+  pass(5, observer);
+  expect([observer.children("/").length, ...silent.map(({ closed }) => closed)]).toEqual([3, false, false]);
+  pass(2, observer);
+  expect([observer.children("/").length, ...silent.map(({ closed }) => closed)]).toEqual([1, true, true]);
+});
+
 test("a session does not expire while the server has paused reading its connection", () => {
   const bench = new TurnBench({ globalOutstandingLimit: 5 });
   const client = new RawClient(bench, { timeout: 6000 });

@@ -28,7 +28,7 @@ type Selection = (mutation: Pick<Mutation, "file" | "line" | "lastLine">) => boo
 const LIST = "test/campaigns/mutation/without-effect.json";
 const VERDICTS = ".vivarium/mutation/verdicts.txt";
 /** The tests that run core in their own process. A test that pins a trace would fail for a harmless mutation too. */
-const TESTS = [
+export const TESTS = [
   "core",
   ...filesIn(path.join(ROOT, "test"), "properties", /(?<!transcripts)\.test\.ts$/),
   ...["config-file", "ensemble-config"].map((name) => `net/config/${name}.test.ts`),

@@ -55,6 +55,8 @@ export async function sweep({ root, tests, simulator, select, isTimeUp, progress
   const directory = path.join(root, ".vivarium/mutation");
   const build = path.join(directory, "build");
   const files = filesIn(root, "test", /\.test\.ts$/).filter((file) => isIn(tests, file));
+  const missing = tests.filter((listed) => !files.some((file) => isIn([listed], file)));
+  if (missing.length > 0) throw new Error(`the sweep lists tests that do not exist: ${missing.join(", ")}`);
   const entries = simulator ? [...files, SCENARIOS, EXPLORE] : files;
   const built = await buildAll(root, build, entries, ["package-lock.json", ...filesIn(root, "test", /\.txt$/)]);
   const selected = built.mutations.filter(select);

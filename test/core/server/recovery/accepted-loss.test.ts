@@ -300,3 +300,12 @@ test("a member logs each new reason of its wait at once, and none while the oper
   const zxids = bench.logged.flatMap((line) => /^still waiting.*server 2, up to (\w+)/.exec(line)?.[1] ?? []);
   expect(zxids).toEqual(["0x100000003", "0x100000009"]);
 });
+
+test("a request ends when the ensemble serves, and does not accept a second loss within its minute", () => {
+  const bench = withData().meet(EMPTIED, EMPTIED);
+  bench.acceptLoss("a:0x100000003");
+  expect(bench.says.acceptsLossAfter).toBe(LAST);
+  bench.electedBy(2, { ensemble: NO_DATA, acceptedEpoch: bench.says.acceptedEpoch });
+  expect(bench.meet(EMPTIED).says.state).toBe(leading);
+  expect(bench.meet(EMPTIED, EMPTIED).says.acceptsLossAfter).toBe(-1);
+});
