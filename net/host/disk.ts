@@ -7,6 +7,8 @@
  * one trip ("hop") through the thread pool: a write to a descriptor opened with O_DSYNC (on Linux) is durable when it
  * returns. Compared with a write and an fdatasync, that saves 15 % of the latency of a small commit and two thirds of
  * its time on the main thread.
+ *
+ * A file is closed when its use ends, because an open file keeps its space after another process has removed it.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -51,6 +53,7 @@ type Step =
   | { readonly kind: "run"; readonly run: (file: OpenFile, finish: () => void) => void };
 
 interface OpenFile {
+  readonly name: FileName;
   readonly path: string;
   /** Permissions, if it has to be made. */
   readonly mode: number;
@@ -82,8 +85,8 @@ const WRITE_BUFFER = 64 * 1024;
 /** Larger buffers are left to the collector. */
 const WRITE_BUFFER_KEPT = 4 * 1024 * 1024;
 const SPARE_BUFFERS = 4;
-/** Descriptors are kept for this many files. */
-const OPEN_FILES = 8;
+/** The append position is remembered for this many closed files. Appends to any other go to its end. */
+const POSITIONS_KEPT = 128;
 const TXN_LOG_PREFIX = "log/version-2/log.";
 const SYNCED: DiskOutcome = { kind: "synced" };
 
@@ -101,8 +104,12 @@ export class Disk {
   readonly #files: Map<FileName, OpenFile> = new Map();
   /** Files whose queues wait for {@link flush}. */
   readonly #waiting: Set<OpenFile> = new Set();
-  /** Files with a descriptor, the longest unused first. */
-  readonly #opened: Set<OpenFile> = new Set();
+  /** Files whose queues have become empty. {@link flush} closes those that the actor has not used again by then. */
+  readonly #drained: Set<OpenFile> = new Set();
+  /** Closed files with an append position, the longest unused first. */
+  readonly #closed: Set<OpenFile> = new Set();
+  /** The transaction log that was appended to last. No purge removes it. */
+  #currentLog: OpenFile | undefined;
   readonly #spare: Buffer[] = [];
   #running = 0;
   #onIdle: (() => void) | undefined;
@@ -116,7 +123,8 @@ export class Disk {
 
   append(name: FileName, bytes: Uint8Array, start: number, end: number): void {
     const file = this.#file(name);
-    if (this.#volumes.forceSync === false && name.startsWith(TXN_LOG_PREFIX)) file.isForced = false;
+    if (file !== this.#currentLog && name.startsWith(TXN_LOG_PREFIX)) this.#setCurrentLog(file);
+    if (this.#volumes.forceSync === false && file === this.#currentLog) file.isForced = false;
     const length = end - start;
     let step = file.steps.at(-1);
     if (step?.kind !== "write") {
@@ -209,8 +217,8 @@ export class Disk {
     this.#run(name, (file, finish) => {
       this.#closeOnWindows(file);
       removeFile(file.path, (error) => {
+        if (error === undefined || error.code === "ENOENT") this.#forget(file);
         if (error) return this.#failed(op, error, finish);
-        this.#forget(file);
         finish();
         this.#done(op, { kind: "removed" });
       });
@@ -235,8 +243,9 @@ export class Disk {
     });
   }
 
-  /** Starts the operations requested since the last call. */
+  /** Starts the operations requested since the last call, and closes the files whose use has ended. */
   flush(): void {
+    if (this.#drained.size > 0) this.#closeUnused();
     if (this.#waiting.size === 0) return;
     const files = [...this.#waiting];
     this.#waiting.clear();
@@ -247,8 +256,7 @@ export class Disk {
   close(closed: () => void): void {
     this.flush();
     const finish = (): void => {
-      for (const file of this.#opened) closeDescriptors(file);
-      this.#opened.clear();
+      for (const file of this.#files.values()) closeDescriptors(file);
       closed();
     };
     if (this.#running === 0) finish();
@@ -259,6 +267,7 @@ export class Disk {
     let file = this.#files.get(name);
     if (file === undefined) {
       file = {
+        name,
         path: this.#path(name),
         mode: (name.startsWith("conf/") ? this.#volumes.confMode : undefined) ?? 0o644,
         isForced: true,
@@ -273,7 +282,7 @@ export class Disk {
         failure: undefined,
       };
       this.#files.set(name, file);
-    }
+    } else if (file.fd < 0) this.#closed.delete(file);
     return file;
   }
 
@@ -318,6 +327,10 @@ export class Disk {
     file.busy = false;
     this.#running--;
     if (file.steps.length === 0) {
+      if (file !== this.#currentLog) {
+        this.#drained.add(file);
+        this.#wantFlush();
+      }
       if (this.#running === 0) this.#onIdle?.();
     } else if (file.steps.length === 1 && file.steps[0]!.kind === "write" && this.#onIdle === undefined) {
       // The actor may react to the next outcome with the sync for this write, so wait for it.
@@ -337,7 +350,6 @@ export class Disk {
       file.fd = fs.openSync(file.path, O_RDWR | O_CREAT | O_EXCL, file.mode);
       file.readOnly = false;
       file.position = 0;
-      this.#keepOpen(file);
       fs.writeSync(file.fd, bytes, 0, Math.min(length, FIRST_BYTES), 0);
     } catch {}
   }
@@ -413,6 +425,7 @@ export class Disk {
    */
   #dropQueuedAppends(file: OpenFile, failure: NodeJS.ErrnoException): void {
     file.failure = undefined;
+    if (failure.code === "ENOENT") this.#forget(file);
     const waiting = file.steps.splice(0);
     for (const step of waiting) {
       if (step.kind === "write") this.#recycle(step.bytes);
@@ -434,11 +447,12 @@ export class Disk {
       if (error) return then(error);
       file.fd = fd;
       file.readOnly = readOnly;
-      this.#keepOpen(file);
       located();
     };
     const { O_RDWR, O_CREAT, O_RDONLY } = fs.constants;
-    fs.open(file.path, O_RDWR | (purpose === "append" ? O_CREAT : 0), file.mode, (error, fd) => {
+    // If another process has removed a half-written file, a new one would begin with a gap.
+    const creates = purpose === "append" && file.position <= 0;
+    fs.open(file.path, O_RDWR | (creates ? O_CREAT : 0), file.mode, (error, fd) => {
       if (error === null || purpose !== "read" || diskError(error) !== "denied") return opened(error, fd, false);
       fs.open(file.path, O_RDONLY, (readError, readFd) => opened(readError, readFd, true));
     });
@@ -453,31 +467,38 @@ export class Disk {
     });
   }
 
-  #keepOpen(file: OpenFile): void {
-    this.#opened.delete(file);
-    this.#opened.add(file);
-    if (this.#opened.size <= OPEN_FILES) return;
-    for (const other of this.#opened) {
-      if (other.busy || other.unsynced) continue;
-      closeDescriptors(other);
-      this.#opened.delete(other);
-      return;
+  /** The file stays open between its syncs, and the previous log does so no longer. */
+  #setCurrentLog(file: OpenFile): void {
+    if (this.#currentLog !== undefined) this.#drained.add(this.#currentLog);
+    this.#currentLog = file;
+  }
+
+  /** A file with unsynced bytes stays open, because only its descriptor is sure to report a failed write-back. */
+  #closeUnused(): void {
+    for (const file of this.#drained) {
+      if (file.busy || file.steps.length > 0 || file.unsynced || file === this.#currentLog) continue;
+      closeDescriptors(file);
+      if (file.failure !== undefined) continue;
+      if (file.position < 0) this.#files.delete(file.name);
+      else this.#closed.add(file);
+    }
+    this.#drained.clear();
+    for (const file of this.#closed) {
+      if (this.#closed.size <= POSITIONS_KEPT) break;
+      this.#closed.delete(file);
+      this.#files.delete(file.name);
     }
   }
 
   /** Windows does not replace an open file, and keeps the name of a removed one until it is closed. */
   #closeOnWindows(...files: readonly OpenFile[]): void {
-    if (!isWindows()) return;
-    for (const file of files) {
-      closeDescriptors(file);
-      this.#opened.delete(file);
-    }
+    if (isWindows()) for (const file of files) closeDescriptors(file);
   }
 
   /** From here on this name refers to another file, or to none. */
   #forget(file: OpenFile): void {
     closeDescriptors(file);
-    this.#opened.delete(file);
+    if (file === this.#currentLog) this.#currentLog = undefined;
     file.direct = undefined;
     file.position = -1;
     file.unsynced = false;

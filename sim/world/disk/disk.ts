@@ -164,6 +164,10 @@ export class Disk implements Subject {
   get misdirects(): boolean {
     return this.#faults.has("astray");
   }
+  /** @internal The bytes that count against the capacity. */
+  get used(): number {
+    return this.#used;
+  }
   get skipsSyncs(): boolean {
     return this.#skippedSyncs.size > 0;
   }
@@ -265,6 +269,7 @@ export class Disk implements Subject {
   put(name: string, bytes: Uint8Array | undefined): void {
     const place = this.#entryOf(name);
     const directory = this.#directory(place.directory);
+    this.#used += (bytes?.length ?? 0) - (this.file(name)?.filled ?? 0);
     directory.change({ kind: "unlink", name: place.name });
     if (bytes !== undefined) {
       const file = this.#create(name);

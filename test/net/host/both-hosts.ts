@@ -3,13 +3,14 @@ import fs from "node:fs";
 import net from "node:net";
 import os from "node:os";
 import path from "node:path";
-import type { Actor, Address, Context } from "../../../core/actor.ts";
+import type { Actor, Address, Context, FileName } from "../../../core/actor.ts";
 import { diskOn } from "../../../net/host/disk.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
 import type { QuorumTls } from "../../../net/tls/quorum.ts";
 import type { SimHost } from "../../../sim/world/host/host.ts";
 import { Simulator } from "../../../sim/faults/simulator.ts";
+import { openFiles } from "../../support/open-files.ts";
 import { Probe } from "./probe.ts";
 import type { Script } from "./probe.ts";
 
@@ -21,6 +22,10 @@ export interface Running {
   requestStop(): void;
   /** The exit code, once there is one; -1 for a throw, if the host can distinguish that. */
   readonly exit: () => number | undefined;
+  /** Removes a file as another process does. */
+  unlink(file: FileName): void;
+  /** The space that removed files still take. The real host needs /proc for it. */
+  heldBytes(): number;
   /** As `kill -9`. */
   kill(): Promise<void>;
 }
@@ -65,6 +70,8 @@ export class SimWorld implements World {
       run: (call) => host.run(call),
       requestStop: () => host.requestStop(),
       exit: () => (host.exit === undefined ? undefined : host.exit.kind === "halted" ? host.exit.code : -1),
+      unlink: (file) => host.disk.put(file, undefined),
+      heldBytes: () => [...host.disk.files()].reduce((rest, [, bytes]) => rest - bytes.length, host.disk.used),
       kill: () => {
         host.crash(undefined, this.#simulator.fork("kill"));
         return Promise.resolve();
@@ -125,6 +132,11 @@ export class NetWorld implements World {
         }),
       requestStop: () => host.requestStop(),
       exit: () => exit,
+      unlink: (file) => fs.rmSync(path.join(directory, ...file.split("/").slice(1))),
+      heldBytes: () =>
+        openFiles(process.pid)
+          .filter(({ target, isRemoved }) => isRemoved && target.startsWith(fs.realpathSync(directory)))
+          .reduce((sum, { size }) => sum + size, 0),
       kill: async () => void (await host.kill()),
     };
   }

@@ -11,6 +11,7 @@ import { NetWorld, SimWorld } from "./both-hosts.ts";
 import type { Running, World } from "./both-hosts.ts";
 import type { Script } from "./probe.ts";
 import { ascii as bytes } from "../../support/bytes.ts";
+import { has } from "../../support/features.ts";
 
 const DIRECTORY = "log/version-2" as DirectoryName;
 const A = "log/version-2/a" as FileName;
@@ -573,6 +574,27 @@ describe.each([
         return [cx.readAt(A, 0, 10)];
       });
       expect(textOf(read)).toBe("one two");
+    });
+
+    test.each([
+      ["written", (): DiskOp[] => []],
+      ["read in part", (cx: Context, file: FileName) => [cx.readAt(file, 0, 1)]],
+      ["truncated", (cx: Context, file: FileName) => [cx.truncate(file, 2), cx.sync(file)]],
+    ])("a file that was %s is closed, so its removal by another process frees its space", async (_, use) => {
+      const one = await start();
+      const [oldLog, newLog] = ["log/version-2/log.1", "log/version-2/log.2"] as [FileName, FileName];
+      for (const file of [A, oldLog, newLog]) {
+        await disk(one, (cx) => {
+          cx.append(file, bytes("content"));
+          return [cx.sync(file)];
+        });
+      }
+      await disk(one, (cx) => [...use(cx, A), ...use(cx, oldLog), cx.list(DIRECTORY)]);
+      await disk(one, (cx) => [cx.list(DIRECTORY)]);
+      for (const file of [A, oldLog]) one.unlink(file);
+      if (has("/proc")) await expect.poll(() => one.heldBytes(), { timeout: 4000 }).toBe(0);
+      const reads = await disk(one, (cx) => [cx.readAt(A, 0, 1), cx.readAt(oldLog, 0, 1)]);
+      expect(reads).toMatchObject([{ error: "missing" }, { error: "missing" }]);
     });
 
     test("disk operation ids are not reused", async () => {

@@ -317,6 +317,21 @@ test("a removed file starts empty on the next append", async () => {
   expect(bench.text(A)).toBe("new");
 });
 
+test("a half-written file that another process removes is not made again with a gap", async () => {
+  const bench = start();
+  const write = (text: string): Promise<string[]> => {
+    bench.append(A, text);
+    bench.disk.sync(bench.op(), A);
+    return bench.settle();
+  };
+  await write("one");
+  bench.disk.flush();
+  fs.rmSync(path.join(bench.directory, "version-2/a"));
+  expect(await write("two")).toEqual(["2 failed missing"]);
+  expect(await write("new")).toEqual(["3 synced"]);
+  expect(bench.text(A)).toBe("new");
+});
+
 test("operations on a nonexistent file fail as missing", async () => {
   const bench = start();
   bench.disk.readAt(bench.op(), A, 0, 1);
