@@ -17,10 +17,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [checkout, commands, libraries, ensembles, clients, runtimes, deployments, platforms]
+        part: [checkout, commands, libraries, ensembles, clients, runtimes, deployments, endurance, platforms]
         full: ["${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}"]
         exclude:
           - { part: deployments, full: false }
+          - { part: endurance, full: false }
           - { part: platforms, full: false }
     runs-on: ubuntu-latest
     timeout-minutes: 60

@@ -12,6 +12,8 @@ export interface Traits {
   readonly isCa?: boolean;
   readonly pathLength?: number;
   readonly isExpired?: boolean;
+  /** Milliseconds since 1970. */
+  readonly expiresAt?: number;
   readonly onlyFor?: "codeSigning" | "serverAuth" | "clientAuth";
   /** The one IPv4 address that a CA may certify. */
   readonly permits?: string;
@@ -33,7 +35,7 @@ const oid = (id: string): Buffer => der(6, hex(id));
 const extension = (id: string, value: Buffer): Buffer => sequence(oid(id), der(4, value));
 const commonName = (name: string): Buffer => sequence(der(0x31, sequence(oid("550403"), der(12, Buffer.from(name)))));
 const ip = (address: string, mask = ""): Buffer => der(0x87, Buffer.from(address.split(".").map(Number)), hex(mask));
-const time = (year: number): Buffer => der(0x18, Buffer.from(`${year}0101000000Z`));
+const time = (at: number): Buffer => der(0x18, Buffer.from(new Date(at).toISOString().replace(/[-:T]|\.\d+/g, "")));
 const ECDSA_SHA256 = sequence(oid("2a8648ce3d040302"));
 const USAGES = { serverAuth: "01", clientAuth: "02", codeSigning: "03" };
 let serial = 0x1000;
@@ -57,7 +59,7 @@ export function issue(name: string, issuer?: Issued, traits: Traits = {}): Issue
     der(2, hex((serial++).toString(16))),
     ECDSA_SHA256,
     commonName(issuer?.name ?? name),
-    sequence(time(2000), time(traits.isExpired ? 2001 : 2200)),
+    sequence(time(Date.UTC(2000)), time(traits.expiresAt ?? Date.UTC(traits.isExpired ? 2001 : 2200))),
     commonName(name),
     keys.publicKey.export({ type: "spki", format: "der" }),
     der(0xa3, sequence(...extensions)),
