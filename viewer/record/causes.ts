@@ -153,16 +153,6 @@ export function markKnownCauses(
   markFaults(past, lanes);
 }
 
-/** Says which of the listed writes without a reply had been committed by `at`. */
-export function markCommitted(items: readonly Item[], at: number): void {
-  const isCommitted = ({ zxid }: Item): boolean =>
-    items.some((item) => item.at <= at && item.zxid === zxid && item.label.startsWith("commits "));
-  for (const item of items) {
-    if (item.cause === "step" && item.kind === "operation" && item.zxid !== undefined && isCommitted(item))
-      item.label = item.label.replace(/no reply (?=\S+$)/, "committed, without a reply ");
-  }
-}
-
 /** The connection was lost before the reply. A request that is still under way at `at` does not count. */
 function isUnacknowledgedWrite({ kind, zxid, tone, end }: Item, at: number): boolean {
   return kind === "operation" && !!zxid && tone === "warn" && end! < at;

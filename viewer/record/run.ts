@@ -9,13 +9,14 @@ import type { Violation } from "../../sim/run/report.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import type { EventLog } from "../../sim/timeline/event-log.ts";
 import { answerOf, formatRequest, Operations } from "../../sim/timeline/operations.ts";
+import type { Call } from "../../sim/workload/history.ts";
 import { errorOf } from "../../sim/workload/history.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
 import { clauseOf } from "../../sim/timeline/timeline.ts";
 import type { Item, Recording, StateChange } from "../recording.ts";
 import type { KnownCauses } from "./causes.ts";
 import { markCandidates } from "./candidates.ts";
-import { markCauses, markCommitted, markKnownCauses } from "./causes.ts";
+import { markCauses, markKnownCauses } from "./causes.ts";
 import { HostItems } from "./hosts.ts";
 import type { Probe } from "./probe.ts";
 import type { Change } from "./watches.ts";
@@ -42,7 +43,8 @@ export function recordRun(run: Run): Recording {
   const operations = new Operations(history, truth.payloads, log.reusedZxids());
   const hosts = new HostItems(operations, standalone);
   for (const event of events) hosts.on(event);
-  const changes = changesOf(commitTimes(events, truth.payloads, standalone), truth.payloads);
+  const committedAt = commitTimes(events, truth.payloads, standalone);
+  const changes = changesOf(committedAt, truth.payloads);
   nameDeletedNodes(
     hosts.items.filter(({ label }) => label.endsWith(" expires")),
     changes.changes,
@@ -105,8 +107,16 @@ export function recordRun(run: Run): Recording {
     const certain = new Set(items.filter(({ cause }) => cause === "step"));
     if (!known.isComplete) markCauses(items, at, subjects, [...new Set([...named, ...known.processes])], servers);
     markCandidates(items, known.candidates, new Map(history.calls.map((call, i) => [call, requests[i]!])), certain);
-    markCommitted(items, at);
-    nameDeletedNodes(requests.filter(isListedClose), changes.changes);
+    for (const [i, call] of history.calls.entries()) {
+      const item = requests[i]!;
+      if (item.cause !== "step") continue;
+      const { zxid, error, closes } = operations.ofCall(call);
+      // The servers commit a refusal as a transaction too.
+      const outcome = error === undefined ? "committed" : `refused with ${error}`;
+      if (call.answered === Infinity && (committedAt.get(zxid) ?? Infinity) <= at)
+        item.label = requestLabel(call, zxid, `${outcome}, without a reply`);
+      if (closes !== undefined) nameDeletedNodes([item], changes.changes);
+    }
   }
   addPlaces();
   return { ...recording, violation: shown };
@@ -127,8 +137,8 @@ function commitTimes(
   return times;
 }
 
-function isListedClose({ cause, label }: Item): boolean {
-  return cause === "step" && label.startsWith("closes its session");
+function requestLabel(call: Call, zxid: number, result: string): string {
+  return `${formatRequest(call)}: ${result}${zxid > 0 ? ` (${formatZxid(zxid)})` : ""}`;
 }
 
 /** The end of a session matters because of the ephemeral nodes that it deletes. */
@@ -149,8 +159,7 @@ function operationItems({ history }: EventLog, operations: Operations): Item[] {
     const { client: lane, asked: at, answered } = call;
     const { zxid } = operations.ofCall(call);
     const base = { kind: "operation", lane, at, ...(zxid > 0 && { zxid: formatZxid(zxid) }) } as const;
-    const label = (result: string): string =>
-      `${formatRequest(call)}: ${result}${zxid > 0 ? ` (${formatZxid(zxid)})` : ""}`;
+    const label = (result: string): string => requestLabel(call, zxid, result);
     if (answered !== Infinity)
       return { ...base, end: answered, label: label(answerOf(call)), ...(errorOf(call) && { tone: "idle" }) };
     const end = history.connections.find(({ client, began }) => client === lane && began > at)?.began ?? Infinity;

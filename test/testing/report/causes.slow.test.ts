@@ -137,3 +137,23 @@ test("a lost connection in the body: the request that lost it", async () => {
   });
   expect(causes.filter((cause) => !cause.endsWith("are reset."))).toEqual(matching(/^test creates \/a: .*reply/));
 });
+
+test.each([
+  ["committed", (zk) => zk.setData("/owner", "cy")],
+  ["refused with BADVERSION", (zk) => zk.setData("/owner", "ann", { version: 7 })],
+  ["refused with NONODE in operation 2", (zk) => zk.transaction().setData("/owner", "ann").delete("/none").commit()],
+])("a write that lost its reply is listed as %s", async (outcome, write) => {
+  const causes = await causesOf((world) => {
+    world.process("ann", async ({ connect }) => {
+      const zk = await connect();
+      await zk.create("/owner", "bob");
+      world.loseReply("ann");
+      await write(zk).catch(() => zk.sync("/"));
+      await zk.close();
+    });
+    eventually(world, "ann owns it", () => world.tree("/owner").get("/owner")!.data === "ann", 100);
+  });
+  expect(causes.filter((one) => one.includes("without a reply"))).toEqual([
+    expect.stringContaining(`: ${outcome}, without`),
+  ]);
+});
