@@ -25,6 +25,8 @@ export interface Owner {
   readonly isRunning: boolean;
   readonly alive: boolean;
   readonly instant: Instant;
+  /** Tells the kit why the process may now give up. An older kit lacks it. */
+  noteLoss?(): void;
 }
 
 /** Undefined outside a simulation. */

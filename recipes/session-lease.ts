@@ -221,6 +221,7 @@ export class SessionLease {
   #lose(path: string, why: string): void {
     const lost = this.#held.get(path);
     this.drop(path);
+    if (lost !== undefined && !this.#zk.over) this.#owner?.noteLoss?.();
     lost?.(new LostError(path, why));
   }
 

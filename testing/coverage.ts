@@ -30,6 +30,8 @@ export interface Summary {
   readonly expiries: number;
   /** Restarts of processes under test. */
   readonly restarts: number;
+  /** Errors and non-zero exits that ended a process and got no warning, because a fault explains them. */
+  readonly excusedErrors: number;
   /** For each fault that the test itself armed, the number of runs in which it struck. */
   readonly armed: readonly { readonly fault: string; readonly runs: number }[];
   /** For each state declared with `sometimes()`, the number of runs that reached it. */
@@ -89,6 +91,7 @@ export class RunCoverage {
   /** Of all processes, restarts included. */
   starts = 0;
   restarts = 0;
+  excusedErrors = 0;
   hash = 0;
   hasGeneratedFaults = false;
   /** A process made a request to a server or another process before the faults healed. */
@@ -195,6 +198,7 @@ export class Coverage {
     faultsByKind: {} as Record<string, number>,
     expiries: 0,
     restarts: 0,
+    excusedErrors: 0,
     hash: 0,
   };
   #hasGeneratedFaults = false;
@@ -229,6 +233,7 @@ export class Coverage {
     totals.faults += run.faults.length;
     totals.expiries += run.expiries;
     totals.restarts += run.restarts;
+    totals.excusedErrors += run.excusedErrors;
     totals.hash = Number(BigInt.asUintN(53, BigInt(totals.hash) * 31n + BigInt(run.hash)));
     for (const kind of run.faults) totals.faultsByKind[kind] = (totals.faultsByKind[kind] ?? 0) + 1;
     for (const note of run.notes) this.#notes.add(note);

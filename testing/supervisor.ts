@@ -10,11 +10,12 @@ import type { Boot } from "./backend/backend.ts";
 import { DEFAULT_SESSION } from "./faults.ts";
 import type { Environment } from "./environment.ts";
 import { environmentOf } from "./environment.ts";
+import { Circumstances } from "./findings/circumstances.ts";
 import { unexplainedIn } from "./findings/explained.ts";
 import { describeHidden, EXPLAINED, isSameError } from "./findings/hidden-errors.ts";
 import { mapStack } from "./runtime/modules/compile.ts";
 import { modulesOf, resolveEntry } from "./runtime/modules/registry.ts";
-import { ProcessActor, TIMEOUT_MIN } from "./runtime/process-actor.ts";
+import { ProcessActor } from "./runtime/process-actor.ts";
 import { variablesOf } from "./runtime/process.ts";
 import type { Main, SimulatedProcess } from "./simulated-process.ts";
 import { describeError, isBug, isError, ProcessExit } from "./errors.ts";
@@ -291,13 +292,14 @@ export class Supervisor {
   }
 
   /** The process is about to be restarted after `thrown`. */
-  #account({ name, calls }: ProcessActor, thrown: unknown): void {
+  #account(actor: ProcessActor, thrown: unknown): void {
     const { coverage, plan } = this.#runner;
-    const { hasFaults } = coverage;
-    const isCutOff = calls.isCutOff(TIMEOUT_MIN / 2) || this.#phase === "stopping";
-    const wasDisturbed = calls.wasCutOff || isCutOff;
-    for (const culprit of unexplainedIn(thrown, { hasFaults, wasDisturbed, isCutOff, ephemerals: calls.ephemerals })) {
-      const { key, text, error } = describeHidden({ process: name, role: this.role, thrown, culprit, hasFaults });
+    const circumstances = new Circumstances(this.#runner, actor, this.#phase === "stopping");
+    const culprits = unexplainedIn(thrown, circumstances);
+    if (culprits.length === 0) coverage.excusedErrors++;
+    for (const culprit of culprits) {
+      const facts = coverage.hasFaults ? circumstances.describe(culprit) : undefined;
+      const { key, text, error } = describeHidden({ process: actor.name, role: this.role, thrown, culprit, facts });
       if (isSameError(error, plan.fatalError)) this.#runner.fail(EXPLAINED, thrown);
       else coverage.findings.raise(key, text, error);
     }

@@ -1,70 +1,62 @@
 /**
- * Decides whether a fault explains an error that ended a process. A restart is the right answer to a lost connection,
- * an expired session or a timeout. After any other error, it may hide a bug.
+ * Decides whether a fault explains an error that ended a process. A restart is the right answer to a lost connection, an
+ * expired session or an outage. After any other error, it may hide a bug. An error is judged by its code if it has one that
+ * the kit knows, and otherwise by what the runtime had delivered to the process.
  */
-import { chainOf, isError, ProcessExit, wrappedIn } from "../errors.ts";
+import { Code, codeName } from "../../core/protocol/codes.ts";
+import { ProcessExit, wrappedIn } from "../errors.ts";
+import { TIMEOUT_MIN } from "../runtime/process-actor.ts";
+import type { Circumstances } from "./circumstances.ts";
 
-/** What had happened to a process when it threw. */
-export interface Circumstances {
-  /** A fault has struck in this run. */
-  readonly hasFaults: boolean;
-  /** Since its start, the process has lost a connection to ZooKeeper, or has been paused or told to stop. */
-  readonly wasDisturbed: boolean;
-  /** It has had no reply from ZooKeeper since then, or one is overdue. */
-  readonly isCutOff: boolean;
-  /** The paths with which it has created ephemeral nodes, without their sequence numbers. */
-  readonly ephemerals: ReadonlySet<string>;
-}
-
-/** The codes of ZooKeeper's clients, of Node's sockets and of undici, which may also stand in a message. */
+/** The codes of ZooKeeper's clients, of Node's sockets and of undici. */
 const LOSS_CODES =
   /\b(CONNECTION_?LOSS|SESSION_?(EXPIRED|MOVED)|(OPERATION|REQUEST)_?TIMEOUT|NOT_?READ_?ONLY|ECONN(RESET|REFUSED|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)UNREACH|UND_ERR_(SOCKET|\w*TIMEOUT)|ERR_STREAM_PREMATURE_CLOSE|ERR_HTTP2_(STREAM_CANCEL|GOAWAY_SESSION|INVALID_SESSION))\b/;
-/** A recipe's report of a lost lock, and the reason of `AbortSignal.timeout`. */
-const LOSS_NAMES = /^(LostError|TimeoutError):/;
-/** How code gives up in its own words. */
-const GIVING_UP = /\b(timed? ?out|deadline|g[ai]ves? up|giving up|unavailable|unreachable|not connected)\b/i;
-/** Code that reports a loss in its own words names what it has lost. */
-const RESOURCE = /\b(session|connection|zookeeper|zk|lock|lease|leader(ship)?|permit|registration)\b/i;
-const LOSS = /\b(lost|loss|lose|expired|expiry|ended|gone|closed|suspended|disconnected|no longer)\b/i;
-/** Vivarium's client refuses calls after `close` with the code of an expired session. */
-const CLOSED_CLIENT = /: the client is (closing|closed)/;
 
-/** The innermost error in `thrown` that no fault explains, as a list of one. Empty if faults explain all of it. */
+/** The innermost error in `thrown` that no fault is known to explain, as a list of one. Empty if faults explain all of it. */
 export function unexplainedIn(thrown: unknown, circumstances: Circumstances): unknown[] {
   const seen = new Set<unknown>();
-  const search = (error: unknown): unknown[] => {
-    if (seen.has(error) || (circumstances.hasFaults && isExplained(error, circumstances))) return [];
+  const search = (error: unknown, outer: readonly unknown[]): unknown[] => {
+    if (seen.has(error)) return [];
     seen.add(error);
-    const inner = wrappedIn(error);
-    return inner.length === 0 ? [error] : inner.flatMap(search);
+    // An error may be its own cause.
+    const chain = [...outer, error];
+    const inner = wrappedIn(error).filter((one) => !chain.includes(one));
+    // A wrapper of several errors may have the code of one of them, and the others need an explanation too.
+    if (circumstances.hasFaults && inner.length <= 1) {
+      if (judgeByCode(error, circumstances) ?? (inner.length === 0 && judgeByOrigin(error, circumstances))) return [];
+    }
+    return inner.length === 0 ? [error] : inner.flatMap((one) => search(one, chain));
   };
-  const [culprit] = search(thrown).map((one) => [one]);
-  // An error may be its own cause.
-  const hasExplanation =
-    circumstances.hasFaults && [thrown, ...chainOf(thrown)].some((one) => isExplained(one, circumstances));
-  return culprit ?? (hasExplanation ? [] : [thrown]);
+  return search(thrown, []).slice(0, 1);
 }
 
-function isExplained(error: unknown, { wasDisturbed, isCutOff, ephemerals }: Circumstances): boolean {
-  if (error instanceof ProcessExit) return isCutOff;
-  // A wrapper of several errors may quote one of them, and the others need an explanation too.
-  if (wrappedIn(error).length > 1) return false;
-  const text = textOf(error);
-  if (CLOSED_CLIENT.test(text)) return wasDisturbed;
-  if (LOSS_CODES.test(text)) return true;
-  // The path of any other reply may contain any word. The end of a session deletes the nodes that it has created.
-  if (isError(error) && "errno" in error) {
-    const path = String(Reflect.get(error, "path")).replace(/\d{10}$/, "");
-    return wasDisturbed && error.code === "NONODE" && [...ephemerals].some((one) => one.endsWith(path));
+/** Undefined if the error has no code that tells. */
+function judgeByCode(error: unknown, { actor, wasDisturbed }: Circumstances): boolean | undefined {
+  if (error instanceof ProcessExit) return undefined;
+  const { code: given, errno, name, path, message = error } = Object(error) as Record<string, unknown>;
+  // Other clients have ZooKeeper's numbers as their codes.
+  const own = typeof given === "number" && given < 0 ? codeName(given) : typeof given === "string" ? given : "";
+  const isOfCall = errno !== undefined || Object.hasOwn(Code, own);
+  // An error that was passed on as text still quotes its code.
+  const code = LOSS_CODES.exec(isOfCall || typeof message !== "string" ? own : `${own} ${message}`)?.[0];
+  // A client also refuses calls with this code after `close`. The runtime does not see a session behind a proxy.
+  if (code === "SESSIONEXPIRED") return wasDisturbed || actor.hasPeers;
+  if (code !== undefined || name === "LostError") return true;
+  // The end of a session deletes the nodes that it has created.
+  return isOfCall ? own === "NONODE" && wasDisturbed && actor.calls.isOwnEphemeral(String(path)) : undefined;
+}
+
+function judgeByOrigin(error: unknown, circumstances: Circumstances): boolean {
+  const { turn, losses, isDisconnected } = circumstances.originOf(error);
+  const isAbort = circumstances.actor.deliveries.aborts.has(error) || Object(error).name === "AbortError";
+  if (circumstances.isStopping && (isAbort || error instanceof ProcessExit)) return true;
+  if (isDisconnected && losses.length > 0) return true;
+  if (turn.kind === "timer") {
+    if (circumstances.isReplyOverdue || circumstances.hasJustResumed) return true;
+    const mayBeLimit = turn.isLimit || turn.delay >= TIMEOUT_MIN;
+    if (mayBeLimit && circumstances.calmBefore(turn) < turn.delay / 2) return true;
+    // An earlier loss does not explain why the process then waited in vain on a healthy connection.
+    if (turn.isLimit) return false;
   }
-  const isAbort = /^(AbortError:|disconnected$|expired$)/.test(text);
-  if (LOSS_NAMES.test(text) || (isCutOff && GIVING_UP.test(text))) return true;
-  return wasDisturbed && (isAbort || (RESOURCE.test(text) && LOSS.test(text)));
-}
-
-function textOf(error: unknown): string {
-  if (typeof error === "string") return error;
-  const { name, message, code } = Object(error) as Record<string, unknown>;
-  const [kind = "Error", ...details] = [name, message, code].map((one) => (typeof one === "string" ? one : undefined));
-  return `${kind}: ${details.join(" ")}`;
+  return (losses.length > 0 && turn.kind !== "event") || circumstances.hasReadEarlierTime;
 }

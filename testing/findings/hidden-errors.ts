@@ -11,22 +11,21 @@ interface HiddenError {
   readonly process: string;
   readonly role: string;
   readonly thrown: unknown;
-  /** The part of `thrown` that no fault explains. */
+  /** The part of `thrown` that no fault is known to explain. */
   readonly culprit: unknown;
-  readonly hasFaults: boolean;
+  /** When it died, as in "40 ms after its session expired". Undefined in a run without faults. */
+  readonly facts: string | undefined;
 }
 
-export function describeHidden({ process, role, thrown, culprit, hasFaults }: HiddenError): {
+export function describeHidden({ process, role, thrown, culprit, facts }: HiddenError): {
   readonly key: string;
   readonly text: string;
   readonly error: string;
 } {
-  const [outer, inner] = [describeError(thrown), isError(culprit) ? culprit.message : describeError(culprit)];
-  const error = outer.includes(inner) ? outer : `${outer} (${inner})`;
+  const error = describeWithin(thrown, culprit);
+  const hasFaults = facts !== undefined;
   const place = [culprit, thrown].map((one) => placeIn(mapStack(isError(one) ? (one.stack ?? "") : ""))).find(Boolean);
-  const what = hasFaults
-    ? "died of an error that no fault explains, and was restarted"
-    : "died without any fault, and restartAfter hid it";
+  const what = hasFaults ? `died ${facts}, and was restarted` : "died without any fault, and restartAfter hid it";
   const remedy =
     thrown instanceof ProcessExit
       ? "Let the error behind the exit end the process instead, so that the kit can see it."
@@ -35,6 +34,12 @@ export function describeHidden({ process, role, thrown, culprit, hasFaults }: Hi
   const { code } = Object(culprit) as { readonly code?: unknown };
   const key = place === undefined ? `${role} ${kindOfText(error)}` : `${place} ${String(code)}`;
   return { key, error, text: `${process} ${what}: ${error}${place === undefined ? "" : `, at ${place}`}. ${remedy}` };
+}
+
+/** Describes `thrown` so that its part `culprit` shows. */
+function describeWithin(thrown: unknown, culprit: unknown): string {
+  const [outer, inner] = [describeError(thrown), isError(culprit) ? culprit.message : describeError(culprit)];
+  return outer.includes(inner) ? outer : `${outer} (${inner})`;
 }
 
 /** Whether this is the error of a saved run. */

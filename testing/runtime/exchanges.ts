@@ -20,6 +20,10 @@ export class Exchanges {
     this.#onPoint = onPoint;
   }
 
+  get awaitsAnswer(): boolean {
+    return this.#pendingRequest !== undefined;
+  }
+
   /** Called before the bytes are sent. */
   sending(bytes: Buffer): void {
     const peer = this.#peer;

@@ -3,6 +3,7 @@ import timersPromises from "node:timers/promises";
 import { promisify } from "node:util";
 import { SHARED_MODULE } from "../errors.ts";
 import { Origin } from "./origin.ts";
+import { wrap } from "./patch.ts";
 import { callers, isUserSite, userLine } from "./platform.ts";
 import { bound } from "./runtime.ts";
 import type { ProcessActor } from "./process-actor.ts";
@@ -198,6 +199,10 @@ function installRaces(): void {
 }
 
 function installAbortSignal(): void {
+  wrap<AbortController>(AbortController.prototype, "abort", ({ deliveries }, real, args, controller) => {
+    real(...args);
+    deliveries.aborted(controller.signal.reason);
+  });
   const realTimeout = AbortSignal.timeout.bind(AbortSignal);
   replace(AbortSignal, "timeout", (delay: number) => {
     const process = running();
@@ -205,7 +210,10 @@ function installAbortSignal(): void {
     if (process === undefined || delay >>> 0 !== delay) return realTimeout(delay);
     const controller = new AbortController();
     const reason = new DOMException("The operation was aborted due to timeout", "TimeoutError");
-    const abort = bound(() => controller.abort(reason));
+    const abort = bound(() => {
+      process.deliveries.timerFired(delay, true);
+      controller.abort(reason);
+    });
     process.timers.ref(process.setTimer(abort, delay), false);
     process.noteTimer(delay);
     return controller.signal;

@@ -12,6 +12,8 @@ import type { ClientHost } from "../../core/client/zookeeper.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import { isFinal } from "../../core/client/events.ts";
 import { ChildActor } from "./child-actor.ts";
+import { ClockReadings } from "./clock-readings.ts";
+import { Deliveries } from "./deliveries.ts";
 import type { Acceptor, Link, LinkEvents } from "./link.ts";
 import { hostLink } from "./link.ts";
 import type { FileUse } from "./file-history.ts";
@@ -56,9 +58,6 @@ export interface ProcessHost {
   /** Runs `event` as an event of the host's actor. */
   run(event: (cx: Context) => void): void;
 }
-
-/** More clock readings than this at one instant mean a busy-wait loop. */
-const READINGS_MAX = 3_000_000;
 
 /** After so many I/O operations in a row each takes a millisecond, so that a polling loop lets time pass. */
 const IO_STREAK_MAX = 1000;
@@ -108,12 +107,15 @@ export class ProcessActor implements Actor {
   /** The process was killed at a synchronous call, which has thrown. Its code may still run `catch` blocks. */
   isInterrupted = false;
   readonly files: Files = new Files(this);
-  readonly timers: Timers = new Timers(this);
+  readonly deliveries: Deliveries = new Deliveries(this);
+  readonly readings: ClockReadings;
+  readonly timers: Timers = new Timers(this, this.deliveries);
   /** What its own instance of undici keeps on `globalThis`, oldest first. */
   readonly dispatchers: Map<symbol, unknown[]> = new Map();
   readonly calls: ZooKeeperCalls = new ZooKeeperCalls(
     (passed) => this.passes(passed),
     () => this.now,
+    this.deliveries,
   );
   /** When it was last paused, or ended. */
   #frozenAt: Millis = Infinity;
@@ -127,13 +129,11 @@ export class ProcessActor implements Actor {
   readonly #onStarted: () => void;
   readonly #children: Set<ChildActor> = new Set();
   readonly #owners: Map<ConnId, ChildActor> = new Map();
-  /** How often its code has read the clock at one instant. */
-  #readings = 0;
-  #lastReading: Millis = -1;
 
   constructor(host: ProcessHost, prng: Prng, runtime: Runtime<ProcessActor>, onStarted: () => void) {
     this.name = host.name;
     this.host = host;
+    this.readings = new ClockReadings(host);
     this.pid = runtime.nextPid();
     this.prng = prng;
     this.#runtime = runtime;
@@ -164,8 +164,11 @@ export class ProcessActor implements Actor {
   belongsTo(runtime: Runtime<ProcessActor>): boolean {
     return runtime === this.#runtime;
   }
+  /** Called by a recipe that has lost what it held. */
+  noteLoss(): void {
+    this.deliveries.lost("lock");
+  }
   notePause(): void {
-    this.calls.noteSilence();
     if (this.alive && !this.isPaused) this.#frozenAt = this.now;
   }
   get instant(): { readonly monotonic: Millis; readonly wall: Millis } {
@@ -177,19 +180,12 @@ export class ProcessActor implements Actor {
   }
   /** Its machine's wall clock, in milliseconds since 1970. */
   get wall(): Millis {
-    return this.host.wall;
+    return this.host.wall + this.readings.waited;
   }
 
   /** Reads a clock for user code. Throws in a busy-wait loop, which would never end. */
   readClock(which: "now" | "wall"): Millis {
-    const { now } = this;
-    if (now !== this.#lastReading) this.#readings = 0;
-    this.#lastReading = now;
-    if (++this.#readings > READINGS_MAX) {
-      this.#readings = 0;
-      throw new Error("waits for the clock in a loop: virtual time advances only while the process awaits");
-    }
-    return this[which];
+    return this.readings.read(which);
   }
 
   /** Descriptions of the handles and timers that would keep a Node process running. */
@@ -286,6 +282,7 @@ export class ProcessActor implements Actor {
       for (const cleanup of this.cleanups.values()) cleanup();
     });
     this.retained.length = 0;
+    this.deliveries.aborts.clear();
     this.handles.clear();
     this.cleanups.clear();
     this.timers.dispose();

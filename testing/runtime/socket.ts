@@ -342,6 +342,7 @@ export class SimulatedSocket extends Duplex {
   }
   #onReceived(bytes: Buffer): void {
     if (this.destroyed) return;
+    if (this.#framing !== undefined) this.#process.deliveries.receivedFromPeer();
     this.bytesRead += bytes.length;
     this.#resetIdleTimer();
     this.#resetKeepAlive();
@@ -362,6 +363,7 @@ export class SimulatedSocket extends Duplex {
   #onClosed(cause: CloseCause): void {
     const [code, call] = CAUSES[cause] ?? [];
     if (code !== undefined) {
+      if (this.#framing !== undefined) this.#process.deliveries.lost("peer");
       const target = { address: this.remoteAddress!, port: this.remotePort! };
       return void this.destroy(systemError(code, call!, call === "connect" ? target : undefined));
     }
@@ -377,6 +379,7 @@ export class SimulatedSocket extends Duplex {
   #onEnd(): void {
     if (this.#peerEnded || this.destroyed) return;
     this.#peerEnded = true;
+    if (this.#exchanges?.awaitsAnswer === true) this.#process.deliveries.lost("peer");
     this.push(null);
     this.read(0);
   }

@@ -1,5 +1,6 @@
 /** The pending timers of one simulated process, and what the kit's checks need to know about those that have ended. */
 import type { Millis } from "../../core/actor.ts";
+import type { Deliveries } from "./deliveries.ts";
 import type { Origin } from "./origin.ts";
 
 /** The longest timer that only polls, as `world.until` does. */
@@ -29,10 +30,12 @@ export class Timers implements Iterable<Timer> {
   longestEnded: Millis = 0;
   readonly #pending: Map<number, Timer> = new Map();
   readonly #clock: { readonly now: Millis };
+  readonly #deliveries: Deliveries;
   #lastId = 0;
 
   /** `clock` is the monotonic clock of the process. */
-  constructor(clock: { readonly now: Millis }) {
+  constructor(clock: { readonly now: Millis }, deliveries: Deliveries) {
+    this.#deliveries = deliveries;
     this.#clock = clock;
   }
 
@@ -86,6 +89,8 @@ export class Timers implements Iterable<Timer> {
     timer.hasFired = true;
     this.longestEnded = Math.max(this.longestEnded, timer.delay);
     if (timer.ref && timer.delay > POLL_MAX) this.wokeAt = this.#clock.now;
+    // A shorter timer only defers the work of the turn that set it.
+    if (timer.delay > POLL_MAX) this.#deliveries.timerFired(timer.delay, timer.isRaced === true);
     timer.callback();
   }
 }

@@ -6,6 +6,7 @@ import type { Address, ConnId, Millis } from "../../core/actor.ts";
 import type { Reader } from "../../core/jute/reader.ts";
 import { OpCode, opName, requestType } from "../../core/protocol/op-codes.ts";
 import { eventName } from "../../sim/workload/watches.ts";
+import type { Deliveries } from "./deliveries.ts";
 import type { Passed, PointListener } from "./points.ts";
 import { ClientDecoder } from "../../sim/wire/client-decoder.ts";
 import { serverAt } from "../../sim/wire/tap.ts";
@@ -13,6 +14,7 @@ import { serverAt } from "../../sim/wire/tap.ts";
 const REPLY_TO = "reply to ";
 /** Of `ephemeral` and `ephemeral_sequential`. */
 const EPHEMERAL_FLAGS = [1, 3];
+const SEQUENCE_DIGITS = 10;
 
 interface Connection {
   readonly server: string;
@@ -25,21 +27,20 @@ interface Connection {
 }
 
 export class ZooKeeperCalls {
-  /** The process has lost a connection to a server, or has been paused. */
-  wasCutOff = false;
-  #hasNoReplySince = false;
+  readonly #deliveries: Deliveries;
   /** When a server last replied, or else when the process began to wait for one. */
   #waitsSince: Millis = 0;
   readonly #now: () => Millis;
   hasHadEvent = false;
   /** The paths of its requests that have created an ephemeral node. */
-  readonly ephemerals: Set<string> = new Set();
+  readonly #ephemerals: Set<string> = new Set();
   /** The connections whose end would be a loss: their client has not closed its session. */
   readonly #needed = new Set<ConnId>();
   readonly #connections = new Map<ConnId, Connection>();
   readonly #onPoint: PointListener;
 
-  constructor(onPoint: PointListener, now: () => Millis) {
+  constructor(onPoint: PointListener, now: () => Millis, deliveries: Deliveries) {
+    this.#deliveries = deliveries;
     this.#now = now;
     this.#onPoint = onPoint;
   }
@@ -56,11 +57,17 @@ export class ZooKeeperCalls {
     );
   }
 
-  /** It has had no reply since it was cut off, or it has been waiting for `patience`. */
-  isCutOff(patience: Millis): boolean {
+  /** Whether the process has created this node as an ephemeral one. The path may lack the client's chroot. */
+  isOwnEphemeral(path: string): boolean {
+    const prefix = path.replace(/\d{10}$/, "");
+    return [...this.#ephemerals].some((one) => one.endsWith(prefix) || one.endsWith(path));
+  }
+
+  /** It has been waiting for a session or a reply for `patience`. */
+  hasWaited(patience: Millis): boolean {
     const isConnecting = [...this.#needed].some((conn) => this.#connections.get(conn)?.hasSession !== true);
     const isWaiting = isConnecting || this.unanswered.length > 0;
-    return this.#hasNoReplySince || (isWaiting && this.#now() - this.#waitsSince >= patience);
+    return isWaiting && this.#now() - this.#waitsSince >= patience;
   }
 
   dialed(conn: ConnId, to: Address): void {
@@ -70,10 +77,7 @@ export class ZooKeeperCalls {
   }
   /** Either side has begun to close the connection. */
   ended(conn: ConnId): void {
-    if (this.#needed.delete(conn)) this.noteSilence();
-  }
-  noteSilence(): void {
-    this.wasCutOff = this.#hasNoReplySince = true;
+    if (this.#needed.delete(conn)) this.#deliveries.lost("connection");
   }
 
   sent(conn: ConnId, to: Address, bytes: Uint8Array): void {
@@ -95,12 +99,15 @@ export class ZooKeeperCalls {
   #open(conn: ConnId, peer: string): Connection {
     const replies = new Map<number, Passed>();
     const ephemerals = new Set<number>();
+    const cleanups = new Set<number>();
     const arrives = (point: Passed | undefined): void => {
       if (point !== undefined) connection.isLost ||= this.#onPoint(point);
     };
     const decoder = new ClientDecoder({
       connectResponse: ({ timeOut }) => {
         connection.hasSession = timeOut > 0;
+        if (timeOut > 0) this.#deliveries.connected();
+        else this.#deliveries.lost("session");
         arrives(timeOut > 0 ? { type: "connected", text: "session", peer } : undefined);
       },
       request: ({ xid, type }, body) => {
@@ -113,6 +120,12 @@ export class ZooKeeperCalls {
         if (!row?.faults) return;
         const { text, path } = describeCall(type, body);
         if (row.body === "create" && isEphemeralCreate(body)) ephemerals.add(xid);
+        if (
+          type === OpCode.delete &&
+          (this.#ephemerals.has(path) || this.#ephemerals.has(path.slice(0, -SEQUENCE_DIGITS)))
+        )
+          cleanups.add(xid);
+        if (row.body === "create" || type === OpCode.setData) this.#deliveries.writes();
         const call = { path, isWrite: row.kind === "write", isMulti: row.body === "multi" };
         if (replies.size === 0) this.#waitsSince = this.#now();
         replies.set(xid, { type: call.isWrite ? "written" : "read", text: `${REPLY_TO}${text}`, peer, call });
@@ -120,14 +133,15 @@ export class ZooKeeperCalls {
       },
       reply: ({ xid, err }) => {
         const point = replies.get(xid);
-        if (point !== undefined) [this.#hasNoReplySince, this.#waitsSince] = [false, this.#now()];
+        if (point !== undefined) this.#waitsSince = this.#now();
         const isEphemeral = ephemerals.delete(xid) && err === 0;
-        if (isEphemeral) this.ephemerals.add(point!.call!.path);
+        if (isEphemeral) this.#ephemerals.add(point!.call!.path);
         arrives(isEphemeral ? { ...point!, call: { ...point!.call!, isEphemeral } } : point);
-        replies.delete(xid);
+        if (replies.delete(xid) && !cleanups.delete(xid) && !connection.isLost) this.#deliveries.replied();
       },
       notification: ({ type, path }) => {
         this.hasHadEvent = true;
+        if (cleanups.size === 0) this.#deliveries.notified();
         arrives({
           type: "event",
           text: `event ${eventName(type)} ${path}`,

@@ -22,6 +22,8 @@ const afterLostReply = (react) => (world) => {
 const raise = (error) => {
   throw error;
 };
+/** Reacts only after ann has gone on working. */
+const later = (react) => (error, zk) => zk.sync("/").then(() => react(error));
 const suppressed = (error, other) => Object.assign(new Error("disposal"), { error, suppressed: other });
 
 test.each([
@@ -30,6 +32,9 @@ test.each([
   ["several of them", (error) => raise(new AggregateError([error, new Error("again", { cause: error })]))],
   ["its text alone", (error) => raise(`cannot submit: ${error.message}`)],
   ["a loss in the code's own words", (_, __, { sleep }) => sleep(50).then(() => raise(new Error("the lock was lost")))],
+  ["an error in any words", () => raise(new Error("Sperre verloren"))],
+  ["its code, after further replies", later(raise)],
+  ["the code of another client", later(() => raise({ code: -4 }))],
   ["a timeout", () => raise(new Error("timed out"))],
   ["an exit before any further reply", () => process.exit(1)],
 ])("a fault explains %s", async (_, react) => {
@@ -37,11 +42,19 @@ test.each([
 });
 
 test.each([
-  ["a plain error", () => raise(new Error("submitted twice")), "Error: submitted twice, at test/testing/findings/"],
-  ["text", () => raise("job a was lost"), "job a was lost"],
-  ["a cause", () => raise(new Error("failed", { cause: new Error("submitted twice") })), "failed (submitted twice)"],
-  ["one of several", (error) => raise(new AggregateError([error, new Error("twice")])), "twice)"],
-  ["a suppressed error", (error) => raise(suppressed(error, new Error("twice"))), "twice)"],
+  [
+    "a plain error",
+    later(() => raise(new Error("submitted twice"))),
+    "Error: submitted twice, at test/testing/findings/",
+  ],
+  ["text that names a loss", later(() => raise("the lock was lost")), "the lock was lost"],
+  [
+    "a cause",
+    later(() => raise(new Error("failed", { cause: new Error("submitted twice") }))),
+    "failed (submitted twice)",
+  ],
+  ["one of several", later((error) => raise(new AggregateError([error, new Error("twice")]))), "twice)"],
+  ["a suppressed error", later((error) => raise(suppressed(error, new Error("twice")))), "twice)"],
   ["a refused retry", (_, zk) => zk.create("/job"), "NODEEXISTS for /job"],
   ["a path that names a loss", (_, zk) => zk.delete("/lock/lost/timeout"), "NONODE for /lock/lost/timeout"],
   [
@@ -50,10 +63,10 @@ test.each([
     "bad",
   ],
   ["an exit after further replies", (_, zk) => zk.exists("/job").then(() => process.exit(1)), "process.exit(1), at"],
-])("no fault explains %s, so it is reported once", async (_, react, text) => {
+])("after the process has resumed its work, %s is reported once", async (_, react, text) => {
   const warnings = await warningsOf(afterLostReply(react), { runs: 3 });
   expect(warnings).toEqual([expect.stringContaining(text)]);
-  expect(warnings[0]).toMatch(/^ann died of an error that no fault explains[^]*seed 1\. To replay/);
+  expect(warnings[0]).toMatch(/^ann died \d+ ms after it lost its connection to ZooKeeper[^]*seed 1\. To replay/);
 });
 
 test("a fault explains an exit while a reply is overdue", async () => {
@@ -103,7 +116,7 @@ test.each([
   expect((await failureOf(simulate(ONCE, afterLostReply(react)))).violation.property).toBe("ann fails");
 });
 
-const twice = afterLostReply(() => raise(new Error("submitted twice")));
+const twice = afterLostReply(later(() => raise(new Error("submitted twice"))));
 
 test("the saved run of a warning fails at its error, as a replay and as a regression", async () => {
   const file = savedRunIn((await warningsOf(twice))[0])!;
