@@ -39,6 +39,7 @@ interface Run extends RunView {
   readonly connectString: string;
   readonly supervisors: readonly Supervisor[];
   readonly exits: WeakSet<Fault>;
+  abandonedSessions(): readonly unknown[];
   log(process: string, text: string): void;
   fail(property: string, error: unknown): void;
 }

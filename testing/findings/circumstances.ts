@@ -10,7 +10,7 @@ import type { ProcessActor } from "../runtime/process-actor.ts";
 import { TIMEOUT_MIN } from "../runtime/process-actor.ts";
 import { POLL_MAX } from "../runtime/timers.ts";
 
-type Run = RunView & { readonly coverage: RunCoverage };
+type Run = RunView & { readonly coverage: RunCoverage; abandonedSessions(): readonly unknown[] };
 type TimerTurn = Extract<Turn, { kind: "timer" }>;
 
 /** The time to elect a leader and to connect again. */
@@ -66,7 +66,10 @@ export class Circumstances {
   /** For how long nothing had been disturbed when the timer fired. Any host counts, since processes wait for each other. */
   calmBefore(timer: TimerTurn): Millis {
     const firedAt = this.#run.now - (this.actor.now - timer.at);
-    const ends = this.#strikes.filter(({ at }) => toMillis(at) <= firedAt).map((one) => this.#endOfEffects(one));
+    const expiryDelay = this.#expiryDelay;
+    const ends = this.#strikes
+      .filter(({ at }) => toMillis(at) <= firedAt)
+      .map((one) => this.#endOfEffects(one, expiryDelay));
     return Math.max(0, firedAt - ends.reduce((a, b) => Math.max(a, b), -Infinity));
   }
 
@@ -91,12 +94,19 @@ export class Circumstances {
     return this.#run.backend.faultLog.strikes;
   }
 
-  #endOfEffects({ fault, at, until }: Strike): Millis {
+  /** A session that its client has given up in an outage keeps its nodes for up to a whole timeout afterwards. */
+  get #expiryDelay(): Millis {
+    const run = this.#run;
+    if (run.backend.expiries === 0 && run.abandonedSessions().length === 0) return 0;
+    return Math.max(0, ...run.supervisors.flatMap(({ sessions }) => [...sessions.values()]));
+  }
+
+  #endOfEffects({ fault, at, until }: Strike, expiryDelay: Millis): Millis {
     const run = this.#run;
     const end = toMillis(until);
     if (fault.kind === "heal" || fault.kind === "drift" || fault.kind === "stepWall") return -Infinity;
     if (fault.kind === "slow") return end + fault.by;
-    if (!("host" in fault) || !run.clients.includes(fault.host)) return end + RECOVERY;
+    if (!("host" in fault) || !run.clients.includes(fault.host)) return end + RECOVERY + expiryDelay;
     if (fault.kind !== "crash" && fault.kind !== "stop") return end;
     // The nodes of a process stay until its session expires. Its own exit is logged as a crash too.
     const session = Math.max(0, ...run.supervisorOf(fault.host).sessions.values());

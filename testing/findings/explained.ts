@@ -12,6 +12,9 @@ import type { Circumstances } from "./circumstances.ts";
 const LOSS_CODES =
   /\b(CONNECTION_?LOSS|SESSION_?(EXPIRED|MOVED)|(OPERATION|REQUEST)_?TIMEOUT|NOT_?READ_?ONLY|ECONN(RESET|REFUSED|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)UNREACH|UND_ERR_(SOCKET|\w*TIMEOUT)|ERR_STREAM_PREMATURE_CLOSE|ERR_HTTP2_(STREAM_CANCEL|GOAWAY_SESSION|INVALID_SESSION))\b/;
 
+/** A timer of this length is more likely a time limit than a step of work, after which a process checks for a loss. */
+const LONG_WAIT = 2000;
+
 /** The innermost error in `thrown` that no fault is known to explain, as a list of one. Empty if faults explain all of it. */
 export function unexplainedIn(thrown: unknown, circumstances: Circumstances): unknown[] {
   const seen = new Set<unknown>();
@@ -57,6 +60,7 @@ function judgeByOrigin(error: unknown, circumstances: Circumstances): boolean {
     if (mayBeLimit && circumstances.calmBefore(turn) < turn.delay / 2) return true;
     // An earlier loss does not explain why the process then waited in vain on a healthy connection.
     if (turn.isLimit) return false;
+    if (turn.delay >= LONG_WAIT) return losses.some(({ kind }) => kind === "lock");
   }
   return (losses.length > 0 && turn.kind !== "event") || circumstances.hasReadEarlierTime;
 }

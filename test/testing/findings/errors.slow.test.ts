@@ -69,6 +69,11 @@ test.each([
   expect(warnings[0]).toMatch(/^ann died \d+ ms after it lost its connection to ZooKeeper[^]*seed 1\. To replay/);
 });
 
+test("a lost reply does not explain a long wait on the restored connection", async () => {
+  const waits = afterLostReply((_, __, { sleep }) => sleep(8000).then(() => raise(new Error("timed out"))));
+  expect(await warningsOf(waits)).toEqual([expect.stringContaining("after a timer of 8000 ms, in whose last")]);
+});
+
 test("a fault explains an exit while a reply is overdue", async () => {
   const main = async ({ connect, run, sleep }) => {
     const zk = await connect();
