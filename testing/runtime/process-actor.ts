@@ -185,6 +185,7 @@ export class ProcessActor implements Actor {
 
   /** Reads a clock for user code. Throws in a busy-wait loop, which would never end. */
   readClock(which: "now" | "wall"): Millis {
+    if (which === "wall") this.#runtime.onWallReading?.(this);
     return this.readings.read(which);
   }
 

@@ -79,6 +79,8 @@ export class Runtime<Process extends RunningProcess> {
   onPoint: (process: Process, passed: Passed) => boolean = () => false;
   /** See `Process.noteTimer`. */
   onTimer: (process: Process, delay: number) => (() => void) | undefined = () => undefined;
+  /** Called from within each reading of a wall clock. Only a run from which the search learns has it. */
+  onWallReading: ((process: Process) => void) | undefined;
   /** Console output. Returns true if it must not be printed. */
   onOutput: (process: string, text: string) => boolean = () => false;
   /** The files that the test's earlier runs wrote. */

@@ -43,6 +43,8 @@ export interface RunSearch {
   readonly isExhaustive?: boolean;
   /** Default: the whole fault period. */
   readonly span?: Span | undefined;
+  /** Called when a process reads a wall clock that a fault may set. `at` is the world's time. */
+  readonly onWallReading?: (process: string, at: Millis) => void;
   /** Returns the faults to inject at the point. */
   readonly choose: (point: ProcessPoint, state: RunState) => readonly ScheduledFault[];
 }

@@ -53,6 +53,11 @@ export function armSchedule(runner: Runner, drawn: boolean, healAt: Millis): rea
   const scope: FaultScope = { servers: runner.servers, clients: runner.clients, from: runner.now, to: healAt, only };
   const draws = plan.search?.draws ?? "random";
   if (plan.search !== undefined) injectAtPoints(runner, plan.search, scope, schedule);
+  const onWallReading = plan.search?.onWallReading;
+  if (onWallReading !== undefined && (only ?? CLIENT_FAULTS).includes("stepWall"))
+    backend.runtime.onWallReading = ({ name }) => {
+      if (name !== TEST && runner.now < healAt && runner.healedAt === Infinity) onWallReading(name, runner.now);
+    };
   const { offset = 0, length = healAt - runner.now, busyFor = length } = plan.search?.span ?? {};
   const from = runner.now + offset;
   if (typeof draws === "number")

@@ -12,6 +12,7 @@ import type { RunState } from "../../sim/search/online-planner.ts";
 import { OnlinePlanner } from "../../sim/search/online-planner.ts";
 import type { Outcome } from "../run.ts";
 import type { RunPlan } from "../plan.ts";
+import { ClockSteps } from "./clock-steps.ts";
 import type { Delayer } from "./delays.ts";
 import { Delays } from "./delays.ts";
 import type { Placement } from "./exhaustive.ts";
@@ -60,9 +61,9 @@ const PLANNED_FROM = 10;
 // prettier-ignore
 const STRATEGIES = [
   "random", "points", "points", "everyday", "race", "outage", "race", "points",
-  "points", "race", "delays", "everyday", "outage", "restart", "race", "points",
+  "points", "race", "delays", "everyday", "outage", "restart", "race", "clock",
   "random", "points", "race", "everyday", "outage", "delays", "points", "race",
-  "random", "points", "race", "points", "points", "restart", "delays", "points",
+  "random", "points", "race", "points", "clock", "restart", "delays", "points",
 ] as const;
 /** What the code does may depend on the seed, so the probe is repeated. */
 const PROBE_EVERY = 2 * STRATEGIES.length;
@@ -85,6 +86,8 @@ export class Search {
   #probed: Probed = { points: [], races: [], lateKinds: 0, again: { seed: 0 }, hash: 0 };
   /** The points of the current run at which a fault could strike. */
   readonly #passed: ProcessPoint[] = [];
+  #clock: ClockSteps | undefined;
+  #clockSteps = 0;
   #everydayEvents = 0;
   #isComplete = false;
   #isOutOfTime = false;
@@ -170,6 +173,9 @@ export class Search {
       const choose = this.#chooser(planner.observe(), delays.observe());
       return { search: { draws, span: this.#horizon.drawSpan(prng), choose } };
     }
+    const step = strategy === "clock" ? this.#clock?.draw(prng, this.#clockSteps++) : undefined;
+    if (step !== undefined)
+      return { seed: this.#clock!.seed, search: { draws: "nothing", given: [step], choose: () => [] } };
     const race = strategy === "race" ? this.#races.take() : undefined;
     if (race !== undefined) {
       delays.countTried(race.point.kind);
@@ -225,7 +231,9 @@ export class Search {
       return observe(point, isOpen ? state : "closed");
     };
     const { isExhaustive } = this.#options;
-    const outcome = yield { seed, ...this.#lasting(period), search: { draws: "nothing", isExhaustive, choose } };
+    const clock = (this.#clock = new ClockSteps(seed));
+    const search: RunSearch = { draws: "nothing", isExhaustive, choose, onWallReading: clock.noteReading.bind(clock) };
+    const outcome = yield { seed, ...this.#lasting(period), search };
     this.#learn(seed, outcome);
     const points = this.#passed.splice(0);
     const again = { seed, faults: [], drawn: true, ...this.#lasting(period) };
