@@ -6,8 +6,8 @@ import { isRunnerFailure } from "./runners/failures.ts";
 export class ProcessExit extends Error {
   readonly code: number;
 
-  constructor(code: number) {
-    super(`process.exit(${code})`);
+  constructor(code: number, call: string = `process.exit(${code})`) {
+    super(call);
     this.code = code;
   }
 }

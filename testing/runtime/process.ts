@@ -1,12 +1,14 @@
 /** Patches `process`: each simulated process has its own pid, environment, exit, signals, clock and listeners. */
 import type { EventEmitter } from "node:events";
+import { constants } from "node:os";
 import { syncBuiltinESMExports } from "node:module";
 // `exportBuiltins` reaches only a module that has been imported, and vitest imports a test's modules one by one.
 import "node:process";
 import { WARNING_NAME } from "../../core/base/warnings.ts";
 import { copyOfEnvironment } from "./environment-copy.ts";
 import type { AnyFunction, Simulated } from "./patch.ts";
-import { patch, patchValue, put, wrap } from "./patch.ts";
+import { patch, patchValue, put, wrap, wrapIfPresent } from "./patch.ts";
+import { channelStandIns, installProcessSettings, OWN_PROPERTIES, settingsOf } from "./process-settings.ts";
 import { outOfSimulation } from "./runtime.ts";
 import { running } from "./process-actor.ts";
 import type { ProcessActor } from "./process-actor.ts";
@@ -28,10 +30,19 @@ const LISTENING = [
   "rawListeners",
   "listenerCount",
   "eventNames",
+  "setMaxListeners",
+  "getMaxListeners",
 ] as const;
+/** The exit code that a shell reports after SIGABRT. */
+const ABORTED = 134;
 
 export function installProcess(): void {
   patch(process, "exit", exit as Simulated<AnyFunction>);
+  patch(process, "abort", (actor) => endAtOnce(actor, new ProcessExit(ABORTED, "process.abort()")));
+  wrapIfPresent(process, "reallyExit", (actor, _real, [code = 0]) => endAtOnce(actor, new ProcessExit(Number(code))));
+  wrapIfPresent(process, "_kill", (actor, _real, [target, signal]) =>
+    actor.kill(Number(target), Number(signal)) ? 0 : -constants.errno.ESRCH,
+  );
   patch(process, "uptime", ({ now }) => now / 1000);
   const { pid } = process;
   Object.defineProperty(process, "pid", { get: () => running()?.pid ?? pid, configurable: true, enumerable: true });
@@ -43,7 +54,8 @@ export function installProcess(): void {
   installWarnings();
   installClock();
   installListening();
-  installExitCode();
+  installProcessSettings();
+  installOwnProperties();
 }
 
 /** Updates the named imports of built-in modules. `env` and `argv` are read once, so they become views. */
@@ -74,16 +86,23 @@ function viewOf(real: object, current: () => object): object {
 }
 
 /** Node does not let `process.exitCode` be redefined, so a simulated process gets a proxy as its global `process`. */
-function installExitCode(): void {
+function installOwnProperties(): void {
   let node = process;
   const ownerOf = (key: PropertyKey): ProcessActor | undefined =>
-    key === "exitCode" && running()?.variables !== undefined ? running() : undefined;
+    (key === "exitCode" || OWN_PROPERTIES.has(key)) && running()?.variables !== undefined ? running() : undefined;
+  const standIns = channelStandIns(node);
   const own = new Proxy(node, {
-    get: (target, key) => Reflect.get(ownerOf(key) ?? target, key) as unknown,
+    get(target, key) {
+      const owner = ownerOf(key);
+      if (owner !== undefined && key === "exitCode") return owner.exitCode;
+      const value: unknown = (owner && settingsOf(owner).get(key)) ?? Reflect.get(target, key);
+      return standIns.get(value) ?? value;
+    },
     set(target, key, value) {
       const owner = ownerOf(key);
       if (owner === undefined) return Reflect.set(target, key, value);
-      owner.exitCode = (value ?? undefined) === undefined ? undefined : Number(value);
+      if (key !== "exitCode") settingsOf(owner).set(key, value);
+      else owner.exitCode = (value ?? undefined) === undefined ? undefined : Number(value);
       return true;
     },
   });
@@ -163,6 +182,13 @@ function installListening(): void {
   patch(node, "emit", ({ events }, name: string, ...args) => {
     return (!UNCAUGHT.includes(name) && events.emit(name, ...args)) || emit(name, ...args);
   });
+}
+
+/** As `exit`, without the `exit` event. */
+function endAtOnce(actor: ProcessActor, error: ProcessExit): never {
+  actor.events.removeAllListeners("exit");
+  actor.threw(error);
+  throw error;
 }
 
 /** Throws, so that the code after the call does not run. */

@@ -3,9 +3,10 @@ import { existsSync, readFileSync } from "node:fs";
 import type { SourceMapping } from "node:module";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
+import { compileFunction } from "node:vm";
 import type * as Esbuild from "esbuild";
 import type { Callback } from "../patch.ts";
-import { RealModule } from "../platform.ts";
+import { isSandboxed, RealModule } from "../platform.ts";
 import { projectOf, withDecoratorMetadata } from "./tsconfig.ts";
 
 export interface Import {
@@ -31,6 +32,10 @@ const EXPORTS = /^export \{([^}]*)\};$/m;
 /** Also matches strings and method definitions, to skip them. */
 const DYNAMIC_IMPORT =
   /"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|^ *(?:\w+ )*import\((?:[^()\n]|\(\))*\) \{$|(?<![\w$.#])import\(/gm;
+/** In esbuild's output: an identifier from which a class or function gets its name. */
+const NAMING =
+  /\b(?:class|function\*?) ([\w$]+)|(?<![\w$.])([\w$]+) (?:\?\?|\|\|)?= (?:async\b|function\b|class\b|\(.*(?:=>|[{[]$))/gm;
+const NAME_HELPER = /^var (__name\d*) = \(target, value\) => .*;$/m;
 const compiled = new Map<string, Compiled>();
 const sourceMaps = new Map<string, string>();
 const load = RealModule.createRequire(import.meta.url);
@@ -75,7 +80,7 @@ function compileEsm(file: string, source: string): Compiled {
   const body = code.replace(IMPORT, blank).replace(EXPORTS, blank);
   const generator = `function* () { "use strict"; ${HOOKS}.define({ ${getters.join(", ")} }); yield;\n${body}\n}`;
   const build = (prefix: string): Callback =>
-    toFunction(file, HOOKS, `with (${HOOKS}.bindings) return ${prefix} ${generator}`);
+    toFunction(file, HOOKS, `with (${HOOKS}.bindings) return ${prefix} ${generator}`, pathToFileURL(file).href);
   // `await (x)` would also parse as a call in a plain generator, so esbuild has to tell.
   const hasTopLevelAwait = /\bawait\b/.test(body) && !parsesWithoutAwait(body);
   return { imports, hasTopLevelAwait, evaluate: build(hasTopLevelAwait ? "async" : "") };
@@ -102,7 +107,8 @@ function importedNames(clause: string): [string, string][] {
 
 function transform(file: string, source: string, format: "cjs" | "esm"): string {
   const isTyped = /\.([cm]?ts|[jt]sx)$/.test(file);
-  const { code, map } = esbuild().transformSync(withDecoratorMetadata(file, source) ?? source, {
+  const input = withDecoratorMetadata(file, source) ?? source;
+  const options: Esbuild.TransformOptions = {
     tsconfigRaw: JSON.stringify({ compilerOptions: isTyped ? projectOf(file)?.compilerOptions : {} }),
     format,
     sourcefile: file,
@@ -115,17 +121,45 @@ function transform(file: string, source: string, format: "cjs" | "esm"): string 
     legalComments: "none",
     sourcemap: true,
     sourcesContent: !/[/\\]node_modules[/\\]/.test(file),
-  });
+  };
+  let { code, map } = esbuild().transformSync(input, options);
+  // `keepNames` adds calls to the text of functions and slows them, so only the files that need it get it.
+  if (hasRenamed(input, code)) {
+    ({ code, map } = esbuild().transformSync(input, { ...options, keepNames: true }));
+    // In an import cycle, a function may be called before the first statement of its module has run.
+    code = code.replace(
+      NAME_HELPER,
+      'function $1(target, value) { return ({}).constructor.defineProperty(target, "name", { value, configurable: true }); }',
+    );
+  }
   sourceMaps.set(file, map);
   return code.replace(DYNAMIC_IMPORT, (match) => (match === "import(" ? `${HOOKS}.import(` : match));
 }
 
-/** Indirect eval compiles in the test kit's own realm, which under jest is the sandbox with the patched globals. */
-function toFunction(file: string, parameters: string, body: string): Callback {
+/** esbuild renames an identifier that shadows another, and names a default export. Its own helpers begin with `__`. */
+function hasRenamed(source: string, code: string): boolean {
+  const words = new Set(source.split(/[^\w$]+/));
+  return [...code.matchAll(NAMING)].some(
+    ([, declared, name = declared!]) => !words.has(name) && !name.startsWith("__"),
+  );
+}
+
+/** `filename`: what call sites report. */
+function toFunction(file: string, parameters: string, body: string, filename: string = file): Callback {
+  const comments = `\n//# sourceURL=${file.replace(/\s/g, encodeURIComponent)}${inlineMap(file)}`;
+  if (!isSandboxed && sourceMaps.has(file) && process.env["NODE_V8_COVERAGE"]) {
+    // Node passes a source map to coverage tools only if its own loader has compiled the code, and while that module lives.
+    const module = new RealModule(file) as NodeJS.Module & { _compile(...args: string[]): unknown };
+    module._compile(`module.exports = function (${parameters}) {${body}\n}${inlineMap(file)}`, file, "commonjs");
+    return Object.assign(module.exports as Callback, { module });
+  }
+  if (!isSandboxed)
+    return compileFunction(sourceMaps.has(file) ? body + comments : body, parameters.split(", "), {
+      filename,
+    }) as Callback;
+  // Only indirect eval compiles in jest's sandbox, which has the patched globals.
   // oxlint-disable-next-line no-eval
-  return (0, eval)(
-    `(function (${parameters}) {${body}\n})\n//# sourceURL=${file.replace(/\s/g, encodeURIComponent)}${inlineMap(file)}`,
-  ) as Callback;
+  return (0, eval)(`(function (${parameters}) {${body}\n})${comments}`) as Callback;
 }
 
 /** The comment from which a debugger reads the source map. Empty for a file that runs unchanged. */

@@ -16,6 +16,7 @@ import { compile } from "./compile.ts";
 import { isMocked } from "./mocks.ts";
 import { resolveModule } from "./resolve.ts";
 import { canVitestLoad, isCommonJs, VitestModules } from "./vitest.ts";
+import { reportDependency } from "./watch.ts";
 
 export type Exports = Record<string, unknown>;
 
@@ -136,6 +137,7 @@ export class ModuleRegistry {
       const exports = (file === "node:process" ? process : outOfSimulation(() => requireReal(file))) as Exports;
       return (this.#cache[file] = { exports, isEsm: Reflect.get(exports, Symbol.toStringTag) === "Module" });
     }
+    if (!isOwn) reportDependency(file);
     const compiled = outOfSimulation(() => compile(file));
     const module: Module = (this.#cache[file] = { exports: {}, loaded: false });
     try {
@@ -158,7 +160,7 @@ export class ModuleRegistry {
     });
     const folder = path.dirname(file);
     Object.assign(module, {
-      id: file,
+      id: file === this.main ? "." : file,
       filename: file,
       path: folder,
       paths: [],
@@ -171,7 +173,10 @@ export class ModuleRegistry {
 
   #evaluateEsm(file: string, module: Module, { evaluate, imports = [], hasTopLevelAwait }: Compiled): void {
     module.isEsm = true;
-    const exports = (module.exports = Object.create(null, { __esModule: { value: true } }) as Exports);
+    const exports = (module.exports = Object.create(null, {
+      __esModule: { value: true },
+      [Symbol.toStringTag]: { value: "Module" },
+    }) as Exports);
     const bindings = Object.create(null) as Exports;
     const define = (getters: object): unknown =>
       Object.defineProperties(exports, Object.getOwnPropertyDescriptors(getters));

@@ -8,6 +8,7 @@ import { reportMissing } from "../../runners/vitest.ts";
 import { outOfSimulation } from "../runtime.ts";
 import { nativePath } from "../platform.ts";
 import type { ProcessActor } from "../process-actor.ts";
+import { reportDependency } from "./watch.ts";
 
 type Exports = Record<string, unknown>;
 
@@ -93,6 +94,7 @@ export class VitestModules {
   }
 
   import(file: string): Promise<Exports> {
+    reportDependency(file);
     return this.#runner.import(file);
   }
 
@@ -114,6 +116,7 @@ export class VitestModules {
     const { externalize, file: inlined } = node.meta;
     const file =
       externalize?.startsWith("file:") === true ? fileURLToPath(externalize) : (externalize ?? inlined ?? node.id);
+    if (inlined) reportDependency(inlined);
     const external = (load: () => Promise<Exports>): object => {
       this.#externals.set(node.id, load);
       return { externalize: node.id, type: "builtin" };
