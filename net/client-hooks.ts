@@ -1,6 +1,7 @@
 /** What Node adds to a client on any host: async contexts, Buffers and `diagnostics_channel`. */
 import { AsyncResource } from "node:async_hooks";
 import { channel } from "node:diagnostics_channel";
+import type { Channel } from "node:diagnostics_channel";
 import { DELAYS_FAILOVER } from "../core/client/backoff.ts";
 import type { ClientState } from "../core/client/events.ts";
 import type { ClientHost } from "../core/client/zookeeper.ts";
@@ -31,6 +32,8 @@ export interface StateMessage {
 const START = channel("vivarium:request:start");
 const END = channel("vivarium:request:end");
 const STATE = channel("vivarium:session:state");
+/** Tells the testing kit that a client's session timeout is the default, which the handshake does not show. */
+export const DEFAULT_TIMEOUT: Channel = channel("vivarium:testing:default-timeout");
 
 export function captureContext(): (f: () => void) => void {
   const resource = new AsyncResource("ZooKeeperListener");

@@ -6,6 +6,7 @@ import type { Facts } from "../core/actor.ts";
 import { NO_FACTS } from "../core/actor.ts";
 import { warnOfUnknownOptions, warnOnce } from "../core/base/warnings.ts";
 import type { OptionNames } from "../core/base/warnings.ts";
+import { DEFAULT_CLIENT_CONFIG } from "../core/client/config.ts";
 import { rethrowToCaller } from "../core/client/delivery.ts";
 import { CLIENT_OPTIONS } from "../core/client/options.ts";
 import { badArguments } from "../core/client/errors.ts";
@@ -14,7 +15,7 @@ import { ZooKeeper } from "../core/client/zookeeper.ts";
 import { DigestService, initiateDigest } from "../core/protocol/digest-md5.ts";
 import { clientDialling } from "./client-dialling.ts";
 import type { ClientDiallingOptions } from "./client-dialling.ts";
-import { NODE_HOOKS, withReplayOption } from "./client-hooks.ts";
+import { DEFAULT_TIMEOUT, NODE_HOOKS, withReplayOption } from "./client-hooks.ts";
 import { drawSeed } from "./host/entropy.ts";
 import { NetHost } from "./host/host.ts";
 import { logTo } from "./plain-logger.ts";
@@ -73,6 +74,7 @@ export function open(hosts: string, options: ConnectOptions = {}): ZooKeeper {
   const seed = drawSeed();
   const log = logTo(logger, facts);
   return new ZooKeeper(hosts, { ...withReplayOption(portable), saslMechanism: mechanismOf(options) }, seed, (actor) => {
+    if (options.sessionTimeout === undefined) DEFAULT_TIMEOUT.publish(DEFAULT_CLIENT_CONFIG.sessionTimeout);
     const resolved = new Map<string, string>();
     const dialling = clientDialling({ tls, lookup, resolveSrv }, seed, resolved);
     const host = new NetHost(actor, { facts: log && { ...NO_FACTS, log }, dialling, wallClock: false });

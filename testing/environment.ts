@@ -2,7 +2,7 @@ import type { Address, Millis } from "../core/actor.ts";
 import { parseConnectString } from "../core/client/hosts.ts";
 import type { ClientOptions } from "../core/client/options.ts";
 import { ZooKeeper } from "../core/client/zookeeper.ts";
-import { captureContext, NODE_HOOKS, withReplayOption } from "../net/client-hooks.ts";
+import { captureContext, DEFAULT_TIMEOUT, NODE_HOOKS, withReplayOption } from "../net/client-hooks.ts";
 import { open } from "../net/client.ts";
 import { logTo } from "../net/plain-logger.ts";
 import type { PlainLogger } from "../net/plain-logger.ts";
@@ -11,6 +11,12 @@ import { serviceAddress } from "./runtime/link.ts";
 import { randomOf } from "./runtime/globals.ts";
 import { modulesOf, resolveEntry } from "./runtime/modules/registry.ts";
 import type { ProcessActor } from "./runtime/process-actor.ts";
+import { running } from "./runtime/process-actor.ts";
+
+DEFAULT_TIMEOUT.subscribe((timeout) => {
+  const process = running();
+  if (process !== undefined) process.sessions.defaultTimeout = timeout as Millis;
+});
 
 /** Options of `connect` in a simulation. */
 export interface ConnectOptions extends ClientOptions {

@@ -14,6 +14,8 @@ export class Sessions {
   readonly #handshakes: Map<ConnId, { readonly frames: FrameBuffer; readonly requested: Millis } | "known"> = new Map();
   /** Clients for which the test chose no session timeout. */
   readonly withDefaultTimeout: Set<Actor> = new Set();
+  /** The timeout that a client on sockets asks for because the code under test chose none. */
+  defaultTimeout: Millis | undefined;
   /** `requested` is 0 where the test chose none. */
   onOpened: (id: SessionId, requested: Millis, granted: Millis) => void = () => {};
   readonly #resumeOptions: Map<SessionId, Pick<ClientOptions, "session" | "sessionTimeout">> = new Map();
@@ -36,7 +38,8 @@ export class Sessions {
     if (this.#handshakes.has(conn) || !to.endsWith(":2181")) return;
     const reader = new Reader(bytes.subarray(4));
     const { timeOut } = readConnectRequest(reader);
-    const requested = reader.failed || this.withDefaultTimeout.has(client) ? 0 : timeOut;
+    const requested =
+      reader.failed || this.withDefaultTimeout.has(client) || timeOut === this.defaultTimeout ? 0 : timeOut;
     this.#handshakes.set(conn, { frames: new FrameBuffer(BYTES_MAX), requested });
   }
 
