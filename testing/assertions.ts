@@ -1,37 +1,35 @@
 /**
  * Lets a condition state its claim with `expect` and return nothing, as in vitest. A condition that returns nothing for
- * another reason, such as a missing `return` or a missing node, must not pass, so the calls of `expect` are counted.
+ * another reason, such as a missing `return` or a missing node, must not pass. So its assertions are observed as it runs,
+ * and its syntax tells whether undefined is a result.
  */
-import { types } from "node:util";
 import type { Goal } from "./coverage.ts";
-import { canCountExpects, countOfExpects, isResultOfExpect, isUntrackedOfJest } from "./runners/expect-calls.ts";
+import { Attempt } from "./runners/attempts.ts";
+import {
+  canCountExpects,
+  canFollowExpects,
+  countOfExpects,
+  isResultOfExpect,
+  isUntrackedOfJest,
+} from "./runners/expect-calls.ts";
 import type { Expectation } from "./runners/expectation.ts";
 import { collectExpectations } from "./runners/expectation.ts";
 import { reportInCondition } from "./runners/unused-expects.ts";
+import type { Returns } from "./syntax/returns.ts";
+import { returnsOf } from "./syntax/returns.ts";
+import { describeValue, isThenable, valueOf } from "./violation.ts";
 import type { World } from "./world.ts";
 
-/** A `return` of anything but `true` or an assertion. */
-const RETURNS_RESULT = /\breturn\b(?![ \t]*([;}\r\n]|true\b)|[\w \t(),.]*\bexpect\b)/;
-
-function sourceOf(condition: () => unknown): string {
-  return String(condition).replace(/\/\*[^]*?\*\/|(?<!:)\/\/.*/g, "");
-}
-
-/** Whether the function's body is a block that neither returns, throws nor asserts. */
-export function lacksResult(condition: () => unknown): boolean {
-  const source = sourceOf(condition);
-  return /^[^={]*(=>\s*)?{/.test(source) && !/\b(return|throw|expect|assert|native code)\b/.test(source);
-}
-
-/** One condition of `always` or `eventually`. */
+/** One condition of `always`, `never` or `eventually`. A call that passes by its assertions has the result true. */
 export class Condition {
   readonly #world: World;
   readonly #property: string;
   readonly #holds: () => unknown;
-  /** It calls `expect`, at least at times. */
-  #usesExpect: boolean;
-  /** It has a `return` with an expression, so undefined is a result, such as a node that was not found. */
-  readonly returnsResult: boolean;
+  /** For `always`, in any call of this run. For `eventually`, in the last call. */
+  #hasAsserted = false;
+  /** A call has returned something like a node or its data. */
+  #hasFoundValue = false;
+  #syntax: Returns | undefined;
   #goal: Goal | undefined;
 
   constructor(world: World, property: string, holds: () => unknown) {
@@ -39,36 +37,86 @@ export class Condition {
     this.#world = world;
     this.#property = property;
     this.#holds = holds;
-    const source = sourceOf(holds);
-    this.#usesExpect = /\bexpect\b/.test(source);
-    this.returnsResult = RETURNS_RESULT.test(source);
   }
 
-  /**
-   * Calls the condition. Once its result is there, `hasAsserted` says whether it called `expect`. What `expect` or a
-   * matcher returns becomes true.
-   */
-  call(): { readonly result: unknown; readonly hasAsserted: () => boolean } {
+  /** A call without a result or an assertion may have looped over no nodes yet, so it passes if another call asserts. */
+  callForAlways(): unknown {
     const before = countOfExpects();
-    const returned = types.isAsyncFunction(this.#holds) ? this.#holds() : this.#callAndCheckMatchers();
-    const result = types.isPromise(returned) ? returned.then((value) => this.#plain(value)) : this.#plain(returned);
-    const atOnce = countOfExpects() > before || (this.#usesExpect && !canCountExpects());
-    this.#usesExpect ||= atOnce;
-    // While an async condition waits, other code may call `expect` too.
-    return {
-      result,
-      hasAsserted: () => !this.returnsResult && (atOnce || (this.#usesExpect && countOfExpects() > before)),
-    };
-  }
-
-  #callAndCheckMatchers(): unknown {
     const open = new Set<Expectation>();
-    const result = collectExpectations(open, this.#holds);
-    // After an `await` in a function that it calls, a matcher may still follow.
-    if (!types.isPromise(result)) for (const { matcher } of open) this.#reportUnused(matcher);
-    return result;
+    const value = this.#plain(valueOf(() => collectExpectations(open, this.#holds)));
+    for (const { matcher } of open) this.#reportUnused(matcher);
+    this.#hasAsserted ||= this.#hasCountedSince(before);
+    if (this.#hasAsserted) this.#assertionGoal.reached = true;
+    this.#hasFoundValue ||= value !== undefined && value !== true;
+    if (value !== undefined) return value;
+    if (this.#hasAsserted) return this.#resultAfterAssertions();
+    const { meaning, hasBraces, namesExpect } = this.#returns;
+    if ((meaning === "value" && hasBraces) || (!namesExpect && (meaning === "value" || this.#hasFoundValue)))
+      return undefined;
+    // Without any sign of an assertion, a small number of runs is no excuse.
+    this.#assertionGoal.isRequired = !namesExpect;
+    return true;
   }
 
+  callForNever(): unknown {
+    const before = countOfExpects();
+    const value = valueOf(this.#holds);
+    if (value !== undefined || !this.#returns.lacksOutcome) return value;
+    const unmet = `The condition of "${this.#property}" has no return`;
+    this.#goal ??= this.#world.runner.coverage.goal("property", this.#property, unmet);
+    this.#goal.reached ||= this.#hasCountedSince(before);
+    return false;
+  }
+
+  /** Returns a promise if the condition does. */
+  callForEventually(): unknown {
+    const before = countOfExpects();
+    const attempt = new Attempt();
+    const judge = (value: unknown): unknown => {
+      if (value !== undefined) return this.#plain(value);
+      this.#hasAsserted = attempt.hasAsserted || (!canFollowExpects() && this.#hasCountedSince(before));
+      return this.#hasAsserted ? this.#resultAfterAssertions() : undefined;
+    };
+    return attempt.run(() => {
+      const returned = this.#holds();
+      attempt.hasAsserted ||= this.#hasCountedSince(before);
+      return isThenable(returned) ? Promise.resolve(returned).then(judge) : judge(returned);
+    });
+  }
+
+  /** For the report of a result that counts as false. */
+  describe(value: unknown): string {
+    return `${describeValue(value)}${value === undefined && !this.#hasAsserted ? ", and did not call expect" : ""}`;
+  }
+
+  /** For a condition that has asserted, and has returned undefined. */
+  #resultAfterAssertions(): true | undefined {
+    const { meaning, hasBraces } = this.#returns;
+    if (meaning === "nothing") return true;
+    if (meaning === "value" && hasBraces) return undefined;
+    const text = `The condition of "${this.#property}" made assertions and then returned undefined, which passes, but may stand for a missing value. If it only asserts, use braces and no return, as in () => { check(); } or async () => { await check(); }. If its result matters, return true or false.`;
+    this.#world.runner.coverage.findings.raise(`ambiguous ${this.#property}`, text);
+    return true;
+  }
+
+  get #returns(): Returns {
+    return (this.#syntax ??= returnsOf(this.#holds));
+  }
+
+  get #assertionGoal(): Goal {
+    return (this.#goal ??= this.#world.runner.coverage.goal(
+      "assertion",
+      this.#property,
+      `"${this.#property}" checked nothing: its condition returned undefined, and did not call expect in any run`,
+      "Return true or false. After other assertions, such as those of node:assert, return true",
+    ));
+  }
+
+  #hasCountedSince(before: number): boolean {
+    return countOfExpects() > before || (!canCountExpects() && this.#returns.namesExpect);
+  }
+
+  /** What `expect` or a matcher returns becomes true. */
   #plain(value: unknown): unknown {
     if (isUntrackedOfJest(value)) this.#reportUnused();
     return isResultOfExpect(value) || value;
@@ -76,17 +124,5 @@ export class Condition {
 
   #reportUnused(matcher?: string): void {
     reportInCondition(this.#world.runner.coverage.findings, this.#property, matcher);
-  }
-
-  /**
-   * For a call of `always` that returned nothing. One without an assertion may have looped over no nodes yet, so it
-   * passes if the condition uses `expect`. The test then fails unless some call makes an assertion.
-   */
-  passesWithoutResult(hasAsserted: boolean): boolean {
-    if (!this.#usesExpect || this.returnsResult) return false;
-    const unmet = `"${this.#property}" checked nothing: its condition never returned a result or called expect`;
-    this.#goal ??= this.#world.runner.coverage.goal("assertion", this.#property, unmet);
-    this.#goal.reached ||= hasAsserted;
-    return true;
   }
 }

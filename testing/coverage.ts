@@ -15,6 +15,7 @@ import type { KnownFinding } from "./known.ts";
 import { DEFAULT_SESSION } from "./faults.ts";
 import type { SaveRun } from "./findings/findings.ts";
 import { Findings, RunFindings } from "./findings/findings.ts";
+import { Intended } from "./findings/intended.ts";
 import { Timing } from "./timing.ts";
 import { Contacts } from "./unconnected.ts";
 
@@ -47,7 +48,7 @@ export interface Summary {
   };
   /** For each entry of the option `known`, the number of runs that it ended. */
   readonly known: Readonly<Record<string, number>>;
-  /** Signs that the test checks less than it seems to. With `strict`, those that no sound test gets fail it. */
+  /** Signs that the test checks less than it seems to. With `strict`, those that no sound test gets fail it. With `failOnWarning`, all do. */
   readonly warnings: readonly string[];
   /** A hash of every event and byte of all runs. Equal hashes mean identical runs. */
   readonly hash: number;
@@ -69,6 +70,8 @@ export interface Goal {
   /** What to do then, provided that the test has had its runs. */
   readonly advice?: string | undefined;
   reached: boolean;
+  /** If no run reaches it, it also fails a test that has had fewer runs than it asks for. */
+  isRequired?: boolean;
   /** The fault was to cut a connection, but there was none. */
   missed?: boolean;
 }
@@ -190,6 +193,7 @@ export class Coverage {
   /** `runFor` ended the search before the test had its runs, so what did not happen may need no change to the test. */
   isCutShort = false;
   readonly findings: Findings;
+  readonly intended: Intended;
   readonly #goals = new Map<string, { readonly goal: Goal; runs: number; misses: number }>();
   readonly #notes = new Set<string>();
   readonly #totals = {
@@ -209,7 +213,8 @@ export class Coverage {
   readonly #contacts = new Contacts();
   readonly #known: Map<string, number>;
 
-  constructor(known: readonly KnownFinding[] = [], intended: readonly KnownFinding[] = []) {
+  constructor(known: readonly KnownFinding[] = [], intended: Intended = new Intended()) {
+    this.intended = intended;
     this.findings = new Findings(intended);
     this.#known = new Map(known.map((pattern) => [String(pattern), 0]));
   }
@@ -238,7 +243,8 @@ export class Coverage {
     for (const kind of run.faults) totals.faultsByKind[kind] = (totals.faultsByKind[kind] ?? 0) + 1;
     for (const note of run.notes) this.#notes.add(note);
     for (const [key, text] of run.advisories)
-      if (!this.#advisories.has(key) && this.#advisories.size < ADVISORIES_MAX) this.#advisories.set(key, text);
+      if (!this.intended.silences(text) && !this.#advisories.has(key) && this.#advisories.size < ADVISORIES_MAX)
+        this.#advisories.set(key, text);
     if (run.cutShort !== undefined) this.#advisories.set("cut short", run.cutShort);
     if (run.contacts !== undefined) this.#contacts.add(run.contacts);
     if (run.known !== undefined) this.#known.set(run.known, this.#known.get(run.known)! + 1);
@@ -265,7 +271,7 @@ export class Coverage {
   }
 
   get notes(): string[] {
-    return [...this.#notes];
+    return this.intended.filter(this.#notes);
   }
 
   /** Adds a warning that a sound test may get too. */
@@ -314,17 +320,15 @@ export class Coverage {
     if (totals.runs > 1 && this.#isAllKnown) warnings.push(ALL_KNOWN);
     const unconnected = this.#contacts.warning;
     if (unconnected?.hasTried === true && this.#hasGeneratedFaults) warnings.unshift(unconnected.text);
-    return warnings;
+    return this.intended.filter(warnings);
   }
 
   get summary(): Summary {
     const entries = [...this.#goals.values()];
     const unconnected = this.#contacts.warning;
     const isWorthSaying = unconnected !== undefined && (unconnected.hasTried || this.#hasGeneratedFaults);
-    const warnings = [
-      ...new Set([...this.strictWarnings, ...(isWorthSaying ? [unconnected.text] : []), ...this.#advisories.values()]),
-      ...this.findings.warnings,
-    ];
+    const others = [...(isWorthSaying ? [unconnected.text] : []), ...this.#advisories.values()];
+    const warnings = [...new Set([...this.strictWarnings, ...this.intended.filter(others)]), ...this.findings.warnings];
     return {
       ...this.#totals,
       known: Object.fromEntries(this.#known),

@@ -31,7 +31,6 @@ export interface SimulateOptions<Values = unknown> extends Omit<
   | "learnedPeriod"
   | "search"
   | "fatalError"
-  | "expectsChecks"
   | "around"
   | "serverFiles"
   | "wallOrigin"
@@ -56,10 +55,9 @@ export interface SimulateOptions<Values = unknown> extends Omit<
   readonly nearRegressions?: number;
   /** Fails a test that tested nothing, or has warnings other than those that a sound test may get too. */
   readonly strict?: boolean;
-  /**
-   * Silences warnings about an error that no fault explains, unfinished work, or a condition that is not boolean: text in
-   * the warning, or a pattern for it.
-   */
+  /** Fails a test for any warning, and turns `strict` on. Default: false, or true with `VIVARIUM_FAIL_ON_WARNING=1`. */
+  readonly failOnWarning?: boolean;
+  /** Silences warnings, which then fail no test: text in the first line of a warning, or a pattern for it. */
   readonly intended?: readonly KnownFinding[];
   /** Tries every single fault at every point of one seed, in at most `runs` runs (then by default 10000). */
   readonly exhaustive?: boolean;
@@ -95,6 +93,7 @@ const OPTIONS = {
   seed: v.exactOptional(v.lazy((input): Schema<number | string> => (typeof input === "string" ? text : natural))),
   sessionTimeout: v.exactOptional(count),
   strict: v.exactOptional(v.boolean("expected true or false")),
+  failOnWarning: v.exactOptional(v.boolean("expected true or false")),
   exhaustive: v.exactOptional(v.boolean("expected true or false")),
   values: v.exactOptional(v.unknown()),
   real: v.exactOptional(oneOf(["vivarium", "apache"])),

@@ -34,8 +34,6 @@ export interface RunPlan extends BackendOptions {
   readonly delaysFailover?: boolean;
   /** The description of an error that fails the run although its process has `restartAfter`. For the saved run of a warning. */
   readonly fatalError?: string | undefined;
-  /** The body has checks in its source, so it is a finding if none of them runs. */
-  readonly expectsChecks?: boolean;
   readonly search?: RunSearch | undefined;
   /** Surrounds every run, also those that shrink or repeat a failure. */
   readonly around?: (<Result>(run: () => Promise<Result>) => Promise<Result>) | undefined;

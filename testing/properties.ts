@@ -5,13 +5,14 @@ import { findOrder } from "../check/find-order.ts";
 import type { Operation } from "../check/history.ts";
 import type { Model } from "../check/model.ts";
 import type { Micros } from "../sim/base/time.ts";
-import { Condition, lacksResult } from "./assertions.ts";
+import { Condition } from "./assertions.ts";
 import type { FinalCheck } from "./runner.ts";
+import { attempt } from "./runners/attempts.ts";
 import { running } from "./runtime/process-actor.ts";
 import { TreeUse } from "./findings/tree-use.ts";
 import type { ReportViolation } from "./violation.ts";
 import { Truth } from "./findings/truth.ts";
-import { describeValue, isThenable, valueOf } from "./violation.ts";
+import { describeValue, isThenable } from "./violation.ts";
 import { TEST } from "./simulated-process.ts";
 import type { World } from "./world.ts";
 
@@ -42,12 +43,10 @@ export function failingOn<Values>(
 export function always(world: World, property: string, holds: () => boolean | void): void {
   const condition = new Condition(world, property, holds);
   const truth = truthOf(world, property);
-  checkCallbacks(world, property, holds);
   watchCondition(world, property, (report) => {
-    const { result, hasAsserted } = condition.call();
-    const value = valueOf(() => result);
-    if (value === undefined ? condition.passesWithoutResult(hasAsserted()) : truth.of(value)) return;
-    report(property, `the condition became false${value === false ? "" : ` (${describeResult(value, condition)})`}`);
+    const value = condition.callForAlways();
+    if (truth.of(value)) return;
+    report(property, `the condition became false${value === false ? "" : ` (${condition.describe(value)})`}`);
   });
 }
 
@@ -66,27 +65,11 @@ function watchCondition(world: World, property: string, check: (report: ReportVi
   world.watchClosely((report) => use.around(() => check(report)), property);
 }
 
-/** `every` and `some` take the promise of an async callback for true. */
-function checkCallbacks(world: World, property: string, condition: () => unknown): void {
-  const [, method] = /\.(every|some|filter|find)\(\s*async\b/.exec(String(condition)) ?? [];
-  if (method === undefined) return;
-  const text = `The condition of "${property}" passes an async function to ${method}, which takes its promise for true. Use a function that is not async.`;
-  world.runner.coverage.findings.raise(`async callback ${property}`, text);
-}
-
-function describeResult(value: unknown, { returnsResult }: Condition): string {
-  return `${describeValue(value)}${value === undefined && !returnsResult ? ", and did not call expect" : ""}`;
-}
-
 /** The negation of {@link always}: fails the run as soon as `happens` is true. */
 export function never(world: World, property: string, happens: () => boolean): void {
-  const truth = lacksResult(happens) ? undefined : truthOf(world, property);
-  if (truth === undefined)
-    world.runner.coverage.goal("property", property, `The condition of "${property}" has no return`);
-  checkCallbacks(world, property, happens);
+  const condition = new Condition(world, property, happens);
   watchCondition(world, property, (report) => {
-    const value = valueOf(happens);
-    truth?.ofNever(value, happens);
+    const value = condition.callForNever();
     if (value) report(property, `the condition became true${value === true ? "" : ` (${describeValue(value)})`}`);
   });
 }
@@ -141,13 +124,10 @@ export function eventually(
   const condition = new Condition(world, property, holds);
   const truth = truthOf(world, property);
   const use = new TreeUse(world.runner.coverage.findings, property);
-  checkCallbacks(world, property, holds);
   const missing = (): ReturnType<FinalCheck["missing"]> => {
-    const { result, hasAsserted } = use.around(() => condition.call());
+    const result = use.around(() => condition.callForEventually());
     return mapMaybeAsync(result, (value) =>
-      (value === undefined && hasAsserted()) || truth.of(value)
-        ? undefined
-        : `it does not hold (${describeResult(value, condition)})`,
+      truth.of(value) ? undefined : `it does not hold (${condition.describe(value)})`,
     );
   };
   world.runner.finalChecks.push({ property, within, staysFor, missing });
@@ -191,7 +171,7 @@ export function converges(
     return gone === undefined ? undefined : `the cache has ${gone}, which is not there`;
   };
   expectNodes(world, property, path, "at");
-  world.runner.finalChecks.push({ property, within, missing: () => mapMaybeAsync(cache(), compare) });
+  world.runner.finalChecks.push({ property, within, missing: () => mapMaybeAsync(attempt(cache), compare) });
 }
 
 /**

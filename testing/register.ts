@@ -9,8 +9,10 @@
  */
 import { installGlobals } from "./runtime/globals.ts";
 import { installBuiltins } from "./runtime/builtins.ts";
+import { observeNodeAssert } from "./runners/node-assert.ts";
 
 if ("bun" in process.versions)
   throw new Error("vivarium/testing patches Node's own modules: run these tests with Node, not Bun");
+observeNodeAssert();
 installGlobals();
 installBuiltins();

@@ -14,6 +14,7 @@ import { scaled } from "./faults.ts";
 import { checkHistories, outlastAbandonedSessions, runFinalChecks } from "./final-checks.ts";
 import { matchKnown } from "./known.ts";
 import { Contacts } from "./unconnected.ts";
+import { reportDroppedAssertions, stopAtSavedAssertion } from "./findings/dropped-assertions.ts";
 import { reportUnfinished } from "./findings/unfinished.ts";
 import { armSchedule, isDrawn } from "./search/schedule.ts";
 import { catchUncaught } from "./runtime/uncaught.ts";
@@ -98,6 +99,7 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
   } = plan;
   const { coverage } = runner;
   const world = new World(runner);
+  stopAtSavedAssertion(runner);
   runner.begin(() => body(world));
   const isDone = (): boolean => runner.unfinished.length === 0;
   const hasServices = (): boolean => plan.jobsOnly !== true && runner.supervisors.some(({ isService }) => isService);
@@ -132,7 +134,8 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
     const services = runner.clients.filter((name) => runner.supervisorOf(name).isService);
     coverage.cutShort ??= runner.writtenFaults.describeUnfinished(timing.from, services);
     reportUnfinished(runner, { lateChecks: runner.finalChecks.slice(checked), hasSearch: drawn });
-    if (plan.expectsChecks === true) runner.checks.report(checked > 0);
+    reportDroppedAssertions(runner);
+    runner.checks.report(checked > 0);
   }
   timing.noteTimers(runner);
   coverage.expiries += runner.backend.expiries;

@@ -147,6 +147,7 @@ export class Runner implements ProcessControl {
     const process = new SimulatedProcess<T>(name, options, this);
     const supervisor = new Supervisor(this, process as SimulatedProcess, main);
     this.#processes.set(name, supervisor);
+    if (name !== TEST) this.checks.noteCreated();
     this.coverage.timing.processStarted(this.now);
     this.backend.runtime.names.addProcess(name);
     this.backend.addProcess(name, supervisor.boot);

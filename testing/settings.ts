@@ -13,6 +13,8 @@ export interface Settings {
   readonly fullTimeline: boolean;
   /** The repetition of a failed run stops in the debugger just before the violation. */
   readonly breaks: boolean;
+  /** The default of the option `failOnWarning`. */
+  readonly failOnWarning: boolean;
   readonly real: RealKind | undefined;
   /** Factor for the timeouts of real servers. */
   readonly slower: number | undefined;
@@ -37,6 +39,7 @@ export function readSettings(env: Readonly<Record<string, string | undefined>>):
     replay: valueOf(env, "VIVARIUM_REPLAY") || undefined,
     fullTimeline: isSet(env, "VIVARIUM_TIMELINE", "full"),
     breaks: isSet(env, "VIVARIUM_BREAK", "1"),
+    failOnWarning: isSet(env, "VIVARIUM_FAIL_ON_WARNING", "1"),
     real: realKind(valueOf(env, "VIVARIUM_REAL") ?? ""),
     slower: wholeNumber(env, "VIVARIUM_SLOWER", 1),
     shard: shardOf(valueOf(env, "VIVARIUM_SHARD") || "1/1"),

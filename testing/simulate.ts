@@ -19,6 +19,8 @@ import type { Test } from "./run-all.ts";
 import { runAll } from "./run-all.ts";
 import { currentTest } from "./runners/current-test.ts";
 import { prepareTestRunner } from "./runners/prepare.ts";
+import { printWarning } from "./runners/print.ts";
+import { missingInternals } from "./runners/vitest.ts";
 import { warnIfTestEnds } from "./runners/test-end.ts";
 import { isDrawn } from "./search/schedule.ts";
 import { Search } from "./search/search.ts";
@@ -36,7 +38,7 @@ import { running } from "./runtime/process-actor.ts";
 import { toSeed } from "./seeds.ts";
 import type { Settings } from "./settings.ts";
 import { readSettings, withoutSeed } from "./settings.ts";
-import { hasOnlyCountedChecks } from "./findings/unchecked.ts";
+import { Intended } from "./findings/intended.ts";
 import { describeProgress, errorOf, failureOf } from "./verdict.ts";
 import type { World } from "./world.ts";
 
@@ -61,7 +63,6 @@ export async function simulate<Values = undefined>(
   const judged = typeof body === "function" ? failingOn((result) => result === false, body) : body;
   const summary = await runTest(options, judged, {
     isExample,
-    written: body,
     caller: { name: "simulate", options: [] },
   });
   return (isExample ? undefined : summary) as Summary & void;
@@ -69,8 +70,6 @@ export async function simulate<Values = undefined>(
 
 interface Call<Values> {
   readonly caller: Caller;
-  /** The body as the test wrote it. */
-  readonly written: unknown;
   /** The call is one example of a fast-check property, so its coverage says little. */
   readonly isExample?: boolean;
   readonly source?: ValueSource<Values>;
@@ -85,18 +84,23 @@ export async function runTest<Values>(
   keepDate();
   validateOptions(options, body, FAULT_PERIOD, call.caller);
   prepareTestRunner();
-  const ended = warnIfTestEnds(options.name ?? currentTest()?.name ?? "simulation", call.caller.name);
+  const { name = currentTest()?.name ?? "simulation", failOnWarning = readSettings(process.env).failOnWarning } =
+    options;
+  const intended = new Intended(options.intended);
+  const ended = warnIfTestEnds({ name, caller: call.caller.name, intended, failOnWarning });
   try {
-    return await runValidated(options, body, call);
+    return await runValidated({ ...options, failOnWarning }, body, call, intended);
   } finally {
     ended();
+    warn("vitest", intended.filter(missingInternals));
   }
 }
 
 async function runValidated<Values>(
   options: SimulateOptions<Values>,
   body: (world: World, values: Values) => unknown,
-  { written, isExample = false, source }: Call<Values>,
+  { isExample = false, source }: Call<Values>,
+  intended: Intended,
 ): Promise<Summary> {
   const test = currentTest();
   const {
@@ -106,13 +110,14 @@ async function runValidated<Values>(
     seed: first = 1,
     shrinkFor,
     real,
-    strict = false,
+    failOnWarning = false,
+    strict = failOnWarning,
     values: given,
     regressions: files = [],
     nearRegressions = 0,
     runFor = Infinity,
     backup,
-    intended,
+    intended: _,
     ...rest
   } = options;
   const began = performance.now();
@@ -120,7 +125,6 @@ async function runValidated<Values>(
   const plan = {
     ...rest,
     around: source?.around,
-    expectsChecks: hasOnlyCountedChecks(written),
     ...(backup !== undefined && (await readBackup(toPath(backup), rest.config))),
   };
   if (typeof plan.faults?.[0] === "string")
@@ -141,26 +145,26 @@ async function runValidated<Values>(
 
   const finish = (hasAllRuns: boolean): Summary => {
     for (const warning of source?.warnings ?? []) coverage.advise(warning);
-    for (const pattern of hasAllRuns && !isExample && of === 1 ? coverage.findings.unmatched : [])
-      coverage.advise(
-        `The entry ${pattern} of the option intended has silenced nothing. It applies only to the warnings that name that option. If such a warning is gone, remove the entry.`,
-      );
     const { summary } = coverage;
     if (runFor < Infinity) console.log(`vivarium: ${name}: ${describeProgress(summary, performance.now() - began)}`);
     const failure = failureOf(coverage, {
       strict,
+      failOnWarning,
       isExample,
       hasAllRuns,
       isReal: kind !== undefined,
       isOutOfTime: isOutOfTime(),
     });
     if (failure !== undefined) throw errorOf(failure, summary, from);
-    if (!isExample || kind !== undefined) warn(name, summary.warnings);
+    warn("vitest", intended.filter(missingInternals));
+    // Other seeds may need an unused entry, so it fails no test.
+    const warnings = [...summary.warnings, ...(hasAllRuns && !isExample && of === 1 ? intended.describeUnused() : [])];
+    if (!isExample || kind !== undefined) warn(name, warnings);
     else {
       warn(name, coverage.notes);
       for (const { key, text } of coverage.findings.certain) warnOnce(name, text, key);
     }
-    return summary;
+    return { ...summary, warnings };
   };
 
   const replayed = savedRunToReplay(
@@ -196,13 +200,18 @@ async function runValidated<Values>(
     const { saved } = replayed;
     const run = await replay(name, planOf(plan, saved), await bodyOf({ ...plan, seed: saved.seed }, subject, saved));
     const what = describeUnstruck(replayed, run);
-    if (what !== undefined) {
+    if (what !== undefined && !intended.silences(`${what}.`)) {
       const property = "no warnings";
       if (strict) throw new SimulationError(`${property}: ${what}.`, { property, what, at: 0 }, saved.seed, undefined);
       run.notes.add(`${what}.`);
       warn(name, [`${what}.`]);
     }
     coverage.add(run);
+    // One run says as little about coverage as one example does.
+    const oneRun = { isExample: true, hasAllRuns: false, isReal: false, isOutOfTime: false };
+    const failure = failureOf(coverage, { ...oneRun, strict: false, failOnWarning });
+    if (failure !== undefined) throw errorOf(failure, coverage.summary, saved.seed);
+    for (const { key, text } of coverage.findings.certain) warnOnce(name, text, key);
     return coverage.summary;
   }
   for (const regression of regressions) coverage.add(await runRegression(name, plan, subject, regression));
@@ -250,7 +259,7 @@ function savedRunToReplay(file: string | undefined, name: string, formerName: st
   const saved = readRun(file);
   if (withoutSeed(saved.test) === withoutSeed(name) || (saved.version === undefined && saved.test === formerName))
     return { file, saved };
-  console.warn(`${file} is a run of "${saved.test}". This is "${name}": not replaying it.`);
+  printWarning(`${file} is a run of "${saved.test}". This is "${name}": not replaying it.`);
   return undefined;
 }
 
@@ -260,7 +269,7 @@ function warn(name: string, warnings: readonly string[]): void {
 }
 
 function warnOnce(name: string, warning: string, key: string): void {
-  if (!warned.has(`${name} ${key}`)) console.warn(`vivarium: ${name}: ${warning}`);
+  if (!warned.has(`${name} ${key}`)) printWarning(`vivarium: ${name}: ${warning}`);
   warned.add(`${name} ${key}`);
 }
 

@@ -8,6 +8,7 @@ import type { Violation } from "./violation.ts";
 
 interface Circumstances {
   readonly strict: boolean;
+  readonly failOnWarning: boolean;
   /** The test is one example of a fast-check property, and may well be an empty one. */
   readonly isExample: boolean;
   /** With fewer runs than the test asks for, a rare state may be missed by chance. */
@@ -20,10 +21,11 @@ interface Circumstances {
 
 export function failureOf(
   coverage: Coverage,
-  { strict, isExample, hasAllRuns, isReal, isOutOfTime }: Circumstances,
+  { strict, failOnWarning, isExample, hasAllRuns, isReal, isOutOfTime }: Circumstances,
 ): Violation | undefined {
-  const [goal] = isExample ? coverage.unmet("sometimes") : coverage.unmet("fault", "sometimes", "assertion");
-  if (hasAllRuns && goal !== undefined)
+  const due = isExample ? coverage.unmet("sometimes") : coverage.unmet("fault", "sometimes", "assertion");
+  const goal = (hasAllRuns ? due[0] : undefined) ?? coverage.unmet("assertion").find(({ isRequired }) => isRequired);
+  if (goal !== undefined)
     return {
       property: goal.kind === "fault" ? "every armed fault strikes" : goal.name,
       what: coverage.describeUnmet(goal),
@@ -31,14 +33,20 @@ export function failureOf(
     };
   const [warning] = hasAllRuns ? coverage.strictWarnings : isReal ? [] : coverage.notes;
   const tooShort = isOutOfTime && coverage.lacksFaults ? NO_FAULT_IN_TIME : undefined;
-  const what = warning ?? (isExample ? undefined : (coverage.whyEmpty ?? tooShort));
-  return strict && what !== undefined ? { property: "no warnings", what, at: 0 } : undefined;
+  const [empty] = isExample ? [] : coverage.intended.filter([coverage.whyEmpty, tooShort]);
+  // Further runs could refute the other warnings.
+  const other = hasAllRuns && !isExample ? coverage.summary.warnings[0] : coverage.findings.certain[0]?.text;
+  const what = (strict ? (warning ?? empty) : undefined) ?? (failOnWarning ? (other ?? warning) : undefined);
+  return what === undefined ? undefined : { property: "no warnings", what, at: 0 };
 }
 
 export function errorOf(failure: Violation, { runs, warnings }: Summary, seed: number): SimulationError {
   const { property, what } = failure;
   const others = warnings.filter((warning) => !warning.startsWith(what) && !what.endsWith(warning));
-  const text = [`${property}: ${what} (${plural(runs, "run")})`, ...others].join("\n\n");
+  // A warning may end with a command, which must stay as it is.
+  const [first, ...rest] = what.split("\n");
+  const headline = [`${property}: ${first} (${plural(runs, "run")})`, ...rest].join("\n");
+  const text = [headline, ...others].join("\n\n");
   return new SimulationError(text, failure, seed, undefined);
 }
 

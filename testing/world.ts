@@ -10,6 +10,7 @@ import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";
 import type { ConnectOptions } from "./environment.ts";
 import type { PlannedFault } from "./faults.ts";
+import { attemptSync } from "./runners/attempts.ts";
 import { callers } from "./runtime/platform.ts";
 import { Origin } from "./runtime/origin.ts";
 import { running } from "./runtime/process-actor.ts";
@@ -275,7 +276,7 @@ export class World {
 
 function valueOrFalseIfNoTree(condition: () => boolean): unknown {
   try {
-    return valueOf(condition);
+    return attemptSync(() => valueOf(condition));
   } catch (error) {
     if (error instanceof TreeUnavailable) return false;
     throw error;

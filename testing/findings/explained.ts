@@ -4,7 +4,7 @@
  * the kit knows, and otherwise by what the runtime had delivered to the process.
  */
 import { Code, codeName } from "../../core/protocol/codes.ts";
-import { ProcessExit, wrappedIn } from "../errors.ts";
+import { chainOf, ProcessExit, wrappedIn } from "../errors.ts";
 import { TIMEOUT_MIN } from "../runtime/process-actor.ts";
 import type { Circumstances } from "./circumstances.ts";
 
@@ -63,4 +63,11 @@ function judgeByOrigin(error: unknown, circumstances: Circumstances): boolean {
     if (turn.delay >= LONG_WAIT) return losses.some(({ kind }) => kind === "lock");
   }
   return (losses.length > 0 && turn.kind !== "event") || circumstances.hasReadEarlierTime;
+}
+
+/** Whether the error, or one that it wraps, has the code of a lost connection or session. */
+export function isLoss(error: unknown): boolean {
+  const reportsLoss = ({ name, code }: Error & { readonly code?: unknown }): boolean =>
+    name === "LostError" || LOSS_CODES.test(`${name} ${String(code)}`);
+  return chainOf(error).some(reportsLoss);
 }

@@ -1,11 +1,10 @@
 /**
  * A finding is something that went wrong in a run without failing it: an error that a restart hid, work that the end of
  * the run dropped, or a condition that cannot be false. It could be innocent, so it is a warning that does not fail a
- * strict test. The option `intended` silences it.
+ * strict test. The option `failOnWarning` makes it fail the test, and `intended` silences it.
  */
 import { plural } from "../../sim/base/text.ts";
-import type { KnownFinding } from "../known.ts";
-import { matchFirstLine } from "../known.ts";
+import type { Intended } from "./intended.ts";
 
 const REPORTED_MAX = 10;
 
@@ -54,11 +53,10 @@ export type SaveRun = (error: string) => string;
 export class Findings {
   readonly #first = new Map<string, Finding>();
   readonly #refuted = new Set<string>();
-  readonly #intended: readonly KnownFinding[];
-  readonly #matched = new Set<string>();
+  readonly #intended: Intended;
   readonly #silenced = new Set<string>();
 
-  constructor(intended: readonly KnownFinding[]) {
+  constructor(intended: Intended) {
     this.#intended = intended;
   }
 
@@ -66,10 +64,9 @@ export class Findings {
     for (const key of refuted) this.#refuted.add(key);
     for (const finding of raised.values()) {
       const { key, text, error } = finding;
-      const patterns = this.#intended.filter((pattern) => matchFirstLine(pattern, text));
-      for (const pattern of patterns) this.#matched.add(String(pattern));
-      if (patterns.length > 0) this.#silenced.add(key);
-      const isSilenced = patterns.length > 0 || (finding.lacksPlace === true && this.#silenced.has(key));
+      const isIntended = this.#intended.silences(text);
+      if (isIntended) this.#silenced.add(key);
+      const isSilenced = isIntended || (finding.lacksPlace === true && this.#silenced.has(key));
       if (isSilenced || this.#first.has(key)) continue;
       const replay = error !== undefined && this.#reported.length < REPORTED_MAX ? save?.(error) : undefined;
       this.#first.set(key, { ...finding, text: [`${text} ${DECLARE}`, ...(replay ? [replay] : [])].join("\n") });
@@ -87,10 +84,6 @@ export class Findings {
     const texts = this.#reported.map(({ text }) => text);
     const more = texts.splice(REPORTED_MAX).length;
     return more === 0 ? texts : [...texts, `${plural(more, "more warning")} will show once these are resolved.`];
-  }
-  /** The entries of `intended` that matched nothing. */
-  get unmatched(): string[] {
-    return this.#intended.map(String).filter((pattern) => !this.#matched.has(pattern));
   }
 }
 

@@ -6,9 +6,6 @@ import { types } from "node:util";
 import type { RunFindings } from "./findings.ts";
 import { formatValue, valueOf } from "../violation.ts";
 
-/** Their `undefined` is an answer. */
-const LOOKUPS = /\.(get|at|find|findLast)\(/;
-
 export class Truth {
   readonly #findings: RunFindings;
   readonly #subject: string;
@@ -37,15 +34,6 @@ export class Truth {
     } else if (!this.#findings.isSuspected(this.#key))
       this.#findings.suspect(this.#key, `${text}, and it was never false. ${REMEDY}`);
     return true;
-  }
-
-  /** For a condition that is meant to stay false. A misspelled property is undefined, and so false in any state. */
-  ofNever(value: unknown, condition: () => unknown): void {
-    if (value !== undefined) return this.#findings.refute(this.#key);
-    if (this.#hasReported) return;
-    this.#hasReported = true;
-    const text = `The condition of ${this.#subject} only ever returned undefined, which counts as false. Return true or false.`;
-    if (!LOOKUPS.test(String(condition))) this.#findings.suspect(this.#key, text);
   }
 }
 

@@ -1,24 +1,17 @@
-/** Notices a test whose checks never see the work of its processes, because they run too early or not at all. */
+/** Notices a test whose checks never see the work of its processes, because they run too early or too late. */
 import type { RunFindings } from "./findings.ts";
 import { countOfExpects } from "../runners/expect-calls.ts";
 
 const KEY = "no check";
-/** A compiler may have turned `always(` into `(0, kit.always)(`. */
-const CHECKS = /\b(always|never|eventually|noOrphans|converges|linearizable|exclusive|expect)\)?\(/;
-/** The kit cannot count these. */
-const OTHER_CHECKS = /\bassert|\b(throw|reportViolation|blame|until)\b/;
-
-/** Whether the test's body has checks, all of which the kit can count. */
-export function hasOnlyCountedChecks(body: unknown): boolean {
-  return CHECKS.test(String(body)) && !OTHER_CHECKS.test(String(body));
-}
 
 /** The checks of one run. */
 export class Checks {
   /** The test has declared a property that is checked after each step. */
   hasWatcher = false;
   readonly #findings: RunFindings;
-  #expects = countOfExpects();
+  /** The count when the first process was created, and later when it began. */
+  #expects: number | undefined;
+  #hasEarlyExpect = false;
   #hasWorkBegun = false;
   /** The properties that were declared after the processes had finished, with no request since. */
   readonly #late: string[] = [];
@@ -27,9 +20,15 @@ export class Checks {
     this.#findings = findings;
   }
 
+  /** The body creates a process, which begins only once the body waits or returns. */
+  noteCreated(): void {
+    this.#expects ??= countOfExpects();
+  }
   /** A process begins its `main`. */
   noteStart(): void {
-    if (!this.#hasWorkBegun) this.#expects = countOfExpects();
+    if (this.#hasWorkBegun) return;
+    this.#hasEarlyExpect = countOfExpects() > this.#expects!;
+    this.#expects = countOfExpects();
     this.#hasWorkBegun = true;
   }
   /** A process or the body makes a request. */
@@ -46,11 +45,12 @@ export class Checks {
     this.#findings.suspect(key, text);
   }
 
-  /** For the end of a run whose body {@link hasOnlyCountedChecks}. */
+  /** For the end of a run. */
   report(hasFinalChecks: boolean): void {
-    if (this.hasWatcher || hasFinalChecks || countOfExpects() > this.#expects) return this.#findings.refute(KEY);
-    const when = this.#hasWorkBegun ? "after the first process had begun" : "at all";
-    const text = `The test has checks, but none of them ran ${when}. Declare properties directly in the body, and await the processes before an expect.`;
+    if (!this.#hasEarlyExpect || this.hasWatcher || hasFinalChecks || countOfExpects() > this.#expects!)
+      return this.#findings.refute(KEY);
+    const text =
+      "The test has calls of expect, but none of them ran after the first process had begun. Await the processes before an expect.";
     this.#findings.suspect(KEY, text);
   }
 }

@@ -63,7 +63,6 @@ export async function forAll(...args: unknown[]): Promise<Summary> {
   const judged = failingOn((result) => !result && result !== undefined, spread);
   return runTest<unknown>(options, judged, {
     source,
-    written: body,
     caller: { name: "forAll", options: PARAMETER_NAMES },
   });
 }

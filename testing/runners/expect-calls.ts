@@ -1,14 +1,15 @@
 /** Observes the calls of vitest's and jest's `expect` in simulated processes. */
-import { patchValue } from "../runtime/patch.ts";
+import { patchValue, wrap } from "../runtime/patch.ts";
 import { running } from "../runtime/process-actor.ts";
+import { Attempt, attemptSync, isInAttempt } from "./attempts.ts";
 import type { Dialect } from "./expectation.ts";
 import { Expectation, isTracked } from "./expectation.ts";
-import { jestState } from "./jest.ts";
-import { isVitest, reportMissing, vitestExports } from "./vitest.ts";
+import { noteFailure } from "./failed-assertions.ts";
+import { jestMatchers, jestState } from "./jest.ts";
+import { isVitest, reportMissing, runningTests, vitestExports } from "./vitest.ts";
 
 type WithTest = (this: object, test: object) => object;
 
-const JEST: Dialect = { isAssertion: () => false };
 const patched = new WeakSet<object>();
 let isJestPatched = false;
 let calls = 0;
@@ -31,36 +32,94 @@ function observeVitest(): void {
     return reportMissing("withTest", consequence);
   }
   patched.add(Assertion);
+  observeChaiAssert(vitestExports()!.chai.assert, prototype);
+  const withSubject = (assertion: object, _obj: unknown): object => Object.assign(assertion, { _obj });
   const isAssertion = (value: unknown): boolean => value instanceof Assertion;
   prototype.withTest = function (test) {
     const assertion = withTest.call(this, test);
     const process = running();
     if (process === undefined) return assertion;
-    calls++;
+    noteCall();
     // vitest would wait for the async assertions of every run, including those of a process that has been killed.
     const detach = (target: object): readonly (() => void)[] => {
       const onFinished: (() => void)[] = [];
       withTest.call(target, Object.assign(Object.create(test), { promises: [], onFinished }));
       return onFinished;
     };
-    return new Expectation(process, { isAssertion, detach }, Reflect.get(this, "_obj")).track(assertion);
+    return new Expectation(process, { isAssertion, withSubject, detach }, Reflect.get(this, "_obj")).track(assertion);
   };
+}
+
+/** The `assert` that vitest exports. */
+function observeChaiAssert(assert: object, prototype: object): void {
+  const observe = (call: () => unknown): unknown => {
+    noteCall();
+    try {
+      return attemptSync(call);
+    } catch (error) {
+      noteFailure(error);
+      throw error;
+    }
+  };
+  for (const [name, method] of Object.entries(assert))
+    if (typeof method === "function") wrap(assert, name, (_process, real, args) => observe(() => real(...args)));
+  // `assert(value)` cannot be replaced. It names itself as the start of the stack.
+  wrap<{ readonly __flags?: { readonly ssfi?: unknown } }>(prototype, "assert", (_process, real, args, { __flags }) =>
+    __flags?.ssfi === assert ? observe(() => real(...args)) : real(...args),
+  );
 }
 
 /** Only the global `expect` can be replaced, not the one from "@jest/globals". */
 function observeJest(): void {
-  const real: unknown = Reflect.get(globalThis, "expect");
-  if (isJestPatched || typeof real !== "function") return;
+  if (isJestPatched) return;
   isJestPatched = true;
+  observeJestCount(jestState()!);
+  observeJestMatchers();
+  const real: unknown = Reflect.get(globalThis, "expect");
+  if (typeof real !== "function") return;
+  const dialect: Dialect = { isAssertion: () => false, withSubject: (_, subject) => real(subject) as object };
   const expect = new Proxy(real, {
     apply(target, self, args) {
       const matchers = Reflect.apply(target, self, args) as object;
       const process = running();
-      return process === undefined ? matchers : new Expectation(process, JEST, args[0]).track(matchers);
+      return process === undefined ? matchers : new Expectation(process, dialect, args[0]).track(matchers);
     },
   });
   const inProcesses = { expect };
   patchValue(globalThis, "expect", () => inProcesses);
+}
+
+/** jest counts the matchers of every `expect` in its state. */
+function observeJestCount(state: { readonly assertionCalls?: number }): void {
+  let count = state.assertionCalls ?? 0;
+  const set = (next: number): void => {
+    if (next > count) noteCall();
+    count = next;
+  };
+  Object.defineProperty(state, "assertionCalls", { get: () => count, set, enumerable: true, configurable: true });
+}
+
+/** Sees the failures of the `expect` from "@jest/globals". A snapshot matcher counts stack frames, and is left alone. */
+function observeJestMatchers(): void {
+  const matchers = jestMatchers();
+  for (const name of Object.keys(matchers).filter((one) => !one.endsWith("Snapshot"))) {
+    wrap<{ readonly isNot?: boolean; readonly error?: Error }>(matchers, name, (_process, real, args, context) => {
+      const result = attemptSync(() => real(...args)) as { readonly pass?: boolean; message?(): string } | undefined;
+      if (result?.pass === (context.isNot === true) && !isInAttempt())
+        noteFailure(context.error ?? new Error(result.message?.()));
+      return result;
+    });
+  }
+}
+
+function noteCall(): void {
+  calls++;
+  for (const attempt of Attempt.current) attempt.hasAsserted = true;
+}
+
+/** Whether each call of `expect` is credited to its {@link Attempt}. Outside a test, vitest only counts the calls. */
+export function canFollowExpects(): boolean {
+  return !isVitest() || (canCountExpects() && runningTests().length > 0);
 }
 
 /** False under a vitest whose calls of `expect` cannot all be counted. */

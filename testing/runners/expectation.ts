@@ -1,15 +1,20 @@
 /** Follows one call of `expect` in a simulated process, until its matcher has run. */
 import { types } from "node:util";
+import { isLoss } from "../findings/explained.ts";
 import { mapStack } from "../runtime/modules/compile.ts";
 import { Origin, placeIn } from "../runtime/origin.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
 import { isThenable } from "../violation.ts";
+import { attemptSync, isInAttempt } from "./attempts.ts";
+import { noteExpected, noteFailure } from "./failed-assertions.ts";
 import { markFailure } from "./failures.ts";
 
 /** What differs between vitest and jest. */
 export interface Dialect {
   /** Whether the value is an assertion of chai. */
   readonly isAssertion: (value: unknown) => boolean;
+  /** The same assertion about another subject. */
+  readonly withSubject: (assertion: object, subject: unknown) => object;
   /** Makes vitest's test forget this assertion. Returns the checks that vitest would make when the test ends. */
   readonly detach?: (assertion: object) => readonly (() => void)[];
 }
@@ -51,7 +56,7 @@ export function isTracked(value: object): boolean {
 
 export class Expectation {
   readonly process: ProcessActor;
-  /** Undefined in a synchronous condition. */
+  /** Undefined in a condition of `always`. */
   readonly origin: Origin | undefined;
   /** The matcher that has been read from it. */
   matcher: string | undefined;
@@ -63,11 +68,14 @@ export class Expectation {
   pollChecks: readonly (() => void)[] | undefined;
   readonly #dialect: Dialect;
   #open: Set<Expectation>;
-  readonly #isOfPromise: boolean;
+  readonly #subject: unknown;
   #isSoft = false;
+  /** The lost connection or session with which the subject of `resolves` has rejected. */
+  #loss: unknown;
 
   constructor(process: ProcessActor, dialect: Dialect, subject: unknown) {
-    this.#isOfPromise = types.isPromise(subject);
+    this.#subject = subject;
+    noteExpected(subject);
     this.process = process;
     this.origin = collected === undefined ? new Origin() : undefined;
     this.#dialect = dialect;
@@ -95,18 +103,22 @@ export class Expectation {
     if (key === "resolves" || key === "rejects") {
       this.promise = key;
       this.#dialect.detach?.(target);
+      if (typeof this.#subject === "function")
+        target = this.#dialect.withSubject(target, this.#observing(this.#subject as () => unknown));
     }
     let value: unknown;
     try {
       value = Reflect.get(target, key);
     } catch (error) {
       this.#open.delete(this);
+      noteFailure(error);
       throw error;
     }
     if (QUALIFIERS.has(key) && Object(value) === value) return this.track(value as object);
     if (typeof value !== "function" || key === "constructor") {
-      if (this.#dialect.isAssertion(value)) this.#open.delete(this);
-      return value;
+      if (!this.#dialect.isAssertion(value)) return value;
+      this.#open.delete(this);
+      return this.track(value as object);
     }
     if (key !== "withContext") this.matcher = key;
     if (!key.endsWith("InlineSnapshot")) return this.track(value, target, key);
@@ -128,19 +140,41 @@ export class Expectation {
 
   #match(call: () => unknown): unknown {
     this.#open.delete(this);
-    if (this.#isOfPromise && this.promise === undefined && TRUTHINESS.test(this.matcher!)) this.#reportPromise();
+    const subject = this.#subject;
+    if (types.isPromise(subject)) {
+      if (this.promise !== undefined) this.#follow(subject);
+      else if (TRUTHINESS.test(this.matcher!)) this.#reportPromise();
+    }
     let result: unknown;
     try {
-      result = call();
+      result = attemptSync(call);
     } catch (error) {
       return this.#fail(error);
     }
+    // In chai, further matchers may follow.
+    if (this.#dialect.isAssertion(result)) return this.track(result as object);
     if (!isThenable(result) || (this.promise === undefined && !this.#isSoft)) return result;
     this.isPending = true;
     this.#keepUntilRunEnds();
     return Promise.resolve(result)
       .catch((error: unknown) => this.#fail(error))
       .finally(() => this.#open.delete(this));
+  }
+
+  /** In `expect(function).rejects`, the runner calls the function itself. */
+  #observing(subject: () => unknown): () => unknown {
+    return () => {
+      const result = subject();
+      if (types.isPromise(result)) this.#follow(result);
+      return result;
+    };
+  }
+
+  #follow(promise: Promise<unknown>): void {
+    promise.catch((reason: unknown) => {
+      if (this.promise === "rejects") noteExpected(reason);
+      else if (isLoss(reason)) this.#loss = reason;
+    });
   }
 
   #reportPromise(): void {
@@ -155,9 +189,12 @@ export class Expectation {
     this.#open = openExpectations(this.process.runId).add(this);
   }
 
-  /** A soft assertion does not throw, so it fails the run directly. A condition handles its own errors. */
+  /** A soft assertion does not throw, so it fails the run directly. A condition or a wait handles its own errors. */
   #fail(error: unknown): void {
-    if (!this.#isSoft || this.origin === undefined) throw error;
-    this.process.threw(markFailure(error));
+    // As in `expect(await call)`, no assertion has been made.
+    if (this.#loss !== undefined) throw this.#loss;
+    if (this.#isSoft && this.origin !== undefined && !isInAttempt()) return this.process.threw(markFailure(error));
+    noteFailure(error);
+    throw error;
   }
 }

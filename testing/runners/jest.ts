@@ -6,7 +6,7 @@ interface JestState extends ExpectState {
   currentTestIdentity?(): object | undefined;
 }
 
-export type JestListener = (event: { readonly name: string; readonly test?: object }) => void;
+export type JestListener = (event: { readonly name: string; readonly test?: { readonly errors: unknown[] } }) => void;
 
 const MATCHERS = Symbol.for("$$jest-matchers-object");
 const LISTENERS = Symbol.for("EVENT_HANDLERS");
@@ -15,6 +15,11 @@ const LISTENERS = Symbol.for("EVENT_HANDLERS");
 export function jestState(): JestState | undefined {
   // vitest has this global too, without the field.
   return (Reflect.get(globalThis, MATCHERS) as { readonly state?: JestState } | undefined)?.state;
+}
+
+/** The matchers that every `expect` of jest uses, by name. */
+export function jestMatchers(): object {
+  return (Reflect.get(globalThis, MATCHERS) as { readonly matchers?: object }).matchers ?? {};
 }
 
 /** The listeners for the events of jest-circus. Undefined before jest 30. */

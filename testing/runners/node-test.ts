@@ -2,6 +2,7 @@
 import { executionAsyncResource } from "node:async_hooks";
 import { wrapIfPresent } from "../runtime/patch.ts";
 import { realProcess } from "../runtime/platform.ts";
+import { attempt } from "./attempts.ts";
 import { markFailure } from "./failures.ts";
 
 interface TestContext {
@@ -51,15 +52,15 @@ function waitFor(condition: () => unknown, { interval = 50, timeout = 1000 }: Wa
       clearTimeout(retry);
       reject(markFailure(new Error("waitFor() timed out", last)));
     }, timeout);
-    const attempt = async (): Promise<void> => {
+    const poll = async (): Promise<void> => {
       try {
-        resolve(await condition());
+        resolve(await attempt(condition));
         clearTimeout(deadline);
       } catch (cause) {
         last = { cause };
-        if (!hasTimedOut) retry = setTimeout(() => void attempt(), interval);
+        if (!hasTimedOut) retry = setTimeout(() => void poll(), interval);
       }
     };
-    void attempt();
+    void poll();
   });
 }

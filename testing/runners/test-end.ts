@@ -1,14 +1,17 @@
 /** Warns of a simulation that is still running when its test ends, usually because nothing awaits it. */
+import type { Intended } from "../findings/intended.ts";
 import { realProcess } from "../runtime/platform.ts";
 import { jestListeners, jestState } from "./jest.ts";
 import { nodeTestContext } from "./node-test.ts";
-import type { Task } from "./vitest.ts";
-import { isVitest, reportMissing, vitestWorker } from "./vitest.ts";
+import { printWarning } from "./print.ts";
+import { isVitest, reportMissing, runningTests, vitestWorker } from "./vitest.ts";
 
 interface Simulation {
   readonly name: string;
   /** "simulate" or "forAll". */
   readonly caller: string;
+  readonly intended: Intended;
+  readonly failOnWarning: boolean;
   /** The test of jest that has started it. */
   readonly jestTest: object | undefined;
 }
@@ -22,14 +25,14 @@ const observed = new WeakSet<object>();
  * Call it before the simulation's first `await`, and call the result when the simulation ends. A simulation that starts
  * outside a test, as in `beforeAll`, may go on until the file ends.
  */
-export function warnIfTestEnds(name: string, caller: string): () => void {
-  const simulation = { name, caller, jestTest: jestState()?.currentTestIdentity?.() };
+export function warnIfTestEnds(test: Omit<Simulation, "jestTest">): () => void {
+  const simulation = { ...test, jestTest: jestState()?.currentTestIdentity?.() };
   if (unfinished.size === 0) realProcess.off("exit", onExit).on("exit", onExit);
   unfinished.add(simulation);
-  const onTestEnd = (): void => warn(simulation, "test", console.warn);
+  const onTestEnd = (): void => warn(simulation, "test");
   const signal = nodeTestContext()?.signal;
   signal?.addEventListener("abort", onTestEnd);
-  observeVitest(onTestEnd);
+  observeVitest(() => warn(simulation, "test", { fail: raise }));
   observeJest();
   return () => {
     signal?.removeEventListener("abort", onTestEnd);
@@ -38,12 +41,23 @@ export function warnIfTestEnds(name: string, caller: string): () => void {
   };
 }
 
-function warn(simulation: Simulation, ended: "test" | "test file", print: (line: string) => void): void {
-  if (!unfinished.delete(simulation)) return;
-  const { name, caller } = simulation;
-  print(
-    `vivarium: ${name}: The ${ended} ended while ${caller} was still running, so a failure may go unnoticed. Await or return the promise of ${caller}. If the test timed out, raise its timeout.`,
-  );
+interface Outlets {
+  readonly print?: (line: string) => void;
+  /** For the option `failOnWarning`. */
+  readonly fail?: (error: Error) => unknown;
+}
+
+function warn(simulation: Simulation, ended: "test" | "test file", outlets: Outlets = {}): void {
+  const { print = printWarning, fail = () => (realProcess.exitCode = 1) } = outlets;
+  const { name, caller, intended, failOnWarning } = simulation;
+  const text = `The ${ended} ended while ${caller} was still running, so a failure may go unnoticed. Await or return the promise of ${caller}. If the test timed out, raise its timeout.`;
+  if (!unfinished.delete(simulation) || intended.silences(text)) return;
+  print(`vivarium: ${name}: ${text}`);
+  if (failOnWarning) fail(new Error(text));
+}
+
+function raise(error: Error): never {
+  throw error;
 }
 
 function onExit(code: number): void {
@@ -53,7 +67,7 @@ function onExit(code: number): void {
 /** The runner's console no longer prints. */
 function onTeardown(): void {
   const print = (line: string): void => void realProcess.getBuiltinModule("node:fs").writeSync(2, `${line}\n`);
-  for (const simulation of unfinished) warn(simulation, "test file", print);
+  for (const simulation of unfinished) warn(simulation, "test file", { print });
 }
 
 function observeVitest(onTestEnd: () => void): void {
@@ -64,14 +78,9 @@ function observeVitest(onTestEnd: () => void): void {
   if (!observed.has(worker)) worker.onCleanup(onTeardown);
   observed.add(worker);
   // vitest cannot tell which of several concurrent tests is the caller, so all of them must have ended.
-  const tests = runningTestsIn(worker.current?.file);
+  const tests = runningTests();
   let left = tests.length;
   for (const { context } of tests) context!.onTestFinished(() => void (--left === 0 && onTestEnd()));
-}
-
-function runningTestsIn(task: Task | undefined): Task[] {
-  if (task?.type === "test") return task.result?.state === "run" ? [task] : [];
-  return task?.tasks?.flatMap(runningTestsIn) ?? [];
 }
 
 function observeJest(): void {
@@ -80,8 +89,9 @@ function observeJest(): void {
   observed.add(listeners);
   listeners.push(({ name, test }) => {
     for (const simulation of unfinished) {
-      if (name === "test_done" && test === simulation.jestTest) warn(simulation, "test", console.warn);
-      else if (name === "run_finish") warn(simulation, "test file", console.warn);
+      if (name === "test_done" && test === simulation.jestTest)
+        warn(simulation, "test", { fail: (error) => test?.errors.push(error) });
+      else if (name === "run_finish") warn(simulation, "test file");
     }
   });
 }

@@ -1,10 +1,9 @@
 /** Reports each `expect` that has checked nothing: it has no matcher, or the run has ended before it. */
-import { readFileSync } from "node:fs";
 import type { RunFindings } from "../findings/findings.ts";
 import type { Runner } from "../runner.ts";
 import { mapStack } from "../runtime/modules/compile.ts";
 import { placeIn } from "../runtime/origin.ts";
-import { outOfSimulation } from "../runtime/runtime.ts";
+import { mayBeCalledAt } from "../syntax/calls.ts";
 import type { Expectation } from "./expectation.ts";
 import { openExpectations } from "./expectation.ts";
 
@@ -28,6 +27,8 @@ export function checkExpectations(runner: Runner): void {
     if (isPending) reportPending(runner, expectation);
     if (isPending || pollChecks.length > 0) continue;
     const place = placeOf(expectation);
+    // In `expect(a).toBe(await b)` the matcher is not called if the argument throws, or if the process is killed
+    // meanwhile. Only the source tells that from a matcher without parentheses.
     if (matcher !== undefined && mayBeCalledAt(place, matcher)) continue;
     const text = `An expect of ${process.name}${at(place)} ${describeLack(matcher)}, ${REMEDY}`;
     runner.coverage.findings.raise(`expect ${place ?? process.name}`, text);
@@ -57,23 +58,4 @@ function at(place: string | undefined): string {
 /** `file:line:column` of the call. */
 function placeOf({ origin }: Expectation): string | undefined {
   return placeIn(mapStack(origin?.stack ?? ""));
-}
-
-/**
- * In `expect(a).toBe(await b)` the matcher is not called if the argument throws, or if the process is killed meanwhile.
- * Only the source tells that from a matcher without parentheses.
- */
-function mayBeCalledAt(place: string | undefined, matcher: string): boolean {
-  const [, file, line, column] = /^(.*):(\d+):(\d+)$/.exec(place ?? "") ?? [];
-  if (file === undefined) return true;
-  try {
-    const source = outOfSimulation(() => readFileSync(file, "utf8"));
-    const lines = source.split("\n").slice(Number(line) - 1);
-    const rest = lines.join("\n").slice(Number(column) - 1);
-    const use = new RegExp(`\\.${matcher.replaceAll("$", "\\$")}\\b(\\s*[(<])?`).exec(rest);
-    return use === null || use[1] !== undefined;
-  } catch {
-    // Code that was evaluated has no file.
-    return true;
-  }
 }

@@ -3,8 +3,9 @@ import { mapStack } from "../runtime/modules/compile.ts";
 import { Origin, placeIn } from "../runtime/origin.ts";
 import { wrapIfPresent } from "../runtime/patch.ts";
 import { running } from "../runtime/process-actor.ts";
+import { attempt } from "./attempts.ts";
 import { markFailure } from "./failures.ts";
-import { reportMissing, vitestExports } from "./vitest.ts";
+import { reportMissing, runningTests, vitestExports } from "./vitest.ts";
 
 type Timers = Record<string, (...args: unknown[]) => unknown>;
 
@@ -14,11 +15,15 @@ const patched = new WeakSet<object>();
 /** Idempotent. */
 export function simulateVitestWaits(): void {
   simulateTimers();
-  const { vi } = vitestExports() ?? {};
+  const { vi, expect } = vitestExports() ?? {};
+  observePoll(expect);
+  // Reading the `expect` of a context would make vitest count that one's assertions in place of the global one's.
+  for (const { context } of runningTests()) if (context?._local === true) observePoll(context.expect);
   if (vi === undefined || patched.has(vi)) return;
   patched.add(vi);
   // The first call starts a timer. Each wait calls this, so the first run with a wait would differ from its repetition.
   vi.isFakeTimers();
+  wrapIfPresent(vi, "waitUntil", (_process, real, args) => real(...withAttempts(args)));
   // At its timeout, `vi.waitFor` rejects with the last error of its callback, which may be any error.
   wrapIfPresent(vi, "waitFor", (process, real, args) => {
     const origin = new Origin();
@@ -28,8 +33,24 @@ export function simulateVitestWaits(): void {
       if (place !== undefined) process.raise(`waitFor ${place}`, text);
       return value;
     };
-    return (real(...args) as Promise<unknown>).then(check, (error: unknown) => Promise.reject(markFailure(error)));
+    return (real(...withAttempts(args)) as Promise<unknown>).then(check, (error: unknown) =>
+      Promise.reject(markFailure(error)),
+    );
   });
+}
+
+function observePoll(expect: object | undefined): void {
+  if (expect === undefined || patched.has(expect)) return;
+  patched.add(expect);
+  wrapIfPresent(expect, "poll", (_process, real, args) => real(...withAttempts(args)));
+}
+
+/** The arguments of a wait, with a callback whose failed assertions are no findings. */
+function withAttempts([callback, ...rest]: unknown[]): unknown[] {
+  function attempting(this: unknown, ...args: unknown[]): unknown {
+    return attempt(() => Reflect.apply(callback as () => unknown, this, args));
+  }
+  return [typeof callback === "function" ? attempting : callback, ...rest];
 }
 
 /** vitest keeps the real timers for its waits, and replaces them for each test file. */

@@ -9,7 +9,12 @@ export interface Task {
   readonly file?: Task;
   readonly tasks?: readonly Task[];
   readonly result?: { readonly state: string };
-  readonly context?: { onTestFinished(listener: () => void): void };
+  readonly context?: {
+    readonly expect: object;
+    /** The test has read `expect` from its context. */
+    readonly _local?: boolean;
+    onTestFinished(listener: () => void): void;
+  };
 }
 
 export interface ExpectState {
@@ -22,7 +27,7 @@ export interface ExpectState {
 export interface VitestExports {
   readonly expect: { getState(): ExpectState };
   readonly vi: { isFakeTimers(): boolean };
-  readonly chai: { readonly Assertion: new () => object };
+  readonly chai: { readonly Assertion: new () => object; readonly assert: object };
 }
 
 interface WorkerState {
@@ -33,7 +38,8 @@ interface WorkerState {
 
 /** Any of these shows that vitest is running. Its environment variables do not, because child processes inherit them. */
 const GLOBALS = ["__vitest_index__", "__vitest_worker__", "__vitest_mocker__", Symbol.for("expect-global")];
-const reported = new Set<string>();
+/** The warnings about internals that this vitest lacks. */
+export const missingInternals: Set<string> = new Set();
 
 export function isVitest(): boolean {
   return GLOBALS.some((name) => name in globalThis);
@@ -47,11 +53,16 @@ export function vitestWorker(): WorkerState | undefined {
   return Reflect.get(globalThis, "__vitest_worker__") as WorkerState | undefined;
 }
 
-/** Says once that this vitest lacks an internal, and what follows from that. Does nothing under another runner. */
+/** More than one if tests run concurrently. */
+export function runningTests(task: Task | undefined = vitestWorker()?.current?.file): Task[] {
+  if (task?.type === "test") return task.result?.state === "run" ? [task] : [];
+  return task?.tasks?.flatMap((child) => runningTests(child)) ?? [];
+}
+
+/** Notes that this vitest lacks an internal, and what follows from that. Does nothing under another runner. */
 export function reportMissing(internal: string, consequence: string): void {
-  if (!isVitest() || reported.has(internal)) return;
-  reported.add(internal);
-  console.warn(
-    `vivarium: This version of vitest has no ${internal}, so ${consequence}. Use vitest 4 or 5, or upgrade Vivarium.`,
+  if (!isVitest()) return;
+  missingInternals.add(
+    `This version of vitest has no ${internal}, so ${consequence}. Use vitest 4 or 5, or upgrade Vivarium.`,
   );
 }

@@ -46,13 +46,6 @@ test.each([
 });
 
 test.each([
-  ["a misspelled property", (world) => never(world, "it", () => world.isBroken), "only ever returned undefined"],
-  [
-    "an async callback",
-    // oxlint-disable-next-line typescript/no-misused-promises -- That is the slip.
-    (world) => always(world, "it", () => [1].every(async () => false)),
-    "an async function to every",
-  ],
   [
     "the values of a Map as an object",
     (world) => always(world, "it", () => Object.values(world.tree()).length === 0),

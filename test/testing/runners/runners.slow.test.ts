@@ -128,3 +128,50 @@ test("vitest: a missing internal is named, and a true condition still passes", (
   const output = node(`${VITEST} internals.test.mjs`);
   for (const name of ["withTest", "worker state", "module runner"]) expect(output).toContain(`vitest has no ${name}`);
 });
+
+const FINDINGS = `
+  const run = (name, work) => simulate({ name, runs: 1, servers: 1, faults: [] }, (world) => {
+    world.process("ann", async ({ connect, run }) => void (run === 1 && await work(world, await connect())), { restartAfter: 1 });
+  });
+  const drop = (name, check) => test(name, () => run(name, async () => { try { await check(); } catch {} }));
+  test("forgotten", () => void simulate({ runs: 3, servers: 1, faults: [], failOnWarning: true }, () => {}).catch(() => {}));
+  test("billing", () => run("billing", () => { throw new Error("charged twice"); }));
+  drop("expect", () => expect(1).toBe(2));
+  drop("resolves", () => expect(Promise.resolve(1)).resolves.toBe(2));
+  drop("imported", () => imported(1).not.toBe(1));
+  drop("assert", () => assert.equal(1, 2));
+  test("correct", () => run("correct", async (world, zk) => {
+    const check = async () => { await world.sleep(1); imported(world.now).toBeGreaterThan(200); };
+    eventually(world, "late", async () => { await check(); });
+    always(world, "time", () => expect(world.now).toBeGreaterThan(0));
+    imported(() => assert.fail()).toThrow();
+    await expect(async () => assert.fail()).rejects.toThrow();
+    world.loseReply("ann");
+    await expect(zk.create("/a")).resolves.toBe("/a");
+  }));`;
+
+function expectFindings(output: string) {
+  const warned = Array.from(output.matchAll(/^vivarium: (\w+):/gm), ([, name]) => name);
+  expect(warned, output).toEqual(["forgotten", "billing", "expect", "resolves", "imported", "assert"]);
+  expect(output).toMatch(/1 failed\W+6 passed/);
+}
+
+test.each(["threads", ...fullOnly("forks")])("vitest with %s: findings show although the console is hidden", (pool) => {
+  write(
+    "silent.test.mjs",
+    `import assert from "node:assert";
+    import { expect, expect as imported, test } from "vitest";
+    import { always, eventually, simulate } from "vivarium/testing"; ${FINDINGS}`,
+  );
+  expectFindings(node(`${VITEST} silent.test.mjs --silent=passed-only --pool ${pool}`, 1));
+});
+
+test("jest: findings show although the console is hidden", () => {
+  write(
+    "silent.test.cjs",
+    `const assert = require("node:assert");
+    const imported = require("@jest/globals").expect;
+    const { always, eventually, simulate } = require("vivarium/testing"); ${FINDINGS}`,
+  );
+  expectFindings(node(`${JEST} silent.test.cjs --silent`, 1));
+});

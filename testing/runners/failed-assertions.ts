@@ -1,0 +1,27 @@
+/** Records each assertion that fails in a simulated process, before the code under test can catch its error. */
+import { chainOf, isError } from "../errors.ts";
+import { running } from "../runtime/process-actor.ts";
+import { isInAttempt } from "./attempts.ts";
+
+const PER_RUN_MAX = 10_000;
+const byRun = new WeakMap<object, Map<Error, string>>();
+
+/** The errors of a run's failed assertions, each with the name of its process. */
+export function failedAssertions(runId: object): Map<Error, string> {
+  if (!byRun.has(runId)) byRun.set(runId, new Map());
+  return byRun.get(runId)!;
+}
+
+export function noteFailure(error: unknown): void {
+  const process = running();
+  if (process?.alive !== true || !isError(error) || isInAttempt()) return;
+  const failed = failedAssertions(process.runId);
+  if (failed.size < PER_RUN_MAX) failed.set(error, process.name);
+}
+
+/** The test examines this error with another assertion, such as `rejects`, so the error has not been dropped. */
+export function noteExpected(error: unknown): void {
+  const process = running();
+  if (process === undefined || !isError(error)) return;
+  for (const one of chainOf(error)) failedAssertions(process.runId).delete(one);
+}
