@@ -1,10 +1,10 @@
 /** Which modules the running test has mocked. The test kit's registry cannot apply a mock, and must say so. */
 import { readFileSync } from "node:fs";
 import { currentTest } from "../../runners/current-test.ts";
+import { jestMocksIn } from "../../syntax/modules.ts";
 import { resolveModule } from "./resolve.ts";
 import { isMockedByVitest } from "./vitest.ts";
 
-const JEST_MOCK = /^\s*jest\s*\.(?:mock|doMock|unstable_mockModule)\(\s*["'`](.+?)["'`]/gm;
 const jestMocks = new Map<string, readonly string[]>();
 
 export function isMocked(file: string): boolean {
@@ -12,7 +12,7 @@ export function isMocked(file: string): boolean {
   if (runner !== "jest" || test === undefined) return isMockedByVitest(file.replace(/^node:/, ""));
   // jest does not expose its registry, so the calls are read from the test file.
   if (!jestMocks.has(test)) {
-    const specifiers = Array.from(readFileSync(test, "utf8").matchAll(JEST_MOCK), ([, specifier]) => specifier!);
+    const specifiers = jestMocksIn(test, readFileSync(test, "utf8"));
     jestMocks.set(
       test,
       specifiers.flatMap((specifier) => resolveIfReal(specifier, test)),

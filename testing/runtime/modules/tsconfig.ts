@@ -1,6 +1,7 @@
 /** What the project's tsconfig.json means for a file: path aliases, and how its TypeScript is compiled. */
 import path from "node:path";
 import type * as GetTsconfig from "get-tsconfig";
+import { mayHaveDecorators } from "../../syntax/modules.ts";
 import { RealModule } from "../platform.ts";
 
 export interface Project {
@@ -43,7 +44,7 @@ interface Swc {
  */
 export function withDecoratorMetadata(file: string, source: string): string | undefined {
   const options = /\.[cm]?ts$/.test(file) ? projectOf(file)?.compilerOptions : undefined;
-  if (options?.emitDecoratorMetadata !== true || !/^\s*(export )?@\w/m.test(source)) return undefined;
+  if (options?.emitDecoratorMetadata !== true || !mayHaveDecorators(file, source)) return undefined;
   const { target = "es2022" } = options;
   const { useDefineForClassFields = /^es(202[2-9]|next)/i.test(target) } = options;
   const typescript = optional<TypeScript>("typescript", file);

@@ -5,6 +5,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { reportMissing } from "../../runners/vitest.ts";
+import { compilesAsCommonJs } from "../../syntax/modules.ts";
 import { outOfSimulation } from "../runtime.ts";
 import { nativePath } from "../platform.ts";
 import type { ProcessActor } from "../process-actor.ts";
@@ -58,8 +59,7 @@ export function canVitestLoad(file: string): boolean {
 /** vitest would run a CommonJS file as an ES module, and does not handle its `require` calls. */
 export function isCommonJs(file: string): boolean {
   if (!file.endsWith(".js")) return /\.c[jt]s$/.test(file);
-  if (!commonJs.has(file))
-    commonJs.set(file, !/^\s*(import|export)\b[^(]|\bimport\.meta\b|^await\b/m.test(readFileSync(file, "utf8")));
+  if (!commonJs.has(file)) commonJs.set(file, compilesAsCommonJs(readFileSync(file, "utf8")));
   return commonJs.get(file)!;
 }
 

@@ -1,0 +1,18 @@
+import { expect, test } from "vitest";
+import { compilesAsCommonJs, jestMocksIn, mayHaveDecorators } from "../../../testing/syntax/modules.ts";
+
+test("the kind of a module does not depend on its layout or its comments", () => {
+  expect(compilesAsCommonJs("const a=1;export{a}")).toBe(false);
+  expect(compilesAsCommonJs("const a = await b;")).toBe(false);
+  expect(compilesAsCommonJs("#!/usr/bin/env node\n/*\nimport a from 'a'\n*/ exports.a = 1")).toBe(true);
+});
+
+test("a decorator is found anywhere in a line, and not in text", () => {
+  expect(mayHaveDecorators("a.ts", "class A { constructor(@Inject() b: B) {} }")).toBe(true);
+  expect(mayHaveDecorators("a.ts", "const css: string = `\n@media print {}`")).toBe(false);
+});
+
+test("a mock of jest is found anywhere in a line, and not in a comment", () => {
+  const source = "/*\njest.mock('a')\n*/ beforeAll(() => jest.doMock(`b`)); jest.mock<C>('c')";
+  expect(jestMocksIn("a.test.ts", source).sort()).toEqual(["b", "c"]);
+});
