@@ -8,6 +8,7 @@ import { attempt, attemptSync } from "./attempts.ts";
 import { noteExpected, noteFailure } from "./failed-assertions.ts";
 
 const ASSERT_FRAME = /^node:(internal\/)?(assert|test_runner)|[/\\](node-assert|runtime[/\\]patch)\.[jt]s:/;
+const realRejects = assert.rejects;
 
 export function observeNodeAssert(): void {
   // The function `assert` itself cannot be replaced. The constructor of its error assigns this property.
@@ -22,15 +23,23 @@ export function observeNodeAssert(): void {
     wrap(owner, "throws", (_process, real, [subject, ...rest]) =>
       real(isCallback(subject) ? () => attemptSync(subject) : subject, ...rest),
     );
-    wrap(owner, "rejects", (_process, real, [subject, ...rest]) => {
-      if (types.isPromise(subject)) subject.catch(noteExpected);
-      const result = real(isCallback(subject) ? () => attempt(subject) : subject, ...rest) as Promise<void>;
-      // When it fails, its caller may no longer be on the stack.
-      return result.catch((error: unknown) => {
-        if (error instanceof assert.AssertionError) noteFailure(error);
-        throw error;
-      });
-    });
+    put(owner, "rejects", rejects);
+  }
+}
+
+async function rejects(subject: unknown, ...rest: unknown[]): Promise<void> {
+  if (types.isPromise(subject)) subject.catch(noteExpected);
+  const observed = isCallback(subject) && running() !== undefined ? () => attempt(subject) : subject;
+  try {
+    await Reflect.apply(realRejects, assert, [observed, ...rest]);
+  } catch (error) {
+    if (!(error instanceof assert.AssertionError)) throw error;
+    // Node chooses this word by comparing its own function with `assert.rejects`, which is now this one.
+    for (const key of error.operator === "rejects" ? (["message", "stack"] as const) : [])
+      error[key] = error[key]!.replace("Missing expected exception", "Missing expected rejection");
+    // The caller may no longer have been on the stack.
+    noteFailure(error);
+    throw error;
   }
 }
 

@@ -73,7 +73,8 @@ test.for([
   expect(await warningsOf(body)).toEqual([]);
 });
 
-test("a failure of assert.rejects is reported although its stack has no line of the test", async () => {
+test("a failure of assert.rejects keeps Node's message, inside and outside a simulation", async () => {
+  await expect(assert.rejects(Promise.resolve())).rejects.toThrow("Missing expected rejection.");
   const body = inAnn(() => assert.rejects(Promise.resolve()).catch(noop));
   expect(await warningsOf(body)).toEqual([expect.stringContaining("Missing expected rejection")]);
 });
