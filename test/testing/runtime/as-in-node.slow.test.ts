@@ -8,7 +8,9 @@ import { ROOT } from "../../support/project.ts";
 import { fullOnly, fullTest } from "../../support/size.ts";
 import { userProject } from "../../support/user-project.ts";
 
-const { project, write, node } = userProject();
+const { project, write: writeAsIs, node } = userProject();
+/** The check of imports would take a relative specifier for an import of this file. */
+const write = (name, text) => writeAsIs(name, text.replaceAll("HERE/", "./"));
 const HEADER = `import { simulate } from "vivarium/testing";
   const start = (main, options) => simulate({ runs: 1, faults: [] }, (world) => void world.process("api", main, options));`;
 
@@ -38,10 +40,10 @@ const SHARED_PROBES = `
   };`;
 
 test("a module observes only the differences from Node that the manual lists", () => {
-  write("cycle.mjs", 'import { hoisted } from "./other.mjs"; export const early = hoisted();');
+  write("cycle.mjs", 'import { hoisted } from "HERE/other.mjs"; export const early = hoisted();');
   write(
     "other.mjs",
-    `export { early } from "./cycle.mjs";
+    `export { early } from "HERE/cycle.mjs";
     export let count = 0;
     export function hoisted() { const inner = () => {}; return inner.name; }
     export function bump() { count++; return typeof this; }
@@ -50,20 +52,20 @@ test("a module observes only the differences from Node that the manual lists", (
   write("other.cjs", "exports.named = 1; exports.parent = module.parent?.filename;");
   write(
     "probe.mjs",
-    `import Anonymous, * as namespace from "./other.mjs";
-    import { bump, count, early } from "./other.mjs";
-    import { named } from "./other.cjs";
+    `import Anonymous, * as namespace from "HERE/other.mjs";
+    import { bump, count, early } from "HERE/other.mjs";
+    import { named } from "HERE/other.cjs";
     ${SHARED_PROBES}
     console.log(JSON.stringify({
       ...seen,
       "this in an imported function": bump(),
       imports: [count, early, named, Anonymous.name],
       meta: [import.meta.url, import.meta.filename, import.meta.dirname, import.meta.resolve("./other.mjs")],
-      namespace: [Object.keys(namespace), namespace[Symbol.toStringTag], namespace === (await import("./other.mjs"))],
+      namespace: [Object.keys(namespace), namespace[Symbol.toStringTag], namespace === (await import("HERE/other.mjs"))],
       "namespace.__esModule": namespace.__esModule === true,
       "Object.isSealed(namespace)": Object.isSealed(namespace),
-      'import("./a.js?query")': namespace === (await import("./other.mjs?query")),
-      missing: await import("./none.mjs").catch(({ code }) => code),
+      "import() with a query": namespace === (await import("HERE/other.mjs?query")),
+      missing: await import("HERE/none.mjs").catch(({ code }) => code),
     }));`,
   );
   write(
@@ -140,7 +142,7 @@ test.each([
   ],
   ...fullOnly(["node:test", "--watch watched.test.mjs", /Completed running/]),
 ])("watch mode of %s reruns a test when a module of its service changes", async (runner, words, waiting) => {
-  const files = { "watched.mjs": 'import "./middle.cjs";', "leaf.cjs": "" };
+  const files = { "watched.mjs": 'import "HERE/middle.cjs";', "leaf.cjs": "" };
   for (const [name, text] of Object.entries(files)) write(name, text);
   write("middle.cjs", 'require("./leaf.cjs");');
   write(
