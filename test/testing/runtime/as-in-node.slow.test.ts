@@ -94,6 +94,18 @@ test("a module observes only the differences from Node that the manual lists", (
   expect(differences.toSorted()).toEqual(Array.from(section.matchAll(/^\| `(.*?)`/gm), ([, name]) => name!).toSorted());
 });
 
+test("a class or function keeps its name, even if it is the only one that the compiler renames", () => {
+  const forms = [
+    "let Job = class Job {}; console.log(Job.name);",
+    "let Job = async function* Job() {}; console.log(Job.name);",
+    "let Job; { const Job = () => {}; console.log(Job.name); }",
+    "class Job { static own = Job.name; } console.log(Job.own);",
+  ];
+  for (const [i, form] of forms.entries()) write(`named${i}.mjs`, form);
+  write("names.mjs", `${HEADER} for (let i = 0; i < ${forms.length}; i++) await start("./named" + i + ".mjs");`);
+  expect(node("names.mjs").split("\n", forms.length)).toEqual(forms.map(() => "Job"));
+});
+
 fullTest("c8 finds the lines that a service has not run", () => {
   for (const type of ["mjs", "cjs"])
     write(`covered.${type}`, "// A comment\nfunction used() {}\nfunction unused() {\n  return 2;\n}\nused();\n");

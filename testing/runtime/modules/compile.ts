@@ -34,7 +34,7 @@ const DYNAMIC_IMPORT =
   /"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|^ *(?:\w+ )*import\((?:[^()\n]|\(\))*\) \{$|(?<![\w$.#])import\(/gm;
 /** In esbuild's output: an identifier from which a class or function gets its name. */
 const NAMING =
-  /\b(?:class|function\*?) ([\w$]+)|(?<![\w$.])([\w$]+) (?:\?\?|\|\|)?= (?:async\b|function\b|class\b|\(.*(?:=>|[{[]$))/gm;
+  /\b(?:class|function\*?) ([\w$]+)|(?<![\w$.])([\w$]+) (?:\?\?|\|\|)?= (?=async\b|function\b|class\b|\(.*(?:=>|[{[]$))/gm;
 const NAME_HELPER = /^var (__name\d*) = \(target, value\) => .*;$/m;
 const compiled = new Map<string, Compiled>();
 const sourceMaps = new Map<string, string>();
