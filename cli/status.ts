@@ -33,9 +33,9 @@ the zookeeper.ssl.* properties in CLIENT_JVMFLAGS, SERVER_JVMFLAGS and JVMFLAGS 
 If they name no key store, ssl.client.keyStore in zoo.cfg is used, and by default its ssl.trustStore.
 For host:port, -Dzookeeper.client.secure=true there selects TLS, as it does for the shell.
 
-Exit code: 0 if the server serves, otherwise 1. A member without a quorum does not serve: standard error
-then has the reason, and the command that ends the wait. So it does if members have the data of two ensembles.
-It also names each port that a member has yet to bind.`;
+Exit code: 0 if the server serves, otherwise 1. If a member does not serve, standard error has the reason,
+a command that helps, and the name of the wait in docs/procedures.md. So it does if members have the data of
+two ensembles. It also names each port that a member has yet to bind.`;
 
 interface Target {
   readonly host: string;
@@ -160,8 +160,8 @@ function hasClientPort({ clientPort, secureClientPort }: ServeConfig): boolean {
 
 async function printWaitReason(target: Target): Promise<void> {
   const answer = await ask(target, `srvr${ASK_WHY}`).catch(() => "");
-  for (const [line, label] of answer.matchAll(/^(Waiting|Command|Warning): .*$/gm))
-    process.stderr.write(`${printable(line)}${label === "Command" ? "" : "."}\n`);
+  for (const [line, label] of answer.matchAll(/^(Waiting|Command|Name|Warning): .*$/gm))
+    process.stderr.write(`${printable(line)}${label === "Command" || label === "Name" ? "" : "."}\n`);
 }
 
 async function ask({ host, port, isSecure, storesFrom }: Target, question: string): Promise<string> {

@@ -257,6 +257,11 @@ export interface ServerDescription {
   /** The volumes of dataDir and dataLogDir, as last measured. */
   readonly volumes?: () =>
     Readonly<Record<"snapshot" | "log", { readonly free: number; readonly size: number }>> | undefined;
+  /** The process against the limit that it would reach first, and the JavaScript heap against its own. */
+  readonly memory?: () => MemoryUse | undefined;
+  readonly heap?: () => MemoryUse;
+  /** The certificates of all key and trust stores in use, the first to expire first. */
+  readonly certificates?: () => readonly CertificateExpiry[];
   /** Failed TLS handshakes of clients, for `mntr`. */
   readonly failedHandshakes?: () => number;
   readonly pendingHandshakes?: () => number;
@@ -272,6 +277,25 @@ export interface ServerDescription {
   readonly hasTwoDirectories?: () => boolean;
   /** Why each port that should be open is not, for `vivarium status`. */
   readonly unboundPorts?: () => readonly string[];
+}
+
+/** An amount of memory and its limit, in bytes. */
+export interface MemoryUse {
+  readonly used: number;
+  readonly limit: number;
+  /** What sets the limit, for the log. */
+  readonly limitedBy: string;
+}
+
+/** When a certificate expires. */
+export interface CertificateExpiry {
+  /** The configuration key of its store. */
+  readonly key: string;
+  readonly subject: string;
+  readonly validTo: string;
+  /** Negative once it has expired. */
+  readonly left: Millis;
+  readonly lifetime: Millis;
 }
 
 export const DEFAULT_SERVER_CONFIG: ServerConfig = Object.freeze<ServerConfig>({

@@ -22,7 +22,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has no leader; vivarium status says why"
+          summary: "{{ $labels.instance }} does not serve; vivarium status says why"
           runbook: docs/procedures.md#waits
       - alert: ZooKeeperTwoEnsembles
         expr: two_ensembles{job="zookeeper"} > 0
@@ -110,3 +110,36 @@ groups:
         annotations:
           summary: "A volume of {{ $labels.instance }} is full"
           runbook: docs/repair.md#a-full-disk
+      - alert: ZooKeeperMemoryLow
+        expr: memory_used_bytes{job="zookeeper"} + tree_copy_bytes > 0.8 * memory_limit_bytes
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is running out of memory, and may have no room for a backup"
+          runbook: docs/monitoring.md#memory
+      - alert: ZooKeeperHeapLow
+        expr: heap_used_bytes{job="zookeeper"} > 0.6 * heap_limit_bytes
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The JavaScript heap of {{ $labels.instance }} is running out"
+          runbook: docs/monitoring.md#memory
+      - alert: ZooKeeperDescriptorsLow
+        expr: open_file_descriptor_count{job="zookeeper"} > 0.6 * (max_file_descriptor_count > 0)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is running out of file descriptors"
+          runbook: docs/monitoring.md#file-descriptors
+      - alert: ZooKeeperCertificateExpires
+        expr: certificates_expiring{job="zookeeper"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A certificate expires soon, or has expired; the log of {{ $labels.instance }} names it"
+          runbook: docs/security.md#certificates-that-expire
+      - alert: ZooKeeperEpochHigh
+        expr: epochs_left{job="zookeeper"} < 2 ^ 20
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has used half of the epochs"
+          runbook: docs/monitoring.md#epochs

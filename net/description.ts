@@ -10,6 +10,7 @@ import { keptBytesGauge } from "./data/kept.ts";
 import { isSameDirectory } from "./directories.ts";
 import { volumesGauge } from "./free-space.ts";
 import { fileDescriptors } from "./host/file-descriptors.ts";
+import { heapUse, memoryGauge } from "./memory.ts";
 import { packageFile } from "./package-files.ts";
 import { homeDirectory } from "./home-directory.ts";
 
@@ -29,6 +30,8 @@ export function describeServer(
     hasTwoDirectories,
     keptBytes,
     volumes,
+    memory: memoryGauge(),
+    heap: heapUse,
   };
 }
 

@@ -4,6 +4,7 @@
  */
 import type { Facts, RoleName } from "../core/actor.ts";
 import { NO_FACTS } from "../core/actor.ts";
+import type { CertificateExpiry } from "../core/config.ts";
 import type { Monitor } from "../core/server/monitoring/monitor.ts";
 import type { Peer } from "../core/server/peer.ts";
 import { AuthenticatedPeer } from "../core/server/quorum-auth/authenticated-peer.ts";
@@ -18,6 +19,7 @@ import { drawSeed } from "./host/entropy.ts";
 import { refusedForDescriptors } from "./host/file-descriptors.ts";
 import { diskOn } from "./host/disk.ts";
 import { NetHost } from "./host/host.ts";
+import type { TlsListener } from "./host/tcp.ts";
 import { droppedLines } from "./log-output.ts";
 import { MovingPorts } from "./moving-ports.ts";
 import { limitingRefusals } from "./refusal-log.ts";
@@ -32,6 +34,8 @@ export class Instance {
   readonly config: ServeConfig;
   readonly facts: Facts;
   host!: NetHost;
+  /** Set once the AdminServer has loaded its stores. */
+  adminTls: Pick<TlsListener, "expiries"> | undefined;
   readonly #ports: Ports;
   #actor!: Peer | StandaloneServer;
   /** Resolves a pending restore when the server stops. */
@@ -61,6 +65,14 @@ export class Instance {
     });
   }
 
+  /** Several ports, and both directions, may use one store. */
+  #certificates(): CertificateExpiry[] {
+    const users = new Set([...this.host.listeners.map(({ tls }) => tls), this.adminTls]);
+    const all = [...users].flatMap((tls) => tls?.expiries?.() ?? []);
+    const distinct = new Map(all.map((one) => [[one.key, one.subject, one.validTo].join(), one]));
+    return [...distinct.values()].sort((a, b) => a.left - b.left);
+  }
+
   /** Resolves when the data is recovered. Rejects with {@link StartError}, with everything closed. */
   async start(): Promise<void> {
     const { config, facts } = this;
@@ -72,6 +84,7 @@ export class Instance {
       lostPower: () => boot.lostPower,
       failedHandshakes: () => host.failedHandshakes,
       pendingHandshakes: () => host.pendingHandshakes,
+      certificates: () => this.#certificates(),
       droppedLines,
       refusedForDescriptors,
       unboundPorts: () => moving.problems,

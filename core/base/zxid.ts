@@ -11,6 +11,8 @@ const COUNTER_RANGE = 0x1_0000_0000;
 export const ZXID_ZERO: Zxid = 0 as Zxid;
 /** The counter's last value: after it the leader steps down so that a new epoch begins (Java: ZxidUtils, Leader). */
 export const ZXID_COUNTER_MAX = 0xffff_ffff;
+/** The last epoch whose zxids are exact. */
+export const EPOCH_MAX = 0x1f_ffff;
 
 export function packZxid(epoch: number, counter: number): Zxid {
   return (epoch * COUNTER_RANGE + counter) as Zxid;

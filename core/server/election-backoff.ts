@@ -39,6 +39,10 @@ export class ElectionBackoff {
     else if (!this.#ledLast) this.#failedAttempts.set(leader, this.failedAttempts(leader) + 1);
   }
 
+  get failedRoles(): number {
+    return this.#failedRoles;
+  }
+
   failedAttempts(leader: number): number {
     return this.#failedAttempts.get(leader) ?? 0;
   }

@@ -55,7 +55,7 @@ export class LoginRecord {
       return { ...waiting, reason: [...failed, waiting.reason, ...hint].join(". ") };
     // The usual advice is for voters that are down, or have lost their data.
     const reason = `${[...failed, ...silent, ...unreachable].join("; ")}. The remaining voters are not a quorum. Compare the members' quorum.auth and ssl.quorum settings, passwords and certificates. The command checks those of one member`;
-    return { kind: "quorum", reason, command: DOCTOR };
+    return { ...waiting, reason, command: DOCTOR };
   }
 
   #set(address: Address, change: Failures): void {

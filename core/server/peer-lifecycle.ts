@@ -35,6 +35,7 @@ import { TRANSITIONS } from "./peer-phase.ts";
 import { Rejoin } from "./recovery/rejoin.ts";
 import type { Repair } from "./repair.ts";
 import { RoleState } from "./role-state.ts";
+import type { EndedRole } from "./role-waits.ts";
 import type { ServerParts } from "./server-parts.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 
@@ -56,6 +57,7 @@ export class PeerLifecycle {
   /** `state` and `rolePrng` belong to the latest role, which also reads them just before and after its phase. */
   state: ServerState | undefined;
   rolePrng: Prng;
+  lastRole: EndedRole | undefined;
   readonly #host: Host;
   readonly #parts: ServerParts;
   readonly #membership: Membership;
@@ -278,6 +280,7 @@ export class PeerLifecycle {
     tree.servedSince = packZxid(epoch, 0);
     this.recovered.onExact();
     this.#host.lineage.hasServed = true;
+    this.#host.epochs.diskError = undefined;
     this.#membership.onServing(cx, epoch, tree);
     this.rejoin.forgetOthers();
     this.loss.onServing(cx);
@@ -305,6 +308,7 @@ export class PeerLifecycle {
       cx.facts.leftRole?.(role.kind, reason);
       cx.facts.log("warn", "leaving the role", { role: role.kind, epoch: role.epoch, reason });
     }
+    this.lastRole = { kind: role.kind, leader: this.election.vote.leader, reason };
     this.backoff.onRoleEnded(role.kind, this.election.vote.leader, hasServed, reason === QUORUM_LOST);
     if (hasServed) {
       this.#unavailableSince = cx.now;

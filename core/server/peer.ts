@@ -43,6 +43,7 @@ import { isOfOtherEnsemble, refusesLeaderOf, reportOf, votingZxid } from "./reco
 import { PeerEvents } from "./peer-events.ts";
 import { PeerLifecycle } from "./peer-lifecycle.ts";
 import { Repair } from "./repair.ts";
+import { whyNotServing } from "./role-waits.ts";
 import { ServerParts } from "./server-parts.ts";
 import type { Monitor, ServerFacts } from "./monitoring/monitor.ts";
 import type { Waiting } from "./recovery/wait-messages.ts";
@@ -105,7 +106,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     return this.#life.active?.role;
   }
 
-  /** Why this member has no leader, or another does not join it, and what the operator can do. */
+  /** Why this member has no leader, or another does not join it, and what the operator can do. The status has all other reasons too. */
   get waiting(): Waiting | undefined {
     return this.#life.loss.waiting;
   }
@@ -408,13 +409,16 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     return this.monitor.answer(cx, link, word, rest);
   }
   #describe(): ServerFacts {
-    const { active, state } = this.#life;
+    const { active, state, phase, isServing, isStopping, lastRole, backoff } = this.#life;
+    const { diskError, accepted } = this.epochs;
+    const facts = { phase: phase.kind, isStopping, failedRoles: backoff.failedRoles, lastRole, diskError };
     return {
       state: this.serving ? state : undefined,
       mode: this.mode,
       role: active?.role.describe(),
       view: this.view,
-      waiting: this.waiting,
+      waiting: isServing ? this.waiting : whyNotServing(this.waiting, facts),
+      acceptedEpoch: accepted,
       servingSince: active?.kind === "serving" ? active.since : undefined,
     };
   }

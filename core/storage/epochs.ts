@@ -7,7 +7,7 @@
  * in memory only once it is durable (ZOOKEEPER-2307). The roles decide when to raise them.
  */
 import type { Context, DiskOp, FileName } from "../actor.ts";
-import { epochOf } from "../base/zxid.ts";
+import { EPOCH_MAX, epochOf } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
@@ -28,7 +28,7 @@ const ACCEPTED: FileName = fileIn(SNAPSHOT_DIRECTORY, "acceptedEpoch");
 const CURRENT: FileName = fileIn(SNAPSHOT_DIRECTORY, "currentEpoch");
 const CURRENT_TEMPORARY: FileName = temporaryNameOf(CURRENT);
 /** Zxids are exact below it (base/zxid.ts). */
-const EPOCH_LIMIT: number = 2 ** 21;
+const EPOCH_LIMIT: number = EPOCH_MAX + 1;
 /** An acceptedEpoch further than this beyond the last txn is implausible. */
 export const EPOCHS_AHEAD_MAX: number = 2 ** 20;
 
@@ -51,6 +51,8 @@ export class Epochs {
   accepted = 0;
   current = 0;
   writeFailure = "";
+  /** Why the disk refused the last write, for the member's status. */
+  diskError: StorageError | undefined;
 
   readonly #disk: DiskRunner;
   readonly #description: ServerConfig["description"] | undefined;
@@ -177,6 +179,7 @@ export class Epochs {
     invariant(this.#isBusy, "one epoch file is written at a time");
     const { file, epoch, done } = this.#queue.shift()!;
     this.#isBusy = false;
+    this.diskError = error instanceof StorageError ? error : undefined;
     if (error instanceof StorageError) {
       this.writeFailure = error.message;
       logRefusal(cx.facts, "error", EPOCH_NOT_WRITTEN, { epoch, failure: error.message });

@@ -104,6 +104,11 @@ export class NetHost {
     return this.#ports.get(port);
   }
 
+  /** @internal */
+  get listeners(): Listener[] {
+    return this.#tcp.listeners;
+  }
+
   get pendingHandshakes(): number {
     return this.#tcp.handshaking.size;
   }

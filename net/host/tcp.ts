@@ -5,6 +5,8 @@
 import net from "node:net";
 import type { LookupFunction, Server, Socket } from "node:net";
 import type { Server as TlsServer, TLSSocket } from "node:tls";
+import type { Duplex } from "node:stream";
+import type { CertificateExpiry } from "../../core/config.ts";
 import type { Address, ConnId, Millis, Port } from "../../core/actor.ts";
 import { BareSockets } from "./bare-socket.ts";
 import type { BareSocket } from "./bare-socket.ts";
@@ -31,6 +33,8 @@ export interface Listener {
 }
 
 export interface TlsListener {
+  /** The certificates that the next handshake would use. */
+  readonly expiries?: () => readonly CertificateExpiry[];
   /** Returns a function that starts a handshake. `setUp` gets each TLS server: a new one after every reload. */
   readonly acceptor: (setUp: (server: TlsServer) => void) => (socket: Socket) => void;
   /** A connection's first byte decides whether it speaks TLS. */
@@ -57,8 +61,8 @@ export interface Dialling {
   readonly outcomes?: { onReached(to: Address, failure?: string): void; onUnreachable(to: Address): void } | undefined;
 }
 export interface TlsDialler {
-  /** Starts a connection that emits `secureConnect` once the peer is verified. */
-  readonly connect: (host: string, port: number, lookup?: LookupFunction) => TLSSocket;
+  /** Starts a connection that emits `secureConnect` once the peer is verified. `over` stands in for TCP. */
+  readonly connect: (host: string, port: number, lookup?: LookupFunction, over?: Duplex) => TLSSocket;
 }
 
 export interface TcpEvents extends LinkEvents {
@@ -328,6 +332,10 @@ export class Tcp {
     this.#events.accepted(conn, port, from, subject);
     if (link.wantsBytes) socket.resume();
     else socket.pause();
+  }
+
+  get listeners(): Listener[] {
+    return [...this.#servers.keys()];
   }
 
   #handleHandshakes(server: TlsServer, { port, tls }: Listener): void {

@@ -28,7 +28,7 @@ export async function openEndpoints(instance: Instance): Promise<Endpoints> {
     let tls: HttpOptions["tls"];
     if (settings.tls !== undefined) {
       const { contextSource, listening } = await import("../tls/context.ts");
-      tls = listening(
+      tls = instance.adminTls = listening(
         settings.tls,
         !settings.forceHttps,
         contextSource(settings.tls, { prefix: "ssl.quorum.", where }, facts.log.bind(facts)),

@@ -6,10 +6,12 @@ import { constants } from "node:crypto";
 import fs from "node:fs";
 import tls from "node:tls";
 import type { Facts } from "../../core/actor.ts";
+import type { CertificateExpiry } from "../../core/config.ts";
 import { STORE_KEYS, storesOf } from "../config/rows.ts";
 import type { TlsRole, TlsSettings } from "../config/rows.ts";
 import type { TlsListener } from "../host/tcp.ts";
 import { ExitCode, StartError } from "../start-error.ts";
+import { expiriesOf } from "./expiry.ts";
 import { matchesClient } from "./host-names.ts";
 import { namesakesIn } from "./namesakes.ts";
 import { purposeProblem } from "./purpose.ts";
@@ -18,7 +20,10 @@ import type { TlsKeys } from "./stores.ts";
 import { subjectName } from "./subject-name.ts";
 
 /** Returns the current keys and certificates: the same object until they are reloaded. */
-export type ContextSource = () => tls.SecureContextOptions;
+export interface ContextSource {
+  (): tls.SecureContextOptions;
+  readonly expiries: () => CertificateExpiry[];
+}
 
 const HANDSHAKE_MS = 5000;
 const VERSIONS: readonly tls.SecureVersion[] = ["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"];
@@ -60,6 +65,7 @@ export function listening(
   };
   return {
     plainToo,
+    expiries: source.expiries,
     detectionTimeout: handshakeTimeout,
     acceptor(setUp) {
       let current: { context: tls.SecureContextOptions; server: tls.Server } | undefined;
@@ -115,7 +121,7 @@ export function contextSource(
   };
   let loaded = files.map(fileVersion).join();
   let context = load();
-  return () => {
+  const current = (): tls.SecureContextOptions => {
     const version = reload ? files.map(fileVersion).join() : loaded;
     if (version === loaded) return context;
     loaded = version;
@@ -127,6 +133,7 @@ export function contextSource(
     }
     return context;
   };
+  return Object.assign(current, { expiries: () => expiriesOf(current(), keys.prefix, { own, trusted }) });
 }
 
 function fileVersion(file: string): string {

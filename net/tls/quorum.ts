@@ -33,6 +33,7 @@ export function quorumTls(
   return {
     listener: {
       ...listening(settings, plainToo, accepting),
+      expiries: () => [...accepting.expiries(), ...dialling.expiries()],
       async identify(socket) {
         const certificate = socket.getPeerCertificate();
         if (certificate?.raw === undefined) return { subject: undefined };
@@ -43,24 +44,30 @@ export function quorumTls(
         return known ? { subject: undefined } : undefined;
       },
     },
-    dialler: {
-      connect(host, port, lookup) {
-        const context = dialling();
-        // The types do not know allowHalfOpen, which Node takes.
-        const options: tls.ConnectionOptions & { readonly allowHalfOpen: boolean } = {
-          ...context,
-          host,
-          port,
-          lookup,
-          servername: serverName(host),
-          allowHalfOpen: true,
-          checkServerIdentity: (_name, certificate) =>
-            checkServers ? checkServer(certificate, host, socket.remoteAddress) : undefined,
-        };
-        const socket = tls.connect(options);
-        namesakesIn(context)?.dialled(socket);
-        return socket;
-      },
+    dialler: tlsDialler(dialling, checkServers),
+  };
+}
+
+/** With `checkServers`, the peer's certificate must name the host that is dialled. */
+export function tlsDialler(dialling: () => tls.SecureContextOptions, checkServers: boolean): TlsDialler {
+  return {
+    connect(host, port, lookup, over) {
+      const context = dialling();
+      // The types do not know allowHalfOpen, which Node takes.
+      const options: tls.ConnectionOptions & { readonly allowHalfOpen: boolean } = {
+        ...context,
+        host,
+        port,
+        lookup,
+        socket: over,
+        servername: serverName(host),
+        allowHalfOpen: true,
+        checkServerIdentity: (_name, certificate) =>
+          checkServers ? checkServer(certificate, host, socket.remoteAddress) : undefined,
+      };
+      const socket = tls.connect(options);
+      namesakesIn(context)?.dialled(socket);
+      return socket;
     },
   };
 }

@@ -152,6 +152,10 @@ const TABLE = {
     "misbehaviour harms no other client",
     "After a client's misbehaviour, a healthy server keeps its other connections, and serves new ones up to its limits.",
   ],
+  L10: [
+    "a member says why it does not serve",
+    "A member that does not serve states a reason in its status and its metric, and reports no progress while its roles keep failing.",
+  ],
   V1: [
     "derived state is exact",
     "Between events, every counter, index, cache and flag of a server or a client agrees with the state that it is derived from.",

@@ -35,12 +35,16 @@ export class DerivedState {
   #audits = 0;
   #hasFailed = false;
 
-  constructor(world: Simulator, report: ReportViolation) {
+  /** A world has one inspector, so this one passes each event on to `next`. */
+  constructor(world: Simulator, report: ReportViolation, next?: { afterEvent(host: SimHost): void }) {
     this.#world = world;
     this.#report = report;
     const onUnusual = (host: string): void => void (this.#accountOf(host).isDue = true);
     world.hear({ onRole: onUnusual, onMark: onUnusual, onRefused: onUnusual, onActivated: onUnusual });
-    world.inspectWith((host, event) => this.#afterEvent(host, event));
+    world.inspectWith((host, event) => {
+      this.#afterEvent(host, event);
+      next?.afterEvent(host);
+    });
   }
 
   /** Audits every running host in depth, when a run is quiet. Returns the number of audits so far. */

@@ -32,6 +32,7 @@ import { finding } from "../base/finding.ts";
 import type { InvariantId } from "../base/invariants.ts";
 import { afterDelays, runUntil, serverOptionsOf } from "./shared.ts";
 import { DerivedState } from "../checkers/derived-state.ts";
+import { Reasons } from "../checkers/reasons.ts";
 import { LeaderLog } from "./leader-log.ts";
 import { accountOf } from "./account.ts";
 
@@ -65,6 +66,7 @@ export class EnsembleRun {
   readonly verdict: Verdict;
   readonly report: ReportViolation;
   readonly #derived: DerivedState;
+  readonly #reasons: Reasons;
   readonly #peers = new Map<string, Peer>();
   readonly #phases: readonly PhaseName[];
   /** Servers that stay faulty in the last phase. */
@@ -123,7 +125,8 @@ export class EnsembleRun {
       () => world.now,
       (server) => this.checkers.epochs.of(server),
     );
-    this.#derived = new DerivedState(world, this.verdict.reportLatent);
+    this.#reasons = new Reasons(world, this.verdict.reportLatent, (host) => this.#peers.get(host)?.monitor.status());
+    this.#derived = new DerivedState(world, this.verdict.reportLatent, this.#reasons);
     this.checkers.deadSessions.watch(this.history);
     this.checkers.steps.listen(world.network);
     this.checkers.repairs.network = world.network;
@@ -140,6 +143,7 @@ export class EnsembleRun {
     this.premises.set("whole state", this.checkers.states.premises);
     this.premises.set("S1", this.checkers.deadSessions.premises);
     this.premises.set("V1", this.#derived.auditAll());
+    this.premises.set("L10", this.#reasons.premises);
     this.premises.set("P1", this.probes.count);
     if (this.verdict.hasStalled) this.marks.mark("too many damaged to repair");
     this.marks.countClientMarks(this.history);

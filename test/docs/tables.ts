@@ -3,6 +3,8 @@ import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import { limitsOf } from "../../core/limits.ts";
 import { METRICS } from "../../core/server/monitoring/metrics.ts";
 import { OTHERWISE, RULES } from "../../core/server/recovery/table.ts";
+import { RESOURCES } from "../../core/server/monitoring/resources.ts";
+import { ROLE_WAITS } from "../../core/server/role-waits.ts";
 import { WAITS } from "../../core/server/recovery/waits.ts";
 import { CONFIG_KEY_GROUPS } from "../../net/config/keys.ts";
 import type { KeyGroup, KeyRow } from "../../net/config/rows.ts";
@@ -59,8 +61,26 @@ const PARTS: Readonly<Record<string, () => string>> = {
     ),
   waits: () =>
     table(
-      ["The reason contains", "`kind`", "Cause", "Way out"],
-      Object.values(WAITS).map(({ says, kind, cause, wayOut }) => [code(says), code(kind), cause, wayOut]),
+      ["Name", "The reason contains", "`kind`", "Cause", "Way out"],
+      Object.entries({ ...WAITS, ...ROLE_WAITS }).map(([name, { says, kind, cause, wayOut }]) => [
+        code(name),
+        code(says),
+        code(kind),
+        cause,
+        wayOut,
+      ]),
+    ),
+  resources: () =>
+    table(
+      ["What", "Gauges", "Warning in the log", "Logged when", "Alert", "Remedy"],
+      RESOURCES.map(({ name, gauges, warning, when, alert, remedy: [page, title] }) => [
+        name,
+        gauges.map(code).join(", "),
+        code(warning),
+        when,
+        code(alert),
+        `[${title}](${page}#${title.toLowerCase().replaceAll(" ", "-")})`,
+      ]),
     ),
   faults: () =>
     table(

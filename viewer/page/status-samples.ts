@@ -18,7 +18,7 @@ export interface Status {
   readonly version: string;
   readonly last_zxid?: string;
   readonly leader_id?: number;
-  readonly waiting?: { readonly reason: string; readonly command: string };
+  readonly waiting?: { readonly name?: string; readonly reason: string; readonly command: string };
   readonly members: readonly Member[];
   readonly metrics: Readonly<Record<string, number>>;
 }

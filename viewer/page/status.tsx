@@ -44,6 +44,7 @@ function App(): VNode {
           <section class="waiting">
             <p>Waiting: {status.waiting.reason}.</p>
             <code>{status.waiting.command}</code>
+            {status.waiting.name && <p>Name: {status.waiting.name}</p>}
           </section>
         )}
         <dl>

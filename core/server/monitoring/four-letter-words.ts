@@ -37,7 +37,8 @@ export function isWhitelisted(word: Word, { fourLetterWords, readOnlyModeEnabled
 
 /** The answer to `srvr why`. */
 function troubleOf({ waiting, config }: WordSource): string {
-  const lines = waiting === undefined ? [] : [`Waiting: ${waiting.reason}`, `Command: ${waiting.command}`];
+  const lines =
+    waiting === undefined ? [] : [`Waiting: ${waiting.reason}`, `Command: ${waiting.command}`, `Name: ${waiting.name}`];
   for (const problem of config.description.unboundPorts?.() ?? []) lines.push(`Warning: ${problem}`);
   return lines.map((line) => `${printable(line)}\n`).join("");
 }

@@ -9,6 +9,7 @@ import { quantile, Summary } from "../../pipeline/summary.ts";
 import type { LearnerDescription } from "../../zab/role.ts";
 import type { ServerMode } from "../clients/port.ts";
 import type { ServerStatus } from "./monitor.ts";
+import { epochsLeft, isExpiring, treeCopyBytes } from "./resources.ts";
 import { highestCounter } from "./sequence-counters.ts";
 
 type Value = number | Summary;
@@ -147,8 +148,10 @@ export const METRICS: readonly Metric[] = [
   quota("quota_count_usage_per_namespace", "nodes under a quota"),
   quota("quota_bytes_usage_per_namespace", "bytes under a quota"),
 
-  steadyGauge("waiting", "1 while the server states a reason why it has no leader (not in Apache)", (status) =>
-    Number(status.waiting !== undefined && (status.state === undefined || status.mode === "read-only")),
+  steadyGauge(
+    "waiting",
+    "1 while a member does not serve, or serves only reads; its status says why (not in Apache)",
+    (status) => Number(status.waiting !== undefined && (status.state === undefined || status.mode === "read-only")),
   ),
   steadyGauge("two_ensembles", "1 while members have the data of two ensembles (not in Apache)", ({ waiting }) =>
     Number(waiting?.kind === "ensemble"),
@@ -160,6 +163,41 @@ export const METRICS: readonly Metric[] = [
   volumeGauge("snapshot", "size", "size of the volume of dataDir"),
   volumeGauge("log", "free", "free space on the volume of dataLogDir"),
   volumeGauge("log", "size", "size of the volume of dataLogDir"),
+  steadyGauge(
+    "memory_used_bytes",
+    "memory of the process that counts against its limit (not in Apache)",
+    ({ config }) => config.description.memory?.()?.used,
+  ),
+  steadyGauge(
+    "memory_limit_bytes",
+    "the limit on memory that the process would reach first (not in Apache)",
+    ({ config }) => config.description.memory?.()?.limit,
+  ),
+  steadyGauge("tree_copy_bytes", "estimated memory of a backup's copy of the tree (not in Apache)", treeCopyBytes),
+  steadyGauge(
+    "heap_used_bytes",
+    "JavaScript heap in use (not in Apache)",
+    ({ config }) => config.description.heap?.().used,
+  ),
+  steadyGauge(
+    "heap_limit_bytes",
+    "limit of the JavaScript heap (not in Apache)",
+    ({ config }) => config.description.heap?.().limit,
+  ),
+  steadyGauge(
+    "certificates_expiring",
+    "certificates that expire soon, or have expired (not in Apache)",
+    ({ config }) => config.description.certificates?.().filter(isExpiring).length,
+  ),
+  steadyGauge(
+    "certificate_expiry_seconds",
+    "time until the first certificate expires (not in Apache)",
+    ({ config }) => {
+      const first = config.description.certificates?.()[0];
+      return first && Math.floor(first.left / 1000);
+    },
+  ),
+  steadyGauge("epochs_left", "epochs that later leaders can still use (not in Apache)", epochsLeft),
 
   quotaCounter("quota_exceeded_error_per_namespace", "writes rejected by a hard quota"),
   quotaCounter("quota_exceeded_warning_per_namespace", "writes above a soft or unenforced quota (not in Apache)"),

@@ -14,6 +14,7 @@ import type { ClientPort, ServerMode, WordAnswer } from "../clients/port.ts";
 import { LATER } from "../clients/port.ts";
 import type { Waiting } from "../recovery/wait-messages.ts";
 import { answerWord, isWhitelisted } from "./four-letter-words.ts";
+import { ResourceWarnings } from "./resources.ts";
 import { SequenceWarnings } from "./sequence-counters.ts";
 
 /** The part of the status that depends on the server's role. */
@@ -25,8 +26,10 @@ export interface ServerFacts {
   readonly role?: RoleDescription | undefined;
   /** The active and the proposed configuration. Set on an ensemble member. */
   readonly view?: QuorumView | undefined;
-  /** Why an ensemble member has no leader, or another does not join it. */
+  /** Why an ensemble member does not serve, or another does not join it. */
   readonly waiting?: Waiting | undefined;
+  /** Set on an ensemble member. */
+  readonly acceptedEpoch?: number | undefined;
   readonly servingSince?: Millis | undefined;
 }
 
@@ -47,6 +50,7 @@ export class Monitor {
   readonly #trace = { mask: 306n };
   readonly #stats: ServerStats;
   readonly #sequences = new SequenceWarnings();
+  readonly #resources = new ResourceWarnings();
 
   constructor(config: ServerConfig, stats: ServerStats, port: ClientPort, disk: DiskRunner, facts: () => ServerFacts) {
     this.#disk = disk;
@@ -66,7 +70,9 @@ export class Monitor {
     // The host measures it again when it is read.
     this.#config.description.keptBytes?.();
     this.#config.description.volumes?.();
-    const { state } = this.#facts();
+    const status = this.status();
+    const { state } = status;
+    this.#resources.tick(facts, now, status);
     // No request waits for a server that is loading its data.
     this.#stats.slow.tick(facts, now, state === undefined ? 0 : lag);
     if (state !== undefined) this.#sequences.tick(facts, now, state.tree);

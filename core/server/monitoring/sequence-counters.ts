@@ -10,6 +10,7 @@ const CHECK_INTERVAL: Millis = 1000;
 const REPEAT_INTERVAL: Millis = 3_600_000;
 const LINES_PER_INTERVAL = 10;
 
+export const SEQUENCE_WARNING = "a sequence counter is running out";
 const ADVICE =
   `At ${COUNTER_MAX} the numbers of this node's sequential children stop increasing, which breaks locks and queues. ` +
   "Before then, move its application to a new parent with the same ACL, where numbers begin at 0. " +
@@ -46,7 +47,7 @@ export class SequenceWarnings {
       if (this.#warned.size === 0) this.#repeatAt = now + REPEAT_INTERVAL;
       this.#warned.add(path);
       const counter = counterOf(tree, node);
-      facts.log("warn", "a sequence counter is running out", {
+      facts.log("warn", SEQUENCE_WARNING, {
         counter,
         left: Math.max(0, COUNTER_MAX - counter),
         parents: high.length,

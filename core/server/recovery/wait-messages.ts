@@ -12,6 +12,8 @@ import type { WaitFacts, WaitKind, WaitName } from "./waits.ts";
 import { absentVoters, bestVoter, observerAhead, unreadableMembers, WAITS } from "./waits.ts";
 
 export interface Waiting {
+  /** Its row in the manual's table of waits. */
+  readonly name: string;
   readonly kind: WaitKind;
   readonly reason: string;
   readonly command: string;
@@ -40,7 +42,7 @@ const COMPARE =
 
 export function describeWait(wait: WaitName, facts: WaitFacts, directories: Directories): Waiting {
   const [reason, command] = ADVICE[wait](facts, directories);
-  return { kind: WAITS[wait].kind, reason: reason.join(". "), command };
+  return { name: wait, kind: WAITS[wait].kind, reason: reason.join(". "), command };
 }
 
 const ADVICE: Readonly<Record<WaitName, (facts: WaitFacts, directories: Directories) => Advice>> = {

@@ -27,9 +27,10 @@ export interface WaitFacts extends Copies {
  * - `config`: enough are for the active configuration, but not for a proposed one;
  * - `data`: too few of them have their data;
  * - `repair`: there is a leader, which this member may not follow yet;
- * - `ensemble`: some members have the data of another ensemble, or a fork of this one's. This member may serve meanwhile.
+ * - `ensemble`: some members have the data of another ensemble, or a fork of this one's. This member may serve meanwhile;
+ * - `progress`, `failure`: this member is on its way to a role, or its roles fail. See role-waits.ts.
  */
-export type WaitKind = "quorum" | "config" | "data" | "repair" | "ensemble";
+export type WaitKind = "quorum" | "config" | "data" | "repair" | "ensemble" | "progress" | "failure";
 
 export type WaitName =
   | "twoHistories"
@@ -47,12 +48,15 @@ export type WaitName =
   | "noData"
   | "observerApart";
 
-interface Wait {
+export interface WaitRow {
   readonly kind: WaitKind;
   /** The row as the manual prints it. `says` is a part of the message. */
   readonly says: string;
   readonly cause: string;
   readonly wayOut: string;
+}
+
+interface Wait extends WaitRow {
   readonly applies: (facts: WaitFacts) => boolean;
 }
 

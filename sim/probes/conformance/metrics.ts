@@ -1,4 +1,6 @@
 /** Checks every value of `mntr` after a known workload. A value that the workload does not explain must be zero. */
+import type { Zxid } from "../../../core/base/zxid.ts";
+import { epochOf } from "../../../core/base/zxid.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { STAT_BYTES, readStat } from "../../../core/protocol/data.ts";
@@ -106,6 +108,8 @@ export function probeMetrics(bed: Testbed): void {
     max_connection_memory_bytes: watchBytes,
     connection_memory_bytes: watchBytes + "mntr".length,
     approximate_data_size: "//zookeeper/zookeeper/quota/zookeeper/config/m/m/f".length + configBytes + data,
+    tree_copy_bytes: valueOf("approximate_data_size") + 6 * 250,
+    epochs_left: 2 ** 21 - 1 - epochOf(client.zxid as Zxid),
     uptime: [SETTLING, bed.host.now - began + DELIVERY],
     sync_processor_request_queued: txns,
     max_latency: Math.max(valueOf("max_updatelatency"), valueOf("max_readlatency")),

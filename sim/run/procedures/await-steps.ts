@@ -15,6 +15,7 @@ import {
 import type { ServerStatus } from "../../../core/server/monitoring/monitor.ts";
 import type { Waiting } from "../../../core/server/recovery/wait-messages.ts";
 import { ANOTHER_DATA_DIR, GO_ON_FROM, MAY_BE_AHEAD } from "../../../core/server/recovery/wait-messages.ts";
+import { WAITS } from "../../../core/server/recovery/waits.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { nameOf } from "../../base/names.ts";
 import type { ProcedureRun } from "./procedure-run.ts";
@@ -149,8 +150,10 @@ export function awaitReason(run: ProcedureRun, servers: readonly string[], keeps
   }
 }
 
+/** Only a wait for other members or for the operator. Every member that does not serve has some reason. */
 function waitingOf(run: ProcedureRun, server: string): ServerStatus["waiting"] {
-  return run.deployment.statusOf(server)?.waiting;
+  const waiting = run.deployment.statusOf(server)?.waiting;
+  return waiting !== undefined && waiting.name in WAITS ? waiting : undefined;
 }
 
 function formatStates(run: ProcedureRun, servers: readonly string[]): Mention {
@@ -159,7 +162,7 @@ function formatStates(run: ProcedureRun, servers: readonly string[]): Mention {
     if (status === undefined) return "is down";
     if (status.state !== undefined) return `serves as ${status.mode}`;
     const kind = waitingOf(run, server)?.kind;
-    return kind === undefined ? "states no reason" : `waits for ${kind}`;
+    return kind === undefined ? `states no reason but "${status.waiting?.name ?? "loading"}"` : `waits for ${kind}`;
   };
   return { hosts: servers, as: servers.map((server) => `${server} ${stateOf(server)}`).join(", ") };
 }

@@ -11,6 +11,7 @@ import { ProcedureRun } from "./procedure-run.ts";
 import type { ProcedureStep } from "../../scenario/procedure.ts";
 import { formatStep } from "../../scenario/procedure.ts";
 import { finding } from "../../base/finding.ts";
+import { Reasons } from "../../checkers/reasons.ts";
 import { DerivedState } from "../../checkers/derived-state.ts";
 
 /** The interval at which the operator repeats a reconfiguration that has not taken effect. */
@@ -18,7 +19,8 @@ const RECONFIG_RETRY = 200;
 
 export function runProcedure(scenario: Scenario, options: RunOptions): Report {
   const run = new ProcedureRun(scenario, options);
-  const derived = new DerivedState(run.world, run.verdict.reportLatent);
+  const reasons = new Reasons(run.world, run.verdict.reportLatent, (host) => run.deployment.statusOf(host));
+  const derived = new DerivedState(run.world, run.verdict.reportLatent, reasons);
   const backups = new Map<string, Files>();
   for (const step of scenario.procedure!.steps) {
     const { at = 0, after = 0 } = step;

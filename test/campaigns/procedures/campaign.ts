@@ -3,6 +3,7 @@
  * on Apache's, and compares the outcomes. Each history is written once, and copied for its rows.
  */
 import { InvalidArgumentError } from "commander";
+import { WAITS } from "../../../core/server/recovery/waits.ts";
 import { Ensemble } from "../../interop/support/ensemble.ts";
 import type { ServerKind } from "../../interop/support/servers.ts";
 import { type Campaign, type Runner, workersOption } from "../runner.ts";
@@ -37,7 +38,7 @@ async function decide(
   const { output } = await site.shell(id, 'vivarium status "$CFG"');
   const side = new RegExp(`the data of server [${current.join("")}], run "(.*?)"`);
   const command = (side.exec(output) ?? /^Command: (vivarium data accept-loss .*)/m.exec(output))?.[1];
-  if (command === undefined) return /^Waiting: /m.test(output) ? "no command" : "no reason";
+  if (command === undefined) return (/^Name: (\w+)/m.exec(output)?.[1] ?? "") in WAITS ? "no command" : "no reason";
   await site.shell(id, command);
   await site.settle();
   const outcome = await site.observe(ids);

@@ -144,7 +144,7 @@ test("while it waits, an intact member serves reads and zk_waiting, and a damage
   expect(new RawClient(whole, { readOnly: true }).stat("/last")).toBeDefined();
   expect(ask(whole, "mntr")).toContain("zk_waiting\t1\n");
   expect(ask(broken, "srvr why")).toMatch(
-    /^Waiting: no answer from servers 2, 3.*\nCommand: vivarium serve zoo.cfg\n$/,
+    /^Waiting: no answer from servers 2, 3.*\nCommand: vivarium serve zoo.cfg\nName: noQuorum\n$/,
   );
   expect(ask(emptied("1").meet(), "srvr why")).toMatch(/^Zookeeper version/);
 });

@@ -1,0 +1,120 @@
+/**
+ * Why a member does not serve although no wait of recovery/waits.ts applies: it is on its way to a role, or its roles
+ * fail. These rows only describe, and decide nothing. The first that applies is the reason, and the last always applies.
+ */
+import type { StorageError } from "../storage/disk-runner.ts";
+import type { Role } from "../zab/role.ts";
+import type { Phase } from "./peer-phase.ts";
+import type { Waiting } from "./recovery/wait-messages.ts";
+import type { WaitRow } from "./recovery/waits.ts";
+
+export interface EndedRole {
+  readonly kind: Role["kind"];
+  readonly leader: number;
+  readonly reason: string;
+}
+
+export interface RoleFacts {
+  readonly phase: Phase["kind"];
+  readonly isStopping: boolean;
+  /** The roles in a row that ended before they served. */
+  readonly failedRoles: number;
+  readonly lastRole: EndedRole | undefined;
+  /** Why the last write of an epoch failed. */
+  readonly diskError: StorageError | undefined;
+}
+
+export type RoleWaitName = "loading" | "stopping" | "diskFull" | "diskError" | "roleFails" | "syncing" | "electing";
+
+interface RoleWait extends WaitRow {
+  readonly command: string;
+  readonly advice?: string;
+  readonly applies: (facts: RoleFacts) => boolean;
+}
+
+const STATUS = "vivarium status zoo.cfg";
+const DOCTOR = "vivarium doctor zoo.cfg";
+/** One failed role is ordinary when members start or stop during an election. */
+const FAILURES_MIN = 2;
+
+export const ROLE_WAITS: Readonly<Record<RoleWaitName, RoleWait>> = {
+  loading: {
+    kind: "progress",
+    says: "is loading its data",
+    cause: "The member has just started.",
+    wayOut: "Wait.",
+    command: STATUS,
+    applies: ({ phase }) => phase === "recovering",
+  },
+  stopping: {
+    kind: "progress",
+    says: "is stopping",
+    cause: "The member was asked to stop, and finishes its writes.",
+    wayOut: "Wait until it has exited.",
+    command: STATUS,
+    applies: ({ isStopping }) => isStopping,
+  },
+  diskFull: {
+    kind: "failure",
+    says: "has no room on its disk",
+    cause: "The member was elected, but its disk is too full for the new epoch.",
+    wayOut: "[Free some space](repair.md#a-full-disk). The member tries again by itself.",
+    advice: 'Follow "A full disk" in docs/repair.md',
+    command: DOCTOR,
+    applies: ({ diskError }) => diskError?.code === "full",
+  },
+  diskError: {
+    kind: "failure",
+    says: "cannot write to its disk",
+    cause: "The member was elected, but another error prevents it from storing the new epoch.",
+    wayOut: "Correct the error that the reason names, such as a permission or a read-only mount.",
+    advice: "Check the volume of dataDir, and its permissions",
+    command: DOCTOR,
+    applies: ({ diskError }) => diskError !== undefined,
+  },
+  roleFails: {
+    kind: "failure",
+    says: "fails to lead or follow after each election",
+    cause: "Elections succeed, but at least two roles in a row have ended before the member served.",
+    wayOut:
+      "Read the other members' reasons. Check that the members reach each other's quorum ports, and that `initLimit` is long enough to transfer the tree.",
+    advice:
+      "Run the command on the other members too. Check that the quorum ports are reachable, and that initLimit is long enough to transfer the tree",
+    command: STATUS,
+    applies: ({ failedRoles }) => failedRoles >= FAILURES_MIN,
+  },
+  syncing: {
+    kind: "progress",
+    says: "is synchronizing after an election",
+    cause: "A leader is elected, and brings its followers up to date.",
+    wayOut: "Wait.",
+    command: STATUS,
+    applies: ({ phase }) => phase === "syncing",
+  },
+  electing: {
+    kind: "progress",
+    says: "is waiting for the result of an election",
+    cause: "The member knows of nothing that prevents an election.",
+    wayOut: "Wait. If it lasts, read the other members' reasons.",
+    advice: "If that lasts, run the command on the other members",
+    command: STATUS,
+    applies: () => true,
+  },
+};
+
+const NAMES = Object.keys(ROLE_WAITS) as RoleWaitName[];
+
+/** `known` is the wait of recovery/waits.ts, which comes first. It must not hide a disk that fails. */
+export function whyNotServing(known: Waiting | undefined, facts: RoleFacts): Waiting {
+  const { diskError, lastRole } = facts;
+  if (known !== undefined)
+    return diskError === undefined ? known : { ...known, reason: `${known.reason}. Also, ${diskError.message}` };
+  const name = NAMES.find((each) => ROLE_WAITS[each].applies(facts))!;
+  const { kind, says, advice, command } = ROLE_WAITS[name];
+  const evidence = facts.isStopping ? undefined : (diskError?.message ?? (lastRole && describeEnd(lastRole)));
+  return { name, kind, reason: [`this server ${says}`, evidence, advice].filter(Boolean).join(". "), command };
+}
+
+function describeEnd({ kind, leader, reason }: EndedRole): string {
+  return `Its last role, ${kind === "leading" ? kind : `${kind} server ${leader}`}, has ended: ${reason}`;
+}

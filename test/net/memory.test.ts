@@ -1,0 +1,26 @@
+import os from "node:os";
+import { expect, test } from "vitest";
+import { memoryGauge } from "../../net/memory.ts";
+
+const LIMIT = 2 ** 28;
+const gaugeWith = (groups: string, files: Record<string, string | number>) =>
+  memoryGauge((file) =>
+    file === "/proc/self/cgroup" ? groups : `${files[file.replace("/sys/fs/cgroup/", "")] ?? ""}\n`,
+  )();
+
+test.each([
+  ["a container", "0::/\n", { "memory.max": LIMIT }],
+  ["a service's slice", "0::/a/b\n", { "a/b/memory.max": "max", "a/memory.max": LIMIT }],
+  ["MemoryHigh", "0::/a\n", { "a/memory.max": 2 * LIMIT, "a/memory.high": LIMIT }],
+  ["a container of cgroup v1", "4:memory:/docker/1\n0::/\n", { "memory/memory.limit_in_bytes": LIMIT }],
+])("memory is measured against the limit of %s", (_, groups, files) => {
+  expect(gaugeWith(groups, files)).toMatchObject({ limit: LIMIT, limitedBy: "the container or cgroup" });
+});
+
+test.each([
+  ["", {}],
+  ["0::/\n", { "memory.max": "max" }],
+  ["4:memory:/\n", { "memory/memory.limit_in_bytes": "9223372036854771712" }],
+])("without a limit, memory is measured against the machine's (%#)", (groups, files) => {
+  expect(gaugeWith(groups, files)!.limit).toBe(os.totalmem());
+});
