@@ -16,6 +16,8 @@ import {
   OUTCOME_OTHER,
   OUTCOME_PENDING,
   outcomeRequest,
+  UNHEARD_ANSWER,
+  unheardRequest,
 } from "../../core/server/loss-request.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { pathOf } from "../../net/data/read-only-host.ts";
@@ -26,6 +28,8 @@ import { outliveOutput, say } from "./records.ts";
 const WAIT_MS = 8000;
 /** Long enough for an election and the transfer of a usual tree. */
 const OUTCOME_MS = 15_000;
+/** A member that has just taken a request reads no other while it synchronizes. */
+const UNHEARD_MS = 3000;
 const POLL_MS = 50;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
@@ -49,13 +53,16 @@ export async function acceptLoss(config: ServeConfig, copy: CopyName | undefined
   for (const signal of SIGNALS) process.once(signal, stopWaiting);
   try {
     const request = lossRequest(Date.now(), copy);
-    const refusal = refusalIn(await ask(config, request, performance.now() + WAIT_MS, interrupt.signal), copy);
+    const answer = await ask(config, request, performance.now() + WAIT_MS, interrupt.signal);
+    const refusal = refusalIn(answer, copy);
     if (refusal !== undefined) {
       await say(`Nothing was changed: ${refusal}. "vivarium status" says what it does.`);
+      if (answer) await sayUnheard(config, interrupt.signal);
       return false;
     }
     await say("The member has taken the request.");
     await say(describeOutcome(await awaitOutcome(config, interrupt.signal), copy));
+    await sayUnheard(config, interrupt.signal);
     return true;
   } finally {
     for (const signal of SIGNALS) process.off(signal, stopWaiting);
@@ -79,6 +86,17 @@ async function ask(
   const answer = withdraw(file) ? undefined : fs.existsSync(answerFile) ? fs.readFileSync(answerFile, "utf8") : "";
   fs.rmSync(answerFile, { force: true });
   return answer;
+}
+
+async function sayUnheard(config: ServeConfig, signal: AbortSignal): Promise<void> {
+  const answer = await ask(config, unheardRequest(Date.now()), performance.now() + UNHEARD_MS, signal);
+  const ids = answer?.startsWith(UNHEARD_ANSWER) ? answer.slice(UNHEARD_ANSWER.length) : "";
+  if (ids === "") return;
+  const servers = `${ids.includes(",") ? "servers" : "server"} ${ids}`;
+  await say(
+    `The member has not heard from ${servers}, which may have later writes than any shown here.`,
+    process.stderr,
+  );
 }
 
 function refusalIn(answer: string | undefined, copy: CopyName | undefined): string | undefined {

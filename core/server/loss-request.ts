@@ -28,6 +28,9 @@ export const OUTCOME_DONE = "done";
 export const OUTCOME_PENDING = "pending: ";
 export const OUTCOME_OTHER = "not done: ";
 const OUTCOME = "outcome";
+/** How the answer to {@link unheardRequest} begins. Server ids follow, with commas between them. */
+export const UNHEARD_ANSWER = "unheard: ";
+const UNHEARD = "unheard";
 
 /** The data of one ensemble, up to a zxid at least. `ensemble` is the id of its identity, or 0. */
 export interface CopyName {
@@ -59,17 +62,23 @@ export function outcomeRequest(wall: Millis): string {
   return `${wall} ${OUTCOME}`;
 }
 
+/** Asks which members were absent at the last request. 0.5.0 ignores the last word, and answers with the outcome. */
+export function unheardRequest(wall: Millis): string {
+  return `${outcomeRequest(wall)} ${UNHEARD}`;
+}
+
 /** Answers a request, if there is one. `decide` returns why it is refused, or the copy to go on from, which is the result. */
 export function* takeLossRequest(
   io: DiskIo,
   decide: (named: CopyName | undefined) => CopyName | string,
   outcome: () => string,
+  unheard: readonly number[],
 ): DiskJob<CopyName | undefined> {
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, ACCEPT_LOSS_REQUEST)));
   if (typeof text !== "string") return undefined;
-  const [time, name] = text.trim().split(" ");
+  const [time, name, detail] = text.trim().split(" ");
   if (name === OUTCOME) {
-    yield* answer(io, outcome());
+    yield* answer(io, detail === UNHEARD ? UNHEARD_ANSWER + unheard.join(", ") : outcome());
     return undefined;
   }
   const named = name === undefined ? undefined : parseCopy(name);

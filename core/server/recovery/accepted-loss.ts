@@ -12,6 +12,7 @@ import { formatCopy, LOSS_REQUEST_LIFETIME, takeLossRequest } from "../loss-requ
 import type { Repair } from "../repair.ts";
 import { REPAIR_WAITING } from "../repair.ts";
 import { answerRequest, commandedCopy, takesRequests } from "./acceptance.ts";
+import { absentMembers } from "./copies.ts";
 import type { Expectation } from "./outcome.ts";
 import { expectationOf, outcomeOf } from "./outcome.ts";
 import type { OwnState } from "./own-state.ts";
@@ -47,6 +48,8 @@ export class AcceptedLoss {
   readonly #life: Lifecycle;
   /** The last request that this member has taken. Unlike its command, it outlasts the wait, for the sake of the outcome. */
   #taken: (Expectation & { readonly until: Millis }) | undefined;
+  /** The members that were absent when the last request was taken or refused. */
+  #unheard: readonly number[] = [];
   #isPolling = false;
   /** A member that its leader refuses spends part of its time on attempts to follow, and reports this meanwhile. */
   #refusal: Waiting | undefined;
@@ -121,12 +124,14 @@ export class AcceptedLoss {
       const s = this.#life.rejoin.situation();
       const { wait } = decide(s);
       const copy = answerRequest(s, wait, named);
+      // A member that serves keeps no messages of its own ensemble, so a connection counts instead.
+      this.#unheard = absentMembers(s.view, s).filter((id) => !s.isServing || !this.#life.election.links.isUp(id));
       if (typeof copy !== "string") expected = expectationOf(s, wait, copy);
       return copy;
     };
     this.#host.disk.run(
       cx,
-      (io) => takeLossRequest(io, answer, () => outcomeOf(this.#life.rejoin.situation(), this.#taken)),
+      (io) => takeLossRequest(io, answer, () => outcomeOf(this.#life.rejoin.situation(), this.#taken), this.#unheard),
       (then, copy) => {
         this.#isPolling = false;
         if (copy === undefined || copy instanceof StorageError || this.checkAt === Infinity) return;

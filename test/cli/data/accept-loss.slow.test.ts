@@ -32,7 +32,7 @@ test("three empty members say why they wait, ignore a stale request, and serve a
   expect(reason).toContain("No voter that is present has any data");
   expect(sites[0]!.log).toContain(JSON.stringify({ reason, command }));
   expect(await sites[0]!.word("srvr")).toBe("This ZooKeeper instance is not currently serving requests\n");
-  expect(await sites[0]!.word("srvr why")).toBe(`Waiting: ${reason}\nCommand: ${command}\n`);
+  expect(await sites[0]!.word("srvr why")).toBe(`Waiting: ${reason}\nCommand: ${command}\nName: noData\n`);
 
   expect(await run(command)).toEqual({
     code: 0,
@@ -64,6 +64,15 @@ async function withOneSurvivor(): Promise<Site[]> {
   return sites;
 }
 const onSite = (site: Site, rest: string) => run(`cd ${JSON.stringify(site.root)} && vivarium ${rest}`);
+
+test("the command names the member that is absent, whether it is refused or taken", async () => {
+  const [survivor, emptied, absent] = (await withOneSurvivor()) as [Site, Site, Site];
+  for (const site of [survivor, emptied]) await site.start();
+  const { command } = await waitOf(survivor);
+  const output = expect.stringContaining(`not heard from server ${fs.readFileSync(absent.path("data/myid"), "utf8")},`);
+  expect(await onSite(survivor, "data accept-loss zoo.cfg --empty")).toEqual({ code: 1, output });
+  expect(await run(command)).toEqual({ code: 0, output });
+});
 
 test("a restart of an empty ensemble makes no choice, and the command says only what it knows", async () => {
   const sites = await withOneSurvivor();
