@@ -22,15 +22,8 @@ export class AuditLog {
   constructor(directory: string | undefined, where: string, facts: Facts) {
     this.#facts = facts;
     if (directory === undefined) return;
-    this.#file = path.resolve(directory, "zookeeper_audit.log");
-    try {
-      makeDirectories(path.dirname(this.#file));
-      append(this.#file, "");
-    } catch (error) {
-      // A named pipe that has no reader yet.
-      if ((error as NodeJS.ErrnoException).code === "ENXIO" && fs.statSync(this.#file).isFIFO()) return;
-      throw new StartError(`${where}: ${(error as Error).message}`, ExitCode.invocation);
-    }
+    this.#file = auditFileIn(directory);
+    openAuditFile(this.#file, where);
   }
 
   readonly write = (event: string): void => {
@@ -57,6 +50,22 @@ export class AuditLog {
     }
     this.#pending = "";
     this.#pendingLines = 0;
+  }
+}
+
+export function auditFileIn(directory: string): string {
+  return path.resolve(directory, "zookeeper_audit.log");
+}
+
+/** Creates the file if it is missing. Throws {@link StartError} if it cannot be written. */
+export function openAuditFile(file: string, where: string): void {
+  try {
+    makeDirectories(path.dirname(file));
+    append(file, "");
+  } catch (error) {
+    // A named pipe that has no reader yet.
+    if ((error as NodeJS.ErrnoException).code === "ENXIO" && fs.statSync(file).isFIFO()) return;
+    throw new StartError(`${where}: ${(error as Error).message}`, ExitCode.invocation);
   }
 }
 

@@ -39,7 +39,7 @@ export function openDirectories(config: ServeConfig): DataDirectories {
     checkSeedFinished(config);
     for (const key of ["dataDir", "dataLogDir"] as const) {
       if (key === "dataLogDir" && isSameDirectory(config.dataDir, config.dataLogDir)) break;
-      prepare(config[key], config.where(key), config.createDirectories);
+      prepareDirectory(config[key], config.where(key), config.createDirectories);
       lockFiles.push(lock(config, key));
       warnings.push(...directorySyncWarnings(config, key));
     }
@@ -82,7 +82,8 @@ function refuse(message: string): never {
   throw new StartError(message, ExitCode.dataDirectory);
 }
 
-function prepare(directory: string, where: string, mayCreate: boolean): void {
+/** Changes nothing unless it `mayCreate`. Throws {@link StartError}. */
+export function prepareDirectory(directory: string, where: string, mayCreate: boolean): void {
   const inner = path.join(directory, "version-2");
   try {
     if (mayCreate) makeDirectories(inner);

@@ -14,12 +14,22 @@ export interface Finding {
   readonly message: string;
 }
 
+const SEVERITIES: readonly Finding["severity"][] = ["error", "strict", "warning", "note"];
+
 export class Findings {
   readonly all: Finding[] = [];
   #exitCode: number | undefined;
 
   add(severity: Finding["severity"], message: string): void {
     this.all.push({ severity, message: printable(message) });
+  }
+
+  /** For what several checks may find. The highest severity counts. */
+  addOnce(severity: Finding["severity"], message: string): void {
+    const at = this.all.findIndex((each) => each.message === printable(message));
+    if (at < 0) this.add(severity, message);
+    else if (SEVERITIES.indexOf(severity) < SEVERITIES.indexOf(this.all[at]!.severity))
+      this.all[at] = { ...this.all[at]!, severity };
   }
 
   /** Records a {@link StartError} of `check` instead of throwing it. */

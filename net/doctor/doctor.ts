@@ -3,13 +3,14 @@ import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
 import path from "node:path";
+import { auditFileIn, openAuditFile } from "../audit-log.ts";
 import { inspectConfig } from "../config/file.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { Findings } from "../config/findings.ts";
 import type { Finding } from "../config/findings.ts";
 import { readTextFile } from "../config/read-file.ts";
 import type { Environment } from "../config/system-properties.ts";
-import { checkSeedFinished, checkServerId, dataFiles, readServerId } from "../data-directory.ts";
+import { checkSeedFinished, checkServerId, dataFiles, prepareDirectory, readServerId } from "../data-directory.ts";
 import { isWritableDirectory } from "../directories.ts";
 import { bindAddress, hostToListenOn } from "../host/bind-address.ts";
 import type { Listener } from "../host/tcp.ts";
@@ -34,7 +35,8 @@ export async function diagnose(file: string, env: Environment): Promise<Diagnosi
   const config = checks.configuration.attempt(() => inspectConfig(readTextFile(file), origin, checks.configuration));
   if (config !== undefined) {
     await checkData(config, checks.data);
-    checkTls(config, checks.tls);
+    checkAuditLog(config, checks.configuration);
+    await checkTls(config, checks.tls);
     await checkPorts(config, checks.ports);
   }
   const findings = Object.entries(checks).flatMap(([check, { all }]) => all.map((finding) => ({ check, ...finding })));
@@ -43,20 +45,13 @@ export async function diagnose(file: string, env: Environment): Promise<Diagnosi
 
 async function checkData(config: ServeConfig, findings: Findings): Promise<void> {
   const [snapshots, logs] = [path.join(config.dataDir, "version-2"), path.join(config.dataLogDir, "version-2")];
-  for (const [directory, key] of new Map([
-    [logs, "dataLogDir"],
-    [snapshots, "dataDir"],
-  ])) {
-    let existing = directory;
-    // On Windows the root itself may be missing.
-    while (!fs.existsSync(existing) && existing !== path.dirname(existing)) existing = path.dirname(existing);
-    if (existing !== directory)
-      findings.add(config.createDirectories ? "warning" : "error", `${config.where(key)}: ${directory} does not exist`);
+  for (const key of snapshots === logs ? (["dataDir"] as const) : (["dataLogDir", "dataDir"] as const)) {
+    const [directory, where] = [path.join(config[key], "version-2"), config.where(key)];
+    const willCreate = config.createDirectories && !fs.existsSync(directory);
+    if (willCreate) findings.add("warning", `${where}: ${directory} does not exist`);
+    else findings.attempt(() => prepareDirectory(config[key], where, false));
     // The lock file goes beside version-2.
-    for (const each of existing === directory ? [path.dirname(directory), directory] : [existing]) {
-      if (!isWritableDirectory(each))
-        findings.add("error", `${config.where(key)}: ${each} is not a directory that this user can write to`);
-    }
+    checkCreatableIn(config[key], where, findings);
   }
   findings.attempt(() => checkSeedFinished(config));
   findings.attempt(() => checkServerId(readServerId(config.dataDir), config));
@@ -73,6 +68,23 @@ async function checkData(config: ServeConfig, findings: Findings): Promise<void>
   const tree = dryRunRecovery(config, findings);
   const openRoot = tree && openRootWarning(config, tree);
   if (openRoot !== undefined) findings.add("warning", openRoot);
+}
+
+/** The start would create a file in `directory`, which the doctor must not try. */
+function checkCreatableIn(directory: string, where: string, findings: Findings): void {
+  let existing = directory;
+  // On Windows the root itself may be missing.
+  while (!fs.existsSync(existing) && existing !== path.dirname(existing)) existing = path.dirname(existing);
+  if (!isWritableDirectory(existing))
+    findings.add("error", `${where}: ${existing} is not a directory that this user can write to`);
+}
+
+function checkAuditLog({ audit, where }: ServeConfig, findings: Findings): void {
+  if (audit?.directory === undefined) return;
+  const file = auditFileIn(audit.directory);
+  if (!fs.existsSync(file)) checkCreatableIn(path.dirname(file), where("audit.enable"), findings);
+  // The reader of a named pipe would take the close for the end of its input.
+  else if (!fs.statSync(file).isFIFO()) findings.attempt(() => openAuditFile(file, where("audit.enable")));
 }
 
 async function checkPorts(config: ServeConfig, findings: Findings): Promise<void> {
