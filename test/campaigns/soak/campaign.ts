@@ -19,8 +19,11 @@ const ROUND_MS = 20_000;
 const BATCH_MS = 250;
 const NODES = range(0, 25).map((i) => `/n${i}`);
 const DATA = "x".repeat(1000);
+/** Each election may leave a kept file. Under the default limit, those would level off only after the run. */
 const SETTINGS = `tickTime=500 initLimit=20 syncLimit=5 maxSessionTimeout=60000 snapCount=400 preAllocSize=64
-  clientPortAddress=127.0.0.1 sslQuorum=true sslQuorumReloadCertFiles=true`.split(/\s+/);
+  autopurge.keptSizeLimitInKb=128 clientPortAddress=127.0.0.1 sslQuorum=true sslQuorumReloadCertFiles=true`.split(
+  /\s+/,
+);
 
 function leaderOf(members: readonly Member[]): Promise<Member> {
   return until("the members serve", async () => {
