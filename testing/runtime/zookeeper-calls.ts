@@ -100,6 +100,8 @@ export class ZooKeeperCalls {
     const replies = new Map<number, Passed>();
     const ephemerals = new Set<number>();
     const cleanups = new Set<number>();
+    // Replies come in order, so cleanup also waits for those to the calls that the process has given up.
+    const isCleaningUp = (): boolean => cleanups.size > 0 || !this.#needed.has(conn);
     const arrives = (point: Passed | undefined): void => {
       if (point !== undefined) connection.isLost ||= this.#onPoint(point);
     };
@@ -137,11 +139,12 @@ export class ZooKeeperCalls {
         const isEphemeral = ephemerals.delete(xid) && err === 0;
         if (isEphemeral) this.#ephemerals.add(point!.call!.path);
         arrives(isEphemeral ? { ...point!, call: { ...point!.call!, isEphemeral } } : point);
-        if (replies.delete(xid) && !cleanups.delete(xid) && !connection.isLost) this.#deliveries.replied();
+        if (replies.delete(xid) && !isCleaningUp() && !connection.isLost) this.#deliveries.replied();
+        cleanups.delete(xid);
       },
       notification: ({ type, path }) => {
         this.hasHadEvent = true;
-        if (cleanups.size === 0) this.#deliveries.notified();
+        if (!isCleaningUp()) this.#deliveries.notified();
         arrives({
           type: "event",
           text: `event ${eventName(type)} ${path}`,

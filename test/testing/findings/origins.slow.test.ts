@@ -99,3 +99,20 @@ test("the crash of another process explains the error of its caller", async () =
   });
   expect([warnings, excusedErrors]).toEqual([[], 1]);
 });
+
+test.each([
+  ["closes its client", (zk) => zk.close()],
+  ["deletes its node", (zk) => zk.delete("/ann")],
+])("a time limit stays excused if the late reply arrives while the process %s", async (_, cleanUp) => {
+  const summary = await simulate(ONCE, (world) => {
+    const main = async ({ connect, run, sleep }) => {
+      if (run > 1) return;
+      const zk = await connect();
+      await zk.create("/ann", null, { mode: "ephemeral" });
+      world.partition([["ann"], world.servers], 600);
+      await Promise.race([zk.exists("/"), sleep(500).then(giveUp)]).finally(() => cleanUp(zk));
+    };
+    world.process("ann", main, { restartAfter: 1 });
+  });
+  expect([keepingFiles(summary), summary.excusedErrors]).toEqual([[], 1]);
+});
