@@ -4,6 +4,7 @@
  * and its syntax tells whether undefined is a result.
  */
 import type { Goal } from "./coverage.ts";
+import { matchKnown } from "./known.ts";
 import { Attempt } from "./runners/attempts.ts";
 import {
   canCountExpects,
@@ -53,6 +54,7 @@ export class Condition {
     const { meaning, hasBraces, namesExpect } = this.#returns;
     if ((meaning === "value" && hasBraces) || (!namesExpect && (meaning === "value" || this.#hasFoundValue)))
       return undefined;
+    if (!namesExpect && this.#isUndefinedKnown) return undefined;
     // Without any sign of an assertion, a small number of runs is no excuse.
     this.#assertionGoal.isRequired = !namesExpect;
     return true;
@@ -87,6 +89,19 @@ export class Condition {
   /** For the report of a result that counts as false. */
   describe(value: unknown): string {
     return `${describeValue(value)}${value === undefined && !this.#hasAsserted ? ", and did not call expect" : ""}`;
+  }
+
+  describeForAlways(value: unknown): string {
+    return `the condition became false${value === false ? "" : ` (${this.describe(value)})`}`;
+  }
+
+  /** A known finding must end its run, so its verdict cannot wait for the assertions of later runs. */
+  get #isUndefinedKnown(): boolean {
+    const { known } = this.#world.runner.plan;
+    if (known === undefined) return false;
+    return (
+      matchKnown(known, { property: this.#property, what: this.describeForAlways(undefined), at: 0 }) !== undefined
+    );
   }
 
   /** For a condition that has asserted, and has returned undefined. */

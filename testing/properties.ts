@@ -45,8 +45,7 @@ export function always(world: World, property: string, holds: () => boolean | vo
   const truth = truthOf(world, property);
   watchCondition(world, property, (report) => {
     const value = condition.callForAlways();
-    if (truth.of(value)) return;
-    report(property, `the condition became false${value === false ? "" : ` (${condition.describe(value)})`}`);
+    if (!truth.of(value)) report(property, condition.describeForAlways(value));
   });
 }
 

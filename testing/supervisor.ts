@@ -300,9 +300,9 @@ export class Supervisor {
     if (culprits.length === 0) coverage.excusedErrors++;
     for (const culprit of culprits) {
       const facts = coverage.hasFaults ? circumstances.describe(culprit) : undefined;
-      const { key, text, error } = describeHidden({ process: actor.name, role: this.role, thrown, culprit, facts });
-      if (isSameError(error, plan.fatalError)) this.#runner.fail(EXPLAINED, thrown);
-      else coverage.findings.raise(key, text, error);
+      const hidden = describeHidden({ process: actor.name, role: this.role, thrown, culprit, facts });
+      if (isSameError(hidden.error, plan.fatalError)) this.#runner.fail(EXPLAINED, thrown);
+      else coverage.findings.raise(hidden.key, hidden.text, hidden.error, hidden.formerText);
     }
   }
 

@@ -13,6 +13,8 @@ export interface Finding {
   readonly key: string;
   /** What happened, where, and the remedy. */
   readonly text: string;
+  /** Its text in version 0.5, which an entry of `intended` may quote. */
+  readonly formerText?: string | undefined;
   /** It is reported only if no run refutes its key. */
   readonly isSuspicion: boolean;
   /** The description of an error, at which a replay of the run stops. */
@@ -27,8 +29,9 @@ export class RunFindings {
   readonly refuted: Set<string> = new Set();
   readonly #suspected = new Set<string>();
 
-  raise(key: string, text: string, error?: string): void {
-    if (!this.raised.has(text)) this.raised.set(text, { key, text, isSuspicion: false, ...(error && { error }) });
+  raise(key: string, text: string, error?: string, formerText?: string): void {
+    if (!this.raised.has(text))
+      this.raised.set(text, { key, text, formerText, isSuspicion: false, ...(error && { error }) });
   }
   raiseWithoutPlace(key: string, text: string): void {
     if (!this.raised.has(text)) this.raised.set(text, { key, text, isSuspicion: false, lacksPlace: true });
@@ -63,8 +66,8 @@ export class Findings {
   add({ raised, refuted }: RunFindings, save?: SaveRun): void {
     for (const key of refuted) this.#refuted.add(key);
     for (const finding of raised.values()) {
-      const { key, text, error } = finding;
-      const isIntended = this.#intended.silences(text);
+      const { key, text, formerText = text, error } = finding;
+      const isIntended = this.#intended.filter([text, formerText]).length < 2;
       if (isIntended) this.#silenced.add(key);
       const isSilenced = isIntended || (finding.lacksPlace === true && this.#silenced.has(key));
       if (isSilenced || this.#first.has(key)) continue;

@@ -20,6 +20,7 @@ interface HiddenError {
 export function describeHidden({ process, role, thrown, culprit, facts }: HiddenError): {
   readonly key: string;
   readonly text: string;
+  readonly formerText: string | undefined;
   readonly error: string;
 } {
   const error = describeWithin(thrown, culprit);
@@ -33,7 +34,9 @@ export function describeHidden({ process, role, thrown, culprit, facts }: Hidden
   // One line may throw for many names and numbers, but a library's call may fail with several codes.
   const { code } = Object(culprit) as { readonly code?: unknown };
   const key = place === undefined ? `${role} ${kindOfText(error)}` : `${place} ${String(code)}`;
-  return { key, error, text: `${process} ${what}: ${error}${place === undefined ? "" : `, at ${place}`}. ${remedy}` };
+  const details = `${error}${place === undefined ? "" : `, at ${place}`}. ${remedy}`;
+  const formerText = facts && `${process} died of an error that no fault explains, and was restarted: ${details}`;
+  return { key, error, text: `${process} ${what}: ${details}`, formerText };
 }
 
 /** Describes `thrown` so that its part `culprit` shows. */

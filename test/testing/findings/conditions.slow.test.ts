@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { always, eventually, exclusive, never, sometimes } from "../../../testing/index.ts";
-import { muteConsole } from "../failure.ts";
+import { always, eventually, exclusive, never, simulate, sometimes } from "../../../testing/index.ts";
+import { muteConsole, ONCE } from "../failure.ts";
 import { visit, warningsOf } from "./warnings.ts";
 
 muteConsole("warn");
@@ -109,4 +109,15 @@ test("a section for each process is reported", async () => {
   expect(warnings.toSorted()).toEqual(
     ["ann", "bob"].map((name) => expect.stringContaining(`Only ${name} ever entered`)),
   );
+});
+
+test("known matches an always whose function finds nothing", async () => {
+  const body = (world) => {
+    const leader = () => world.tree().get("/leader");
+    always(world, "has a leader", () => leader());
+    world.process("ann", visit);
+  };
+  const { known } = await simulate({ ...ONCE, known: ["has a leader"] }, body);
+  expect(known).toEqual({ "has a leader": 1 });
+  await expect(simulate({ ...ONCE, known: ["another"] }, body)).rejects.toThrow("checked nothing");
 });
