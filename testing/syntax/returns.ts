@@ -3,7 +3,7 @@ import type { Function as FunctionNode, Node } from "@babel/types";
 import { DefaultMap } from "../../sim/base/default-map.ts";
 import { isFunction, nameOf, nodesIn, parseFunction } from "./parse.ts";
 
-/** `nothing`: it has no result. `value`: undefined is its result. `unknown`: it returns the result of another function. */
+/** `nothing`: it has no result. `value`: undefined is its result. `unknown`: it may be either, as a call's result is. */
 type Meaning = "nothing" | "value" | "unknown";
 
 export interface Returns {
@@ -55,7 +55,12 @@ function meaningOf(node: Node): Meaning {
   if (node.type === "AwaitExpression") return meaningOf(node.argument);
   if (node.type === "SequenceExpression") return meaningOf(node.expressions.at(-1)!);
   if (node.type === "ConditionalExpression") return meaningOfAny([node.consequent, node.alternate]);
-  if (node.type === "LogicalExpression") return isConstant(node.right) ? "value" : meaningOf(node.right);
+  if (node.type === "LogicalExpression") {
+    const right = isConstant(node.right) ? "value" : meaningOf(node.right);
+    // The result of `a && b` may be that of `a`. A comparison or a negation is never undefined.
+    const mayBeLeft = node.operator === "&&" && !["BinaryExpression", "UnaryExpression"].includes(node.left.type);
+    return mayBeLeft && right !== "value" && meaningOf(node.left) !== "nothing" ? "unknown" : right;
+  }
   if (node.type !== "CallExpression" && node.type !== "OptionalCallExpression") return "value";
   const method = "object" in node.callee ? nameOf(node.callee) : undefined;
   const [callback] = node.arguments;

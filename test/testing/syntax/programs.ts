@@ -29,6 +29,10 @@ const work = (code) => `work = async (zk) => { ${code}; }`;
 export const MISSING_NODE = [
   [eventually(`() => { return checkedTree().get("/jobs/done"); }`), "fails"],
   [eventually(`() => checkedTree().get("/jobs/done")`), AMBIGUOUS],
+  [
+    eventually(`() => { const job = checkedTree().get("/jobs/done"); return job && expect(job.data).toBe("ok"); }`),
+    AMBIGUOUS,
+  ],
 ];
 
 export const PROGRAMS = [
