@@ -1,6 +1,6 @@
 /** What the loader must know of a file before it runs. */
 import { compileFunction } from "node:vm";
-import { nameOf, nodesIn, parseFile } from "./parse.ts";
+import { nameOf, nodesIn, parse, parseFile } from "./parse.ts";
 
 const MOCKING = ["mock", "doMock", "unstable_mockModule"];
 
@@ -29,4 +29,15 @@ export function jestMocksIn(file: string, source: string): string[] {
     if (specifier?.type === "TemplateLiteral" && specifier.quasis.length === 1) return specifier.quasis[0]!.value.raw;
     return specifier?.type === "StringLiteral" ? specifier.value : [];
   });
+}
+
+/** Turns each `import(…)` in esbuild's output for `file` into a call of that method of `object`. */
+export function redirectImports(file: string, code: string, object: string): string {
+  if (!code.includes("import(")) return code;
+  const program = parse(code);
+  if (program === undefined) throw new SyntaxError(`${file} has syntax that @babel/parser does not know`);
+  const starts = nodesIn(program)
+    .flatMap(({ type, start }) => (type === "Import" ? start! : []))
+    .sort((a, b) => a - b);
+  return [0, ...starts].map((start, i) => code.slice(start, starts[i])).join(`${object}.`);
 }

@@ -6,7 +6,8 @@ import { outOfSimulation } from "../runtime/runtime.ts";
 
 const load = RealModule.createRequire(import.meta.url);
 
-function parse(source: string, plugins: Babel.ParserPlugin[] = []): Node | undefined {
+/** Parses JavaScript. Undefined if the parser does not know its syntax. */
+export function parse(source: string, plugins: Babel.ParserPlugin[] = []): Node | undefined {
   const parser = outOfSimulation(() => load("@babel/parser") as typeof Babel);
   try {
     // A function may refer to its surroundings with `super`, `import.meta` or a private name.

@@ -1,5 +1,10 @@
 import { expect, test } from "vitest";
-import { compilesAsCommonJs, jestMocksIn, mayHaveDecorators } from "../../../testing/syntax/modules.ts";
+import {
+  compilesAsCommonJs,
+  jestMocksIn,
+  mayHaveDecorators,
+  redirectImports,
+} from "../../../testing/syntax/modules.ts";
 
 test("the kind of a module does not depend on its layout or its comments", () => {
   expect(compilesAsCommonJs("const a=1;export{a}")).toBe(false);
@@ -15,4 +20,14 @@ test("a decorator is found anywhere in a line, and not in text", () => {
 test("a mock of jest is found anywhere in a line, and not in a comment", () => {
   const source = "/*\njest.mock('a')\n*/ beforeAll(() => jest.doMock(`b`)); jest.mock<C>('c')";
   expect(jestMocksIn("a.test.ts", source).sort()).toEqual(["b", "c"]);
+});
+
+test.each([
+  `@import("a"); await @import((await @import("b")).name);`,
+  `const word = /import(ed)?/, text = "import(";`,
+  `/"/.test("é😀") ? @import("a") : b.import("c");`,
+  `class A { import(a = f(1)) { return @import(a); } }`,
+  `if (done) return; @import("a");`,
+])("only the dynamic imports are redirected in %s", (code) => {
+  expect(redirectImports("a.js", code.replaceAll("@", ""), "kit")).toBe(code.replaceAll("@", "kit."));
 });

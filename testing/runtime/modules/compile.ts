@@ -5,6 +5,7 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { compileFunction } from "node:vm";
 import type * as Esbuild from "esbuild";
+import { redirectImports } from "../../syntax/modules.ts";
 import type { Callback } from "../patch.ts";
 import { isSandboxed, RealModule } from "../platform.ts";
 import { projectOf, withDecoratorMetadata } from "./tsconfig.ts";
@@ -29,9 +30,6 @@ const UNDICI = "undici.globalDispatcher.";
 /** In esbuild's output these statements start a line, and all local exports are in one list. */
 const IMPORT = /^(import (?:[^;]*? from )?|export \* from )("[^"]*")[^;]*;$/gm;
 const EXPORTS = /^export \{([^}]*)\};$/m;
-/** Also matches strings and method definitions, to skip them. */
-const DYNAMIC_IMPORT =
-  /"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|^ *(?:\w+ )*import\((?:[^()\n]|\(\))*\) \{$|(?<![\w$.#])import\(/gm;
 /** In esbuild's output: an identifier from which a class or function gets its name. */
 const NAMING =
   /\b(?:class|function\*?) ([\w$]+)|(?<![\w$.])([\w$]+) (?:\?\?|\|\|)?= (?=async\b|function\b|class\b|\(.*(?:=>|[{[]$))/gm;
@@ -55,7 +53,8 @@ function compileFile(file: string): Compiled {
   });
   if (file.endsWith(".json")) return commonJs(`module.exports = JSON.parse(${JSON.stringify(source)});`);
   if (!isDeclaredEsm(file)) {
-    const isPlain = !/\.(c?ts|[jt]sx)$/.test(file) && !/\bimport\s*\(/.test(source) && !source.includes(UNDICI);
+    const isPlain =
+      !/\.(c?ts|[jt]sx)$/.test(file) && !/\bimport\s*(\(|\/[*/])/.test(source) && !source.includes(UNDICI);
     try {
       return commonJs(isPlain ? source : `\n${transform(file, source, "cjs")}`);
     } catch {
@@ -133,7 +132,7 @@ function transform(file: string, source: string, format: "cjs" | "esm"): string 
     );
   }
   sourceMaps.set(file, map);
-  return code.replace(DYNAMIC_IMPORT, (match) => (match === "import(" ? `${HOOKS}.import(` : match));
+  return redirectImports(file, code, HOOKS);
 }
 
 /** esbuild renames an identifier that shadows another, and names a default export. Its own helpers begin with `__`. */
