@@ -36,8 +36,16 @@ export function memoryGauge(read: Read = readKernelFile): () => MemoryUse | unde
   };
 }
 
+/**
+ * V8 aborts when the old generation is full. The limit that it reports includes the young generation, which does not
+ * shrink with `--max-old-space-size` and can be the larger part.
+ */
 export function heapUse(): MemoryUse {
-  const { used_heap_size: used, heap_size_limit: limit } = v8.getHeapStatistics();
+  const old = v8.getHeapSpaceStatistics().filter((space) => !space.space_name.startsWith("new_"));
+  const used = old.reduce((sum, space) => sum + space.space_used_size, 0);
+  const flags = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ");
+  const megabytes = Number([...flags.matchAll(/--max[-_]old[-_]space[-_]size="?(\d+)/g)].at(-1)?.[1]) || Infinity;
+  const limit = Math.min(megabytes * 2 ** 20, v8.getHeapStatistics().heap_size_limit);
   return { used, limit, limitedBy: "--max-old-space-size" };
 }
 

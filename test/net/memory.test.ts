@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import os from "node:os";
 import { expect, test } from "vitest";
 import { memoryGauge } from "../../net/memory.ts";
@@ -23,4 +24,18 @@ test.each([
   ["4:memory:/\n", { "memory/memory.limit_in_bytes": "9223372036854771712" }],
 ])("without a limit, memory is measured against the machine's (%#)", (groups, files) => {
   expect(gaugeWith(groups, files)!.limit).toBe(os.totalmem());
+});
+
+test.each([
+  ["--max-old-space-size=40", []],
+  ["--max-old-space-size=500", ["--max_old_space_size=40"]],
+])("a small heap passes the warning's threshold before V8 aborts (%s %j)", (NODE_OPTIONS, flags) => {
+  const program = `
+    import { heapUse } from "${new URL("../../dist/net/memory.js", import.meta.url).href}";
+    const kept = [];
+    while (heapUse().used <= 0.6 * heapUse().limit) kept.push(new Array(10_000).fill(0));
+    process.stdout.write(String(heapUse().limit));`;
+  const env = { ...process.env, NODE_OPTIONS };
+  const limit = execFileSync(process.execPath, [...flags, "--input-type=module", "-e", program], { env });
+  expect(Number(limit)).toBe(40 * 2 ** 20);
 });

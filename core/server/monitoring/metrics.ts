@@ -176,7 +176,7 @@ export const METRICS: readonly Metric[] = [
   steadyGauge("tree_copy_bytes", "estimated memory of a backup's copy of the tree (not in Apache)", treeCopyBytes),
   steadyGauge(
     "heap_used_bytes",
-    "JavaScript heap in use (not in Apache)",
+    "JavaScript heap in use, without the young generation (not in Apache)",
     ({ config }) => config.description.heap?.().used,
   ),
   steadyGauge(
