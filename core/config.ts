@@ -289,6 +289,8 @@ export interface MemoryUse {
 
 /** When a certificate expires. */
 export interface CertificateExpiry {
+  /** A trusted certificate that expired long ago, and that the server works without. Only the doctor reports it. */
+  readonly isObsolete?: boolean;
   /** The configuration key of its store. */
   readonly key: string;
   readonly subject: string;

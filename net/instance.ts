@@ -68,7 +68,7 @@ export class Instance {
   /** Several ports, and both directions, may use one store. */
   #certificates(): CertificateExpiry[] {
     const users = new Set([...this.host.listeners.map(({ tls }) => tls), this.adminTls]);
-    const all = [...users].flatMap((tls) => tls?.expiries?.() ?? []);
+    const all = [...users].flatMap((tls) => tls?.expiries?.() ?? []).filter(({ isObsolete }) => !isObsolete);
     const distinct = new Map(all.map((one) => [[one.key, one.subject, one.validTo].join(), one]));
     return [...distinct.values()].sort((a, b) => a.left - b.left);
   }

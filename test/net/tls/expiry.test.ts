@@ -93,3 +93,25 @@ test("doctor passes a client port whose clients have another CA, and fails if no
   site.add("ssl.ciphersuites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256");
   expect(await doctor(site)).toEqual([false, expect.stringContaining("no shared cipher")]);
 });
+
+const UNUSED = Array.from({ length: 12 }, (_, i) => issue(`unused${i}`, undefined, { isCa: true, isExpired: true }));
+const RECENT = issue("recent", undefined, { isCa: true, expiresAt: Date.now() - 86_400_000 });
+
+test.each([
+  ["unused CAs that expired long ago", 0, CA, [...UNUSED, OLD, CA]],
+  ["a CA that expired yesterday", 1, CA, [...UNUSED, RECENT, CA]],
+  ["the server's own expired CA", 1, OLD, [...UNUSED, OLD, OTHER]],
+  ["only an expired CA", 1, CA, [UNUSED[0]]],
+])("with %s in the trust store, %i certificates count as expiring", async (_, count, issuer, trusted) => {
+  const site = withStores(PORTS.client(), [issue("a", issuer)], trusted);
+  await site.add(...PROMETHEUS).start();
+  const metrics = await (await fetch(`http://127.0.0.1:${site.server.metricsPort}/metrics`)).text();
+  expect(metrics).toContain(`\ncertificates_expiring ${count}\n`);
+  expect(metrics.includes("\ncertificate_expiry_seconds -")).toBe(count > 0);
+});
+
+test("unused CAs that expired long ago do not displace the warning about the server's own certificate", async () => {
+  const site = withStores(PORTS.client(), [issue("own", CA, { expiresAt: Date.now() + 3_600_000 })], [...UNUSED, CA]);
+  await site.start();
+  await eventually(() => expect(site.log).toMatch(/warn a certificate expires.*CN=own/));
+});
