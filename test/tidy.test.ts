@@ -303,8 +303,10 @@ function simLayer(file: string): { folder: string; row: number } {
   return { folder: folder!, row: SIM_ROWS.findIndex((names) => names.includes(folder!)) };
 }
 
+/** `core/planted/zab.ts` and `core/planted/zab-learner.ts` count as files of `core/zab`. */
 function coreFolder(file: string): string | undefined {
   const parts = file.split("/");
+  if (file.startsWith("core/planted/")) return parts[2]!.split(/[-.]/)[0];
   return parts[0] === "core" && parts.length > 2 ? parts[1] : undefined;
 }
 

@@ -12,9 +12,11 @@ import { Reader } from "../jute/reader.ts";
 import type { Limits } from "../limits.ts";
 import { limitsOf } from "../limits.ts";
 import type { Bugs } from "../mutants.ts";
+import type { TxnRewrite } from "../planted/storage.ts";
+import { plantedReplay } from "../planted/storage.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import { readTxnEntry } from "../protocol/txns.ts";
-import type { Txn, TxnDigest } from "../protocol/txns.ts";
+import type { TxnDigest } from "../protocol/txns.ts";
 import { NO_LISTENER } from "../tree/data-tree.ts";
 import { DIGEST_VERSION } from "../tree/digest.ts";
 import type { DataTree } from "../tree/data-tree.ts";
@@ -109,6 +111,7 @@ export class LogReplay {
   readonly #lengthMax: number;
   readonly #committed: Deque<LoggedTxn> = new Deque();
   readonly #entryReader: Reader;
+  readonly #planted: TxnRewrite | undefined;
   #index = 0;
   #reader: TxnLogReader | undefined;
   /** The snapshot's digest. It is compared when replay reaches its zxid; before that the tree is fuzzy, and none is. */
@@ -126,6 +129,7 @@ export class LogReplay {
   constructor(config: ServerConfig, input: ReplayInput) {
     this.#config = config;
     this.#input = input;
+    this.#planted = plantedReplay(input.bugs);
     this.#limits = limitsOf(config);
     this.#lengthMax = config.juteMaxBuffer + config.juteMaxBufferExtra;
     this.#entryReader = new Reader(new Uint8Array(0), 0, 0, this.#lengthMax);
@@ -240,7 +244,7 @@ export class LogReplay {
     if (txn.type === OpCode.createSession) this.#input.sessions.set(header.clientId, txn.timeOut);
     else if (txn.type === OpCode.closeSession) this.#input.sessions.delete(header.clientId);
     else if (txn.type === OpCode.reconfig) this.replacedConfig = this.#input.tree.configData()?.slice();
-    this.#input.tree.apply(header, withBugs(txn, this.#input.bugs), NO_LISTENER);
+    this.#input.tree.apply(header, this.#planted?.(txn) ?? txn, NO_LISTENER);
     this.txnsReplayed++;
     this.#compareDigest(zxid, digest);
     // The txn is too long to send, so a learner that lacks it gets a snapshot.
@@ -377,12 +381,4 @@ export class LogReplay {
   #name(): string {
     return displayName(this.#log.file, this.#config.description);
   }
-}
-
-function withBugs(txn: Txn, bugs: Bugs): Txn {
-  if (txn.type === OpCode.multi && bugs.misreplayMulti) {
-    return { type: txn.type, txns: txn.txns.filter((sub) => sub.type !== OpCode.error) };
-  }
-  if (txn.type === OpCode.closeSession && bugs.closeNotReplayed) return { type: OpCode.error, err: 0 };
-  return txn;
 }
