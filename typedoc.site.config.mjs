@@ -4,6 +4,7 @@ import { resolve } from "node:path";
 import api from "./typedoc.config.mjs";
 
 const INDEX = resolve("docs/README.md");
+const KEY_PAGE = resolve("docs/configuration.md");
 const FIRST_GROUP = "Start here";
 
 /** The navigation follows the manual's index: a page belongs to the first section that links to it. */
@@ -32,10 +33,36 @@ function manual(app) {
   // The search ranks a word in a heading as high as one in the name of an export.
   app.renderer.on("prepareIndex", ({ searchResults, searchFields, searchFieldWeights }) => {
     searchFieldWeights.headings = searchFieldWeights.name;
+    searchFieldWeights.code = 1;
     for (const [i, one] of searchResults.entries()) {
       if (!one.isDocument()) continue;
       const text = one.content.map((part) => part.text).join("");
       searchFields[i].headings = (text.match(/^##+ .*/gm) ?? []).join(" ");
+      // In the page's text, the backticks would be a part of the word.
+      searchFields[i].code = (text.match(/`[^`\n]+`/g) ?? []).join(" ").replace(/\W+/g, " ");
+    }
+  });
+}
+
+/** Gives each key in the tables of zoo.cfg an anchor, and a search result that leads there. */
+function configurationKeys(app) {
+  const isKeyPage = (one) => one.isDocument() && resolve(one.project.files.getReflectionPath(one)) === KEY_PAGE;
+  const [, tables] = readFileSync(KEY_PAGE, "utf8").split(/<!-- (?:begin|end) zoo\.cfg/);
+  const keys = Array.from(tables.matchAll(/^\| `([\w.]+)` \|/gm), ([, key]) => key);
+  app.renderer.on("endPage", (page) => {
+    if (!isKeyPage(page.model)) return;
+    page.contents = page.contents.replace(/<details><summary>.*?<\/details>/gs, (group) =>
+      group.replace(/<tr>(?=\s*<td><code>([\w.]+)<\/code>)/g, '<tr id="key-$1">'),
+    );
+  });
+  app.renderer.on("prepareIndex", ({ searchResults, searchFields }) => {
+    const { router } = app.renderer;
+    const page = searchResults.find(isKeyPage);
+    for (const key of keys) {
+      const result = Object.assign(Object.create(page), { name: key, content: [] });
+      router.fullUrls.set(result, `${router.getFullUrl(page)}#key-${key}`);
+      searchResults.push(result);
+      searchFields.push({ headings: key.replaceAll(".", " ") });
     }
   });
 }
@@ -55,7 +82,7 @@ export default {
   out: ".vivarium/site",
   readme: "README.md",
   projectDocuments: [...groups.keys()].map((page) => page.replaceAll("\\", "/")),
-  plugin: [...api.plugin, manual],
+  plugin: [...api.plugin, manual, configurationKeys],
   groupOrder: [...new Set(groups.values()), "*"],
   sortEntryPoints: false,
   navigation: { includeGroups: true, includeFolders: false },

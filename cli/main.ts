@@ -1,66 +1,9 @@
 #!/usr/bin/env node
-/**
- * The `vivarium` command. Each subcommand is a module that is loaded only when it runs, which keeps the start fast.
- * To add one, export a {@link Register} named `register` from cli/<name>.ts and add a row.
- */
+/** The `vivarium` command. Each subcommand is a module that is loaded only when it runs, which keeps the start fast. */
 import { readFileSync } from "node:fs";
 import { Command } from "commander";
 import { addAliases } from "./options/aliases.ts";
-
-/** Gives a subcommand its arguments, options and action. */
-export type Register = (command: Command) => void;
-
-interface Subcommand {
-  readonly name: string;
-  readonly summary: string;
-  readonly load: () => Promise<{ readonly register: Register }>;
-}
-
-const SUBCOMMANDS: readonly Subcommand[] = [
-  { name: "backup", summary: "save, check and restore backups", load: () => import("./backup/command.ts") },
-  {
-    name: "chaos",
-    summary: "run a client in any language under seeded faults",
-    load: () => import("./chaos/command.ts"),
-  },
-  { name: "doctor", summary: "check a zoo.cfg and its data before a migration", load: () => import("./doctor.ts") },
-  {
-    name: "data",
-    summary: "verify, print, export, repair and purge logs and snapshots",
-    load: () => import("./data/command.ts"),
-  },
-  { name: "ensemble", summary: "run a local ensemble", load: () => import("./ensemble.ts") },
-  {
-    name: "explore",
-    summary: "search seeds for invariant violations",
-    load: () => import("./explore/command.ts"),
-  },
-  {
-    name: "replay",
-    summary: "replay a seed or scenario and print its timeline",
-    load: () => import("./replay/command.ts"),
-  },
-  { name: "scenarios", summary: "list the built-in scenarios", load: () => import("./scenarios.ts") },
-  { name: "serve", summary: "run one server", load: () => import("./serve.ts") },
-  { name: "shell", summary: "read and change nodes, as zkCli does", load: () => import("./shell/command.ts") },
-  {
-    name: "shrink",
-    summary: "minimize a failing scenario",
-    load: () => import("./shrink/command.ts"),
-  },
-  {
-    name: "spread",
-    summary: "run your simulation tests with many seeds on all cores",
-    load: () => import("./spread.ts"),
-  },
-  { name: "status", summary: "print a server's mode, as zkServer.sh status does", load: () => import("./status.ts") },
-  {
-    name: "torture",
-    summary: "test a client library against known failure modes",
-    load: () => import("./torture/command.ts"),
-  },
-  { name: "check", summary: "check whether a history is linearizable", load: () => import("./check.ts") },
-];
+import { SUBCOMMANDS } from "./subcommands.ts";
 
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   // `serve`, `explore` and others add their own listener, and keep running.

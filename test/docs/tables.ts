@@ -17,9 +17,11 @@ import { plain } from "../../sim/base/schema.ts";
 import { STEP_SCHEMAS } from "../../sim/workload/steps.ts";
 import { MODES } from "../../torture/modes.ts";
 import { EXPLAINED, NOT_SENT } from "../campaigns/differential/explained.ts";
+import { COMMANDS } from "./commands.ts";
 import { fieldsOf } from "./fields.ts";
 
 export const PAGES = [
+  "docs/commands.md",
   "docs/configuration.md",
   "docs/faults.md",
   "docs/monitoring.md",
@@ -32,6 +34,19 @@ export const PAGES = [
 const NOT_IN_APACHE = " (not in Apache)";
 
 const PARTS: Readonly<Record<string, () => string>> = {
+  commands: () =>
+    COMMANDS.flatMap(({ name, usage, summary, rows }) => [
+      `${"#".repeat(name.split(" ").length)} ${name}`,
+      `${code(usage)}: ${summary}.`,
+      ...(rows.length === 0
+        ? []
+        : [
+            table(
+              ["Argument or flag", "Meaning"],
+              rows.map(([term, meaning]) => [code(term), meaning]),
+            ),
+          ]),
+    ]).join("\n\n"),
   "zoo.cfg": () => CONFIG_KEY_GROUPS.map(keyTable).join("\n\n"),
   metrics: () => {
     const own = METRICS.filter(({ help }) => help.includes(NOT_IN_APACHE));
@@ -250,7 +265,7 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
 function escape(cell: string): string {
   return cell
     .replaceAll("|", "\\|")
-    .replaceAll("<", "&lt;")
+    .replace(/`[^`]*`|</g, (found) => (found === "<" ? "&lt;" : found))
     .replace(/\*(?![^`]*`)/g, "\\*");
 }
 
