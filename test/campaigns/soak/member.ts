@@ -10,6 +10,8 @@ import { COMMAND } from "../../support/project.ts";
 import type { Usage } from "./levels.ts";
 
 const RETAINED = 3;
+/** With its default limits, V8 may enlarge the heap late in a run, which looks like a leak. */
+const HEAP = ["--max-semi-space-size=2", "--max-old-space-size=96"];
 
 export class Member {
   readonly port: number;
@@ -25,7 +27,7 @@ export class Member {
     fs.mkdirSync(directory);
     fs.writeFileSync(path.join(directory, "myid"), String(id));
     fs.writeFileSync(this.#config, [...lines, `dataDir=${directory}`, `clientPort=${port}`].join("\n"));
-    this.child = spawn(process.execPath, [COMMAND, "serve", this.#config]);
+    this.child = spawn(process.execPath, [...HEAP, COMMAND, "serve", this.#config]);
     for (const stream of [this.child.stdout!, this.child.stderr!]) stream.on("data", (text) => (this.log += text));
   }
 
