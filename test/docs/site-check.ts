@@ -7,8 +7,6 @@ const SITE = new URL("../../.vivarium/site/", import.meta.url);
 const browser = await launchBrowser();
 try {
   const page = await browser.newPage({ viewport: { width: 1366, height: 768 } });
-  // CI runs this with the CPU time that other stages leave.
-  page.setDefaultTimeout(600_000);
   for (const word of ["maxClientCnxns", "snapRetainCount"]) {
     await page.goto(new URL("index.html", SITE).href, { waitUntil: "networkidle" });
     await page.click("#tsd-search-trigger");
