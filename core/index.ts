@@ -43,5 +43,5 @@ export type {
 export type { EnsembleConfig } from "./config.ts";
 export { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "./config.ts";
 export { InvariantViolation } from "./invariant.ts";
-export { Peer } from "./server/peer.ts";
-export { StandaloneServer } from "./server/standalone.ts";
+export { Peer } from "./server/exported/peer.ts";
+export { StandaloneServer } from "./server/exported/standalone.ts";

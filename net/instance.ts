@@ -6,9 +6,9 @@ import type { Facts, RoleName } from "../core/actor.ts";
 import { NO_FACTS } from "../core/actor.ts";
 import type { CertificateExpiry } from "../core/config.ts";
 import type { Monitor } from "../core/server/monitoring/monitor.ts";
-import type { Peer } from "../core/server/peer.ts";
+import type { PeerActor } from "../core/server/peer.ts";
 import { AuthenticatedPeer } from "../core/server/quorum-auth/authenticated-peer.ts";
-import type { StandaloneServer } from "../core/server/standalone.ts";
+import type { StandaloneActor } from "../core/server/standalone.ts";
 import type { Image } from "../core/storage/restore-files.ts";
 import type { RestoreOutcome, RestoreRequest } from "../core/zab/restore.ts";
 import { drawHashKey } from "./host/hash-key.ts";
@@ -37,7 +37,7 @@ export class Instance {
   /** Set once the AdminServer has loaded its stores. */
   adminTls: Pick<TlsListener, "expiries"> | undefined;
   readonly #ports: Ports;
-  #actor!: Peer | StandaloneServer;
+  #actor!: PeerActor | StandaloneActor;
   /** Resolves a pending restore when the server stops. */
   #onHalted: (() => void) | undefined;
 
@@ -92,11 +92,11 @@ export class Instance {
     // Each kind of server loads only its own code.
     const Server =
       server.ensemble === undefined
-        ? (await import("../core/server/standalone.ts")).StandaloneServer
-        : (await import("../core/server/peer.ts")).Peer;
+        ? (await import("../core/server/standalone.ts")).StandaloneActor
+        : (await import("../core/server/peer.ts")).PeerActor;
     drawHashKey();
     const actor = (this.#actor = new Server({ ...server, description }, drawSeed()));
-    const authenticated = config.quorumAuth && new AuthenticatedPeer(actor as Peer, config.quorumAuth);
+    const authenticated = config.quorumAuth && new AuthenticatedPeer(actor as PeerActor, config.quorumAuth);
     let onRecovered = (): void => {};
     const recovered = new Promise<void>((resolve) => {
       onRecovered = () => {

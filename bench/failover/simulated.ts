@@ -1,6 +1,6 @@
 /** The same failover in the simulator, with the same settings. It shows the protocol's share of the time. */
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
-import { Peer } from "../../core/server/peer.ts";
+import { Peer } from "../../core/server/exported/peer.ts";
 import { Ensemble } from "../../sim/ensemble/ensemble.ts";
 
 const RUNNING_FOR = 8000;

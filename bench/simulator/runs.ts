@@ -2,7 +2,7 @@
 import type { Millis } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { invariant } from "../../core/invariant.ts";
-import { Peer } from "../../core/server/peer.ts";
+import { Peer } from "../../core/server/exported/peer.ts";
 import { StepChecker } from "../../sim/checkers/steps/step-checker.ts";
 import { ensembleCheckers } from "../../sim/checkers/all.ts";
 import { majorityOf } from "../../sim/ensemble/electorate.ts";

@@ -6,7 +6,7 @@ import type { Restore } from "../zab/restore.ts";
 import type { Role, RoleHost } from "../zab/role.ts";
 import type { ClientPort } from "./clients/port.ts";
 import type { PeerLifecycle } from "./peer-lifecycle.ts";
-import type { ServerParts } from "./server-parts.ts";
+import type { PeerParts } from "./peer-parts.ts";
 import type { Audit } from "../verify.ts";
 import type { InFlight } from "../pipeline/request.ts";
 
@@ -20,12 +20,12 @@ export class PeerEvents implements Omit<Actor, "onStarted"> {
   /** The owner of each open connection to another server. All others belong to the client port. */
   readonly #owners = new Map<ConnId, "election" | "role">();
 
-  constructor(host: RoleHost, life: PeerLifecycle, { port, replies, bugs }: ServerParts) {
-    this.#host = host;
+  constructor({ port, replies, restore, bugs }: PeerParts, life: PeerLifecycle) {
+    this.#host = life.hosts.role;
     this.#life = life;
     this.#port = port;
     this.#replies = replies;
-    this.#restore = host.restore;
+    this.#restore = restore;
     this.#bugs = bugs;
   }
 

@@ -19,31 +19,32 @@ import { resolveLeftoverRestore } from "../storage/leftover-restore.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import { Leader } from "../zab/leader/leader.ts";
 import { Learner } from "../zab/learner/learner.ts";
-import type { Proposal, RoleHost } from "../zab/role.ts";
+import type { Proposal, Role, RoleHost } from "../zab/role.ts";
 import { QUORUM_LOST } from "../zab/role.ts";
 import { AcceptedLoss } from "./recovery/accepted-loss.ts";
 import { Database } from "./database.ts";
 import { deadSessions } from "./dead-sessions.ts";
 import { EarlyLearners } from "./early-learners.ts";
 import { ElectionBackoff } from "./election-backoff.ts";
-import type { LoginRecord } from "./login-record.ts";
 import type { Membership } from "./membership.ts";
 import { configIn } from "./membership.ts";
 import { sharesAddress } from "./own-members.ts";
 import type { InRole, Next, Phase, Settling } from "./peer-phase.ts";
 import { TRANSITIONS } from "./peer-phase.ts";
 import { Rejoin } from "./recovery/rejoin.ts";
-import type { Repair } from "./repair.ts";
 import { RoleState } from "./role-state.ts";
 import type { EndedRole } from "./role-waits.ts";
-import type { ServerParts } from "./server-parts.ts";
+import type { PeerParts } from "./peer-parts.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 
-type Host = RoleHost &
-  ElectionHost &
-  Required<Pick<ElectionHost, "report">> & { readonly repair: Repair; readonly logins: LoginRecord };
+/** The member as its roles and its election see it. */
+export interface PeerHosts {
+  readonly role: RoleHost;
+  readonly election: ElectionHost;
+}
 
 export class PeerLifecycle {
+  readonly hosts: PeerHosts;
   readonly election: Election;
   readonly backoff: ElectionBackoff;
   readonly rejoin: Rejoin;
@@ -58,8 +59,7 @@ export class PeerLifecycle {
   state: ServerState | undefined;
   rolePrng: Prng;
   lastRole: EndedRole | undefined;
-  readonly #host: Host;
-  readonly #parts: ServerParts;
+  readonly #parts: PeerParts;
   readonly #membership: Membership;
   readonly #prng: Prng;
   #roleCount = 0;
@@ -69,17 +69,21 @@ export class PeerLifecycle {
   /** A stop was requested without a role, while the configuration files were being written. */
   #isStopDue = false;
 
-  constructor(host: Host, parts: ServerParts, membership: Membership, prng: Prng) {
-    this.#host = host;
+  /** The hosts call back into this object, so `createHosts` is given it. They must not use it before an event. */
+  constructor(parts: PeerParts, prng: Prng, createHosts: (life: PeerLifecycle) => PeerHosts) {
     this.#parts = parts;
-    this.#membership = membership;
+    this.#membership = parts.membership;
     this.#prng = this.rolePrng = prng;
-    this.backoff = new ElectionBackoff(host.ensemble, host.config.tickTime, parts.bugs);
-    this.election = new Election(host, prng.fork("election"), parts.bugs);
-    this.rejoin = new Rejoin(host, parts.bugs, this);
-    this.loss = new AcceptedLoss(host, this);
+    this.hosts = createHosts(this);
+    this.backoff = new ElectionBackoff(parts.ensemble, parts.config.tickTime, parts.bugs);
+    this.election = new Election(this.hosts.election, prng.fork("election"), parts.bugs);
+    this.rejoin = new Rejoin(parts, parts.bugs, this);
+    this.loss = new AcceptedLoss(parts, this);
   }
 
+  get role(): Role | undefined {
+    return this.active?.role;
+  }
   get inRole(): InRole {
     invariant(this.active !== undefined, "there is a role");
     return this.active;
@@ -124,7 +128,7 @@ export class PeerLifecycle {
   }
 
   *#load(io: DiskIo): DiskJob<Recovered> {
-    const { config, epochs, lineage, repair, view } = this.#host;
+    const { config, epochs, lineage, repair, view } = this.#parts;
     yield* resolveLeftoverRestore(io, config);
     function* recovery(): DiskJob<Recovered> {
       const result = yield* repair.recover(io, view);
@@ -162,8 +166,8 @@ export class PeerLifecycle {
     stats.recovered(result.txnsReplayed, result.snapshotLoadTime);
     stats.observe("dbinittime", milliseconds);
     this.#unavailableSince = cx.now;
-    if (!this.#host.repair.isNeeded) {
-      const [zxid, epoch] = [formatZxid(tree.lastProcessedZxid), this.#host.epochs.current];
+    if (!this.#parts.repair.isNeeded) {
+      const [zxid, epoch] = [formatZxid(tree.lastProcessedZxid), this.#parts.epochs.current];
       const sessions = result.sessions.size;
       cx.facts.log("info", "recovered", { zxid, epoch, nodes: tree.nodeCount, sessions, milliseconds });
     }
@@ -188,12 +192,12 @@ export class PeerLifecycle {
   serveReadOnly(cx: Context): void {
     invariant(this.phase.kind === "looking", "read-only mode begins during an election");
     this.phase.readOnlyAt = Infinity;
-    if (this.#host.repair.isNeeded) return;
+    if (this.#parts.repair.isNeeded) return;
     this.#parts.stats.begin(cx.now);
     const { state, reads } = this.#newRoleState(cx);
     this.#enter({ kind: "read-only", since: this.phase.since });
     this.#parts.port.serve(cx, state, reads);
-    cx.facts.role("readonly", epochOf(this.#host.lastZxid()));
+    cx.facts.role("readonly", epochOf(this.hosts.election.lastZxid()));
     cx.facts.log("warn", "no leader: serving reads only", {});
   }
 
@@ -223,7 +227,7 @@ export class PeerLifecycle {
   // In a role
 
   takeRole(cx: Context, vote: Vote): void {
-    const host = this.#host;
+    const host = this.hosts.role;
     invariant(!host.log.syncing && !host.log.unsynced, "the log is durable between two roles");
     this.#endReadOnly(cx);
     this.#parts.stats.begin(cx.now);
@@ -260,7 +264,7 @@ export class PeerLifecycle {
 
   #replace(cx: Context, recovered: Recovered): void {
     this.recovered.replace(cx, recovered);
-    this.#host.repair.state.update({ proxyVote: undefined });
+    this.#parts.repair.state.update({ proxyVote: undefined });
     this.#isSnapshotDue = true;
     if (this.#parts.bugs.treeKeptAfterHalfSnap) this.#isSnapshotDue = false;
     this.#membership.onRecovered(cx, this.recovered.tree);
@@ -279,8 +283,8 @@ export class PeerLifecycle {
     else stats.observe(kind === "observing" ? "observer_sync_time" : "follower_sync_time", cx.now - stats.startedAt);
     tree.servedSince = packZxid(epoch, 0);
     this.recovered.onExact();
-    this.#host.lineage.hasServed = true;
-    this.#host.epochs.diskError = undefined;
+    this.#parts.lineage.hasServed = true;
+    this.#parts.epochs.diskError = undefined;
     this.#membership.onServing(cx, epoch, tree);
     this.rejoin.forgetOthers();
     this.loss.onServing(cx);
@@ -290,13 +294,13 @@ export class PeerLifecycle {
       // Closed by txns, so that all trees stay equal. Java's leader removes the ephemerals from its own tree only.
       for (const session of deadSessions(cx, sessions, tree)) roleState.closeSession(cx, session);
     }
-    const leader = role.describe().leader ?? this.#host.myId;
+    const leader = role.describe().leader ?? this.#parts.myId;
     cx.facts.role(kind, epoch);
     cx.facts.log("info", kind, { epoch, leader, zxid: formatZxid(tree.lastProcessedZxid), sessions: sessions.size });
     if (this.#isSnapshotDue) roleState.snapshots.take(cx, this.recovered.committedLog.max);
     this.#isSnapshotDue = false;
     this.rejoin.joined.onServing(cx, leader);
-    this.#host.restore.onServing(cx, epoch, tree);
+    this.#parts.restore.onServing(cx, epoch, tree);
   }
 
   endRole(cx: Context, reason: string, next: Next): void {
@@ -321,7 +325,7 @@ export class PeerLifecycle {
     const settling: Settling = { kind: "settling", snapshots: roleState.snapshots, unapplied, durableAtEnd, next };
     this.#enter(settling);
     this.election.left();
-    this.#host.restore.onRoleEnded(cx, reason, next.kind === "handover" && next.designated === this.#host.myId);
+    this.#parts.restore.onRoleEnded(cx, reason, next.kind === "handover" && next.designated === this.#parts.myId);
     cx.facts.role("looking", 0);
     this.#settle(cx, settling);
   }
@@ -345,8 +349,8 @@ export class PeerLifecycle {
 
   /** Does nothing until the disk work of the last role is complete. */
   #settle(cx: Context, { snapshots, unapplied, durableAtEnd, next }: Settling): void {
-    const { log, epochs, repair, view } = this.#host;
-    const { bugs } = this.#parts;
+    const { epochs, repair, view, bugs } = this.#parts;
+    const { log } = this.recovered;
     if (!snapshots.abandon(cx)) return;
     // The next leader must hear of an epoch that is being accepted, or it could choose one that this server refuses.
     if (epochs.isWriting || repair.isFinishing) return;

@@ -63,7 +63,7 @@ interface Serving {
   readonly space: DiskSpace;
 }
 
-export class StandaloneServer implements Actor, PortServer, LogSink {
+export class StandaloneActor implements Actor, PortServer, LogSink {
   readonly mode: ServerMode = "standalone";
   readonly #parts: ServerParts;
   readonly #prng: Prng;
@@ -95,34 +95,28 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
   get #isDraining(): boolean {
     return this.#restore?.phase === "draining";
   }
-  /** @deprecated Internal. */
   get refusingWrites(): boolean {
     return this.#serving!.space.exhausted;
   }
-  /** @deprecated Internal. For tests and checkers: the state once it serves. */
+  /** For tests and checkers: the state once it serves. */
   get state(): ServerState | undefined {
     return this.#serving?.state;
   }
 
-  /** @deprecated Internal. */
   submitWrite(cx: Context, request: Request, body: Reader): void {
     this.#serving!.prepare.prepare(cx, request, body);
   }
-  /** @deprecated Internal. */
   submitCreateSession(cx: Context, request: Request, timeout: Millis): void {
     this.#serving!.prepare.prepareCreateSession(cx, request, timeout);
   }
-  /** @deprecated Internal. */
   submitSync(cx: Context, request: Request): void {
     this.#serving!.logAndSync.barrier(cx, request);
   }
 
-  /** @deprecated Internal. */
   revalidate(cx: Context, id: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void {
     answer(cx, this.#serving!.state.sessions.reopen(id, timeout, LOCAL_OWNER, cx.now));
   }
 
-  /** @deprecated Internal. */
   confirmedAt(now: Millis): Millis {
     return now;
   }
@@ -130,7 +124,6 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
   get monitor(): Monitor {
     return this.#parts.monitor;
   }
-  /** @deprecated Internal. */
   answerWord(cx: Context, link: ClientLink, word: Word, rest: Uint8Array): WordAnswer {
     return this.monitor.answer(cx, link, word, rest);
   }
@@ -301,7 +294,6 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
 
   // LogSink
 
-  /** @deprecated Internal. */
   onLogged(cx: Context, request: Request): void {
     const { apply } = this.#serving!;
     if (request.txn === undefined) apply.answerSync(cx, request);
@@ -309,16 +301,13 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     if (!this.#isDraining) this.#parts.onApplied(cx, request);
   }
 
-  /** @deprecated Internal. */
   onSnapshotDue(cx: Context): void {
     this.takeSnapshot(cx);
   }
-  /** @deprecated Internal. */
   takeSnapshot(cx: Context): void {
     this.#serving!.role.snapshots.take(cx);
   }
 
-  /** @deprecated Internal. */
   onLogFull(cx: Context, lost: Iterable<Request>): void {
     if (this.#isDraining) return cx.halt(EXIT_UNEXPECTED_ERROR, "no room for the transaction log before a restore");
     const { state, prepare, space } = this.#serving!;
@@ -337,7 +326,6 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     space.ranOut(cx);
   }
 
-  /** @deprecated Internal. */
   onLogEmptied(cx: Context): void {
     this.#serving!.space.onLogEmptied(cx);
   }

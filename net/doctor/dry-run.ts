@@ -4,8 +4,8 @@
  */
 import type { Facts } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
-import { Peer } from "../../core/server/peer.ts";
-import { StandaloneServer } from "../../core/server/standalone.ts";
+import { PeerActor } from "../../core/server/peer.ts";
+import { StandaloneActor } from "../../core/server/standalone.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { ServeConfig } from "../config/file.ts";
 import type { Findings } from "../config/findings.ts";
@@ -39,7 +39,7 @@ export function dryRunRecovery(config: ServeConfig, findings: Findings): DataTre
     },
   };
   const server = startConfig(config);
-  const actor = config.ensemble === undefined ? new StandaloneServer(server, 0) : new Peer(server, 0);
+  const actor = config.ensemble === undefined ? new StandaloneActor(server, 0) : new PeerActor(server, 0);
   runReadOnly(config, actor, { facts, halt: (_code, reason) => fail(reason), isFinished: () => finished });
-  return (actor instanceof Peer ? actor.database : actor.state)?.tree;
+  return (actor instanceof PeerActor ? actor.database : actor.state)?.tree;
 }

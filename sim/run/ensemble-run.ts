@@ -3,7 +3,7 @@
  * functions in phases/ advance it.
  */
 import type { Millis } from "../../core/actor.ts";
-import { Peer } from "../../core/server/peer.ts";
+import { Peer } from "../../core/server/exported/peer.ts";
 import { votersIn } from "../checkers/voters.ts";
 import type { ServerDatabase } from "../checkers/whole-state.ts";
 import { WaiverTracker } from "../checkers/waivers/tracker.ts";

@@ -1,5 +1,5 @@
 /** Creates the checkers of one run of an ensemble, in the order in which they have to hear of events. */
-import type { Peer } from "../../core/server/peer.ts";
+import type { PeerActor } from "../../core/server/peer.ts";
 import type { EnsembleCheckers } from "../checkers/all.ts";
 import { ensembleCheckers } from "../checkers/all.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
@@ -37,7 +37,7 @@ interface Run {
 export interface RunCheckers extends EnsembleCheckers {
   readonly voters: Voters;
   readonly steps: StepChecker;
-  readonly recoveries: RecoveryCheck<Peer>;
+  readonly recoveries: RecoveryCheck<PeerActor>;
   readonly files: Files;
   readonly states: WholeState;
   readonly health: Health;
@@ -52,7 +52,7 @@ export interface RunCheckers extends EnsembleCheckers {
 
 export function runCheckers(
   run: Run,
-  peerOf: (host: string) => Peer | undefined,
+  peerOf: (host: string) => PeerActor | undefined,
   { mutants }: RunOptions,
 ): RunCheckers {
   const { scenario } = run;

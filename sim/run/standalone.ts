@@ -7,7 +7,7 @@ import { DISK_RETRY_INTERVAL } from "../../core/limits.ts";
 import type { ServerState } from "../../core/pipeline/state.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
-import { StandaloneServer } from "../../core/server/standalone.ts";
+import { StandaloneServer } from "../../core/server/exported/standalone.ts";
 import { DeadSessions } from "../checkers/dead-sessions.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import { StandaloneLog } from "../checkers/standalone-log.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
 import { ROUND_MAX } from "../../core/election/messenger.ts";
-import { Peer } from "../../core/server/peer.ts";
+import { Peer } from "../../core/server/exported/peer.ts";
 import type { EnsembleOptions } from "../../sim/ensemble/ensemble.ts";
 import { FAST_NETWORK } from "../../sim/world/network/network.ts";
 import type { TroubleName } from "../../sim/scenario/troubles.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import * as zk from "../../core/client/operations.ts";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
-import type { Peer } from "../../core/server/peer.ts";
+import type { Peer } from "../../core/server/exported/peer.ts";
 import { configOnDisk } from "../../sim/ensemble/config-files.ts";
 import { TestCluster } from "./test-cluster.ts";
 

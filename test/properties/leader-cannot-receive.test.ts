@@ -1,7 +1,7 @@
 /** A leader that can send but not receive loses its quorum. All timeouts are the defaults of zoo.cfg. */
 import { expect, test } from "vitest";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
-import type { Peer } from "../../core/server/peer.ts";
+import type { Peer } from "../../core/server/exported/peer.ts";
 import { QUORUM_LOST } from "../../core/zab/role.ts";
 import { settledEnsemble } from "../support/simulated.ts";
 

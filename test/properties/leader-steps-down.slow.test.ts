@@ -1,7 +1,7 @@
 /** Followers that choose a leader just as it stops leading elect another soon. All timeouts are the defaults of zoo.cfg. */
 import { expect, test } from "vitest";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
-import type { Peer } from "../../core/server/peer.ts";
+import type { Peer } from "../../core/server/exported/peer.ts";
 import { FAST_NETWORK } from "../../sim/world/network/network.ts";
 import { settledEnsemble } from "../support/simulated.ts";
 

@@ -5,7 +5,7 @@ import { Client } from "../../core/client/client.ts";
 import { configOf } from "../../core/client/options.ts";
 import type { Operation } from "../../core/client/operations.ts";
 import type { WatchEvent } from "../../core/client/events.ts";
-import { Peer } from "../../core/server/peer.ts";
+import { Peer } from "../../core/server/exported/peer.ts";
 import { StepChecker } from "../../sim/checkers/steps/step-checker.ts";
 import type { EnsembleCheckers } from "../../sim/checkers/all.ts";
 import { ensembleCheckers } from "../../sim/checkers/all.ts";

@@ -2,7 +2,7 @@
 import type { Actor, Address, Context, Millis, Port } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
-import { Peer } from "../../core/server/peer.ts";
+import { Peer } from "../../core/server/exported/peer.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { Tappable } from "../../sim/wire/tap.ts";
 import { Ensemble } from "../../sim/ensemble/ensemble.ts";

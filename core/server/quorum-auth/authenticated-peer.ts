@@ -1,12 +1,12 @@
 /**
- * Quorum SASL as a layer around the local {@link Peer}, which is unaware of it. The peer learns of an incoming
+ * Quorum SASL as a layer around the local {@link PeerActor}, which is unaware of it. The peer learns of an incoming
  * connection only after the other server has authenticated, and its bytes on an outgoing one are held until then.
  */
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, Port } from "../../actor.ts";
 import { invalid } from "../../base/invalid.ts";
 import { readGreeting } from "../../protocol/election-messages.ts";
 import type { SaslAcceptor, SaslExchange, SaslInitiator, SaslResult } from "../../protocol/sasl.ts";
-import type { Peer } from "../peer.ts";
+import type { PeerActor } from "../peer.ts";
 import { Handshake, NOT_ATTEMPTED } from "./handshake.ts";
 import type { Audit } from "../../verify.ts";
 
@@ -47,7 +47,7 @@ function waitsForKdc({ port, handshake }: Pending): boolean {
 }
 
 export class AuthenticatedPeer implements Actor {
-  readonly #peer: Peer;
+  readonly #peer: PeerActor;
   readonly #auth: QuorumAuth;
   readonly #pending = new Map<ConnId, Pending>();
   /** Bytes read ahead on an admitted connection. The peer may pause it before they are delivered. */
@@ -56,12 +56,12 @@ export class AuthenticatedPeer implements Actor {
   #warnedAt: Millis = -Infinity;
   readonly #warnedOf = new Set<string>();
 
-  constructor(peer: Peer, auth: QuorumAuth) {
+  constructor(peer: PeerActor, auth: QuorumAuth) {
     this.#peer = peer;
     this.#auth = auth;
   }
 
-  get database(): Peer["database"] {
+  get database(): PeerActor["database"] {
     return this.#peer.database;
   }
 

@@ -2,8 +2,8 @@
 import type { EnsembleConfig, ServerConfig } from "../../../core/config.ts";
 import type { Mutants } from "../../../core/mutants.ts";
 import type { ServerStatus } from "../../../core/server/monitoring/monitor.ts";
-import { Peer } from "../../../core/server/peer.ts";
-import { StandaloneServer } from "../../../core/server/standalone.ts";
+import { Peer } from "../../../core/server/exported/peer.ts";
+import { StandaloneServer } from "../../../core/server/exported/standalone.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { nameOf } from "../../base/names.ts";
 import type { Disk } from "../../world/disk/disk.ts";
@@ -98,7 +98,7 @@ export class Deployment {
       const { state, mode } = this.statusOf(server) ?? {};
       if (state === undefined || mode === "read-only") return undefined;
       const { actor } = this.ensemble.host(server);
-      if (actor instanceof Peer && (actor.log.unsynced || actor.log.syncing)) return undefined;
+      if (actor instanceof Peer && (actor.roleHost.log.unsynced || actor.roleHost.log.syncing)) return undefined;
       if (mode === "leader" || mode === "standalone") leaders++;
       positions.add(`${this.ensemble.roles.of(server).epoch} ${state.tree.shownZxid}`);
       trees.set(server, state.tree);

@@ -1,6 +1,6 @@
 /** Checks the steps of a procedure's servers against the specification, and tries recovery on copies of their disks. */
-import { Peer } from "../../../core/server/peer.ts";
-import { StandaloneServer } from "../../../core/server/standalone.ts";
+import { PeerActor } from "../../../core/server/peer.ts";
+import { StandaloneActor } from "../../../core/server/standalone.ts";
 import { CONFIG_PATH } from "../../../core/tree/paths.ts";
 import type { DiskTruth } from "../../checkers/disk-truth.ts";
 import { writeOrder } from "../../checkers/disk/write-order.ts";
@@ -24,7 +24,7 @@ import { finding } from "../../base/finding.ts";
 /** The sum of the counts in `uncheckedSteps`. */
 export const UNCHECKED_PREMISE = "unchecked steps";
 
-type Process = Peer | StandaloneServer;
+type Process = PeerActor | StandaloneActor;
 
 export class ProcedureChecks {
   readonly #deployment: Deployment;
@@ -51,7 +51,7 @@ export class ProcedureChecks {
         firstCounter: scenario.ensemble.initialCounter ?? 0,
         disks,
         ...clocksOf(() => world),
-        peerOf: (host) => processes.get(host) as Peer | undefined,
+        peerOf: (host) => processes.get(host) as PeerActor | undefined,
         nameOf: (id, host) => deployment.nameOf(id, host),
         isStandalone: this.#isStandalone,
       },
@@ -60,7 +60,7 @@ export class ProcedureChecks {
     const servers = (this.#servers = new ServerSteps(zab));
     const serverOf = (host: string) => {
       const process = processes.get(host);
-      if (process instanceof StandaloneServer) return process.state;
+      if (process instanceof StandaloneActor) return process.state;
       return process?.database && { tree: process.database.tree, config: process.config };
     };
     this.#sessions = new SessionSteps(
@@ -139,7 +139,7 @@ export class ProcedureChecks {
     this.#damaged.add(server);
   }
 
-  readonly #isStandalone = (host: string): boolean => this.#deployment.processes.get(host) instanceof StandaloneServer;
+  readonly #isStandalone = (host: string): boolean => this.#deployment.processes.get(host) instanceof StandaloneActor;
 
   #subject(): Subject<Process> {
     const zab = this.#zab;
@@ -156,7 +156,7 @@ export class ProcedureChecks {
         const { tree, sessions } = databaseOf(copy)!;
         const zxid = tree.lastProcessedZxid;
         const found = finding`${{ server: host }} ${did} at ${{ zxid }}`;
-        if (copy instanceof Peer) {
+        if (copy instanceof PeerActor) {
           this.#servers.checkRestart(host, copy, did, least, report);
           // A snapshot may be ahead of the log, until a leader has sent the rest.
           if (zxid < 0 || zab.setup.disks.mayBeFuzzy(host, zxid)) return;
@@ -168,7 +168,7 @@ export class ProcedureChecks {
         const model = zab.isPure(host) ? modelOf(zab.state, zab.historyOf(zxid)) : undefined;
         if (model === undefined) return zab.skip("recovered trees of an unknown history");
         // No digest covers sessions, so a standalone server may not notice that it has lost a log with only those.
-        const hasSessions = copy instanceof Peer || least === undefined;
+        const hasSessions = copy instanceof PeerActor || least === undefined;
         const difference =
           model.difference(tree, CONFIG_PATH) ??
           (hasSessions ? model.sessionDifference(sessions.committed()) : undefined);
@@ -179,5 +179,5 @@ export class ProcedureChecks {
 }
 
 function databaseOf(process: Process): ServerDatabase | undefined {
-  return process instanceof Peer ? process.database : process.state;
+  return process instanceof PeerActor ? process.database : process.state;
 }

@@ -6,7 +6,7 @@ import { Reader } from "../../../core/jute/reader.ts";
 import * as wire from "../../../core/protocol/election-messages.ts";
 import * as zab from "../../../core/protocol/quorum-packets.ts";
 import { ACCEPT_LOSS_ANSWER, ACCEPT_LOSS_REQUEST } from "../../../core/server/loss-request.ts";
-import { Peer } from "../../../core/server/peer.ts";
+import { Peer } from "../../../core/server/exported/peer.ts";
 import { Lineage } from "../../../core/storage/lineage-file.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { Inbox } from "../../support/inbox.ts";

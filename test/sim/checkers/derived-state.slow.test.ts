@@ -8,7 +8,7 @@ import { released, withReleased } from "../../../core/released.ts";
 import { ClientRequests } from "../../../core/server/clients/requests.ts";
 import { ClientSessions } from "../../../core/server/clients/sessions.ts";
 import { ClientTimeouts } from "../../../core/server/clients/timeouts.ts";
-import { Peer } from "../../../core/server/peer.ts";
+import { Peer } from "../../../core/server/exported/peer.ts";
 import { AclCache } from "../../../core/tree/acl-cache.ts";
 import { NodeTable, VERSION } from "../../../core/tree/node-table.ts";
 import { CursorRegistry } from "../../../core/tree/preorder-cursor.ts";

@@ -7,7 +7,7 @@ import { ServerStats } from "../../../core/pipeline/stats.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { ClientLink } from "../../../core/server/clients/connection.ts";
 import { DynamicConfigFiles } from "../../../core/server/dynamic-config.ts";
-import { Peer } from "../../../core/server/peer.ts";
+import { Peer } from "../../../core/server/exported/peer.ts";
 import { Repair } from "../../../core/server/repair.ts";
 import { LocalSessions } from "../../../core/session/local-sessions.ts";
 import { SessionTracker } from "../../../core/session/tracker.ts";

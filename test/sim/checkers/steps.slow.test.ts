@@ -1,6 +1,6 @@
 /** Wrong steps, and files that a crash could not recover from, are reported before they do harm. */
 import { afterEach, expect, test, vi } from "vitest";
-import { Peer } from "../../../core/server/peer.ts";
+import { PeerElectionHost } from "../../../core/server/peer-election-host.ts";
 import { PeerLifecycle } from "../../../core/server/peer-lifecycle.ts";
 import { Repair } from "../../../core/server/repair.ts";
 import { ZXID_NONE } from "../../../core/protocol/quorum-packets.ts";
@@ -59,7 +59,7 @@ test("without failFast the verdict is the harm, and the timeline adds the first 
 
 test("a wrong step fails a run in which it does no harm", () => {
   const given = scenario({ faults: [crashAt(100, "server1", { down: 50 })], phases: [], calmAt: 300 });
-  expect(violationWith(returning(Peer, "lastZxid", 0), given)).toMatchObject({
+  expect(violationWith(returning(PeerElectionHost, "lastZxid", 0), given)).toMatchObject({
     invariant: "Z1",
     what: expect.stringContaining("Vote"),
   });

@@ -6,7 +6,8 @@ import { Messenger } from "../../../core/election/messenger.ts";
 import { encodeUtf8, decodeUtf8 } from "../../../core/jute/utf8.ts";
 import { PrepareStage } from "../../../core/pipeline/prepare.ts";
 import { Membership } from "../../../core/server/membership.ts";
-import { Peer } from "../../../core/server/peer.ts";
+import { PeerRoleHost } from "../../../core/server/peer-role-host.ts";
+import { PeerElectionHost } from "../../../core/server/peer-election-host.ts";
 import { PeerLifecycle } from "../../../core/server/peer-lifecycle.ts";
 import { SessionTracker } from "../../../core/session/tracker.ts";
 import { Broadcast } from "../../../core/zab/leader/broadcast.ts";
@@ -94,10 +95,14 @@ test.each([
         "takeRole",
         (take, life, ...args) => ((life.election.host.ensemble.initialCounter = 7), take(...args)),
       )();
-      around(Peer, "serve", (serve, { database: { tree } }, cx) => ((tree.lastProcessedZxid = 2 ** 32), serve(cx)))();
+      around(
+        PeerRoleHost,
+        "serve",
+        (serve, { state: { tree } }, cx) => ((tree.lastProcessedZxid = 2 ** 32), serve(cx)),
+      )();
     },
   ],
-  ["a report has durable epochs", around(Peer, "report", (report) => ({ ...report(), acceptedEpoch: 9 }))],
+  ["a report has durable epochs", around(PeerElectionHost, "report", (report) => ({ ...report(), acceptedEpoch: 9 }))],
   ["names the epoch of its leader", returning(Election, "setVoteEpoch")],
   [
     "LEADING if and only if",

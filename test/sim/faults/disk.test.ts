@@ -1,7 +1,7 @@
 /** What goes wrong with disks, seen by a host that writes a letter every 10 ms and syncs it. */
 import { expect, test } from "vitest";
 import type { Actor, DirectoryName, FileName, Millis } from "../../../core/actor.ts";
-import type { Peer } from "../../../core/server/peer.ts";
+import type { Peer } from "../../../core/server/exported/peer.ts";
 import type { Fault, ScheduledFault } from "../../../sim/index.ts";
 import { FAST_DISK, Simulator } from "../../../sim/index.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";

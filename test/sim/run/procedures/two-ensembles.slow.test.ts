@@ -1,6 +1,7 @@
 /** A member with data meets an ensemble that began empty. */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { Peer } from "../../../../core/server/peer.ts";
+import { PeerRoleHost } from "../../../../core/server/peer-role-host.ts";
+import { PeerElectionHost } from "../../../../core/server/peer-election-host.ts";
 import { Lineage } from "../../../../core/storage/lineage-file.ts";
 import { PROCEDURES } from "../../../../scenarios/procedures.ts";
 import { crashAt } from "../../../../sim/faults/records.ts";
@@ -99,11 +100,11 @@ test.each(CONFIGURATIONS)(
 );
 
 test("without the identity, the only copy is given up (H4)", () => {
-  const withoutIdentity = around(Peer, "report", (report) => {
+  const withoutIdentity = around(PeerElectionHost, "report", (report) => {
     const { standing, ...rest } = report();
     return { ...rest, standing: { ...standing, ensemble: undefined } };
   });
-  const plant = () => [withoutIdentity(), around(Peer, "refusesLeaderOf", () => false)()];
+  const plant = () => [withoutIdentity(), around(PeerRoleHost, "refusesLeaderOf", () => false)()];
   const { procedure } = meeting(PLAIN, 9, "oldest");
   const steps = procedure!.steps.filter(({ op }) => op !== "awaitReason");
   expect(violationWith(plant, scenario({ procedure: { kind: "test", steps } }))?.invariant).toBe("H4");
@@ -295,7 +296,7 @@ test("H4: an ensemble that goes on from the old volumes although the operator ha
   const given = scenario({ seed: 1, procedure: { kind: "test", steps } });
   expect(hostsThat(logOf(given), "set aside transactions")).toEqual(OTHERS);
   let acceptedId = 0;
-  around(Peer, "report", (report) => {
+  around(PeerElectionHost, "report", (report) => {
     const { standing, ...rest } = report();
     acceptedId = standing.ensemble.id || acceptedId;
     const misread = { acceptsLossAfter: 1, ensemble: { ...standing.ensemble, acceptedId } };

@@ -1,0 +1,92 @@
+/** What the election may ask of its member. election/host.ts documents each method. */
+import type { Context } from "../actor.ts";
+import type { Zxid } from "../base/zxid.ts";
+import type { EnsembleConfig } from "../config.ts";
+import type { ElectionHost, Screened } from "../election/host.ts";
+import type { Vote } from "../election/vote.ts";
+import type { MemberReport, Notification } from "../protocol/election-messages.ts";
+import type { QuorumConfig } from "../quorum/config.ts";
+import type { QuorumView } from "../quorum/view.ts";
+import { Leader } from "../zab/leader/leader.ts";
+import type { Membership } from "./membership.ts";
+import { reportOf, votingZxid } from "./recovery/own-report.ts";
+import type { PeerLifecycle } from "./peer-lifecycle.ts";
+import type { PeerParts } from "./peer-parts.ts";
+
+export class PeerElectionHost implements ElectionHost {
+  readonly myId: number;
+  readonly ensemble: EnsembleConfig;
+  readonly #parts: PeerParts;
+  readonly #membership: Membership;
+  readonly #life: PeerLifecycle;
+
+  constructor(parts: PeerParts, life: PeerLifecycle) {
+    this.myId = parts.myId;
+    this.ensemble = parts.ensemble;
+    this.#parts = parts;
+    this.#membership = parts.membership;
+    this.#life = life;
+  }
+
+  get view(): QuorumView {
+    return this.#membership.view;
+  }
+
+  // This member's vote
+
+  lastZxid(): Zxid {
+    return votingZxid(this.#life.rejoin.member);
+  }
+  currentEpoch(): number {
+    return this.#parts.bugs.voteIgnoresHistory ? 0 : this.#parts.epochs.current;
+  }
+  proxyVote(): Omit<Vote, "round"> | undefined {
+    return this.#parts.repair.state.value.proxyVote;
+  }
+  report(): MemberReport {
+    return reportOf(this.#life.rejoin.member);
+  }
+
+  // Other members' notifications
+
+  screen(cx: Context, from: number, n: Notification): Screened {
+    const { rejoin, loss } = this.#life;
+    const screened = rejoin.screen(cx, from, n);
+    loss.onHeard(cx);
+    return screened;
+  }
+  onNewerConfig(cx: Context, config: QuorumConfig, n?: Notification): boolean {
+    // Versions do not order the configurations of two histories.
+    if (n?.report?.standing?.isOther === true) return false;
+    const own = this.#life.rejoin.situation();
+    if (n !== undefined && own.member.data.origin.hasData && own.isApart(n)) return false;
+    if (!this.#membership.adopt(cx, config, this.#life.recovered.tree)) return false;
+    this.#life.election.viewChanged(cx);
+    return true;
+  }
+
+  // The outcome
+
+  onElected(cx: Context, vote: Vote): void {
+    if (this.#life.electingSince === Infinity) return;
+    this.#parts.stats.observe("election_time", cx.now - this.#life.electingSince);
+    this.#life.takeRole(cx, vote);
+  }
+  onVoterLooks(cx: Context): void {
+    if (this.#life.role instanceof Leader) this.#life.role.onVoterLooks(cx);
+  }
+  /** Once the leader has named an epoch, its connection shows whether it still leads. */
+  onLeaderLooks(cx: Context, mayFollowAnother = false): void {
+    if (this.#life.role?.epoch === 0 || mayFollowAnother)
+      this.#life.role?.abort(cx, "the leader has begun another election");
+  }
+  failedAttempts(leader: number): number {
+    return this.#life.backoff.failedAttempts(leader);
+  }
+  isElectionOverdue(cx: Context): boolean {
+    return cx.now >= this.#life.electingSince + this.#life.backoff.attemptTime;
+  }
+  onVoteNeeded(cx: Context): void {
+    if (this.#life.phase.kind === "abstaining") this.#life.lookForLeader(cx);
+  }
+}

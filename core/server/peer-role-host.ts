@@ -1,0 +1,176 @@
+/** What a leader or a learner may ask of its member. zab/role.ts documents each method. */
+import type { Context } from "../actor.ts";
+import type { Prng } from "../base/prng.ts";
+import type { Zxid } from "../base/zxid.ts";
+import type { EnsembleConfig, ServerConfig } from "../config.ts";
+import { invariant } from "../invariant.ts";
+import type { Replies } from "../pipeline/replies.ts";
+import type { Request } from "../pipeline/request.ts";
+import type { ServerState } from "../pipeline/state.ts";
+import type { QuorumConfig } from "../quorum/config.ts";
+import type { QuorumView } from "../quorum/view.ts";
+import type { DiskRunner } from "../storage/disk-runner.ts";
+import type { Epochs } from "../storage/epochs.ts";
+import type { Origin } from "../storage/identity.ts";
+import type { Lineage } from "../storage/lineage-file.ts";
+import type { Recovered } from "../storage/recovery.ts";
+import type { TxnLog } from "../storage/txn-log.ts";
+import type { DataTree } from "../tree/data-tree.ts";
+import type { CommittedLog } from "../zab/committed-log.ts";
+import type { Restore } from "../zab/restore.ts";
+import type { Proposal, RoleHost } from "../zab/role.ts";
+import type { Membership } from "./membership.ts";
+import { isOfOtherEnsemble, refusesLeaderOf } from "./recovery/own-report.ts";
+import type { PeerLifecycle } from "./peer-lifecycle.ts";
+import type { Repair } from "./repair.ts";
+import type { PeerParts } from "./peer-parts.ts";
+
+export class PeerRoleHost implements RoleHost {
+  readonly config: ServerConfig;
+  readonly ensemble: EnsembleConfig;
+  readonly myId: number;
+  readonly epochs: Epochs;
+  readonly lineage: Lineage;
+  readonly disk: DiskRunner;
+  readonly repair: Repair;
+  readonly restore: Restore;
+  readonly replies: Replies;
+  readonly #parts: PeerParts;
+  readonly #membership: Membership;
+  readonly #life: PeerLifecycle;
+
+  constructor(parts: PeerParts, life: PeerLifecycle) {
+    this.config = parts.config;
+    this.ensemble = parts.ensemble;
+    this.myId = parts.myId;
+    this.epochs = parts.epochs;
+    this.lineage = parts.lineage;
+    this.disk = parts.disk;
+    this.repair = parts.repair;
+    this.restore = parts.restore;
+    this.replies = parts.replies;
+    this.#parts = parts;
+    this.#membership = parts.membership;
+    this.#life = life;
+  }
+
+  get view(): QuorumView {
+    return this.#membership.view;
+  }
+  get state(): ServerState {
+    invariant(this.#life.state !== undefined, "there is a role");
+    return this.#life.state;
+  }
+  get log(): TxnLog {
+    return this.#life.recovered.log;
+  }
+  get committedLog(): CommittedLog {
+    return this.#life.recovered.committedLog;
+  }
+  get isTreeFuzzy(): boolean {
+    return this.#life.recovered.isFuzzy;
+  }
+  get prng(): Prng {
+    return this.#life.rolePrng;
+  }
+
+  // The database
+
+  apply(cx: Context, proposal: Proposal): void {
+    const { request, payload } = proposal;
+    this.#life.beforeApply(proposal);
+    const { kind, roleState } = this.#life.inRole;
+    roleState.apply.apply(cx, request);
+    if (kind === "serving" || !this.#parts.bugs.syncedTxnsNotRemembered) this.committedLog.add(request.zxid, payload);
+    this.#parts.onApplied(cx, request);
+  }
+  answerSync(cx: Context, request: Request): void {
+    this.#life.inRole.roleState.apply.answerSync(cx, request);
+    this.#parts.onApplied(cx, request);
+  }
+  released(cx: Context): void {
+    this.#parts.port.resumeHeld(cx);
+  }
+  /** Does nothing during synchronisation, which may replace the database at any moment. */
+  takeSnapshot(cx: Context): void {
+    const { active } = this.#life;
+    if (active?.kind === "serving") active.roleState.snapshots.take(cx, this.committedLog.max);
+  }
+  replaceDatabase(cx: Context, recovered: Recovered): void {
+    this.#life.replaceDatabase(cx, recovered);
+  }
+
+  // The beginning and end of a role
+
+  serve(cx: Context): void {
+    this.#life.serve(cx);
+  }
+  leave(cx: Context, reason: string): void {
+    this.#life.endRole(cx, reason, { kind: "look" });
+  }
+  leaveForConfig(cx: Context, designated: number | undefined): void {
+    this.#life.endRole(cx, "the configuration changed", { kind: "reconfig", designated });
+  }
+  handOver(cx: Context, designated: number): void {
+    this.#life.endRole(cx, `server ${designated} leads next, for a restore`, { kind: "handover", designated });
+  }
+  setVoteEpoch(epoch: number): void {
+    this.#life.election.setVoteEpoch(epoch);
+  }
+
+  // Other members and their histories
+
+  lacksExtensions(id: number): boolean {
+    return this.#life.rejoin.joined.lacksReport(id);
+  }
+  onJoined(cx: Context, id: number): void {
+    this.#life.rejoin.joined.add(cx, [id]);
+  }
+  onOtherHistory(cx: Context, evidence: string): void {
+    this.lineage.reset();
+    this.repair.needsSnapshot = true;
+    this.#life.endRole(cx, evidence, { kind: "snapshot", designated: this.#life.role?.describe().leader });
+  }
+  isOfOtherEnsemble(theirs: Origin): boolean {
+    return isOfOtherEnsemble(this.#life.rejoin.member, theirs);
+  }
+  refusesLeaderOf(theirs: Origin): boolean {
+    return refusesLeaderOf(this.#life.rejoin.member, theirs);
+  }
+
+  // Configurations. The election is told of each change, because it connects to the voters.
+
+  isOwnConfig(version: Zxid): boolean {
+    return this.#membership.isOwn(version);
+  }
+  proposeConfig(cx: Context, config: QuorumConfig): void {
+    this.#membership.propose(cx, config);
+    this.#life.election.viewChanged(cx);
+  }
+  get isWritingConfig(): boolean {
+    return this.#membership.isWriting;
+  }
+  withdrawConfig(cx: Context): void {
+    this.#membership.withdraw(cx);
+    this.#life.election.viewChanged(cx);
+  }
+  dropDivergedConfig(cx: Context, received: DataTree): boolean {
+    if (!this.#membership.dropDiverged(cx, received)) return false;
+    this.#life.election.viewChanged(cx);
+    return true;
+  }
+  activateConfig(cx: Context, config: QuorumConfig, designated: number | undefined): boolean {
+    const { role, recovered } = this.#life;
+    const leader = role?.describe().leader ?? this.myId;
+    const changes = this.#membership.activate(cx, config, designated, leader, role?.kind, recovered.tree);
+    this.#life.election.viewChanged(cx);
+    // A new voter is recorded as having had data now: it synchronized before it got its vote, and will not do so again.
+    const synced = role?.describe().learners.flatMap(({ id, synced: isSynced }) => (isSynced ? [id] : [])) ?? [];
+    if (this.#life.active?.kind === "serving")
+      this.#life.rejoin.joined.add(
+        cx,
+        [this.myId, ...synced].filter((id) => config.isVoter(id)),
+      );
+    return changes;
+  }
+}
