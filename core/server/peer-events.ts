@@ -1,6 +1,5 @@
 /** Routes each event of an ensemble member to its owner: the election, the role or the client port. */
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, Port } from "../actor.ts";
-import type { Bugs } from "../mutants.ts";
 import type { Replies } from "../pipeline/replies.ts";
 import type { Restore } from "../zab/restore.ts";
 import type { Role, RoleHost } from "../zab/role.ts";
@@ -16,17 +15,15 @@ export class PeerEvents implements Omit<Actor, "onStarted"> {
   readonly #port: ClientPort;
   readonly #replies: Replies;
   readonly #restore: Restore;
-  readonly #bugs: Bugs;
   /** The owner of each open connection to another server. All others belong to the client port. */
   readonly #owners = new Map<ConnId, "election" | "role">();
 
-  constructor({ port, replies, restore, bugs }: PeerParts, life: PeerLifecycle) {
+  constructor({ port, replies, restore }: PeerParts, life: PeerLifecycle) {
     this.#host = life.hosts.role;
     this.#life = life;
     this.#port = port;
     this.#replies = replies;
     this.#restore = restore;
-    this.#bugs = bugs;
   }
 
   get #role(): Role | undefined {
@@ -128,7 +125,7 @@ export class PeerEvents implements Omit<Actor, "onStarted"> {
     if (cx.now >= life.lookAt) life.lookForLeader(cx);
     life.earlyLearners.onDeadline(cx);
     if (!life.isStopping) life.loss.onDeadline(cx);
-    if (this.#restore.isNew) this.#requestLead(cx);
+    if (this.#restore.isNew) this.requestLead(cx);
     else if (life.active === undefined) this.#restore.onDeadline(cx);
     life.election.onDeadline(cx);
     if (life.active !== undefined && life.active.role.deadline() <= cx.now) life.active.role.onDeadline(cx);
@@ -143,12 +140,9 @@ export class PeerEvents implements Omit<Actor, "onStarted"> {
     this.#endEvent(cx);
   }
 
-  #requestLead(cx: Context): void {
+  /** A restore begins with a handover, because only the leader of a new epoch may replace the history. */
+  protected requestLead(cx: Context): void {
     const { active } = this.#life;
-    if (active?.kind === "serving" && this.#bugs.restoreWithoutPromise) {
-      this.#restore.asked();
-      return this.#host.handOver(cx, this.#host.myId);
-    }
     const reason = active?.kind === "serving" ? active.role.requestLead(cx) : "this server has no quorum";
     if (reason === undefined) this.#restore.asked();
     else this.#restore.end(cx, { kind: "refused", reason });

@@ -12,6 +12,8 @@ import type { Vote } from "../election/vote.ts";
 import { EXIT_DATA_DIRECTORY, EXIT_OK, EXIT_UNEXPECTED_ERROR } from "../exit-codes.ts";
 import { invariant } from "../invariant.ts";
 import type { ServerState } from "../pipeline/state.ts";
+import { plantedLeader } from "../planted/zab-leader.ts";
+import { plantedLearner } from "../planted/zab-learner.ts";
 import { startFailure } from "../storage/damage.ts";
 import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";
 import { StorageError } from "../storage/disk-runner.ts";
@@ -240,9 +242,18 @@ export class PeerLifecycle {
     cx.facts.role(kind, 0);
     this.election.settled(kind, vote);
     if (!leads) this.earlyLearners.closeAll(cx);
-    const role = leads ? new Leader(host, this.earlyLearners.take(cx)) : new Learner(host, vote, isObserver);
+    const role = leads ? this.#newLeader(cx) : this.#newLearner(vote, isObserver);
     this.#enter({ kind: "syncing", since: cx.now, role, roleState });
     role.start(cx);
+  }
+
+  #newLeader(cx: Context): Leader {
+    const early = this.earlyLearners.take(cx);
+    return plantedLeader(this.hosts.role, early) ?? new Leader(this.hosts.role, early);
+  }
+
+  #newLearner(vote: Vote, isObserver: boolean): Learner {
+    return plantedLearner(this.hosts.role, vote, isObserver) ?? new Learner(this.hosts.role, vote, isObserver);
   }
 
   #newRoleState(cx: Context): RoleState {

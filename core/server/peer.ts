@@ -15,6 +15,7 @@ import type { Reader } from "../jute/reader.ts";
 import type { Mutants } from "../mutants.ts";
 import { bugsOf } from "../mutants.ts";
 import type { InFlight, Request } from "../pipeline/request.ts";
+import { plantedEvents } from "../planted/server-events.ts";
 import type { Word } from "../protocol/words.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import type { Epochs } from "../storage/epochs.ts";
@@ -60,7 +61,7 @@ export class PeerActor implements Actor, PortServer {
       this.#electionHost = new PeerElectionHost(this.#parts, life);
       return this.chooseHosts();
     });
-    this.#events = new PeerEvents(this.#parts, this.#life);
+    this.#events = plantedEvents(this.#parts, this.#life) ?? new PeerEvents(this.#parts, this.#life);
   }
 
   /** @internal The objects that the roles and the election will call. */

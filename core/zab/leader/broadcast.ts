@@ -3,7 +3,11 @@
  * acknowledged by a quorum, and committed in zxid order (Java: Leader.propose, processAck, tryToCommit,
  * ProposalRequestProcessor, AckRequestProcessor, CommitProcessor). The txns come from the pipeline's prepare stage.
  *
- * The leader acknowledges a txn like any follower, when it is durable in its own log.
+ * The leader acknowledges a txn like any follower, when it is durable in its own log. A quorum need not include
+ * the leader, so a txn may be committed and applied here before it is durable here.
+ *
+ * Invariant: begin <= lastCommitted <= lastProposed. The tree is at lastCommitted, and the outstanding proposals are
+ * exactly the zxids after it, up to lastProposed.
  */
 import type { Context, DiskOp, DiskOutcome, Millis, ServerMark } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";
@@ -13,12 +17,12 @@ import type { Zxid } from "../../base/zxid.ts";
 import { EXIT_UNEXPECTED_ERROR } from "../../exit-codes.ts";
 import { invariant } from "../../invariant.ts";
 import { decodeUtf8 } from "../../jute/utf8.ts";
-import type { Bugs } from "../../mutants.ts";
 import { LogAndSync } from "../../pipeline/log-and-sync.ts";
 import type { LogSink } from "../../pipeline/log-and-sync.ts";
 import { PrepareStage } from "../../pipeline/prepare.ts";
 import type { TxnSink } from "../../pipeline/prepare.ts";
 import type { InFlight, Request } from "../../pipeline/request.ts";
+import { plantedProposals } from "../../planted/zab-proposals.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
 import { PacketType } from "../../protocol/quorum-packets.ts";
 import type { AckSet } from "../../quorum/ack-set.ts";
@@ -53,7 +57,6 @@ export class Broadcast implements TxnSink, LogSink {
   readonly #proposals: Proposals;
   readonly #payloads = new ByteArena();
   readonly #barriers = new Deque<Barrier>();
-  readonly #bugs: Bugs;
   /** The zxid at which the epoch began. No txn has it. */
   readonly begin: Zxid;
   #lastProposed: Zxid;
@@ -71,8 +74,7 @@ export class Broadcast implements TxnSink, LogSink {
     const { state, ensemble } = host;
     this.#host = host;
     this.#table = table;
-    this.#proposals = new Proposals(host.view);
-    this.#bugs = state.bugs;
+    this.#proposals = plantedProposals(host, table) ?? new Proposals(host.view);
     this.#log = new LogAndSync(state, host.log, host.prng.fork("log"), this);
     const reconfig = new LeaderReconfigGate(
       host.view,
@@ -110,21 +112,28 @@ export class Broadcast implements TxnSink, LogSink {
 
   // Proposing
 
+  /** Proposes a prepared txn, and logs it. `payload` is valid during the call only. */
   logTxn(cx: Context, request: Request, payload: Uint8Array, length: number): void {
-    const { zxid } = request;
+    const { zxid, txn } = request;
+    // Dropping the txn is safe: no server has seen it, and its client is disconnected when the role ends.
     if (this.#ending !== undefined) return;
+    invariant(txn !== undefined, "a request is prepared before it is proposed");
     invariant(zxid === this.#lastProposed + 1, "a leader skips no zxid");
-    if (counterOf(zxid) === ZXID_COUNTER_MAX && !this.#bugs.counterRollsOver) {
+    if (counterOf(zxid) === ZXID_COUNTER_MAX && !this.#host.state.bugs.counterRollsOver) {
       // One more and the epoch's bits would change without an election (ZOOKEEPER-1277).
       this.#ending = { kind: "leave", reason: "the epoch has run out of zxids", mark: "zxidsExhausted" };
       return;
     }
-    if (request.txn!.type === OpCode.reconfig) this.#proposeConfig(cx, request);
+
+    // The configuration comes first, because a proposal takes its quorum rule from the view when it is added.
+    if (txn.type === OpCode.reconfig) this.#proposeConfig(cx, request);
     const kept = this.#payloads.keep(payload, 0, length);
     this.#proposals.add(request, kept);
     this.#lastProposed = zxid;
     cx.facts.proposed(zxid);
     this.#host.state.stats.totals.proposals++;
+
+    // PROPOSAL need not wait for the local disk, because the leader counts itself only in onLogged.
     this.#table.propose(cx, zxid, payload, 0, length);
     this.#boundBacklog(zxid, length);
     this.#log.logTxn(cx, request, payload, length);
@@ -157,7 +166,7 @@ export class Broadcast implements TxnSink, LogSink {
 
   // Acknowledging
 
-  /** `id` has logged `zxid`. */
+  /** `zxid` is durable on `id`. An ACK that is repeated, from a non-voter, or for no outstanding proposal has no effect. */
   acknowledge(cx: Context, id: number, zxid: Zxid): void {
     if (this.#proposals.acknowledge(id, zxid)) this.#commitReady(cx);
   }
@@ -173,16 +182,14 @@ export class Broadcast implements TxnSink, LogSink {
     if (any) this.#commitReady(cx);
   }
 
-  /** `id` has disconnected, so its ACKs no longer count. */
+  /** `id` has disconnected, so its ACKs no longer count: it may truncate those txns when it returns. */
   withdraw(id: number): void {
     this.#proposals.withdraw(id);
   }
 
+  /** The leader's own ACK. */
   onLogged(cx: Context, request: Request): void {
-    if (this.#bugs.commitWithoutQuorum) {
-      for (const id of this.#host.view.voters()) this.#proposals.acknowledge(id, request.zxid);
-      return this.#commitReady(cx);
-    }
+    invariant(request.zxid <= this.#lastProposed, "a leader logs only what it has proposed");
     this.acknowledge(cx, this.#host.myId, request.zxid);
   }
   onSnapshotDue(cx: Context): void {
@@ -198,10 +205,11 @@ export class Broadcast implements TxnSink, LogSink {
 
   // Committing
 
+  /** Commits from the oldest proposal on. It stops after a reconfig that ends the role: the next leader decides the rest. */
   #commitReady(cx: Context): void {
-    if (this.#bugs.oneLearnerStallsAll && this.#table.links.some(({ state }) => state === "forwarding")) return;
     while (this.#ending === undefined) {
       const proposal = this.#proposals.takeCommitted();
+      // A later proposal may have a quorum already. It waits for the ACK that completes the oldest one.
       if (proposal === undefined) return;
       this.#commit(cx, proposal);
     }
@@ -211,12 +219,18 @@ export class Broadcast implements TxnSink, LogSink {
     const { request, payload } = proposal;
     const { zxid } = request;
     invariant(zxid === this.#lastCommitted + 1, "txns are committed in order");
+    invariant(zxid <= this.#lastProposed, "a txn is proposed before it is committed");
     this.#lastCommitted = zxid;
     this.#released = true;
     cx.facts.committed(zxid);
     this.#host.state.stats.quorumAckLatency.add(cx.now - request.receivedAt);
+
+    // The client may be answered now: the txn is durable on a quorum, so every later leader has it. Prepare forgets
+    // the pending change only after the tree has it.
     this.#host.apply(cx, proposal);
     this.prepare.pending.applied(zxid);
+
+    // The learners get the commit before the answer to any sync that waited for it.
     if (request.txn!.type === OpCode.reconfig) this.#activate(cx, proposal);
     else this.#table.commit(cx, zxid, payload);
     if (this.#barriers.length > 0) this.#answerBarriers(cx);
@@ -248,19 +262,27 @@ export class Broadcast implements TxnSink, LogSink {
 
   /** Answers a local client's sync once all earlier proposals are applied. */
   sync(cx: Context, request: Request): void {
-    if (this.#proposals.length === 0) return this.#host.answerSync(cx, request);
+    if (this.#isAllCommitted()) return this.#host.answerSync(cx, request);
     this.#barriers.push({ after: this.#lastProposed, request, link: undefined });
   }
-  /** The same for a client of a learner. */
+  /** The same for a client of a learner. SYNC follows the COMMITs on one connection, so the learner applies them first. */
   syncLearner(cx: Context, link: LearnerLink): void {
     invariant(link.isLive, "only a synchronized learner forwards a sync");
-    if (this.#proposals.length === 0) return this.#table.sendPacket(cx, link, PacketType.sync, ZXID_ZERO);
+    if (this.#isAllCommitted()) return this.#table.sendPacket(cx, link, PacketType.sync, ZXID_ZERO);
     this.#barriers.push({ after: this.#lastProposed, request: undefined, link });
   }
 
+  #isAllCommitted(): boolean {
+    const { length } = this.#proposals;
+    invariant(length === this.#lastProposed - this.#lastCommitted, "every proposal is committed or outstanding");
+    return length === 0;
+  }
+
+  /** A learner that has disconnected needs no answer, because it disconnects its own clients too. */
   #answerBarriers(cx: Context): void {
     for (;;) {
       const barrier = this.#barriers.peek();
+      // Barriers are in zxid order, so no later one is due either.
       if (barrier === undefined || barrier.after > this.#lastCommitted) return;
       this.#barriers.shift();
       if (barrier.request !== undefined) this.#host.answerSync(cx, barrier.request);
@@ -288,7 +310,7 @@ export class Broadcast implements TxnSink, LogSink {
     return this.#log.onDiskDone(cx, op, outcome);
   }
 
-  /** Returns the proposals that were not committed. */
+  /** Returns the proposals that were not committed. They stay in the log, and the next leader commits or truncates them. */
   stop(): readonly Proposal[] {
     this.#ending ??= { kind: "leave", reason: "stopped" };
     return this.#proposals.takeAll();

@@ -9,11 +9,11 @@
  */
 import type { Context, Millis, SyncMode } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
-import { counterOf, formatZxid } from "../../base/zxid.ts";
+import { formatZxid } from "../../base/zxid.ts";
 import { encodeUtf8 } from "../../jute/utf8.ts";
 import { Writer } from "../../jute/writer.ts";
 import { CATCH_UP_BYTES_PER_EVENT, SNAPSHOT_NODES_PER_EVENT } from "../../limits.ts";
-import type { Bugs } from "../../mutants.ts";
+import { plantedPlanSync } from "../../planted/zab-catch-up.ts";
 import { PacketType, writePacket, writeSnapEnd } from "../../protocol/quorum-packets.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../../storage/disk-runner.ts";
 import { StorageError, verifyRunning } from "../../storage/disk-runner.ts";
@@ -22,11 +22,9 @@ import type { LoggedTxn } from "../../storage/log-replay.ts";
 import type { TailSizes } from "../../storage/log-tail.ts";
 import { LogTail } from "../../storage/log-tail.ts";
 import { SnapshotStreamWriter } from "../../storage/snapshot-stream.ts";
-import type { CommittedLog } from "../committed-log.ts";
 import type { LearnerLink } from "./learner-link.ts";
 import type { LearnerTable } from "./learner-table.ts";
 import type { RoleHost } from "../role.ts";
-import type { SyncPlan } from "./sync-plan.ts";
 import { planSync } from "./sync-plan.ts";
 import { invariant } from "../../invariant.ts";
 import type { Audit } from "../../verify.ts";
@@ -46,6 +44,7 @@ export class CatchUp {
   readonly #host: CatchUpHost;
   readonly #table: LearnerTable;
   readonly #link: LearnerLink;
+  readonly #planSync: typeof planSync;
   readonly #batchBytes: number;
   readonly #queueBytes: number;
   readonly #w = new Writer(1024);
@@ -71,6 +70,7 @@ export class CatchUp {
   constructor(host: CatchUpHost, table: LearnerTable, link: LearnerLink, onRead: (cx: Context) => void) {
     this.#onRead = onRead;
     this.#host = host;
+    this.#planSync = plantedPlanSync(host) ?? planSync;
     this.#batchBytes = host.state.limits.catchUpBytesPerEvent;
     this.#queueBytes = host.state.limits.catchUpQueueBytes;
     this.#table = table;
@@ -108,7 +108,7 @@ export class CatchUp {
     const { state, committedLog, ensemble } = this.#host;
     const peer = this.#link.lastZxid;
     const last = state.tree.lastProcessedZxid;
-    const sound = planSync({
+    const plan = this.#planSync({
       peer,
       last,
       committed: committedLog,
@@ -118,7 +118,6 @@ export class CatchUp {
       isAgain: this.#link.isAgain,
     });
     this.#state = "busy";
-    const plan = withBugs(sound, peer, last, committedLog, state.bugs);
     switch (plan.kind) {
       case "snap":
         if (ensemble.forceSnapshotSync) cx.facts.mark?.("snapshotForced");
@@ -227,10 +226,7 @@ export class CatchUp {
   #writeCommitted(): void {
     const log = this.#host.committedLog;
     this.#closeTail();
-    if (this.#host.state.bugs.newleaderJumpsQueue) {
-      this.#state = "done";
-      return;
-    }
+    if (this.#host.state.bugs.newleaderJumpsQueue) return void (this.#state = "done");
     for (let index = log.indexAfter(this.#sent); index < log.length; index++) {
       if (this.#w.length >= this.#batchBytes) return this.#host.state.limits.crossed?.("catchUpBytesPerEvent");
       this.#write(log.zxidAt(index), log.payloadAt(index));
@@ -348,15 +344,4 @@ export class CatchUp {
     for (const { zxid, payload } of this.#uncommitted) verifyPayload(audit, zxid, payload);
     if (this.#tree !== undefined) audit.mayIterate();
   }
-}
-
-function withBugs(plan: SyncPlan, peer: Zxid, last: Zxid, committed: CommittedLog, bugs: Bugs): SyncPlan {
-  if (plan.kind === "diff" || plan.kind === "disk") {
-    // No txn has the first zxid of an epoch: nothing has been proposed in it.
-    const begins = counterOf(last) === 0;
-    return begins && bugs.proposedFromZero ? { kind: "diff", after: committed.max } : plan;
-  }
-  if (peer > 0 && bugs.diffWhenAbsent) return { kind: "diff", after: peer };
-  if (peer <= 0 && bugs.diffFromNothing) return { kind: "diff", after: committed.min };
-  return plan;
 }

@@ -3,6 +3,10 @@
  * learners, is established once a quorum has its history, and then broadcasts. The learners' connections are in
  * learner-handler.ts, the synchronization of one learner in catch-up.ts, and proposals and commits in broadcast.ts.
  *
+ * No committed txn is lost, because any two quorums share a voter. A quorum has promised to follow no earlier epoch, so
+ * an earlier leader can commit nothing new. No member of that quorum is ahead of this leader, so its history has every
+ * committed txn. It serves only once a quorum has stored that history, so every later leader has what clients saw.
+ *
  * To restore a backup, the leader "hands over" to the server that has the backup, which then leads the next epoch. The
  * role ends only at the end of an event, so it never disappears under a caller.
  */
@@ -42,7 +46,7 @@ import { verifyRunning } from "../../storage/disk-runner.ts";
  */
 type Phase = "discovering" | "accepting" | "promising" | "restoring" | "synchronizing" | "established" | "ended";
 
-interface EarlyConnection {
+export interface EarlyConnection {
   readonly conn: ConnId;
   readonly from: Address;
 }
@@ -60,7 +64,7 @@ export class Leader implements Role, LearnerEvents {
   #ending: Ending | undefined;
 
   /** The snapshot being written: of a restored backup, or of the tree of a former observer that kept no log. */
-  #install: Install | undefined;
+  protected install: Install | undefined;
   /** How many bytes of that snapshot were written at the last ping. */
   #written = 0;
   /** Adds this epoch and a random id to the `lineage` file, by which learners detect a diverged history. */
@@ -104,42 +108,29 @@ export class Leader implements Role, LearnerEvents {
   }
 
   start(cx: Context): void {
+    invariant(this.#pingAt === Infinity, "a leader starts once");
     this.#began = cx.now;
     this.#phaseEnds = cx.now + this.#ticks(this.#host.ensemble.initLimit);
     if (this.#host.state.bugs.epochWaitedForForever) this.#phaseEnds = Infinity;
     this.#pingAt = cx.now + this.#pingInterval;
     for (const { conn, from } of this.#early) this.onAccepted(cx, conn, from);
-    if (this.#host.log.appendedZxid >= this.#host.committedLog.max) return this.#propose(cx);
-    this.#install = installFromMemory(cx, this.#host, (then) => {
-      this.#install = undefined;
-      if (!this.isEnding) this.#propose(then);
+
+    // A leader offers only a history that is on its disk. A former observer without a log first stores its tree.
+    if (this.#host.log.appendedZxid >= this.#host.committedLog.max) return this.proposeEpoch(cx);
+    this.install = installFromMemory(cx, this.#host, (then) => {
+      this.install = undefined;
+      if (!this.isEnding) this.proposeEpoch(then);
     });
   }
 
   /** Adds this server's own acceptedEpoch, without which no epoch is chosen. Its history is durable by now. */
-  #propose(cx: Context): void {
-    if (this.#host.state.bugs.restoreWithoutPromise && this.#restoresUnpromised(cx)) return;
+  protected proposeEpoch(cx: Context): void {
+    invariant(this.#phase === "discovering", "no epoch is chosen without the leader's acceptedEpoch");
     const { myId, config, epochs, restore, view } = this.#host;
     // The configuration files may have outlived the data. A reconfig's zxid has to exceed their version.
     const configEpoch = config.reconfigEnabled ? epochOf(view.lastSeen.version) : 0;
     this.#discovery.propose(myId, Math.max(epochs.accepted, restore.epochFloor, configEpoch));
     this.#considerEpoch(cx);
-  }
-
-  /** For `bugs.restoreWithoutPromise`: stores the restored tree in a far later epoch, and relies on winning an election with it. */
-  #restoresUnpromised(cx: Context): boolean {
-    const host = this.#host;
-    const epoch = host.epochs.current + 100;
-    const image = host.restore.take(cx, packZxid(epoch, 1), host.state.tree);
-    if (image === undefined) return false;
-    host.epochs.setAccepted(cx, epoch, (then) => {
-      if (this.#phase === "ended") return;
-      this.#install = installRestored(then, host, image, packZxid(epoch, 1), () => {
-        this.#install = undefined;
-        this.#end("a snapshot is restored");
-      });
-    });
-    return true;
   }
 
   /** A voter that may have elected this server looks for a leader again (Java: FastLeaderElection.WorkerReceiver). */
@@ -155,7 +146,7 @@ export class Leader implements Role, LearnerEvents {
   stop(cx: Context): readonly Proposal[] {
     invariant(this.#phase !== "ended", "a leader stops once");
     this.#phase = "ended";
-    this.#install?.job.cancel();
+    this.install?.job.cancel();
     this.#recording?.cancel();
     this.#learners.closeAll(cx);
     return this.#broadcast?.stop() ?? NO_PROPOSALS;
@@ -187,7 +178,7 @@ export class Leader implements Role, LearnerEvents {
   }
 
   deadline(): Millis {
-    const install = this.#install?.job.wakeAt ?? Infinity;
+    const install = this.install?.job.wakeAt ?? Infinity;
     // An ending role waits only for the install.
     if (this.isEnding) return install;
     const log = this.#broadcast?.deadline() ?? Infinity;
@@ -195,9 +186,10 @@ export class Leader implements Role, LearnerEvents {
   }
 
   onDeadline(cx: Context): void {
-    this.#install?.job.onDeadline(cx);
+    this.install?.job.onDeadline(cx);
     if (cx.now >= this.#phaseEnds)
       this.#end(WAITED_FOR[this.#phase] ?? "too slow", this.#phase === "synchronizing" ? "initLimitPassed" : undefined);
+    // Txns that still wait for an fsync are not forgotten: the member syncs its log between two roles.
     if (this.isEnding) return;
     this.#broadcast?.onDeadline(cx);
     this.#learners.onDeadline(cx);
@@ -206,12 +198,18 @@ export class Leader implements Role, LearnerEvents {
 
   flush(cx: Context): void {
     if (this.#phase === "ended") return;
+    // Resumed connections may submit more writes, so they go before the packets are sent.
     while (this.#broadcast?.takeReleased()) this.#host.released(cx);
     this.#learners.flush(cx);
+
     const ending = this.#ending ?? this.#broadcast?.ending;
     if (ending === undefined) return;
     // Memory and disk differ until the install is done, so no other role may begin.
-    if (this.#install?.abandon(cx) === false) return;
+    if (this.install?.abandon(cx) === false) return;
+    this.#leave(cx, ending);
+  }
+
+  #leave(cx: Context, ending: Ending): void {
     // A client that was answered in this event still gets the answer.
     this.#host.replies.flush(cx);
     if (ending.kind === "leave" && ending.mark !== undefined) cx.facts.mark?.(ending.mark);
@@ -244,8 +242,11 @@ export class Leader implements Role, LearnerEvents {
   // Discovery
 
   onAnnounced(cx: Context, link: LearnerLink, accepted: number): void {
+    invariant(link.state === "announced", "a learner is counted for the epoch after its FOLLOWERINFO");
     this.#discovery.propose(link.id, accepted);
     if (this.#phase === "discovering") return this.#considerEpoch(cx);
+
+    // The epoch is chosen. While it is being written the learner waits, and beginEpoch invites it afterwards.
     const isLater = accepted > this.#epoch && !this.#host.state.bugs.laterPromiseIgnored;
     if (isLater && this.#host.view.isVoter(link.id)) this.#stepDownFor(cx, link.id, accepted);
     else if (this.#phase !== "accepting") this.#learners.invite(cx, link);
@@ -264,6 +265,7 @@ export class Leader implements Role, LearnerEvents {
 
   #considerEpoch(cx: Context): void {
     const { epoch } = this.#discovery;
+    // No quorum yet. Each FOLLOWERINFO leads here again, and initLimit bounds the wait.
     if (epoch === undefined) return;
     invariant(this.#phase === "discovering", "a leader chooses its epoch once");
     invariant(epoch >= this.#host.epochs.accepted, "a new epoch is not below the leader's acceptedEpoch");
@@ -271,6 +273,7 @@ export class Leader implements Role, LearnerEvents {
     this.#epoch = epoch;
     // Durable before any learner is sent it.
     this.#host.epochs.setAccepted(cx, epoch, (then, ok) => {
+      // The role has ended during the write. An accepted epoch that is never used does no harm.
       if (this.#phase !== "accepting") return;
       if (!ok) return this.#end("the new epoch cannot be written to disk");
       this.#beginPhase(then, "promising");
@@ -283,6 +286,8 @@ export class Leader implements Role, LearnerEvents {
 
   onPromised(cx: Context, link: LearnerLink, currentEpoch: number): string | undefined {
     invariant(this.epoch > 0, "ACKEPOCH is read only after LEADERINFO was sent");
+    invariant(link.state === "promised", "a promise is counted after its ACKEPOCH");
+    // Synchronizing a learner that is ahead could remove committed txns from it.
     if (this.#discovery.promise(link.id, currentEpoch, link.lastZxid) === "newer") return "it is ahead of this leader";
     if (this.#phase === "promising") this.#considerPromises(cx);
     else if (this.#phase !== "restoring") this.#learners.catchUp(cx, link);
@@ -292,13 +297,16 @@ export class Leader implements Role, LearnerEvents {
   #considerPromises(cx: Context): void {
     invariant(this.#phase === "promising", "promises are counted until a quorum has given them");
     if (this.#discovery.isTaken) this.#end(`epoch ${this.#epoch} was promised to another leader as well`);
+    // Until a quorum has promised, an earlier leader may still commit, so no history may be changed.
     if (!this.#discovery.isPromised) return;
+
+    // A backup that waits to be restored replaces the history here, before any learner is synchronized.
     const zxid = packZxid(this.#epoch, 1);
     const image = this.#host.restore.take(cx, zxid, this.#host.state.tree);
     if (image === undefined) return this.#synchronize(cx);
     this.#beginPhase(cx, "restoring");
-    this.#install = installRestored(cx, this.#host, image, zxid, (then, result) => {
-      this.#install = undefined;
+    this.install = installRestored(cx, this.#host, image, zxid, (then, result) => {
+      this.install = undefined;
       // The old history is complete, so this server can lead with it.
       if ("refused" in result) this.#host.restore.end(then, { kind: "failed", reason: result.refused });
       if (!this.isEnding) this.#synchronize(then);
@@ -308,24 +316,45 @@ export class Leader implements Role, LearnerEvents {
   // Synchronization
 
   #synchronize(cx: Context): void {
-    const { config, view, myId, state, epochs, lineage, disk, prng } = this.#host;
+    const { view, epochs } = this.#host;
     invariant(this.#phase === "promising" || this.#phase === "restoring", "a leader ends discovery once");
     invariant(this.#discovery.isPromised, "synchronization begins after a quorum has promised");
     invariant(epochs.accepted >= this.#epoch, "a leader synchronizes in an epoch that it has accepted");
     this.#beginPhase(cx, "synchronizing");
+    this.#versionInitialConfig(cx);
+    this.#newLeaderAcks = view.ackSet();
+    this.#beginSpan(cx);
+    // The learners need not wait for these writes, because the leader is not established without them.
+    this.#adoptEpoch(cx);
+    this.#learners.catchUpAll(cx);
+  }
+
+  /** The initial configuration has version 0. It gets a real one, so that later ones can be compared with it. */
+  #versionInitialConfig(cx: Context): void {
+    const { config, view } = this.#host;
     const { current, lastSeen } = view;
-    // The initial configuration has version 0. It gets a real one, so that later ones can be compared with it.
     if (config.reconfigEnabled && current.version === ZXID_ZERO && lastSeen.version === ZXID_ZERO) {
       this.#host.proposeConfig(cx, current.withVersion(packZxid(this.#epoch, 0)));
     }
-    this.#newLeaderAcks = view.ackSet();
+  }
+
+  /** Adds this epoch to the lineage in memory, which the learners are sent with DIFF, TRUNC or SNAP. */
+  #beginSpan(cx: Context): void {
+    const { state, lineage, prng } = this.#host;
     const first = packZxid(this.#epoch, 0);
     const last = state.tree.lastProcessedZxid;
     lineage.identity ??= drawIdentity(prng.fork("identity"), cx.wall, state.tree);
     // Nothing precedes a restored tree, which has a zxid of this epoch.
     lineage.begin(last < first ? last : ZXID_ZERO, first, prng.fork("lineage"));
+  }
+
+  /** Stores currentEpoch and the lineage, and then counts the leader's own ACK of NEWLEADER. */
+  #adoptEpoch(cx: Context): void {
+    invariant(!this.#adopted, "a leader adopts its epoch once");
+    const { myId, epochs, lineage, disk } = this.#host;
     let writes = 2;
     const onStored = (then: Context, failure: string | undefined): void => {
+      // The role has ended, since the leader cannot be established before both writes are done.
       if (this.#phase !== "synchronizing") return;
       if (failure !== undefined) return this.#end(failure);
       if (--writes > 0) return;
@@ -337,7 +366,6 @@ export class Leader implements Role, LearnerEvents {
       onStored(then, ok ? undefined : "the new epoch cannot be written to disk"),
     );
     this.#recording = disk.run(cx, lineage.write.bind(lineage), (then, error) => onStored(then, error?.message));
-    this.#learners.catchUpAll(cx);
   }
 
   /** initLimit bounds the time without progress, not the size of a tree. */
@@ -349,9 +377,11 @@ export class Leader implements Role, LearnerEvents {
 
   onAdopted(cx: Context, link: LearnerLink): void {
     invariant(this.#newLeaderAcks !== undefined, "NEWLEADER is acknowledged only after discovery");
+    invariant(link.state === "acknowledged", "a learner has adopted the history after its ACK of NEWLEADER");
     if (this.#host.view.isVoter(link.id)) this.#host.onJoined(cx, link.id);
+    // A quorum has the history already, so a late learner waits for no other.
     if (this.#phase === "established") return this.#learners.upToDate(cx, link);
-    this.#newLeaderAcks!.add(link.id);
+    this.#newLeaderAcks.add(link.id);
     this.#considerEstablished(cx);
   }
 
@@ -360,31 +390,45 @@ export class Leader implements Role, LearnerEvents {
    * may return under another id, if its myid was wrong. (Java keeps counting them.)
    */
   onLeft(id: number): void {
-    if (this.#host.state.bugs.oldAcksCount) return;
     this.#newLeaderAcks?.remove(id);
     this.#broadcast?.withdraw(id);
   }
 
   /** Once a quorum has this leader's history durable, all of it is committed, and broadcast can begin. */
   #considerEstablished(cx: Context): void {
+    // Each ACK of NEWLEADER leads here again, the leader's own included.
     if (!this.#adopted || !this.#newLeaderAcks!.complete) return;
     const host = this.#host;
     const { state, view, config, ensemble } = host;
     invariant(this.#phase === "synchronizing", "a leader is established once");
     invariant(host.epochs.current === this.#epoch, "a leader is established only after its epoch is durable");
-    invariant(this.#install === undefined, "a leader is established only after its history is on disk");
+    invariant(this.install === undefined, "a leader is established only after its history is on disk");
     this.#phase = "established";
     this.#phaseEnds = Infinity;
     cx.facts.established(this.#epoch, state.tree.lastProcessedZxid);
+
+    // The tree moves to this epoch's zxids only now. A leader that failed earlier must not vote with them (ZOOKEEPER-790).
     // testingonly.initialZxid applies only to the very first epoch.
     const counter = this.#summary.currentEpoch === 0 ? ensemble.initialCounter : 0;
     // A restored tree has a zxid of this epoch already.
     if (epochOf(state.tree.lastProcessedZxid) < this.#epoch)
       state.tree.lastProcessedZxid = packZxid(this.#epoch, counter);
+
+    // A pending reconfig is committed with the rest of the history: the ACKs came from quorums of both configurations.
     const pending = config.reconfigEnabled && view.pending;
     const changes = pending && host.activateConfig(cx, view.lastSeen, undefined);
     // Learners are not told the next leader, so an election has to find it.
     if (changes) this.#ending = { kind: "reconfig", designated: undefined };
+    this.#beginBroadcast(cx);
+  }
+
+  #beginBroadcast(cx: Context): void {
+    invariant(
+      this.#phase === "established" && this.#broadcast === undefined,
+      "broadcast begins once, when established",
+    );
+    const host = this.#host;
+    const { state, ensemble } = host;
     // No client could keep a session alive while there was no leader.
     if (!state.bugs.timeRunsWithoutLeader) state.sessions.beginRole("leader", cx.now);
     if (ensemble.localSessionsEnabled) state.sessions.ended.turn();
@@ -408,10 +452,14 @@ export class Leader implements Role, LearnerEvents {
     this.#pingAt = cx.now + this.#pingInterval;
     this.#pings++;
     this.confirmedAt(cx.now);
-    const written = this.#install?.written ?? this.#written;
+
+    // A snapshot that is still growing extends the phase.
+    const written = this.install?.written ?? this.#written;
     if (written !== this.#written) this.onProgress(cx);
     this.#written = written;
     this.#learners.onPingTime(cx, this.#broadcast?.lastProposed ?? this.#host.state.tree.lastProcessedZxid);
+
+    // Once in a tick the leader checks its quorum. Before it is established, the phase's timeout does that.
     if (this.#phase !== "established" || this.#pings % 2 !== 0) return;
     const { view, myId, ensemble, state } = this.#host;
     // Ended sessions are kept for twice syncLimit: a learner's late requests arrive within syncLimit, or it is dropped.
@@ -424,6 +472,7 @@ export class Leader implements Role, LearnerEvents {
     this.#phaseEnds = cx.now + this.#ticks(this.#host.ensemble.initLimit);
   }
 
+  /** Only records the first reason. {@link flush} ends the role, and no request is taken meanwhile. */
   #end(reason: string, mark?: ServerMark): void {
     this.#ending ??= { kind: "leave", reason, mark };
   }
@@ -444,7 +493,6 @@ export class Leader implements Role, LearnerEvents {
     answer(cx, this.#host.state.sessions.reopen(session, timeout, LOCAL_OWNER, cx.now));
   }
   confirmedAt(now: Millis): Millis {
-    if (this.#host.state.bugs.leaderOutlastsSession) return now;
     return (this.#confirmedAt = Math.max(this.#confirmedAt, this.#learners.quorumHeardAt(now)));
   }
 
@@ -465,9 +513,9 @@ export class Leader implements Role, LearnerEvents {
   /** @internal */
   verify(audit: Audit, inFlight: InFlight): void {
     const { table } = this.#learners;
-    verifyRunning(audit, "the leader's snapshot", this.#install?.job);
-    if (this.#install !== undefined) audit.mayIterate();
-    audit.holds(!this.isEnding || this.#install !== undefined, "a leader that ends waits only for its snapshot");
+    verifyRunning(audit, "the leader's snapshot", this.install?.job);
+    if (this.install !== undefined) audit.mayIterate();
+    audit.holds(!this.isEnding || this.install !== undefined, "a leader that ends waits only for its snapshot");
     audit.equal("whether a leader broadcasts", this.#broadcast !== undefined, this.#phase === "established");
     audit.holds(
       this.#phase !== "accepting" || this.#host.epochs.isWriting,

@@ -12,6 +12,8 @@ import { ZXID_ZERO, counterOf, epochOf, packZxid } from "../../base/zxid.ts";
 import { encodeUtf8 } from "../../jute/utf8.ts";
 import { Writer } from "../../jute/writer.ts";
 import { EARLY_LEARNERS_MAX } from "../../limits.ts";
+import type { LateTxns } from "../../planted/zab-catch-up.ts";
+import { plantedLateTxns } from "../../planted/zab-catch-up.ts";
 import {
   PacketType,
   ZXID_NONE,
@@ -23,7 +25,6 @@ import {
 } from "../../protocol/quorum-packets.ts";
 import { CatchUp } from "./catch-up.ts";
 import type { QuorumConfig } from "../../quorum/config.ts";
-import type { CommittedLog } from "../committed-log.ts";
 import type { Broadcast } from "./broadcast.ts";
 import { whyRefused } from "./discovery.ts";
 import { LearnerLink } from "./learner-link.ts";
@@ -55,6 +56,7 @@ export class Learners {
   readonly table: LearnerTable;
   readonly #host: RoleHost;
   readonly #leader: LearnerEvents;
+  readonly #plantedLateTxns: LateTxns | undefined;
   #epoch = 0;
   /** Set once the leader is established. */
   #broadcast: Broadcast | undefined;
@@ -63,6 +65,7 @@ export class Learners {
   constructor(host: RoleHost, leader: LearnerEvents) {
     this.#host = host;
     this.#leader = leader;
+    this.#plantedLateTxns = plantedLateTxns(host);
     this.table = new LearnerTable(host.ensemble.learnerQueueBytes, host.state.limits);
   }
 
@@ -286,7 +289,7 @@ export class Learners {
     link.catchUp = undefined;
     const w = new Writer(1024);
     writePacket(w, PacketType.newLeader, packZxid(this.#epoch, 0), encodeUtf8(this.#configToSend.text()));
-    if (this.#host.state.bugs.newleaderJumpsQueue) writeCommittedAfter(w, this.#host.committedLog, sent);
+    this.#plantedLateTxns?.(w, sent);
     const outstanding = link.observer ? 0 : (this.#broadcast?.outstanding ?? 0);
     for (let i = 0; i < outstanding; i++) {
       const { request, payload } = this.#broadcast!.proposalAt(i);
@@ -469,14 +472,6 @@ export class Learners {
 
 function isFollower(link: LearnerLink): boolean {
   return link.id >= 0 && !link.observer && link.state !== "closed";
-}
-
-/** For `bugs.newleaderJumpsQueue`: the txns that should have been sent before NEWLEADER. */
-function writeCommittedAfter(w: Writer, log: CommittedLog, sent: Zxid): void {
-  for (let i = log.indexAfter(sent); i < log.length; i++) {
-    writePacket(w, PacketType.proposal, log.zxidAt(i), log.payloadAt(i));
-    writePacket(w, PacketType.commit, log.zxidAt(i), null);
-  }
 }
 
 /** A function, because the compiler's narrowing does not know that a call in between may have closed the link. */

@@ -12,7 +12,6 @@ import { invalid, logRefusal } from "../../base/invalid.ts";
 import { counterOf, epochOf, formatZxid, packZxid } from "../../base/zxid.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { Reader } from "../../jute/reader.ts";
-import type { Bugs } from "../../mutants.ts";
 import type { InFlight, Request } from "../../pipeline/request.ts";
 import {
   PacketType,
@@ -26,6 +25,7 @@ import {
   writePingReply,
 } from "../../protocol/quorum-packets.ts";
 import type { PacketStream } from "../../protocol/quorum-packets.ts";
+import type { Origin } from "../../storage/identity.ts";
 import { originOf } from "../../storage/identity.ts";
 import { parseLineage } from "../../storage/lineage-file.ts";
 import { Continuity } from "./continuity.ts";
@@ -33,6 +33,7 @@ import { Forwarding } from "./forwarding.ts";
 import { LeaderLink, Pause } from "./leader-link.ts";
 import { LearnerConfig } from "./config.ts";
 import { adoptEpoch, answerEpoch, introduce, writePromise } from "./handshake.ts";
+import type { Applier } from "./log.ts";
 import { LearnerLog } from "./log.ts";
 import { OwnHistory } from "./own-history.ts";
 import type { Vote } from "../../election/vote.ts";
@@ -62,13 +63,18 @@ type Phase =
   | "broadcasting"
   | "ended";
 
+const SERVES_AFTER_UPTODATE = "a learner serves clients only after UPTODATE";
+
+/** Undefined if the leader has sent none. */
+export type LeaderLineage = ReturnType<typeof parseLineage> | undefined;
+
 export class Learner implements Role {
   readonly kind: "following" | "observing";
   readonly #host: RoleHost;
   readonly #vote: Vote;
   readonly #isObserver: boolean;
   /** An observer may be told to keep no log (syncEnabled=false), unless it is about to get a vote. */
-  readonly #logs: boolean;
+  protected readonly keepsLog: boolean;
   readonly #link: LeaderLink;
   readonly #forwarding: Forwarding;
   readonly #config: LearnerConfig;
@@ -78,7 +84,7 @@ export class Learner implements Role {
   #epoch = 0;
   readonly #ownHistory: OwnHistory;
   readonly #continuity: Continuity;
-  readonly #bugs: Bugs;
+  readonly #applier: Applier;
   /** The reason for leaving, if the role must first wait until a SNAP or TRUNC is durable. */
   #leaveOnceInstalled: string | undefined;
   #leaderTakesExtensions = false;
@@ -86,13 +92,13 @@ export class Learner implements Role {
   /** The progress of a SNAP that was last reported to the leader, and when. */
   #reported = { progress: 0, at: 0 };
 
-  constructor(host: RoleHost, vote: Vote, observer: boolean) {
+  constructor(host: RoleHost, vote: Vote, observer: boolean, applier: Applier = host) {
     const { config, ensemble } = host;
     this.#host = host;
     this.#vote = vote;
     this.#isObserver = observer;
-    this.#logs = !observer || ensemble.observerLogs || host.view.isVoter(host.myId);
-    this.#bugs = host.state.bugs;
+    this.keepsLog = !observer || ensemble.observerLogs || host.view.isVoter(host.myId);
+    this.#applier = applier;
     this.kind = observer ? "observing" : "following";
     this.#link = new LeaderLink({
       addresses: () => host.view.quorumAddressesOf(vote.leader),
@@ -104,13 +110,16 @@ export class Learner implements Role {
     this.#config = new LearnerConfig(host);
     this.#ownHistory = new OwnHistory(host);
     this.#continuity = new Continuity(host);
-    const onFreed = (): void => void (this.#log = this.#newLog());
+    const onFreed = (): void => this.resetLog();
     this.#receiver = new SyncReceiver(host, this.#link, onFreed, (cx, result) => this.#onInstalled(cx, result));
     this.#log = this.#newLog();
   }
 
   get epoch(): number {
     return this.#epoch;
+  }
+  protected get phase(): Phase {
+    return this.#phase;
   }
   get outstanding(): number {
     return this.#log.outstanding;
@@ -126,6 +135,7 @@ export class Learner implements Role {
   // Events
 
   start(cx: Context): void {
+    invariant(this.#phase === "connecting", "a learner starts before it has a connection");
     const { repair, lineage } = this.#host;
     // After a digest that differed, the spans that it has disproved must not outlive a crash.
     if (repair.needsSnapshot && !lineage.isStored) this.#receiver.beginLineage(cx);
@@ -136,7 +146,7 @@ export class Learner implements Role {
 
   get #isAheadOfLog(): boolean {
     const last = this.#host.state.tree.lastProcessedZxid;
-    return this.#logs && this.#host.log.appendedZxid < last && counterOf(last) > 0;
+    return this.keepsLog && this.#host.log.appendedZxid < last && counterOf(last) > 0;
   }
 
   stop(cx: Context): readonly Proposal[] {
@@ -229,29 +239,32 @@ export class Learner implements Role {
     return undefined;
   }
 
-  // Requests of local clients
+  // Requests of local clients. The leader orders them, and a write is answered when its txn is applied here.
 
   submitWrite(_cx: Context, request: Request, body: Reader): void {
+    invariant(this.#phase === "broadcasting", SERVES_AFTER_UPTODATE);
     this.#log.outstanding++;
     this.#forwarding.write(request, body);
   }
   submitCreateSession(_cx: Context, request: Request, timeout: Millis): void {
+    invariant(this.#phase === "broadcasting", SERVES_AFTER_UPTODATE);
     this.#log.outstanding++;
     this.#forwarding.createSession(request, timeout);
   }
-  submitSync(cx: Context, request: Request): void {
-    if (this.#bugs.syncIsLocal && this.outstanding === 0) return this.#host.answerSync(cx, request);
+  submitSync(_cx: Context, request: Request): void {
+    invariant(this.#phase === "broadcasting", SERVES_AFTER_UPTODATE);
     this.#forwarding.sync(request);
   }
   revalidate(_cx: Context, session: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void {
     this.#forwarding.revalidate(session, timeout, answer);
   }
-  confirmedAt(now: Millis): Millis {
-    return this.#bugs.learnerOutlastsSession ? now : this.#pingAnsweredAt;
+  confirmedAt(_now: Millis): Millis {
+    return this.#pingAnsweredAt;
   }
 
   // Packets from the leader
 
+  /** Any packet may change the phase. Packets that follow a SNAP or TRUNC stay in the stream until that is durable. */
   #read(cx: Context): void {
     const { stream } = this.#link;
     while (this.#phase !== "ended" && this.#phase !== "receiving" && this.#phase !== "connecting") {
@@ -269,7 +282,7 @@ export class Learner implements Role {
       case "syncing":
       case "adopting":
       case "adopted":
-        return this.#onHistoryPacket(cx, packet);
+        return this.onHistoryPacket(cx, packet);
       case "introduced":
         return this.#onLeaderInfo(cx, packet);
       case "choosing":
@@ -286,6 +299,7 @@ export class Learner implements Role {
     const { zxid, data } = packet;
     this.#leaderTakesExtensions = leaderTakesExtensions(data);
     const answer = answerEpoch(cx, this.#host, this.#link.out, zxid, data, () => {
+      // The role has ended during the write. No leader relies on a promise that was not sent.
       if (this.#phase !== "promising") return;
       writePromise(this.#link.out, this.#host);
       this.#host.repair.needsSnapshot = false;
@@ -296,31 +310,41 @@ export class Learner implements Role {
     this.#phase = answer === "answered" ? "choosing" : "promising";
   }
 
+  // DIFF, TRUNC or SNAP. Every refusal comes before the first change to the history.
+
   #onSyncMode(cx: Context, packet: PacketStream): void {
+    invariant(this.#phase === "choosing", "a history changes only after ACKEPOCH");
     const { type, zxid, data } = packet;
-    const { repair, lineage } = this.#host;
+    const { ensemble, config } = this.#host;
     const theirs = this.#leaderTakesExtensions && data !== null ? parseLineage(readTextData(data)) : undefined;
+
     // The leader may have drawn its identity after this server chose it.
     const origin = theirs?.identity && originOf(theirs.identity, theirs.spans);
     if (origin && this.#host.refusesLeaderOf(origin)) return this.#leave(cx, "the leader has another ensemble's data");
-    const spans = theirs?.spans;
-    const leader = { spans, maySkipZxids: !this.#leaderTakesExtensions };
-    const { initLimit, syncLimit } = this.#host.ensemble;
-    const doubt = this.#ownHistory.whyDoubted(
-      cx.now,
-      this.#epoch,
-      zxid,
-      (initLimit + syncLimit) * this.#host.config.tickTime,
-    );
+    const patience = (ensemble.initLimit + ensemble.syncLimit) * config.tickTime;
+    const doubt = this.#ownHistory.whyDoubted(cx.now, this.#epoch, zxid, patience);
     if (doubt !== undefined) return this.#leave(cx, doubt);
-    if (type === PacketType.snap) {
-      cx.facts.synced("snap", zxid);
-      this.#phase = "receiving";
-      this.#reported = { progress: 0, at: cx.now };
-      this.#continuity.begin({ ...leader, how: "snap", zxid, isProven: true });
-      const keeping = this.#ownHistory.keeping(spans, zxid, origin);
-      return this.#leaveOnError(cx, this.#receiver.beginSnapshot(cx, { epoch: this.#epoch, zxid, theirs, keeping }));
-    }
+
+    if (type === PacketType.snap) this.#replaceHistory(cx, zxid, theirs, origin);
+    else this.#continueHistory(cx, packet, theirs);
+  }
+
+  /** A SNAP builds on nothing that this server has, so it needs no proof of a common history. */
+  #replaceHistory(cx: Context, zxid: Zxid, theirs: LeaderLineage, origin: Origin | undefined): void {
+    const spans = theirs?.spans;
+    cx.facts.synced("snap", zxid);
+    this.#phase = "receiving";
+    this.#reported = { progress: 0, at: cx.now };
+    this.#continuity.begin({ spans, maySkipZxids: !this.#leaderTakesExtensions, how: "snap", zxid, isProven: true });
+    const keeping = this.#ownHistory.keeping(spans, zxid, origin);
+    this.#leaveOnError(cx, this.#receiver.beginSnapshot(cx, { epoch: this.#epoch, zxid, theirs, keeping }));
+  }
+
+  /** DIFF and TRUNC build on this server's history, so that must be undamaged, logged, and not diverged. */
+  #continueHistory(cx: Context, packet: PacketStream, theirs: LeaderLineage): void {
+    const { type, zxid } = packet;
+    const { repair } = this.#host;
+    const spans = theirs?.spans;
     const how = type === PacketType.diff ? "diff" : type === PacketType.trunc ? "trunc" : undefined;
     if (how === undefined || repair.needsSnapshot) return this.#leaveForType(cx, packet);
     if (repair.countsAsEmpty) return this.#requestSnapshot(cx, "this server has no history");
@@ -328,16 +352,18 @@ export class Learner implements Role {
     if (this.#isAheadOfLog) return this.#requestSnapshot(cx, "the tree has a txn that the log lacks");
     const refusal = this.#ownHistory.whyNotContinued(spans, how === "trunc" ? zxid : undefined);
     if (refusal !== undefined) return this.#requestSnapshot(cx, refusal);
+
     cx.facts.synced(how, zxid);
-    this.#continuity.begin({ ...leader, how, zxid, isProven: this.#ownHistory.isProven(spans) });
+    const isProven = this.#ownHistory.isProven(spans);
+    this.#continuity.begin({ spans, maySkipZxids: !this.#leaderTakesExtensions, how, zxid, isProven });
     this.#phase = "receiving";
-    if (how === "trunc") return this.#receiver.beginTruncation(cx, zxid, theirs);
-    // A DIFF's zxid is the leader's. The local zxid advances only with the txns received (ZOOKEEPER-2355).
-    if (this.#bugs.memoryZxidFromDiff) {
-      this.#host.state.tree.lastProcessedZxid = zxid;
-      this.#log = this.#newLog();
-    }
-    if (lineage.adopt(theirs)) this.#receiver.beginLineage(cx);
+    if (how === "trunc") this.#receiver.beginTruncation(cx, zxid, theirs);
+    else this.beginDiff(cx, zxid, theirs);
+  }
+
+  /** A DIFF's zxid is the leader's. The local zxid advances only with the txns received (ZOOKEEPER-2355). */
+  protected beginDiff(cx: Context, _zxid: Zxid, theirs: LeaderLineage): void {
+    if (this.#host.lineage.adopt(theirs)) this.#receiver.beginLineage(cx);
     else this.#phase = "syncing";
   }
 
@@ -350,15 +376,19 @@ export class Learner implements Role {
     if ("refused" in result) return this.#requestSnapshot(cx, result.refused);
     const { how, zxid } = result;
     if (how === "snap") this.#host.repair.needsSnapshot = false;
-    this.#log = this.#newLog();
+    this.resetLog();
+
+    // Memory and disk agree again, so the role may end now.
     if (this.#leaveOnceInstalled !== undefined) return this.#leave(cx, this.#leaveOnceInstalled);
     const { last } = this.#log;
     if (last !== zxid) return this.#leave(cx, `cut after ${formatZxid(zxid)}, the log ends with ${formatZxid(last)}`);
+    // The write was the one that start() makes before it connects.
     if (this.#phase === "connecting") return this.#link.start(cx);
     this.#phase = "syncing";
     this.#read(cx);
   }
 
+  /** The protocol has no such request. The learner connects again, and reports an empty history: see handshake.ts. */
   #requestSnapshot(cx: Context, refusal: string): void {
     cx.facts.mark?.("snapshotRequested");
     cx.facts.log("warn", "requesting a snapshot from the leader", { reason: refusal });
@@ -368,6 +398,8 @@ export class Learner implements Role {
     this.#link.start(cx);
   }
 
+  // Txns, and the packets between them
+
   #answerPing(cx: Context, zxid: Zxid): void {
     this.#pingAnsweredAt = cx.now;
     const { config, state } = this.#host;
@@ -375,22 +407,19 @@ export class Learner implements Role {
   }
 
   /** The packets after DIFF, TRUNC or SNAP, both before UPTODATE and after it. */
-  #onHistoryPacket(cx: Context, packet: PacketStream): void {
+  protected onHistoryPacket(cx: Context, packet: PacketStream): void {
     const { zxid, data } = packet;
     const type = packet.type as PacketType;
     const isLive = this.#phase === "broadcasting";
-    if (this.#bugs.servedBeforeApplied && isLive) this.#log.applyLate(cx);
     switch (type) {
       case PacketType.proposal:
       case PacketType.commit:
+        // A serving observer gets each committed txn as INFORM, so it misses nothing by ignoring these.
         if (this.#isObserver && isLive) {
           const fields = { zxid: formatZxid(zxid), invalid: "message" } as const;
           return logRefusal(cx.facts, "warn", `an observer was sent ${packetName(type)}`, fields);
         }
-        if (type === PacketType.commit) {
-          if (this.#bugs.commitsDroppedInSyncWindow && !isLive && this.#phase !== "syncing") return;
-          return this.#leaveOnError(cx, this.#log.commit(cx, zxid));
-        }
+        if (type === PacketType.commit) return this.#leaveOnError(cx, this.#log.commit(cx, zxid));
         return this.#leaveOnError(cx, this.#log.propose(cx, zxid, data));
       case PacketType.ping:
         // Java's learners do not answer before UPTODATE either, and no leader expects it.
@@ -473,29 +502,37 @@ export class Learner implements Role {
   // NEWLEADER is acknowledged only after the history, and then currentEpoch, are durable
 
   #onNewLeader(cx: Context, zxid: Zxid, data: Uint8Array | null): void {
+    invariant(this.#phase === "syncing", "NEWLEADER is read only after a TRUNC or SNAP is durable");
     if (zxid !== packZxid(this.#epoch, 0)) {
       return this.#reject(cx, `the leader said NEWLEADER of ${formatZxid(zxid)} in epoch ${this.#epoch}`);
     }
     const reason = this.#continuity.onNewLeader(cx, this.#log.last) ?? this.#config.onNewLeader(cx, this.#epoch, data);
     if (reason !== undefined) return this.#leave(cx, reason);
     // A voter must keep a log, and the leader may count this server's ACK for the pending configuration.
-    if (!this.#logs && this.#host.view.isVoter(this.#host.myId)) {
+    if (!this.keepsLog && this.#host.view.isVoter(this.#host.myId)) {
       return this.#leave(cx, "this server may get a vote: from here on it keeps a log");
     }
-    const factor = this.#bugs.silencePutUpWith ? 10 : 1;
+
+    const factor = this.#host.state.bugs.silencePutUpWith ? 10 : 1;
     this.#link.silenceMax = factor * this.#host.ensemble.syncLimit * this.#host.config.tickTime;
     this.#phase = "adopting";
-    if (this.#bugs.epochBeforeLog) {
-      return adoptEpoch(cx, this.#host, this.#epoch, (then) =>
-        this.#log.adopt(then, (later) => this.#onAdopted(later)),
-      );
-    }
-    this.#log.adopt(cx, (then) => adoptEpoch(then, this.#host, this.#epoch, (later) => this.#onAdopted(later)));
+    // The history goes first. After a crash in between, a server with the new epoch and the old history could win an
+    // election, and truncate committed txns (ZOOKEEPER-4643).
+    this.storeHistory(cx, (then) => this.storeEpoch(then, (later) => this.#onAdopted(later)));
+  }
+
+  protected storeHistory(cx: Context, then: (cx: Context) => void): void {
+    this.#log.adopt(cx, then);
+  }
+  protected storeEpoch(cx: Context, then: (cx: Context) => void): void {
+    adoptEpoch(cx, this.#host, this.#epoch, then);
   }
 
   #onAdopted(cx: Context): void {
+    // The role has ended during the writes. Without the ACK, the leader does not count this server.
     if (this.#phase !== "adopting") return;
     invariant(this.#host.epochs.current >= this.#epoch, "NEWLEADER is acknowledged after currentEpoch is durable");
+    // The end of a repair is stored first, so that the history which the ACK promises still counts after a restart.
     if (this.#host.repair.isNeeded) return this.#host.repair.finish(cx, (then) => this.#onAdopted(then));
     this.#phase = "adopted";
     // This must be the first ACK: Apache's leader takes the first one for NEWLEADER's (ZOOKEEPER-4685).
@@ -503,7 +540,10 @@ export class Learner implements Role {
     this.#log.beginAcks();
   }
 
+  /** A quorum has the leader's history. Commits are applied as they are read, so clients may see the tree at once. */
   #onUpToDate(cx: Context): void {
+    invariant(this.#phase === "adopted", "UPTODATE is taken only after the ACK of NEWLEADER");
+    // The leader's configuration gives this server another role, and this one has ended.
     if (this.#config.onUpToDate(cx)) return;
     this.#link.ack(packZxid(this.#epoch, 0));
     this.#phase = "broadcasting";
@@ -511,10 +551,16 @@ export class Learner implements Role {
     this.#host.serve(cx);
   }
 
+  /** The log begins at the tree's zxid, so a new tree needs a new one. */
+  protected resetLog(): void {
+    invariant(this.#log.outstanding === 0, "no client's write is in flight while the history is replaced");
+    this.#log = this.#newLog();
+  }
+
   #newLog(): LearnerLog {
     const isFuzzy = this.#host.isTreeFuzzy === true;
-    const options = { acknowledges: !this.#isObserver, logs: this.#logs, isFuzzy, continuity: this.#continuity };
-    return new LearnerLog(this.#host, this.#link, this.#forwarding, this.#config, options);
+    const options = { acknowledges: !this.#isObserver, logs: this.keepsLog, isFuzzy, continuity: this.#continuity };
+    return new LearnerLog(this.#host, this.#link, this.#forwarding, this.#config, this.#applier, options);
   }
 
   // Leaving the role
@@ -531,9 +577,11 @@ export class Learner implements Role {
     if (error !== undefined) this.#leave(cx, error);
   }
 
+  /** Leaving loses nothing: every acknowledged txn is in the log, and waiting clients are disconnected. */
   #leave(cx: Context, reason: string): void {
     if (this.#phase === "ended") return;
     if (this.#receiver.abandon(cx)) return this.#host.leave(cx, reason);
+    // Memory and disk differ until the install is done, so no other role may begin. #onInstalled leaves then.
     this.#leaveOnceInstalled ??= reason;
     this.#link.close(cx);
   }

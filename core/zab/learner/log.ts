@@ -3,7 +3,9 @@
  * is committed (Java: FollowerZooKeeperServer.logRequest and commit, pendingTxns, SyncRequestProcessor with
  * SendAckRequestProcessor). Synchronization and broadcast take the same path.
  *
- * For an invalid packet, methods return the reason why the role must end.
+ * Invariant: committed <= last. The tree is at `committed`, and `pending` has the txns after it, up to `last`.
+ *
+ * The leader's packets are checked, never asserted: for an invalid one, methods return the reason why the role must end.
  */
 import type { Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";
@@ -34,6 +36,9 @@ import { verifyPayload } from "../committed-log.ts";
 
 const TWO_32 = 0x1_0000_0000;
 
+/** Receives the committed txns, in zxid order. */
+export type Applier = Pick<RoleHost, "apply">;
+
 interface PendingTxn extends Proposal {
   /** It answers a request of a client here. */
   readonly isLocal: boolean;
@@ -59,8 +64,7 @@ export class LearnerLog implements LogSink {
   readonly #arena = new ByteArena();
   readonly #reader: Reader;
   readonly #bugs: Bugs;
-  /** For `bugs.servedBeforeApplied`: the committed txns that wait for {@link applyLate}. */
-  #late: PendingTxn[] | undefined = [];
+  readonly #applier: Applier;
   /** In zxid order. */
   readonly #pending = new Deque<PendingTxn>();
   /** The newest pending txns, if the history may differ from the leader's. They are logged once a digest matches. */
@@ -88,6 +92,7 @@ export class LearnerLog implements LogSink {
     link: LeaderLink,
     forwarding: Forwarding,
     learnerConfig: LearnerConfig,
+    applier: Applier,
     options: LearnerLogOptions,
   ) {
     const { state, config } = host;
@@ -95,6 +100,7 @@ export class LearnerLog implements LogSink {
     this.#link = link;
     this.#forwarding = forwarding;
     this.#config = learnerConfig;
+    this.#applier = applier;
     this.#options = options;
     this.#isFuzzy = options.isFuzzy;
     this.#bugs = state.bugs;
@@ -112,6 +118,8 @@ export class LearnerLog implements LogSink {
   propose(cx: Context, zxid: Zxid, data: Uint8Array | null): string | undefined {
     // Txns that a snapshot already holds may be sent again after it.
     if (zxid <= this.#last) return undefined;
+
+    // The txn is decoded from a copy, because it outlives the packet.
     const payload = this.#arena.keep(data ?? NO_BYTES);
     const entry = readTxnEntry(this.#reader.reset(payload, 0, payload.length));
     if (entry === undefined)
@@ -120,6 +128,8 @@ export class LearnerLog implements LogSink {
       const other = formatZxid(entry.header.zxid);
       return invalid(cx, "message", `the leader proposed ${formatZxid(zxid)} with the txn of ${other}`);
     }
+
+    // It must continue the history. If the role ends here, a matched request ends with its connection.
     const local = this.#forwarding.match(entry.header);
     const request = this.#requestOf(cx, entry, local);
     const { continuity } = this.#options;
@@ -129,6 +139,8 @@ export class LearnerLog implements LogSink {
       const reason = this.#config.onProposed(cx, request);
       if (reason !== undefined) return reason;
     }
+
+    // It is accepted. After NEWLEADER no txn is held, because its commit may depend on the ACK of this server.
     this.#last = zxid;
     const txn = { request, payload, isLocal: local !== undefined };
     this.#pending.push(txn);
@@ -138,11 +150,15 @@ export class LearnerLog implements LogSink {
   }
 
   #append(cx: Context, { request, payload }: PendingTxn): void {
+    invariant(request.zxid <= this.#last, "a txn is accepted before it is logged");
+    // Only an observer keeps no log, and no quorum counts on its disk.
     if (!this.#options.logs) return;
     const { stats } = this.#host.state;
     stats.totals.proposalsReceived++;
     stats.proposalLatency.addElapsed(cx.wall - request.time);
     this.#logAndSync.logTxn(cx, request, payload, payload.length);
+
+    // A slow disk pauses reading from the leader, which bounds the memory. #considerBacklog resumes it.
     this.#backlog += payload.length;
     if (this.#backlog > this.#host.state.limits.learnerBacklogBytes) {
       this.#host.state.limits.crossed?.("learnerBacklogBytes");
@@ -160,16 +176,19 @@ export class LearnerLog implements LogSink {
    * end; a reconfig may have ended it already.
    */
   commit(cx: Context, zxid: Zxid, designated?: number): string | undefined {
+    // The tree has this txn already, as when propose() has skipped it.
     if (zxid <= this.#committed) return undefined;
     const head = this.#pending.peek();
     if (head?.request.zxid !== zxid) {
       const why = head ? ` where ${formatZxid(head.request.zxid)} has to come` : ", which it had not proposed";
       return invalid(cx, "order", `the leader committed ${formatZxid(zxid)}${why}`);
     }
+
     invariant(zxid <= this.#last, "a txn is received before it is committed");
     this.#pending.shift();
     this.#committed = zxid;
     if (head.isLocal) {
+      invariant(this.outstanding > 0, "a local write is forwarded before it is committed");
       this.outstanding--;
       this.released = true;
     }
@@ -177,22 +196,24 @@ export class LearnerLog implements LogSink {
     const { stats } = this.#host.state;
     stats.totals.commitsReceived++;
     stats.commitLatency.addElapsed(cx.wall - head.request.time);
-    if (this.#bugs.servedBeforeApplied && this.#late !== undefined) this.#late.push(head);
-    else this.#host.apply(cx, head);
-    const { continuity } = this.#options;
-    if (continuity.isInDoubt) {
-      const mismatch = continuity.onApplied(cx, head.request);
+
+    // The txn need not be durable here yet: COMMIT says that it is durable on a quorum. During a synchronization that
+    // may not hold yet, but no client sees the tree before UPTODATE.
+    this.#applier.apply(cx, head);
+    if (this.#options.continuity.isInDoubt) {
+      const mismatch = this.#checkDigest(cx, head);
       if (mismatch !== undefined) return mismatch;
-      this.#appendHeld(cx, continuity.isInDoubt ? Number(this.#held[0] === head) : Infinity);
     }
     return designated === undefined ? undefined : this.#config.onCommitted(cx, head.request, designated);
   }
 
-  /** For `bugs.servedBeforeApplied`: applies the txns of the synchronization when the server already serves. */
-  applyLate(cx: Context): void {
-    const late = this.#late ?? [];
-    this.#late = undefined;
-    for (const each of late) this.#host.apply(cx, each);
+  /** Logs `applied` if it was held, and all held txns once the doubt has ended. After a mismatch it logs nothing. */
+  #checkDigest(cx: Context, applied: PendingTxn): string | undefined {
+    const { continuity } = this.#options;
+    const mismatch = continuity.onApplied(cx, applied.request);
+    if (mismatch !== undefined) return mismatch;
+    this.#appendHeld(cx, continuity.isInDoubt ? Number(this.#held[0] === applied) : Infinity);
+    return undefined;
   }
 
   /**
@@ -215,8 +236,12 @@ export class LearnerLog implements LogSink {
   beginAcks(): void {
     invariant(this.#adopted !== undefined, "txns are acknowledged only after NEWLEADER");
     invariant(this.#held.length === 0, "every txn is logged before the first ACK");
+    invariant(this.#onSettled === undefined, "the history up to NEWLEADER is durable before the first ACK");
+    invariant(!this.#sendsAcks, "ACKs begin once");
     this.#sendsAcks = this.#options.acknowledges;
     if (!this.#sendsAcks) return;
+
+    // The uncommitted txns up to NEWLEADER are durable, and so are the early ones. onLogged acknowledges the rest.
     for (let i = 0; i < this.#pending.length; i++) {
       const { zxid } = this.#pending.at(i)!.request;
       if (zxid <= this.#adopted) this.#link.ack(zxid);
@@ -238,11 +263,11 @@ export class LearnerLog implements LogSink {
     return true;
   }
 
-  /** Returns the txns that were logged and not committed. */
+  /** Returns the txns that were logged and not committed. Held txns were never acknowledged, so they may be dropped. */
   stop(): readonly Proposal[] {
     this.#onSettled = undefined;
     if (!this.#options.logs) return [];
-    const left: Proposal[] = this.#late?.splice(0) ?? [];
+    const left: Proposal[] = [];
     for (let next = this.#pending.shift(); next !== undefined; next = this.#pending.shift())
       if (!this.#held.includes(next)) left.push(next);
     return left;
@@ -250,13 +275,16 @@ export class LearnerLog implements LogSink {
 
   // LogSink
 
+  /** An ACK promises that the txn survives a crash, so none is sent before this call. */
   onLogged(cx: Context, request: Request): void {
     if (request.txn === undefined) {
+      invariant(this.#adopted !== undefined, "the only barrier is that of NEWLEADER");
       const then = this.#onSettled;
       this.#onSettled = undefined;
       return then?.(cx);
     }
     if (!this.#options.acknowledges) return;
+    // The ACK of NEWLEADER must be the first. Until then, beginAcks is left to acknowledge the txn.
     if (this.#sendsAcks || this.#bugs.firstAckMustBeNewleader) this.#link.ack(request.zxid);
     else if (this.#adopted !== undefined && request.zxid > this.#adopted) this.#early.push(request.zxid);
   }
