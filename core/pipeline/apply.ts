@@ -1,9 +1,16 @@
 /**
  * Applies committed txns to the tree and writes their replies (Java: FinalRequestProcessor). A txn's watch events are
  * written before its reply, because the tree triggers them while it changes.
+ *
+ * The caller passes txns in zxid order, each once it is durable on a quorum, which need not include this server.
+ * Nothing is validated again: the prepare stage has decided the outcome, and every server must reach the same one.
+ * That a txn fits the tree is not asserted, because a fuzzy snapshot may already hold its effects.
  */
 import type { Context } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
+import { invariant } from "../invariant.ts";
+import type { BeforeApply } from "../planted/pipeline.ts";
+import { plantedApply } from "../planted/pipeline.ts";
 import { Code } from "../protocol/codes.ts";
 import { STAT_BYTES } from "../protocol/data.ts";
 import { readMultiRequest, writeMultiEnd, writeMultiHeader, writeMultiResult } from "../protocol/multi.ts";
@@ -27,6 +34,7 @@ export class ApplyStage implements TreeListener {
   readonly #pending: PendingChanges | undefined;
   readonly #namespaces: NamespaceCounter;
   readonly #replies: Replies;
+  readonly #planted: BeforeApply | undefined;
 
   /** `pending` is notified of applied txns. It is undefined on learners, and where the caller notifies it. */
   constructor(state: ServerState, pending: PendingChanges | undefined, replies: Replies) {
@@ -34,13 +42,31 @@ export class ApplyStage implements TreeListener {
     this.#pending = pending;
     this.#replies = replies;
     this.#namespaces = new NamespaceCounter(state.stats.writes, state.tree);
+    this.#planted = plantedApply(state, this);
   }
 
   /** Applies `request.txn` and replies. The reply to a createSession is written elsewhere. */
   apply(cx: Context, request: Request): void {
-    const { tree, sessions, stats, config, bugs } = this.#state;
-    const txn = request.txn!;
-    if (bugs.failedMultiHalfApplied || bugs.aclChangeFires) this.#misapply(request, txn);
+    const { txn, origin } = request;
+    invariant(txn !== undefined, "only a request with a txn is applied");
+    this.#planted?.(request, txn);
+
+    const result = this.#changeTree(cx, request, txn);
+    // The tree has the change now, so the prepare stage no longer needs its own record of it.
+    this.#pending?.applied(request.zxid);
+    this.#changeSessions(cx, request, txn);
+    this.#compareDigest(cx, request);
+
+    // Only the client's own server has an origin. A client that lost its connection treats the outcome as unknown.
+    if (origin !== undefined && !origin.closed && txn.type !== OpCode.createSession) {
+      this.#answer(cx, origin, request, txn, result);
+    }
+  }
+
+  /** Also triggers the watches, and records the change in the metrics and the audit log. */
+  #changeTree(cx: Context, request: Request, txn: Txn): ApplyResult {
+    const { tree, stats, config } = this.#state;
+    // This comes first, because the txn deletes the ephemerals that the audit log names.
     if (config.audit !== undefined && txn.type === OpCode.closeSession) auditSessionEnd(this.#state, request);
     const header = {
       clientId: request.session,
@@ -54,36 +80,32 @@ export class ApplyStage implements TreeListener {
     stats.applyLatency.addElapsed(cx.wall - request.time);
     if (result.err === Code.OK) this.#countWrite(txn, result.node);
     if (config.audit !== undefined && request.origin !== undefined) auditWrite(this.#state, request, result);
-    this.#pending?.applied(request.zxid);
-    if (txn.type === OpCode.createSession) sessions.add(request.session, txn.timeOut, cx.now);
-    else if (txn.type === OpCode.closeSession) sessions.remove(request.session);
-    cx.facts.applied(request.zxid, tree.treeDigest.to53());
-    if (request.digest >= 0 && request.digest !== tree.treeDigest.to53()) this.#digestMismatch(cx, request.zxid);
-    const origin = request.origin;
-    if (origin !== undefined && !origin.closed && txn.type !== OpCode.createSession) {
-      this.#answer(cx, origin, request, txn, result);
-    }
+    return result;
   }
 
-  /** Deliberate bugs for testing the simulator. They act before the txn is applied correctly. */
-  #misapply({ session, xid, zxid, time }: Request, txn: Txn): void {
-    const { tree, watches, bugs } = this.#state;
-    if (txn.type === OpCode.multi && bugs.failedMultiHalfApplied) {
-      const failed = txn.txns.findIndex(({ type }) => type === OpCode.error);
-      const { type } = txn;
-      const half = { type, txns: txn.txns.slice(0, failed) };
-      if (failed > 0) tree.apply({ clientId: session, cxid: xid, zxid, time, type }, half, this);
-    }
-    if (txn.type === OpCode.setACL && bugs.aclChangeFires) {
-      watches.onDataChanged(txn.path, zxid, tree.aclId(tree.find(txn.path)));
-    }
+  #changeSessions(cx: Context, request: Request, txn: Txn): void {
+    const { sessions } = this.#state;
+    if (txn.type === OpCode.createSession) sessions.add(request.session, txn.timeOut, cx.now);
+    else if (txn.type === OpCode.closeSession) sessions.remove(request.session);
+  }
+
+  /** A mismatch is reported and not asserted, because the prediction may come from another server. */
+  #compareDigest(cx: Context, { zxid, digest: predicted }: Request): void {
+    const digest = this.#state.tree.treeDigest.to53();
+    cx.facts.applied(zxid, digest);
+    if (predicted < 0 || predicted === digest) return;
+    this.#state.stats.count("digest_mismatches_count");
+    logRefusal(cx.facts, "error", "the tree differs from what its leader predicted", { zxid, invalid: "digest" });
   }
 
   /** Answers a sync once all earlier txns are applied. The path is echoed without validation. */
   answerSync(cx: Context, request: Request): void {
-    const origin = request.origin!;
+    const { origin } = request;
+    invariant(origin !== undefined, "a sync is answered by its client's own server");
+    // A sync changes nothing, so only its reply is left out.
     if (origin.closed) return;
-    const body = new Reader(request.body!);
+    invariant(request.body !== undefined, "a sync keeps its body for the reply");
+    const body = new Reader(request.body);
     const { path } = readPathRequest(body);
     const zxid = this.#state.tree.shownZxid;
     if (body.failed) this.#replies.begin(cx, origin.conn, request.xid, zxid, Code.MARSHALLINGERROR);
@@ -102,6 +124,7 @@ export class ApplyStage implements TreeListener {
       return;
     }
     const zxid = this.#state.tree.shownZxid;
+    // A failed multi has OK in its header, and its errors in the body.
     const err = txn.type === OpCode.error ? txn.err : txn.type === OpCode.multi ? Code.OK : result.err;
     const w = this.#replies.begin(cx, origin.conn, request.xid, zxid, err);
     if (err === Code.OK) this.#writeBody(w, request, txn, result);
@@ -148,11 +171,6 @@ export class ApplyStage implements TreeListener {
     if (txn.type === OpCode.multi) for (const each of txn.txns) this.#countWrite(each, NO_NODE);
     else if (txn.type === OpCode.delete) this.#namespaces.add(txn.path, NO_NODE, 0);
     else if ("data" in txn) this.#namespaces.add(txn.path, node, txn.data?.length ?? 0);
-  }
-
-  #digestMismatch(cx: Context, zxid: Zxid): void {
-    this.#state.stats.count("digest_mismatches_count");
-    logRefusal(cx.facts, "error", "the tree differs from what its leader predicted", { zxid, invalid: "digest" });
   }
 
   nodeCreated(path: string, zxid: Zxid, node: NodeRef): void {

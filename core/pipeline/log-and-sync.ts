@@ -1,11 +1,15 @@
 /**
  * Logs txns, and passes them to the next stage in order once they are durable (Java: SyncRequestProcessor). Group
  * commit: one fsync runs at a time, and the txns that arrive meanwhile share the next.
+ *
+ * The next stage acknowledges or answers what it gets, so a txn that is passed on must survive a crash. An fsync covers
+ * only the txns that were appended before it began. The log's `durableZxid` therefore decides what is passed on.
  */
 import type { Context, DiskOp, DiskOutcome, Millis } from "../actor.ts";
 import { Deque } from "../base/deque.ts";
 import type { Prng } from "../base/prng.ts";
 import type { Zxid } from "../base/zxid.ts";
+import { invariant } from "../invariant.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
 import type { TxnSink } from "./prepare.ts";
 import type { Request } from "./request.ts";
@@ -32,12 +36,15 @@ export class LogAndSync implements TxnSink {
   readonly #log: TxnLog;
   readonly #next: LogSink;
   readonly #prng: Prng;
+  /** Txns and barriers in zxid order. Invariant: while it has any, an fsync is in progress or `#flushAt` is set. */
   readonly #queue = new Deque<Request>();
   /** Txns appended since the last sync was begun. */
   #unsynced = 0;
+  /** When the next fsync begins. Even without a flushDelay that is a later event, so that txns can share it. */
   #flushAt: Millis = Infinity;
   #snapshotAfterTxns = 0;
   #snapshotAfterBytes = 0;
+  /** The zxid that a new barrier waits for. */
   #lastLogged: Zxid;
 
   constructor(state: ServerState, log: TxnLog, prng: Prng, next: LogSink) {
@@ -54,13 +61,21 @@ export class LogAndSync implements TxnSink {
     return this.#queue.length;
   }
 
+  /** The log asserts that zxids ascend, and that it has not failed. */
   logTxn(cx: Context, request: Request, payload: Uint8Array, length: number): void {
+    invariant(request.txn !== undefined, "only a request with a txn is logged");
+    invariant(length <= payload.length, "the payload holds the whole txn");
     this.#log.append(cx, request.zxid, payload, 0, length);
     this.#lastLogged = request.zxid;
     this.#unsynced++;
     if (this.#state.bugs.ackBeforeSync) this.#next.onLogged(cx, request);
     else this.#queue.push(request);
     this.#considerSnapshot(cx);
+    this.#scheduleSync(cx);
+  }
+
+  /** A full batch is synced at once. Otherwise its first txn sets the time, and later ones do not postpone it. */
+  #scheduleSync(cx: Context): void {
     if (this.#unsynced >= this.#state.config.maxBatchSize) {
       this.#state.limits.crossed?.("maxBatchSize");
       this.#sync(cx);
@@ -69,6 +84,8 @@ export class LogAndSync implements TxnSink {
 
   /** Passes `request` on once everything logged before it is durable: at once when it is. */
   barrier(cx: Context, request: Request): void {
+    invariant(request.txn === undefined, "a barrier has no txn");
+    // Every txn that is not durable is in the queue, so the barrier overtakes none.
     if (this.#queue.length === 0) return this.#next.onLogged(cx, request);
     request.zxid = this.#lastLogged;
     this.#queue.push(request);
@@ -99,9 +116,11 @@ export class LogAndSync implements TxnSink {
         this.#onFull(cx);
         return true;
       case "abandoned":
+        invariant(this.#queue.length === 0, "no request waits for a txn that was truncated");
         this.#next.onLogEmptied(cx);
         return true;
       case "io":
+        // After a failed fsync the kernel may have dropped the bytes, so a second one that succeeds would prove nothing.
         cx.halt(1, `the transaction log can no longer be trusted: ${this.#log.failure}`);
         return true;
     }
@@ -116,12 +135,15 @@ export class LogAndSync implements TxnSink {
 
   #sync(cx: Context): void {
     this.#flushAt = Infinity;
+    // No txn is left waiting: when the running fsync completes, `onDiskDone` begins the next.
     if (this.#log.syncing || this.#unsynced === 0) return;
     this.#state.stats.batchSize.add(this.#unsynced);
     this.#unsynced = 0;
+    // True means that no disk operation was needed, so no `onDiskDone` will follow.
     if (this.#log.sync(cx)) this.#release(cx);
   }
 
+  /** Passes on the durable requests. The queue is in zxid order, so none of them is behind one that must wait. */
   #release(cx: Context): void {
     const durable = this.#log.durableZxid;
     for (;;) {
@@ -154,6 +176,7 @@ export class LogAndSync implements TxnSink {
     this.#snapshotAfterBytes = halfKib > 0 ? (halfKib + this.#prng.below(halfKib)) * 1024 : 0;
   }
 
+  /** No queued txn was passed on, so this server has acknowledged none of the txns that it loses. */
   #onFull(cx: Context): void {
     const lost: Request[] = [];
     for (let request = this.#queue.shift(); request !== undefined; request = this.#queue.shift()) lost.push(request);

@@ -2,19 +2,25 @@
  * Turns write requests into txns (Java: PrepRequestProcessor). Each is validated against the tree plus the pending
  * changes, gets a zxid, and is encoded for the log. An invalid write takes a zxid too, and becomes an error txn. The
  * checks run in Java's order, so that the same error is reported.
+ *
+ * The pending changes are the effects of the txns that are prepared and not yet applied. A write may rely on them,
+ * because txns commit in zxid order: if one is lost, so are all later ones. For the same reason an error waits for its
+ * commit, since it may result from a pending change.
+ *
+ * Each operation checks first, and records its change last. So a return with an error code leaves nothing to undo.
+ * Only a multi is rolled back (prepare-multi.ts). This stage never changes the tree.
  */
 import type { Context, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
-import { SESSION_NONE } from "../base/ids.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { nextZxid } from "../base/zxid.ts";
-import { checkAcl, fixupAcl } from "../auth/acl.ts";
+import { invariant } from "../invariant.ts";
 import { Reader } from "../jute/reader.ts";
-import { utf8Length } from "../jute/utf8.ts";
 import { Writer } from "../jute/writer.ts";
+import { plantedWriteAccess } from "../planted/pipeline.ts";
 import { Code } from "../protocol/codes.ts";
-import type { Acl, Id, RawAcl } from "../protocol/data.ts";
-import { ACL_BYTES_MIN, Perms } from "../protocol/data.ts";
+import type { RawAcl } from "../protocol/data.ts";
+import { Perms } from "../protocol/data.ts";
 import type { WriteOpCode } from "../protocol/op-codes.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import {
@@ -42,10 +48,9 @@ import type { Request } from "./request.ts";
 import { LOCAL_OWNER } from "./request.ts";
 import { readFirstPath } from "./slow-log.ts";
 import type { ServerState } from "./state.ts";
+import { WriteAccess } from "./write-access.ts";
 import type { Audit } from "../verify.ts";
 import { released } from "../released.ts";
-
-const NO_IDS: readonly Id[] = [];
 
 /** The next stage. */
 export interface TxnSink {
@@ -70,29 +75,26 @@ export class PrepareStage {
   readonly #record = new Writer(1024);
   readonly #quotaLog = new QuotaLog();
   readonly #changes: ChangeRecorder;
+  readonly #access: WriteAccess;
   readonly pending: PendingChanges;
+  /** The last zxid that was assigned. Invariant: the tree has applied no later one. */
   lastZxid: Zxid;
-
-  /** Shared by the sub-operations of the current request. */
-  #session: SessionId = SESSION_NONE;
-  #owner: unknown = LOCAL_OWNER;
-  #ids: readonly Id[] = NO_IDS;
-  /** Bytes that the current request may still add by expanding `auth` ACL entries. */
-  #aclRoom = 0;
 
   constructor(state: ServerState, next: TxnSink) {
     this.#state = state;
     this.#next = next;
+    this.#access = plantedWriteAccess(state) ?? new WriteAccess(state);
     this.pending = new PendingChanges(state.tree, state.config.digestEnabled, state.stats.totals, state.limits);
     this.#changes = new ChangeRecorder(this.pending, state.config);
     this.lastZxid = state.tree.lastProcessedZxid;
   }
 
-  /** `body` is borrowed. */
+  /** Passes exactly one txn to the next stage, whatever `body` holds. `body` is valid during the call only. */
   prepare(cx: Context, request: Request, body: Reader): void {
     this.#begin(cx, request);
     const { offset } = body;
     const txn = this.#derive(cx, request, body);
+    // An error txn has no path, which the log of slow requests needs.
     if (typeof txn === "number" || (txn.type === OpCode.multi && txn.txns[0]?.type === OpCode.error))
       request.failedPath = readFirstPath(request.type, new Reader(body.bytes, offset, body.end));
     this.#finish(cx, request, typeof txn === "number" ? { type: OpCode.error, err: txn } : txn);
@@ -116,21 +118,30 @@ export class PrepareStage {
     this.lastZxid = this.#state.tree.lastProcessedZxid;
   }
 
+  /** Assigns the zxid and the time. They are part of the txn, so every server gives a node the same stat. */
   #begin(cx: Context, request: Request): void {
+    invariant(request.txn === undefined, "a request is prepared once");
+    invariant(this.lastZxid >= this.#state.tree.lastProcessedZxid, "the tree has applied only prepared txns");
     const zxid = nextZxid(this.lastZxid);
     this.lastZxid = zxid;
-    this.#session = request.session;
-    this.#owner = request.owner;
-    this.#ids = request.ids;
-    this.#aclRoom = this.#state.config.juteMaxBufferExtra / 2;
+    this.#access.begin(request);
     this.#changes.begin(zxid, cx.wall, request.session);
     request.zxid = zxid;
     request.time = cx.wall;
   }
 
   #finish(cx: Context, request: Request, txn: Txn): void {
+    invariant(request.zxid === this.lastZxid, "one request is prepared at a time");
     request.txn = txn;
     this.#quotaLog.flush(cx);
+    const w = this.#encode(request, txn);
+    this.#state.stats.proposalSize(w.length);
+    this.#next.logTxn(cx, request, w.bytes, w.length);
+    released?.(w.bytes, 0, w.length);
+  }
+
+  /** Encodes the txn with the digest that the tree will have after it, and notes that digest for the apply stage. */
+  #encode(request: Request, txn: Txn): Writer {
     const w = this.#record.clear();
     writeTxnHeader(w, {
       clientId: request.session,
@@ -146,9 +157,7 @@ export class PrepareStage {
       request.digest = digest.to53();
       writeTxnDigest(w, { version: DIGEST_VERSION, high: digest.high, low: digest.low });
     }
-    this.#state.stats.proposalSize(w.length);
-    this.#next.logTxn(cx, request, w.bytes, w.length);
-    released?.(w.bytes, 0, w.length);
+    return w;
   }
 
   /** The txn, or the code of the first failed check. */
@@ -212,15 +221,16 @@ export class PrepareStage {
 
   #reconfig(cx: Context, request: Request, body: Reader): Txn | number {
     if (!this.#state.config.reconfigEnabled) return Code.RECONFIGDISABLED;
-    const session = this.#checkSession(false);
+    const session = this.#access.checkSession(false);
     if (session !== Code.OK) return session;
     // A standalone server has no ensemble to change.
     if (this.#state.reconfig === undefined) return Code.UNIMPLEMENTED;
     const txn = this.#state.reconfig.prepare(cx, request, body, this);
     if (typeof txn === "number" || txn.type !== OpCode.reconfig) return txn;
+    // The gate has changed nothing, so the request can still be refused.
     const node = this.pending.get(CONFIG_PATH);
     if (node === undefined) return Code.NONODE;
-    if (!this.#allowed(node.acl, Perms.WRITE)) return Code.NOAUTH;
+    if (!this.#access.allows(node.acl, Perms.WRITE)) return Code.NOAUTH;
     this.#changes.reconfig(node, txn);
     return txn;
   }
@@ -236,26 +246,28 @@ export class PrepareStage {
 
   create(fields: CreateFields): SubTxn | number {
     const { type, path, flags, ttl } = fields;
-    const { extendedTypesEnabled } = this.#state.config;
-    if (flags < 0 || flags > 6) return Code.BADARGUMENTS;
-    const wantsTtl = flags === 5 || flags === 6;
-    if (wantsTtl && !extendedTypesEnabled) return Code.UNIMPLEMENTED;
-    if (wantsTtl ? ttl < 1 || ttl > TTL_MAX : ttl >= 0) return Code.BADARGUMENTS;
+    const mode = this.#checkMode(flags, ttl);
+    if (mode !== Code.OK) return mode;
     // An ephemeral needs a global session (Java: checkGlobalSession).
-    const session = this.#checkSession(flags === 1 || flags === 3);
+    const session = this.#access.checkSession(isEphemeral(flags));
     if (session !== Code.OK) return session;
+
+    // The arguments. The whole path is validated later, because "/a/" is valid with a sequence suffix.
     if (path === null) return Code.MARSHALLINGERROR;
     const slash = path.lastIndexOf("/");
     // A TTL create without a TTL mode would be logged and then fail to apply, for ever.
-    if (slash < 0 || path.includes("\0") || (type === OpCode.createTTL && !wantsTtl)) return Code.BADARGUMENTS;
-    const acl = this.#fixupAcl(fields.acl);
+    if (slash < 0 || path.includes("\0") || (type === OpCode.createTTL && !hasTtl(flags))) return Code.BADARGUMENTS;
+    const acl = this.#access.fixupAcl(fields.acl);
     if (typeof acl === "number") return acl;
+
+    // The parent, whose ACL governs a create.
     const parent = this.pending.get(slash === 0 ? "/" : path.slice(0, slash));
     if (parent === undefined) return Code.NONODE;
-    if (!this.#allowed(parent.acl, Perms.CREATE)) return Code.NOAUTH;
-    const sequential = flags === 2 || flags === 3 || flags === 6;
+    if (!this.#access.allows(parent.acl, Perms.CREATE)) return Code.NOAUTH;
+
+    // The new node. The parent's cversion includes pending creates, so two of them never get the same suffix.
     const sequence = this.#state.bugs.sequenceReused ? parent.childCount : parent.cversion;
-    const finalPath = sequential ? path + sequenceSuffix(sequence) : path;
+    const finalPath = isSequential(flags) ? path + sequenceSuffix(sequence) : path;
     if (pathFault(finalPath) !== undefined) return Code.BADARGUMENTS;
     if (this.pending.get(finalPath) !== undefined) return Code.NODEEXISTS;
     if (this.#isSessionEphemeral(parent)) return Code.NOCHILDRENFOREPHEMERALS;
@@ -263,14 +275,23 @@ export class PrepareStage {
     return this.#changes.create(fields, finalPath, acl, parent);
   }
 
+  #checkMode(flags: number, ttl: number): number {
+    const { extendedTypesEnabled } = this.#state.config;
+    if (flags < 0 || flags > 6) return Code.BADARGUMENTS;
+    const wantsTtl = hasTtl(flags);
+    if (wantsTtl && !extendedTypesEnabled) return Code.UNIMPLEMENTED;
+    if (wantsTtl ? ttl < 1 || ttl > TTL_MAX : ttl >= 0) return Code.BADARGUMENTS;
+    return Code.OK;
+  }
+
   delete(path: string | null, version: number): SubTxn | number {
-    const session = this.#checkSession(false);
+    const session = this.#access.checkSession(false);
     if (session !== Code.OK) return session;
     if (path === null) return Code.MARSHALLINGERROR;
     if (!path.includes("/") || path.includes("\0") || isReserved(path)) return Code.BADARGUMENTS;
     const parent = this.pending.get(parentPath(path));
     if (parent === undefined) return Code.NONODE;
-    if (!this.#allowed(parent.acl, Perms.DELETE)) return Code.NOAUTH;
+    if (!this.#access.allows(parent.acl, Perms.DELETE)) return Code.NOAUTH;
     const node = this.pending.get(path);
     if (node === undefined) return Code.NONODE;
     if (version !== -1 && version !== node.version && !this.#state.bugs.versionNotChecked) return Code.BADVERSION;
@@ -279,37 +300,38 @@ export class PrepareStage {
     return { type: OpCode.delete, path };
   }
 
-  /**
-   * Checks again that the node is idle, since a client may have written or replaced it. Java checks only for children
-   * and for an ephemeral, so it can delete a node that is in use, even a persistent one.
-   */
   #deleteContainer(path: string, wall: Millis): SubTxn | number {
     const parent = this.pending.get(parentPath(path));
     const node = this.pending.get(path);
     if (parent === undefined || node === undefined) return Code.NONODE;
-    if (this.#state.bugs.reaperLooksOnce) {
-      this.#changes.delete(node, parent);
-      return { type: OpCode.deleteContainer, path };
-    }
+    const idle = this.#state.bugs.reaperLooksOnce ? Code.OK : this.#checkIdle(node, wall);
+    if (idle !== Code.OK) return idle;
+    this.#changes.delete(node, parent);
+    return { type: OpCode.deleteContainer, path };
+  }
+
+  /**
+   * Checks again that the node is idle, since a client may have written or replaced it. Java checks only for children
+   * and for an ephemeral, so it can delete a node that is in use, even a persistent one.
+   */
+  #checkIdle(node: ChangeRecord, wall: Millis): number {
     if (node.childCount > 0) return Code.NOTEMPTY;
     const [high, low] = [ownerHigh(node.owner), ownerLow(node.owner)];
     const { ownerOptions } = this.#changes;
     const kind = ownerKindOf(high, low, ownerOptions);
     const ttl = kind === OwnerKind.ttl ? ttlOf(high, low, ownerOptions) : 0;
     const idleness = { kind, cversion: node.cversion, age: wall - node.mtime, ttl };
-    if (!isExpired(idleness, this.#state.config.containerMaxNeverUsedInterval)) return Code.BADVERSION;
-    this.#changes.delete(node, parent);
-    return { type: OpCode.deleteContainer, path };
+    return isExpired(idleness, this.#state.config.containerMaxNeverUsedInterval) ? Code.OK : Code.BADVERSION;
   }
 
   setData(path: string | null, data: Uint8Array | null, version: number): SubTxn | number {
-    const session = this.#checkSession(false);
+    const session = this.#access.checkSession(false);
     if (session !== Code.OK) return session;
     // Java answers a null path with BADARGUMENTS here, and throws on it elsewhere.
     if (path === null || pathFault(path) !== undefined) return Code.BADARGUMENTS;
     const before = this.pending.get(path);
     if (before === undefined) return Code.NONODE;
-    if (!this.#allowed(before.acl, Perms.WRITE)) return Code.NOAUTH;
+    if (!this.#access.allows(before.acl, Perms.WRITE)) return Code.NOAUTH;
     if (this.#state.config.enforceQuota && !this.#withinQuota(path, this.#growth(path, data), 0)) {
       return Code.QUOTAEXCEEDED;
     }
@@ -318,31 +340,34 @@ export class PrepareStage {
   }
 
   #setAcl(path: string | null, raw: readonly RawAcl[] | null, version: number): SubTxn | number {
-    const session = this.#checkSession(false);
+    const session = this.#access.checkSession(false);
     if (session !== Code.OK) return session;
     if (path === null || pathFault(path) !== undefined) return Code.BADARGUMENTS;
-    const acl = this.#fixupAcl(raw);
+    const acl = this.#access.fixupAcl(raw);
     if (typeof acl === "number") return acl;
     const before = this.pending.get(path);
     if (before === undefined) return Code.NONODE;
-    if (!this.#allowed(before.acl, Perms.ADMIN)) return Code.NOAUTH;
+    if (!this.#access.allows(before.acl, Perms.ADMIN)) return Code.NOAUTH;
     if (version !== -1 && version !== before.aversion) return Code.BADVERSION;
     return this.#changes.setAcl(before, acl);
   }
 
   check(path: string | null, version: number): SubTxn | number {
-    const session = this.#checkSession(false);
+    const session = this.#access.checkSession(false);
     if (session !== Code.OK) return session;
     if (path === null) return Code.MARSHALLINGERROR;
     if (pathFault(path) !== undefined) return Code.BADARGUMENTS;
     const node = this.pending.get(path);
     if (node === undefined) return Code.NONODE;
-    if (!this.#allowed(node.acl, Perms.READ)) return Code.NOAUTH;
+    if (!this.#access.allows(node.acl, Perms.READ)) return Code.NOAUTH;
     if (version !== -1 && version !== node.version) return Code.BADVERSION;
     return { type: OpCode.check, path, version: (node.version + 1) | 0 };
   }
 
-  /** Deletes the session's ephemerals, including those of pending creates. */
+  /**
+   * Deletes the session's ephemerals, including those of pending creates. The session's later writes fail from now on,
+   * and not only once this txn is applied, so no ephemeral can outlive it.
+   */
   #closeSession(session: SessionId): Txn | number {
     const { closeSessionTxnEnabled, juteMaxBuffer } = this.#state.config;
     const paths = deleteEphemerals(this.#state.tree, this.pending, session, this.lastZxid, juteMaxBuffer);
@@ -350,47 +375,8 @@ export class PrepareStage {
     return { type: OpCode.closeSession, paths: closeSessionTxnEnabled ? paths : undefined };
   }
 
-  /**
-   * Checks that the session is alive and owned by the requesting server (Java: LeaderSessionTracker.checkSession). An
-   * unknown id may be a learner's local session, unless this server issued it or it was once global. `global`: a local
-   * session is refused.
-   */
-  #checkSession(global: boolean): number {
-    const { sessions, config } = this.#state;
-    const id = this.#session;
-    const code = this.#withBugs(sessions.checkOwner(id, this.#owner));
-    if (code !== Code.UNKNOWNSESSION) return code;
-    if (global || id === SESSION_NONE || config.ensemble?.localSessionsEnabled !== true) return Code.SESSIONEXPIRED;
-    const local = sessions.local.get(id);
-    if (local !== undefined) return local.closing ? Code.SESSIONEXPIRED : Code.OK;
-    return sessions.isOfThisServer(id) || sessions.ended.has(id) ? Code.SESSIONEXPIRED : Code.OK;
-  }
-
-  #withBugs(code: number): number {
-    const { bugs } = this.#state;
-    if (code === Code.SESSIONMOVED && bugs.ownerNotChecked) return Code.OK;
-    return bugs.sessionNotChecked ? Code.OK : code;
-  }
-
-  /** Limits the expansion of `auth` entries: a small request must not become a txn too long to read back. */
-  #fixupAcl(raw: readonly RawAcl[] | null): readonly Acl[] | number {
-    const acl = fixupAcl(this.#state.auth, raw, this.#ids);
-    if (typeof acl === "number" || !raw!.some(({ scheme }) => scheme === "auth")) return acl;
-    for (const { scheme, id } of acl) {
-      this.#aclRoom -= ACL_BYTES_MIN + utf8Length(scheme) + utf8Length(id);
-      // At once: the entries of one request may come to gigabytes.
-      if (this.#aclRoom < 0) return Code.INVALIDACL;
-    }
-    return acl;
-  }
-
   #isSessionEphemeral({ owner }: ChangeRecord): boolean {
     return ownerKindOf(ownerHigh(owner), ownerLow(owner), this.#changes.ownerOptions) === OwnerKind.session;
-  }
-
-  #allowed(acl: readonly Acl[], perm: number): boolean {
-    const { auth, config, bugs } = this.#state;
-    return checkAcl(auth, acl, perm, this.#ids, config.skipAcl) || bugs.aclNotChecked;
   }
 
   #growth(path: string, data: Uint8Array | null): number {
@@ -416,4 +402,18 @@ export class PrepareStage {
     audit.holds(!this.#changes.bodyIsKept, "a body counts as copied only while its multi is prepared");
     this.pending.verify(audit, last);
   }
+}
+
+// The flags of a create are the number of a mode, and no bit set (Java: CreateMode).
+
+function isEphemeral(flags: number): boolean {
+  return flags === 1 || flags === 3;
+}
+
+function isSequential(flags: number): boolean {
+  return flags === 2 || flags === 3 || flags === 6;
+}
+
+function hasTtl(flags: number): boolean {
+  return flags === 5 || flags === 6;
 }

@@ -4,11 +4,11 @@
  */
 import type { Context, Millis } from "../actor.ts";
 import { checkAcl, maskDigestIds } from "../auth/acl.ts";
-import { ZXID_ZERO, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { Reader } from "../jute/reader.ts";
 import type { Writer } from "../jute/writer.ts";
 import { MULTI_READ_REPLY_CEILING_BYTES } from "../limits.ts";
+import { plantedCatchUp, plantedReadAccess, plantedReplyZxid } from "../planted/pipeline.ts";
 import { Code } from "../protocol/codes.ts";
 import type { Id } from "../protocol/data.ts";
 import { Perms, writeAclVector, writeStringVector, STAT_BYTES } from "../protocol/data.ts";
@@ -61,6 +61,9 @@ export class Reads {
   readonly #replies: Replies;
   readonly #childLists: ChildLists;
   readonly #watchLimit: WatchLimit;
+  readonly #readAccessOf: typeof readAccessOf;
+  readonly #catchUp: typeof catchUp;
+  readonly #plantedZxid: (() => Zxid) | undefined;
   readonly #share = (bytes: Uint8Array): void => this.#replies.share(bytes);
   /** Closes a connection after its replies. The client port sets it. */
   disconnect: ((cx: Context, origin: Origin) => void) | undefined = undefined;
@@ -71,6 +74,9 @@ export class Reads {
     this.#childLists = new ChildLists(state.tree, state.limits);
     this.#watchLimit = new WatchLimit(state.config);
     this.#namespaces = new NamespaceCounter(state.stats.reads, state.tree);
+    this.#readAccessOf = plantedReadAccess(state) ?? readAccessOf;
+    this.#catchUp = plantedCatchUp(state) ?? catchUp;
+    this.#plantedZxid = plantedReplyZxid(state);
   }
 
   /** About how large the reply would be now. Consumes `body`. */
@@ -113,7 +119,7 @@ export class Reads {
     receivedAt: Millis,
     outcome?: number,
   ): number {
-    const zxid = this.#replyZxid();
+    const zxid = this.#plantedZxid?.() ?? this.#state.tree.shownZxid;
     // setWatches sends its events before its own reply: nothing of the reply may be written yet.
     const early = outcome ?? (isSetWatches(type) ? finish(this.#setWatches(origin, origin.ids, type, body)) : 0);
     // The events that setWatches triggers are not counted in the metrics of a change.
@@ -140,12 +146,6 @@ export class Reads {
   #onTooManyWatches(cx: Context, origin: Origin, isRestoring: boolean): void {
     this.#watchLimit.logRefusal(cx, origin, this.#state.watches, isRestoring);
     if (isRestoring) this.disconnect?.(cx, origin);
-  }
-
-  #replyZxid(): Zxid {
-    const { tree, bugs } = this.#state;
-    if (bugs.readsWithoutZxid) return ZXID_ZERO;
-    return bugs.readsClaimMore ? nextZxid(tree.lastProcessedZxid) : tree.shownZxid;
   }
 
   /** A reply that is nothing but a code. */
@@ -251,13 +251,13 @@ export class Reads {
   #multiRead(w: Writer, origin: Origin, body: Reader): number {
     const ops = readMultiReadRequest(body);
     if (ops === undefined) return Code.MARSHALLINGERROR;
-    const { tree, bugs, limits, config } = this.#state;
+    const { tree, limits, config } = this.#state;
     const { multiReadMaxOps: maxOps = 0, multiReadMaxResponseBytes: maxBytes } = config;
     if (maxOps > 0 && ops.length > maxOps) return Code.BADARGUMENTS;
     // A few bytes can ask for a megabyte, thousands of times in one frame. So a limit applies even if none is set.
     const ownMax = maxBytes === undefined ? limits.multiReadReplyMaxBytes : MULTI_READ_REPLY_CEILING_BYTES;
     let resultBytes = 0;
-    const isReadable = readAccessOf(this.#state, origin.ids);
+    const isReadable = this.#readAccessOf(this.#state, origin.ids);
     const start = w.length;
     for (const { type, request } of ops) {
       if (w.length - start > ownMax) {
@@ -266,7 +266,7 @@ export class Reads {
       }
       if (request.path === null) return Code.MARSHALLINGERROR;
       const node = tree.find(request.path);
-      const mayRead = node !== NO_NODE && (bugs.multiReadNotChecked || isReadable(node));
+      const mayRead = node !== NO_NODE && isReadable(node);
       const err = node === NO_NODE ? Code.NONODE : mayRead ? Code.OK : Code.NOAUTH;
       if (err !== Code.OK) {
         writeMultiResult(w, { type: OpCode.error, err });
@@ -294,14 +294,13 @@ export class Reads {
     const sliceBytes = this.isSliced(type, body.remaining) ? this.#state.limits.setWatchesWholeBytes / 4 : Infinity;
     const request = readCatchUp(body, type === OpCode.setWatches2);
     if (request === undefined) return Code.MARSHALLINGERROR;
-    const { tree, watches, bugs } = this.#state;
+    const { watches, bugs } = this.#state;
     if (bugs.watchesLostOnReconnect) return Code.OK;
     if (watches.countOf(origin) + request.count > this.#watchLimit.restoredMax) return TOO_MANY_WATCHES;
-    // The planted bug acts as if the client had seen every change.
-    const asked = bugs.missedChangesUntold ? { ...request, relativeZxid: tree.lastProcessedZxid } : request;
     const nodes = new RestoredNodes(this.#state, ids);
     const bytesMax = this.#watchLimit.restoredBytesMax;
-    return (yield* catchUp(watches, origin, asked, nodes, { sliceBytes, bytesMax })) ? Code.OK : TOO_MANY_WATCHES;
+    const fits = yield* this.#catchUp(watches, origin, request, nodes, { sliceBytes, bytesMax });
+    return fits ? Code.OK : TOO_MANY_WATCHES;
   }
 
   #addWatch(w: Writer, origin: Origin, body: Reader): number {

@@ -24,8 +24,6 @@ export class Replies {
   #sharedAt = 0;
   /** Connections whose earlier output still waits to be sent. New output is appended to that backlog. */
   readonly backlogs: Map<ConnId, Backlog> = new Map();
-  /** For the planted bug `eventWaitsForReply`: the events that are delayed until each connection's next reply. */
-  readonly #held: Map<ConnId, Uint8Array[]> = new Map();
 
   constructor(stats: ServerStats) {
     this.#stats = stats;
@@ -45,10 +43,6 @@ export class Replies {
 
   /** A frame without a reply header: the connect response. */
   beginBare(cx: Context, conn: ConnId): Writer {
-    if (this.#held.size > 0) {
-      for (const event of this.#held.get(conn) ?? []) this.raw(cx, conn, event, 0, event.length);
-      this.#held.delete(conn);
-    }
     if (this.#conn !== conn || this.size >= REPLY_BATCH_BYTES) this.flush(cx);
     this.#conn = conn;
     this.#start = this.#w.grow(4);
@@ -96,10 +90,6 @@ export class Replies {
       this.flush(cx);
       this.#send(cx, conn, bytes, start, end);
     }
-  }
-
-  hold(conn: ConnId, event: Uint8Array): void {
-    this.#held.set(conn, [...(this.#held.get(conn) ?? []), event]);
   }
 
   /** Sends the buffered bytes. Called at the end of every event, and before any other effect on a connection. */

@@ -6,6 +6,8 @@ import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
 import { limitsOf } from "../limits.ts";
 import type { Bugs } from "../mutants.ts";
+import type { TxnRewrite } from "../planted/storage.ts";
+import { plantedFastForward } from "../planted/storage.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import { SessionTracker } from "../session/tracker.ts";
 import type { Recovered } from "../storage/recovery.ts";
@@ -20,6 +22,7 @@ import { epochOf } from "../base/zxid.ts";
 export class Database {
   readonly #config: ServerConfig;
   readonly #bugs: Bugs;
+  readonly #planted: TxnRewrite | undefined;
   readonly sessions: SessionTracker;
   tree: DataTree;
   log: TxnLog;
@@ -29,6 +32,7 @@ export class Database {
   constructor(cx: Context, config: ServerConfig, recovered: Recovered, bugs: Bugs) {
     this.#config = config;
     this.#bugs = bugs;
+    this.#planted = plantedFastForward(bugs);
     this.sessions = new SessionTracker(config.tickTime, config.serverId, cx.wall);
     this.tree = recovered.tree;
     this.#fuzzyUntil = recovered.fuzzyUntil ?? -1;
@@ -60,10 +64,9 @@ export class Database {
   fastForward(cx: Context, proposal: Proposal): void {
     const { request, payload } = proposal;
     const txn = request.txn!;
-    const isLost = txn.type === OpCode.closeSession && this.#bugs.closeLostInFailover;
     this.tree.apply(
       { clientId: request.session, cxid: request.xid, zxid: request.zxid, time: request.time, type: txn.type },
-      isLost ? { type: OpCode.error, err: 0 } : txn,
+      this.#planted?.(txn) ?? txn,
       NO_LISTENER,
     );
     if (txn.type === OpCode.createSession) this.sessions.add(request.session, txn.timeOut, cx.now);

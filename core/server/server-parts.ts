@@ -11,6 +11,7 @@ import { Replies } from "../pipeline/replies.ts";
 import { LOCAL_OWNER } from "../pipeline/request.ts";
 import type { InFlight, Request } from "../pipeline/request.ts";
 import { ServerStats } from "../pipeline/stats.ts";
+import { plantedReplies } from "../planted/server-clients.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import { DiskRunner } from "../storage/disk-runner.ts";
 import type { PortServer } from "./clients/port.ts";
@@ -37,7 +38,7 @@ export class ServerParts {
     this.bugs = bugs;
     this.#server = server;
     this.stats = new ServerStats(config.slowRequestThreshold);
-    this.replies = new Replies(this.stats);
+    this.replies = plantedReplies(bugs, this.stats) ?? new Replies(this.stats);
     this.auth = new AuthProviders(config.auth);
     this.port = new ClientPort(
       config,
@@ -47,6 +48,7 @@ export class ServerParts {
       this.stats,
       this.replies,
       prng.fork("connections"),
+      bugs,
     );
     this.monitor = new Monitor(config, this.stats, this.port, this.disk, describe);
   }

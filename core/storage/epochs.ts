@@ -13,6 +13,8 @@ import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
 import type { Bugs } from "../mutants.ts";
 import { NO_BUGS } from "../mutants.ts";
+import type { BeforeEpochWrite } from "../planted/storage.ts";
+import { plantedEpochWrite } from "../planted/storage.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
 import { SNAPSHOT_DIRECTORY, displayName, fileIn, temporaryNameOf } from "./files.ts";
@@ -57,6 +59,7 @@ export class Epochs {
   readonly #disk: DiskRunner;
   readonly #description: ServerConfig["description"] | undefined;
   readonly #bugs: Bugs;
+  readonly #planted: BeforeEpochWrite | undefined;
   readonly #queue: EpochWrite[] = [];
   #isLoaded = false;
   #isBusy = false;
@@ -66,6 +69,7 @@ export class Epochs {
     this.#disk = disk;
     this.#description = description;
     this.#bugs = bugs;
+    this.#planted = plantedEpochWrite(bugs, this.#queue, (cx, file, epoch) => this.#publish(cx, file, epoch));
   }
 
   /** A requested epoch is not durable yet. */
@@ -165,13 +169,7 @@ export class Epochs {
   }
 
   *#write(io: DiskIo, file: FileName, epoch: number): DiskJob {
-    if (this.#isLoaded && this.#bugs.epochInMemoryFirst) {
-      yield* io.remove([temporaryNameOf(file)]);
-      const { done } = this.#queue[0]!;
-      this.#queue[0] = { file, epoch, done: () => {} };
-      this.#publish(io.cx, file, epoch);
-      done(io.cx, true);
-    }
+    if (this.#planted && this.#isLoaded) yield* this.#planted(io, temporaryNameOf(file));
     yield* explain(`${this.#name(file)} cannot be written`, writeSmallFile(io, file, `${epoch}`));
   }
 

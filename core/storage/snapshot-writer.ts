@@ -18,6 +18,7 @@ import { Writer } from "../jute/writer.ts";
 import { SNAPSHOT_NODES_PER_EVENT } from "../limits.ts";
 import type { Bugs } from "../mutants.ts";
 import { NO_BUGS } from "../mutants.ts";
+import { plantedSnapshotName } from "../planted/storage.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { DIGEST_VERSION } from "../tree/digest.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
@@ -47,6 +48,7 @@ export class SnapshotWriter {
   readonly #temporary: FileName;
   readonly #config: SnapshotConfig;
   readonly #bugs: Bugs;
+  readonly #planted: ((last: Zxid) => void) | undefined;
   readonly #tree: DataTree;
   readonly #body: SnapshotBodyWriter;
   readonly #encoder: SnapshotEncoder;
@@ -80,6 +82,7 @@ export class SnapshotWriter {
     this.#temporary = temporaryNameOf(this.file);
     this.#config = config;
     this.#bugs = bugs;
+    this.#planted = plantedSnapshotName(bugs, this, config.snapshotCompression);
     this.#tree = tree;
     this.#body = new SnapshotBodyWriter(tree, sessions);
     this.#encoder = encoderFor(config.snapshotCompression);
@@ -174,10 +177,7 @@ export class SnapshotWriter {
   #writeEnd(): void {
     const raw = this.#raw;
     const { lastProcessedZxid, treeDigest } = this.#tree;
-    if (this.#bugs.snapshotNamedTooLate && counterOf(lastProcessedZxid) > 0) {
-      this.zxid = lastProcessedZxid;
-      this.file = snapshotFileName(lastProcessedZxid, this.#config.snapshotCompression);
-    }
+    this.#planted?.(lastProcessedZxid);
     this.#seal();
     // A snapshot without the following sections says nothing of how far it is fuzzy.
     if (!this.#config.digestEnabled || this.fuzzyEnd === "unknown") return;

@@ -37,3 +37,13 @@ test("core's source never copies a planted-bug flag into a variable of another n
   const forms = [inField, inVariableOrArgument, destructured];
   expect(LINES.filter((line) => forms.some((form) => form.test(line)))).toEqual([]);
 });
+
+test("no file that checks access or credentials mentions a planted bug", () => {
+  const files = ["auth", "server/quorum-auth"]
+    .flatMap((folder) =>
+      readdirSync(path.join(CORE, folder), { recursive: true }).map((name) => path.join(folder, String(name))),
+    )
+    .filter((name) => name.endsWith(".ts"))
+    .concat("pipeline/read-access.ts", "pipeline/write-access.ts", "server/clients/auth.ts", "session/password.ts");
+  expect(files.filter((name) => /\bbugs\b|planted/i.test(readFileSync(path.join(CORE, name), "utf8")))).toEqual([]);
+});

@@ -1,36 +1,21 @@
 /** Sends watch events to clients (Java: NIOServerCnxn.process). */
-import type { Context, Millis } from "../../actor.ts";
+import type { Context } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO } from "../../base/zxid.ts";
 import { Writer } from "../../jute/writer.ts";
 import type { Limits } from "../../limits.ts";
-import type { Bugs } from "../../mutants.ts";
-import { NO_BUGS } from "../../mutants.ts";
-import type { Replies } from "../../pipeline/replies.ts";
 import type { ServerStats } from "../../pipeline/stats.ts";
 import { Code } from "../../protocol/codes.ts";
 import { KeeperState, Xids } from "../../protocol/headers.ts";
 import type { ClientLink } from "./connection.ts";
 import type { ClientOutput } from "./output.ts";
 
-interface LateEvent {
-  readonly link: ClientLink;
-  readonly type: number;
-  readonly path: string;
-  readonly zxid: Zxid;
-  readonly at: Millis;
-}
-const LATENESS: Millis = 5;
-
 export class ClientNotifications {
   readonly #stats: ServerStats;
-  readonly #replies: Replies;
   readonly #output: ClientOutput;
   readonly #limits: Limits;
   /** The context of the current event, which the watch table does not pass along. */
   cx: Context | undefined;
-  bugs: Bugs = NO_BUGS;
-  #late: LateEvent[] = [];
   /** The latest events, one after another. Backlogs refer to these bytes, so a full chunk is replaced, not reused. */
   #events = new Writer(256);
   #start = 0;
@@ -38,46 +23,36 @@ export class ClientNotifications {
   #path = "";
   #zxid: Zxid = ZXID_ZERO;
 
-  constructor(stats: ServerStats, replies: Replies, output: ClientOutput, limits: Limits) {
+  constructor(stats: ServerStats, output: ClientOutput, limits: Limits) {
     this.#limits = limits;
     this.#stats = stats;
-    this.#replies = replies;
     this.#output = output;
   }
 
-  serve(bugs: Bugs): void {
-    this.bugs = bugs;
-    this.#late = [];
+  begin(cx: Context): void {
+    this.cx = cx;
   }
 
   readonly notify = (link: ClientLink, type: number, path: string, zxid: Zxid): void => {
-    const cx = this.cx!;
     if (link.phase === "closing") return;
-    if (this.bugs.eventAfterReply) return void this.#late.push({ link, type, path, zxid, at: cx.now });
-    this.#notify(cx, link, type, path, zxid);
+    this.send(this.cx!, link, type, path, zxid);
   };
 
-  #notify(cx: Context, link: ClientLink, type: number, path: string, zxid: Zxid): void {
+  protected send(cx: Context, link: ClientLink, type: number, path: string, zxid: Zxid): void {
     // One change may concern thousands of connections: it is encoded once.
     if (zxid !== this.#zxid || type !== this.#type || path !== this.#path || this.#events.length === 0) {
       this.#encode(type, path, zxid);
     }
-    const { bytes, length: end } = this.#events;
-    if (this.bugs.eventWaitsForReply) return this.#replies.hold(link.conn, bytes.slice(this.#start, end));
-    this.#output.event(cx, link, bytes, this.#start, end);
-    this.#stats.packetsSent++;
-    this.#stats.totals.watchBytes += end - this.#start - 4;
-    this.#stats.watchEvents[type]!++;
-    link.packetsSent++;
+    this.write(cx, link, type, this.#events, this.#start);
   }
 
-  /** For `bugs.eventAfterReply`: delays events for long enough that a client can read the change first. */
-  deliverLate(cx: Context): void {
-    const late = this.#late;
-    while (late.length > 0 && late[0]!.at + LATENESS <= cx.now) {
-      const { link, type, path, zxid } = late.shift()!;
-      if (!link.closed && link.phase !== "closing") this.#notify(cx, link, type, path, zxid);
-    }
+  /** The encoded event is the rest of `events` from `start` on. */
+  protected write(cx: Context, link: ClientLink, type: number, events: Writer, start: number): void {
+    this.#output.event(cx, link, events.bytes, start, events.length);
+    this.#stats.packetsSent++;
+    this.#stats.totals.watchBytes += events.length - start - 4;
+    this.#stats.watchEvents[type]!++;
+    link.packetsSent++;
   }
 
   #encode(type: number, path: string, zxid: Zxid): void {

@@ -13,12 +13,15 @@ import type { ServerConfig } from "../../config.ts";
 import { Reader } from "../../jute/reader.ts";
 import type { Limits } from "../../limits.ts";
 import { ITEMS_PAUSE, REQUEST_WORK } from "../../limits.ts";
+import type { Bugs } from "../../mutants.ts";
+import { NO_BUGS } from "../../mutants.ts";
 import { TEXT_WORK } from "../../pipeline/backlog.ts";
 import type { Reads } from "../../pipeline/reads.ts";
 import type { Replies } from "../../pipeline/replies.ts";
 import type { InFlight, Request } from "../../pipeline/request.ts";
 import type { ServerState } from "../../pipeline/state.ts";
 import type { ServerStats } from "../../pipeline/stats.ts";
+import { plantedNotifications } from "../../planted/server-clients.ts";
 import type { Id } from "../../protocol/data.ts";
 import { wordOf } from "../../protocol/words.ts";
 import type { Word } from "../../protocol/words.ts";
@@ -104,6 +107,7 @@ export class ClientPort implements ConnectionControl {
     stats: ServerStats,
     replies: Replies,
     prng: Prng,
+    bugs: Bugs = NO_BUGS,
   ) {
     this.#config = config;
     this.#limits = limits;
@@ -127,7 +131,9 @@ export class ClientPort implements ConnectionControl {
       this,
       this.#turns,
     );
-    this.#notifications = new ClientNotifications(stats, replies, this.#output, limits);
+    this.#notifications =
+      plantedNotifications(bugs, replies, stats, this.#output, limits) ??
+      new ClientNotifications(stats, this.#output, limits);
     const lengthMax = Math.min(config.juteMaxBuffer + config.juteMaxBufferExtra, 0x7fff_ffff);
     this.#reader = new Reader(new Uint8Array(0), 0, 0, lengthMax);
   }
@@ -136,7 +142,6 @@ export class ClientPort implements ConnectionControl {
   serve(cx: Context, state: ServerState, reads: Reads): void {
     this.#state = state;
     this.#timeouts.sessions = state.sessions;
-    this.#notifications.serve(state.bugs);
     this.#leases.serve(cx, state.bugs);
     this.#sessions.serve(cx, state);
     this.#requests.serve(state, reads);
@@ -184,9 +189,8 @@ export class ClientPort implements ConnectionControl {
 
   /** Sets the context of the current event. The server calls it first in every handler. */
   begin(cx: Context): void {
-    this.#notifications.cx = cx;
     this.#timeouts.onEvent(cx, this.#server);
-    if (this.#notifications.bugs.eventAfterReply) this.#notifications.deliverLate(cx);
+    this.#notifications.begin(cx);
   }
 
   onAccepted(cx: Context, conn: ConnId, from: Address, subject: string | undefined, secure = false): void {

@@ -14,6 +14,8 @@ import type { Replies } from "../../pipeline/replies.ts";
 import { Request } from "../../pipeline/request.ts";
 import type { ServerState } from "../../pipeline/state.ts";
 import type { ServerStats } from "../../pipeline/stats.ts";
+import type { SessionLookup } from "../../planted/server-clients.ts";
+import { plantedResume } from "../../planted/server-clients.ts";
 import { Code } from "../../protocol/codes.ts";
 import { readConnectRequest, writeConnectResponse } from "../../protocol/headers.ts";
 import type { ConnectRequest } from "../../protocol/headers.ts";
@@ -46,6 +48,7 @@ export class ClientSessions {
   #throttle!: ConnectionThrottle;
   /** The connection whose call of `revalidate` has not returned yet. */
   #revalidating: ClientLink | undefined;
+  #planted: SessionLookup | undefined;
 
   constructor(
     config: ServerConfig,
@@ -67,6 +70,7 @@ export class ClientSessions {
 
   serve(cx: Context, state: ServerState): void {
     this.#state = state;
+    this.#planted = plantedResume(state, this.#readOnly);
     this.#throttle = new ConnectionThrottle(this.#config.connectionThrottle, this.#prng, cx.now);
   }
 
@@ -163,12 +167,13 @@ export class ClientSessions {
     const present = this.#bySession.get(id);
     if (present !== undefined) this.#connections.close(cx, present);
     if (!passwordMatches(id, request.passwd)) return this.#refuse(cx, link);
-    const { sessions, bugs } = this.#state!;
-    const local = sessions.local.get(id);
+    this.#revalidate(cx, link, id);
+  }
+
+  /** Finds out whether the session is alive. This server decides that for a local session, and the leader otherwise. */
+  #revalidate(cx: Context, link: ClientLink, id: SessionId): void {
+    const local = this.#state!.sessions.local.get(id) ?? this.#planted?.(id);
     if (local !== undefined) return local.closing ? this.#refuse(cx, link) : this.#resumed(cx, link, local);
-    if (this.#readOnly && bugs.readOnlyResumesSession && sessions.isLive(id)) {
-      return this.#resumed(cx, link, sessions.get(id)!);
-    }
     // Without a quorum the session may be alive or not, so it is neither resumed nor reported as expired.
     if (this.#readOnly || !this.#leases.covers(cx, link.timeout)) return this.#connections.close(cx, link);
     this.#bind(link, id, undefined);

@@ -2,11 +2,13 @@
  * Limits the work for client requests in one turn of the event loop, and shares it among the connections. Small and
  * large requests have separate budgets and queues, so a ping never waits for the large reads of other clients. Work is
  * counted in bytes: a request costs REQUEST_WORK, its own bytes and those of its reply. The bytes of lists and texts
- * cost more (requests.ts, TEXT_WORK). docs/internals/limits.md says what bounds each kind of work.
+ * cost more (workOf, TEXT_WORK). docs/internals/limits.md says what bounds each kind of work.
  */
 import { RoundRobin } from "../../base/round-robin.ts";
 import type { Limits } from "../../limits.ts";
-import { REQUEST_WORK } from "../../limits.ts";
+import { REQUEST_WORK, TURN_WORK } from "../../limits.ts";
+import { isSetWatches } from "../../pipeline/reads.ts";
+import { OpCode } from "../../protocol/op-codes.ts";
 import type { ClientLink } from "./connection.ts";
 import { Hold } from "./connection.ts";
 import type { Audit } from "../../verify.ts";
@@ -68,4 +70,13 @@ export class Turns {
         "a connection that is held for a turn waits for one",
       );
   }
+}
+
+/** The work of a request without its reply. Each entry of a list costs far more than copying its bytes. */
+export function workOf(type: number, size: number): number {
+  const isWatches = isSetWatches(type);
+  // A client that restores many watches sends requests of about 128 KiB. Each takes milliseconds, so one fills a turn.
+  if (isWatches && size >= TURN_WORK / 16) return REQUEST_WORK + size * 16;
+  const isList = isWatches || type === OpCode.multi || type === OpCode.multiRead;
+  return REQUEST_WORK + size * (isList ? 8 : 1);
 }

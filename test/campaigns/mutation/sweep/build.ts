@@ -14,7 +14,7 @@ export const filesIn = (root: string, folder: string, pattern: RegExp): string[]
     .filter((name) => pattern.test(name))
     .toSorted();
 
-const NO_GUARDS = ["core/mutants.ts", "core/invariant.ts"];
+const NO_GUARDS = ["core/mutants.ts", "core/invariant.ts", "core/planted/"];
 
 /** `inputs` are other files on which results depend. `versionOf` changes with them, with core, and with a module's imports. */
 export async function buildAll(root: string, out: string, entries: readonly string[], inputs: readonly string[]) {
@@ -23,7 +23,7 @@ export async function buildAll(root: string, out: string, entries: readonly stri
   const mutations: Mutation[] = [];
   const sources = new Map<string, string>();
   let slot = 0;
-  for (const file of core.filter((name) => !NO_GUARDS.includes(name))) {
+  for (const file of core.filter((name) => !NO_GUARDS.some((start) => name.startsWith(start)))) {
     const result = instrument(file, read(file), slot);
     mutations.push(...result.mutations);
     sources.set(file, result.code);

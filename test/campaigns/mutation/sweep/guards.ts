@@ -17,8 +17,8 @@ export interface Mutation {
 export const digest = (...parts: string[]): string =>
   createHash("sha256").update(parts.join("\0")).digest("hex").slice(0, 10);
 
-/** A flag, or a function of nothing but the flags. */
-const PLANTED_BUG = /^([\w.#!]*\bbugs\.\w+|\w+\([\w.#]*\bbugs\))$/;
+/** A flag, a function of nothing but the flags, or a body from core/planted. */
+const PLANTED_BUG = /^([\w.#!]*\bbugs\.\w+|\w+\([\w.#]*\bbugs\)|this\.#planted)$/;
 const NOT_BEHAVIOUR =
   /^(invariant|InvariantViolation|(.*\bfacts\??\.\w+)|(.*\.crossed)|(.*\blog(ger)?\??\.(debug|info|warn|error)))$/;
 /** A method or function of the audit of derived state. Like an assertion, it changes nothing that a correct core does. */
