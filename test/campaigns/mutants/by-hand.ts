@@ -169,7 +169,8 @@ const PARTS: Partial<Record<MutantName, Parts>> = {
         { at: 310, op: "create", path: `${path}/x` },
         { at: 320, op: "delete", path: `${path}/x` },
       ]),
-      { at: 2500, op: "create", path: "/a/y" },
+      // The older container is deleted first, so "/b" is still a candidate.
+      { at: 2500, op: "create", path: "/b/y" },
     ),
   },
 };
