@@ -36,6 +36,12 @@ export function register(command: Command): void {
     .addHelpText(
       "after",
       `
+The kit tells spread that a simulation has started by writing a file in the
+temporary directory. The variable VIVARIUM_STARTED has the path of that file. So
+if the command of spread is a wrapper script, it must pass that variable on. If
+the command starts a container, the container must share the temporary
+directory.
+
 Example:
   vivarium spread --runs 100000 npx vitest run lock.test.js --testTimeout 0
 

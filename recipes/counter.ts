@@ -14,6 +14,8 @@ import { warnOfUnknownOptions, warnOnce } from "../core/client/options.ts";
  *
  * Concurrent calls of one client share a write, and contending clients take turns. A change that rejects with its
  * signal's reason was not applied: once its write is sent, it waits for the outcome.
+ *
+ * The changes of one client apply in the order of the calls. Readers see only the last value of a shared write.
  */
 export class Counter {
   readonly #path: string;

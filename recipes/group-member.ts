@@ -21,6 +21,9 @@ export interface GroupOptions<Bytes extends Uint8Array = Uint8Array> extends Per
 /**
  * Joins a group and tracks its members, with a {@link PersistentNode} and a {@link TreeCache}. Compatible with
  * Curator's GroupMember. All members converge on the same view. A dead member stays listed until its session expires.
+ *
+ * A member always lists itself, even after `close`. `onChange` receives the whole list. If the list has 100 entries or
+ * more, one call may report several changes.
  */
 export class GroupMember<Bytes extends Uint8Array = Uint8Array> implements AsyncDisposable {
   /** This member's id, which is also the name of its node. */

@@ -9,7 +9,12 @@ import { policyOf } from "./error-policy.ts";
 import type { PolicyOptions } from "./error-policy.ts";
 import { onOutage } from "./outages.ts";
 
-/** Options of the recipes that work in the background. */
+/**
+ * Options of the recipes that work in the background.
+ *
+ * Even with `onError`, a recipe ends on an argument that can never work, such as an empty ACL. A candidate also ends
+ * while `elected` or `run` is waiting, if a server refuses it or if `Sessions` has no way to open a session.
+ */
 export interface KeepAliveOptions {
   /**
    * Receives what `onChange` or the function of `Sessions` throws or rejects with, and errors that a new session cannot

@@ -38,6 +38,8 @@ export const CANDIDATE_OPTIONS: Readonly<Record<keyof CandidateOptions, true>> =
  * {@link Mutex}. A leader is elected whenever a candidate can reach a quorum. A candidate rejoins in each new session.
  * A partitioned or paused leader has its signal aborted and is fenced by its token. A term starts only on a quorum's
  * confirmation.
+ *
+ * After you abort `run`, this object's `candidates()` no longer lists its own candidate.
  */
 export class LeaderElection {
   readonly #sessions: Sessions;

@@ -24,6 +24,8 @@ const RELEASE_DELAY = 100;
 /**
  * A candidate that stays in the election until it is closed, with the guarantees of {@link LeaderElection}. After a
  * term is lost or released, it rejoins at the back of the queue. Compatible with Curator's LeaderLatch.
+ *
+ * After you close a latch, its `candidates()` no longer lists its own candidate.
  */
 export class LeaderLatch implements AsyncDisposable {
   readonly #election: LeaderElection;

@@ -26,6 +26,12 @@ export interface MutexOptions extends NodeOptions {
  *
  * A lost reply or an abort leaves no orphan. A holder learns of the loss before the session expires. Releasing and
  * waiting survive reconnects, a deleted parent and sequence overflow. A release wakes one contender.
+ *
+ * Locks and elections have one node for each contender. A client lists all those nodes when it joins. So with thousands
+ * of clients on one lock, each client reads a long list.
+ *
+ * After a client has heard nothing from its server for two fifths of the timeout, as in a long pause, its session may
+ * be about to expire. The client is then granted no lock for the next third of the timeout.
  */
 export class Mutex extends QueuedLock {
   /** `path` is the parent of the contenders' nodes, created if missing. A held lock ends with the session of `zk`. */

@@ -41,7 +41,10 @@ export interface PersistentNodeOptions extends KeepAliveOptions {
  * transaction cannot check ownership: if the previous session ends and another client takes the name between the read
  * and the replacement, that client's node is replaced.
  *
- * `ready`, `setData` and `close` resolve only when the caches on the same `Sessions` have the change.
+ * `ready`, `setData` and `close` resolve only when every `TreeCache`, `GroupMember` and `Services` on the same
+ * `Sessions` shows the change. If one of them is still loading that path, they wait for it.
+ *
+ * The persistent nodes, group members and registered services of one client create at most 128 new nodes at a time.
  */
 export class PersistentNode implements AsyncDisposable {
   /** The node's path. */

@@ -19,14 +19,17 @@ import { unlessAborted } from "./waiting.ts";
  *
  * Each offered element is added exactly once and returned by exactly one `take`, despite lost replies. If the session
  * ends before the reply arrives, the error has `outcomeUnknown` set. A taken element is lost if its consumer dies: to
- * avoid that, `peek` under a {@link Mutex} and take it after the work. A new element wakes every waiting client, so
- * use tens of clients, not thousands.
+ * avoid that, `peek` under a {@link Mutex} and take it after the work. A new element wakes every waiting client, so use
+ * tens of clients, not thousands.
  *
  * Concurrent takes of one client share transactions and keep their order, and contending clients take turns. A call
  * that rejects with its signal's reason has changed nothing: once its write is sent, it waits for the outcome.
  *
  * Clients must be allowed to create `<path>-receipts` and to create and write its children, or offers and takes reject
  * with `NOAUTH`.
+ *
+ * There is no fixed order between a `take` and a `tryTake`. Nor is there one between concurrent calls of `offer`, each
+ * of which has its own transaction. While the queue is empty, each new element goes to the fastest consumer.
  */
 export class Queue<Bytes extends Uint8Array = Uint8Array> {
   readonly #zk: ZooKeeper<Bytes>;

@@ -5,7 +5,17 @@ import type { Acl, ZooKeeper } from "../core/client/index.ts";
 import { requireAcl } from "../core/client/operations.ts";
 import { warnOfUnknownOptions, warnOnce } from "../core/client/options.ts";
 
-/** Options of a recipe's calls that wait. An aborted `close` stops waiting, and the recipe still closes. */
+/**
+ * Options of a recipe's calls that wait. What an abort does depends on the call:
+ *
+ * - A wait for a lock or barrier deletes its node.
+ * - `close`, `release`, `setData` and `current` stop waiting, and their work goes on in the background.
+ * - A change of a counter, shared value or queue changes nothing if its write has not been sent. Once the write is
+ *   sent, the call ignores the abort and waits for the outcome, at most until the session ends.
+ *
+ * A closed recipe or an aborted call leaves no watch, listener or receipt node. The requests that remove them are sent
+ * in the background. An abort can leave a barrier's `ready` node, which the next round ignores.
+ */
 export interface AcquireOptions {
   /** Aborts the wait, and removes any node made for it. Use `AbortSignal.timeout(ms)` for a time limit. */
   readonly signal?: AbortSignal | undefined;

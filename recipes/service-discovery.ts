@@ -91,7 +91,11 @@ export class RegisteredService implements AsyncDisposable {
   }
 }
 
-/** The services under a path, kept in a {@link TreeCache}. Disabled instances and other nodes are skipped. */
+/**
+ * The services under a path, kept in a {@link TreeCache}. Disabled instances and other nodes are skipped.
+ *
+ * `onChange` receives the whole list. If the list has 100 entries or more, one call may report several changes.
+ */
 export class Services implements AsyncDisposable {
   readonly #cache: TreeCache;
   readonly #path: string;

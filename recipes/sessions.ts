@@ -44,8 +44,11 @@ const ENDED_BY_SIGNAL =
  * Opens a new session when the previous one ends, for recipes that outlive a session. Share one per process.
  *
  * It has one client at a time. It carries `addAuth` credentials over, and `lastZxidSeen` so that reads do not go back
- * in time. If a quorum is behind that zxid, as after a restore, it starts afresh. It finds that out after `connectTimeout`,
- * or when servers have refused the zxid for 30 s.
+ * in time.
+ *
+ * After a restore or a loss of data, the servers refuse a client that has seen newer data. When they have done so for
+ * 30 s, or the client's `connectTimeout` has passed, `Sessions` asks a quorum. If the quorum lacks that data too,
+ * `Sessions` warns and starts afresh. The old session must end first, so do not set `expireLocally: false`.
  */
 export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDisposable {
   readonly #open: (carried: Carried) => ZooKeeper<Bytes> | Promise<ZooKeeper<Bytes>>;

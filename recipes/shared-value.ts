@@ -33,6 +33,12 @@ export interface SharedValueOptions<Bytes extends Uint8Array = Uint8Array> exten
  * Each reader converges on the latest value and never goes back, across reconnects and re-creation of the node. Each
  * update is applied exactly once. Writers must be allowed to create `<path>-receipts` and to create and write its
  * children, or changes reject with `NOAUTH`.
+ *
+ * After `set` or `update`, a `SharedValue`'s `value` is the written value or a later value, and `onChange` has been
+ * called with that value. `value` never goes back to an older value, unless the ensemble is restored from a backup.
+ *
+ * The changes of one client apply in the order of the calls. One transaction can hold many of them, and readers then
+ * see only the last value of that transaction.
  */
 export class SharedValue<Bytes extends Uint8Array = Uint8Array> implements AsyncDisposable {
   /** The node that holds the value. */

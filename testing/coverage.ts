@@ -31,7 +31,29 @@ export interface Summary {
   readonly expiries: number;
   /** Restarts of processes under test. */
   readonly restarts: number;
-  /** Errors and non-zero exits that ended a process and got no warning, because a fault explains them. */
+  /**
+   * Errors and non-zero exits that ended a process and got no warning, because a fault explains them.
+   *
+   * The kit judges an error by its code and its origin, not by its wording. In a run with a fault, it excuses the
+   * following, also inside a wrapper.
+   *
+   * - the code of a lost connection, an expired session or a network error; a `LostError`: excused wherever it is
+   *   thrown.
+   * - another code of ZooKeeper or of the system: excused only if it is `NONODE` for the process's own ephemeral node,
+   *   after a loss.
+   * - any other error or exit, after the loss of a connection or session: excused until the process gets another reply.
+   *   None counts while it closes or deletes its own ephemeral node.
+   * - any other error or exit, after a recipe has lost its lock: excused until the process creates or sets a node.
+   * - any other error or exit, at a time limit or a timer of at least 100 ms: excused if a reply is overdue, or if a
+   *   fault or the recovery from it reached into the second half of that time.
+   * - any other error or exit, on reading a clock that was set back: excused until the clock has caught up.
+   *
+   * A connection that was lost and soon restored excuses no error at a time limit, or after a timer of 2 s or more.
+   *
+   * The reason of an `AbortSignal` is judged at the moment of the abort. For an error that is not excused, the warning
+   * states what came before it, such as "40 ms after its session expired". A plain `Error` of your own checks can be
+   * excused too, so write a check as an assertion.
+   */
   readonly excusedErrors: number;
   /** For each fault that the test itself armed, the number of runs in which it struck. */
   readonly armed: readonly { readonly fault: string; readonly runs: number }[];
@@ -48,7 +70,41 @@ export interface Summary {
   };
   /** For each entry of the option `known`, the number of runs that it ended. */
   readonly known: Readonly<Record<string, number>>;
-  /** Signs that the test checks less than it seems to. With `strict`, those that no sound test gets fail it. With `failOnWarning`, all do. */
+  /**
+   * Signs that the test checks less than it seems to. With `strict`, those that no sound test gets fail it. With
+   * `failOnWarning`, all do.
+   *
+   * When a run ends, the kit drops the work that a process or the body has left, such as a timer, an unanswered request
+   * or a watch that never fired. A warning names that work and the remedy. For a daemon, the kit reports only a timer
+   * that is too long to fire in any run.
+   *
+   * A timer with `unref` is not reported, nor is the timeout of a `Promise.race`.
+   *
+   * A `catch`, a retry loop, a web framework, `Promise.allSettled` or an error in `finally` can drop a failed
+   * assertion. The kit sees the assertion when it fails, and warns if the run then passes. The replay command in the
+   * warning fails at that assertion.
+   *
+   * This works for node:assert, for jest's `expect`, and for vitest's `assert` and, inside a test, its `expect`. With
+   * another library, call `world.reportViolation(property, message)` where an error could be dropped.
+   *
+   * These failures get no warning:
+   *
+   * - those of `eventually`, `world.until`, `waitFor`, `waitUntil` and `expect.poll`, and of their callbacks;
+   * - those that the test expects with `toThrow`, `throws` or `rejects`;
+   * - those of node:assert in an installed package.
+   *
+   * The kit warns that runs may not be reproducible in these cases:
+   *
+   * - A run reads a file that an earlier run wrote, or restarts a timer of a process that has ended.
+   * - A process starts a real timer.
+   * - The code of a process runs while that process is killed or paused. This happens if the process awaits a promise
+   *   that it shares with other code.
+   * - The first run goes differently when the kit repeats it.
+   *
+   * The kit looks for real timers, and for code that runs in a killed or paused process, only in the first three runs,
+   * and in every tenth run. It repeats the first run only in a test with 10 runs or more, and the repetition counts as
+   * the last run. A test that sets both `runs` and a schedule of faults gets no repetition.
+   */
   readonly warnings: readonly string[];
   /** A hash of every event and byte of all runs. Equal hashes mean identical runs. */
   readonly hash: number;

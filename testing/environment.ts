@@ -41,8 +41,26 @@ export interface Environment {
   /** Like `Math.random`, determined by the seed. */
   readonly random: () => number;
   /**
-   * Imports a module and its dependencies with fresh state for this start of the process. Takes a URL, or a path or package
-   * name from the working directory.
+   * Imports a module and its dependencies with fresh state for this start of the process. Takes a URL, or a path or
+   * package name from the working directory.
+   *
+   * A module that the kit loads can observe these differences. A module that vitest loads behaves as in any other test
+   * of vitest.
+   *
+   * - `callSite.getLineNumber()`: in an ES module or TypeScript, the line of the compiled code. The kit's reports have
+   *   the source's line.
+   * - `error.stack`: names an ES module by its path, not by its URL.
+   * - `function.toString()`: in an ES module or TypeScript, the compiled text.
+   * - `this in an imported function`: an object, not `undefined`.
+   * - `typeof arguments`: `"object"` at the top level of an ES module.
+   * - `namespace.__esModule`: `true`.
+   * - `Object.isSealed(namespace)`: `false`.
+   * - `import() with a query`: the same instance as without the query.
+   * - `module.children`: empty.
+   * - `module.paths`: empty.
+   * - `module instanceof Module`: `false`.
+   *
+   * Under jest, a call site has its file in `getScriptNameOrSourceURL()`, and not in `getFileName()`.
    */
   readonly load: <T = Record<string, unknown>>(module: string | URL) => Promise<T>;
   /** Adds a line to the timeline. */

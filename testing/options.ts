@@ -39,9 +39,24 @@ export interface SimulateOptions<Values = unknown> extends Omit<
   readonly name?: string;
   /** The number of seeds. Default 100. `VIVARIUM_RUNS` overrides any value but 1. */
   readonly runs?: number;
-  /** Real milliseconds after which the search starts no more runs. `runs` is then unlimited by default. */
+  /**
+   * Real milliseconds after which the search starts no more runs. `runs` is then unlimited by default.
+   *
+   * If you set `runFor` together with `runs` or `VIVARIUM_RUNS`, the search ends at whichever limit it reaches first.
+   * Even if the time is up, the kit runs your regressions and makes at least one new run. In strict mode, the test
+   * fails if the time is up before any generated fault has struck.
+   */
   readonly runFor?: Millis;
-  /** A snapshot file, by path from the working directory or URL. Each run starts with its nodes, except the ephemeral ones, and with clocks later than the newest. */
+  /**
+   * Each run starts from the tree in this file, named by a path from the working directory or by a URL. The file is a
+   * download from a running server, or a `snapshot.*` file of Vivarium or Apache. A `snapshot.*` file lacks the later
+   * changes that are only in the server's logs.
+   *
+   * The nodes keep their data, stats and ACLs. Sessions and ephemeral nodes are left out. The clocks of a run start
+   * after the time of the newest node, so code that removes nodes by age works as in production.
+   *
+   * Keep the backup small, because each server loads it in each run. Run pages can contain the backup's data.
+   */
   readonly backup?: string | URL;
   /** The first seed, a number or text. Default 1. `VIVARIUM_SEED` overrides it. */
   readonly seed?: number | string;
@@ -49,13 +64,50 @@ export interface SimulateOptions<Values = unknown> extends Omit<
   readonly real?: RealKind;
   /** Real milliseconds to spend on shrinking the faults of a failure, and as long again on generated values. By default shrinking is limited by simulated work, and so ends alike on any machine. */
   readonly shrinkFor?: Millis;
-  /** Saved runs to run first, by path from the working directory or URL. Each must pass, and its faults must strike. */
+  /**
+   * Saved runs to run first, by path from the working directory or URL. Each must pass, and its faults must strike.
+   *
+   * The saved run of a regression supplies its seed, faults and generated values. All other options come from the test.
+   * A new failure never overwrites a file that `regressions` names.
+   *
+   * If a fault of a regression no longer strikes, the error lists the calls that the process makes now, and says how to
+   * correct the file. The name of a call belongs in the field `passes` of the fault's trigger, and `"optional": true`
+   * belongs beside its `when`. A transaction is named after its first operation, as in `multi delete /jobs/j-*`. With
+   * `VIVARIUM_REPLAY`, a fault that does not strike is only a warning.
+   */
   readonly regressions?: readonly (string | URL)[];
-  /** The number of further runs for each regression, with variations of its faults. Default 0. */
+  /**
+   * The number of further runs for each regression, with variations of its faults. Default 0.
+   *
+   * If you wrote the faults by hand, the runs of `nearRegressions` vary only the seed.
+   */
   readonly nearRegressions?: number;
-  /** Fails a test that tested nothing, or has warnings other than those that a sound test may get too. */
+  /**
+   * With `strict: true`, a warning fails the test. A test also fails if it has tested nothing: every run ended with a
+   * known finding, or no process got a ZooKeeper session. The one exception is a test of processes that only talk to
+   * each other, such as an HTTP service and its caller.
+   *
+   * A sound test can get the following warnings, so they do not fail it:
+   *
+   * - Some work or a timer comes only after the fault period. There are two exceptions. The test fails if no process
+   *   made any request within the period. An `exhaustive` test fails if any work came after the period.
+   * - No outage outlasted a timeout, or a fault that you injected ended early.
+   * - The warnings about slips in a test, such as a dropped assertion.
+   * - A known finding never occurred.
+   * - A known finding ended the run of a regression, or a run without faults.
+   * - A regression was saved by a test with another name.
+   *
+   * Sometimes a test makes fewer runs than it asks for, because of `VIVARIUM_RUNS`, `runFor`, a shard or real servers.
+   * A fault that never struck is then only a warning, and so is a `sometimes` that never held.
+   */
   readonly strict?: boolean;
-  /** Fails a test for any warning, and turns `strict` on. Default: false, or true with `VIVARIUM_FAIL_ON_WARNING=1`. */
+  /**
+   * Fails a test for any warning, and turns `strict` on. Default: false, or true with `VIVARIUM_FAIL_ON_WARNING=1`.
+   *
+   * If a test makes fewer runs than it asks for, this option adds to `strict` only the slips that further runs could
+   * not refute. An unused entry of `intended` never fails a test. With `failOnWarning: false`, a test ignores the
+   * variable.
+   */
   readonly failOnWarning?: boolean;
   /** Silences warnings, which then fail no test: text in the first line of a warning, or a pattern for it. */
   readonly intended?: readonly KnownFinding[];

@@ -6,7 +6,15 @@ import type { RunSearch } from "./search/run-search.ts";
 import type { BackendOptions } from "./backend/simulated.ts";
 
 export interface RunPlan extends BackendOptions {
-  /** An exact schedule, or the kinds or names of the faults to generate one from. Default: `CLIENT_FAULTS`. */
+  /**
+   * An exact schedule, or the kinds or names of the faults to generate one from. Default: `CLIENT_FAULTS`.
+   *
+   * Besides the names in docs/testing.md, there are two more: `latency` allows `slow`, and `delay` allows both `pause`
+   * and `slow`.
+   *
+   * With generated faults, the servers remove empty containers and expired TTL nodes within about a second.
+   * `config.containerCheckInterval` changes that interval.
+   */
   readonly faults?: readonly PlannedFault[] | readonly string[] | undefined;
   /** The schedule in `faults` was generated in an earlier run, and becomes active at the same moment as in that run. */
   readonly drawn?: boolean;
@@ -20,7 +28,14 @@ export interface RunPlan extends BackendOptions {
   readonly doneWithin?: Millis;
   /** The longest session that the servers grant. Generated faults and default time limits scale with it. Default 2000. */
   readonly sessionTimeout?: Millis;
-  /** Findings that end their run without failing the test: text in the first line of the report, or a pattern for it. */
+  /**
+   * Findings that end their run without failing the test: text in the first line of the report, or a pattern for it.
+   *
+   * An entry of `known` must begin to match in the first line of the report. The match may go on into the next lines.
+   *
+   * A condition of `eventually` that returns false gives the same report whatever the cause. To tell causes apart,
+   * throw a specific error instead. The kit still retries the condition, and reports the last error.
+   */
   readonly known?: readonly KnownFinding[];
   /** Native addons that processes may call although they can open sockets, by package name. */
   readonly allowAddons?: readonly string[];

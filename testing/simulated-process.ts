@@ -13,9 +13,12 @@ export interface ProcessOptions {
   /** A service: it runs through the whole fault period, and need not finish. */
   readonly daemon?: boolean;
   /**
-   * Restarts the process so many milliseconds after an error or a non-zero exit, which otherwise fail the test. Its session
-   * is left to expire. A failed assertion or a programming error fails the test regardless. Any other error that no fault
-   * explains gives a warning.
+   * Restarts the process so many milliseconds after an error or a non-zero exit, which otherwise fail the test. Its
+   * session is left to expire. A failed assertion or a programming error fails the test regardless. Any other error
+   * that no fault explains gives a warning.
+   *
+   * The replay command in that warning fails at the error, and prints a full report. `Summary.excusedErrors` says which
+   * errors a fault explains.
    */
   readonly restartAfter?: Millis;
   /** Added to its copy of `process.env`; undefined removes a variable. */

@@ -157,7 +157,13 @@ export class World {
       );
     }
   }
-  /** Resets a process's connections to all servers. It can reconnect at once. */
+  /**
+   * Resets a process's connections to all servers. It can reconnect at once.
+   *
+   * After `disconnect`, a request that was under way rejects with `CONNECTIONLOSS`, and may have been carried out. Your
+   * code may make a request in the same turn of the event loop as the `disconnect`. Vivarium's client has not sent such
+   * a request yet, so it sends the request after it has reconnected.
+   */
   disconnect(name: string): void {
     for (const server of this.servers) this.cut(name, server);
   }
@@ -169,7 +175,11 @@ export class World {
   crash(name: string, down: Millis = 500): void {
     this.runner.crash(name, down);
   }
-  /** Freezes a server or process for `lasts` milliseconds, like SIGSTOP. Its connections stay open. */
+  /**
+   * Freezes a server or process for `lasts` milliseconds, like SIGSTOP. Its connections stay open.
+   *
+   * A crash ends a pause. Pausing a host that is already paused or down has no effect.
+   */
   pause(name: string, lasts: Millis): void {
     this.runner.pause(name, lasts);
   }
@@ -177,7 +187,11 @@ export class World {
   partition(groups: readonly (readonly string[])[], lasts: Millis): void {
     this.strike({ kind: "partition", groups, oneWay: false, lasts });
   }
-  /** Resets the connections between two hosts. They can reconnect at once. */
+  /**
+   * Resets the connections between two hosts. They can reconnect at once.
+   *
+   * A `cut` strikes only if it finds a connection.
+   */
   cut(from: string, to: string): void {
     this.strike({ kind: "cut", from, to, how: "reset" });
   }
@@ -185,7 +199,11 @@ export class World {
   rename(name: string, server: string): void {
     this.backend.runtime.names.point(name, server);
   }
-  /** Ends all faults and restarts the servers that are down. */
+  /**
+   * Ends all faults and restarts the servers that are down.
+   *
+   * Healing does not restart a process, and the kit warns of a service that stays down.
+   */
   heal(): void {
     this.runner.heal();
   }

@@ -10,7 +10,7 @@ while [ $# -gt 0 ]; do
   case $1 in
     -h | --help)
       echo "usage: npm run bench -- [--against apache|limit|none|CHECKOUT]... [options]"
-      echo "Runs W2, W3 and W4 unless -w names other workloads. docs/performance.md describes them."
+      echo "Runs W2, W3 and W4 unless -w names other workloads. docs/internals/benchmarks.md describes them."
       ./compare.sh 2>&1 | tail -n +4
       exit 0 ;;
     --against) [ $# -ge 2 ] || die "--against needs apache, limit, none or the path of a built checkout"; against+=("$2"); shift ;;

@@ -1,4 +1,4 @@
-# The standard workloads (sourced by compare.sh; docs/performance.md describes them).
+# The standard workloads (sourced by compare.sh; docs/internals/benchmarks.md describes them).
 # workload NAME sets W_DESC, W_ARGS (zkload options), W_KIND (load|memory),
 # W_UNIT and W_HEAP (heap for servers that take one, in MB; empty: default).
 

@@ -89,7 +89,26 @@ export function register(command: Command): void {
       `
 Each copy finds its connect string in ZOOKEEPER_HOSTS, and in place of
 ${HOSTS_PLACEHOLDER} in its arguments. See docs/chaos.md.
-Exit code: 0 all runs passed, 1 a run failed, 2 bad input or no connection.
+
+There can be up to 7 servers and 32 clients. Each copy of your command is a
+client: client1, client2, and so on. Each --with command is one more client, and
+gets the next name. --port names the first of several ports. client1 gets one
+port for each server, client2 gets the next ports, and so on. The servers look
+for empty container nodes once in each --session-timeout.
+
+A command hangs if it does not finish within --timeout. A service hangs if it
+takes longer than that to connect, or to stop. The report of a hang shows what
+the command's watches are waiting for.
+
+The time under a fault does not count towards the timeout, and nor do the two
+seconds after the fault. A fault that lasts "forever" gives no extra time.
+Faults from the control API add at most ten times --timeout.
+
+To save time, shrinking and the repeats use a shorter limit. chaos saves a
+smaller schedule only after that schedule has hung for the full timeout.
+
+Exit code: 0 all runs passed, 1 a run failed, 2 bad input or no connection,
+130 after SIGINT, 143 after SIGTERM.
 
 Example:  vivarium chaos --clients 2 -- python3 -m pytest test_lock.py`,
     )

@@ -42,7 +42,10 @@ export interface ReplayOptions extends PageOptions {
 
 export function addOptions(command: Command): Command {
   return command
-    .argument("[what...]", "seeds, scenario files (JSON, JS or TS), folders of them, run pages, or names from the catalogue")
+    .argument(
+      "[what...]",
+      "seeds, scenario files (JSON, JS or TS), folders of them, run pages, or names from the catalogue",
+    )
     .addOption(seedOption())
     .addOption(standaloneOption())
     .addOption(plannerOption())
@@ -78,7 +81,12 @@ export function addOptions(command: Command): Command {
     .option("--save <file>", "write the scenario to a file, to change it by hand")
     .option("--history <file>", "save the history of client writes, as JSON or Jepsen's .edn")
     .option("--real", "use real server processes over TCP, with the faults that they support")
-    .addOption(new Option("--apache", "as --real, with Apache ZooKeeper: Debian's package, or the release in VIVARIUM_APACHE").implies({ real: true }))
+    .addOption(
+      new Option(
+        "--apache",
+        "as --real, with Apache ZooKeeper: Debian's package, or the release in VIVARIUM_APACHE",
+      ).implies({ real: true }),
+    )
     .addOption(
       new Option("--slower <times>", "with --real: multiply all times by this factor, for a busy machine").argParser(
         times,
@@ -88,6 +96,21 @@ export function addOptions(command: Command): Command {
     .addHelpText(
       "after",
       `
+"replay SEED" and "shrink SEED" choose among the runs of that seed: they take the run that fails, or else the first
+run. Give them the same options as the campaign. "replay SEED --real" does not choose among runs. It always runs an
+ensemble, with the faults that the seed generates before its first run.
+
+Limits:
+
+- A run of more than a million events gets no list of causes.
+- With --real, the servers ignore a scenario's firstId, sizes, limits, weights, groups, turn, quorumSasl,
+  connectionTokens, phases and probes.
+- On real servers, time 0 is the end of the first election. --require-faults does not measure whether a faulty link
+  had traffic.
+- Apache's servers report no protocol events. So --apache leaves out the faults with a fact trigger, and polls the
+  roles every 50 ms. Besides the expectations, it checks only that replies come in order, that writes are
+  linearizable, and that the ensemble recovers.
+
 Examples:
   vivarium replay 4711                                 what happens with seed 4711
   vivarium replay 4711 --servers 5 --only crash,pause  as "vivarium explore" drew it
@@ -102,8 +125,8 @@ Examples:
 
 Exit code: 0 all invariants held or were waived, 1 one was violated or a step got an unexpected result, 2 invalid input.
 With --require-faults, a fault that does not happen as written also gives 1. Several scenarios give their highest code.`,
-    )
-;}
+    );
+}
 
 function times(text: string): number {
   const value = Number(text);

@@ -56,8 +56,22 @@ export interface ClientOptions {
   /** Return data as Node's Buffers instead of plain Uint8Arrays, in recipes too. Default: false. */
   readonly buffers?: boolean | undefined;
   /**
-   * Watch the ensemble's configuration, and use the client addresses of its members. Servers of the connect string stay
-   * in use until the configuration has listed and then dropped them. Default: false.
+   * Watch the ensemble's configuration, and use the client addresses of its members. Default: false.
+   *
+   * The client drops a server of the connect string only if that server was once a member and has been removed. A load
+   * balancer is never a member, so it remains a fallback. A member that the client has never reached may be behind a
+   * firewall. So the client spends only every second attempt to connect on such members.
+   *
+   * - A member's line must end with its client address, as `server.1=zk1:2888:3888;2181` does; `clientPort` is not
+   *   enough. If no line does, as under `vivarium ensemble`, the client warns and keeps its servers.
+   * - With `tls`, a member's line may lack a TLS port. The client then uses the port of the first server in the connect
+   *   string.
+   * - With `tls` and an SRV record, the client uses only the servers in that record.
+   * - The client uses members at loopback addresses only if the ensemble seems to be on the client's own machine. That
+   *   is so if a server of the connect string has a loopback address, or resolves to one of those members. Otherwise
+   *   the client skips those members, with a warning.
+   * - Leave `followReconfig` off if you reach members at loopback addresses through a local tunnel. The client would
+   *   connect to the members' ports on its own machine.
    */
   readonly followReconfig?: boolean | undefined;
 }

@@ -181,8 +181,12 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
 
   /**
    * Creates a node and resolves with its path, which has a ten-digit suffix in sequential modes. Rejects with
-   * `NODEEXISTS`, `NONODE` if the parent is missing and `recursive` is not set, or `NOCHILDRENFOREPHEMERALS`.
-   * If `recursive` has to create parents, the call takes several requests, and later calls may take effect before it.
+   * `NODEEXISTS`, `NONODE` if the parent is missing and `recursive` is not set, or `NOCHILDRENFOREPHEMERALS`. If
+   * `recursive` has to create parents, the call takes several requests, and later calls may take effect before it.
+   *
+   * All missing parents must fit in one request. A missing chroot is created too, but only if the chroot's parent
+   * exists. It is no error if another client creates a parent first, or if the reply about the parents is lost.
+   * Creating the node itself can fail in the same ways as without `recursive`.
    */
   create(path: string, data?: Data, options?: CreateCallOptions): Promise<string> {
     return this.#create("create", path, data, options, operations.create);
@@ -194,9 +198,19 @@ export class ZooKeeper<Bytes extends Uint8Array = Uint8Array> {
   }
 
   /**
-   * Deletes a node. Rejects with `NONODE`, `BADVERSION` or `NOTEMPTY`. With `recursive` it takes several requests, goes
-   * on after a lost connection, and also deletes what other clients create below the node meanwhile. Later calls may then
-   * take effect before it.
+   * Deletes a node. Rejects with `NONODE`, `BADVERSION` or `NOTEMPTY`.
+   *
+   * With `recursive` the call takes several requests, so later calls may take effect before it. These rules then apply:
+   *
+   * - The call deletes nothing if the node's version differs from the option `version`, or if the parent's ACL forbids
+   *   deleting the node.
+   * - The call refuses to delete `/`, `/zookeeper`, `/zookeeper/quota` and `/zookeeper/config`. These are paths on the
+   *   server, so a client with a chroot can delete its own `/`.
+   * - Other clients may change the subtree during the call. The call skips nodes that they have deleted, and deletes
+   *   nodes that they have created. If the subtree is still not empty after 1,000 attempts, the call rejects with
+   *   `NOTEMPTY`.
+   * - The call goes on after a lost connection, even without `retry`. If the reply to the final delete is lost and
+   *   another client creates the node again, the call does not delete the new node.
    */
   delete(path: string, options?: DeleteOptions): Promise<void> {
     if (options?.recursive === true) return this.#deleteSubtree(path, options);

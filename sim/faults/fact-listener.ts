@@ -10,7 +10,13 @@ export const ROLE_CODES = { looking: 0, following: 1, leading: 2, observing: 3, 
 /** The numbers of the ways to synchronize: the packet types. */
 export const SYNC_CODES = { diff: 13, trunc: 14, snap: 15 } as const;
 
-/** Observes a simulation: what its hosts report, and its faults. */
+/**
+ * Observes a simulation: what its hosts report, and its faults.
+ *
+ * This type is unrelated to the servers that ZooKeeper calls observers. Your object has only the methods that it needs.
+ * A method runs inside a server's handler, so an exception from it ends that server, and the run reports a violation of
+ * L2. Collect what you need, and make your assertions after the run.
+ */
 export interface Observer extends HostObserver {
   /** A fault is about to be injected. `scheduled` is its record before roles such as `leader` were resolved. */
   onFault?(fault: Fault, scheduled: Fault): void;

@@ -35,6 +35,12 @@ const ROLE_RETRY: Millis = 5;
 /**
  * Runs any actors in virtual time, with a simulated network, disks and faults. The same seed and inputs give the same
  * run, and the same {@link Simulator.hash}, on every JavaScript engine.
+ *
+ * `world.trace.record()` keeps a transcript of the actors' events. `findDivergence` finds where two runs of one seed
+ * first differ.
+ *
+ * The network, each host, each disk and each client draw from their own random stream, so a change in one does not
+ * reshuffle the others. Inside a handler, the platform's clocks, timers and randomness throw.
  */
 export class Simulator extends World implements FaultWorld {
   /** @internal */

@@ -1,6 +1,6 @@
 /**
  * An operator's procedure (a restore, a resize and so on) as data. `awaitReason` waits until the servers state why they
- * have no leader. docs/scenarios.md describes each step.
+ * have no leader. The schema of scenario files describes each step.
  */
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";

@@ -63,7 +63,7 @@ export const LIBRARY_OPTIONS = ["chroot", "watchBatch", "fastFailover", "retry",
 
 /** The checks after the faults heal, if `phases` is absent. Saved scenarios rely on this list: do not change it. */
 export const DEFAULT_PHASES = ["service", "watches", "pausedLearner", "expiry", "idle"] as const;
-/** In the order in which they run. docs/simulator.md says what each checks. */
+/** In the order in which they run. The schema of scenario files says what each checks. */
 export const PHASE_NAMES: readonly PhaseName[] = [
   "quorum",
   "service",

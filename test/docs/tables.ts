@@ -1,6 +1,4 @@
 /** Generates the tables of the docs from the code. */
-import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
-import { limitsOf } from "../../core/limits.ts";
 import { METRICS } from "../../core/server/monitoring/metrics.ts";
 import { OTHERWISE, RULES } from "../../core/server/recovery/table.ts";
 import { RESOURCES } from "../../core/server/monitoring/resources.ts";
@@ -11,8 +9,6 @@ import type { KeyGroup, KeyRow } from "../../net/config/rows.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { DEFAULT_SCENARIO } from "../../sim/scenario/scenario.ts";
-import { LIMIT_MINIMA, LIMIT_NAMES } from "../../sim/scenario/limits.ts";
-import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../../sim/scenario/settings.ts";
 import { plain } from "../../sim/base/schema.ts";
 import { STEP_SCHEMAS } from "../../sim/workload/steps.ts";
 import { MODES } from "../../torture/modes.ts";
@@ -24,6 +20,7 @@ export const PAGES = [
   "docs/commands.md",
   "docs/configuration.md",
   "docs/faults.md",
+  "docs/internals/recovery.md",
   "docs/monitoring.md",
   "docs/compatibility.md",
   "docs/procedures.md",
@@ -57,16 +54,6 @@ const PARTS: Readonly<Record<string, () => string>> = {
       "<details><summary>Metrics that Apache has too</summary>",
       shared.join(", "),
       "</details>",
-    ].join("\n\n");
-  },
-  settings: () => {
-    const usual = limitsOf(DEFAULT_SERVER_CONFIG);
-    const limits = LIMIT_NAMES.map((name) => [code(name), String(usual[name]), String(LIMIT_MINIMA[name])]);
-    return [
-      `\`config\` takes ${SERVER_SETTINGS.names.map(code).join(", ")}.`,
-      `\`ensemble\` takes ${ENSEMBLE_SETTINGS.names.map(code).join(", ")}.`,
-      "`limits` takes these names. They are internal sizes, such as those of a server's buffers and batches.",
-      table(["limit", "default", "least"], limits),
     ].join("\n\n");
   },
   decisions: () =>
@@ -163,27 +150,26 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   disk: "operation times in microseconds, and capacity in bytes",
   clocks: "per server: `drift` (parts per million), `monotonicOrigin`, `wallOrigin`, `timerSlack`",
   clients:
-    "`client1`, …, 10000 at most: each with `sessionTimeout`, `pipeline` (most requests in flight), `steps` or `plays` (a recipe), `expect` ([watch events](#watch-events)), `readOnly` (accepts read-only servers), a [`dialect`](#dialects), or `library` ([uses the client library](#library-clients)) with `chroot`, `watchBatch`, `fastFailover`, `retry`, `requestTimeout` and `sasl`",
+    "`client1`, …, 10000 at most: each with `sessionTimeout`, `pipeline` (most requests in flight), `steps` or `plays` (a recipe), `expect` ([watch events](#watch-events)), `readOnly` (accepts read-only servers), a [`dialect`](#the-schema), or `library` ([uses the client library](#the-schema)) with `chroot`, `watchBatch`, `fastFailover`, `retry`, `requestTimeout` and `sasl`",
   faults:
     "the schedule: each entry has `when` and `fault`, and may have [`repeat`](#repetition) and [`optional`](#faults-that-do-not-act-as-written)",
   expect: "when there must be [a leader](#the-leader), or none, or the same one",
   calmAt: "the time in milliseconds at which all faults heal",
   sizes:
     "lowers the servers' internal sizes, so that a short run reaches them: `bytes` for buffers and batches, `nodes` for one step of a snapshot, and `txns` for the transactions that stay in memory",
-  limits:
-    'sets [internal limits](#names-of-settings-and-limits) by name, as in `{ "heldInputBytes": 1024 }`, and overrides `sizes`',
+  limits: 'sets [internal limits](#the-schema) by name, as in `{ "heldInputBytes": 1024 }`, and overrides `sizes`',
   weights: "the weight of each voter, from 0 on; like `groups`, not with `reconfigEnabled`",
   groups: "the group of each voter; a quorum has most of the weight in most of the groups",
   turn: "`[least, most]`: the delay of a timer that is already due, in microseconds. A long delay slows work that a server does in steps, such as a snapshot",
   quorumSasl: "true: servers authenticate each other with DIGEST-MD5",
   connectionTokens: "turns the connection throttle on, with this many tokens",
   phases:
-    "the optional [phases](simulator.md#phases) after `calmAt`; without this key, all but `quorum`, `aftermath` and `answers`",
-  probes: "[scripted clients](invariants.md#probes) that run after the faults heal",
+    "the optional [phases](#the-schema) after `calmAt`; without this key, all but `quorum`, `aftermath` and `answers`",
+  probes: "[scripted clients](#the-schema) that run after the faults heal",
   strict: "true: [waive no invariant](faults.md#runs-with-waivers), as with `replay --strict`",
   failFast:
     "true: end at the first [wrong step](invariants.md#every-step), without waiting for harm; `explore` sets it",
-  procedure: "[an operator's steps](#procedures), instead of `clients` and `phases`",
+  procedure: "[an operator's steps](#the-schema), instead of `clients` and `phases`",
   trouble: "a lasting fault of the leader for the final liveness check; an unknown name lists them",
 };
 

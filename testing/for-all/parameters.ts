@@ -6,9 +6,15 @@ import type { SimulateOptions } from "../options.ts";
 
 /** The parameters of fast-check that `forAll` takes. */
 export interface FastCheckParameters<Values> {
-  /** The same as `runs`. */
+  /**
+   * The same as `runs`. A test with the option `exhaustive` or `runFor` ignores a global `numRuns`.
+   */
   readonly numRuns?: number;
-  /** Values to try before the generated ones, each as an array with one value for each arbitrary. They count as runs. */
+  /**
+   * Values to try before the generated ones, each as an array with one value for each arbitrary. They count as runs.
+   *
+   * For two arbitraries, write `[[7, "a"], [0, ""]]`. Each example gets one run, with faults.
+   */
   readonly examples?: readonly Readonly<Values>[];
   /** Reports the first failure without shrinking it. */
   readonly endOnFailure?: boolean;
@@ -24,7 +30,33 @@ export interface FastCheckParameters<Values> {
   readonly randomType?: Parameters["randomType"];
 }
 
-/** Options of `forAll`: those of `simulate`, and fast-check's parameters. */
+/**
+ * Options of `forAll`: those of `simulate`, and fast-check's parameters.
+ *
+ * The global settings `baseSize` and `defaultSizeToMaxWhenMaxSpecified` apply to the arbitraries as usual. The global
+ * hooks `beforeEach` and `afterEach`, and their async forms, surround every run, including the runs that shrink or
+ * repeat a failure.
+ *
+ * A global plugin sees each run as a property of its own. So `fc.beforeEach`, `fc.afterEach` and `fc.timeout` work. A
+ * plugin that spans several runs, such as `fc.interruptAfterTimeLimit`, does not work. `forAll` cannot tell plugins
+ * apart, so any global plugin causes a warning.
+ *
+ * `forAll` does not support the following parameters. It refuses them in its options, and warns if you set them
+ * globally:
+ *
+ * - Instead of `path`, use the saved run, in `VIVARIUM_REPLAY` or `regressions`.
+ * - Instead of `timeout` or `markInterruptAsFailure`, use `doneWithin` for virtual time, and the test runner's timeout
+ *   for real time.
+ * - Instead of `skipAllAfterTimeLimit`, use `runFor`.
+ * - Instead of `reporter`, `asyncReporter` or `noDefaultPlugins`, use `catch`: a `SimulationError` has the violation,
+ *   the seed and the saved run.
+ * - Instead of `plugins` or `noGlobalPlugins`, use set-up code at the start of the body, or a global plugin.
+ * - `skipEqualValues` and `ignoreEqualValues` have no replacement, because the same value meets other faults in each
+ *   run.
+ *
+ * `logger` and `includeErrorInReport` are refused as options too. `forAll` has no statistics to log, and its report
+ * always has the error.
+ */
 export type ForAllOptions<Values = unknown[]> = Omit<SimulateOptions, "values"> & FastCheckParameters<Values>;
 
 export interface Translated {

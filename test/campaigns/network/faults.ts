@@ -7,7 +7,7 @@ export interface Fault {
   readonly links: readonly Link[];
   /** An nftables expression for the packets that are dropped. Default: all. */
   readonly match?: string;
-  /** Writes may fail for as long as the fault lasts, on Apache's servers too. docs/performance.md says why. */
+  /** Writes may fail for as long as the fault lasts, on Apache's servers too. docs/internals/benchmarks.md says why. */
   readonly mayBlockWrites?: boolean;
 }
 

@@ -12,7 +12,10 @@ test("the JSON Schema accepts the catalogue, generated scenarios, manual example
   const files = [
     ...SCENARIOS.map(({ scenario }) => writeScenario(scenario)),
     ...Array.from({ length: 50 }, (_, seed) => writeScenario(drawScenario(seed))),
-    ...Array.from(read("docs/scenarios.md").matchAll(/```json\n([^`]*)```/g), ([, json]) => json!),
+    ...Array.from(
+      (read("docs/scenarios.md") + read("scenarios/schema-descriptions.md")).matchAll(/```json\n([^`]*)```/g),
+      ([, json]) => json!,
+    ),
     JSON.stringify({ clients: [{}], faults: FAULT_KINDS.map(({ example }) => ({ when: { at: 1 }, fault: example })) }),
     read("test/compat/fixtures/ed0b5ce/failed-campaign/commit-without-quorum-seed-1.json"),
   ];
@@ -21,6 +24,21 @@ test("the JSON Schema accepts the catalogue, generated scenarios, manual example
     isValid(JSON.parse(file));
     expect(isValid.errors, file).toBeNull();
   }
+});
+
+test("the JSON Schema describes every phase, misbehaviour, dialect, step of a procedure and limit", () => {
+  const { phases, clients, procedure, limits } = JSON.parse(read("dist/scenario.schema.json")).properties;
+  const { steps, dialect } = clients.items.properties;
+  const { how } = steps.items.anyOf.find(({ properties }) => properties.how).properties;
+  const operator = procedure.properties.steps;
+  const ops = operator.items.oneOf.flatMap(({ properties: { op } }) => op.enum ?? op.const);
+  for (const name of phases.items.enum) expect(phases.description).toContain(`\`${name}\``);
+  for (const name of how.enum) expect(how.description).toContain(`\`${name}\``);
+  for (const name of ops) expect(operator.description).toContain(`\`${name}\``);
+  for (const name of Object.keys(dialect.properties))
+    expect(dialect.properties[name].description).toMatch(/^The client/);
+  for (const name of Object.keys(limits.properties))
+    expect(limits.properties[name].description).toMatch(/^Default: \d+/);
 });
 
 test.each([

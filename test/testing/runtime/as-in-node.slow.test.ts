@@ -39,7 +39,7 @@ const SHARED_PROBES = `
     argv: process.argv.slice(1),
   };`;
 
-test("a module observes only the differences from Node that the manual lists", () => {
+test("a module observes only the differences from Node that the doc comment of load lists", () => {
   write("cycle.mjs", 'import { hoisted } from "HERE/other.mjs"; export const early = hoisted();');
   write(
     "other.mjs",
@@ -89,9 +89,11 @@ test("a module observes only the differences from Node that the manual lists", (
       JSON.stringify(value) === JSON.stringify(underKit[i][name]) ? [] : name,
     ),
   );
-  const manual = readFileSync(path.join(ROOT, "docs/testing-services.md"), "utf8");
-  const section = manual.split("### Differences from Node's loader")[1]!.split("\n#")[0]!;
-  expect(differences.toSorted()).toEqual(Array.from(section.matchAll(/^\| `(.*?)`/gm), ([, name]) => name!).toSorted());
+  const source = readFileSync(path.join(ROOT, "testing/environment.ts"), "utf8");
+  const section = source.split("can observe these differences")[1]!.split("*/")[0]!;
+  expect(differences.toSorted()).toEqual(
+    Array.from(section.matchAll(/^ +\* - `(.*?)`/gm), ([, name]) => name!).toSorted(),
+  );
 });
 
 test("a class or function keeps its name, even if it is the only one that the compiler renames", () => {
