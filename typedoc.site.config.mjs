@@ -67,6 +67,13 @@ function configurationKeys(app) {
   });
 }
 
+/** Lets a long name in a table wrap between its parts, so that the table fits the page. */
+function wrappingNames(app) {
+  const wrap = (name) => name.replace(/(?<=[._/,:=])(?=\w)|(?<=[a-z])(?=[A-Z])/g, "<wbr>");
+  const inTable = (table) => table.replace(/(<[^>]*>)|[^\s<]{20,}/g, (name, tag) => tag ?? wrap(name));
+  app.renderer.on("endPage", (page) => (page.contents = page.contents.replace(/<table>.*?<\/table>/gs, inTable)), -1);
+}
+
 /** TypeDoc leaves the code in a heading out of its anchor, and GitHub does not. As plain text it gets GitHub's anchor. */
 function plainHeadings(parser) {
   parser.core.ruler.push("plain_headings", ({ tokens }) => {
@@ -82,7 +89,7 @@ export default {
   out: ".vivarium/site",
   readme: "README.md",
   projectDocuments: [...groups.keys()].map((page) => page.replaceAll("\\", "/")),
-  plugin: [...api.plugin, manual, configurationKeys],
+  plugin: [...api.plugin, manual, configurationKeys, wrappingNames],
   groupOrder: [...new Set(groups.values()), "*"],
   sortEntryPoints: false,
   navigation: { includeGroups: true, includeFolders: false },
