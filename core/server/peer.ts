@@ -44,6 +44,8 @@ export interface PeerOptions {
 export class PeerActor implements Actor, PortServer {
   readonly config: ServerConfig;
   readonly myId: number;
+  readonly ensemble: EnsembleConfig;
+  readonly epochs: Epochs;
   readonly #parts: PeerParts;
   readonly #life: PeerLifecycle;
   readonly #events: PeerEvents;
@@ -56,6 +58,8 @@ export class PeerActor implements Actor, PortServer {
     this.config = config;
     this.myId = config.serverId;
     this.#parts = new PeerParts(config, bugsOf(options.mutants), prng, this, () => this.#describe());
+    this.ensemble = this.#parts.ensemble;
+    this.epochs = this.#parts.epochs;
     this.#life = new PeerLifecycle(this.#parts, prng, (life) => {
       this.#roleHost = new PeerRoleHost(this.#parts, life);
       this.#electionHost = new PeerElectionHost(this.#parts, life);
@@ -81,14 +85,8 @@ export class PeerActor implements Actor, PortServer {
   get logins(): LoginRecord {
     return this.#parts.logins;
   }
-  get ensemble(): EnsembleConfig {
-    return this.#parts.ensemble;
-  }
   get view(): QuorumView {
     return this.#parts.view;
-  }
-  get epochs(): Epochs {
-    return this.#parts.epochs;
   }
   /** Undefined while recovering. */
   get database(): Database | undefined {

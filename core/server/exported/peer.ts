@@ -36,9 +36,9 @@ import { PeerActor } from "../peer.ts";
 
 /** A member of an ensemble. */
 export class Peer extends PeerActor {
-  /** @internal A subclass may override the members below, so its roles and its election call them. */
+  /** @internal A program may override or wrap the members below, so the roles and the election call them. */
   protected override chooseHosts(): PeerHosts {
-    return this.constructor === Peer ? super.chooseHosts() : { role: this, election: this };
+    return { role: this, election: this };
   }
 
   /** @deprecated Internal. */
@@ -53,33 +53,19 @@ export class Peer extends PeerActor {
   // RoleHost
 
   /** @deprecated Internal. */
-  override get ensemble(): EnsembleConfig {
-    return super.ensemble;
-  }
+  declare readonly ensemble: EnsembleConfig;
   /** @deprecated Internal. */
-  override get epochs(): Epochs {
-    return super.epochs;
-  }
+  declare readonly epochs: Epochs;
   /** @deprecated Internal. */
-  get lineage(): Lineage {
-    return this.roleHost.lineage;
-  }
+  readonly lineage: Lineage = this.roleHost.lineage;
   /** @deprecated Internal. */
-  get disk(): DiskRunner {
-    return this.roleHost.disk;
-  }
+  readonly disk: DiskRunner = this.roleHost.disk;
   /** @deprecated Internal. */
-  get repair(): Repair {
-    return this.roleHost.repair;
-  }
+  readonly repair: Repair = this.roleHost.repair;
   /** @deprecated Internal. */
-  get restore(): Restore {
-    return this.roleHost.restore;
-  }
+  readonly restore: Restore = this.roleHost.restore;
   /** @deprecated Internal. */
-  get replies(): Replies {
-    return this.roleHost.replies;
-  }
+  readonly replies: Replies = this.roleHost.replies;
   /** @deprecated Internal. */
   override get view(): QuorumView {
     return super.view;

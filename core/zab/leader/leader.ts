@@ -4,8 +4,9 @@
  * learner-handler.ts, the synchronization of one learner in catch-up.ts, and proposals and commits in broadcast.ts.
  *
  * No committed txn is lost, because any two quorums share a voter. A quorum has promised to follow no earlier epoch, so
- * an earlier leader can commit nothing new. No member of that quorum is ahead of this leader, so its history has every
- * committed txn. It serves only once a quorum has stored that history, so every later leader has what clients saw.
+ * an earlier leader can commit nothing new. Every quorum has a voter that has promised and is not ahead of this leader,
+ * so its history has every committed txn. It serves only once a quorum has stored that history, so
+ * every later leader has what clients saw.
  *
  * To restore a backup, the leader "hands over" to the server that has the backup, which then leads the next epoch. The
  * role ends only at the end of an event, so it never disappears under a caller.
