@@ -19,6 +19,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import * as readline from "node:readline";
 import { beforeAll, describe, expect, test } from "vitest";
+import { withoutProgress } from "../support/launch.ts";
 import { parseConfig } from "../../net/config/file.ts";
 import { COMMAND, projectFiles, ROOT } from "../support/project.ts";
 import type { Block } from "./blocks.ts";
@@ -176,7 +177,7 @@ function shell(command: string): Promise<Finished> {
       "/bin/sh",
       ["-c", `exec 2>&1; ${onOurPort(here)}`],
       { cwd: place, env, timeout: 90_000 },
-      (_error, output) => resolve({ code: child.exitCode, output }),
+      (_error, output) => resolve({ code: child.exitCode, output: withoutProgress(output) }),
     );
     child.stdin!.end();
   });
