@@ -41,7 +41,20 @@ function unfenced(world: World) {
 }
 
 test("the search catches an unfenced leader by pausing it between two HTTP calls, and the run replays", async () => {
-  const found = await failAndReplay(() => simulate(DEFAULTS, unfenced));
+  // The search is random, and any change of the recipes' timing changes what one seed finds.
+  const catching = [];
+  for (const seed of [1, 1001, 2001, 3001, 4001]) {
+    const run = simulate({ ...DEFAULTS, seed }, unfenced);
+    if (
+      await run.then(
+        () => false,
+        () => messageOf(run),
+      )
+    )
+      catching.push(seed);
+  }
+  expect(catching.length).toBeGreaterThanOrEqual(4);
+  const found = await failAndReplay(() => simulate({ ...DEFAULTS, seed: catching[0] }, unfenced));
   expect(found.violation.property).toBe("unique numbers");
   expect(fs.readFileSync(found.file!, "utf8")).toMatch(/"passes":"[^"]*(GET|POST) \//);
 });
