@@ -57,7 +57,8 @@ async function load(members: readonly Member[], end: number): Promise<number> {
 
 export const campaign: Campaign<{ minutes: number }> = {
   about: "checks that open files, disk and memory level off under snapshots, purges, elections and new certificates",
-  options: (command) => command.option("--minutes <n>", "how long", whole(1), 10),
+  // Resident memory can rise for seven minutes, which must end before the middle of the run.
+  options: (command) => command.option("--minutes <n>", "how long", whole(1), 18),
   async run({ minutes }, runner) {
     const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-soak-"));
     const members: Member[] = [];
