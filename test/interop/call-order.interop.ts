@@ -36,7 +36,8 @@ test.each(["vivarium", ...fullOnly("apache")])("writes with retry keep their ord
       if (left === (0.8 * WRITES) / KILLS) killed = leader.kill();
       writes.push(zk.setData(paths[writes.length % NODES], `${writes.length}`).catch((error) => error));
     });
-    await Promise.all([killed, ...writes]);
+    await killed;
+    await Promise.all(writes);
     await ensemble.restart(leader);
   }
 

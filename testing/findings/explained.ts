@@ -58,7 +58,7 @@ function judgeByOrigin(error: unknown, circumstances: Circumstances): boolean {
     if (circumstances.isReplyOverdue || circumstances.hasJustResumed) return true;
     const mayBeLimit = turn.isLimit || turn.delay >= TIMEOUT_MIN;
     if (mayBeLimit && circumstances.calmBefore(turn) < turn.delay / 2) return true;
-    // An earlier loss does not explain why the process then waited in vain on a healthy connection.
+    // An earlier loss does not explain why the process then timed out on a healthy connection.
     if (turn.isLimit) return false;
     if (turn.delay >= LONG_WAIT) return losses.some(({ kind }) => kind === "lock");
   }
