@@ -31,7 +31,7 @@ test.each(["vivarium", ...fullOnly("apache")])("writes with retry keep their ord
   const writes = [];
   for (let round = 0; round < KILLS; round++) {
     const leader = await ensemble.awaitLeader(60_000);
-    let killed;
+    let killed = Promise.resolve();
     await inBursts(WRITES / KILLS, (left) => {
       if (left === (0.8 * WRITES) / KILLS) killed = leader.kill();
       writes.push(zk.setData(paths[writes.length % NODES], `${writes.length}`).catch((error) => error));
