@@ -1,5 +1,9 @@
 /** `vivarium backup restore`: says what it will replace, asks, uploads, and tells the three outcomes apart. */
 import fs from "node:fs";
+import { Readable } from "node:stream";
+import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
+import type { BackupFile } from "../../net/backup/file.ts";
+import { encodeImage } from "../../net/backup/image.ts";
 import { OUTCOME_UNKNOWN } from "../../net/http/command.ts";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import { refuse } from "../data/arguments.ts";
@@ -49,7 +53,7 @@ export async function restore(admin: Admin, file: string, options: RestoreOption
   );
   await say("Writes that the backup lacks are no longer served. Stop the applications first.");
   if (!(await confirm("Replace the data?", options))) return false;
-  const reply = await upload(admin, file, backup.bytes);
+  const reply = await upload(admin, await contentOf(file, backup));
   const error = reply.fields?.["error"];
   if (reply.status !== 200 || reply.fields === undefined || typeof error === "string")
     (isRefusal(reply, isApache) ? notRestored : unknown)(describeReply(reply));
@@ -87,17 +91,31 @@ async function targetOf(admin: Admin): Promise<Target> {
   };
 }
 
+interface Content {
+  readonly bytes: number;
+  readonly open: () => Readable;
+}
+
+/** From the file itself, Apache and earlier releases would open the nodes whose ACL it lacks. */
+async function contentOf(file: string, { bytes, closed, image }: BackupFile): Promise<Content> {
+  if (closed.length === 0) return { bytes, open: () => fs.createReadStream(file) };
+  const encode = (): AsyncIterable<Uint8Array> => encodeImage(image, DEFAULT_SERVER_CONFIG, true);
+  let size = 0;
+  for await (const { length } of encode()) size += length;
+  return { bytes: size, open: () => Readable.from(encode()) };
+}
+
 /** The body follows the server's `100 Continue`, so that a refusal arrives before it. */
-async function upload(admin: Admin, file: string, bytes: number): Promise<Reply> {
+async function upload(admin: Admin, { bytes, open }: Content): Promise<Reply> {
   const progress = showProgress("Uploaded");
   progress.total = bytes;
   const headers = { "content-type": "application/octet-stream", "content-length": bytes, expect: "100-continue" };
   const request = admin.request("restore", { method: "POST", headers });
-  let body: fs.ReadStream | undefined;
+  let body: Readable | undefined;
   const send = (): void => {
-    body ??= fs.createReadStream(file).on("error", (error) => request.destroy(error));
+    body ??= open().on("error", (error) => request.destroy(error));
     if (body.readableFlowing !== null) return;
-    body.on("data", ({ length }) => (progress.bytes = (progress.bytes ?? 0) + length)).pipe(request);
+    body.on("data", ({ length }: Uint8Array) => (progress.bytes = (progress.bytes ?? 0) + length)).pipe(request);
   };
   const timer = setTimeout(send, CONTINUE_WAIT_MS);
   const interrupt = (signal: string): void => void request.destroy(new Error(`interrupted by ${signal}`));

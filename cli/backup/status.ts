@@ -1,5 +1,4 @@
 /** `vivarium backup status`, and the description of a backup that the other commands print too. */
-import { pathsWithoutAcl } from "../../core/storage/past/replay.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import type { Backup, BackupFile } from "../../net/backup/file.ts";
@@ -40,14 +39,16 @@ export function fieldsOf(backup: BackupFile): Record<string, unknown> {
 }
 
 export async function describe(subject: string, backup: Backup): Promise<void> {
-  const { zxid, image, isExact } = backup;
+  const { zxid, image, isExact, closed } = backup;
   const time = timeOf(backup);
   const newest = time === null ? "" : `, newest data from ${time}`;
   await say(`${subject}: ${image.tree.nodeCount} nodes at zxid ${hex(zxid)}${newest}`);
   if (isExact === false) await say(FUZZY);
-  for (const path of pathsWithoutAcl(image.tree))
+  for (const path of closed)
+    await say(`Warning: it lacks the ACL of ${path}, so after a seed or a restore that node admits no client.`);
+  if (closed.length > 0)
     await say(
-      `Warning: it lacks the ACL of ${path}, so a server opens that node to all clients. Set its ACL before they connect.`,
+      "Only the super user can then set such an ACL (see docs/security.md). To get the real ACLs, seed from a directory that has the logs too.",
     );
 }
 

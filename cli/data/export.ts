@@ -11,9 +11,7 @@ import { subtreeOf } from "../../core/storage/past/nodes.ts";
 import { reachOf } from "../../core/storage/past/reach.ts";
 import type { PastTree } from "../../core/storage/past/replay.ts";
 import { newestTree, treeAt, treeAtTime, treeBefore, unprovenTree } from "../../core/storage/past/tree-at.ts";
-import { pathsWithoutAcl } from "../../core/storage/past/replay.ts";
-import { CLOSED_ACL } from "../../core/tree/acl-cache.ts";
-import type { DataTree } from "../../core/tree/data-tree.ts";
+import { closeMissingAcls } from "../../core/storage/missing-acls.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { isAtOrBelow, ZOOKEEPER_PATH } from "../../core/tree/paths.ts";
 import { plural } from "../../sim/base/text.ts";
@@ -91,7 +89,6 @@ async function adviseImport({ out, deletedBy: session }: ExportOptions): Promise
   await note(
     `  To bring back deleted nodes: vivarium shell import -counters -renumber ${session === undefined ? "" : "-acls "}${file}`,
   );
-  await note("  If the application stores how far it has read a log of sequential nodes, add -append.");
   await note(
     "  If the application uses versions as epochs, add -versions. Unless the server is localhost:2181, put -server HOST:PORT before import.",
   );
@@ -101,21 +98,16 @@ async function findInexact(files: PastFiles, root: string): Promise<Found | stri
   const tree = unprovenTree(files)?.tree;
   if (tree === undefined) return "no snapshot can be read";
   if (tree.find(root) === NO_NODE) return `these files do not have ${root}`;
-  for (const { path, acl } of withKnownAcls(tree, root))
-    if (acl === CLOSED_ACL)
+  for (const path of closeMissingAcls(tree))
+    if (isAtOrBelow(path, root))
       await note(
         `The snapshot lacks the ACL of ${path}, so its exported ACL admits no client. Edit that before an import.`,
       );
   return {
     head: { path: root, inexact: true },
-    nodes: withKnownAcls(tree, root),
+    nodes: subtreeOf(tree, root),
     what: `of ${root}. The export is INEXACT: it may lack writes, or mix several states`,
   };
-}
-
-function* withKnownAcls(tree: DataTree, root: string): Generator<ExportedNode> {
-  const unknown = new Set(pathsWithoutAcl(tree));
-  for (const node of subtreeOf(tree, root)) yield unknown.has(node.path) ? { ...node, acl: CLOSED_ACL } : node;
 }
 
 function findTree(files: PastFiles, at: Target | undefined, before: Target | undefined): PastTree | undefined {

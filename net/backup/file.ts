@@ -4,10 +4,12 @@ import os from "node:os";
 import path from "node:path";
 import type { Millis } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
+import { counterOf } from "../../core/base/zxid.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import type { Compression } from "../../core/storage/files.ts";
-import { snapshotsIn } from "../../core/storage/files.ts";
+import { baseNameOf, snapshotsIn } from "../../core/storage/files.ts";
+import { closeMissingAcls } from "../../core/storage/missing-acls.ts";
 import { recover } from "../../core/storage/recovery.ts";
 import type { Image } from "../../core/storage/restore-files.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
@@ -28,6 +30,10 @@ export interface Backup {
   readonly newestData: Millis | undefined;
   /** Whether the tree is the one at `zxid`. A snapshot that was written under load may lack earlier writes. */
   readonly isExact: boolean | undefined;
+  /** It is fuzzy, or neither a digest, its name nor its logs rule that out. */
+  readonly mayBeFuzzy: boolean;
+  /** The nodes whose ACL it lacks. In `image`, they admit no client. */
+  readonly closed: readonly string[];
 }
 
 export interface BackupFile extends Backup {
@@ -38,7 +44,7 @@ export interface BackupFile extends Backup {
 /** The file's contents decide, so it may have any name. Only a snapshot from before ZooKeeper 3.6 needs its own. */
 export function readBackupFile(file: string, config: ServerConfig): BackupFile | Damage {
   const compression = compressionIn(file);
-  const read = readSnapshot(file, config, compression);
+  const read = readSnapshot(file, { ...config, digestEnabled: true }, compression);
   if ("damage" in read) return read;
   const { tree, reader } = read;
   const named = snapshotsIn([{ name: originalName(file), size: 0 }])[0]?.zxid;
@@ -47,11 +53,13 @@ export function readBackupFile(file: string, config: ServerConfig): BackupFile |
     return { damage: "it does not record its zxid: its end is cut off, or it is an old snapshot that was renamed" };
   const { digest } = reader;
   const isExact =
-    digest === undefined || !config.digestEnabled
+    digest === undefined
       ? undefined
       : digest.high === tree.treeDigest.high >>> 0 && digest.low === tree.treeDigest.low >>> 0;
   const backup = backupOf({ tree, sessions: reader.sessions }, recorded, isExact);
-  return { ...backup, bytes: fs.statSync(file).size, compression };
+  // No txn has a zxid whose counter is 0, so none was applied while such a snapshot was written.
+  const isAtRest = backup.zxid === named || counterOf(backup.zxid) === 0;
+  return { ...backup, mayBeFuzzy: !(backup.isExact ?? isAtRest), bytes: fs.statSync(file).size, compression };
 }
 
 const SEED_WITHOUT_TAIL =
@@ -86,8 +94,13 @@ export function readBackupDirectory(snapshots: string, logs: string, config: Ser
       const wouldStart = !(tryStart(source) instanceof StorageError);
       return { damage: wouldStart ? `${recovered.message}. ${SEED_WITHOUT_TAIL}` : recovered.message };
     }
-    const { tree, sessions, lastZxid, digestMismatches } = recovered;
-    return backupOf({ tree, sessions }, lastZxid, digestMismatches > 0 ? false : undefined);
+    const { tree, sessions, lastZxid, digestMismatches, snapshot, txnsReplayed, fuzzyUntil = 0 } = recovered;
+    if (txnsReplayed === 0 && snapshot !== undefined) {
+      const alone = readBackupFile(path.join(filesIn(snapshots), baseNameOf(snapshot)), config);
+      if (!("damage" in alone) && alone.mayBeFuzzy) return alone;
+    }
+    const endsEarly = lastZxid < (Number.isFinite(fuzzyUntil) ? fuzzyUntil : newestIn(tree).zxid);
+    return backupOf({ tree, sessions }, lastZxid, digestMismatches > 0 || endsEarly ? false : undefined);
   } finally {
     fs.rmSync(links, { recursive: true });
   }
@@ -99,11 +112,20 @@ export function filesIn(directory: string): string {
 }
 
 /** The zxid is at least that of every node, so that new writes come after all that the tree shows. */
-function backupOf(image: Image, recorded: Zxid, isExact: boolean | undefined): Backup {
+function backupOf(image: Image, recorded: Zxid, hasExactData: boolean | undefined): Backup {
   const newest = newestIn(image.tree);
   const zxid = Math.max(recorded, newest.zxid) as Zxid;
   image.tree.lastProcessedZxid = zxid;
-  return { image, zxid, newestData: newest.time > 0 ? newest.time : undefined, isExact };
+  const closed = closeMissingAcls(image.tree);
+  const isExact = closed.length === 0 && hasExactData;
+  return {
+    image,
+    zxid,
+    newestData: newest.time > 0 ? newest.time : undefined,
+    isExact,
+    mayBeFuzzy: isExact === false,
+    closed,
+  };
 }
 
 function newestIn(tree: DataTree): { zxid: number; time: Millis } {

@@ -5,9 +5,9 @@
  */
 import fs from "node:fs";
 import path from "node:path";
+import type { Zxid } from "../../core/base/zxid.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import { baseNameOf, snapshotFileName } from "../../core/storage/files.ts";
-import { hasAllAcls } from "../../core/storage/past/replay.ts";
 import type { ServeConfig } from "../config/file.ts";
 import { SEED_MARK } from "../data-directory.ts";
 import { tryStart } from "../data/dry-runs.ts";
@@ -32,15 +32,17 @@ export function occupiedDirectories(config: ServeConfig): string[] {
 }
 
 /** The caller holds the directories' locks. Returns the directories to which the server's own files have moved. */
-export async function seed(config: ServeConfig, { image, isExact }: Backup): Promise<string[]> {
+export async function seed(config: ServeConfig, { image, zxid, mayBeFuzzy }: Backup): Promise<string[]> {
+  // The server's own snapshots will certify this tree for its zxid. So the seed of a tree that may not be the one at the
+  // backup's zxid counts as the first txn after it.
+  image.tree.lastProcessedZxid = (zxid + Number(mayBeFuzzy)) as Zxid;
   const staging = path.join(config.dataDir, STAGING);
   const staged = path.join(staging, "version-2");
   fs.rmSync(staging, { recursive: true, force: true });
   try {
     makeDirectories(staged);
     const snapshot = path.join(staged, baseNameOf(snapshotFileName(image.tree.lastProcessedZxid, "none")));
-    const isFuzzy = isExact === false || !hasAllAcls(image.tree);
-    await fs.promises.writeFile(snapshot, encodeImage(image, config.server, isFuzzy));
+    await fs.promises.writeFile(snapshot, encodeImage(image, config.server, mayBeFuzzy));
     syncFile(snapshot);
     syncDirectory(staged);
     const description = {

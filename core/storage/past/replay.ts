@@ -8,13 +8,11 @@ import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO } from "../../base/zxid.ts";
 import type { TxnEntry } from "../../protocol/txns.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
-import { PreorderCursor } from "../../tree/preorder-cursor.ts";
-import { NO_NODE } from "../../tree/data-tree.ts";
-import { CLOSED_ACL, OPEN_ACL_ID } from "../../tree/acl-cache.ts";
 import { NO_LISTENER } from "../../tree/data-tree.ts";
 import { DIGEST_VERSION } from "../../tree/digest.ts";
 import { emptyTree } from "../empty-tree.ts";
 import type { SnapshotFile } from "../files.ts";
+import { pathsWithoutAcl } from "../missing-acls.ts";
 import type { SnapshotDigest } from "../snapshot-reader.ts";
 import type { Logged, PastFiles } from "./files.ts";
 import { decode, follows, load } from "./files.ts";
@@ -56,7 +54,9 @@ export class PastTree {
     const fuzzyEnd = writtenUntil ?? (snapshot.zxid === ZXID_ZERO ? 0 : next);
     // The digest leaves out ACLs, and only a replay repairs one that was set while the snapshot was written. A download
     // has no zxid in its name.
-    const isAtRest = digest !== undefined && (digest.zxid <= snapshot.zxid || (snapshot.zxid < 0 && hasAllAcls(tree)));
+    const isAtRest =
+      digest !== undefined &&
+      (digest.zxid <= snapshot.zxid || (snapshot.zxid < 0 && pathsWithoutAcl(tree).length === 0));
     const isProven = isAtRest && tree.treeDigest.equals(digest);
     const past = new PastTree(files, tree, snapshot.zxid, fuzzyEnd ?? Infinity, isProven ? digest.zxid : undefined);
     past.#recorded = digest;
@@ -85,19 +85,4 @@ export class PastTree {
       this.#isUnbroken = this.isExact || (this.#isUnbroken && !isPastSnapshot);
     } else this.isExact = isAdjacent && (this.isExact || (this.#isUnbroken && isPastSnapshot));
   }
-}
-
-/** Apache writes the table of ACLs before the nodes, so it lacks one that was first used in between. */
-export function hasAllAcls(tree: DataTree): boolean {
-  return tree.aclEntries().every(([, acl]) => acl !== CLOSED_ACL) && pathsWithoutAcl(tree).length === 0;
-}
-
-/** Our snapshots have the server's own open ACL in place of one that was set while they were written. Only the log has that. */
-export function pathsWithoutAcl(tree: DataTree): string[] {
-  const paths: string[] = [];
-  const cursor = new PreorderCursor(tree);
-  for (let node = cursor.next(); node !== NO_NODE; node = cursor.next())
-    if (tree.aclId(node) === OPEN_ACL_ID && tree.aversion(node) > 0) paths.push(tree.path(node));
-  cursor.close();
-  return paths;
 }
