@@ -3,7 +3,7 @@ import type { Arguments } from "../shell/parse.ts";
 import { numberOf, UsageError } from "../shell/parse.ts";
 
 const STEPS_MAX = 10_000_000;
-const SKIPPABLE = ["missing", "displaced", "over-limit"];
+const SKIPPABLE = ["missing", "displaced", "newer", "doubtful", "over-limit"];
 
 export interface Choices {
   readonly creates: boolean;
@@ -14,8 +14,10 @@ export interface Choices {
   readonly counters: boolean;
   readonly versions: boolean;
   readonly displaced: "renumber" | "skip" | "overwrite" | "fail";
-  /** Moves newer nodes with reused numbers behind the restored ones. */
-  readonly appends: boolean;
+  /** For newer nodes with reused numbers. An import without -renumber only warns of them. */
+  readonly newer: "append" | "skip" | "fail" | "warn";
+  /** For nodes that a client may have consumed after an earlier import. */
+  readonly doubtful: "create" | "skip" | "fail";
   /** The most steps by which one counter or version is advanced. */
   readonly limit: number;
   readonly skipsOverLimit: boolean;
@@ -36,7 +38,13 @@ export function choicesOf({ flags, values }: Arguments): Choices {
   if (renumbers && skips) throw new UsageError("-renumber does not go with -skip missing or -skip displaced");
   const appends = flags.has("append");
   if (appends && !renumbers) throw new UsageError("-append needs -counters -renumber");
+  const [skipsNewer, skipsDoubtful] = [skipped.includes("newer"), skipped.includes("doubtful") || !creates];
+  if (appends && skipsNewer) throw new UsageError("-append does not go with -skip newer");
+  if (flags.has("doubtful") && skipsDoubtful)
+    throw new UsageError("-doubtful does not go with -skip doubtful or -skip missing");
+  const newer = appends ? "append" : skipsNewer ? "skip" : renumbers ? "fail" : "warn";
+  const doubtful = flags.has("doubtful") ? "create" : skipsDoubtful ? "skip" : "fail";
   const displaced = renumbers ? "renumber" : skips ? "skip" : overwrites ? "overwrite" : "fail";
   const [data, acls] = [overwrites || flags.has("data"), overwrites || flags.has("acls")];
-  return { creates, data, acls, overwrites, counters, versions, displaced, appends, limit, skipsOverLimit };
+  return { creates, data, acls, overwrites, counters, versions, displaced, newer, doubtful, limit, skipsOverLimit };
 }

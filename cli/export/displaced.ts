@@ -15,6 +15,9 @@ const DIGITS = 10;
 
 /** NaN if the path does not end with ten digits. */
 export function sequenceOf(path: string): number {
+  // Most names end otherwise, and this is called for each node.
+  const first = path.charCodeAt(path.length - DIGITS);
+  if (!(first >= 0x30 && first <= 0x39)) return NaN;
   const suffix = path.slice(-DIGITS);
   return /^\d{10}$/.test(suffix) ? Number(suffix) : NaN;
 }

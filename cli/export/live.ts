@@ -77,8 +77,11 @@ export async function inWindow<Item>(items: Iterable<Item>, act: (item: Item) =>
   const iterator = items[Symbol.iterator]();
   const errors: unknown[] = [];
   const work = async (): Promise<void> => {
-    for (let next = iterator.next(); next.done !== true && errors.length === 0; next = iterator.next())
-      await act(next.value).catch((error: unknown) => errors.push(error));
+    try {
+      for (let next; errors.length === 0 && (next = iterator.next()).done !== true;) await act(next.value);
+    } catch (error) {
+      errors.push(error);
+    }
   };
   await Promise.all(Array.from({ length: IN_FLIGHT }, work));
   if (errors.length > 0) throw errors[0];

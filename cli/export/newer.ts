@@ -6,9 +6,12 @@ import { isZooKeeperError } from "../../core/client/errors.ts";
 import { isMasked } from "./acls.ts";
 import { bySequence, prefixOf, sequenceOf } from "./displaced.ts";
 import type { Session } from "./live.ts";
-import { childPath, inspect } from "./live.ts";
+import { childPath, inspect, inWindow, unlessDenied } from "./live.ts";
 
-/** The children with numbers below `counter` that are not the export's, in their order. */
+/**
+ * The children with numbers below `counter` that are not the export's, in their order.
+ * An ephemeral one, such as a lock's, is left to its client.
+ */
 export async function findNewer(
   { zk, signal }: Session,
   parent: string,
@@ -19,10 +22,16 @@ export async function findNewer(
     if (!isZooKeeperError(error, "NONODE")) throw error;
     return [];
   });
-  return names
+  const newer = names
     .map((name) => ({ path: childPath(parent, name) }))
     .filter(({ path }) => sequenceOf(path) < counter && !isRestored(path))
     .sort(bySequence);
+  const persistent = new Set(newer);
+  await inWindow(newer, async (one) => {
+    const stat = await zk.exists(one.path, { signal, retry: true }).catch(unlessDenied);
+    if (stat !== undefined && stat?.ephemeralOwner !== 0n) persistent.delete(one);
+  });
+  return [...persistent];
 }
 
 /** One txn deletes the node and creates its successor, so an interruption neither loses nor doubles it. */

@@ -4,7 +4,7 @@ import { plural } from "../../sim/base/text.ts";
 import { isSequential } from "./displaced.ts";
 import { fullPath } from "./live.ts";
 import type { Advance, Compared, Plan } from "./plan.ts";
-import { planOfRenumbered } from "./plan.ts";
+import { planOfRenumbered } from "./planning.ts";
 
 const EXAMPLES = 3;
 const DISPLACED_FATES = {
@@ -12,6 +12,7 @@ const DISPLACED_FATES = {
   skip: "will be left out",
   fail: "will stay LOST (-counters -renumber brings them back, and -skip displaced gives them up)",
 };
+const DOUBTFUL_FATES = { create: ", and will be created", skip: ", and will be left out", fail: "" };
 
 type Paths = readonly (string | { readonly path: string } | Compared)[];
 const pathOf = (item: Paths[number]): string =>
@@ -34,14 +35,16 @@ export function namesOf(chroot: string, paths: Paths, most: number = EXAMPLES): 
 export class Preview {
   readonly #plan: Plan;
   readonly #chroot: string;
+  readonly #hasJournal: boolean;
   /** With those of the nodes that will be renumbered. */
   readonly #behind: Record<"counters" | "versions", Advance[]>;
   readonly #displaced: keyof typeof DISPLACED_FATES;
 
-  constructor(plan: Plan, chroot: string) {
+  constructor(plan: Plan, chroot: string, hasJournal: boolean) {
     const later = planOfRenumbered(plan);
     this.#plan = plan;
     this.#chroot = chroot;
+    this.#hasJournal = hasJournal;
     this.#behind = { counters: [...plan.counters, ...later.counters], versions: [...plan.versions, ...later.versions] };
     this.#displaced = plan.choices.displaced === "overwrite" ? "fail" : plan.choices.displaced;
   }
@@ -69,7 +72,10 @@ export class Preview {
       for (const { path } of nodes)
         yield { kind: "displaced", action: unchecked.has(root) ? "fail" : this.#displaced, path };
     for (const path of plan.ambiguous) yield { kind: "ambiguous", action: "keep", path };
-    for (const path of plan.newer) yield { kind: "newer", action: "append", path };
+    for (const path of plan.newer) yield { kind: "newer", action: choices.newer, path };
+    for (const path of plan.passed) yield { kind: "passed", action: choices.newer, path };
+    for (const path of plan.consumed) yield { kind: "consumed", action: "skip", path };
+    for (const path of plan.doubtful) yield { kind: "doubtful", action: choices.doubtful, path };
     for (const [path, to] of plan.copies) yield { kind: "renumbered", action: "keep", path, to };
     for (const kind of ["counters", "versions"] as const) {
       for (const one of this.#behind[kind]) {
@@ -108,6 +114,9 @@ export class Preview {
       same,
       differing: differing.length,
       displaced: displaced.length,
+      newer: this.#plan.newer.length,
+      consumed: this.#plan.consumed.size,
+      doubtful: this.#plan.doubtful.size,
       unreadable: unreadable.length,
       ephemeral: ephemeral.length,
       reserved: reserved.length,
@@ -139,8 +148,13 @@ export class Preview {
         "displaced by newer nodes, which will be OVERWRITTEN (-counters -renumber keeps both)",
       ],
       [plan.displaced, `displaced by newer nodes with the same names, and ${DISPLACED_FATES[this.#displaced]}`],
-      [plan.newer, "newer, with reused numbers, and will be MOVED behind the restored nodes"],
-      [[...plan.copies.values()], "renumbered by an earlier import"],
+      [
+        plan.newer,
+        `newer, with reused numbers${choices.newer === "append" ? ", and will be MOVED behind the restored nodes" : ""}`,
+      ],
+      [[...plan.copies.values()].filter((path) => !plan.consumed.has(path)), "renumbered by an earlier import"],
+      [[...plan.consumed], "deleted by a client after an earlier import, and will be left out"],
+      [[...plan.doubtful], `perhaps consumed after an earlier import${DOUBTFUL_FATES[choices.doubtful]}`],
       [plan.unreadable, "whose data this client may not read"],
       [[...plan.unchecked], "for which the import will FAIL, because this client may not read enough to compare them"],
       [plan.unfinished, "left by an interrupted import, and will get their final ACL"],
@@ -192,17 +206,17 @@ export class Preview {
         `Warning: ${plural(counters.length, "sequence counter")} will be lower than before (${this.#names(counters)}). ${this.#names([first])} has given out the number ${first.wanted - 1}, and its next sequential node would get ${first.next}. An application that gets a number twice can lose data. To prevent that, add -counters.`,
       );
     const isInUse = restarted.length > 0 && choices.creates && this.hasWork;
-    if (isInUse && !choices.appends)
+    if (isInUse && choices.newer === "warn")
       lines.push(
-        `Warning: ${plural(restarted.length, "parent")} may have given out numbers twice, after being created again (${this.#names(restarted)}). A reader that goes on from its position before the deletion would SKIP the newer nodes. For such an application, import with -counters -renumber -append.`,
+        `Warning: ${plural(restarted.length, "parent")} may have given out numbers twice, after being created again (${this.#names(restarted)}). A reader that goes on from its position before the deletion would SKIP the newer nodes. With -counters -renumber, the import names them and lets you choose.`,
       );
-    const parents = new Set(isInUse ? restarted : []);
+    const parents = new Set(isInUse && !this.#hasJournal ? restarted : []);
     const doubtful = (isInUse ? [...missing, ...displaced.map(({ nodes }) => nodes[0]!)] : []).filter(
       (node) => parents.has(parentPath(node.path)) && isSequential(node, recorded.get(parentPath(node.path))),
     );
     if (doubtful.length > 0)
       lines.push(
-        `If the application has run since an earlier import of this file, it may already have consumed or rewritten ${plural(doubtful.length, "sequential node")} (${this.#names(doubtful)}). Remove the lines of such nodes from a copy of the file, and import that.`,
+        `This file has no journal of an earlier import. If another copy of it was imported, the application may already have consumed or rewritten ${plural(doubtful.length, "sequential node")} (${this.#names(doubtful)}). In that case, repeat the import with that copy.`,
       );
     if (ambiguous.length > 0)
       lines.push(

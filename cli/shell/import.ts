@@ -1,15 +1,20 @@
 /** The shell's `import`: previews what an export would add to the ensemble, and then adds it. */
 import { requirePath } from "../../core/client/paths.ts";
 import { plural } from "../../sim/base/text.ts";
-import { Importer, Outcome } from "../export/apply.ts";
+import { Importer } from "../export/apply.ts";
 import { choicesOf } from "../export/choices.ts";
+import { Journal } from "../export/journal.ts";
 import { fullPath, groupBy } from "../export/live.ts";
-import { planImport } from "../export/plan.ts";
+import { Outcome } from "../export/outcome.ts";
+import type { Plan } from "../export/plan.ts";
+import { planImport } from "../export/planning.ts";
 import { namesOf, Preview } from "../export/preview.ts";
+import { openQuestions } from "../export/questions.ts";
 import type { Export } from "../export/read.ts";
 import { readExport } from "../export/read.ts";
 import type { Arguments } from "./parse.ts";
 import type { Command, CommandContext, Result } from "./types.ts";
+import { CommandError } from "./types.ts";
 
 /** For each cause. The JSON result has all. */
 const FAILURES_NAMED = 100;
@@ -17,13 +22,14 @@ const FAILURES_NAMED = 100;
 export const IMPORT: Command = {
   name: "import",
   usage:
-    "[-y] [-list] [-counters] [-renumber] [-append] [-versions] [-acls] [-data] [-overwrite] [-skip kinds] [-limit steps] file [path]",
+    "[-y] [-list] [-counters] [-renumber] [-append] [-doubtful] [-versions] [-acls] [-data] [-overwrite] [-skip kinds] [-limit steps] file [path]",
   options: {
     y: "flag",
     list: "flag",
     counters: "flag",
     renumber: "flag",
     append: "flag",
+    doubtful: "flag",
     versions: "flag",
     acls: "flag",
     data: "flag",
@@ -46,8 +52,12 @@ async function importFile(context: CommandContext, call: Arguments): Promise<Res
   const ofCopies = (path === undefined ? 0 : 0.5) + (choices.displaced === "renumber" ? 1.5 : 0);
   const exported = await readExport(file, 1 + ofResult + ofCopies);
   const destination = path ?? exported.root;
-  const plan = await planImport(context, exported, destination, choices);
-  const preview = new Preview(plan, chroot);
+  // Without -renumber, a script may import the same file many times to bring deleted nodes back.
+  const journal = new Journal(context, file, choices.displaced === "renumber");
+  await journal.load();
+  const session = { zk: context.zk, signal: context.signal, journal };
+  const plan = await planImport(session, exported, destination, choices);
+  const preview = new Preview(plan, chroot, journal.hasEarlierImport);
   const lacksCounters = exported.nodes.some(({ counter, czxid }) => counter === undefined || czxid === undefined);
   if (lists && context.print !== undefined) for (const line of preview.list()) context.print(line);
   const json = {
@@ -62,24 +72,37 @@ async function importFile(context: CommandContext, call: Arguments): Promise<Res
     lines.push(
       "Warning: this export lacks sequence counters or czxids, as those of 0.5.0 do. So -counters goes only past the numbers in its names, and displaced nodes are not recognized. If you can, export again.",
     );
+  if (plan.consumed.size > 0)
+    lines.push(
+      `The earlier import is recorded in ${journal.file.name}. If the application must get all of those deleted nodes again, remove that file.`,
+    );
   context.inform(lines.join("\n"));
+  const questions = openQuestions(plan, chroot);
+  if (questions.length > 0) {
+    const note = [...questions, `Nothing was changed.${lists ? "" : " To see the whole plan, add -list."}`].join("\n");
+    return { note, json: { ...json, imported: false }, failed: true };
+  }
   const { hasWork } = preview;
   if (hasWork && !call.flags.has("y") && !(await context.confirm?.("Import?"))) {
     const note = `Nothing was changed. To import, repeat the command with -y.${lists ? "" : " To see the whole plan, add -list."}`;
     return { note, json: { ...json, imported: false }, failed: true };
   }
 
+  if (hasWork && choices.creates) openJournal(context, plan, journal);
   const outcome = new Outcome();
   try {
     // Without work, this only collects what stays undone.
-    await new Importer(context, plan, outcome).run();
+    await new Importer(session, plan, outcome).run();
   } catch (error) {
     const acls = plan.guarded.size + plan.unfinished.length > 0 ? ", and to give the nodes their final ACLs" : "";
     context.inform(
-      `The import has stopped after ${plural(outcome.created, "node")}. Repeat it to go on${acls}. Keep the application stopped until then, or the nodes that it consumes meanwhile come back again.`,
+      `The import has stopped after ${plural(outcome.created, "node")}. Repeat it to go on${acls}. Use this same file, and keep the application stopped until then if you can.`,
     );
     throw error;
+  } finally {
+    journal.file.close();
   }
+  if (outcome.failed.length === 0 && choices.creates && !journal.isKept) journal.file.remove();
   const { created, overwritten, overtaken, renumbered, advanced, failed } = outcome;
   const idle = failed.length === 0 ? "There is nothing to import." : "Nothing was changed.";
   return {
@@ -97,6 +120,18 @@ async function importFile(context: CommandContext, call: Arguments): Promise<Res
     },
     failed: failed.length > 0,
   };
+}
+
+function openJournal(context: CommandContext, plan: Plan, { file }: Journal): void {
+  const isNeeded = file.hasWaiting || plan.displaced.length > 0 || plan.missing.some((node) => plan.isSequential(node));
+  const obstacle = isNeeded ? file.open() : undefined;
+  if (obstacle === undefined) return;
+  const problem = `the import cannot keep its journal in ${file.name} (${obstacle})`;
+  if (plan.choices.displaced === "renumber")
+    throw new CommandError(
+      `Nothing was changed, because ${problem}. Copy the export to a directory that you can write, with its journal if that is intact. Without the journal, nodes that clients have consumed since an earlier import come back again`,
+    );
+  context.inform(`Warning: ${problem}. If you repeat it, the nodes that clients have consumed come back again.`);
 }
 
 function headline(file: string, { nodes, written }: Export, destination: string): string {

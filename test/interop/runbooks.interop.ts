@@ -423,8 +423,10 @@ runbookTest(
     const [, SESSION, FIRST, LAST] = /--deleted-by (\S+) --since (\S+) --until (\S+)/.exec(await changes())!;
     const advice = await deleted.run(site, member, 0, { variables: { SESSION, FIRST, LAST } });
     expect(advice).toContain(deleted.take(1).replace(' -server "$SERVERS"', ""));
-    expect(await deleted.run(site, member, 1, { variables: { SERVERS }, code: 1 })).toContain("1 displaced");
-    await confirm(deleted.take(1));
+    expect(await deleted.run(site, member, 1, { variables: { SERVERS }, code: 1 })).toMatch(
+      /1 displaced[^]*queue.*add -skip newer/,
+    );
+    await confirm(deleted.take(1).replace(" import ", " import -skip newer "));
     expect((await exported()).match(/"(first|second|newer)"/g)).toHaveLength(3);
 
     await withClient(member, (zk) => zk.setACL("/app", [{ scheme: "world", id: "anyone", perms: 25 }]));

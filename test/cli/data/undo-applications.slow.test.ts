@@ -11,7 +11,7 @@ const LOGIN = ["digest", "app:secret"] as const;
 const numberOf = (name: string) => Number(name.slice(-10));
 
 /** `give` hands out a number, and `take` does one job, if there is any. */
-function applicationOf(zk, kind: string, root: string) {
+function applicationOf(zk, kind: string, root: string, trims: boolean) {
   const [items, pointer] = [`${root}/items`, `${root}/pointer`];
   const text = async (path) => (await zk.getData(path, { encoding: "utf8" })).data;
   const names = async () => (await zk.getChildren(items)).toSorted();
@@ -33,7 +33,8 @@ function applicationOf(zk, kind: string, root: string) {
       const name = (await names()).find((one) => numberOf(one) >= from);
       if (name === undefined) return false;
       app.done.push(await text(`${items}/${name}`));
-      await (kind === "log" ? zk.setData(pointer, `${numberOf(name) + 1}`) : zk.delete(`${items}/${name}`));
+      if (kind === "log") await zk.setData(pointer, `${numberOf(name) + 1}`);
+      if (kind !== "log" || trims) await zk.delete(`${items}/${name}`);
       return true;
     },
     async run(steps: readonly string[], acl?, parts = app.paths.length) {
@@ -53,6 +54,8 @@ const steps = fc.array(fc.constantFrom("give", "give", "take"), { maxLength: 30,
 const application = fc.record({
   kind: fc.constantFrom("queue", "dispenser", "log", "configuration"),
   isRestricted: fc.boolean(),
+  // The reader of a log deletes the entries that it has read.
+  trims: fc.boolean(),
   before: steps,
   afterLoss: fc.option(steps, { freq: 3 }),
   // How many of its paths the application creates again. With 2, a log has its writer, but no read pointer.
@@ -66,7 +69,7 @@ test.each(fc.sample(drill, { seed: 1, numRuns: sized(3, 25) }))(
     const { zk, shell, run, hosts, directory, file } = await setUp();
     await zk.addAuth(...LOGIN);
     await zk.create("/apps");
-    const apps = plans.map((plan, i) => ({ ...plan, ...applicationOf(zk, plan.kind, `/apps/${i}`) }));
+    const apps = plans.map((plan, i) => ({ ...plan, ...applicationOf(zk, plan.kind, `/apps/${i}`, plan.trims) }));
     for (const app of apps)
       await app.run(app.before, app.isRestricted ? [{ scheme: "auth", id: "", perms: 31 }] : undefined);
     const acls = () => Promise.all(apps.flatMap(({ paths }) => paths).map(async (path) => (await zk.getACL(path)).acl));
@@ -85,11 +88,18 @@ test.each(fc.sample(drill, { seed: 1, numRuns: sized(3, 25) }))(
     const advice = runVivarium(["data", "export", directory, ...words!.split(" "), file]).stderr;
     const flags = /vivarium shell import((?: -\S+)*)/.exec(advice)?.[1]!.trim().split(" ") ?? [];
     if (apps.some(({ kind }) => kind === "configuration")) flags.push(...(/-versions/.exec(advice) ?? []));
-    if (apps.some(({ kind, parts, afterLoss }) => kind === "log" && parts === 2 && afterLoss !== null))
-      flags.push(...(/-append/.exec(advice) ?? []));
     await run("addauth", ...LOGIN);
     const undo = () => run("import", "-y", ...flags, file);
-    for (const writes of interruptions) await interrupted(shell, writes, undo);
+    // A refusal prints its choices. The operator takes the one whose condition describes the applications.
+    const { text } = await run("import", ...flags, file);
+    const choice = apps.some(({ kind }) => kind === "log")
+      ? /^ +If .*position.*, add (.*?)\./m
+      : /^ +If .*queue.*, add (.*?)\./m;
+    flags.push(...(choice.exec(text)?.[1]!.split(" ") ?? []));
+    for (const writes of interruptions) {
+      await interrupted(shell, writes, undo);
+      for (const app of apps) if (app.kind === "queue" && (await zk.exists(app.paths[1]))) await app.take();
+    }
     expect(await undo()).toMatchObject({ code: 0 });
     expect(await undo()).toEqual({ code: 0, text: expect.stringContaining("There is nothing to import.") });
 

@@ -64,15 +64,25 @@ export async function setUp({ json = false, ...more } = {}) {
   };
 }
 
-/** Runs `act`, in which the shell sends only its first `writes` writes. Returns whether it tried to send more. */
-export async function interrupted(shell: Shell, writes: number, act: () => Promise<unknown>): Promise<boolean> {
+/**
+ * Runs `act`, in which only the shell's first `writes` writes succeed. The next `unanswered` ones take effect without a
+ * reply. Returns whether it tried to send more than `writes`.
+ */
+export async function interrupted(
+  shell: Shell,
+  writes: number,
+  act: () => Promise<unknown>,
+  unanswered = 0,
+): Promise<boolean> {
   const zk = shell.zk!;
   let left = writes;
   const spies = (["create", "multi", "setData", "setACL"] as const).map((name) => {
     const send = zk[name].bind(zk);
-    return vi
-      .spyOn(zk, name)
-      .mockImplementation((...args) => (left-- > 0 ? send(...args) : Promise.reject(new Error("killed"))));
+    return vi.spyOn(zk, name).mockImplementation(async (...args) => {
+      if (left-- > 0) return send(...args);
+      if (left >= -unanswered) await send(...args);
+      throw new Error("killed");
+    });
   });
   await act();
   for (const spy of spies) spy.mockRestore();

@@ -1,9 +1,11 @@
 /** What an import does about counters, versions, displaced nodes and ACLs. */
+import fs from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { LossyProxy } from "../../support/lossy-proxy.ts";
 import { interrupted, node, setUp } from "./import-bench.ts";
 
-const UNDO = ["import", "-y", "-counters", "-renumber"];
+const PRINTED = ["import", "-y", "-counters", "-renumber"];
+const UNDO = [...PRINTED, "-skip", "newer"];
 const SEQUENTIAL = { mode: "persistent_sequential" } as const;
 const recorded = (path, fields = {}) => node(path, { counter: 0, czxid: "0xfffff", ...fields });
 const job = (n: number) => `/q/job-${String(n).padStart(10, "0")}`;
@@ -158,18 +160,68 @@ test("under a chroot, the preview and the list have full paths", async () => {
 
 test("flags that would have no effect are refused", async () => {
   const { run, file } = await queue([], []);
-  for (const flags of ["-renumber", "-append", "-limit 5", "-skip all", "-renumber -counters -skip displaced"])
+  for (const flags of [
+    "-renumber",
+    "-append",
+    "-limit 5",
+    "-skip all",
+    "-doubtful -skip doubtful",
+    "-append -counters -renumber -skip newer",
+    "-renumber -counters -skip displaced",
+  ])
     expect(await run("import", ...flags.split(" "), file)).toEqual({
       code: 1,
       text: expect.stringMatching(`^${flags.split(" ")[0]} `),
     });
 });
 
+test("newer nodes with reused numbers stop the import before any write, until the operator chooses", async () => {
+  const { zk, run, file, jobs } = await queue(["a"], ["X", "Y"]);
+  const before = await zk.exists("/q");
+  expect(await run(...PRINTED, file)).toEqual({
+    code: 1,
+    text: expect.stringMatching(/2 nodes with reused numbers[^]*add -skip newer[^]*add -append/),
+  });
+  expect([await zk.exists("/q"), fs.existsSync(`${file}.journal`)]).toEqual([before, false]);
+  expect([(await run(...UNDO, file)).code, await jobs()]).toEqual([0, "XYa"]);
+});
+
+test("-append also renumbers the entries that the reader of a recreated log has passed", async () => {
+  for (let writes = 0, wasCut = true; wasCut; writes++) {
+    const { zk, shell, run, file, jobs } = await queue(["a", "b"], ["X"]);
+    await zk.delete(job(0));
+    expect(await run(...PRINTED, file)).toEqual({ code: 1, text: expect.stringContaining("add -append") });
+    const undo = () => run(...PRINTED, "-append", file);
+    wasCut = await interrupted(shell, writes, undo);
+    expect([(await undo()).code, await jobs(), await zk.exists(job(0))]).toEqual([0, "ba", null]);
+  }
+});
+
+test("a lock's node needs no choice, and is never moved", async () => {
+  const { zk, run, file } = await queue([], []);
+  await zk.create("/q/job-", "", { mode: "ephemeral_sequential" });
+  for (const flags of [[], ["-append"]]) expect((await run(...PRINTED, ...flags, file)).code).toBe(0);
+  expect(await zk.exists(job(0))).not.toBeNull();
+});
+
+test("a node that gets a reused number during the import fails it", async () => {
+  const { zk, shell, run, file, write } = await setUp();
+  write(recorded("/q", { counter: 9 }));
+  const multi = shell.zk!.multi.bind(shell.zk);
+  vi.spyOn(shell.zk!, "multi").mockImplementationOnce((...args) =>
+    multi(...args).then((results) => zk.create("/q/job-", "X", SEQUENTIAL).then(() => results)),
+  );
+  expect(await run(...PRINTED, file)).toEqual({
+    code: 1,
+    text: expect.stringContaining(`FAILED for 1 node: ${job(0)}`),
+  });
+});
+
 test("-append moves the newer nodes once and in order, wherever it is interrupted", async () => {
   for (let writes = 0, wasCut = true; wasCut; writes++) {
     const { zk, shell, run, file, jobs } = await queue(["a"], ["X"]);
     await zk.create("/q/job-", "Y", { ...SEQUENTIAL, acl: world(1) });
-    const undo = () => run(...UNDO, "-append", file);
+    const undo = () => run(...PRINTED, "-append", file);
     wasCut = await interrupted(shell, writes, undo);
     expect([(await undo()).code, await jobs(), (await zk.getACL(job(5))).acl]).toEqual([0, "aXY", world(1)]);
   }
@@ -177,7 +229,7 @@ test("-append moves the newer nodes once and in order, wherever it is interrupte
 
 test("-append moves no node whose number was never used before", async () => {
   const { run, file, jobs } = await queue([], ["W", "X", "Y", "Z"]);
-  const { code } = await run(...UNDO, "-append", file);
+  const { code } = await run(...PRINTED, "-append", file);
   expect([code, await jobs()]).toEqual([0, "YZWX"]);
 });
 
@@ -185,19 +237,20 @@ test("-append names and keeps the nodes that it cannot move", async () => {
   const { zk, run, file } = await queue(["a", "b"], ["X"]);
   await zk.create(`${job(0)}/part`);
   await zk.create("/q/job-", "Y", { mode: "ephemeral_sequential" });
-  expect((await run(...UNDO, "-append", "-limit", "0", file)).text).toContain("moves them only once the counter");
-  expect(await run(...UNDO, "-append", file)).toEqual({
+  expect((await run(...PRINTED, "-append", "-limit", "0", file)).text).toContain("moves them only once the counter");
+  expect(await run(...PRINTED, "-append", file)).toEqual({
     code: 1,
-    text: expect.stringContaining(`FAILED for 2 nodes: ${job(0)}, ${job(1)} (-append cannot move`),
+    text: expect.stringContaining(`FAILED for 1 node: ${job(0)} (-append cannot move`),
   });
   expect(await zk.getChildren("/q")).toHaveLength(4);
 });
 
-test("the preview of a repeated import names the jobs that a client may have had", async () => {
+test("without the journal, the preview of a repeated import names the jobs that a client may have had", async () => {
   const { zk, run, file } = await queue(["a", "b", "c"], []);
   expect((await run(...UNDO, file)).text).not.toContain("consumed");
   await zk.delete(job(0));
   await zk.setData(job(1), "done");
+  fs.rmSync(`${file}.journal`);
   expect((await run("import", file)).text).toContain(`rewritten 2 sequential nodes (${job(0)}, ${job(1)})`);
 });
 
