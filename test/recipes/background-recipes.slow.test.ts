@@ -17,7 +17,7 @@ import { childrenCount, TestServer } from "./server.ts";
 import { fullTest } from "../support/size.ts";
 
 const server = new TestServer();
-const sessions = (): Sessions => new Sessions((carried) => server.client(carried));
+const sessions = (): Sessions => server.sessions();
 const text = (data: Uint8Array | null | undefined): string | undefined =>
   (data && new TextDecoder().decode(data)) || undefined;
 
@@ -265,7 +265,7 @@ fullTest("a tree cache of many nodes finishes reloading within one session", asy
     const paths = Array.from({ length: 1000 }, (_, index) => `/large/node-${first + index}`);
     await zk.multi(paths.map((path) => ({ type: "create", path })));
   }
-  const own = new Sessions((carried) => server.client({ ...carried, sessionTimeout: 1000 }));
+  const own = server.sessions({ sessionTimeout: 1000 });
   const followed = condition(() => cache.get("/large/last") !== undefined);
   const cache = new TreeCache(own, "/large", { onChange: followed.changed });
   await cache.ready();

@@ -8,7 +8,7 @@ import type { ZooKeeper } from "../../core/client/index.ts";
 import { childrenCount, TestServer } from "./server.ts";
 
 const server = new TestServer();
-const sessions = (): Sessions => new Sessions((carried) => server.client(carried));
+const sessions = (): Sessions => server.sessions();
 
 test("one LeaderLatch leads; when it is closed, the next one does, with a greater fencing token", async () => {
   const terms: string[] = [];

@@ -8,10 +8,12 @@ import { connect } from "../../net/client.ts";
 import type { ConnectOptions } from "../../net/client.ts";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer, Settings } from "../../net/server.ts";
+import { Sessions } from "../../recipes/index.ts";
 import { LossyProxy } from "../support/lossy-proxy.ts";
 
 export class TestServer {
   readonly #clients: ZooKeeper[] = [];
+  readonly #sessions: Sessions[] = [];
   readonly #links: LossyProxy[] = [];
   readonly #settings: Settings;
   #server: RunningServer | undefined;
@@ -22,6 +24,8 @@ export class TestServer {
     this.#settings = { dataDir, tickTime: 200, forceSync: "no", extendedTypesEnabled: true, ...settings };
     beforeAll(() => this.start());
     afterEach(async () => {
+      // These come first, because they would replace a client that is closed.
+      await Promise.all(this.#sessions.splice(0).map((sessions) => sessions.close()));
       await Promise.all(this.#clients.splice(0).map((zk) => zk.close()));
       for (const link of this.#links.splice(0)) link.close();
     });
@@ -53,6 +57,12 @@ export class TestServer {
     const zk = await connect(hosts, { sessionTimeout: 4000, reconnectDelayMax: 20, ...options });
     this.#clients.push(zk);
     return zk;
+  }
+
+  sessions(options: ConnectOptions = {}): Sessions {
+    const sessions = new Sessions((carried) => this.client({ ...options, ...carried }));
+    this.#sessions.push(sessions);
+    return sessions;
   }
 
   async deafClient(options?: ConnectOptions): Promise<{ zk: ZooKeeper; link: LossyProxy }> {
