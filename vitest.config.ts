@@ -36,6 +36,8 @@ export const builtModules: Plugin = {
 const FIRST = "test/testing/runtime/real-work.test.ts";
 /** Tests that simulate many runs, take seconds or start processes: `npm run test:slow`. */
 const SLOW = "test/**/*.slow.test.ts";
+/** For the projects whose files share a thread. */
+const LEFT_RUNNING = "test/support/left-running.ts";
 /** `vivarium chaos` needs POSIX signals, and refuses to run on Windows. The container image is for Linux. */
 const POSIX_ONLY = process.platform === "win32" ? ["test/real/{chaos,control}/**", "test/net/container/**"] : [];
 
@@ -65,13 +67,14 @@ export default defineConfig({
           // Files of one thread share what they have imported, compiled as it is. No module keeps anything that another
           // test could notice.
           isolate: false,
+          setupFiles: [LEFT_RUNNING],
         },
       },
       { extends: true, plugins: [builtModules], test: { name: "first", include: [FIRST] } },
       {
         extends: true,
         plugins: [builtModules],
-        test: { name: "slow", include: [SLOW], isolate: false, testTimeout: 120_000 },
+        test: { name: "slow", include: [SLOW], isolate: false, setupFiles: [LEFT_RUNNING], testTimeout: 120_000 },
       },
     ],
   },
