@@ -15,6 +15,7 @@ import { checkHistories, outlastAbandonedSessions, runFinalChecks } from "./fina
 import { matchKnown } from "./known.ts";
 import { Contacts } from "./unconnected.ts";
 import { reportDroppedAssertions, stopAtSavedAssertion } from "./findings/dropped-assertions.ts";
+import { reportGivingUp } from "./findings/giving-up.ts";
 import { reportUnfinished } from "./findings/unfinished.ts";
 import { armSchedule, isDrawn } from "./search/schedule.ts";
 import { catchUncaught } from "./runtime/uncaught.ts";
@@ -154,7 +155,7 @@ export async function runIn(runner: Runner, plan: RunPlan, body: Body): Promise<
     const text = `The known finding ${coverage.known} ends a run without any fault, so the code after it may never be tested.`;
     coverage.advisories.set(text, text);
   }
-  const violation = coverage.known === undefined ? runner.violation : undefined;
+  const violation = coverage.known === undefined && !reportGivingUp(runner) ? runner.violation : undefined;
   return { violation, faults, drawn, lasted: runner.now, coverage };
 }
 

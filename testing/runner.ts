@@ -117,7 +117,7 @@ export class Runner implements ProcessControl {
       this.timeouts.reached(name, passed);
       return (name !== TEST || passed.call !== undefined) && this.calls.reached(name, passed);
     };
-    runtime.onTimer = ({ name }, delay) => this.timeouts.timerSet(name, delay);
+    runtime.onTimer = ({ name }, delay, isOfModule) => this.timeouts.timerSet(name, delay, isOfModule);
     backend.onFault = (fault, scheduled = fault) => {
       this.coverage.struck(fault, backend.network, scheduled);
       const isWritten =

@@ -2,6 +2,7 @@
 import timersPromises from "node:timers/promises";
 import { promisify } from "node:util";
 import { SHARED_MODULE } from "../errors.ts";
+import { isInLoadedFile } from "./modules/loaded-files.ts";
 import { Origin } from "./origin.ts";
 import { wrap } from "./patch.ts";
 import { callers, isUserSite, userLine } from "./platform.ts";
@@ -122,8 +123,8 @@ export function installGlobals(): void {
     const millis = delayOf(delay);
     const timer = startTimer(process, callback, millis, args);
     // The simulator's tripwire wraps the global function.
-    if (millis >= TIMEOUT_MIN && isUserSite(callers(2).find((site) => !/tripwires\.[jt]s:/.test(site))))
-      timer.onClose = process.noteTimer(millis);
+    const site = millis < TIMEOUT_MIN ? undefined : callers(2).find((one) => !/tripwires\.[jt]s:/.test(one));
+    if (isUserSite(site)) timer.onClose = process.noteTimer(millis, isInLoadedFile(process, site!));
     return timer;
   };
   const interval = (callback: Callback, delay?: unknown, ...args: unknown[]): unknown => {

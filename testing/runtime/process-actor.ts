@@ -366,9 +366,9 @@ export class ProcessActor implements Actor {
     return id;
   }
   /** Reports a one-time timer of the code under test, which may be a timeout. Call the result if it is cancelled. */
-  noteTimer(delay: Millis): (() => void) | undefined {
+  noteTimer(delay: Millis, isOfModule: boolean = false): (() => void) | undefined {
     const counts = delay >= TIMEOUT_MIN && delay < Infinity && this.alive && this.variables !== undefined;
-    return counts ? this.#runtime.onTimer(this, Math.ceil(delay)) : undefined;
+    return counts ? this.#runtime.onTimer(this, Math.ceil(delay), isOfModule) : undefined;
   }
   /** As with setTimeout, an invalid delay counts as none. */
   sleep(

@@ -78,7 +78,7 @@ export class Runtime<Process extends RunningProcess> {
   /** Called where a fault can be injected, such as at a reply. True if the data that has just arrived is lost. */
   onPoint: (process: Process, passed: Passed) => boolean = () => false;
   /** See `Process.noteTimer`. */
-  onTimer: (process: Process, delay: number) => (() => void) | undefined = () => undefined;
+  onTimer: (process: Process, delay: number, isOfModule: boolean) => (() => void) | undefined = () => undefined;
   /** Called from within each reading of a wall clock. Only a run from which the search learns has it. */
   onWallReading: ((process: Process) => void) | undefined;
   /** Console output. Returns true if it must not be printed. */

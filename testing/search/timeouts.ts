@@ -1,7 +1,8 @@
 /**
  * Finds the timeouts among the timers that the processes of one run set, and injects the faults that wait for one. A
  * timer is taken for a timeout if its process cancels it, or makes a call just after setting it. Its trigger is
- * `{ process, passes: "timer of 10000 ms", nth }`, where `nth` counts from the start of the run.
+ * `{ process, passes: "timer of 10000 ms", nth }`, where `nth` counts from the start of the run. A `setTimeout` in
+ * a module that the kit loads is a "module timer". It is counted apart, because the saved runs of 0.5 do not count it.
  */
 import type { Millis } from "../../core/actor.ts";
 import type { Fault } from "../../sim/faults/table.ts";
@@ -14,7 +15,8 @@ import type { RunCoverage } from "../coverage.ts";
 
 type NewTimer = Omit<Timeout, "call" | "peers">;
 
-const TIMER = /^timer of \d+ ms$/;
+const MODULE_TIMER = "module timer";
+const TIMER = /^(module )?timer of \d+ ms$/;
 /** The time from setting a timeout to the call, which may have to connect first. */
 const CALL_WITHIN: Millis = 20;
 const CALLS: ReadonlySet<Passed["type"]> = new Set(["connected", "request", "written", "read", "send", "close"]);
@@ -28,6 +30,8 @@ export function isTimerPoint({ passes }: CallPoint): boolean {
 type Run = RunView & { readonly coverage: RunCoverage };
 
 export class Timeouts {
+  /** The module timer that has triggered a generated outage. */
+  moduleOutage: CallPoint | undefined;
   readonly #runner: Run;
   readonly #counts = new Map<string, number>();
   /** By process, the timers that it has set since its last call. */
@@ -54,9 +58,9 @@ export class Timeouts {
   }
 
   /** Returns the function to call if the timer is cancelled. */
-  timerSet(process: string, delay: Millis): () => void {
+  timerSet(process: string, delay: Millis, isOfModule: boolean): () => void {
     const runner = this.#runner;
-    const passes = `timer of ${delay} ms`;
+    const passes = `${isOfModule ? MODULE_TIMER : "timer"} of ${delay} ms`;
     const when = { process, nth: this.#countOf({ process, passes }) + 1, passes };
     this.#counts.set(`${process} ${passes}`, when.nth);
     this.#strikeDue();
@@ -87,10 +91,12 @@ export class Timeouts {
   #strikeDue(): void {
     const runner = this.#runner;
     for (const due of this.#waiting.filter(({ when }) => this.#countOf(when) >= when.nth)) {
-      const { fault } = due;
+      const { when, fault } = due;
       this.#waiting = this.#waiting.filter((other) => other !== due);
-      if (runner.coverage.generated.has(fault) && "lasts" in fault)
+      if (runner.coverage.generated.has(fault) && "lasts" in fault) {
         this.#outageUntil = Math.max(this.#outageUntil, runner.now + fault.lasts + RECOVERY);
+        if (when.passes.startsWith(MODULE_TIMER)) this.moduleOutage = when;
+      }
       runner.testActor.later(() => runner.strike(fault));
     }
   }

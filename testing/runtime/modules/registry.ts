@@ -13,6 +13,7 @@ import type { ProcessActor } from "../process-actor.ts";
 import * as runtime from "../runtime.ts";
 import type { Compiled, Import } from "./compile.ts";
 import { compile } from "./compile.ts";
+import { trackLoadedFiles } from "./loaded-files.ts";
 import { isMocked } from "./mocks.ts";
 import { resolveModule } from "./resolve.ts";
 import { canVitestLoad, isCommonJs, VitestModules } from "./vitest.ts";
@@ -80,6 +81,7 @@ export class ModuleRegistry {
   constructor(process: ProcessActor | undefined, preloaded: Record<string, Module> = {}) {
     this.#process = process;
     this.#cache = preloaded;
+    if (process !== undefined) trackLoadedFiles(process, this.#cache);
   }
 
   serves(parent: string): boolean {
