@@ -76,13 +76,13 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
         `Only ${first} ever entered "${name}". Processes that exclude each other must share one result of exclusive.`,
       );
     inside.add(holder);
-    world.log(process.name, `${ENTERS} ${name}`);
+    world.runner.log(process.name, `${ENTERS} ${name}`, "section");
     checkOverlap();
     process.passes({ type: "step", text: `${ENTERS} ${name}` });
     return () => {
       // Two idle holders may have overlapped since the last check.
       if (inside.has(holder)) checkOverlap();
-      if (inside.delete(holder)) world.log(process.name, `leaves ${name}`);
+      if (inside.delete(holder)) world.runner.log(process.name, `leaves ${name}`, "section");
     };
   };
   const truth = new Truth(findings, `the option fits of "${name}"`);

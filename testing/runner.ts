@@ -25,6 +25,7 @@ import type { RunPlan } from "./plan.ts";
 import { outOfSimulation } from "./runtime/runtime.ts";
 import { running } from "./runtime/process-actor.ts";
 import { CallTriggers } from "./search/triggers.ts";
+import type { LineSource } from "../sim/timeline/event-log.ts";
 import { isTimerPoint, Timeouts } from "./search/timeouts.ts";
 import { Checks } from "./findings/unchecked.ts";
 import { WrittenFaults } from "./written-faults.ts";
@@ -80,7 +81,7 @@ export class Runner implements ProcessControl {
   readonly #checks: PropertyCheck[] = [];
   /** The watchers that also run after each change of the tree. */
   readonly #treeChecks: PropertyCheck[] = [];
-  readonly #logListeners: ((process: string, text: string) => void)[] = [];
+  readonly #logListeners: ((process: string, text: string, source: LineSource) => void)[] = [];
   readonly #logTriggers: LogPoints = new LogPoints();
   readonly #directories: Directories = new Directories();
   #environment: Environment | undefined;
@@ -287,11 +288,11 @@ export class Runner implements ProcessControl {
   }
   /** Checked once the faults have healed and all processes have finished. */
   readonly finalChecks: FinalCheck[] = [];
-  onLog(listener: (process: string, text: string) => void): void {
+  onLog(listener: (process: string, text: string, source: LineSource) => void): void {
     this.#logListeners.push(listener);
   }
-  readonly log = (process: string, text: string): void => {
-    for (const listener of this.#logListeners) listener(process, text);
+  readonly log = (process: string, text: string, source: LineSource = "log"): void => {
+    for (const listener of this.#logListeners) listener(process, text, source);
     for (const fault of this.#logTriggers.reached(process, text)) this.strike(fault);
   };
   /** Ends the processes that are idle, and runs the checks that were registered with `watch`. */

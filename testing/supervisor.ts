@@ -5,6 +5,7 @@
 import { constants } from "node:os";
 import { types } from "node:util";
 import type { Millis } from "../core/actor.ts";
+import type { LineSource } from "../sim/timeline/event-log.ts";
 import { ERROR_EXITS } from "../sim/timeline/event-log.ts";
 import type { Boot } from "./backend/backend.ts";
 import { DEFAULT_SESSION } from "./faults.ts";
@@ -40,7 +41,7 @@ interface Run extends RunView {
   readonly supervisors: readonly Supervisor[];
   readonly exits: WeakSet<Fault>;
   abandonedSessions(): readonly unknown[];
-  log(process: string, text: string): void;
+  log(process: string, text: string, source?: LineSource): void;
   fail(property: string, error: unknown): void;
 }
 
@@ -266,7 +267,7 @@ export class Supervisor {
     const reason = isExit ? (actor.handledError ?? error) : error;
     if (this.#isRedeploying && !isBug(error)) {
       if (!(reason instanceof ProcessExit)) this.#account(actor, reason);
-      runner.log(actor.name, `throws ${describeError(error)}`);
+      runner.log(actor.name, `throws ${describeError(error)}`, "error");
       return this.#exit(actor, this.downAfterStop, true);
     }
     const { restartAfter } = process.options;
@@ -278,7 +279,7 @@ export class Supervisor {
       this.#shortestFailedStart = Math.min(this.#shortestFailedStart, runner.now - this.#startedAt);
       process.failure = describeError(error);
       this.#account(actor, reason);
-      runner.log(actor.name, `throws ${process.failure}`);
+      runner.log(actor.name, `throws ${process.failure}`, "error");
       return this.#exit(actor, restartAfter, true);
     }
     if (isError(error) && error.stack !== undefined) Reflect.set(error, "stack", mapStack(error.stack));

@@ -254,7 +254,7 @@ export class World {
   }
   /** Calls `listener` with each line that a process adds to the timeline. */
   onLog(listener: (process: string, text: string) => void): void {
-    this.runner.onLog(listener);
+    this.runner.onLog((process, text) => listener(process, text));
   }
   /** Adds a line to the timeline. */
   readonly log = (process: string, text: string): void => this.runner.log(process, text);

@@ -20,6 +20,9 @@ import type { RoleName, SyncMode, ServerMark } from "../../core/actor.ts";
 
 export type TxnStep = "proposed" | "logged" | "durable" | "acknowledged" | "committed";
 
+/** What has written a line in the testing kit: `exclusive`, an uncaught error, the console, or any other call of `log`. */
+export type LineSource = "section" | "error" | "console" | "log";
+
 /** The fields are the arguments of the observer's method of that name. */
 type ServerEvent =
   | { readonly kind: "txn"; readonly step: TxnStep; readonly zxid: number }
@@ -32,10 +35,11 @@ type ServerEvent =
   | { readonly kind: "synced"; readonly how: SyncMode; readonly zxid: number; readonly reported: string | undefined }
   | { readonly kind: "ended"; readonly exit: Exit }
   | { readonly kind: "left"; readonly role: RoleName; readonly reason: string }
-  | { readonly kind: "said"; readonly text: string }
+  | { readonly kind: "said"; readonly text: string; readonly source?: LineSource | undefined }
   /** The host closes a connection: that of `learner`, or else one between a client and a server. */
   | { readonly kind: "closed"; readonly text: string; readonly learner?: string }
-  | { readonly kind: "repair" | "visited" | "unsent"; readonly text: string };
+  | { readonly kind: "repair"; readonly text: string; readonly mark: ServerMark }
+  | { readonly kind: "visited" | "unsent"; readonly text: string };
 
 export type RunEvent = { readonly at: Micros } & (
   | (ServerEvent & { readonly host: string })
@@ -198,15 +202,16 @@ export class EventLog implements Observer {
     this.#servers.push({ at: this.#world!.now, kind: "fault", fault, scheduled });
   }
   onMark(host: string, mark: ServerMark, damage?: string): void {
-    if (mark === "historySetAside") this.#add(host, { kind: "repair", text: "sets its history aside" });
-    if (mark === "repairStarted") this.#add(host, { kind: "repair", text: `is damaged and needs repair: ${damage}` });
-    if (mark === "repairFinished") this.#add(host, { kind: "repair", text: "is repaired" });
+    if (mark === "historySetAside") this.#add(host, { kind: "repair", mark, text: "sets its history aside" });
+    if (mark === "repairStarted")
+      this.#add(host, { kind: "repair", mark, text: `is damaged and needs repair: ${damage}` });
+    if (mark === "repairFinished") this.#add(host, { kind: "repair", mark, text: "is repaired" });
   }
   onLog(host: string, _level: string, message: string): void {
     if (host === OPERATOR) this.said(host, message);
   }
-  said(host: string, text: string): void {
-    this.#add(host, { kind: "said", text });
+  said(host: string, text: string, source?: LineSource): void {
+    this.#add(host, { kind: "said", text, source });
   }
 
   #add(host: string, event: ServerEvent): void {

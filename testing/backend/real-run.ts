@@ -1,5 +1,6 @@
 /** Runs a test of `simulate` against real server processes. Faults that only a simulator can inject are left out. */
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
+import type { LineSource } from "../../sim/timeline/event-log.ts";
 import { EventLog } from "../../sim/timeline/event-log.ts";
 import type { Coverage, RunCoverage } from "../coverage.ts";
 import { isPrecondition } from "../errors.ts";
@@ -31,6 +32,7 @@ interface LogLine {
   readonly at: number;
   readonly process: string;
   readonly text: string;
+  readonly source: LineSource;
 }
 
 /** The seed decides the fault schedule. Timing is real, so outcomes vary. */
@@ -64,7 +66,7 @@ async function runForReal(name: string, plan: RunPlan, body: Body, backend: Real
   if (readSettings(process.env).breaks)
     runner.coverage.notes.add("VIVARIUM_BREAK needs simulated servers, whose runs repeat exactly.");
   const logged: LogLine[] = [];
-  runner.onLog((process, text) => logged.push({ at: backend.now, process, text }));
+  runner.onLog((process, text, source) => logged.push({ at: backend.now, process, text, source }));
   const release = catchUncaught();
   try {
     await backend.start(plan.serverFiles);
@@ -105,9 +107,9 @@ function formatRealRun(
   const clock = { now: 0 };
   eventLog.attach(clock, history, { payloads: new Map(), holds: () => false });
   ensemble.events.ordered.deliver(ensemble.began, [eventLog], (instant) => (clock.now = instant));
-  for (const { at, process, text } of logged) {
+  for (const { at, process, text, source } of logged) {
     clock.now = at;
-    eventLog.said(process, text);
+    eventLog.said(process, text, source);
   }
   const file = `${pathOf({ test: name, seed: runner.seed })}-real.html`;
   const end = `${outcome.lasted} ms with real servers`;

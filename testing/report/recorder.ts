@@ -43,7 +43,6 @@ import { hostsIn, withSubjects } from "../../sim/timeline/subjects-in-text.ts";
 
 /** How many client requests a timeline shows in full. */
 const FULL_REQUESTS_MAX = 12;
-const PRINTS = "prints ";
 const PRINTED_MAX = 200;
 
 export class Recorder implements RunObserver {
@@ -67,7 +66,7 @@ export class Recorder implements RunObserver {
         .trim()
         .replace(/[\s\p{Cc}]+/gu, " ");
       const shown = line.length > PRINTED_MAX ? `${line.slice(0, PRINTED_MAX)}…` : line;
-      if (process !== TEST && shown !== "") this.#eventLog.said(process, `${PRINTS}${shown}`);
+      if (process !== TEST && shown !== "") this.#eventLog.said(process, `prints ${shown}`, "console");
       return !prints;
     });
   }
@@ -92,7 +91,7 @@ export class Recorder implements RunObserver {
     this.#places = new RequestPlaces(() => simulator.now);
     runtime.withPlace = this.#places.withPlace;
     runtime.traffic = new TrafficLog(history, this.#places.placeOf);
-    runner.onLog((process, text) => this.#eventLog.said(process, text));
+    runner.onLog((process, text, source) => this.#eventLog.said(process, text, source));
   }
 
   report(file: string | undefined, name: string, outcome: Outcome): RunReport {
@@ -226,11 +225,11 @@ function runOf(
   const worded = violation && withSubjects({ ...wordingOf(violation), at: violation.at }, hosts, eventLog.history);
   const missed = missedOf(faults, eventLog);
   const { hits, faults: struck } = runner.coverage;
-  const firstError = eventLog.events().find((event) => event.kind === "said" && event.text.startsWith("throws "));
+  const firstError = eventLog.events().find((event) => event.kind === "said" && event.source === "error");
   // Highlight the first error and the injected faults, but not the crashes that only implement a restart.
   const weightOf = (event: RunEvent): Weight | undefined => {
     if (event === firstError || (event.kind === "fault" && hits.has(event.scheduled))) return "key";
-    return event.kind === "said" && event.text.startsWith(PRINTS) ? "minor" : undefined;
+    return event.kind === "said" && event.source === "console" ? "minor" : undefined;
   };
   const isOfInterest = (path: string): boolean => runner.treeReads.covers(path) || violation!.what.includes(path);
   const ending = {

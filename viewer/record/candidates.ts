@@ -1,6 +1,7 @@
 /** Fills a test's list of causes with further requests and watch events, and keeps it short. */
 import type { Call } from "../../sim/workload/history.ts";
 import type { Item } from "../recording.ts";
+import { factOf, hasFact } from "./facts.ts";
 
 /** A watch event, by its process and time. */
 interface WatchEvent {
@@ -33,16 +34,18 @@ export function markCandidates(
   requests: ReadonlyMap<Call, Item>,
   certain: ReadonlySet<Item>,
 ): void {
+  const unsent = new Map<string, Item>();
   const itemOf = (one: Candidate): Item[] => {
     if ("request" in one) return [requests.get(one)!];
     const { lane, at } = one;
-    const isEvent = (item: Item): boolean =>
-      item.lane === lane && item.at === at && item.label.startsWith("label" in one ? one.label : "receives ");
-    if ("label" in one && !items.some(isEvent)) {
-      const item: Item = { kind: "event", lane, at, label: one.label, tone: "warn" };
-      items.splice(items.findLastIndex((other) => other.at <= at) + 1, 0, item);
+    if (!("label" in one))
+      return items.filter((item) => item.lane === lane && item.at === at && hasFact(item, "notification")).slice(0, 1);
+    const key = JSON.stringify([lane, at, one.op, one.path]);
+    if (!unsent.has(key)) {
+      unsent.set(key, { kind: "event", lane, at, label: one.label, tone: "warn" });
+      items.splice(items.findLastIndex((other) => other.at <= at) + 1, 0, unsent.get(key)!);
     }
-    return items.filter(isEvent).slice(0, 1);
+    return [unsent.get(key)!];
   };
   const marked = items.filter(({ cause }) => cause === "step");
   const ranked = new Set([
@@ -58,12 +61,11 @@ export function markCandidates(
 }
 
 /** A clean close, a watch whose read is listed, or a change that its process read when it set the watch again. */
-function isRedundant({ kind, lane, at, end, label }: Item, marked: readonly Item[], items: readonly Item[]): boolean {
-  if (kind === "operation") return label.startsWith("closes its session: OK");
-  if (kind !== "watch") return false;
+function isRedundant(item: Item, marked: readonly Item[], items: readonly Item[]): boolean {
+  const { kind, lane, at, end } = item;
+  if (kind !== "watch") return hasFact(item, "cleanClose");
   if (end !== undefined) return marked.some((one) => one.kind === "operation" && one.lane === lane && one.end === at);
-  const path = /^never saw \w+ (.*) \(\S+\): the one-shot/.exec(label)?.[1];
-  const isRenewal = (one: Item): boolean =>
-    one.kind === "watch" && one.lane === lane && one.at >= at && `${one.label}: `.includes(` watch on ${path}: `);
+  const path = factOf(item, "changeAfterFiring")?.path;
+  const isRenewal = (one: Item): boolean => one.lane === lane && one.at >= at && factOf(one, "watch")?.path === path;
   return path !== undefined && items.some(isRenewal);
 }

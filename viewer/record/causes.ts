@@ -8,6 +8,7 @@ import type { Operation } from "../../sim/timeline/operations.ts";
 import type { Call } from "../../sim/workload/history.ts";
 import type { Item, Recording } from "../recording.ts";
 import type { Candidates } from "./candidates.ts";
+import { factOf, hasFact } from "./facts.ts";
 import type { Subjects } from "../../sim/base/finding.ts";
 
 /** What a checker knows about the causes of its violation. */
@@ -69,13 +70,9 @@ export function markCauses(
   for (const lane of named) {
     const own = past.filter((item) => item.lane === lane);
     if (servers.includes(lane)) {
-      const sync = step(
-        own,
-        ({ kind, label }) =>
-          kind === "event" && /^(receives|establishes|starts|is damaged) /.test(label) && !label.endsWith(" 0:0"),
-      );
+      const sync = step(own, (item) => hasFact(item, "history"));
       const handshake = past.filter(
-        ({ to, label, end }) => to === lane && /^(DIFF|TRUNC|SNAP|NEWLEADER)/.test(label) && sync && end! >= sync.at,
+        (item) => item.to === lane && hasFact(item, "sync") && sync && item.end! >= sync.at,
       );
       for (const message of handshake.slice(0, 2)) message.cause ??= "related";
       if (!step(own, (item) => item.at === at && item.kind === "event"))
@@ -96,17 +93,10 @@ export function markCauses(
       step(own, ({ kind, end }) => kind === "operation" && end! <= at);
     // A write that took effect without a reply is the usual reason for doing something twice.
     if (zxids.length === 0) step(own, (item) => isUnacknowledgedWrite(item, at));
-    const watch = step(
-      own,
-      (item) =>
-        item.kind === "watch" &&
-        item.end !== undefined &&
-        item.at < at &&
-        watches.some((path) => `${item.label}: `.includes(` on ${path}: `)),
-    );
-    if (watch !== undefined) step(own, (item) => item.at > watch.at && item.label.startsWith("reconnects"));
+    const watch = step(own, (item) => item.at < at && watches.some((path) => path === factOf(item, "watch")?.path));
+    if (watch !== undefined) step(own, (item) => item.at > watch.at && hasFact(item, "reconnect"));
     const since = zxids.length === 0 ? 0 : (operation?.at ?? 0);
-    step(past, (item) => item.kind === "event" && item.at >= since && item.label.includes(`: ${lane}'s session`));
+    step(past, (item) => item.at >= since && factOf(item, "expiry")?.client === lane);
   }
 
   markFaults(past, named);
@@ -123,9 +113,9 @@ export function markKnownCauses(
 ): void {
   const past = items.filter((item) => item.at <= at);
   const steps = [...requests];
-  for (const { zxid, what } of serverTxns) {
+  for (const { zxid, what } of new Set(serverTxns)) {
     const commit = past.find((item) => item.kind === "event" && item.zxid === formatZxid(zxid));
-    if (commit !== undefined && !commit.label.includes(what)) commit.label += `: ${what}`;
+    if (commit !== undefined && !hasFact(commit, "expiry")) commit.label += `: ${what}`;
     if (commit !== undefined) steps.push(commit);
   }
   for (const lane of ran) {
@@ -148,7 +138,7 @@ export function markKnownCauses(
   for (const item of steps) item.cause = "step";
   if (!isComplete) return;
   const lanes = [...named, ...ran, ...requests.map(({ lane }) => lane)];
-  const expiries = past.filter(({ kind, label }) => kind === "event" && /'s session \S+ expires/.test(label));
+  const expiries = past.filter((item) => hasFact(item, "expiry"));
   for (const item of expiries.slice(-EXPIRIES_MAX)) item.cause = "step";
   markFaults(past, lanes);
 }

@@ -5,11 +5,13 @@
 import { formatSession, formatZxid } from "../../sim/base/names.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import { targetsOf } from "../../sim/faults/table.ts";
-import type { RunEvent } from "../../sim/timeline/event-log.ts";
+import type { LineSource, RunEvent } from "../../sim/timeline/event-log.ts";
 import { formatFaultEvent } from "../../sim/timeline/event-log.ts";
 import type { Operations } from "../../sim/timeline/operations.ts";
 import type { Item, Tone } from "../recording.ts";
 import type { RoleName } from "../../core/actor.ts";
+import type { Fact } from "./facts.ts";
+import { withFact } from "./facts.ts";
 
 const ROLES: Readonly<Partial<Record<RoleName, readonly [string, Tone]>>> = {
   leading: ["leader", "leader"],
@@ -17,6 +19,7 @@ const ROLES: Readonly<Partial<Record<RoleName, readonly [string, Tone]>>> = {
   observing: ["observer", "other"],
   readonly: ["read-only", "warn"],
 };
+const HISTORY: Fact = { type: "history" };
 const SYNCS = { diff: "DIFF up to", trunc: "TRUNC to", snap: "SNAP at" };
 
 export class HostItems {
@@ -48,13 +51,15 @@ export class HostItems {
       case "closed":
       case "visited":
       case "unsent":
-      case "repair":
         return this.#point(event.host, at, event.text);
+      case "repair":
+        return this.#point(event.host, at, event.text, event.mark === "repairStarted" ? HISTORY : undefined);
       case "said":
-        return this.#onLog(event.host, at, event.text);
+        return this.#onLog(event.host, at, event.text, event.source);
       case "connected": {
         const { client, server, session } = event.connection;
-        if (this.#sessions.get(client) === session) this.#point(client, at, `reconnects to ${server}`);
+        if (this.#sessions.get(client) === session)
+          this.#point(client, at, `reconnects to ${server}`, { type: "reconnect" });
         this.#sessions.set(client, session);
         return this.#role(client, at, `session ${formatSession(session)} via ${server}`, "idle");
       }
@@ -79,7 +84,9 @@ export class HostItems {
 
   #onStep(event: RunEvent & { readonly host: string }): void {
     const { at, host } = event;
-    const point = (label: string, zxid?: number): void => this.#point(host, at, label, zxid);
+    const point = (label: string, zxid?: number, fact?: Fact): void => this.#point(host, at, label, fact, zxid);
+    const history = (label: string, zxid: number): void =>
+      this.#point(host, at, `${label} ${formatZxid(zxid)}`, zxid === 0 ? undefined : HISTORY);
     switch (event.kind) {
       case "role": {
         const [role, { epoch }] = [ROLES[event.role], event];
@@ -88,7 +95,7 @@ export class HostItems {
       }
       case "recovered":
         this.#role(host, at, this.#standalone ? "standalone" : "looking", this.#standalone ? "leader" : "idle");
-        return event.zxid < 0 ? undefined : point(`starts with last zxid ${formatZxid(event.zxid)}`);
+        return event.zxid < 0 ? undefined : history("starts with last zxid", event.zxid);
       case "elected":
         return point(`elects ${event.leader}`);
       case "promised":
@@ -100,9 +107,9 @@ export class HostItems {
         return point(`writes ${kind === "promised" ? "acceptedEpoch" : "currentEpoch"} ${epoch}`);
       }
       case "established":
-        return point(`establishes epoch ${event.epoch} with last zxid ${formatZxid(event.zxid)}`);
+        return history(`establishes epoch ${event.epoch} with last zxid`, event.zxid);
       case "synced":
-        return point(`receives ${SYNCS[event.how]} ${formatZxid(event.zxid)}`);
+        return history(`receives ${SYNCS[event.how]}`, event.zxid);
       case "activated": {
         const voters = this.#operations.ofZxid(event.zxid)?.voters;
         return voters && point(`activates voters {${voters.join(", ")}}`, event.zxid);
@@ -113,7 +120,8 @@ export class HostItems {
         this.#committed.add(zxid);
         const { what = "", ends = "", closes } = this.#operations.ofZxid(zxid, { host, at }) ?? {};
         for (const [client, session] of this.#sessions) if (session === closes) close(this.#roles.get(client), at);
-        return point(ends === "" ? `commits ${formatZxid(zxid)}` : `commits ${formatZxid(zxid)}: ${what}`, zxid);
+        if (ends === "") return point(`commits ${formatZxid(zxid)}`, zxid);
+        return point(`commits ${formatZxid(zxid)}: ${what}`, zxid, { type: "expiry", client: ends });
       }
       default:
     }
@@ -132,9 +140,10 @@ export class HostItems {
     }
   }
 
-  /** `exclusive` of the testing kit logs "enters NAME" and "leaves NAME". */
-  #onLog(lane: string, at: number, text: string): void {
+  /** `exclusive` of the testing kit logs "enters NAME" and "leaves NAME". So does a program under `chaos`, without a source. */
+  #onLog(lane: string, at: number, text: string, source: LineSource = "section"): void {
     close(this.#down.get(lane), at);
+    if (source !== "section") return this.#point(lane, at, text);
     const [, verb, name] = /^(enters|leaves) (.*)/.exec(text) ?? [];
     const label = `holds ${name}`;
     if (verb === "enters") {
@@ -163,8 +172,8 @@ export class HostItems {
     this.#roles.set(lane, this.items.at(-1)!);
   }
 
-  #point(lane: string, at: number, label: string, zxid?: number): void {
-    this.items.push({ kind: "event", lane, at, label, ...(zxid && { zxid: formatZxid(zxid) }) });
+  #point(lane: string, at: number, label: string, fact?: Fact, zxid?: number): void {
+    this.items.push(withFact({ kind: "event", lane, at, label, ...(zxid && { zxid: formatZxid(zxid) }) }, fact));
   }
 }
 

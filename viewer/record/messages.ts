@@ -6,6 +6,10 @@ import type { Pipe } from "../../sim/world/network/pipe.ts";
 import type { Simulator } from "../../sim/faults/simulator.ts";
 import { eventName } from "../../sim/workload/watches.ts";
 import type { Item } from "../recording.ts";
+import { withFact } from "./facts.ts";
+
+/** The packet log begins each description with the type of the packet, a format on which stored scenarios rely too. */
+const SYNC_PACKET = /^(DIFF|TRUNC|SNAP|NEWLEADER)/;
 
 interface Stream {
   readonly sender: Side;
@@ -33,7 +37,7 @@ export function recordMessages(world: Simulator, items: Item[]): void {
       ...(zxid && { zxid }),
     };
     stream.sent.push(item);
-    items.push(item);
+    items.push(withFact(item, SYNC_PACKET.test(description) ? { type: "sync" } : undefined));
   });
   const receiving = decoder(() => {
     const item = stream.sent[stream.delivered++];

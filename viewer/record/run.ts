@@ -17,6 +17,7 @@ import type { Item, Recording, StateChange } from "../recording.ts";
 import type { KnownCauses } from "./causes.ts";
 import { markCandidates } from "./candidates.ts";
 import { markCauses, markKnownCauses } from "./causes.ts";
+import { hasFact, withFact } from "./facts.ts";
 import { HostItems } from "./hosts.ts";
 import type { Probe } from "./probe.ts";
 import type { Change } from "./watches.ts";
@@ -46,7 +47,7 @@ export function recordRun(run: Run): Recording {
   const committedAt = commitTimes(events, truth.payloads, standalone);
   const changes = changesOf(committedAt, truth.payloads);
   nameDeletedNodes(
-    hosts.items.filter(({ label }) => label.endsWith(" expires")),
+    hosts.items.filter((item) => hasFact(item, "expiry")),
     changes.changes,
   );
   const requests = operationItems(log, operations);
@@ -160,8 +161,11 @@ function operationItems({ history }: EventLog, operations: Operations): Item[] {
     const { zxid } = operations.ofCall(call);
     const base = { kind: "operation", lane, at, ...(zxid > 0 && { zxid: formatZxid(zxid) }) } as const;
     const label = (result: string): string => requestLabel(call, zxid, result);
-    if (answered !== Infinity)
-      return { ...base, end: answered, label: label(answerOf(call)), ...(errorOf(call) && { tone: "idle" }) };
+    if (answered !== Infinity) {
+      const item: Item = { ...base, end: answered, label: label(answerOf(call)) };
+      if (errorOf(call)) return { ...item, tone: "idle" };
+      return withFact(item, call.request.op === "closeSession" ? { type: "cleanClose" } : undefined);
+    }
     const end = history.connections.find(({ client, began }) => client === lane && began > at)?.began ?? Infinity;
     return { ...base, end, label: label("no reply"), tone: "warn" };
   });

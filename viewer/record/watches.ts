@@ -14,6 +14,7 @@ import type { Watch } from "../../sim/workload/steps.ts";
 import { eventName, triggers, watchOf } from "../../sim/workload/watches.ts";
 import type { Item } from "../recording.ts";
 import { firstIndex } from "../recording.ts";
+import { withFact } from "./facts.ts";
 
 export interface Change {
   readonly at: number;
@@ -80,7 +81,8 @@ export function watchItems(connections: readonly Connection[], { changes, closed
       const { at, zxid } = one;
       if (one.kind === "event") {
         const label = `receives ${eventName(one.type)} ${one.path}`;
-        items.push({ kind: "watch", lane, at, label, ...(zxid > 0 && { zxid: formatZxid(zxid) }) });
+        const item: Item = { kind: "watch", lane, at, label, ...(zxid > 0 && { zxid: formatZxid(zxid) }) };
+        items.push(withFact(item, { type: "notification" }));
         for (const watch of watches.values()) {
           if (!watch.armed || !triggers(watch, one)) continue;
           watch.delivered.add(zxid);
@@ -111,7 +113,7 @@ export function watchItems(connections: readonly Connection[], { changes, closed
         end: Math.max(at, end.at),
         label: `${watch.kind} watch on ${watch.path}`,
       };
-      items.push(item);
+      items.push(withFact(item, { type: "watch", path: watch.path }));
       all.push({ ...watch, item, from: zxid, until: end.zxid - 1, armed: true, delivered: new Set() });
       watches.set(key, all.at(-1)!);
     }
@@ -135,6 +137,7 @@ function unseenBy(watch: Registration, changes: readonly Change[]): Item[] {
     .map(({ at, zxid, type, path }) => {
       const why = zxid > fired ? "the one-shot watch had fired" : "no event arrived";
       const label = `never saw ${eventName(type)} ${path} (${formatZxid(zxid)}): ${why}`;
-      return { kind: "watch", lane: watch.item.lane, at, label, tone: "bad", zxid: formatZxid(zxid) };
+      const item: Item = { kind: "watch", lane: watch.item.lane, at, label, tone: "bad", zxid: formatZxid(zxid) };
+      return withFact(item, zxid > fired ? { type: "changeAfterFiring", path } : undefined);
     });
 }

@@ -157,3 +157,21 @@ test.each([
     expect.stringContaining(`: ${outcome}, without`),
   ]);
 });
+
+test.each(["enters the loop", "learns: ann's session 1.0 expires", "reconnects", "receives a job"])(
+  "a process that logs %j gets the same causes as with any other line",
+  async (text) => {
+    for (const throws of [true, false]) {
+      const causesWith = (line) =>
+        causesOf((world) => {
+          never(world, "bad", () => world.tree().has("/bad"));
+          world.process("ann", async ({ connect, log }) => {
+            const zk = await connect();
+            log(line);
+            await zk.create(throws ? "/missing/child" : "/bad");
+          });
+        });
+      expect(await causesWith(text)).toEqual(await causesWith("works"));
+    }
+  },
+);

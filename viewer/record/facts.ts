@@ -1,0 +1,39 @@
+/** What an item stands for. Causes are chosen by these facts, because a label may hold any text of the user. */
+import type { Item } from "../recording.ts";
+
+export interface Fact {
+  readonly type:
+    /** A server recovers, receives or establishes a history that is not empty, or finds its own damaged. */
+    | "history"
+    /** A leader's packet that synchronizes a learner. */
+    | "sync"
+    | "reconnect"
+    | "expiry"
+    | "cleanClose"
+    | "watch"
+    | "notification"
+    /** A change that came after its one-shot watch had fired. */
+    | "changeAfterFiring";
+  /** Of a watch or a change. */
+  readonly path?: string;
+  /** The owner of an expired session. */
+  readonly client?: string;
+}
+
+/** Beside the items, because a run page stores those. */
+const facts = new WeakMap<Item, Fact>();
+
+export function withFact(item: Item, fact: Fact | undefined): Item {
+  if (fact !== undefined) facts.set(item, fact);
+  return item;
+}
+
+/** Undefined unless the item has a fact of this type. */
+export function factOf(item: Item, type: Fact["type"]): Fact | undefined {
+  const fact = facts.get(item);
+  return fact?.type === type ? fact : undefined;
+}
+
+export function hasFact(item: Item, type: Fact["type"]): boolean {
+  return factOf(item, type) !== undefined;
+}
