@@ -16,6 +16,8 @@ import {
 import type { Expectation } from "./runners/expectation.ts";
 import { collectExpectations } from "./runners/expectation.ts";
 import { reportInCondition } from "./runners/unused-expects.ts";
+import { outOfSimulation } from "./runtime/runtime.ts";
+import { Callees } from "./syntax/callees.ts";
 import type { Returns } from "./syntax/returns.ts";
 import { returnsOf } from "./syntax/returns.ts";
 import { describeValue, isThenable, valueOf } from "./violation.ts";
@@ -31,6 +33,7 @@ export class Condition {
   /** A call has returned something like a node or its data. */
   #hasFoundValue = false;
   #syntax: Returns | undefined;
+  #followed: Callees | undefined;
   #goal: Goal | undefined;
 
   constructor(world: World, property: string, holds: () => unknown) {
@@ -54,18 +57,19 @@ export class Condition {
     const { meaning, hasBraces, namesExpect } = this.#returns;
     if ((meaning === "value" && hasBraces) || (!namesExpect && (meaning === "value" || this.#hasFoundValue)))
       return undefined;
-    if (!namesExpect && this.#isUndefinedKnown) return undefined;
+    if (!namesExpect && this.#isUndefinedKnown && !this.#callees.mayExpect) return undefined;
     // Without any sign of an assertion, a small number of runs is no excuse.
-    this.#assertionGoal.isRequired = !namesExpect;
+    this.#assertionGoal.isRequired ??= () => !namesExpect && !this.#callees.mayExpect;
     return true;
   }
 
   callForNever(): unknown {
     const before = countOfExpects();
     const value = valueOf(this.#holds);
-    if (value !== undefined || !this.#returns.lacksOutcome) return value;
+    if (value !== undefined || this.#returns.meaning === "value") return value;
     const unmet = `The condition of "${this.#property}" has no return`;
     this.#goal ??= this.#world.runner.coverage.goal("property", this.#property, unmet);
+    this.#goal.applies ??= () => this.#callees.lacksOutcome;
     this.#goal.reached ||= this.#hasCountedSince(before);
     return false;
   }
@@ -116,6 +120,10 @@ export class Condition {
 
   get #returns(): Returns {
     return (this.#syntax ??= returnsOf(this.#holds));
+  }
+
+  get #callees(): Callees {
+    return (this.#followed ??= outOfSimulation(() => new Callees(this.#holds, this.#world)));
   }
 
   get #assertionGoal(): Goal {

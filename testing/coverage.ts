@@ -127,7 +127,9 @@ export interface Goal {
   readonly advice?: string | undefined;
   reached: boolean;
   /** If no run reaches it, it also fails a test that has had fewer runs than it asks for. */
-  isRequired?: boolean;
+  isRequired?: () => boolean;
+  /** Asked only if no run has reached it. If false, the test does not have this goal. */
+  applies?: () => boolean;
   /** The fault was to cut a connection, but there was none. */
   missed?: boolean;
 }
@@ -317,7 +319,7 @@ export class Coverage {
   /** Goals of these kinds that no run reached. */
   unmet(...kinds: readonly Goal["kind"][]): Goal[] {
     return [...this.#goals.values()]
-      .filter(({ goal, runs }) => runs === 0 && kinds.includes(goal.kind))
+      .filter(({ goal, runs }) => runs === 0 && kinds.includes(goal.kind) && goal.applies?.() !== false)
       .map(({ goal }) => goal);
   }
 

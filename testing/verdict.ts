@@ -24,7 +24,8 @@ export function failureOf(
   { strict, failOnWarning, isExample, hasAllRuns, isReal, isOutOfTime }: Circumstances,
 ): Violation | undefined {
   const due = isExample ? coverage.unmet("sometimes") : coverage.unmet("fault", "sometimes", "assertion");
-  const goal = (hasAllRuns ? due[0] : undefined) ?? coverage.unmet("assertion").find(({ isRequired }) => isRequired);
+  const goal =
+    (hasAllRuns ? due[0] : undefined) ?? coverage.unmet("assertion").find(({ isRequired }) => isRequired?.());
   if (goal !== undefined)
     return {
       property: goal.kind === "fault" ? "every armed fault strikes" : goal.name,

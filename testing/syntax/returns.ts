@@ -11,8 +11,6 @@ export interface Returns {
   /** False for an arrow function whose body is an expression. */
   readonly hasBraces: boolean;
   readonly namesExpect: boolean;
-  /** It neither returns a value, throws nor names an assertion. */
-  readonly lacksOutcome: boolean;
 }
 
 /** The methods of JavaScript's collections that return undefined for a missing entry. */
@@ -26,21 +24,16 @@ export function returnsOf(condition: () => unknown): Returns {
 
 function analyze(source: string): Returns {
   const root = parseFunction(source);
-  if (root === undefined) return { meaning: "unknown", hasBraces: false, namesExpect: false, lacksOutcome: false };
-  const nodes = nodesIn(root.body);
-  const results = resultsOf(root);
-  const namesExpect = nodes.some((node) => nameOf(node) === "expect");
-  const mayThrow = namesExpect || nodes.some((node) => node.type === "ThrowStatement" || nameOf(node) === "assert");
+  if (root === undefined) return { meaning: "unknown", hasBraces: false, namesExpect: false };
   return {
-    meaning: meaningOfAny(results),
+    meaning: meaningOfAny(resultsOf(root)),
     hasBraces: root.body.type === "BlockStatement",
-    namesExpect,
-    lacksOutcome: results.length === 0 && !mayThrow,
+    namesExpect: nodesIn(root.body).some((node) => nameOf(node) === "expect"),
   };
 }
 
 /** The expressions that the function itself returns, without those of its callbacks. */
-function resultsOf({ body }: FunctionNode): Node[] {
+export function resultsOf({ body }: FunctionNode): Node[] {
   if (body.type !== "BlockStatement") return [body];
   return nodesIn(body, isFunction).flatMap((node) => (node.type === "ReturnStatement" ? (node.argument ?? []) : []));
 }

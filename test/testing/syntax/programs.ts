@@ -1,5 +1,6 @@
 /** The bodies of tests, each with its outcome: "passes", "fails", or a part of its only warning. */
 export const AMBIGUOUS = "made assertions and then returned undefined";
+const NO_RETURN = "^fails for a warning: .* has no return";
 const DROPPED = "failed without failing the run";
 
 /** Ann creates /jobs and /jobs/a, and then calls `work` in her first start. */
@@ -35,6 +36,21 @@ export const MISSING_NODE = [
   ],
 ];
 
+/** With fewer runs than the test asks for, a condition may not have come to its assertion. */
+export const SHORTENED = [
+  [always(`() => { for (const job of jobs().slice(5)) expect(job.data).toBe("ok"); }`), "checked nothing"],
+  [always(`() => { for (const job of jobs().slice(5)) checkJob(job); }`), "checked nothing"],
+  [always(`() => jobs().slice(5).forEach(checkJob)`), "checked nothing"],
+  [
+    `const checks = new (class { all() { for (const job of jobs().slice(5)) this.one(job); } one(job) { checkJob(job); } })();
+    ${always(`() => checks.all()`)}`,
+    "checked nothing",
+  ],
+  [always(`() => { jobs(); }`), "fails"],
+  [always(`() => { if (jobs().length < 2) return true; }`), "fails"],
+  [always(`() => world.tree().get("/jobs")`), "fails"],
+];
+
 export const PROGRAMS = [
   ...MISSING_NODE,
   [always(`() => jobs().length < 3`), "passes"],
@@ -54,6 +70,16 @@ export const PROGRAMS = [
   [always(`() => { expect(jobs().length > 5); }`), "has no matcher"],
   [never(`() => world.tree().get("/bad")`), "passes"],
   [never(`() => world.tree().get("/jobs")`), "fails"],
+  [never(`() => { jobs().includes(1); }`), NO_RETURN],
+  [never(`() => void jobs().includes(1)`), NO_RETURN],
+  [`const checks = { isBad() { jobs(); } }; ${never(`() => checks.isBad()`)}`, NO_RETURN],
+  [`function isBad() { jobs(); } ${never(`isBad.bind(null)`)}`, NO_RETURN],
+  [`let find = () => {}; ${never(`() => find()`)}; ${work(`find = () => jobs().at(5)`)}`, "passes"],
+  [
+    `const find = () => {}; ${never(`() => { const find = () => jobs().at(5); return find(); }`)}; work = () => find()`,
+    "passes",
+  ],
+  [`function check() { assert(jobs().length < 3); } ${never(`() => { check(); }`)}`, "passes"],
   [eventually(`() => world.tree().get("/jobs/a")`), "passes"],
   [eventually(`() => world.tree().get("/jobs/done")`), "fails"],
   [eventually(`async () => { await checkCount(2); }`), "passes"],

@@ -4,12 +4,12 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { compileFunction } from "node:vm";
-import { afterAll, expect, test, vi } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import * as kit from "../../../testing/index.ts";
 import { fullOnly } from "../../support/size.ts";
 import { failureOf, muteConsole, ONCE } from "../failure.ts";
 import { keepingFiles } from "../findings/warnings.ts";
-import { AMBIGUOUS, MISSING_NODE, programOf, PROGRAMS } from "./programs.ts";
+import { AMBIGUOUS, MISSING_NODE, programOf, PROGRAMS, SHORTENED } from "./programs.ts";
 import { REWRITES } from "./rewrites.ts";
 
 muteConsole("warn");
@@ -20,18 +20,31 @@ const NAMES = Object.keys(REWRITES);
 const PAIRS = NAMES.flatMap((first, i) => NAMES.slice(i + 1).map((second) => [first, second]));
 const COMBINATIONS = [[], ...NAMES.map((name) => [name]), NAMES, ...fullOnly(...PAIRS)];
 
-async function outcomesOf(source: string): Promise<string[]> {
+async function outcomesOf(source: string, runs = 1): Promise<string[]> {
   const filename = path.join(directory, "program.js");
   writeFileSync(filename, source);
   const program = compileFunction(`${source}\nreturn program;`, [], { filename })();
-  const run = kit.simulate({ ...ONCE, servers: 1, strict: true }, (world) =>
+  const run = kit.simulate({ ...ONCE, runs, servers: 1, strict: true }, (world) =>
     program({ ...kit, expect, assert, vi }, world),
   );
   return run.then(keepingFiles, async () => {
-    expect((await failureOf(run)).violation.property).toBe("p");
+    const { property, what } = (await failureOf(run)).violation;
+    if (property === "no warnings") return [`fails for a warning: ${what}`];
+    expect(property).toBe("p");
     return ["fails"];
   });
 }
+
+const patternOf = (expected) => (expected.startsWith("^") ? expected : `^(?!fails for)[^]*${expected}`);
+
+test.each(SHORTENED)("in a shortened search, %s: %s", async (body, expected) => {
+  vi.stubEnv("VIVARIUM_RUNS", "1");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  for (const names of COMBINATIONS) {
+    const source = names.reduce((text, name) => REWRITES[name](text), programOf(body));
+    expect(await outcomesOf(source, 2), names.join(", ")).toEqual([expect.stringMatching(patternOf(expected))]);
+  }
+});
 
 test.each(PROGRAMS)("%s: %s", async (body, expected) => {
   for (const names of COMBINATIONS) {
@@ -41,7 +54,7 @@ test.each(PROGRAMS)("%s: %s", async (body, expected) => {
     // Extracting a condition makes an ambiguous arrow of it.
     const mayWarn = names.includes("an extracted function") && expected !== AMBIGUOUS && !isAmbiguous;
     const outcomes = all.filter((one) => !(mayWarn && one.includes(AMBIGUOUS)));
-    const pattern = isAmbiguous ? `^fails$|${AMBIGUOUS}` : expected;
+    const pattern = isAmbiguous ? `^fails$|${AMBIGUOUS}` : patternOf(expected);
     expect(outcomes, names.join(", ")).toEqual(expected === "passes" ? [] : [expect.stringMatching(pattern)]);
   }
 });
