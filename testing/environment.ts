@@ -59,8 +59,6 @@ export interface Environment {
    * - `module.children`: empty.
    * - `module.paths`: empty.
    * - `module instanceof Module`: `false`.
-   *
-   * Under jest, a call site has its file in `getScriptNameOrSourceURL()`, and not in `getFileName()`.
    */
   readonly load: <T = Record<string, unknown>>(module: string | URL) => Promise<T>;
   /** Adds a line to the timeline. */

@@ -15,6 +15,8 @@ export interface Settings {
   readonly breaks: boolean;
   /** The default of the option `failOnWarning`. */
   readonly failOnWarning: boolean;
+  /** Under jest, the modules that the kit loads are instrumented for its coverage report. */
+  readonly coverage: boolean;
   readonly real: RealKind | undefined;
   /** Factor for the timeouts of real servers. */
   readonly slower: number | undefined;
@@ -40,6 +42,7 @@ export function readSettings(env: Readonly<Record<string, string | undefined>>):
     fullTimeline: isSet(env, "VIVARIUM_TIMELINE", "full"),
     breaks: isSet(env, "VIVARIUM_BREAK", "1"),
     failOnWarning: isSet(env, "VIVARIUM_FAIL_ON_WARNING", "1"),
+    coverage: isSet(env, "VIVARIUM_COVERAGE", "1"),
     real: realKind(valueOf(env, "VIVARIUM_REAL") ?? ""),
     slower: wholeNumber(env, "VIVARIUM_SLOWER", 1),
     shard: shardOf(valueOf(env, "VIVARIUM_SHARD") || "1/1"),

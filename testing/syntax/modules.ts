@@ -1,6 +1,7 @@
 /** What the loader must know of a file before it runs. */
 import { compileFunction } from "node:vm";
-import { nameOf, nodesIn, parse, parseFile } from "./parse.ts";
+import type { Node } from "@babel/types";
+import { nameOf, nodesIn, parseFile } from "./parse.ts";
 
 const MOCKING = ["mock", "doMock", "unstable_mockModule"];
 
@@ -25,19 +26,20 @@ export function jestMocksIn(file: string, source: string): string[] {
   return (program === undefined ? [] : nodesIn(program)).flatMap((node) => {
     if (node.type !== "CallExpression" || node.callee.type !== "MemberExpression") return [];
     if (nameOf(node.callee.object) !== "jest" || !MOCKING.includes(nameOf(node.callee) ?? "")) return [];
-    const [specifier] = node.arguments;
-    if (specifier?.type === "TemplateLiteral" && specifier.quasis.length === 1) return specifier.quasis[0]!.value.raw;
-    return specifier?.type === "StringLiteral" ? specifier.value : [];
+    return textOf(node.arguments[0]) ?? [];
   });
 }
 
-/** Turns each `import(…)` in esbuild's output for `file` into a call of that method of `object`. */
-export function redirectImports(file: string, code: string, object: string): string {
-  if (!code.includes("import(")) return code;
-  const program = parse(code);
-  if (program === undefined) throw new SyntaxError(`${file} has syntax that @babel/parser does not know`);
-  const starts = nodesIn(program)
-    .flatMap(({ type, start }) => (type === "Import" ? start! : []))
-    .sort((a, b) => a - b);
-  return [0, ...starts].map((start, i) => code.slice(start, starts[i])).join(`${object}.`);
+/** Whether the file calls `Symbol.for` with a key that begins with `prefix`. A file without that text is not parsed. */
+export function usesSymbol(file: string, source: string, prefix: string): boolean {
+  const program = source.includes(prefix) ? parseFile(file, source) : undefined;
+  return (program === undefined ? [] : nodesIn(program)).some(
+    (node) =>
+      node.type === "CallExpression" && nameOf(node.callee) === "for" && textOf(node.arguments[0])?.startsWith(prefix),
+  );
+}
+
+function textOf(node: Node | undefined): string | undefined {
+  if (node?.type === "TemplateLiteral" && node.quasis.length === 1) return node.quasis[0]!.value.raw;
+  return node?.type === "StringLiteral" ? node.value : undefined;
 }

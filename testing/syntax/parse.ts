@@ -7,7 +7,7 @@ import { outOfSimulation } from "../runtime/runtime.ts";
 const load = RealModule.createRequire(import.meta.url);
 
 /** Parses JavaScript. Undefined if the parser does not know its syntax. */
-export function parse(source: string, plugins: Babel.ParserPlugin[] = []): Node | undefined {
+function parse(source: string, plugins: Babel.ParserPlugin[] = []): Node | undefined {
   const parser = outOfSimulation(() => load("@babel/parser") as typeof Babel);
   try {
     // A function may refer to its surroundings with `super`, `import.meta` or a private name.
@@ -20,7 +20,11 @@ export function parse(source: string, plugins: Babel.ParserPlugin[] = []): Node 
 
 /** Parses JavaScript or TypeScript. Undefined if the parser does not know its syntax. */
 export function parseFile(file: string, source: string): Node | undefined {
-  return parse(source, ["typescript", "decorators-legacy", ...(file.endsWith("ts") ? [] : ["jsx" as const])]);
+  return parse(source, pluginsFor(file));
+}
+
+export function pluginsFor(file: string): Babel.ParserPlugin[] {
+  return ["typescript", "decorators-legacy", ...(file.endsWith("ts") ? [] : ["jsx" as const])];
 }
 
 /** Parses the text of a function or a method. Undefined for a bound or native function. */

@@ -1,10 +1,6 @@
 import { expect, test } from "vitest";
-import {
-  compilesAsCommonJs,
-  jestMocksIn,
-  mayHaveDecorators,
-  redirectImports,
-} from "../../../testing/syntax/modules.ts";
+import { hasDynamicImport, unlink } from "../../../testing/syntax/esm.ts";
+import { compilesAsCommonJs, jestMocksIn, mayHaveDecorators } from "../../../testing/syntax/modules.ts";
 
 test("the kind of a module does not depend on its layout or its comments", () => {
   expect(compilesAsCommonJs("const a=1;export{a}")).toBe(false);
@@ -29,5 +25,7 @@ test.each([
   `class A { import(a = f(1)) { return @import(a); } }`,
   `if (done) return; @import("a");`,
 ])("only the dynamic imports are redirected in %s", (code) => {
-  expect(redirectImports("a.js", code.replaceAll("@", ""), "kit")).toBe(code.replaceAll("@", "kit."));
+  const source = code.replaceAll("@", "");
+  expect(unlink("a.js", source, "kit").body).toBe(code.replaceAll("@", "kit."));
+  expect(hasDynamicImport("a.js", `async function lazy() { ${source} }`)).toBe(code.includes("@"));
 });

@@ -5,16 +5,14 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { compileFunction } from "node:vm";
 import type * as Esbuild from "esbuild";
-import { redirectImports } from "../../syntax/modules.ts";
+import type { Import, Unlinked } from "../../syntax/esm.ts";
+import { hasDynamicImport, unlink } from "../../syntax/esm.ts";
+import { usesSymbol } from "../../syntax/modules.ts";
+import { hasRenamed, hoistNameHelper } from "../../syntax/names.ts";
 import type { Callback } from "../patch.ts";
 import { isSandboxed, RealModule } from "../platform.ts";
+import { sandboxContext, withJestCoverage } from "./jest.ts";
 import { projectOf, withDecoratorMetadata } from "./tsconfig.ts";
-
-export interface Import {
-  readonly specifier: string;
-  /** The imported name is `*` for the namespace. Undefined for `export * from`. */
-  readonly names: readonly (readonly [imported: string, local: string])[] | undefined;
-}
 
 export interface Compiled {
   /** Undefined for CommonJS. */
@@ -25,15 +23,9 @@ export interface Compiled {
 }
 
 const HOOKS = "__vivarium";
-/** Marks the file of undici that keeps its dispatcher on `globalThis`. */
+/** The symbols under which undici keeps its dispatcher on `globalThis`. */
 const UNDICI = "undici.globalDispatcher.";
-/** In esbuild's output these statements start a line, and all local exports are in one list. */
-const IMPORT = /^(import (?:[^;]*? from )?|export \* from )("[^"]*")[^;]*;$/gm;
-const EXPORTS = /^export \{([^}]*)\};$/m;
-/** In esbuild's output: an identifier from which a class or function gets its name. */
-const NAMING =
-  /\b(?:class|function\*?) ([\w$]+)|(?<![\w$.])([\w$]+) (?:\?\?|\|\|)?= (?=async\b|function\b|class\b|\(.*(?:=>|[{[]$))/gm;
-const NAME_HELPER = /^var (__name\d*) = \(target, value\) => .*;$/m;
+const TYPED = /\.([cm]?ts|[jt]sx)$/;
 const compiled = new Map<string, Compiled>();
 const sourceMaps = new Map<string, string>();
 const load = RealModule.createRequire(import.meta.url);
@@ -45,18 +37,18 @@ export function compile(file: string): Compiled {
 }
 
 function compileFile(file: string): Compiled {
-  const source = readFileSync(file, "utf8")
-    .replace(/^\uFEFF/, "")
-    .replace(/^#!/, "//");
+  const text = readFileSync(file, "utf8");
+  const content = text.startsWith("\uFEFF") ? text.slice(1) : text;
   const commonJs = (code: string): Compiled => ({
     evaluate: toFunction(file, `exports, require, module, __filename, __dirname, ${HOOKS}`, code),
   });
-  if (file.endsWith(".json")) return commonJs(`module.exports = JSON.parse(${JSON.stringify(source)});`);
+  if (file.endsWith(".json")) return commonJs(`module.exports = JSON.parse(${JSON.stringify(content)});`);
+  const source = withJestCoverage(file, content.startsWith("#!") ? `//${content.slice(2)}` : content);
   if (!isDeclaredEsm(file)) {
-    const isPlain =
-      !/\.(c?ts|[jt]sx)$/.test(file) && !/\bimport\s*(\(|\/[*/])/.test(source) && !source.includes(UNDICI);
     try {
-      return commonJs(isPlain ? source : `\n${transform(file, source, "cjs")}`);
+      const plain = TYPED.test(file) ? undefined : commonJs(source);
+      if (plain !== undefined && !hasDynamicImport(file, source) && !usesSymbol(file, source, UNDICI)) return plain;
+      return commonJs(`\n${transform(file, source, "cjs").body}`);
     } catch {
       // Like Node, try ESM next. A syntax error is reported from there, with its line.
     }
@@ -69,78 +61,47 @@ function compileFile(file: string): Compiled {
  * first yields to let its imports load, and `with` resolves the imported names, which keeps them live.
  */
 function compileEsm(file: string, source: string): Compiled {
-  const code = transform(file, source, "esm");
-  const imports = [...code.matchAll(IMPORT)].map(([, clause, specifier]) => ({
-    specifier: JSON.parse(specifier!) as string,
-    names: clause!.startsWith("export") ? undefined : importedNames(clause!),
-  }));
-  const getters = pairsOf(EXPORTS.exec(code)?.[1]).map(([local, exported]) => `get ${exported}() { return ${local}; }`);
-  const blank = (statement: string): string => statement.replace(/.+/g, "");
-  const body = code.replace(IMPORT, blank).replace(EXPORTS, blank);
+  let unlinked: Unlinked;
+  let hasTopLevelAwait = false;
+  try {
+    unlinked = transform(file, source, "esm");
+  } catch {
+    // Any other error occurs again.
+    hasTopLevelAwait = true;
+    unlinked = transform(file, source, "esm", hasTopLevelAwait);
+  }
+  const { imports, exports, body } = unlinked;
+  const getters = exports.map(([exported, local]) => `get ${JSON.stringify(exported)}() { return ${local}; }`);
   const generator = `function* () { "use strict"; ${HOOKS}.define({ ${getters.join(", ")} }); yield;\n${body}\n}`;
   const build = (prefix: string): Callback =>
     toFunction(file, HOOKS, `with (${HOOKS}.bindings) return ${prefix} ${generator}`, pathToFileURL(file).href);
-  // `await (x)` would also parse as a call in a plain generator, so esbuild has to tell.
-  const hasTopLevelAwait = /\bawait\b/.test(body) && !parsesWithoutAwait(body);
   return { imports, hasTopLevelAwait, evaluate: build(hasTopLevelAwait ? "async" : "") };
 }
 
-function parsesWithoutAwait(code: string): boolean {
-  try {
-    esbuild().transformSync(code, { supported: { "top-level-await": false } });
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-/** `a, b as c` as pairs of names. */
-function pairsOf(list: string = ""): [string, string][] {
-  return [...list.matchAll(/("[^"]*"|[^\s,]+)(?: as ("[^"]*"|[^\s,]+))?/g)].map(([, from, to = from]) => [from!, to!]);
-}
-
-function importedNames(clause: string): [string, string][] {
-  const list = clause.replace(/^import |from $/g, "").replace(/^[^\s{*,]+/, "default as $&");
-  return pairsOf(list.replace(/[{}"]/g, ""));
-}
-
-function transform(file: string, source: string, format: "cjs" | "esm"): string {
-  const isTyped = /\.([cm]?ts|[jt]sx)$/.test(file);
+function transform(file: string, source: string, format: "cjs" | "esm", mayAwait: boolean = false): Unlinked {
   const input = withDecoratorMetadata(file, source) ?? source;
   const options: Esbuild.TransformOptions = {
-    tsconfigRaw: JSON.stringify({ compilerOptions: isTyped ? projectOf(file)?.compilerOptions : {} }),
+    tsconfigRaw: JSON.stringify({ compilerOptions: TYPED.test(file) ? projectOf(file)?.compilerOptions : {} }),
     format,
     sourcefile: file,
     loader: file.endsWith("x") ? "tsx" : file.endsWith("ts") ? "ts" : "js",
     target: `node${process.versions.node}`,
-    // Without template literals, no text in a string can start a line.
-    supported: { "template-literal": false },
-    define: { "import.meta": `${HOOKS}.meta`, ...(source.includes(UNDICI) && { globalThis: `${HOOKS}.undiciGlobal` }) },
+    supported: { "top-level-await": mayAwait },
+    define: {
+      "import.meta": `${HOOKS}.meta`,
+      ...(usesSymbol(file, source, UNDICI) && { globalThis: `${HOOKS}.undiciGlobal` }),
+    },
     charset: "utf8",
     legalComments: "none",
     sourcemap: true,
     sourcesContent: !/[/\\]node_modules[/\\]/.test(file),
   };
-  let { code, map } = esbuild().transformSync(input, options);
+  let output = esbuild().transformSync(input, options);
   // `keepNames` adds calls to the text of functions and slows them, so only the files that need it get it.
-  if (hasRenamed(input, code)) {
-    ({ code, map } = esbuild().transformSync(input, { ...options, keepNames: true }));
-    // In an import cycle, a function may be called before the first statement of its module has run.
-    code = code.replace(
-      NAME_HELPER,
-      'function $1(target, value) { return ({}).constructor.defineProperty(target, "name", { value, configurable: true }); }',
-    );
-  }
-  sourceMaps.set(file, map);
-  return redirectImports(file, code, HOOKS);
-}
-
-/** esbuild renames an identifier that shadows another, and names a default export. Its own helpers begin with `__`. */
-function hasRenamed(source: string, code: string): boolean {
-  const words = new Set(source.split(/[^\w$]+/));
-  return [...code.matchAll(NAMING)].some(
-    ([, declared, name = declared!]) => !words.has(name) && !name.startsWith("__"),
-  );
+  const keepNames = hasRenamed(source, output);
+  if (keepNames) output = esbuild().transformSync(input, { ...options, keepNames });
+  sourceMaps.set(file, output.map);
+  return unlink(file, keepNames ? hoistNameHelper(output) : output.code, HOOKS);
 }
 
 /** `filename`: what call sites report. */
@@ -152,11 +113,13 @@ function toFunction(file: string, parameters: string, body: string, filename: st
     module._compile(`module.exports = function (${parameters}) {${body}\n}${inlineMap(file)}`, file, "commonjs");
     return Object.assign(module.exports as Callback, { module });
   }
-  if (!isSandboxed)
-    return compileFunction(sourceMaps.has(file) ? body + comments : body, parameters.split(", "), {
-      filename,
-    }) as Callback;
-  // Only indirect eval compiles in jest's sandbox, which has the patched globals.
+  const parsingContext = isSandboxed ? sandboxContext() : undefined;
+  if (!isSandboxed || parsingContext !== undefined) {
+    // jest's coverage provider "v8" skips a script with a sourceURL. It would take the positions for those of its own copy.
+    const code = isSandboxed || sourceMaps.has(file) ? body + comments : body;
+    return compileFunction(code, parameters.split(", "), { filename, parsingContext }) as Callback;
+  }
+  // Without that context, only indirect eval compiles in jest's sandbox, which has the patched globals.
   // oxlint-disable-next-line no-eval
   return (0, eval)(`(function (${parameters}) {${body}\n})${comments}`) as Callback;
 }
