@@ -18,6 +18,7 @@ import type { PeerActor } from "../../../core/server/peer.ts";
 import { EpochSteps } from "./epoch-steps.ts";
 import { Steps } from "./steps.ts";
 import type { Observer } from "../../faults/fact-listener.ts";
+import type { Fault } from "../../faults/table.ts";
 import type { Finding, ReportViolation } from "../../base/finding.ts";
 import { finding } from "../../base/finding.ts";
 
@@ -29,6 +30,10 @@ export class ServerSteps implements Observer {
   readonly #epochs: EpochSteps;
   /** An operator has allowed a loss of data, with a command or a setting. */
   #isLossAllowed = false;
+  /** For a server whose disk is ahead of what it knows to be durable: the last txn that it knows of. */
+  readonly #knownDurable = new Map<string, number>();
+  /** Servers from which a fault has removed logs since their last recovery. */
+  readonly #withoutLogs = new Set<string>();
 
   constructor(steps: ZabSteps) {
     this.#steps = steps;
@@ -49,11 +54,22 @@ export class ServerSteps implements Observer {
   }
 
   onSynced(host: string, how: SyncMode, zxid: number): void {
+    if (how !== "diff") this.#knownDurable.delete(host);
     if (how !== "diff" && !this.#steps.isOff) this.#steps.installing.set(host, zxid);
   }
 
   onDurable(host: string, zxid: number): void {
     this.#steps.notifiedDurable.set(host, zxid);
+    this.#knownDurable.delete(host);
+  }
+
+  onAcknowledged(host: string, zxid: number): void {
+    if (zxid > (this.#knownDurable.get(host) ?? zxid)) this.#knownDurable.set(host, zxid);
+  }
+
+  onFault(fault: Fault): void {
+    if (fault.kind === "loseFiles" && (fault.files === "logs" || fault.files === "newestLog"))
+      this.#withoutLogs.add(fault.host);
   }
 
   onDiskOp(host: string, request: DiskRequest, outcome: DiskOutcome): void {
@@ -123,12 +139,26 @@ export class ServerSteps implements Observer {
     const peer = this.#steps.setup.peerOf(server.name)!;
     this.#readProposedConfig(server.name, peer);
     this.#steps.unseen.delete(server.name);
+    this.#dropUnmarkedLog(server);
     this.#steps.endInstall(server, peer);
     this.#steps.beforeRestart(server, peer);
     this.#restart(this.#steps, server, peer, "restarts");
     this.#running.add(server.name);
     this.#isLossAllowed ||= peer.ensemble.recoverFromBestCopy === true;
     this.#noteLoss(server);
+  }
+
+  /**
+   * A new log is synced, then marked, and only then acknowledged. If a fault removes it before its mark, the disk is
+   * that of a server that never logged its txns. No start can notice that, and no quorum has counted them.
+   */
+  #dropUnmarkedLog(server: Server): void {
+    const { state, setup } = this.#steps;
+    const known = this.#knownDurable.get(server.name) ?? server.durable;
+    this.#knownDurable.delete(server.name);
+    if (!this.#withoutLogs.delete(server.name)) return;
+    while (server.durable > known && !setup.disks.holds(server.name, server.durable))
+      server.durable = previous(state, server.durable);
   }
 
   #historyOf({ database }: PeerActor): number | undefined {
@@ -165,8 +195,9 @@ export class ServerSteps implements Observer {
       at = previous(steps.state, at);
       if (!isDurable) zxid = at;
     }
-    if (zxid > server.durable)
-      steps.take(server.name, persist, { server, zxid }, () => [finding`has made ${{ zxid }} durable`]);
+    if (zxid <= server.durable) return;
+    if (!this.#knownDurable.has(server.name)) this.#knownDurable.set(server.name, server.durable);
+    steps.take(server.name, persist, { server, zxid }, () => [finding`has made ${{ zxid }} durable`]);
   }
 
   onRole(name: string, role: RoleName, epoch: number): void {

@@ -5,6 +5,8 @@ import { clientAt } from "../../../scenarios/client-at.ts";
 import { crashAt, faultAt } from "../../../sim/faults/records.ts";
 import type { Scenario, Step } from "../../../sim/index.ts";
 import { FAST_DISK, runScenario, scenario } from "../../../sim/index.ts";
+import { Disk } from "../../../sim/world/disk/disk.ts";
+import { around, violationWith } from "../../support/planted-bugs.ts";
 import { runWithHistory } from "../../support/simulated.ts";
 import { EPOCH_NOT_WRITTEN } from "../../../core/storage/epochs.ts";
 import { Code } from "../../../core/protocol/codes.ts";
@@ -218,4 +220,26 @@ test("P1: the probe that leads without a lineage does not expect a DIFF to be ta
 test.each([4, 6])("P1: the probe that follows passes with %i voters, half of which meet every quorum", (voters) => {
   const probed = scenario({ voters, phases: ["service"], probes: ["followers"], calmAt: 200 });
   expect(runScenario(probed).violation).toBeUndefined();
+});
+
+/** server2 loses power, and then its only log. */
+function losingTheLog(when) {
+  const faults = [
+    { when, fault: { kind: "crash", host: "server2", power: "nothing", seed: 0, down: 1000 } },
+    faultAt(100, { kind: "loseFiles", host: "server2", files: "newestLog", down: 100 }),
+  ];
+  return (seed: number) => scenario({ seed, faults, phases: [] });
+}
+
+test("D4: a server loses a log that it had synced, but not yet marked or acknowledged", () => {
+  const withSeed = losingTheLog({ host: "server1", fact: "acknowledged", nth: 3 });
+  for (let seed = 1; seed <= 20; seed++) expect(runScenario(withSeed(seed)).violation).toBeUndefined();
+});
+
+test("D4 is violated if a server does not notice the loss of a log that it had acknowledged", () => {
+  const withoutMarks = around(Disk, "put", (put, disk, file, bytes) => {
+    put(file, bytes);
+    for (const name of disk.names()) if (name.includes("/newestLog.")) put(name, undefined);
+  });
+  expect(violationWith(withoutMarks, losingTheLog({ at: 50 })(1))?.invariant).toBe("D4");
 });
