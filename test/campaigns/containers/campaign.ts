@@ -4,7 +4,8 @@
  * ~/.cache/vivarium/image-base. podman runs the image alone, and then as three pods with the manifest's command,
  * environment, security context, volumes and probes. dnsmasq serves their names. The campaign fails if the pod or its
  * container has a field that it does not know. Then podman runs the services of the manual's compose file and of twelve
- * public files that were written for other images. Last, the manual's ensemble loses two volumes, and starts in each order.
+ * public files that were written for other images. The manual's ensemble loses two volumes, and starts in each order.
+ * Last, a tree outgrows its container's memory limit.
  */
 import { join } from "node:path";
 import { temporaryDirectory } from "../../interop/support/processes.ts";
@@ -31,6 +32,7 @@ export const campaign: Campaign<{ tries: number }> = {
       console.log(line);
     for (let attempt = 0; attempt < tries; attempt++)
       console.log(await runIsolated<string>(new URL("lost-volumes.ts", import.meta.url), { store, attempt }));
+    console.log(await runIsolated<string>(new URL("memory-limit.ts", import.meta.url), store));
     return { writes };
   },
 };
