@@ -11,7 +11,7 @@ import { subtreeOf } from "../../core/storage/past/nodes.ts";
 import { reachOf } from "../../core/storage/past/reach.ts";
 import type { PastTree } from "../../core/storage/past/replay.ts";
 import { newestTree, treeAt, treeAtTime, treeBefore, unprovenTree } from "../../core/storage/past/tree-at.ts";
-import { closeMissingAcls } from "../../core/storage/missing-acls.ts";
+import { pathsWithoutAcl } from "../../core/storage/missing-acls.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { isAtOrBelow, ZOOKEEPER_PATH } from "../../core/tree/paths.ts";
 import { plural } from "../../sim/base/text.ts";
@@ -98,7 +98,7 @@ async function findInexact(files: PastFiles, root: string): Promise<Found | stri
   const tree = unprovenTree(files)?.tree;
   if (tree === undefined) return "no snapshot can be read";
   if (tree.find(root) === NO_NODE) return `these files do not have ${root}`;
-  for (const path of closeMissingAcls(tree))
+  for (const path of pathsWithoutAcl(tree))
     if (isAtOrBelow(path, root))
       await note(
         `The snapshot lacks the ACL of ${path}, so its exported ACL admits no client. Edit that before an import.`,

@@ -37,6 +37,7 @@ import type { Layout } from "./listing.ts";
 import { DATA_ROOT, LOG_ROOT, entriesOf } from "./listing.ts";
 import type { Jump, LoggedTxn } from "./log-replay.ts";
 import { mayLackWrites } from "./log-replay.ts";
+import { pathsWithoutAcl } from "./missing-acls.ts";
 import { autopurge } from "./purge.ts";
 import { SnapshotWriter } from "./snapshot-writer.ts";
 import { checkStrayFiles } from "./stray-files.ts";
@@ -64,6 +65,7 @@ export interface Recovered {
 }
 
 const UNSYNCED_LOGS_DROPPED = "with forceSync=no, a power loss left logs empty or behind a gap: starting without them";
+const ACLS_MISSING = "the snapshot and the logs lack the ACLs of some nodes, so those nodes admit no client";
 const UNUSABLE = "the data directory cannot be used";
 
 export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS, onTree?: OnTree): DiskJob<Recovered> {
@@ -157,6 +159,8 @@ function recoveredFrom(io: DiskIo, history: History): Recovered {
       invalid: "digest",
     });
   }
+  const closed = pathsWithoutAcl(tree);
+  if (closed.length > 0) io.cx.facts.log("warn", ACLS_MISSING, { nodes: closed.length, first: closed[0]! });
   return {
     tree,
     sessions,

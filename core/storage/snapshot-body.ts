@@ -15,7 +15,8 @@ import { readAclVector, writeAclVector } from "../protocol/data.ts";
 import type { Acl } from "../protocol/data.ts";
 import { OPEN_ACL_ID } from "../tree/acl-cache.ts";
 import { NO_NODE } from "../tree/data-tree.ts";
-import type { DataTree, StatPersisted } from "../tree/data-tree.ts";
+import type { DataTree, NodeRef, StatPersisted } from "../tree/data-tree.ts";
+import { CONFIG_PATH } from "../tree/paths.ts";
 import { PreorderCursor } from "../tree/preorder-cursor.ts";
 import { largerThanAllowed } from "./files.ts";
 import { NODE_FIXED_BYTES, TERMINATOR } from "./formats.ts";
@@ -29,6 +30,8 @@ export class SnapshotBodyWriter {
   /** The last txn applied when the walk began, and the ids of the ACLs that existed then. */
   readonly #begunAt: Zxid;
   readonly #aclIds: ReadonlySet<number>;
+  readonly #config: NodeRef;
+  readonly #configAcl: number;
   /** The czxid of the newest node that was left out. */
   #leftOut = 0;
   #phase: "session-count" | "sessions" | "acls" | "nodes" | "done" = "session-count";
@@ -41,6 +44,8 @@ export class SnapshotBodyWriter {
     this.#begunAt = tree.lastProcessedZxid;
     this.#acls = tree.aclEntries();
     this.#aclIds = new Set(this.#acls.map(([id]) => id));
+    this.#config = tree.find(CONFIG_PATH);
+    this.#configAcl = this.#config === NO_NODE ? OPEN_ACL_ID : tree.aclId(this.#config);
     this.#cursor = new PreorderCursor(tree);
   }
 
@@ -99,7 +104,8 @@ export class SnapshotBodyWriter {
   /**
    * ACLs are written before the nodes, so a node may have a newer ACL that the snapshot lacks. Java cannot even replay
    * a create below such a node (ZOOKEEPER-4846). Here a node created since is left out, and an ACL set since is written
-   * as the open one. Log replay restores both.
+   * as the open one. Log replay restores both. Until then, our loader closes that node, which it knows by an ACL version
+   * above 0. The ACL version of the config node begins at -1, so that node is written with its earlier ACL.
    */
   #nextNode(w: Writer): boolean {
     const tree = this.#tree;
@@ -115,7 +121,8 @@ export class SnapshotBodyWriter {
     }
     this.nodeCount++;
     const acl = tree.aclId(node);
-    tree.writeSnapshotNode(w, node, this.#aclIds.has(acl) ? acl : OPEN_ACL_ID);
+    const substitute = node === this.#config && tree.aversion(node) === 0 ? this.#configAcl : OPEN_ACL_ID;
+    tree.writeSnapshotNode(w, node, this.#aclIds.has(acl) ? acl : substitute);
     return true;
   }
 }

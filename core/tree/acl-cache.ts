@@ -82,9 +82,12 @@ export class AclCache {
     return true;
   }
 
-  /** The local id for a snapshot's id. Increments its reference count. */
-  useLoaded(id: number): number {
-    if (id === OPEN_ACL_ID) return id;
+  /**
+   * The local id for a snapshot's id. Increments its reference count. No setACL gives a node {@link OPEN_ACL_ID}, so with
+   * an ACL version above 0 that id stands for an ACL that the snapshot lacks.
+   */
+  useLoaded(id: number, aversion: number): number {
+    if (id === OPEN_ACL_ID && aversion <= 0) return id;
     const entry = this.#loaded.get(id) ?? this.#entryOf(CLOSED_ACL);
     entry.uses++;
     return entry.id;
@@ -154,8 +157,9 @@ function isSameAcl(a: readonly Acl[], b: readonly Acl[]): boolean {
   return true;
 }
 
-/** Lengths make the parts unambiguous. */
+/** Lengths make the parts unambiguous. A missing ACL does not share its entry with an equal one that a client has set. */
 function keyOf(acl: readonly Acl[]): string {
+  if (acl === CLOSED_ACL) return "missing";
   let key = "";
   for (const { perms, scheme, id } of acl) key += `;${perms}:${scheme.length}:${scheme}:${id.length}:${id}`;
   return key;

@@ -66,11 +66,12 @@ export class BulkLoad {
     if (dataLength > 0) words[w + DATA_BLOCK] = slab.storeFrom(view, dataAt, dataLength);
     words[w + DATA_LENGTH] = dataLength;
     words[w + FLAGS] = state.flagsBelow(parent, this.#path, pathLength);
-    words[w + ACL_ID] = state.acls.useLoaded(aclId);
+    const aversion = view.getInt32(statAt + 40);
+    words[w + ACL_ID] = state.acls.useLoaded(aclId, aversion);
     words[w + VERSION] = view.getInt32(statAt + 32);
     const cversion = view.getInt32(statAt + 36);
     if (cversion !== 0) state.setCversion(n, cversion);
-    words[w + AVERSION] = view.getInt32(statAt + 40);
+    words[w + AVERSION] = aversion;
     words[w + OWNER_HIGH] = ownerHigh;
     words[w + OWNER_LOW] = ownerLow;
     readLongs(view, statAt, nodes.doublesOf(n), w >> 1);

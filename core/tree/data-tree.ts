@@ -384,11 +384,11 @@ export class DataTree implements CursorSource {
       if (!this.#endBulkLoad()) return false;
       state.locate(path);
       if (state.locatedParent === NO_NODE || state.located !== NO_NODE) return false;
-      const acl = state.acls.useLoaded(aclId);
+      const acl = state.acls.useLoaded(aclId, stat.aversion);
       n = state.insert(state.locatedParent, data, acl, high, ownerLow(stat.ephemeralOwner), undefined);
     } else {
       state.setData(ROOT, data, undefined);
-      state.nodes.setInt(ROOT, At.ACL_ID, state.acls.useLoaded(aclId));
+      state.nodes.setInt(ROOT, At.ACL_ID, state.acls.useLoaded(aclId, stat.aversion));
     }
     this.#setStat(n, stat);
     return true;

@@ -9,7 +9,7 @@ import type { ServerConfig } from "../../core/config.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import type { Compression } from "../../core/storage/files.ts";
 import { baseNameOf, snapshotsIn } from "../../core/storage/files.ts";
-import { closeMissingAcls } from "../../core/storage/missing-acls.ts";
+import { pathsWithoutAcl } from "../../core/storage/missing-acls.ts";
 import { recover } from "../../core/storage/recovery.ts";
 import type { Image } from "../../core/storage/restore-files.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
@@ -116,7 +116,7 @@ function backupOf(image: Image, recorded: Zxid, hasExactData: boolean | undefine
   const newest = newestIn(image.tree);
   const zxid = Math.max(recorded, newest.zxid) as Zxid;
   image.tree.lastProcessedZxid = zxid;
-  const closed = closeMissingAcls(image.tree);
+  const closed = pathsWithoutAcl(image.tree);
   const isExact = closed.length === 0 && hasExactData;
   return {
     image,

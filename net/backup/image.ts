@@ -11,7 +11,6 @@ import type { ServerState } from "../../core/pipeline/state.ts";
 import { readTxnEntry, writeTxn, writeTxnHeader } from "../../core/protocol/txns.ts";
 import { emptyTree } from "../../core/storage/empty-tree.ts";
 import { snapshotHeader, TERMINATOR } from "../../core/storage/formats.ts";
-import { closeMissingAcls } from "../../core/storage/missing-acls.ts";
 import type { Image } from "../../core/storage/restore-files.ts";
 import { SnapshotBodyWriter } from "../../core/storage/snapshot-body.ts";
 import { SnapshotReader } from "../../core/storage/snapshot-reader.ts";
@@ -117,6 +116,5 @@ export async function decodeImage(chunks: AsyncIterable<Uint8Array>, config: Ser
   const zxid = reader.lastZxid ?? reader.writtenUntil;
   if (zxid === undefined) return "it does not record its last zxid";
   tree.lastProcessedZxid = zxid;
-  closeMissingAcls(tree);
   return { tree, sessions: reader.sessions };
 }

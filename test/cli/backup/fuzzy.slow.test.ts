@@ -1,4 +1,4 @@
-/** Seeds and restores from a snapshot that was written under load, without its log. */
+/** Starts, seeds and restores from a snapshot that was written under load, without its log. */
 import { execFile } from "node:child_process";
 import fs from "node:fs";
 import { promisify } from "node:util";
@@ -36,6 +36,10 @@ async function writeSnapshot(site: Site, txn, { lacksWrite = false, digestEnable
 const NAMED = { code: 0, stdout: expect.stringContaining("lacks the ACL of /app,") };
 const seed = (site: Site, ...source: string[]) => vivarium(site, "backup", "seed", "zoo.cfg", ...source, "--yes");
 const WAYS = {
+  "a start from the file alone": async (site) => {
+    fs.cpSync(site.path("copy"), site.path("data/version-2"), { recursive: true });
+    await site.start();
+  },
   "a seed from the file": async (site) => {
     expect(await seed(site, SNAPSHOT)).toMatchObject(NAMED);
     await site.start();

@@ -1,10 +1,12 @@
 import { expect, test } from "vitest";
 import { Writer } from "../../../core/jute/writer.ts";
-import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
+import { OPEN_ACL_UNSAFE, READ_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import type { Acl } from "../../../core/protocol/data.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { Txn } from "../../../core/protocol/txns.ts";
+import { pathsWithoutAcl } from "../../../core/storage/missing-acls.ts";
 import { SnapshotStreamReader, SnapshotStreamWriter } from "../../../core/storage/snapshot-stream.ts";
+import { CLOSED_ACL } from "../../../core/tree/acl-cache.ts";
 import { NO_NODE } from "../../../core/tree/data-tree.ts";
 import type { StatPersisted } from "../../../core/tree/data-tree.ts";
 import { newTree } from "../../support/storage-history.ts";
@@ -97,7 +99,7 @@ test("snapshot stream: every node's ACL is in the ACL table, despite concurrent 
   const begun = someTree().lastProcessedZxid;
   const table = new Set([-1, ...reader.tree.aclEntries().map(([id]) => id)]);
   for (let n = 0; n < 200; n++) expect(table).toContain(reader.tree.aclId(reader.tree.find(`/a/n${n}`)));
-  expect(reader.tree.acl(reader.tree.find("/a/n3"))).toEqual(OPEN_ACL_UNSAFE);
+  expect(reader.tree.acl(reader.tree.find("/a/n3"))).toEqual(CLOSED_ACL);
   expect(reader.tree.children(reader.tree.find("/a/n3"))).toEqual([]);
   reader.tree.lastProcessedZxid = begun;
   for (const txn of later) apply(reader.tree, txn);
@@ -166,3 +168,28 @@ test("snapshot stream: a node that comes twice is rejected", () => {
   stream.write("/a/n198", stream.indexOf("/a/n199"));
   expect(read(readerOf(), stream, [1 << 20])[0]).toBe("malformed");
 });
+
+test.each([
+  ["/", CLOSED_ACL, ["/"]],
+  ["/a", CLOSED_ACL, ["/a"]],
+  ["/zookeeper/config", READ_ACL_UNSAFE, []],
+])(
+  "snapshot stream: an ACL that is set on %s meanwhile opens no node, and replay restores it",
+  (path, acl, missing) => {
+    const [tree, w, reader] = [someTree(), new Writer(), readerOf()];
+    const setAcl = (path, acl) => ({ type: OpCode.setACL, path, acl, version: tree.aversion(tree.find(path)) + 1 });
+    const aclOf = (path) => reader.tree.acl(reader.tree.find(path));
+    // A client may set either of these itself.
+    apply(tree, setAcl("/a/n1", OPEN_ACL_UNSAFE));
+    apply(tree, setAcl("/a/n2", [...CLOSED_ACL]));
+    const writer = new SnapshotStreamWriter(tree, []);
+    const txn = setAcl(path, [{ scheme: "ip", id: "127.0.0.9", perms: 31 }]);
+    apply(tree, txn);
+    expect(writer.produce(w, 1000)).toBe(true);
+    expect(read(reader, w.bytes.slice(0, w.length), [1 << 20])[0]).toBe("done");
+    expect([path, "/a/n1", "/zookeeper"].map(aclOf)).toEqual([acl, OPEN_ACL_UNSAFE, OPEN_ACL_UNSAFE]);
+    expect(pathsWithoutAcl(reader.tree)).toEqual(missing);
+    apply(reader.tree, txn);
+    expect([aclOf(path), pathsWithoutAcl(reader.tree)]).toEqual([txn.acl, []]);
+  },
+);

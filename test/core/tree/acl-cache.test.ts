@@ -44,10 +44,10 @@ test("ACL cache: a snapshot's ACLs get new ids, and unused ones are dropped", ()
   expect(cache.load(7, READ_ACL_UNSAFE)).toBe(true);
   expect(cache.load(2 ** 40, bob(1))).toBe(true);
   expect([cache.load(0, bob(1)), cache.load(-1, bob(1))]).toEqual([false, false]);
-  expect(cache.useLoaded(2 ** 40)).toBe(2);
-  expect(cache.useLoaded(OPEN_ACL_ID)).toBe(OPEN_ACL_ID);
+  expect(cache.useLoaded(2 ** 40, 0)).toBe(2);
+  expect(cache.useLoaded(OPEN_ACL_ID, 0)).toBe(OPEN_ACL_ID);
   // One that the snapshot does not define is closed to every client.
-  const unknown = cache.useLoaded(9);
+  const unknown = cache.useLoaded(9, 0);
   expect(cache.aclOf(unknown)[0]!.perms).toBe(0);
   cache.finishLoad();
   expect(cache.entries().map(([id]) => id)).toEqual([2, unknown]);
