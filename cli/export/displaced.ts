@@ -37,6 +37,10 @@ export function isDisplaced(node: ExportedNode, { data, stat }: Existing): boole
   return data === undefined ? undefined : !isSameData(data, node.data);
 }
 
+export function mayBeCopy({ stat, acl }: Existing): boolean {
+  return stat?.aversion !== 0 || isSameAcl(acl?.slice(-1) ?? [], [UNFINISHED]);
+}
+
 export function bySequence(a: { readonly path: string }, b: { readonly path: string }): number {
   return sequenceOf(a.path) - sequenceOf(b.path);
 }
@@ -66,8 +70,7 @@ export async function findCopies(
   for (let at = 0; at < newer.length; at += NODES_IN_FLIGHT) {
     const some = newer.slice(at, at + NODES_IN_FLIGHT);
     for (const [i, live] of (await Promise.all(some.map((path) => inspect(session, path)))).entries()) {
-      if (live === undefined || (live.stat?.aversion === 0 && !isSameAcl(live.acl?.slice(-1) ?? [], [UNFINISHED])))
-        continue;
+      if (live === undefined || !mayBeCopy(live)) continue;
       if (live.data === undefined) isComplete = false;
       const node = live.data === undefined ? undefined : waiting.get(keyOf(some[i]!, live.data))?.pop();
       if (node !== undefined) copies.set(node.path, some[i]!);

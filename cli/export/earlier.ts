@@ -1,9 +1,9 @@
 /** Finds what has become of the sequential nodes that an earlier import of the same file has brought back. */
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { parentPath } from "../../core/tree/paths.ts";
-import { bySequence, findCopies, sequenceOf } from "./displaced.ts";
+import { bySequence, findCopies, isDisplaced, mayBeCopy, sequenceOf } from "./displaced.ts";
 import type { ImportSession } from "./journal.ts";
-import { childPath, groupBy, inWindow } from "./live.ts";
+import { childPath, groupBy, inspect, inWindow } from "./live.ts";
 import type { Found, Plan } from "./plan.ts";
 
 /** Fills `copies`, `consumed`, `doubtful` and `passed`. In `found`, a rewritten node no longer counts as displaced. */
@@ -23,7 +23,9 @@ export async function recallEarlier(
     nodes.filter(({ path }) => byParent.has(path)),
     async (parent) => {
       await journal.readParent(parent.path);
-      const unknown = byParent.get(parent.path)!.filter((node) => !recall(session, plan, node, found));
+      const byRecord = groupBy(byParent.get(parent.path)!, (node) => journal.earlier(node) !== undefined);
+      await inWindow(byRecord.get(true) ?? [], (node) => recall(session, plan, node, found));
+      const unknown = byRecord.get(false) ?? [];
       journal.markBack(unknown.filter((node) => found.get(node)?.isDisplaced === false));
       const away = unknown.filter((node) => !found.has(node) || found.get(node)!.isDisplaced === true);
       if (away.length === 0) return;
@@ -32,28 +34,37 @@ export async function recallEarlier(
       const left = away.filter(({ path }) => !plan.copies.has(path));
       const { doubtful, unsent } = journal.judge(parent.path, left, (node) => Boolean(found.get(node)?.version));
       journal.markUnsent(unsent);
-      // The server removes a container or a TTL node once its children are consumed.
-      const drained = parent.mode === "persistent" ? [] : left.filter((node) => journal.hadOtherParent(node));
+      const drained = left.filter((node) => journal.hadOtherParent(node, parent.mode === "persistent"));
       for (const { path } of [...doubtful, ...drained].sort(bySequence)) plan.doubtful.add(path);
-      const { creates = 0, deletes = 0 } = journal.countsBefore(parent.path) ?? {};
-      if (!plan.looksForNewer || found.get(parent)?.isOriginal !== false || deletes === 0) return;
-      for (const node of left) if (!found.has(node) && sequenceOf(node.path) < creates) plan.passed.add(node.path);
+      const passed = journal.passedBelow(parent.path);
+      if (!plan.looksForNewer || found.get(parent)?.isOriginal !== false) return;
+      for (const node of left) if (!found.has(node) && sequenceOf(node.path) < passed) plan.passed.add(node.path);
     },
   );
 }
 
-/** False if the journal does not have the node as back. */
-function recall({ journal }: ImportSession, plan: Plan, node: ExportedNode, found: Found): boolean {
-  const [earlier, live] = [journal.earlier(node), found.get(node)];
-  if (earlier === undefined) return false;
-  const { copy, isCertain } = earlier;
-  if (copy === undefined && live !== undefined && live.isDisplaced !== true) return true;
-  if (!isCertain) plan.doubtful.add(node.path);
-  else if (copy !== undefined) plan.copies.set(node.path, childPath(parentPath(node.path), copy));
+/** For a node that the journal has as back. */
+async function recall(session: ImportSession, plan: Plan, node: ExportedNode, found: Found): Promise<void> {
+  const { copy, isCertain, isDone } = session.journal.earlier(node)!;
+  const live = found.get(node);
+  if (copy === undefined && live !== undefined && live.isDisplaced !== true) return;
+  const path = copy === undefined ? node.path : childPath(parentPath(node.path), copy);
+  const copied = copy === undefined ? undefined : await inspect(session, path);
   // Other data that was never written is that of a newer node.
-  else if (live === undefined || live.version === 0) plan.consumed.add(node.path);
-  else found.set(node, { ...live, isDisplaced: false });
-  return true;
+  const isGone = copy === undefined ? live === undefined || live.version === 0 : copied === undefined;
+  // In a restored or cloned ensemble, another node can have the name of the copy.
+  const isOther =
+    copied !== undefined && (!mayBeCopy(copied) || (copied.stat?.version === 0 && isDisplaced(node, copied) === true));
+  if (!isCertain || isOther || (isGone && isDone)) {
+    plan.doubtful.add(node.path);
+    if (copy !== undefined && live === undefined && plan.looksForNewer && plan.choices.doubtful === "create")
+      plan.passed.add(node.path);
+    return;
+  }
+  if (isGone) session.journal.markConsumed(node);
+  if (copy !== undefined) plan.copies.set(node.path, path);
+  else if (isGone) plan.consumed.add(node.path);
+  else found.set(node, { ...live!, isDisplaced: false });
 }
 
 /** A missing node may have a copy too: the newer node that had displaced it may be gone by now. */

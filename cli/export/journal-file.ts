@@ -14,6 +14,8 @@ export class JournalFile {
   #fd: number | undefined;
   /** The lines from before {@link open}. A preview writes nothing. */
   #waiting: string[] = [];
+  /** What this import has read and written. */
+  #bytes = 0;
 
   constructor(exportFile: string) {
     const isFile = fs.statSync(exportFile).isFile();
@@ -23,6 +25,15 @@ export class JournalFile {
 
   get hasWaiting(): boolean {
     return this.#waiting.length > 0;
+  }
+
+  get isOpen(): boolean {
+    return this.#fd !== undefined;
+  }
+
+  /** Another import has written to it since {@link read}. */
+  get hasOtherWriter(): boolean {
+    return this.#fd !== undefined && fs.fstatSync(this.#fd).size !== this.#bytes;
   }
 
   async read(take: (record: unknown) => void): Promise<void> {
@@ -36,6 +47,7 @@ export class JournalFile {
         if (!isFirst && line.startsWith("{") && line.endsWith("]}")) take(JSON.parse(line));
         isFirst = false;
       }
+      this.#bytes = input.bytesRead;
     } catch (error) {
       this.#obstacle = error instanceof SyntaxError ? "that file is damaged" : (error as Error).message;
     } finally {
@@ -45,11 +57,11 @@ export class JournalFile {
 
   /** Returns the reason if it cannot be written. */
   open(): string | undefined {
-    if (this.#obstacle !== undefined) return this.#obstacle;
+    if (this.#obstacle !== undefined || this.isOpen) return this.#obstacle;
     try {
       this.#fd = fs.openSync(this.name, O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW, 0o600);
-      if (fs.fstatSync(this.#fd).size === 0) fs.writeFileSync(this.#fd, HEAD);
-      for (const line of this.#waiting) fs.writeFileSync(this.#fd, line);
+      if (fs.fstatSync(this.#fd).size === 0) this.#write(HEAD);
+      for (const line of this.#waiting) this.#write(line);
       this.sync();
       syncDirectory(path.dirname(this.name));
     } catch (error) {
@@ -63,7 +75,7 @@ export class JournalFile {
   /** The last field of `record` must be a list. */
   append(record: object): void {
     const line = `\n${JSON.stringify(record)}`;
-    if (this.#fd !== undefined) fs.writeFileSync(this.#fd, line);
+    if (this.#fd !== undefined) this.#write(line);
     else if (this.#obstacle === undefined) this.#waiting.push(line);
   }
 
@@ -76,7 +88,18 @@ export class JournalFile {
     this.#fd = undefined;
   }
 
-  remove(): void {
-    if (this.#obstacle === undefined) fs.rmSync(this.name, { force: true });
+  /** False if its directory forbids that. */
+  remove(): boolean {
+    try {
+      fs.rmSync(this.name, { force: true });
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  #write(text: string): void {
+    fs.writeFileSync(this.#fd!, text);
+    this.#bytes += Buffer.byteLength(text);
   }
 }

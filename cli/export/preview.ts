@@ -1,7 +1,7 @@
 /** Describes the plan of an import: as a summary, as a list of every conflict, and as JSON. */
 import { parentPath } from "../../core/tree/paths.ts";
 import { plural } from "../../sim/base/text.ts";
-import { isSequential } from "./displaced.ts";
+import { isSequential, sequenceOf } from "./displaced.ts";
 import { fullPath } from "./live.ts";
 import type { Advance, Compared, Plan } from "./plan.ts";
 import { planOfRenumbered } from "./planning.ts";
@@ -222,6 +222,11 @@ export class Preview {
       lines.push(
         `Warning: ${plural(ambiguous.length, "sequential node")} with the exported name and data will count as restored (${this.#names(ambiguous)}). Unless an earlier import has created them, they are newer nodes, and the exported ones do not come back.`,
       );
+    const reordered = choices.newer === "append" ? this.#reordered() : [];
+    if (reordered.length > 0)
+      lines.push(
+        `Warning: the ORDER of the exported children of ${this.#names(reordered)} will change. Those that get new numbers come after later ones that keep theirs.`,
+      );
     const opened = differing.filter(
       (one) => one.hasNarrowerAcl === true && !one.isOriginal && this.#plan.replacesAcl(one),
     );
@@ -239,6 +244,18 @@ export class Preview {
         "Stop the application first. Until the import ends, it can get numbers that it has had before, and its watches fire.",
       );
     return lines;
+  }
+
+  /** The parents with a displaced child that came before one that stays in place. */
+  #reordered(): string[] {
+    const { displaced, restored } = this.#plan;
+    const lowest = new Map<string, number>();
+    for (const { path } of displaced)
+      lowest.set(parentPath(path), Math.min(sequenceOf(path), lowest.get(parentPath(path)) ?? Infinity));
+    const parents = new Set<string>();
+    for (const path of restored)
+      if (sequenceOf(path) > (lowest.get(parentPath(path)) ?? Infinity)) parents.add(parentPath(path));
+    return [...parents];
   }
 
   /** A step of a counter is a create and a delete. */

@@ -23,6 +23,7 @@ export function openQuestions({ choices, newer, passed, doubtful }: Plan, chroot
       "  If the application has had them all, add -skip doubtful. They are left out.",
       "  If it has had none, or may get them twice, add -doubtful. They are created.",
       "  Otherwise, remove those that it has had from this file, with their descendants, and then add -doubtful.",
+      "  If a second mistake has deleted them, `vivarium data history` prints the export of just that deletion. Import that instead.",
     );
   return lines;
 }

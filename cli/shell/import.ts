@@ -93,6 +93,8 @@ async function importFile(context: CommandContext, call: Arguments): Promise<Res
   try {
     // Without work, this only collects what stays undone.
     await new Importer(session, plan, outcome).run();
+    const isPreview = !hasWork && !call.flags.has("y");
+    if (outcome.failed.length === 0 && choices.creates && !isPreview) journal.finish();
   } catch (error) {
     const acls = plan.guarded.size + plan.unfinished.length > 0 ? ", and to give the nodes their final ACLs" : "";
     context.inform(
@@ -102,7 +104,6 @@ async function importFile(context: CommandContext, call: Arguments): Promise<Res
   } finally {
     journal.file.close();
   }
-  if (outcome.failed.length === 0 && choices.creates && !journal.isKept) journal.file.remove();
   const { created, overwritten, overtaken, renumbered, advanced, failed } = outcome;
   const idle = failed.length === 0 ? "There is nothing to import." : "Nothing was changed.";
   return {

@@ -97,7 +97,8 @@ test.each(fc.sample(drill, { seed: 1, numRuns: sized(3, 25) }))(
       : /^ +If .*queue.*, add (.*?)\./m;
     flags.push(...(choice.exec(text)?.[1]!.split(" ") ?? []));
     for (const writes of interruptions) {
-      await interrupted(shell, writes, undo);
+      // Once the import has succeeded, only the operator can tell consumed jobs from a second mistake.
+      if (!(await interrupted(shell, writes, undo))) flags.push("-skip", "doubtful");
       for (const app of apps) if (app.kind === "queue" && (await zk.exists(app.paths[1]))) await app.take();
     }
     expect(await undo()).toMatchObject({ code: 0 });

@@ -37,7 +37,7 @@ test.each([
     const { shell, all, consume, undo } = await queue(120, newer);
     wasCut = await interrupted(shell, writes, undo);
     await consume(most);
-    expect(await undo()).toMatchObject({ code: 0 });
+    expect(await (wasCut ? undo() : undo("-skip", "doubtful"))).toMatchObject({ code: 0 });
     expect(await consume()).toEqual(all);
   }
 });
@@ -115,4 +115,83 @@ test("if the journal cannot be kept, -renumber is refused, and another import wa
     text: expect.stringContaining("cannot keep its journal"),
   });
   expect(fs.readFileSync(`${file}.journal`, "utf8")).toBe("my notes");
+});
+
+test.each([[[]], [["X"]]])("jobs that are deleted again after a complete import need a choice (%j)", async (newer) => {
+  const { zk, names, consume, undo } = await queue(2, newer);
+  await undo();
+  for (const name of await names()) await zk.delete(`/q/${name}`);
+  expect(await undo()).toEqual({ code: 1, text: expect.stringMatching(/2 nodes in doubt[^]*second mistake/) });
+  expect([(await undo("-skip", "doubtful")).code, await names()]).toEqual([0, []]);
+  for (let i = 0; i < 2; i++) expect((await undo("-doubtful")).code).toBe(0);
+  expect(await consume()).toEqual(["precious 0", "precious 1"]);
+});
+
+test("a node of another client under the name of a copy is not taken for that copy", async () => {
+  const { zk, undo } = await queue(1, ["X"]);
+  const acl = [{ scheme: "ip", id: "127.0.0.1", perms: 31 }];
+  await undo();
+  // This is how the ensemble looks after a rehearsal on its clone, or after a restore.
+  await zk.delete(job(3));
+  await zk.create(job(3), "secret", { acl });
+  expect([(await undo("-acls")).code, (await zk.getACL(job(3))).acl]).toEqual([1, acl]);
+});
+
+test.each(["a preview", "an import to another path"])("%s keeps the journal of an interrupted import", async (step) => {
+  const { shell, run, file, all, consume } = await queue(3);
+  const plain = () => run("import", "-y", "-counters", file);
+  await interrupted(shell, 2, plain);
+  await consume();
+  await (step === "a preview" ? run("import", file) : run("import", "-y", file, "/copy"));
+  expect([(await plain()).code, await consume(), fs.existsSync(`${file}.journal`)]).toEqual([0, all, false]);
+});
+
+test("the journal of an undo does not change the plain imports to another path", async () => {
+  const { zk, run, file, undo } = await queue(1);
+  await undo();
+  for (let i = 0; i < 2; i++) {
+    expect((await run("import", "-y", file, "/copy")).code).toBe(0);
+    await zk.delete("/copy/job-0000000000");
+  }
+});
+
+test("an import that is repeated with access to the parent doubles no job", async () => {
+  const { zk, run, all, consume, undo } = await queue(2);
+  await zk.addAuth("digest", "app:secret");
+  const acl = [
+    { scheme: "world", id: "anyone", perms: 4 },
+    { scheme: "auth", id: "", perms: 31 },
+  ];
+  await zk.create("/q", "old", { acl });
+  expect((await undo()).text).toContain("Log in with addauth, and repeat");
+  await consume();
+  await run("addauth", "digest", "app:secret");
+  expect([(await undo()).code, await consume()]).toEqual([1, all]);
+  expect([(await undo("-skip", "doubtful")).code, await consume()]).toEqual([0, all]);
+});
+
+test("an import that another one overtakes doubles no job", async () => {
+  const [{ shell, hosts, file, all, consume, undo }, other] = [await queue(2, ["X", "Y"]), await setUp()];
+  await other.run("connect", hosts);
+  const multi = shell.zk!.multi.bind(shell.zk);
+  vi.spyOn(shell.zk!, "multi").mockImplementationOnce((...args) => other.run(...UNDO, file).then(() => multi(...args)));
+  expect(await undo()).toEqual({ code: 1, text: expect.stringContaining("Another import") });
+  expect([(await undo()).code, await consume()]).toEqual([0, all]);
+});
+
+test("-append puts no entry before a reader that has gone on during an interruption", async () => {
+  const { shell, run, file, names, consume } = await queue(3, ["X", "Y"]);
+  const append = (...flags) => run("import", "-y", "-counters", "-renumber", "-append", ...flags, file);
+  await interrupted(shell, 1, append);
+  await consume(2);
+  expect(await append()).toEqual({ code: 0, text: expect.stringContaining("ORDER of the exported children of /q") });
+  expect((await names()).map((name) => `/q/${name}`)).toEqual([2, 5, 6].map(job));
+});
+
+test("-append puts a renumbered entry that is deleted again behind the reader", async () => {
+  const { zk, run, file, text } = await queue(1, ["X"]);
+  const append = (...flags) => run("import", "-y", "-counters", "-renumber", "-append", ...flags, file);
+  await append();
+  await zk.delete(job(3));
+  expect([(await append("-doubtful")).code, await text(job(5))]).toEqual([0, "precious 0"]);
 });
