@@ -2,7 +2,6 @@
 import { compileFunction } from "node:vm";
 import type * as Lexer from "es-module-lexer";
 import { RealModule } from "../runtime/platform.ts";
-import { compilesAsCommonJs } from "./modules.ts";
 
 export interface Import {
   readonly specifier: string;
@@ -12,7 +11,7 @@ export interface Import {
 
 export interface Unlinked {
   readonly imports: readonly Import[];
-  readonly exports: readonly (readonly [exported: string, local: string])[];
+  readonly exports: readonly (readonly [exported: string, local: string | undefined])[];
   /** The code without those statements, with the same line numbers. */
   readonly body: string;
 }
@@ -29,10 +28,8 @@ function lex(file: string, code: string): ReturnType<typeof Lexer.parse> {
   return lexer.parse(code, file);
 }
 
-/** For CommonJS that compiles. V8 decides for most files: an escape is a syntax error in a keyword, and harmless in text. */
 export function hasDynamicImport(file: string, source: string): boolean {
-  const escaped = source.replaceAll("import", "impor\\u0074");
-  return escaped !== source && !compilesAsCommonJs(escaped) && lex(file, source)[0].length > 0;
+  return lex(file, source)[0].some(({ d }) => d > STATIC);
 }
 
 /** For esbuild's output, which has all local exports in one list. Each `import(…)` becomes a call of that method of `object`. */
@@ -49,7 +46,7 @@ export function unlink(file: string, code: string, object: string): Unlinked {
   const parts = edits.map(({ start, text }, i) => code.slice(edits[i - 1]?.end ?? 0, start) + text);
   return {
     imports: statements.map(({ n, ss, s }) => ({ specifier: n!, names: namesIn(code.slice(ss, s - 1)) })),
-    exports: exported.map(({ n, ln }) => [n, ln!]),
+    exports: exported.map(({ n, ln }) => [n, ln]),
     body: parts.join("") + code.slice(edits.at(-1)?.end ?? 0),
   };
 }

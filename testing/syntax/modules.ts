@@ -3,12 +3,13 @@ import { compileFunction } from "node:vm";
 import type { Node } from "@babel/types";
 import { nameOf, nodesIn, parseFile } from "./parse.ts";
 
+export const COMMONJS_VARIABLES: readonly string[] = ["exports", "require", "module", "__filename", "__dirname"];
 const MOCKING = ["mock", "doMock", "unstable_mockModule"];
 
 /** Node tells the two kinds of module apart in the same way. */
 export function compilesAsCommonJs(source: string): boolean {
   try {
-    compileFunction(source, ["exports", "require", "module", "__filename", "__dirname"]);
+    compileFunction(source, COMMONJS_VARIABLES);
     return true;
   } catch {
     return false;

@@ -75,3 +75,36 @@ test("top-level await is found in each of its forms", async () => {
   );
   expect(all.map(({ a }) => a)).toEqual(forms.map(() => 1));
 });
+
+test("without a type, a module may mix import with the variables of CommonJS", async () => {
+  const uses = [
+    'export const sep = require("node:path").sep;',
+    "export const sep = __filename[__dirname.length];",
+    "module.exports = { sep: path.sep };",
+  ];
+  const sources = ["", 'import("node:os");', '/** @type {import("node:os")} */'].flatMap((line) =>
+    uses.map((use) => `import path from "node:path"; ${line} ${use}`),
+  );
+  expect((await exportsOf("js", sources)).map(({ sep }) => sep)).toEqual(sources.map(() => path.sep));
+});
+
+test("without a type, a module with import() gets the default export of compiled CommonJS, as in 0.5.0", async () => {
+  writeFileSync(path.join(directory, "compiled.cjs"), "exports.__esModule = true; exports.default = 1;");
+  const [{ one }] = await exportsOf("js", ['export { default as one } from "./compiled.cjs"; import("node:os");']);
+  expect(one).toBe(1);
+});
+
+test("a module that declares or tests a variable of CommonJS stays an ES module", async () => {
+  writeFileSync(path.join(directory, "awaits.mjs"), "export const seen = await [];");
+  const uses = [
+    "const require = () => 1; seen.push(require());",
+    'seen.push(typeof module === "undefined" ? 2 : module.exports);',
+    "seen.push(this ?? 3);",
+    "export { seen };",
+  ];
+  const all = await exportsOf(
+    "js",
+    uses.map((use) => `import { seen } from "./awaits.mjs"; ${use}`),
+  );
+  expect(all.at(-1).seen).toEqual([1, 2, 3]);
+});

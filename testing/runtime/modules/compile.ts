@@ -7,7 +7,7 @@ import { compileFunction } from "node:vm";
 import type * as Esbuild from "esbuild";
 import type { Import, Unlinked } from "../../syntax/esm.ts";
 import { hasDynamicImport, unlink } from "../../syntax/esm.ts";
-import { usesSymbol } from "../../syntax/modules.ts";
+import { COMMONJS_VARIABLES, compilesAsCommonJs, usesSymbol } from "../../syntax/modules.ts";
 import { hasRenamed, hoistNameHelper } from "../../syntax/names.ts";
 import type { Callback } from "../patch.ts";
 import { isSandboxed, RealModule } from "../platform.ts";
@@ -40,20 +40,34 @@ function compileFile(file: string): Compiled {
   const text = readFileSync(file, "utf8");
   const content = text.startsWith("\uFEFF") ? text.slice(1) : text;
   const commonJs = (code: string): Compiled => ({
-    evaluate: toFunction(file, `exports, require, module, __filename, __dirname, ${HOOKS}`, code),
+    evaluate: toFunction(file, [...COMMONJS_VARIABLES, HOOKS].join(", "), code),
   });
   if (file.endsWith(".json")) return commonJs(`module.exports = JSON.parse(${JSON.stringify(content)});`);
   const source = withJestCoverage(file, content.startsWith("#!") ? `//${content.slice(2)}` : content);
   if (!isDeclaredEsm(file)) {
     try {
-      const plain = TYPED.test(file) ? undefined : commonJs(source);
-      if (plain !== undefined && !hasDynamicImport(file, source) && !usesSymbol(file, source, UNDICI)) return plain;
-      return commonJs(`\n${transform(file, source, "cjs").body}`);
+      return commonJs(needsConversion(file, source) ? `\n${transform(file, source, "cjs").body}` : source);
     } catch {
       // Like Node, try ESM next. A syntax error is reported from there, with its line.
     }
   }
   return compileEsm(file, source);
+}
+
+/** Whether esbuild must make CommonJS of a file that is not declared an ES module, as tsx would. */
+function needsConversion(file: string, source: string): boolean {
+  if (TYPED.test(file) || usesSymbol(file, source, UNDICI)) return true;
+  // V8 decides for most files: an escape is a syntax error in a keyword, and harmless in text.
+  if (compilesAsCommonJs(source.replaceAll("import", "impor\\u0074"))) return false;
+  return hasDynamicImport(file, source) || (!compilesAsCommonJs(source) && needsCommonJsVariables(source));
+}
+
+/** Whether the file uses a variable such as `require` without declaring it, and tests none of them with `typeof`. */
+function needsCommonJsVariables(source: string): boolean {
+  const names = COMMONJS_VARIABLES.filter((name) => source.includes(name));
+  if (names.length === 0) return false;
+  const { code } = esbuild().transformSync(source, { define: Object.fromEntries(names.map((name) => [name, HOOKS])) });
+  return code.includes(HOOKS) && !code.includes(`typeof ${HOOKS}`);
 }
 
 /**
@@ -70,6 +84,9 @@ function compileEsm(file: string, source: string): Compiled {
     hasTopLevelAwait = true;
     unlinked = transform(file, source, "esm", hasTopLevelAwait);
   }
+  // esbuild takes a module without exports for CommonJS, even for a `typeof module`, and exports a call of its wrapper.
+  if (unlinked.exports.some(([, local]) => local === undefined))
+    unlinked = transform(file, `${source}\nexport {};`, "esm", hasTopLevelAwait);
   const { imports, exports, body } = unlinked;
   const getters = exports.map(([exported, local]) => `get ${JSON.stringify(exported)}() { return ${local}; }`);
   const generator = `function* () { "use strict"; ${HOOKS}.define({ ${getters.join(", ")} }); yield;\n${body}\n}`;
