@@ -112,7 +112,7 @@ function observeJestMatchers(): void {
   }
 }
 
-function noteCall(): void {
+export function noteCall(): void {
   calls++;
   for (const attempt of Attempt.current) attempt.hasAsserted = true;
 }

@@ -4,6 +4,7 @@ import { Origin, placeIn } from "../runtime/origin.ts";
 import { wrapIfPresent } from "../runtime/patch.ts";
 import { running } from "../runtime/process-actor.ts";
 import { attempt } from "./attempts.ts";
+import { noteCall } from "./expect-calls.ts";
 import { markFailure } from "./failures.ts";
 import { reportMissing, runningTests, vitestExports } from "./vitest.ts";
 
@@ -42,12 +43,14 @@ export function simulateVitestWaits(): void {
 function observePoll(expect: object | undefined): void {
   if (expect === undefined || patched.has(expect)) return;
   patched.add(expect);
-  wrapIfPresent(expect, "poll", (_process, real, args) => real(...withAttempts(args)));
+  // vitest calls `expect` once, but each attempt runs the matcher.
+  wrapIfPresent(expect, "poll", (_process, real, args) => real(...withAttempts(args, noteCall)));
 }
 
 /** The arguments of a wait, with a callback whose failed assertions are no findings. */
-function withAttempts([callback, ...rest]: unknown[]): unknown[] {
+function withAttempts([callback, ...rest]: unknown[], onAttempt?: () => void): unknown[] {
   function attempting(this: unknown, ...args: unknown[]): unknown {
+    onAttempt?.();
     return attempt(() => Reflect.apply(callback as () => unknown, this, args));
   }
   return [typeof callback === "function" ? attempting : callback, ...rest];

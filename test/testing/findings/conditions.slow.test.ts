@@ -97,6 +97,14 @@ test("an expect that runs only before the work is reported", async () => {
   expect(await check(true)).toEqual([]);
 });
 
+test("an expect.poll that waits for the work is not reported", async () => {
+  const warnings = await warningsOf(async (world) => {
+    const ann = world.process("ann", visit);
+    await expect.poll(() => ann.ended).toBe(true);
+  });
+  expect(warnings).toEqual([]);
+});
+
 test("a section for each process is reported", async () => {
   const warnings = await warningsOf((world) => {
     for (const name of ["ann", "bob"]) {
