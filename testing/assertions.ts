@@ -66,12 +66,19 @@ export class Condition {
   callForNever(): unknown {
     const before = countOfExpects();
     const value = valueOf(this.#holds);
-    if (value !== undefined || this.#returns.meaning === "value") return value;
-    const unmet = `The condition of "${this.#property}" has no return`;
-    this.#goal ??= this.#world.runner.coverage.goal("property", this.#property, unmet);
-    this.#goal.applies ??= () => this.#callees.lacksOutcome;
-    this.#goal.reached ||= this.#hasCountedSince(before);
-    return false;
+    const goal = (this.#goal ??= this.#goalOfNever(value === undefined && this.#returns.lacksReturn));
+    goal.reached ||= value !== undefined || this.#returns.meaning === "value" || this.#hasCountedSince(before);
+    if (!goal.reached) goal.applies ??= () => this.#callees.lacksOutcome;
+    return value;
+  }
+
+  /** A function that the condition calls may rightly return nothing, as a hook or a validator does, so that passes `strict`. */
+  #goalOfNever(lacksReturn: boolean): Goal {
+    const { coverage } = this.#world.runner;
+    const subject = `The condition of "${this.#property}"`;
+    if (lacksReturn) return coverage.goal("property", this.#property, `${subject} has no return`);
+    const unmet = `${subject} only ever returned undefined, which counts as false`;
+    return coverage.goal("result", this.#property, unmet, "Return true or false");
   }
 
   /** Returns a promise if the condition does. */

@@ -119,7 +119,7 @@ interface SearchResult {
 
 /** Something that should happen in at least one run. */
 export interface Goal {
-  readonly kind: "fault" | "optional fault" | "sometimes" | "assertion" | "property" | "start";
+  readonly kind: "fault" | "optional fault" | "sometimes" | "assertion" | "property" | "result" | "start";
   readonly name: string;
   /** The message if it never happens. */
   readonly unmet: string;
@@ -385,7 +385,8 @@ export class Coverage {
     const entries = [...this.#goals.values()];
     const unconnected = this.#contacts.warning;
     const isWorthSaying = unconnected !== undefined && (unconnected.hasTried || this.#hasGeneratedFaults);
-    const others = [...(isWorthSaying ? [unconnected.text] : []), ...this.#advisories.values()];
+    const resultless = this.unmet("result").map((goal) => `${this.describeUnmet(goal)}.`);
+    const others = [...(isWorthSaying ? [unconnected.text] : []), ...resultless, ...this.#advisories.values()];
     const warnings = [...new Set([...this.strictWarnings, ...this.intended.filter(others)]), ...this.findings.warnings];
     return {
       ...this.#totals,

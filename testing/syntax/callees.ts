@@ -2,6 +2,7 @@
  * Follows a condition into the functions that it names, so that extracting a function changes no verdict. This is slow, and
  * is needed only at the end of a test, for a condition that has neither returned a result nor asserted.
  */
+import { types } from "node:util";
 import type { Function as FunctionNode, Node } from "@babel/types";
 import { closureOf } from "./closure.ts";
 import { isFunction, nameOf, nodesIn, parseFunction } from "./parse.ts";
@@ -84,7 +85,9 @@ export class Callees {
     };
     for (const node of nodes.toReversed()) {
       try {
-        values.set(node, evaluate(node));
+        const value = evaluate(node);
+        // Any look at a proxy would run the user's traps.
+        if (!types.isProxy(value)) values.set(node, value);
       } catch {
         // An export may not be initialized.
       }
@@ -94,8 +97,9 @@ export class Callees {
 
   /** Calls no getter but those that compilers write for exports. */
   #memberOf(owner: unknown, name: string): unknown {
-    if (Object(owner) !== owner || owner === this.#world) return undefined;
-    const isModule = Object.hasOwn(owner!, "__esModule") || Reflect.get(owner!, Symbol.toStringTag) === "Module";
+    if (Object(owner) !== owner || owner === this.#world || types.isProxy(owner)) return undefined;
+    const tag: unknown = Object.getOwnPropertyDescriptor(owner, Symbol.toStringTag)?.value;
+    const isModule = Object.hasOwn(owner!, "__esModule") || tag === "Module";
     if (isModule) return Reflect.get(owner!, name);
     const own = Object.getOwnPropertyDescriptor(owner, name);
     return own === undefined ? this.#memberOf(Object.getPrototypeOf(owner), name) : own.value;

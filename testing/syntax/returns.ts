@@ -11,6 +11,8 @@ export interface Returns {
   /** False for an arrow function whose body is an expression. */
   readonly hasBraces: boolean;
   readonly namesExpect: boolean;
+  /** It has braces, and no `return` anywhere between them. */
+  readonly lacksReturn: boolean;
 }
 
 /** The methods of JavaScript's collections that return undefined for a missing entry. */
@@ -24,11 +26,14 @@ export function returnsOf(condition: () => unknown): Returns {
 
 function analyze(source: string): Returns {
   const root = parseFunction(source);
-  if (root === undefined) return { meaning: "unknown", hasBraces: false, namesExpect: false };
+  if (root === undefined) return { meaning: "unknown", hasBraces: false, namesExpect: false, lacksReturn: false };
+  const nodes = nodesIn(root.body);
+  const hasBraces = root.body.type === "BlockStatement";
   return {
     meaning: meaningOfAny(resultsOf(root)),
-    hasBraces: root.body.type === "BlockStatement",
-    namesExpect: nodesIn(root.body).some((node) => nameOf(node) === "expect"),
+    hasBraces,
+    namesExpect: nodes.some((node) => nameOf(node) === "expect"),
+    lacksReturn: hasBraces && !nodes.some(({ type }) => type === "ReturnStatement"),
   };
 }
 

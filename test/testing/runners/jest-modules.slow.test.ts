@@ -39,8 +39,8 @@ test.each([
     test("the test imports a module too", () => void require("./plain.cjs").imported());
     test("a condition is followed in the sandbox", async () => {
       const isBad = () => {};
-      const { unexercised } = await simulate({ runs: 1, faults: [] }, (world) => never(world, "p", () => isBad()));
-      expect(unexercised).toEqual(["p"]);
+      const { warnings } = await simulate({ runs: 1, faults: [] }, (world) => never(world, "p", () => isBad()));
+      expect(warnings.join()).toContain("only ever returned undefined");
     });
     test.each(["plain.cjs", "module.mjs", "typed.ts"])("%s", (name) => simulate({ runs: 2, faults: [] }, (world) => {
       world.process("ann", async ({ load }) => expect((await load("./" + name)).locate()).toContain(name));

@@ -1,6 +1,7 @@
 /** The bodies of tests, each with its outcome: "passes", "fails", or a part of its only warning. */
 export const AMBIGUOUS = "made assertions and then returned undefined";
-const NO_RETURN = "^fails for a warning: .* has no return";
+/** `strict` fails only a condition whose own braces lack a return. */
+const NO_RETURN = "^fails for a warning: .* has no return|^The condition .* only ever returned undefined";
 const DROPPED = "failed without failing the run";
 
 /** Ann creates /jobs and /jobs/a, and then calls `work` in her first start. */
