@@ -35,6 +35,8 @@ async function growUntilKilled({ address, container }: Member): Promise<{ acknow
 }
 
 export async function work(store: string): Promise<string> {
+  // podman leaves a file `oom` in its working directory.
+  process.chdir(store);
   await createBridge();
   const podman = new Podman(store);
   try {
