@@ -1,4 +1,4 @@
-/** Runs one client in its own process, on its parent's commands: `load.js SUBJECT HOSTS NATIVELY`. */
+/** Runs one client in its own process, on its parent's commands: `load.js SUBJECT HOSTS DIRECTORY`. */
 import { performance } from "node:perf_hooks";
 import { SUBJECTS } from "./subjects.ts";
 import type { Answered } from "./subjects.ts";
@@ -26,8 +26,8 @@ const PATH = "/speed";
 const DATA = Buffer.alloc(100, "x");
 const PAUSE = 1;
 
-const [name, hosts, natively] = process.argv.slice(2);
-const subject = await SUBJECTS[name!]!(hosts!, natively!);
+const [name, hosts, directory] = process.argv.slice(2);
+const subject = await SUBJECTS[name!]!(hosts!, directory!);
 
 function ask(kind: string, answered: Answered): void {
   if (kind === "write") subject.write(PATH, DATA, answered);

@@ -36,16 +36,23 @@ function nativeProject(directory: string): string {
   throw new InvalidArgumentError("The npm package `zookeeper` is not installed there.");
 }
 
-const { rounds, native } = script("client-speed", "our client against others for Node")
+function checkout(directory: string): string {
+  if (existsSync(path.join(directory, "net/client.ts"))) return path.resolve(directory);
+  throw new InvalidArgumentError("It is not a checkout of Vivarium.");
+}
+
+const { rounds, native, beside } = script("client-speed", "our client against others for Node")
   .option("--rounds <n>", "of which the fastest counts", whole(1), 6)
   .option(
     "--native <directory>",
     "a project in which the npm package `zookeeper` is installed: tries that one as well",
     nativeProject,
   )
+  .option("--beside <checkout>", "another checkout of Vivarium: tries its client as well", checkout)
   .parse()
-  .opts<{ rounds: number; native?: string }>();
-const names = Object.keys(SUBJECTS).filter((name) => name !== "zookeeper" || native !== undefined);
+  .opts<{ rounds: number; native?: string; beside?: string }>();
+const directories: Readonly<Record<string, string | undefined>> = { zookeeper: native, beside };
+const names = Object.keys(SUBJECTS).filter((name) => !(name in directories) || directories[name] !== undefined);
 
 const children = new Set<ChildProcess>();
 process.once("exit", () => children.forEach(end));
@@ -54,7 +61,7 @@ async function start(name: string, hosts: string): Promise<ChildProcess> {
   // The C client writes a line for every attempt to connect, and it makes thousands in a second.
   const stdio = name === "zookeeper" ? "ignore" : "inherit";
   const load = fileURLToPath(new URL("./load.ts", import.meta.url));
-  const child = fork(load, [name, hosts, native ?? ""], { stdio: ["ignore", stdio, stdio, "ipc"] });
+  const child = fork(load, [name, hosts, directories[name] ?? ""], { stdio: ["ignore", stdio, stdio, "ipc"] });
   children.add(child);
   await once(child, "message");
   return child;

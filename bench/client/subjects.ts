@@ -3,6 +3,7 @@
  */
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { connect } from "../../net/client.ts";
 import { zookeeper } from "../../test/support/node-zookeeper-client.ts";
 
@@ -15,21 +16,29 @@ export interface Subject {
 
 const SESSION_TIMEOUT = 20_000;
 
-export const SUBJECTS: Readonly<Record<string, (hosts: string, natively: string) => Promise<Subject>>> = {
-  vivarium: async (hosts) => {
-    const zk = await connect(hosts, { sessionTimeout: SESSION_TIMEOUT });
-    return {
-      read: (path, answered) =>
-        void zk.getData(path).then(
-          () => answered(false),
-          () => answered(true),
-        ),
-      write: (path, data, answered) =>
-        void zk.setData(path, data).then(
-          () => answered(false),
-          () => answered(true),
-        ),
-    };
+async function ours(open: typeof connect, hosts: string): Promise<Subject> {
+  const zk = await open(hosts, { sessionTimeout: SESSION_TIMEOUT });
+  return {
+    read: (path, answered) =>
+      void zk.getData(path).then(
+        () => answered(false),
+        () => answered(true),
+      ),
+    write: (path, data, answered) =>
+      void zk.setData(path, data).then(
+        () => answered(false),
+        () => answered(true),
+      ),
+  };
+}
+
+/** `directory` has the client, if this project does not. */
+export const SUBJECTS: Readonly<Record<string, (hosts: string, directory: string) => Promise<Subject>>> = {
+  vivarium: (hosts) => ours(connect, hosts),
+
+  beside: async (hosts, checkout) => {
+    const other = (await import(pathToFileURL(join(checkout, "net/client.ts")).href)) as { connect: typeof connect };
+    return ours(other.connect, hosts);
   },
 
   "node-zookeeper-client": async (hosts) => {
@@ -44,8 +53,8 @@ export const SUBJECTS: Readonly<Record<string, (hosts: string, natively: string)
     };
   },
 
-  zookeeper: async (hosts, natively) => {
-    const Native = createRequire(join(natively, "package.json"))("zookeeper") as new (options: object) => NativeClient;
+  zookeeper: async (hosts, directory) => {
+    const Native = createRequire(join(directory, "package.json"))("zookeeper") as new (options: object) => NativeClient;
     const client = new Native({ connect: hosts, timeout: SESSION_TIMEOUT, debug_level: 1 });
     await new Promise<void>((resolve) => {
       client.once("connect", resolve);
