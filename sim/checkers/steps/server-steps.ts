@@ -148,19 +148,6 @@ export class ServerSteps implements Observer {
     this.#noteLoss(server);
   }
 
-  /**
-   * A new log is synced, then marked, and only then acknowledged. If a fault removes it before its mark, the disk is
-   * that of a server that never logged its txns. No start can notice that, and no quorum has counted them.
-   */
-  #dropUnmarkedLog(server: Server): void {
-    const { state, setup } = this.#steps;
-    const known = this.#knownDurable.get(server.name) ?? server.durable;
-    this.#knownDurable.delete(server.name);
-    if (!this.#withoutLogs.delete(server.name)) return;
-    while (server.durable > known && !setup.disks.holds(server.name, server.durable))
-      server.durable = previous(state, server.durable);
-  }
-
   #historyOf({ database }: PeerActor): number | undefined {
     const zxid = database!.tree.lastProcessedZxid;
     return zxid < 0 ? undefined : this.#steps.historyOf(zxid);
@@ -182,6 +169,19 @@ export class ServerSteps implements Observer {
       finding`${did} with ${configs}`,
       formatServer(server),
     ]);
+  }
+
+  /**
+   * A new log is synced, then marked, and only then acknowledged. If a fault removes it before its mark, the disk is
+   * that of a server that never logged its txns. No start can notice that, and no quorum has counted them.
+   */
+  #dropUnmarkedLog(server: Server): void {
+    const { state, setup } = this.#steps;
+    const known = this.#knownDurable.get(server.name) ?? server.durable;
+    this.#knownDurable.delete(server.name);
+    if (!this.#withoutLogs.delete(server.name)) return;
+    while (server.durable > known && !setup.disks.holds(server.name, server.durable))
+      server.durable = previous(state, server.durable);
   }
 
   /** The durable part ends before the first txn that a power loss could take. */
