@@ -30,12 +30,18 @@ test.each([
   ["--max-old-space-size=40", []],
   ["--max-old-space-size=500", ["--max_old_space_size=40"]],
 ])("a small heap passes the warning's threshold before V8 aborts (%s %j)", (NODE_OPTIONS, flags) => {
+  // A server's requests cause minor collections. Without any, the young generation alone can outgrow so small a limit.
   const program = `
     import { heapUse } from "${new URL("../../dist/net/memory.js", import.meta.url).href}";
     const kept = [];
-    while (heapUse().used <= 0.6 * heapUse().limit) kept.push(new Array(10_000).fill(0));
+    while (heapUse().used <= 0.6 * heapUse().limit) {
+      kept.push(new Array(10_000).fill(0));
+      if (kept.length % 10 === 0) gc({ type: "minor" });
+    }
     process.stdout.write(String(heapUse().limit));`;
   const env = { ...process.env, NODE_OPTIONS };
-  const limit = execFileSync(process.execPath, [...flags, "--input-type=module", "-e", program], { env });
+  const limit = execFileSync(process.execPath, [...flags, "--expose-gc", "--input-type=module", "-e", program], {
+    env,
+  });
   expect(Number(limit)).toBe(40 * 2 ** 20);
 });
