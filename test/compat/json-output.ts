@@ -37,6 +37,8 @@ export async function jsonFieldsOf(program: string): Promise<FieldsByPlace> {
   await fromEnsemble(program, add);
   await fromFiles(program, add);
   await fromBackupsAndHistory(program, add);
+  await fromReplays(program, add);
+  await fromRepeatedImport(program, add);
   return Object.fromEntries(Array.from(found, ([place, values]) => [place, fieldsOf(values)]));
 }
 
@@ -186,6 +188,24 @@ async function fromBackupsAndHistory(program: string, add: Add) {
     );
   for (const change of parseLines((await run(program, ["data", "history", site.file, "/", "--json", "--data"])).out))
     add(`$ vivarium data history, ${String(change["type"])}`, change);
+}
+
+async function fromReplays(program: string, add: Add) {
+  const stored = new Release("6d7d2119");
+  const files = {
+    passed: stored.path("scenario.json"),
+    failed: stored.path("commit-without-quorum-seed-1.shrunk.json"),
+    invalid: new Site().write("invalid.json", "{"),
+  };
+  for (const [state, file] of Object.entries(files))
+    add(`$ vivarium replay, ${state}`, JSON.parse((await run(program, ["replay", file, "--json"])).out));
+}
+
+async function fromRepeatedImport(program: string, add: Add) {
+  const site = await new Release("6d7d2119").fill("standalone-in-import").start();
+  const shell = ["shell", "-server", `127.0.0.1:${site.server.clientPort}`, "--json"];
+  const words = ["import", "-y", "-list", "-counters", "-renumber", "-append", "-doubtful", site.path("deleted.jsonl")];
+  add("$ vivarium shell, import -list", ...parseLines((await run(program, [...shell, ...words])).out));
 }
 
 /** Starts a server process, which ends with the test. */
