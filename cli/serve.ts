@@ -8,6 +8,7 @@ import { configFromSettings, readConfigFile } from "../net/config/file.ts";
 import type { ServeConfig } from "../net/config/file.ts";
 import type { LogLevel } from "../net/logger.ts";
 import { ExitCode, StartError } from "../net/start-error.ts";
+import { asConfigError } from "../net/system-error.ts";
 import { serve } from "../real/servers/serve.ts";
 import { reportingFacts } from "../real/servers/supervision.ts";
 import { LOG_LEVELS } from "./options/log-levels.ts";
@@ -40,11 +41,15 @@ export function register(command: Command): void {
       const container = env["VIVARIUM_CONTAINER"] === undefined ? undefined : await import("../net/container/start.ts");
       const configure = (): ServeConfig => {
         const { strict } = options;
-        if (file !== undefined)
-          return container?.prepareServer(file, env, strict) ?? readConfigFile(file, { strict, env });
-        const config = embeddedConfig(options);
-        container?.prepareUser([config.dataDir], env);
-        return config;
+        try {
+          if (file !== undefined)
+            return container?.prepareServer(file, env, strict) ?? readConfigFile(file, { strict, env });
+          const config = embeddedConfig(options);
+          container?.prepareUser([config.dataDir], env);
+          return config;
+        } catch (error) {
+          throw asConfigError(error, file);
+        }
       };
       process.exitCode = await serve(configure, {
         logLevel,

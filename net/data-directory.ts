@@ -3,6 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { printable } from "../core/base/printable.ts";
 import { EXTENDED_SERVER_ID_MAX } from "../core/session/tracker.ts";
+import { StorageError } from "../core/storage/disk-runner.ts";
 import { purge } from "../core/storage/purge.ts";
 import { FILE_NAMES } from "../core/storage/stray-files.ts";
 import type { ServeConfig } from "./config/file.ts";
@@ -10,13 +11,15 @@ import { decodeText } from "./config/read-file.ts";
 import { runJobWriting } from "./data/writing-host.ts";
 import {
   claimDirectory,
+  isPresent,
   isSameDirectory,
   makeDirectories,
-  REASONS,
   releaseDirectory,
   syncDirectory,
+  unusableDirectory,
 } from "./directories.ts";
 import { ExitCode, StartError } from "./start-error.ts";
+import { asStartError } from "./system-error.ts";
 
 export interface DataDirectories {
   readonly serverId: number | undefined;
@@ -50,14 +53,18 @@ export function openDirectories(config: ServeConfig): DataDirectories {
     return { serverId, release, warnings };
   } catch (error) {
     release();
-    throw error;
+    throw asStartError(error, "the data directories cannot be used", ExitCode.dataDirectory);
   }
 }
 
 /** Halfway through a seed the directories are empty, and the server would take them for a new database. */
-export function checkSeedFinished({ dataDir }: ServeConfig): void {
+export function checkSeedFinished({ dataDir, where }: ServeConfig): void {
   const mark = path.join(dataDir, SEED_MARK);
-  if (!fs.existsSync(mark)) return;
+  try {
+    if (!isPresent(mark)) return;
+  } catch (error) {
+    throw unusableDirectory(dataDir, where("dataDir"), error);
+  }
   refuse(
     `${mark}: "vivarium backup seed" has not finished; run it again. To keep the previous data instead, put back ` +
       "each version-2 that it has moved to old.TIME in dataDir and dataLogDir, and delete this file",
@@ -72,8 +79,14 @@ function lock(config: ServeConfig, key: "dataDir" | "dataLogDir"): string {
     return attempt();
   } catch (error) {
     const { purgeInterval, snapRetainCount } = config.server;
-    if (purgeInterval <= 0 || !(error as Error).message.endsWith(`(${REASONS["ENOSPC"]!})`)) throw error;
-    runJobWriting(config, (io) => purge(io, snapRetainCount));
+    const code = ((error as Error).cause as NodeJS.ErrnoException | undefined)?.code;
+    if (purgeInterval <= 0 || (code !== "ENOSPC" && code !== "EDQUOT")) throw error;
+    try {
+      runJobWriting(config, (io) => purge(io, snapRetainCount));
+    } catch (failure) {
+      if (!(failure instanceof StorageError)) throw failure;
+      refuse(`${(error as Error).message}\nthe purge to make room failed: ${failure.message}`);
+    }
     return attempt();
   }
 }
@@ -95,7 +108,7 @@ export function prepareDirectory(directory: string, where: string, mayCreate: bo
     if (code === "ENOENT" && !mayCreate) {
       refuse(`${where}: ${inner} does not exist and datadir.autocreate is false; check that the volume is mounted`);
     }
-    refuse(`${where}: ${directory} cannot be used (${REASONS[code ?? ""] ?? code})`);
+    throw unusableDirectory(directory, where, error);
   }
 }
 

@@ -1,8 +1,10 @@
 /** Creates directories, and locks them so that two processes never write into one. */
 import fs from "node:fs";
 import path from "node:path";
+import { bootId, stateOfLock } from "./boot.ts";
 import { flagsForSync, lacksDirectorySync } from "./platform.ts";
 import { ExitCode, StartError } from "./start-error.ts";
+import { describeSystemError, isSystemError } from "./system-error.ts";
 
 export const REASONS: Readonly<Record<string, string>> = {
   EACCES: "permission denied",
@@ -14,6 +16,16 @@ export const REASONS: Readonly<Record<string, string>> = {
   ENOSPC: "the disk is full",
   EDQUOT: "the disk is full",
 };
+
+const UNREACHABLE = new Set(["ENOENT", "ENOTDIR", "EACCES", "EPERM", "ELOOP", "ENAMETOOLONG", "EINVAL"]);
+
+/** The refusal of a directory in which a system call has failed. That call's error is its `cause`. */
+export function unusableDirectory(directory: string, where: string, cause: unknown): StartError {
+  if (cause instanceof StartError) return cause;
+  const reason = REASONS[(cause as NodeJS.ErrnoException).code ?? ""] ?? describeSystemError(cause);
+  const error = new StartError(`${where}: ${directory} cannot be used (${reason})`, ExitCode.dataDirectory);
+  return Object.assign(error, { cause });
+}
 
 /** Creates one level at a time: Node's `recursive` loops forever where mkdir fails with ENOENT, as in /proc. */
 export function makeDirectories(directory: string): void {
@@ -30,10 +42,22 @@ export function makeDirectories(directory: string): void {
   syncDirectory(parent);
 }
 
+/** False if the path leads to no file. Unlike `existsSync`, throws if the disk fails. */
+export function isPresent(file: string): boolean {
+  try {
+    fs.accessSync(file);
+    return true;
+  } catch (error) {
+    const { code = "" } = error as NodeJS.ErrnoException;
+    if (!isSystemError(error) || UNREACHABLE.has(code)) return false;
+    throw error;
+  }
+}
+
 /** Where a file system ignores case, `realpath` keeps the given spelling, so the inodes are compared too. */
 export function isSameDirectory(a: string, b: string): boolean {
   if (a === b) return true;
-  if (!fs.existsSync(a) || !fs.existsSync(b)) return false;
+  if (!isPresent(a) || !isPresent(b)) return false;
   const id = directoryIdOf(a);
   // Some network file systems give every file the inode 0.
   return fs.realpathSync(a) === fs.realpathSync(b) || (id === directoryIdOf(b) && !id.endsWith("-0"));
@@ -59,18 +83,21 @@ export function prepareDirectory(directory: string, where: string): void {
   try {
     makeDirectories(path.resolve(directory));
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    refuse(`${where}: ${directory} cannot be used (${REASONS[code ?? ""] ?? code})`);
+    throw unusableDirectory(directory, where, error);
   }
 }
 
+/** The descriptor of each claim that is kept open. */
+const openClaims = new Map<string, number>();
+
 /**
- * Locks a directory with a claim: an empty file named after the process's id and start time (ids are reused), and after
+ * Locks a directory with a claim: a file named after the process's id and start time (ids are reused), and after
  * the directory's identity (a backup may contain the claim of a live process).
  *
  * A process creates its own claim first, and then looks for others. Two that start at once see each other, so both may
- * fail, but both never proceed. The claim of a dead process can be removed at any time, because its name is never
- * reused. So no OS lock or timeout is needed.
+ * fail, but both never proceed. The claim of a dead process can be removed at any time, because its name is not
+ * reused before the next boot. So no OS lock or timeout is needed. {@link stateOfLock} tells the boots apart; the name
+ * cannot, because earlier releases must recognise it.
  *
  * Processes in other containers or on other machines are invisible and count as dead. Without /proc the start time is
  * unknown, so a process that got a dead server's id counts as that server. Returns the claim's file, for
@@ -81,30 +108,84 @@ export function claimDirectory(
   where: string,
   advice = "stop it or choose another directory",
 ): string {
-  const directoryId = directoryIdOf(directory);
-  const start = startTimeOf(process.pid);
-  const own = `.vivarium.${process.pid}.${start ?? 0}.${directoryId}.lock`;
-  const unlessReused = (name: string): string =>
-    start === undefined ? `. If that process runs no server, delete ${path.join(directory, name)}` : "";
-  const claim = path.join(directory, own);
+  let claim: string | undefined;
   try {
-    fs.writeFileSync(claim, "", { flag: "wx" });
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === "EEXIST") refuse(`${where}: ${directory} is in use by this process${unlessReused(own)}`);
-    refuse(`${where}: ${directory} cannot be used (${REASONS[code ?? ""] ?? code})`);
-  }
-  for (const name of fs.readdirSync(directory)) {
-    const match = /^\.vivarium\.(\d+)\.(\d+)\.(\d+-\d+)\.lock$/.exec(name);
-    if (match === null || name === own) continue;
-    const pid = Number(match[1]);
-    if (match[3] === directoryId && isAlive(pid, Number(match[2]))) {
-      releaseDirectory(claim);
-      refuse(`${where}: ${directory} is in use by process ${pid}; ${advice}${unlessReused(name)}`);
+    const directoryId = directoryIdOf(directory);
+    const own = `.vivarium.${process.pid}.${startTimeOf(process.pid) ?? 0}.${directoryId}.lock`;
+    const refuseUnlessStale = (name: string, pid: number, ownFd: number): void => {
+      const file = path.join(directory, name);
+      const state = stateOfLock(file, pid, ownFd);
+      if (state === "stale") return;
+      const holder = name === own ? "this process" : `process ${pid}; ${advice}`;
+      const hint = state === "unknown" ? `. If that process runs no server, delete ${file}` : "";
+      refuse(`${where}: ${directory} is in use by ${holder}${hint}`);
+    };
+    const fd = openClaim(path.join(directory, own), (existing) => refuseUnlessStale(own, process.pid, existing));
+    claim = path.join(directory, own);
+    // This process may have had a claim here that was removed.
+    closeClaim(claim);
+    openClaims.set(claim, fd);
+    for (const name of fs.readdirSync(directory)) {
+      const match = /^\.vivarium\.(\d+)\.(\d+)\.(\d+-\d+)\.lock$/.exec(name);
+      if (match === null || name === own) continue;
+      const pid = Number(match[1]);
+      if (match[3] === directoryId && isAlive(pid, Number(match[2]))) refuseUnlessStale(name, pid, fd);
+      removeFile(path.join(directory, name));
     }
-    fs.rmSync(path.join(directory, name), { force: true });
+    const boot = bootId();
+    if (boot === "") closeClaim(claim);
+    else recordBoot(fd, boot);
+    return claim;
+  } catch (error) {
+    if (claim !== undefined) releaseDirectory(claim);
+    throw unusableDirectory(directory, where, error);
   }
-  return claim;
+}
+
+/** Takes over an existing file unless `check` throws. It is opened first, so that two threads see each other. */
+function openClaim(claim: string, check: (fd: number) => void): number {
+  try {
+    return fs.openSync(claim, "wx");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+  }
+  const fd = fs.openSync(claim, fs.constants.O_WRONLY | fs.constants.O_NOFOLLOW);
+  try {
+    check(fd);
+    fs.ftruncateSync(fd);
+    return fd;
+  } catch (error) {
+    fs.closeSync(fd);
+    throw error;
+  }
+}
+
+function recordBoot(fd: number, boot: string): void {
+  try {
+    fs.writeSync(fd, boot);
+    fs.fsyncSync(fd);
+  } catch {
+    // A server on a full disk still serves reads, and an empty claim locks too.
+  }
+}
+
+function closeClaim(claim: string): void {
+  const fd = openClaims.get(claim);
+  openClaims.delete(claim);
+  try {
+    if (fd !== undefined) fs.closeSync(fd);
+  } catch {
+    // The descriptor is free even then.
+  }
+}
+
+/** `rmSync` would report some failures as those of removing a directory. */
+function removeFile(file: string): void {
+  try {
+    fs.unlinkSync(file);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+  }
 }
 
 /** Removes the lock file that {@link claimDirectory} returned. */
@@ -114,6 +195,7 @@ export function releaseDirectory(claim: string): void {
   } catch {
     // The file system may have become read-only. The next server sees that this process is gone.
   }
+  closeClaim(claim);
 }
 
 function refuse(message: string): never {

@@ -22,6 +22,8 @@ import { Instance } from "./instance.ts";
 import { factsOf } from "./plain-logger.ts";
 import type { PlainLogger } from "./plain-logger.ts";
 import { portsOf } from "./server-listeners.ts";
+import { ExitCode } from "./start-error.ts";
+import { asConfigError, asStartError } from "./system-error.ts";
 import { volumeWarnings } from "./volume-size.ts";
 
 export { StartError } from "./start-error.ts";
@@ -66,7 +68,14 @@ export async function startServer(
   config: string | Settings | ServeConfig,
   options: StartOptions = {},
 ): Promise<RunningServer> {
-  const serve = asServeConfig(config);
+  try {
+    return await start(asServeConfig(config), options);
+  } catch (error) {
+    throw asStartError(error, "the server cannot start", ExitCode.unexpected);
+  }
+}
+
+async function start(serve: ServeConfig, options: StartOptions): Promise<RunningServer> {
   warnOfUnknownOptions("startServer", options, { facts: true, logger: true });
   const facts = factsOf(options.logger, options.facts);
   for (const note of serve.notes) facts.log("info", note);
@@ -76,14 +85,16 @@ export async function startServer(
     serve.audit &&
     new (await import("./audit-log.ts")).AuditLog(serve.audit.directory, serve.where("audit.enable"), facts);
   const directories = openDirectories(serve);
-  for (const warning of [...directories.warnings, ...(await volumeWarnings(serve))]) facts.log("warn", warning);
   const serverId = (serve.ensemble === undefined ? directories.serverId : undefined) ?? serve.server.serverId;
   const instance = new Instance({ ...serve, server: { ...serve.server, serverId, audit } }, ports, facts);
-  await instance.start().catch((error: unknown) => {
+  try {
+    for (const warning of [...directories.warnings, ...(await volumeWarnings(serve))]) facts.log("warn", warning);
+    await instance.start();
+  } catch (error) {
     audit?.serverEvent("serverStart", "failure");
     directories.release();
     throw error;
-  });
+  }
   audit?.serverEvent("serverStart", "success");
   const endpoints = await openEndpoints(instance);
   const halted = instance.host.halted.then((halt) => {
@@ -119,8 +130,12 @@ export async function startServer(
 }
 
 function asServeConfig(config: string | Settings | ServeConfig): ServeConfig {
-  if (typeof config === "string") return readConfigFile(config);
-  return isServeConfig(config) ? config : configFromSettings(config);
+  try {
+    if (typeof config === "string") return readConfigFile(config);
+    return isServeConfig(config) ? config : configFromSettings(config);
+  } catch (error) {
+    throw asConfigError(error, typeof config === "string" ? config : undefined);
+  }
 }
 
 function isServeConfig(config: Settings | ServeConfig): config is ServeConfig {

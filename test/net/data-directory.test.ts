@@ -90,7 +90,7 @@ test("a directory locked by a live process is refused; a dead process or a recyc
   const claim = (pid: number, began: number): string => claimOf(dataDir, pid, began);
   fs.writeFileSync(claim(process.ppid, start), "");
   const { message, exitCode } = complaint({ dataDir });
-  const hint = stat === undefined ? `. If that process runs no server, delete ${claim(process.ppid, start)}` : "";
+  const hint = `. If that process runs no server, delete ${claim(process.ppid, start)}`;
   expect(message).toBe(`dataDir: ${dataDir} is in use by process ${process.ppid}; stop that server first${hint}`);
   expect(exitCode).toBe(3);
   if (stat === undefined) fs.rmSync(claim(process.ppid, start));
