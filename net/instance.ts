@@ -2,7 +2,7 @@
  * One running server: its state machine (the actor), and the `NetHost` that gives it sockets, files and timers. The
  * actor reports log lines and protocol events through the callbacks in `facts`.
  */
-import type { Facts, RoleName } from "../core/actor.ts";
+import type { Facts } from "../core/actor.ts";
 import { NO_FACTS } from "../core/actor.ts";
 import type { CertificateExpiry } from "../core/config.ts";
 import type { Monitor } from "../core/server/monitoring/monitor.ts";
@@ -78,7 +78,7 @@ export class Instance {
     const { config, facts } = this;
     const { server } = config;
     const { listeners, addresses } = this.#ports;
-    const boot = new BootMarker(config.dataLogDir, config.forceSync);
+    const boot = new BootMarker(config.dataLogDir, config.forceSync, facts);
     const description = {
       ...server.description,
       lostPower: () => boot.lostPower,
@@ -125,7 +125,12 @@ export class Instance {
       }),
       dialling: { ...this.#ports.dialling, outcomes: "logins" in actor ? actor.logins : undefined },
       bareSockets: config.bareSockets !== false,
-      facts: withHooks(facts, onRecovered, onActivated, (role) => moving.setLeading(role === "leading")),
+      facts: withHooks(facts, {
+        recovered: onRecovered,
+        durable: () => boot.retry(),
+        activated: onActivated,
+        role: (role) => moving.setLeading(role === "leading"),
+      }),
     }));
     const moving: MovingPorts = new MovingPorts(host, config, listeners, facts);
     addresses?.start();
@@ -161,13 +166,8 @@ function sampleLag(monitor: Monitor, facts: Facts): NodeJS.Timeout {
   }, LAG_SAMPLE_MS).unref();
 }
 
-/** Wraps `facts`, to limit repeated refusals, and to call back after recovery, a new configuration or a new role. */
-function withHooks(
-  facts: Facts,
-  recovered: () => void,
-  activated: () => void,
-  roleChanged: (role: RoleName) => void,
-): Facts {
+/** Wraps `facts`, to limit repeated refusals, and to call `hooks` too. */
+function withHooks(facts: Facts, hooks: Pick<Facts, "recovered" | "durable" | "activated" | "role">): Facts {
   const names = Object.keys(NO_FACTS) as (keyof Facts)[];
   const watched = Object.fromEntries(names.map((name) => [name, facts[name]?.bind(facts)])) as unknown as Facts;
   return {
@@ -175,15 +175,19 @@ function withHooks(
     log: limitingRefusals(facts.log.bind(facts)),
     recovered(zxid, digest) {
       facts.recovered(zxid, digest);
-      recovered();
+      hooks.recovered(zxid, digest);
+    },
+    durable(zxid) {
+      facts.durable(zxid);
+      hooks.durable(zxid);
     },
     activated(version) {
       facts.activated(version);
-      activated();
+      hooks.activated(version);
     },
     role(role, epoch) {
       facts.role(role, epoch);
-      roleChanged(role);
+      hooks.role(role, epoch);
     },
   };
 }

@@ -8,42 +8,64 @@
  */
 import fs from "node:fs";
 import path from "node:path";
+import type { Facts } from "../core/actor.ts";
+import { BOOT_FILE, bootId } from "./boot.ts";
 import { syncDirectory } from "./directories.ts";
+import { describeSystemError } from "./system-error.ts";
 
-export const BOOT_FILE = ".vivarium.boot";
+export { BOOT_FILE };
 
 export class BootMarker {
   /** If true, recovery may find partly written, unsynced data. {@link set} resets it. */
   lostPower: boolean;
   readonly #file: string;
   readonly #forceSync: boolean;
-  readonly #boot = readOrNothing("/proc/sys/kernel/random/boot_id");
+  readonly #boot = bootId();
+  readonly #facts: Pick<Facts, "log"> | undefined;
+  #hasFailed = false;
 
   /** Only reads. */
-  constructor(logDirectory: string, forceSync: boolean) {
+  constructor(logDirectory: string, forceSync: boolean, facts?: Pick<Facts, "log">) {
+    this.#facts = facts;
     this.#forceSync = forceSync;
     this.#file = path.join(logDirectory, BOOT_FILE);
-    const last = readOrNothing(this.#file);
+    const last = this.#read();
     this.lostPower = this.#boot === "" || last === "" ? !forceSync : last !== this.#boot;
   }
 
-  /** Call it after recovery and before the first write. */
-  set(): void {
+  /**
+   * Call it after recovery and before the first write, and again if the file is gone. Returns whether the marker is
+   * stored, or the platform needs none.
+   */
+  set(): boolean {
     this.lostPower = false;
-    if (this.#boot === "") return;
+    if (this.#boot === "") return true;
     try {
       // Overwrite in place, which needs no free space on a full disk.
       const fd = fs.openSync(this.#file, fs.constants.O_WRONLY | fs.constants.O_CREAT, 0o644);
       try {
-        fs.ftruncateSync(fd, fs.writeSync(fd, this.#boot));
+        fs.writeFileSync(fd, this.#boot);
+        fs.ftruncateSync(fd, this.#boot.length);
         fs.fsyncSync(fd);
       } finally {
         fs.closeSync(fd);
       }
       syncDirectory(path.dirname(this.#file));
-    } catch {
+    } catch (error) {
       // A server on a full disk still serves reads. Without the file a torn log counts as damaged, which loses nothing.
+      if (!this.#hasFailed)
+        this.#warn("cannot write the boot marker; until a retry succeeds, a power loss may need a repair", error);
+      this.#hasFailed = true;
+      return false;
     }
+    if (this.#hasFailed) this.#facts?.log("info", "the boot marker is written", { file: this.#file });
+    this.#hasFailed = false;
+    return true;
+  }
+
+  /** Makes no system call unless the last {@link set} failed. */
+  retry(): void {
+    if (this.#hasFailed) this.set();
   }
 
   /** After a clean stop. */
@@ -56,12 +78,18 @@ export class BootMarker {
       // The file system is read-only. The file means nothing until the next boot.
     }
   }
-}
 
-function readOrNothing(file: string): string {
-  try {
-    return fs.readFileSync(file, "utf8");
-  } catch {
-    return "";
+  #read(): string {
+    try {
+      return fs.readFileSync(this.#file, "utf8");
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ENOENT")
+        this.#warn("cannot read the boot marker, which tells whether the machine lost power", error);
+      return "";
+    }
+  }
+
+  #warn(message: string, error: unknown): void {
+    this.#facts?.log("warn", message, { file: this.#file, reason: describeSystemError(error) });
   }
 }
