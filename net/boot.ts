@@ -14,6 +14,11 @@ export function bootId(): string {
   return orUndefined(() => fs.readFileSync("/proc/sys/kernel/random/boot_id", "utf8")) ?? "";
 }
 
+/** From a marker or a lock. Given an encoding, `readFileSync` would abort the process if `close` fails. */
+export function readBootId(file: string): string {
+  return fs.readFileSync(file).toString();
+}
+
 /**
  * Whether a lock, whose name fits the live process `pid`, belongs to that process or is left from an earlier boot.
  * `ownFd` is the caller's own lock in the same directory, which is the same file if the names are equal.
@@ -27,7 +32,7 @@ export function stateOfLock(lock: string, pid: number, ownFd: number): "held" | 
   const isSelf = pid === process.pid;
   const open = orUndefined(() => (isSelf ? openFilesOf("self", ownFd) : openFilesOf(pid)));
   if (open?.some((file) => path.basename(file).startsWith(path.basename(lock))) === true) return "held";
-  const written = orUndefined(() => fs.readFileSync(lock, "utf8"));
+  const written = orUndefined(() => readBootId(lock));
   if (written === undefined) return "unknown";
   // A virtual machine that resumes from a saved state repeats even its boot id.
   if (written === boot) return isSelf && open !== undefined ? "stale" : "held";
@@ -38,7 +43,7 @@ export function stateOfLock(lock: string, pid: number, ownFd: number): "held" | 
   const { mtimeMs } = fs.statSync(lock);
   if (isSelf) return isInOwnLifetime(mtimeMs) ? "unknown" : "stale";
   // The server that wrote this marker had removed the older locks. An old marker proves nothing: recovery precedes it.
-  if (orUndefined(() => fs.readFileSync(path.join(directory, BOOT_FILE), "utf8")) === boot) return "held";
+  if (orUndefined(() => readBootId(path.join(directory, BOOT_FILE))) === boot) return "held";
   return mtimeMs < earliestTimeOfBoot(pid, ownFd) - FILE_TIME_SLACK_MS ? "stale" : "unknown";
 }
 

@@ -15,6 +15,7 @@ import { drawHashKey } from "./host/hash-key.ts";
 import { BootMarker } from "./power-loss.ts";
 import { hostsOf } from "./config/ensemble.ts";
 import type { ServeConfig } from "./config/file.ts";
+import { unusableDirectory } from "./directories.ts";
 import { drawSeed } from "./host/entropy.ts";
 import { refusedForDescriptors } from "./host/file-descriptors.ts";
 import { diskOn } from "./host/disk.ts";
@@ -79,8 +80,10 @@ export class Instance {
     const { server } = config;
     const { listeners, addresses } = this.#ports;
     const boot = new BootMarker(config.dataLogDir, config.forceSync, facts);
+    const hasTwo = hasTwoDirectories(config);
     const description = {
       ...server.description,
+      hasTwoDirectories: () => hasTwo,
       lostPower: () => boot.lostPower,
       failedHandshakes: () => host.failedHandshakes,
       pendingHandshakes: () => host.pendingHandshakes,
@@ -154,6 +157,15 @@ export class Instance {
       if (halt.code === 0) boot.clear();
       this.#onHalted?.();
     });
+  }
+}
+
+/** Asked before recovery, where a failed system call would be an exception in the actor. */
+function hasTwoDirectories({ server, dataDir, dataLogDir }: ServeConfig): boolean {
+  try {
+    return server.description.hasTwoDirectories?.() === true;
+  } catch (error) {
+    throw unusableDirectory(`${dataDir} or ${dataLogDir}`, "dataDir, dataLogDir", error);
   }
 }
 

@@ -9,7 +9,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Facts } from "../core/actor.ts";
-import { BOOT_FILE, bootId } from "./boot.ts";
+import { BOOT_FILE, bootId, readBootId } from "./boot.ts";
 import { syncDirectory } from "./directories.ts";
 import { describeSystemError } from "./system-error.ts";
 
@@ -81,7 +81,7 @@ export class BootMarker {
 
   #read(): string {
     try {
-      return fs.readFileSync(this.#file, "utf8");
+      return readBootId(this.#file);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ENOENT")
         this.#warn("cannot read the boot marker, which tells whether the machine lost power", error);

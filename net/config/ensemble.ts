@@ -10,6 +10,7 @@ import type { ConfigDraft, TlsSettings } from "./rows.ts";
 import { readServerId } from "../data-directory.ts";
 import { addressProblems, misreadLine, mistakeIn } from "./member-lines.ts";
 import { parseProperties } from "./properties.ts";
+import { describeSystemError } from "../system-error.ts";
 import { decodeText } from "./read-file.ts";
 import { ExitCode, StartError } from "../start-error.ts";
 import { isWindowsPath, shellQuote } from "../../core/base/printable.ts";
@@ -144,7 +145,14 @@ function readDynamicFile(given: string, draft: ConfigDraft, source: ConfigSource
     source.complain(misplaced.slice(0, misplaced.indexOf("=")), `belongs in ${given}; move the line there`);
   }
   const file = locate(given, source.file);
-  const read = parseProperties(readText(file) ?? complain(`${file} cannot be read; correct the name`));
+  let text: string;
+  try {
+    text = decodeText(fs.readFileSync(file));
+  } catch (error) {
+    const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
+    return complain(`${file} cannot be read${isMissing ? "; correct the name" : `: ${describeSystemError(error)}`}`);
+  }
+  const read = parseProperties(text);
   if (read.kind === "malformed") return complain(`${file}:${read.line}: ${read.reason}`);
   for (const property of read.properties) {
     if (/^(server|group|weight)\./.test(property.key)) continue;

@@ -11,9 +11,18 @@ const REASONS: Readonly<Record<string, string>> = {
 
 /** Also reads pipes. `where` names the key that refers to the file. Throws {@link StartError}. */
 export function readSmallFile(file: string, where?: string): Buffer {
-  let fd: number | undefined;
   try {
-    fd = fs.openSync(file, "r");
+    return readBounded(file);
+  } catch (error) {
+    const { code = "", message } = error as NodeJS.ErrnoException;
+    const subject = where === undefined ? file : `${where}: ${file}`;
+    throw new StartError(`${subject}: cannot be read: ${REASONS[code] ?? message}`, ExitCode.invocation);
+  }
+}
+
+function readBounded(file: string): Buffer {
+  const fd = fs.openSync(file, "r");
+  try {
     const bytes = Buffer.allocUnsafe(BYTES_MAX + 1);
     for (let length = 0; length <= BYTES_MAX;) {
       const count = fs.readSync(fd, bytes, length, bytes.length - length, null);
@@ -21,12 +30,8 @@ export function readSmallFile(file: string, where?: string): Buffer {
       length += count;
     }
     throw new Error("it is larger than 4 MiB");
-  } catch (error) {
-    const { code = "", message } = error as NodeJS.ErrnoException;
-    const subject = where === undefined ? file : `${where}: ${file}`;
-    throw new StartError(`${subject}: cannot be read: ${REASONS[code] ?? message}`, ExitCode.invocation);
   } finally {
-    if (fd !== undefined) fs.closeSync(fd);
+    fs.closeSync(fd);
   }
 }
 
