@@ -20,7 +20,7 @@ import type { Audit } from "../verify.ts";
 export interface LogSink {
   /** The txn of `request` is durable. For a barrier (a request without a txn), all earlier txns are. */
   onLogged(cx: Context, request: Request): void;
-  /** Enough was logged that a snapshot is due (Java: shouldSnapshot). */
+  /** The log was rolled after its last appended txn, and a snapshot of that txn is due (Java: shouldSnapshot). */
   onSnapshotDue(cx: Context): void;
   /**
    * The disk is full: the requests in `lost` are not durable and never will be. Nothing can be logged until the tail is
@@ -111,6 +111,7 @@ export class LogAndSync implements TxnSink {
         this.#release(cx);
         // Txns that arrived during the fsync do not wait for flushDelay.
         if (this.#unsynced > 0) this.#sync(cx);
+        this.#considerSnapshot(cx);
         return true;
       case "full":
         this.#onFull(cx);
@@ -160,7 +161,8 @@ export class LogAndSync implements TxnSink {
     const due =
       this.#log.txnsSinceRoll > this.#snapshotAfterTxns ||
       (this.#snapshotAfterBytes > 0 && this.#log.bytesSinceRoll > this.#snapshotAfterBytes);
-    if (!due) return;
+    // The held txns and those that join them go into one file, so the roll waits for the end of the sync.
+    if (!due || this.#log.isHolding) return;
     this.#state.limits.crossed?.(this.#log.txnsSinceRoll > this.#snapshotAfterTxns ? "snapCount" : "snapSizeLimit");
     this.#drawSnapshotThresholds();
     this.#log.roll();

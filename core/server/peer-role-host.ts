@@ -82,6 +82,7 @@ export class PeerRoleHost implements RoleHost {
     const { kind, roleState } = this.#life.inRole;
     roleState.apply.apply(cx, request);
     if (kind === "serving" || !this.#parts.bugs.syncedTxnsNotRemembered) this.committedLog.add(request.zxid, payload);
+    roleState.snapshots.onApplied(cx, request.zxid);
     this.#parts.onApplied(cx, request);
   }
   answerSync(cx: Context, request: Request): void {
@@ -92,9 +93,11 @@ export class PeerRoleHost implements RoleHost {
     this.#parts.port.resumeHeld(cx);
   }
   /** Does nothing during synchronisation, which may replace the database at any moment. */
-  takeSnapshot(cx: Context): void {
+  takeSnapshot(cx: Context, rolledAt?: Zxid): void {
     const { active } = this.#life;
-    if (active?.kind === "serving") active.roleState.snapshots.take(cx, this.committedLog.max);
+    if (active?.kind !== "serving") return;
+    if (rolledAt === undefined) active.roleState.snapshots.take(cx, this.committedLog.max);
+    else active.roleState.snapshots.takeAt(cx, rolledAt);
   }
   replaceDatabase(cx: Context, recovered: Recovered): void {
     this.#life.replaceDatabase(cx, recovered);

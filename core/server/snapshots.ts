@@ -23,11 +23,33 @@ export class Snapshots {
   #current: { readonly writer: SnapshotWriter; readonly job: RunningJob } | undefined;
   #purging: { isAbandoned: boolean } | undefined;
   #purgeAt: Millis;
+  /** The last txn of a log that was rolled for a snapshot, until it is applied. */
+  #dueZxid: Zxid | undefined;
 
   constructor(state: ServerState, disk: DiskRunner, now: Millis) {
     this.#state = state;
     this.#disk = disk;
     this.#purgeAt = state.config.purgeInterval > 0 ? now : Infinity;
+  }
+
+  /**
+   * The log was rolled after `zxid`. The snapshot begins exactly when that txn is applied, so it needs only the later
+   * logs. An earlier one that still waits is kept: under constant load, the latest would never be reached.
+   */
+  takeAt(cx: Context, zxid: Zxid): void {
+    this.#dueZxid ??= zxid;
+    this.onApplied(cx, this.#state.tree.lastProcessedZxid);
+  }
+
+  onApplied(cx: Context, zxid: Zxid): void {
+    if (zxid !== this.#dueZxid) return;
+    this.#dueZxid = undefined;
+    this.take(cx, zxid);
+  }
+
+  /** The unapplied txns are lost. Their zxids will be used again, in other files. */
+  onTxnsLost(): void {
+    this.#dueZxid = undefined;
   }
 
   /** `zxid` is the last txn applied. It differs from the tree's zxid on a leader that has just begun its epoch. */
@@ -57,6 +79,7 @@ export class Snapshots {
    * which a TRUNC or SNAP must not race with: ask again after the next disk operation.
    */
   abandon(cx: Context): boolean {
+    this.#dueZxid = undefined;
     if (this.#purging !== undefined) this.#purging.isAbandoned = true;
     if (this.#purging !== undefined || this.#current?.writer.isFinishing) return false;
     this.#current?.job.cancel();
@@ -95,6 +118,8 @@ export class Snapshots {
 
   verify(audit: Audit): void {
     verifyRunning(audit, "a snapshot", this.#current?.job);
+    const applied = this.#state.tree.lastProcessedZxid;
+    audit.holds((this.#dueZxid ?? Infinity) > applied, "a snapshot waits only for a txn that is not applied");
     if (this.#current !== undefined) audit.mayIterate();
     audit.holds(this.#purging === undefined || audit.diskOperations > 0, "a purge waits for the disk");
   }

@@ -56,6 +56,7 @@ export interface StandaloneOptions {
 interface Serving {
   readonly state: ServerState;
   readonly role: RoleState;
+  readonly log: TxnLog;
   // The stages, in the order that a write passes them (Java: ZooKeeperServer.setupRequestProcessors).
   readonly prepare: PrepareStage;
   readonly logAndSync: LogAndSync;
@@ -277,7 +278,8 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     const space = new DiskSpace(log, stats, disk, state.limits, (then) => {
       if (!this.#stopping) this.#port.onRoom(then);
     });
-    this.#serving = { state, role, prepare, logAndSync, apply: new ApplyStage(state, prepare.pending, replies), space };
+    const apply = new ApplyStage(state, prepare.pending, replies);
+    this.#serving = { state, role, log, prepare, logAndSync, apply, space };
     role.startExpiry(cx, this);
     this.#port.serve(cx, state, role.reads);
     cx.facts.recovered(tree.lastProcessedZxid, tree.treeDigest.to53());
@@ -295,14 +297,16 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
   // LogSink
 
   onLogged(cx: Context, request: Request): void {
-    const { apply } = this.#serving!;
+    const { apply, role } = this.#serving!;
     if (request.txn === undefined) apply.answerSync(cx, request);
     else apply.apply(cx, request);
+    role.snapshots.onApplied(cx, request.zxid);
     if (!this.#isDraining) this.#parts.onApplied(cx, request);
   }
 
   onSnapshotDue(cx: Context): void {
-    this.takeSnapshot(cx);
+    const { role, log } = this.#serving!;
+    role.snapshots.takeAt(cx, log.appendedZxid);
   }
   takeSnapshot(cx: Context): void {
     this.#serving!.role.snapshots.take(cx);
@@ -310,7 +314,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
 
   onLogFull(cx: Context, lost: Iterable<Request>): void {
     if (this.#isDraining) return cx.halt(EXIT_UNEXPECTED_ERROR, "no room for the transaction log before a restore");
-    const { state, prepare, space } = this.#serving!;
+    const { state, role, prepare, space } = this.#serving!;
     cx.facts.log("error", "no room for the transaction log: refusing writes until there is, still serving reads");
     for (const request of lost) {
       if (request.type === OpCode.createSession) state.sessions.remove(request.session);
@@ -323,6 +327,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     }
     state.sessions.reopenClosing(cx.now);
     prepare.reset();
+    role.snapshots.onTxnsLost();
     space.ranOut(cx);
   }
 

@@ -110,6 +110,10 @@ export class TxnLog {
   get unsynced(): boolean {
     return this.#appendedZxid !== this.#syncTarget;
   }
+  /** Some entries wait in memory for the next file. */
+  get isHolding(): boolean {
+    return this.#held.length > 0;
+  }
   get failure(): string {
     return this.#failure;
   }

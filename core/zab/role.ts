@@ -85,8 +85,8 @@ export interface RoleHost {
   replaceDatabase(cx: Context, recovered: Recovered): void;
   /** Sets the epoch in the vote that this server reports to others from now on. */
   setVoteEpoch(epoch: number): void;
-  /** Enough was logged: take a snapshot of what is applied. */
-  takeSnapshot(cx: Context): void;
+  /** Takes a snapshot of what is applied: now, or exactly at the txn after which the log was rolled. */
+  takeSnapshot(cx: Context, rolledAt?: Zxid): void;
   /** Requests have left the pipeline, so throttled connections may continue. Called at the end of an event. */
   released(cx: Context): void;
 

@@ -103,8 +103,8 @@ export class Peer extends PeerActor {
     this.roleHost.released(cx);
   }
   /** @deprecated Internal. */
-  override takeSnapshot(cx: Context): void {
-    super.takeSnapshot(cx);
+  override takeSnapshot(cx: Context, rolledAt?: Zxid): void {
+    this.roleHost.takeSnapshot(cx, rolledAt);
   }
   /** @deprecated Internal. */
   replaceDatabase(cx: Context, recovered: Recovered): void {

@@ -193,7 +193,7 @@ export class Broadcast implements TxnSink, LogSink {
     this.acknowledge(cx, this.#host.myId, request.zxid);
   }
   onSnapshotDue(cx: Context): void {
-    this.#host.takeSnapshot(cx);
+    this.#host.takeSnapshot(cx, this.#host.log.appendedZxid);
   }
   onLogFull(cx: Context): void {
     // Followers may have the lost txns and commit them, so this server cannot report them as failed.

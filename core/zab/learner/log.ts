@@ -290,7 +290,7 @@ export class LearnerLog implements LogSink {
   }
 
   onSnapshotDue(cx: Context): void {
-    this.#host.takeSnapshot(cx);
+    this.#host.takeSnapshot(cx, this.#host.log.appendedZxid);
   }
 
   onLogFull(cx: Context): void {
