@@ -75,8 +75,8 @@ async function printStatus(target: Target): Promise<boolean> {
   try {
     answer = await ask(target, "srvr");
     const mode = /^Mode: .*$/m.exec(answer)?.[0];
-    // One of our members may also serve while another waits beside it.
-    if (mode === undefined || (mode !== "Mode: standalone" && /vivarium/i.test(answer))) await printWaitReason(target);
+    // One of our servers may also serve while another waits beside it, or while it takes no writes.
+    if (mode === undefined || /vivarium/i.test(answer)) await printWaitReason(target);
     if (mode === undefined) throw new Error(answer.split("\n")[0] || "the server closed the connection");
     process.stdout.write(`${printable(mode)}\n`);
     return true;

@@ -52,12 +52,26 @@ export interface FileEntry {
   /** In bytes. */
   readonly size: number;
 }
+/** @internal A file that a start may read. It is `unknown` if it has appeared without the actor. */
+export interface InspectedFile {
+  readonly file: FileName;
+  readonly state: "intact" | "removed" | "replaced" | "unknown";
+}
+/** @internal What other processes have done to a server's files. */
+export interface Inspection {
+  readonly kind: "inspected";
+  /** With the host's own files, such as its lock. Old snapshots and logs are left out while they are there. */
+  readonly files: readonly InspectedFile[];
+  /** The `version-2` directories that are gone, or on another device. */
+  readonly directories: readonly { readonly directory: DirectoryName; readonly state: "removed" | "remounted" }[];
+}
 /** The result of a disk operation. */
 export type DiskOutcome =
   | { readonly kind: "synced" | "renamed" | "removed" | "truncated" }
   | { readonly kind: "listed"; readonly files: readonly FileEntry[] }
   /** `bytes` belongs to the actor from here on. Shorter than asked for only at the end of the file. */
   | { readonly kind: "read"; readonly bytes: Uint8Array; readonly endOfFile: boolean }
+  | Inspection
   | { readonly kind: "failed"; readonly error: DiskError; readonly detail: string };
 
 /** The events that an actor receives. */
@@ -131,6 +145,10 @@ export interface Context {
   remove(file: FileName): DiskOp;
   /** Cuts a file to `length` bytes. */
   truncate(file: FileName, length: number): DiskOp;
+  /** @internal Compares the files with those that the actor has found and written. It reads no data, and delays no write. */
+  inspect?(): DiskOp;
+  /** @internal Of what the last inspection missed, makes the directories and the host's files again, and forgets the rest. */
+  reclaim?(): DiskOp;
 
   /**
    * Stop the process: exit code 0 means it was asked to; others are ZooKeeper's (org.apache.zookeeper.server.ExitCode).
@@ -202,6 +220,9 @@ export type ServerMark =
   | "snapshotFailed"
   | "snapshotSkipped"
   | "rewriteResumed"
+  | "filesChecked"
+  | "filesLost"
+  | "filesRewritten"
   | "repairStarted"
   | "repairOfSeeded"
   | "repairFinished"

@@ -275,6 +275,8 @@ export interface ServerDescription {
   readonly lostPower?: () => boolean;
   /** Whether snapshots and logs are read from two different directories, once links are resolved. */
   readonly hasTwoDirectories?: () => boolean;
+  /** @internal Whether the host reports what other processes do to the files. Once it is true, it stays so. */
+  readonly canInspect?: () => boolean;
   /** Why each port that should be open is not, for `vivarium status`. */
   readonly unboundPorts?: () => readonly string[];
 }

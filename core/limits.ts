@@ -100,6 +100,8 @@ export const COMPRESSED_CHUNK_BYTES: number = 128 * 1024;
 const COMMITTED_TXNS_MIN = 500;
 /** How often a server whose disk was full checks for free space. */
 export const DISK_RETRY_INTERVAL: number = 1000;
+/** How often a server checks that the files which a restart needs are still there. */
+export const FILE_CHECK_INTERVAL: number = 1000;
 /** The size of that check's test write. */
 const DISK_PROBE_BYTES: number = 1024 * 1024;
 /**

@@ -29,6 +29,10 @@ export interface EffectSink {
   rename(op: DiskOp, from: FileName, to: FileName): void;
   remove(op: DiskOp, file: FileName): void;
   truncate(op: DiskOp, file: FileName, length: number): void;
+  /** @internal Both are used only if the server's description says `canInspect`. */
+  inspect?(op: DiskOp): void;
+  /** @internal */
+  reclaim?(op: DiskOp): void;
   /** Always the last effect of its event. */
   halt(code: number, reason: string): void;
 }
@@ -48,6 +52,8 @@ const Kind = {
   rename: 11,
   remove: 12,
   truncate: 13,
+  inspect: 14,
+  reclaim: 15,
 } as const;
 
 /** One effect. `id` is a ConnId or a DiskOp; `from` and `to` are arena bounds, offsets or lengths, by kind. */
@@ -194,6 +200,14 @@ export class Outbox implements Context {
   truncate(file: FileName, length: number): DiskOp {
     return this.#diskOp(Kind.truncate, file, "", length);
   }
+  /** @internal */
+  inspect(): DiskOp {
+    return this.#diskOp(Kind.inspect, "");
+  }
+  /** @internal */
+  reclaim(): DiskOp {
+    return this.#diskOp(Kind.reclaim, "");
+  }
 
   /** The first call wins. */
   halt(code: number, reason: string): void {
@@ -286,6 +300,10 @@ export class Outbox implements Context {
         return sink.remove(slot.id as DiskOp, slot.name as FileName);
       case Kind.truncate:
         return sink.truncate(slot.id as DiskOp, slot.name as FileName, slot.from);
+      case Kind.inspect:
+        return sink.inspect!(slot.id as DiskOp);
+      case Kind.reclaim:
+        return sink.reclaim!(slot.id as DiskOp);
     }
   }
 }

@@ -91,6 +91,12 @@ export class Election implements ElectionParts {
   /** The role has ended. If the server still reported it, others would follow a leader that no longer leads. */
   left(): void {
     invariant(this.#phase.kind === "settled", "only a server with a role leaves it");
+    this.withdraw();
+  }
+
+  /** The server casts no vote and answers none, until it looks for a leader again. */
+  withdraw(): void {
+    this.#algorithm.leave();
     this.#phase = { kind: "idle" };
     this.links.forgetLast();
   }

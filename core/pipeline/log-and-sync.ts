@@ -36,7 +36,7 @@ export class LogAndSync implements TxnSink {
   readonly #log: TxnLog;
   readonly #next: LogSink;
   readonly #prng: Prng;
-  /** Txns and barriers in zxid order. Invariant: while it has any, an fsync is in progress or `#flushAt` is set. */
+  /** Txns and barriers in zxid order. Invariant: while it has any, an fsync is in progress or due, or the log is suspended. */
   readonly #queue = new Deque<Request>();
   /** Txns appended since the last sync was begun. */
   #unsynced = 0;
@@ -114,7 +114,7 @@ export class LogAndSync implements TxnSink {
         this.#considerSnapshot(cx);
         return true;
       case "full":
-        this.#onFull(cx);
+        this.#next.onLogFull(cx, this.takeAll());
         return true;
       case "abandoned":
         invariant(this.#queue.length === 0, "no request waits for a txn that was truncated");
@@ -146,6 +146,7 @@ export class LogAndSync implements TxnSink {
 
   /** Passes on the durable requests. The queue is in zxid order, so none of them is behind one that must wait. */
   #release(cx: Context): void {
+    if (this.#log.isSuspended) return;
     const durable = this.#log.durableZxid;
     for (;;) {
       const request = this.#queue.peek();
@@ -162,7 +163,7 @@ export class LogAndSync implements TxnSink {
       this.#log.txnsSinceRoll > this.#snapshotAfterTxns ||
       (this.#snapshotAfterBytes > 0 && this.#log.bytesSinceRoll > this.#snapshotAfterBytes);
     // The held txns and those that join them go into one file, so the roll waits for the end of the sync.
-    if (!due || this.#log.isHolding) return;
+    if (!due || this.#log.isHolding || this.#log.isSuspended) return;
     this.#state.limits.crossed?.(this.#log.txnsSinceRoll > this.#snapshotAfterTxns ? "snapCount" : "snapSizeLimit");
     this.#drawSnapshotThresholds();
     this.#log.roll();
@@ -178,14 +179,26 @@ export class LogAndSync implements TxnSink {
     this.#snapshotAfterBytes = halfKib > 0 ? (halfKib + this.#prng.below(halfKib)) * 1024 : 0;
   }
 
+  /** The txns that have not been passed on. */
+  txns(): Request[] {
+    return this.#queue.toArray().filter(({ txn }) => txn !== undefined);
+  }
+
+  /** The log is no longer suspended. */
+  onResumed(cx: Context): void {
+    this.#unsynced = this.txns().filter(({ zxid }) => zxid > this.#log.durableZxid).length;
+    this.#release(cx);
+    this.#sync(cx);
+  }
+
   /** No queued txn was passed on, so this server has acknowledged none of the txns that it loses. */
-  #onFull(cx: Context): void {
+  takeAll(): Request[] {
     const lost: Request[] = [];
     for (let request = this.#queue.shift(); request !== undefined; request = this.#queue.shift()) lost.push(request);
     this.#unsynced = 0;
     this.#flushAt = Infinity;
     this.#lastLogged = this.#state.tree.lastProcessedZxid;
-    this.#next.onLogFull(cx, lost);
+    return lost;
   }
 
   /** Returns the requests that wait for the disk. */
@@ -194,13 +207,13 @@ export class LogAndSync implements TxnSink {
     const queue = this.#queue.toArray();
     for (const [i, { zxid }] of queue.entries())
       audit.holds(
-        zxid > log.durableZxid && zxid >= (queue[i - 1]?.zxid ?? 0),
+        (zxid > log.durableZxid || log.isSuspended) && zxid >= (queue[i - 1]?.zxid ?? 0),
         "requests wait in order, for txns that are not durable",
       );
     if (queue.length > 0) audit.equal("the last logged txn", this.#lastLogged, log.appendedZxid);
     audit.equal("whether txns wait for a sync to begin", this.#unsynced > 0, log.unsynced);
     audit.holds(
-      queue.length === 0 || log.syncing || this.#flushAt !== Infinity,
+      queue.length === 0 || log.isSuspended || log.syncing || this.#flushAt !== Infinity,
       "a sync is in progress or due for the queued txns",
     );
     return queue;

@@ -52,6 +52,9 @@ import { WriteAccess } from "./write-access.ts";
 import type { Audit } from "../verify.ts";
 import { released } from "../released.ts";
 
+/** How many bits of its high half a digest keeps modulo 2^53. */
+const DIGEST_HIGH_BITS = 21;
+
 /** The next stage. */
 export interface TxnSink {
   /** `payload[0..length)` is the encoded txn, borrowed for the call. */
@@ -142,19 +145,12 @@ export class PrepareStage {
 
   /** Encodes the txn with the digest that the tree will have after it, and notes that digest for the apply stage. */
   #encode(request: Request, txn: Txn): Writer {
-    const w = this.#record.clear();
-    writeTxnHeader(w, {
-      clientId: request.session,
-      cxid: request.xid,
-      zxid: request.zxid,
-      time: request.time,
-      type: txn.type,
-    });
-    writeTxn(w, txn);
+    const w = writeRecord(this.#record.clear(), request, txn);
     // Error txns of plain requests carry no digest; failed multis do.
     if (this.#state.config.digestEnabled && txn.type !== OpCode.error) {
       const digest = this.pending.digest;
       request.digest = digest.to53();
+      request.digestTop = digest.high >>> DIGEST_HIGH_BITS;
       writeTxnDigest(w, { version: DIGEST_VERSION, high: digest.high, low: digest.low });
     }
     return w;
@@ -416,4 +412,19 @@ function isSequential(flags: number): boolean {
 
 function hasTtl(flags: number): boolean {
   return flags === 5 || flags === 6;
+}
+
+/** The bytes that were logged for a prepared request. A single server does not keep them, since it rarely needs them. */
+export function encodeAgain(request: Request): Uint8Array {
+  const { txn, digest, digestTop } = request;
+  const w = writeRecord(new Writer(), request, txn!);
+  const high = (digestTop << DIGEST_HIGH_BITS) | Math.floor(digest / 2 ** 32);
+  if (digest >= 0) writeTxnDigest(w, { version: DIGEST_VERSION, high, low: digest >>> 0 });
+  return w.bytes.subarray(0, w.length);
+}
+
+function writeRecord(w: Writer, { session, xid, zxid, time }: Request, txn: Txn): Writer {
+  writeTxnHeader(w, { clientId: session, cxid: xid, zxid, time, type: txn.type });
+  writeTxn(w, txn);
+  return w;
 }

@@ -50,6 +50,8 @@ export class Request {
   txn: Txn | undefined = undefined;
   /** The tree digest that prepare predicted for this txn, modulo 2^53; -1 if there is none. */
   digest = -1;
+  /** Its remaining bits, on the server that has prepared the txn. */
+  digestTop = 0;
   /** A copy of the body, where the request has to wait before it is decoded. */
   body: Uint8Array | undefined = undefined;
   /** For a read that waits behind a write: the estimated size of its reply. */

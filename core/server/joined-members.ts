@@ -28,7 +28,7 @@ export class JoinedMembers {
   /** This server has seen a member join since it last sent the set to the other voters. */
   hasNews = false;
   readonly #view: QuorumView;
-  readonly #file: SmallFileWriter;
+  readonly file: SmallFileWriter;
   readonly #ids = new Set<number>();
   /** Members whose last election message had no {@link MemberReport}: Apache's servers, and earlier releases. */
   readonly #withoutReport = new Set<number>();
@@ -41,7 +41,7 @@ export class JoinedMembers {
 
   constructor(view: QuorumView, disk: DiskRunner) {
     this.#view = view;
-    this.#file = new SmallFileWriter(
+    this.file = new SmallFileWriter(
       disk,
       JOINED_MEMBERS,
       () => this.#text,
@@ -77,7 +77,7 @@ export class JoinedMembers {
     const loaded = this.#text;
     const error = text === loaded ? undefined : yield* attempt(writeSmallFile(io, JOINED_MEMBERS, loaded));
     if (error instanceof StorageError) this.#onFailure(io.cx, error);
-    else this.#file.stored = loaded;
+    else this.file.stored = loaded;
     return text !== undefined;
   }
 
@@ -105,14 +105,14 @@ export class JoinedMembers {
   retry(cx: Context): void {
     if (cx.now < this.#retryAt) return;
     this.#retryAt = Infinity;
-    this.#file.store(cx);
+    this.file.store(cx);
   }
 
   /** True if the set has grown. */
   #addAll(cx: Context, ids: readonly number[]): boolean {
     const { size } = this.#ids;
     for (const id of ids) this.#add(id);
-    if (this.#ids.size > size) this.#file.store(cx);
+    if (this.#ids.size > size) this.file.store(cx);
     return this.#ids.size > size;
   }
 

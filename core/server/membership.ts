@@ -66,6 +66,10 @@ export class Membership {
     return !this.#files.idle;
   }
 
+  get ownFile(): OwnMembers["file"] {
+    return this.#own.file;
+  }
+
   *load(io: DiskIo, found: FoundData): DiskJob {
     if (!this.#enabled) return;
     yield* this.#files.makeDurable(io);

@@ -40,13 +40,13 @@ export interface FoundData {
 }
 
 export class OwnMembers {
-  readonly #file: SmallFileWriter;
+  readonly file: SmallFileWriter;
   /** The first zxid of this ensemble. Infinity while the data has not been served under the configured members. */
   #since = 0;
   #last: QuorumConfig = QuorumConfig.EMPTY;
 
   constructor(disk: DiskRunner) {
-    this.#file = new SmallFileWriter(
+    this.file = new SmallFileWriter(
       disk,
       OWN_MEMBERS,
       () => this.#text,
@@ -80,25 +80,25 @@ export class OwnMembers {
     this.#last = own;
     // If this fails, the next start comes to the same result.
     if (text === this.#text || (yield* attempt(writeSmallFile(io, OWN_MEMBERS, this.#text))) === undefined)
-      this.#file.stored = this.#text;
+      this.file.stored = this.#text;
   }
 
   /** Called once the configuration files have `config`. The record never runs ahead, or they would look edited. */
   onWritten(cx: Context, config: QuorumConfig): void {
     this.#last = config;
-    this.#file.store(cx);
+    this.file.store(cx);
   }
 
   /** Configurations from the zxid `first` on belong to this ensemble. */
   onServing(cx: Context, first: Zxid): void {
     if (this.#since === Infinity) this.#since = first;
-    this.#file.store(cx);
+    this.file.store(cx);
   }
 
   /** Marks every configuration in the present history as not belonging to this ensemble. */
   disown(cx: Context): void {
     this.#since = Infinity;
-    this.#file.store(cx);
+    this.file.store(cx);
   }
 
   get #text(): string {

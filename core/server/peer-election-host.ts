@@ -50,7 +50,9 @@ export class PeerElectionHost implements ElectionHost {
   // Other members' notifications
 
   screen(cx: Context, from: number, n: Notification): Screened {
-    const { rejoin, loss } = this.#life;
+    const { rejoin, loss, files } = this.#life;
+    // A report could cause a write. The others repeat theirs when this member looks for a leader again.
+    if (files.isSuspended) return "ignored";
     const screened = rejoin.screen(cx, from, n);
     loss.onHeard(cx);
     return screened;

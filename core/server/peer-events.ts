@@ -104,8 +104,8 @@ export class PeerEvents implements Omit<Actor, "onStarted"> {
 
   deadline(): Millis {
     if (this.#restore.isNew) return 0;
-    const { active, election, earlyLearners } = this.#life;
-    let at = Math.min(election.deadline(), earlyLearners.deadline());
+    const { active, election, earlyLearners, files } = this.#life;
+    let at = Math.min(election.deadline(), earlyLearners.deadline(), files.deadline());
     if (active === undefined) return Math.min(at, this.#deadlineWithoutRole());
     at = Math.min(at, active.role.deadline(), this.#port.deadline(), this.#life.loss.checkAt);
     if (active.kind !== "serving") return at;
@@ -124,6 +124,7 @@ export class PeerEvents implements Omit<Actor, "onStarted"> {
     this.#port.begin(cx);
     if (cx.now >= life.lookAt) life.lookForLeader(cx);
     life.earlyLearners.onDeadline(cx);
+    life.files.onDeadline(cx);
     if (!life.isStopping) life.loss.onDeadline(cx);
     if (this.#restore.isNew) this.requestLead(cx);
     else if (life.active === undefined) this.#restore.onDeadline(cx);
@@ -164,14 +165,15 @@ export class PeerEvents implements Omit<Actor, "onStarted"> {
 
   /** Adds the role's requests to `inFlight`. */
   verify(audit: Audit, inFlight: InFlight): void {
-    const { active, phase, database, election, earlyLearners } = this.#life;
+    const { active, phase, database, election, earlyLearners, files } = this.#life;
     for (const conn of this.#owners.keys())
       audit.holds(audit.willClose(conn), "a connection with an owner has not ended");
     audit.holds(active === ("role" in phase ? phase : undefined), "the active role is that of the phase");
-    const waitsForDisk = phase.kind === "recovering" || phase.kind === "settling";
+    const waitsForDisk = phase.kind === "recovering" || (phase.kind === "settling" && !files.isPending);
     audit.holds(!waitsForDisk || audit.diskOperations > 0, "a member that recovers or settles waits for the disk");
     audit.holds(!election.looking || this.#life.isElecting, "the election looks for a leader only between roles");
-    if (phase.kind === "settling") phase.snapshots.verify(audit);
+    if (phase.kind === "settling") phase.snapshots?.verify(audit);
+    files.verify(audit);
     this.#host.epochs.verify(audit);
     this.#restore.verify(audit, active !== undefined);
     election.verify(audit);

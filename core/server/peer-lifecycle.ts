@@ -9,7 +9,7 @@ import { epochOf, formatZxid, packZxid } from "../base/zxid.ts";
 import type { ElectionHost } from "../election/host.ts";
 import { Election } from "../election/election.ts";
 import type { Vote } from "../election/vote.ts";
-import { EXIT_DATA_DIRECTORY, EXIT_OK, EXIT_UNEXPECTED_ERROR } from "../exit-codes.ts";
+import { EXIT_DATA_DIRECTORY, EXIT_UNEXPECTED_ERROR } from "../exit-codes.ts";
 import { invariant } from "../invariant.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import { plantedLeader } from "../planted/zab-leader.ts";
@@ -18,6 +18,7 @@ import { startFailure } from "../storage/damage.ts";
 import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";
 import { StorageError } from "../storage/disk-runner.ts";
 import { resolveLeftoverRestore } from "../storage/leftover-restore.ts";
+import type { Memory } from "../storage/lost-files/rewrite.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import { Leader } from "../zab/leader/leader.ts";
 import { Learner } from "../zab/learner/learner.ts";
@@ -28,9 +29,11 @@ import { Database } from "./database.ts";
 import { deadSessions } from "./dead-sessions.ts";
 import { EarlyLearners } from "./early-learners.ts";
 import { ElectionBackoff } from "./election-backoff.ts";
+import { FileCheck } from "./file-check.ts";
 import type { Membership } from "./membership.ts";
 import { configIn } from "./membership.ts";
 import { sharesAddress } from "./own-members.ts";
+import { memoryOf } from "./peer-memory.ts";
 import type { InRole, Next, Phase, Settling } from "./peer-phase.ts";
 import { TRANSITIONS } from "./peer-phase.ts";
 import { Rejoin } from "./recovery/rejoin.ts";
@@ -51,6 +54,7 @@ export class PeerLifecycle {
   readonly backoff: ElectionBackoff;
   readonly rejoin: Rejoin;
   readonly loss: AcceptedLoss;
+  readonly files: FileCheck;
   readonly earlyLearners: EarlyLearners = new EarlyLearners();
   phase: Phase = { kind: "recovering" };
   /** Equals {@link phase} while there is a role. Every message reads it, and V8 is faster on a field with one shape. */
@@ -81,6 +85,13 @@ export class PeerLifecycle {
     this.election = new Election(this.hosts.election, prng.fork("election"), parts.bugs);
     this.rejoin = new Rejoin(parts, parts.bugs, this);
     this.loss = new AcceptedLoss(parts, this);
+    this.files = new FileCheck(parts, {
+      log: () => this.database?.log,
+      isDamaged: () => parts.repair.isNeeded,
+      onSuspended: (cx) => this.#onFilesLost(cx),
+      memory: (cx) => this.#memory(cx),
+      onChecked: (cx) => this.phase.kind === "settling" && this.#settle(cx, this.phase),
+    });
   }
 
   get role(): Role | undefined {
@@ -158,6 +169,7 @@ export class PeerLifecycle {
     const { config, bugs, stats } = this.#parts;
     const { tree } = result;
     this.database = new Database(cx, config, result, bugs);
+    this.files.skipped = result.skipped ?? [];
     this.#membership.onRecovered(cx, tree);
     // The election reads this server's address first, because the replaced configuration may lack it.
     this.election.viewChanged(cx);
@@ -331,10 +343,14 @@ export class PeerLifecycle {
     }
     this.#enter({ kind: "leaving", since: cx.now, role, roleState });
     this.#parts.port.unserve(cx);
+    const wasInstalling = next.kind === "stop" && role.isInstalling;
     const unapplied = role.stop(cx);
     const durableAtEnd = this.recovered.log.durableZxid;
-    const settling: Settling = { kind: "settling", snapshots: roleState.snapshots, unapplied, durableAtEnd, next };
+    const { snapshots } = roleState;
+    const settling: Settling = { kind: "settling", snapshots, wasInstalling, unapplied, durableAtEnd, next };
     this.#enter(settling);
+    // The leader may have left because of a removal that has hit every member.
+    if (next.kind === "look") this.files.request();
     this.election.left();
     this.#parts.restore.onRoleEnded(cx, reason, next.kind === "handover" && next.designated === this.#parts.myId);
     cx.facts.role("looking", 0);
@@ -347,7 +363,7 @@ export class PeerLifecycle {
   onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): void {
     const settling = this.active === undefined && this.phase.kind === "settling" ? this.phase : undefined;
     if (this.#parts.disk.onDiskDone(cx, op, outcome)) {
-      if (settling !== undefined) this.#settle(cx, settling);
+      if (settling === this.phase) this.#settle(cx, settling);
       if (this.#isStopDue) this.stop(cx);
       return;
     }
@@ -358,15 +374,25 @@ export class PeerLifecycle {
     cx.halt(EXIT_UNEXPECTED_ERROR, `the transaction log can no longer be trusted: ${log.failure}`);
   }
 
-  /** Does nothing until the disk work of the last role is complete. */
-  #settle(cx: Context, { snapshots, unapplied, durableAtEnd, next }: Settling): void {
-    const { epochs, repair, view, bugs } = this.#parts;
+  /** Whether the disk work of the last role is complete. Starts the sync of the log, if that is left. */
+  #finishDiskWork(cx: Context, { snapshots, next }: Settling): boolean {
+    const { epochs, repair } = this.#parts;
     const { log } = this.recovered;
-    if (!snapshots.abandon(cx)) return;
+    if (snapshots?.abandon(cx) === false) return false;
     // The next leader must hear of an epoch that is being accepted, or it could choose one that this server refuses.
-    if (epochs.isWriting || repair.isFinishing) return;
-    if (next.kind === "stop" && this.#membership.isWriting) return;
-    if (log.syncing || (log.unsynced && !log.sync(cx))) return;
+    if (epochs.isWriting || repair.isFinishing) return false;
+    if (next.kind === "stop" && this.#membership.isWriting) return false;
+    return !log.syncing && (!log.unsynced || log.sync(cx));
+  }
+
+  #settle(cx: Context, settling: Settling): void {
+    const { repair, view, bugs } = this.#parts;
+    // A designated leader does not wait for a repair of the files.
+    if (this.files.isSuspended && "designated" in settling.next) settling.next = { kind: "look" };
+    const { unapplied, durableAtEnd, next } = settling;
+    if (!this.#finishDiskWork(cx, settling)) return;
+    if (next.kind === "stop") this.files.requestLast();
+    if (this.files.isPending) return next.kind === "stop" ? this.#halt(cx) : undefined;
     for (const proposal of bugs.skipFastForward ? [] : unapplied) {
       if (proposal.request.zxid > durableAtEnd && bugs.logOutlivesRole) continue;
       this.beforeApply(proposal);
@@ -377,6 +403,27 @@ export class PeerLifecycle {
     if (!("designated" in next) || repair.isNeeded) return this.#backOff(cx);
     if (next.designated === undefined || !view.current.isVoter(next.designated)) return this.lookForLeader(cx);
     this.takeRole(cx, { ...this.election.vote, leader: next.designated });
+  }
+
+  #settleWithoutRole(cx: Context, next: Next): void {
+    this.#endReadOnly(cx);
+    const settling: Settling = { kind: "settling", unapplied: [], durableAtEnd: this.recovered.log.durableZxid, next };
+    this.#enter(settling);
+    this.election.withdraw();
+    this.earlyLearners.closeAll(cx);
+    this.#settle(cx, settling);
+  }
+
+  #onFilesLost(cx: Context): void {
+    if (this.active !== undefined) this.active.role.abort(cx, "another process has changed this server's files");
+    else if (this.phase.kind !== "settling") this.#settleWithoutRole(cx, { kind: "look" });
+  }
+
+  #memory(cx: Context): Memory | undefined {
+    if (this.phase.kind !== "settling" || !this.#finishDiskWork(cx, this.phase)) return undefined;
+    // The tree may have a pending configuration. Only the files then tell a restart which one that replaces.
+    if (this.#membership.isWriting || this.#parts.repair.state.value.step === "writing") return undefined;
+    return memoryOf(this.#parts, this.recovered, this.rejoin.joined, this.phase);
   }
 
   #activateReplaced(cx: Context): void {
@@ -398,13 +445,15 @@ export class PeerLifecycle {
   stop(cx: Context): void {
     this.#isStopDue = false;
     if (this.active !== undefined) this.endRole(cx, "stopping", { kind: "stop" });
-    else if (this.phase.kind === "settling") this.phase.next = { kind: "stop" };
+    else if (this.phase.kind === "settling") {
+      this.phase.next = { kind: "stop" };
+      this.files.requestLast();
+    } else if (this.isElecting && this.files.isEnabled) this.#settleWithoutRole(cx, { kind: "stop" });
     else if (this.#membership.isWriting) this.#isStopDue = true;
     else this.#halt(cx);
   }
 
   #halt(cx: Context): void {
-    if (this.phase.kind !== "stopped") this.#enter({ kind: "stopped" });
-    cx.halt(EXIT_OK, "stopped");
+    if (this.files.exit(cx) && this.phase.kind !== "stopped") this.#enter({ kind: "stopped" });
   }
 }

@@ -26,10 +26,15 @@ export interface InRole {
   roleState: RoleState;
 }
 
-/** The role has ended. The server waits until the log is durable, then applies it, so a vote never understates the log. */
+/**
+ * The role has ended. The server waits until the log is durable and its files are checked, then applies the log, so a
+ * vote never understates it. A server without a role settles too, if it has lost files or stops.
+ */
 export interface Settling {
   readonly kind: "settling";
-  readonly snapshots: Snapshots;
+  readonly snapshots?: Snapshots;
+  /** A stop has interrupted a TRUNC, SNAP or restore, so the tree may differ from the files. */
+  readonly wasInstalling?: boolean;
   /** Logged and not committed, in zxid order. */
   readonly unapplied: readonly Proposal[];
   readonly durableAtEnd: Zxid;
@@ -43,13 +48,13 @@ export type Next =
 
 export const TRANSITIONS: Readonly<Record<Phase["kind"], readonly Phase["kind"][]>> = {
   recovering: ["looking", "stopped"],
-  looking: ["looking", "read-only", "syncing", "stopped"],
+  looking: ["looking", "read-only", "syncing", "settling", "stopped"],
   "read-only": ["looking", "stopped"],
   syncing: ["serving", "leaving"],
   serving: ["leaving"],
   leaving: ["settling"],
   settling: ["looking", "waiting", "abstaining", "syncing", "stopped"],
-  waiting: ["looking", "stopped"],
-  abstaining: ["looking", "syncing", "stopped"],
+  waiting: ["looking", "settling", "stopped"],
+  abstaining: ["looking", "syncing", "settling", "stopped"],
   stopped: [],
 };

@@ -24,6 +24,7 @@ import type { Role } from "../zab/role.ts";
 import type { ClientLink } from "./clients/connection.ts";
 import type { PortServer, ServerMode, WordAnswer } from "./clients/port.ts";
 import type { Database } from "./database.ts";
+import { waitForFiles } from "./file-waits.ts";
 import type { LoginRecord } from "./login-record.ts";
 import { PeerElectionHost } from "./peer-election-host.ts";
 import { PeerEvents } from "./peer-events.ts";
@@ -191,15 +192,17 @@ export class PeerActor implements Actor, PortServer {
     return this.monitor.answer(cx, link, word, rest);
   }
   #describe(): ServerFacts {
-    const { active, state, phase, isServing, isStopping, lastRole, backoff } = this.#life;
+    const { active, state, phase, isServing, isStopping, lastRole, backoff, files } = this.#life;
     const { diskError, accepted } = this.#parts.epochs;
     const facts = { phase: phase.kind, isStopping, failedRoles: backoff.failedRoles, lastRole, diskError };
+    const forFiles = files.isSuspended ? waitForFiles(files.obstacle, true) : undefined;
     return {
       state: this.serving ? state : undefined,
       mode: this.mode,
       role: active?.role.describe(),
       view: this.view,
-      waiting: isServing ? this.waiting : whyNotServing(this.waiting, facts),
+      waiting: forFiles ?? (isServing ? this.waiting : whyNotServing(this.waiting, facts)),
+      lacksFiles: files.isSuspended,
       acceptedEpoch: accepted,
       servingSince: active?.kind === "serving" ? active.since : undefined,
     };

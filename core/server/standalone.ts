@@ -8,11 +8,11 @@ import { Prng } from "../base/prng.ts";
 import type { SessionId } from "../base/ids.ts";
 import { formatZxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
-import { EXIT_DATA_DIRECTORY, EXIT_OK, EXIT_UNEXPECTED_ERROR } from "../exit-codes.ts";
+import { EXIT_DATA_DIRECTORY, EXIT_UNEXPECTED_ERROR } from "../exit-codes.ts";
 import type { Reader } from "../jute/reader.ts";
 import { ApplyStage } from "../pipeline/apply.ts";
 import { LogAndSync } from "../pipeline/log-and-sync.ts";
-import { PrepareStage } from "../pipeline/prepare.ts";
+import { encodeAgain, PrepareStage } from "../pipeline/prepare.ts";
 import type { LogSink } from "../pipeline/log-and-sync.ts";
 import type { Request } from "../pipeline/request.ts";
 import { LOCAL_OWNER } from "../pipeline/request.ts";
@@ -26,6 +26,7 @@ import { startFailure } from "../storage/damage.ts";
 import type { RunningJob } from "../storage/disk-runner.ts";
 import { StorageError, verifyRunning } from "../storage/disk-runner.ts";
 import { resolveLeftoverRestore } from "../storage/leftover-restore.ts";
+import type { Memory } from "../storage/lost-files/rewrite.ts";
 import { recover } from "../storage/recovery.ts";
 import { Lineage } from "../storage/lineage-file.ts";
 import type { Recovered } from "../storage/recovery.ts";
@@ -40,6 +41,8 @@ import type { PortServer, ServerMode, WordAnswer } from "./clients/port.ts";
 import type { ClientPort } from "./clients/port.ts";
 import { deadSessions } from "./dead-sessions.ts";
 import { DiskSpace } from "./disk-space.ts";
+import { FileCheck } from "./file-check.ts";
+import { waitForFiles } from "./file-waits.ts";
 import { forgetMembers } from "./joined-members.ts";
 import type { Monitor } from "./monitoring/monitor.ts";
 import { RoleState } from "./role-state.ts";
@@ -69,6 +72,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
   readonly #parts: ServerParts;
   readonly #prng: Prng;
   readonly #port: ClientPort;
+  readonly #files: FileCheck;
   #isRecovering = false;
   #serving: Serving | undefined;
   #stopping = false;
@@ -84,8 +88,17 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     this.#parts = new ServerParts(config, bugsOf(options.mutants), this.#prng, this, () => ({
       state: this.serving ? this.state : undefined,
       mode: this.mode,
+      waiting: this.#files.isSuspended ? waitForFiles(this.#files.obstacle, false) : undefined,
+      lacksFiles: this.#files.isSuspended,
     }));
     this.#port = this.#parts.port;
+    this.#files = new FileCheck(this.#parts, {
+      log: () => this.#serving?.log,
+      isDamaged: () => false,
+      onSuspended: (cx) => this.#cancelRestore(cx),
+      memory: (cx) => this.#memory(cx),
+      onChecked: (cx, hasResumed) => this.#onFilesChecked(cx, hasResumed),
+    });
   }
 
   // PortServer
@@ -97,7 +110,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     return this.#restore?.phase === "draining";
   }
   get refusingWrites(): boolean {
-    return this.#serving!.space.exhausted;
+    return this.#serving!.space.exhausted || this.#files.obstacle !== undefined;
   }
   /** For tests and checkers: the state once it serves. */
   get state(): ServerState | undefined {
@@ -191,10 +204,11 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     const serving = this.#serving;
     if (serving === undefined) return this.#port.onDeadline(cx);
     serving.logAndSync.onDeadline(cx);
-    serving.space.onDeadline(cx);
+    this.#files.onDeadline(cx);
+    if (!this.#files.isSuspended) serving.space.onDeadline(cx);
     if (this.serving) {
-      if (!serving.space.exhausted) serving.role.expire(cx);
-      serving.role.snapshots.onDeadline(cx);
+      if (!this.refusingWrites) serving.role.expire(cx);
+      if (!this.#files.isSuspended) serving.role.snapshots.onDeadline(cx);
       this.#port.onDeadline(cx);
     }
     this.#port.resumeHeld(cx);
@@ -212,10 +226,13 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     if (this.#restore?.phase === "storing") return Math.min(this.#restore.job.wakeAt, this.#port.deadline());
     const serving = this.#serving;
     if (serving === undefined) return this.#port.deadline();
-    const urgent = Math.min(serving.logAndSync.deadline(), serving.space.deadline());
+    const { isSuspended } = this.#files;
+    const space = isSuspended ? Infinity : serving.space.deadline();
+    const urgent = Math.min(serving.logAndSync.deadline(), space, this.#files.deadline());
     if (!this.serving) return urgent;
-    const writes = serving.space.exhausted ? Infinity : serving.role.nextExpiry();
-    return Math.min(urgent, writes, serving.role.snapshots.deadline(), this.#port.deadline());
+    const writes = this.refusingWrites ? Infinity : serving.role.nextExpiry();
+    const snapshots = isSuspended ? Infinity : serving.role.snapshots.deadline();
+    return Math.min(urgent, writes, snapshots, this.#port.deadline());
   }
 
   // Restore
@@ -231,9 +248,9 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     if (this.#restore === undefined || this.#restore.phase === "storing") return;
     const { phase, request } = this.#restore;
     if (phase === "new") {
-      if (!this.serving || this.refusingWrites) {
+      if (!this.serving || this.refusingWrites || this.#files.isSuspended) {
         this.#restore = undefined;
-        return answerRestore(cx, request, { kind: "refused", reason: "the server takes no writes now" });
+        return answerRestore(cx, request, { kind: "refused", reason: NO_WRITES });
       }
       this.#restore = { phase: "draining", request };
       this.#port.unserve(cx);
@@ -253,6 +270,43 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     this.#restore = { phase: "storing", job };
   }
 
+  // Lost files
+
+  #cancelRestore(cx: Context): void {
+    if (this.#restore?.phase !== "draining") return;
+    const [{ request }, { state, role }] = [this.#restore, this.#serving!];
+    this.#restore = undefined;
+    this.#port.serve(cx, state, role.reads);
+    answerRestore(cx, request, { kind: "refused", reason: NO_WRITES });
+  }
+
+  #memory(cx: Context): Memory | undefined {
+    const { state, role, log, logAndSync } = this.#serving!;
+    if (!role.snapshots.abandon(cx) || !log.isAtRest) return undefined;
+    const { tree, sessions } = state;
+    const unapplied = logAndSync.txns().map((request) => ({ zxid: request.zxid, payload: encodeAgain(request) }));
+    const applied = tree.lastProcessedZxid;
+    return { history: { tree, sessions: sessions.committed(), applied, isFuzzy: false, unapplied, log } };
+  }
+
+  /** Writes wait for the first attempt at a repair. If that fails, they are refused until a later one succeeds. */
+  #onFilesChecked(cx: Context, hasResumed: boolean): void {
+    if (!hasResumed && this.#files.obstacle === undefined) return;
+    const { log, logAndSync } = this.#serving!;
+    if (hasResumed) {
+      logAndSync.onResumed(cx);
+      this.#onWritable(cx);
+    } else {
+      log.dropHeld();
+      this.#giveUp(cx, logAndSync.takeAll());
+    }
+    this.#port.resumeHeld(cx);
+  }
+
+  #onWritable(cx: Context): void {
+    if (!this.#stopping && !this.refusingWrites) this.#port.onRoom(cx);
+  }
+
   // Recovery
 
   #onRecovered(cx: Context, result: Recovered | StorageError): void {
@@ -260,6 +314,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     if (result instanceof StorageError) return cx.halt(EXIT_DATA_DIRECTORY, startFailure(result));
     if (result.lastZxid < 0) return cx.halt(EXIT_DATA_DIRECTORY, NO_DATABASE);
     this.#parts.stats.recovered(result.txnsReplayed, result.snapshotLoadTime);
+    this.#files.skipped = result.skipped ?? [];
     this.#serve(cx, result);
     this.#stopWhenIdle(cx);
   }
@@ -275,9 +330,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     const log = new TxnLog(config, tree.lastProcessedZxid, bugs);
     const logAndSync = new LogAndSync(state, log, this.#prng.fork("log"), this);
     const prepare = new PrepareStage(state, logAndSync);
-    const space = new DiskSpace(log, stats, disk, state.limits, (then) => {
-      if (!this.#stopping) this.#port.onRoom(then);
-    });
+    const space = new DiskSpace(log, stats, disk, state.limits, (then) => this.#onWritable(then));
     const apply = new ApplyStage(state, prepare.pending, replies);
     this.#serving = { state, role, log, prepare, logAndSync, apply, space };
     role.startExpiry(cx, this);
@@ -309,14 +362,27 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     role.snapshots.takeAt(cx, log.appendedZxid);
   }
   takeSnapshot(cx: Context): void {
-    this.#serving!.role.snapshots.take(cx);
+    if (this.#files.obstacle !== undefined) this.#parts.stats.count("snapshot_error_count");
+    else if (!this.#files.isSuspended) this.#serving!.role.snapshots.take(cx);
   }
 
   onLogFull(cx: Context, lost: Iterable<Request>): void {
     if (this.#isDraining) return cx.halt(EXIT_UNEXPECTED_ERROR, "no room for the transaction log before a restore");
-    const { state, role, prepare, space } = this.#serving!;
     cx.facts.log("error", "no room for the transaction log: refusing writes until there is, still serving reads");
-    for (const request of lost) {
+    this.#giveUp(cx, lost);
+    this.#serving!.space.ranOut(cx);
+  }
+
+  /** Closes the connections of requests that cannot be acknowledged, so their clients treat the outcomes as unknown. */
+  #giveUp(cx: Context, requests: Iterable<Request>): void {
+    const { state, role, prepare, log } = this.#serving!;
+    for (const request of requests) {
+      // Only a suspended log has such txns. Their file may still exist, so their zxids are not used again.
+      if (request.zxid <= log.writtenZxid) {
+        if (request.origin?.closed === false) this.#port.close(cx, request.origin as ClientLink);
+        this.onLogged(cx, request);
+        continue;
+      }
       if (request.type === OpCode.createSession) state.sessions.remove(request.session);
       // After a lost closeSession the session lives on, but its later requests were dropped, so its connection must
       // close. A lost createSession may be the upgrade of a local session, which also has a connection.
@@ -328,7 +394,6 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
     state.sessions.reopenClosing(cx.now);
     prepare.reset();
     role.snapshots.onTxnsLost();
-    space.ranOut(cx);
   }
 
   onLogEmptied(cx: Context): void {
@@ -338,9 +403,10 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
   /** Halts once all accepted writes are durable and answered. */
   #stopWhenIdle(cx: Context): void {
     if (!this.#stopping || this.#isRecovering) return;
-    if (this.#serving === undefined || this.#serving.logAndSync.waiting === 0 || this.refusingWrites) {
-      cx.halt(EXIT_OK, "stopped");
-    }
+    // The files can be checked only once it is known which tree they must hold.
+    if (this.#restore?.phase === "storing" && this.#files.isEnabled) return;
+    if (this.#serving === undefined || this.#serving.logAndSync.waiting === 0 || this.refusingWrites)
+      this.#files.exit(cx);
   }
 
   /** @internal */
@@ -354,6 +420,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
       "a restore waits only for the disk",
     );
     this.#parts.verify(audit, { requests, revalidations: [] });
+    this.#files.verify(audit);
     serving?.prepare.verify(audit, requests);
     serving?.space.verify(audit);
     serving?.role.verify(audit);
@@ -361,6 +428,7 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
   }
 }
 
+const NO_WRITES = "the server takes no writes now";
 const NO_DATABASE =
   "there is no database in the data directory and db.autocreate is false; " +
   "put the data there, or create the empty file `initialize` in the log directory to begin with none";

@@ -28,6 +28,7 @@ export const EPOCH_NOT_WRITTEN = "an epoch could not be written";
 
 const ACCEPTED: FileName = fileIn(SNAPSHOT_DIRECTORY, "acceptedEpoch");
 const CURRENT: FileName = fileIn(SNAPSHOT_DIRECTORY, "currentEpoch");
+export const EPOCH_FILES: readonly FileName[] = [ACCEPTED, CURRENT];
 const CURRENT_TEMPORARY: FileName = temporaryNameOf(CURRENT);
 /** Zxids are exact below it (base/zxid.ts). */
 const EPOCH_LIMIT: number = EPOCH_MAX + 1;
@@ -136,6 +137,12 @@ export class Epochs {
     this.current = epochOf(last);
     yield* explain(`${this.#name(ACCEPTED)} cannot be written`, writeSmallFile(io, ACCEPTED, `${epoch}`));
     this.accepted = epoch;
+  }
+
+  /** Writes the files again that are `lost`. No other epoch write may be in progress. */
+  *rewrite(io: DiskIo, lost: ReadonlySet<FileName>): DiskJob {
+    if (lost.has(ACCEPTED)) yield* writeSmallFile(io, ACCEPTED, `${this.accepted}`);
+    if (lost.has(CURRENT)) yield* writeSmallFile(io, CURRENT, `${this.current}`);
   }
 
   #enqueue(cx: Context, write: EpochWrite): void {

@@ -7,6 +7,7 @@
  * - `reached.ZXID`: a start recovered up to that zxid. It replaces the others, since no start appends to an old log.
  *
  * A mark is created after the fact that it states is durable, and removed before the history is truncated or replaced.
+ * Only after a removal of files does it come first, so that a start reports the loss (lost-files/rewrite.ts).
  * If a mark cannot be created, the server goes on: the earlier marks stay true. Without `forceSync` no txn is known to
  * be durable, so a start removes the marks unchecked, and logging creates none.
  */

@@ -55,6 +55,8 @@ export interface Recovered {
   /** The last txns replayed, at most commitLogCount, oldest first, for learners that need a DIFF. */
   readonly committed: readonly LoggedTxn[];
   readonly snapshot: FileName | undefined;
+  /** Newer snapshots, which did not load. */
+  readonly skipped?: readonly FileName[];
   readonly snapshotLoadTime?: Millis;
   /** The snapshot holds effects of txns up to here. If the logs end earlier, a leader has to send them again. */
   readonly fuzzyUntil?: Zxid | undefined;
@@ -167,6 +169,7 @@ function recoveredFrom(io: DiskIo, history: History): Recovered {
     lastZxid: tree.lastProcessedZxid,
     committed: replay.takeCommitted(),
     snapshot: loaded?.file,
+    skipped: [...history.broken, ...history.incomplete].map(({ file }) => file),
     snapshotLoadTime,
     fuzzyUntil: replay.fuzzyUntil,
     replacedConfig: replay.replacedConfig,

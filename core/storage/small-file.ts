@@ -5,14 +5,18 @@
 import type { Context, DiskOp, DiskOutcome, FileName } from "../actor.ts";
 import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "./disk-runner.ts";
-import { StorageError } from "./disk-runner.ts";
+import { attempt, StorageError } from "./disk-runner.ts";
 import { SNAPSHOT_DIRECTORY, temporaryNameOf } from "./files.ts";
 
 const BYTES_MAX = 256;
 
 /** The content is durable afterwards; the name is once the caller has synced the directory. */
-export function* replaceFile(io: DiskIo, file: FileName, bytes: Uint8Array): DiskJob {
-  const temporary = temporaryNameOf(file);
+export function* replaceFile(
+  io: DiskIo,
+  file: FileName,
+  bytes: Uint8Array,
+  temporary: FileName = temporaryNameOf(file),
+): DiskJob {
   // An earlier attempt may have left a temporary file, which `append` would extend.
   yield* io.remove([temporary]);
   io.cx.append(temporary, bytes);
@@ -46,6 +50,19 @@ export class SmallFileWriter {
     this.#file = file;
     this.#text = text;
     this.#onFailure = onFailure;
+  }
+
+  /** Writes the file again if it is `lost`. */
+  *rewrite(io: DiskIo, lost: ReadonlySet<FileName>): DiskJob {
+    if (!lost.has(this.#file)) return;
+    while (this.#isWriting) yield* io.sleep(1);
+    const text = this.#text();
+    this.#isWriting = true;
+    const error = yield* attempt(writeSmallFile(io, this.#file, text));
+    this.#isWriting = false;
+    if (error instanceof StorageError) throw error;
+    this.stored = text;
+    this.store(io.cx);
   }
 
   /** A write that fails is repeated only by the next call. */

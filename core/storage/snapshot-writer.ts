@@ -121,8 +121,13 @@ export class SnapshotWriter {
     if (!(error instanceof StorageError)) return;
     this.isFinishing = true;
     this.#body.close();
-    yield* io.outcome(io.cx.remove(this.#temporary));
+    yield* this.discard(io);
     throw new StorageError(`${this.file}: ${error.message}`, error.code);
+  }
+
+  /** Removes the file, in place of {@link publish}. */
+  *discard(io: DiskIo): DiskJob {
+    yield* io.outcome(io.cx.remove(this.#temporary));
   }
 
   /** Call it after cancelling the job. The partial file is removed in the background. */

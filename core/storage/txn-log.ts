@@ -5,7 +5,7 @@
  * A new file receives its first entry only when everything in the one before it is durable. Java writes both at once; a
  * crash between the two can then leave the later txns without the earlier ones.
  */
-import type { Context, DiskOp, DiskOutcome, FileName, Millis } from "../actor.ts";
+import type { Context, DiskError, DiskOp, DiskOutcome, FileName, Millis } from "../actor.ts";
 import { copyBytes } from "../base/bytes.ts";
 import { adler32 } from "../base/checksums.ts";
 import { ZXID_ZERO, formatZxid } from "../base/zxid.ts";
@@ -78,6 +78,13 @@ export class TxnLog {
   #worst: "full" | "io" | undefined;
   #failed: "full" | "io" | undefined;
   #failure = "";
+  /** The txns that end a file although no log is named after the next zxid: one for each epoch at most. */
+  readonly #fileEnds = new Set<Zxid>();
+
+  /** See {@link suspend}. */
+  isSuspended = false;
+  /** The log has suspended itself, because a sync found that this file or its directory is gone. */
+  missingFile: FileName | undefined;
 
   /** Entries and bytes appended since {@link roll}: what snapCount and snapSizeLimit are compared with. */
   txnsSinceRoll = 0;
@@ -93,6 +100,7 @@ export class TxnLog {
     this.#filedZxid = lastZxid;
     this.#syncTarget = lastZxid;
     this.#syncingZxid = lastZxid;
+    this.#fileEnds.add(lastZxid);
   }
 
   /** Everything up to here survives a crash. */
@@ -133,10 +141,7 @@ export class TxnLog {
     const length = end - start;
     const total = length + ENTRY_OVERHEAD_BYTES;
     if (total > frame.length) frame = new Uint8Array(total * 2);
-    patchInt(frame, 4, adler32(payload, start, end));
-    patchInt(frame, 8, length);
-    copyBytes(payload, start, end, frame, ENTRY_PREFIX_BYTES);
-    frame[total - 1] = ENTRY_END;
+    encodeEntry(payload, start, end, frame);
 
     this.txnsSinceRoll++;
     this.bytesSinceRoll += total;
@@ -162,6 +167,46 @@ export class TxnLog {
     this.bytesSinceRoll = 0;
   }
 
+  /** Whether no file has both this txn and a later one. It may be false where the next file's name shows that. */
+  endsFile(zxid: Zxid): boolean {
+    return zxid > this.#appendedZxid || this.#fileEnds.has(zxid);
+  }
+
+  /**
+   * Another process has changed the server's files. Until {@link resume}, new entries are held, no file is created, and
+   * no txn may be acknowledged. The entries that the open file already has are still synced.
+   */
+  suspend(): void {
+    this.isSuspended = true;
+  }
+  /** Whether a suspended log has no disk work left. */
+  get isAtRest(): boolean {
+    const hasFailed = (this.#failed ?? this.missingFile) !== undefined;
+    return !this.syncing && (hasFailed || this.#position === this.#durablePosition);
+  }
+  /** The last txn that is neither held nor to be abandoned. */
+  get writtenZxid(): Zxid {
+    return this.#failed === undefined ? this.#filedZxid : this.#durableZxid;
+  }
+  /** Drops the held entries of a suspended log, so that their zxids may be used again. */
+  dropHeld(): void {
+    this.#held.clear();
+    this.#appendedZxid = this.#syncTarget = this.writtenZxid;
+  }
+  /** The txns up to {@link writtenZxid} are durable again. The next sync puts the held ones into a new file. */
+  resume(cx: Context): void {
+    invariant(this.isSuspended && this.isAtRest, "a suspended log resumes once it is at rest");
+    this.isSuspended = false;
+    this.missingFile = undefined;
+    this.#fileEnds.add(this.writtenZxid);
+    // The tail of a failed log is still to be cut, which also ends its file.
+    if (this.#failed !== undefined) return;
+    if (this.#filedZxid > this.#durableZxid) cx.facts.durable(this.#filedZxid);
+    this.#durableZxid = this.#syncTarget = this.#filedZxid;
+    this.#file = undefined;
+    this.#position = this.#durablePosition = 0;
+  }
+
   /**
    * Starts to make durable what has been appended. One sync at a time: ask {@link syncing} first. True when
    * there is nothing to sync: no `onDiskDone` will report it.
@@ -176,12 +221,7 @@ export class TxnLog {
   onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): LogProgress {
     if (!take(this.#ops, op)) return "not-mine";
     if (this.#activity === "marking") return this.#onMarking(cx, outcome);
-    // A file that is already gone is as good as removed.
-    if (
-      outcome.kind === "failed" &&
-      !this.#bugs.appendErrorSwallowed &&
-      !(this.#activity === "cutting" && outcome.error === "missing")
-    ) {
+    if (outcome.kind === "failed" && !this.#bugs.appendErrorSwallowed && !this.#toleratesMissing(outcome.error)) {
       this.#failure = `${this.#display()}: ${outcome.detail}`;
       if (this.#worst !== "io") this.#worst = outcome.error === "full" ? "full" : "io";
     }
@@ -193,10 +233,22 @@ export class TxnLog {
       return this.#failed;
     }
     if (this.#activity !== "syncing") return this.#onCut(cx);
-    if (this.#dueMark === undefined) return this.#onSynced(cx);
+    if (this.missingFile !== undefined) {
+      this.#activity = "idle";
+      return "waiting";
+    }
+    if (this.#dueMark === undefined || this.isSuspended) return this.#onSynced(cx);
     this.#activity = "marking";
     this.#ops.push(...makeMark(cx, this.#dueMark));
     return "waiting";
+  }
+
+  /** A tail that is already gone is as good as cut. For a sync, a halt would lose the last copy of the tree. */
+  #toleratesMissing(error: DiskError): boolean {
+    if (error !== "missing") return false;
+    if (this.#config.description.canInspect?.() !== true) return this.#activity === "cutting";
+    if (this.#activity === "syncing") [this.isSuspended, this.missingFile] = [true, this.#file];
+    return true;
   }
 
   #onMarking(cx: Context, outcome: DiskOutcome): LogProgress {
@@ -231,7 +283,7 @@ export class TxnLog {
    * sync is still completing, or recovery would find them behind missing bytes.
    */
   #mustHold(): boolean {
-    if (this.#held.length > 0 || this.#worst !== undefined) return true;
+    if (this.#held.length > 0 || this.#worst !== undefined || this.isSuspended) return true;
     return this.#rolled && this.#position > this.#durablePosition;
   }
 
@@ -241,6 +293,7 @@ export class TxnLog {
 
   #open(cx: Context, zxid: Zxid): void {
     invariant(this.#position === this.#durablePosition, "a log file begins after the one before it is durable");
+    if (zxid !== this.#filedZxid + 1) this.#fileEnds.add(this.#filedZxid);
     this.#file = logFileName(zxid);
     this.#rolled = false;
     this.#position = 0;
@@ -268,7 +321,7 @@ export class TxnLog {
 
   /** Moves what was held into its file. Everything before it must be durable. */
   #release(cx: Context): void {
-    if (this.#held.length === 0) return;
+    if (this.#held.length === 0 || this.isSuspended) return;
     this.#open(cx, this.#heldSince);
     this.#write(cx, this.#held.bytes, this.#held.length);
     this.#held.clear();
@@ -278,7 +331,7 @@ export class TxnLog {
   /** Syncs the next file that needs it. False when nothing does. */
   #syncNext(cx: Context): boolean {
     if (this.#position === this.#durablePosition) this.#release(cx);
-    if (this.#file === undefined || this.#position === this.#durablePosition) {
+    if (this.#file === undefined || this.#position === this.#durablePosition || this.missingFile !== undefined) {
       this.#activity = "idle";
       return false;
     }
@@ -340,7 +393,8 @@ export class TxnLog {
     audit.equal("whether the log waits for the disk", this.syncing, this.#ops.length > 0);
     audit.holds(this.#ops.length <= audit.diskOperations, "the disk operations that the log waits for are in progress");
     audit.holds(Math.max(this.#durableZxid, this.#syncTarget) <= this.#appendedZxid, "only appended txns are synced");
-    if (this.syncing || this.#failed !== undefined) return;
+    audit.holds(this.isSuspended || this.missingFile === undefined, "a log whose file is missing is suspended");
+    if (this.syncing || this.#failed !== undefined || this.isSuspended) return;
     audit.equal("the failure of an idle log", this.#worst, undefined);
     audit.holds(this.#syncTarget <= this.#durableZxid, "an idle log has finished its last sync");
     const hasUnsynced = this.#position !== this.#durablePosition || this.#held.length > 0;
@@ -351,6 +405,26 @@ export class TxnLog {
     );
     if (this.#held.length === 0) audit.equal("the last txn in the log's file", this.#filedZxid, this.#appendedZxid);
   }
+}
+
+/** A whole log file, without padding. */
+export function encodeLog(payloads: readonly Uint8Array[]): Uint8Array {
+  const w = new Writer();
+  w.raw(logHeader());
+  for (const payload of payloads) {
+    const entry = new Uint8Array(payload.length + ENTRY_OVERHEAD_BYTES);
+    encodeEntry(payload, 0, payload.length, entry);
+    w.raw(entry);
+  }
+  return w.bytes.subarray(0, w.length);
+}
+
+/** `entry` must begin with four zeros. */
+function encodeEntry(payload: Uint8Array, start: number, end: number, entry: Uint8Array): void {
+  patchInt(entry, 4, adler32(payload, start, end));
+  patchInt(entry, 8, end - start);
+  copyBytes(payload, start, end, entry, ENTRY_PREFIX_BYTES);
+  entry[ENTRY_PREFIX_BYTES + end - start] = ENTRY_END;
 }
 
 /** Removes `op` from `ops`; false when it is not among them. */

@@ -7,7 +7,7 @@
 import type { Context, Millis, SyncMode } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
 import { KeyedMap } from "../base/keyed-map.ts";
-import { formatZxid, packZxid, ZXID_COUNTER_MAX } from "../base/zxid.ts";
+import { counterOf, formatZxid, packZxid, ZXID_COUNTER_MAX } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
@@ -20,7 +20,7 @@ import { relate } from "../storage/lineage.ts";
 import { FUZZY_END_UNKNOWN } from "../storage/log-replay.ts";
 import { reload } from "../storage/recovery.ts";
 import type { Recovered } from "../storage/recovery.ts";
-import { setHistoryAside } from "../storage/repair-files.ts";
+import { noteRepair, setHistoryAside } from "../storage/repair-files.ts";
 import type { Image } from "../storage/restore-files.ts";
 import { RestoreWriter } from "../storage/restore-files.ts";
 import { logSetAside, setAside, timeForAside } from "../storage/set-aside.ts";
@@ -201,23 +201,34 @@ export function installTruncation(
     }
     beforeReload(io.cx);
     const recovered = yield* reload(io, config, bugs);
-    host.replaceDatabase(io.cx, recovered);
     // Like Java, a server with one of these bugs does not check where the truncation ended.
     const isUnchecked = bugs.truncateCutsTooMuch || bugs.truncateKeepsNext || bugs.truncateErrorIgnored;
+    if (!isUnchecked && counterOf(zxid) > 0) yield* checkReloaded(io, recovered, zxid);
+    host.replaceDatabase(io.cx, recovered);
     return { how: "trunc", zxid: isUnchecked ? recovered.lastZxid : zxid };
   });
   return { job, written: 0, abandon: () => false };
 }
 
 /** Reads the unchanged history again, as a start does: its tree was freed for a snapshot that was not installed. */
-export function installFromDisk(cx: Context, host: RoleHost, done: Installed): Install {
+export function installFromDisk(cx: Context, host: RoleHost, durable: Zxid, done: Installed): Install {
   const { config, bugs } = host.state;
   const job = run(cx, host, done, function* (io) {
     const recovered = yield* reload(io, config, bugs);
+    yield* checkReloaded(io, recovered, durable);
     host.replaceDatabase(io.cx, recovered);
     return { how: "trunc", zxid: recovered.lastZxid };
   });
   return { job, written: 0, abandon: () => false };
+}
+
+/** If files were removed while the tree was not in memory, the server halts, and its next start asks for a repair. */
+function* checkReloaded(io: DiskIo, { lastZxid }: Recovered, expected: Zxid): DiskJob {
+  if (lastZxid >= expected) return;
+  yield* attempt(noteRepair(io, false));
+  throw new StorageError(
+    `transactions are missing: the files end with ${formatZxid(lastZxid)}, but this server had ${formatZxid(expected)}`,
+  );
 }
 
 /** A database that has no log behind it. */

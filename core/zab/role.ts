@@ -137,6 +137,9 @@ export interface Role {
    */
   stop(cx: Context): readonly Proposal[];
 
+  /** @internal The history is being replaced, so the tree may differ from the files. */
+  readonly isInstalling: boolean;
+
   /** Ends the role as soon as its disk work allows. */
   abort(cx: Context, reason: string): void;
 

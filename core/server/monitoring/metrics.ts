@@ -156,6 +156,9 @@ export const METRICS: readonly Metric[] = [
   steadyGauge("two_ensembles", "1 while members have the data of two ensembles (not in Apache)", ({ waiting }) =>
     Number(waiting?.kind === "ensemble"),
   ),
+  steadyGauge("files_incomplete", "1 while lost files are not written again (not in Apache)", ({ lacksFiles }) =>
+    Number(lacksFiles === true),
+  ),
   steadyGauge("kept_files_bytes", "size of the files that recoveries have kept (not in Apache)", ({ config }) =>
     config.description.keptBytes?.(),
   ),
@@ -254,6 +257,7 @@ export const METRICS: readonly Metric[] = [
   counter("digest_mismatches_count", "transactions after which the tree digest was wrong"),
   counter("unrecoverable_error_count", "always 0, because such an error ends the process"),
   counter("disk_full_count", "times the log's disk was full (not in Apache)"),
+  counter("lost_files_count", "needed files that another process has removed, replaced or added (not in Apache)"),
   counter("repairs_started", "repairs of damaged data from the leader (not in Apache)"),
   counter("repairs_finished", "repairs from the leader that have finished (not in Apache)"),
   counter("histories_set_aside", "times this server set the files of another history aside (not in Apache)"),

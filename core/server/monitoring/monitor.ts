@@ -26,8 +26,10 @@ export interface ServerFacts {
   readonly role?: RoleDescription | undefined;
   /** The active and the proposed configuration. Set on an ensemble member. */
   readonly view?: QuorumView | undefined;
-  /** Why an ensemble member does not serve, or another does not join it. */
+  /** Why an ensemble member does not serve, another does not join it, or a single server takes no writes. */
   readonly waiting?: Waiting | undefined;
+  /** Another process has changed files that a restart needs, and they are not repaired yet. */
+  readonly lacksFiles?: boolean;
   /** Set on an ensemble member. */
   readonly acceptedEpoch?: number | undefined;
   readonly servingSince?: Millis | undefined;

@@ -289,6 +289,8 @@ export class AuthenticatedPeer implements Actor {
       rename: cx.rename.bind(cx),
       remove: cx.remove.bind(cx),
       truncate: cx.truncate.bind(cx),
+      inspect: () => cx.inspect!(),
+      reclaim: () => cx.reclaim!(),
       halt: cx.halt.bind(cx),
     };
   }

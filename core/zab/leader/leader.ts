@@ -108,6 +108,10 @@ export class Leader implements Role, LearnerEvents {
     return this.#ending !== undefined || this.#broadcast?.ending !== undefined;
   }
 
+  get isInstalling(): boolean {
+    return this.install !== undefined;
+  }
+
   start(cx: Context): void {
     invariant(this.#pingAt === Infinity, "a leader starts once");
     this.#began = cx.now;

@@ -121,6 +121,9 @@ export class Learner implements Role {
   protected get phase(): Phase {
     return this.#phase;
   }
+  get isInstalling(): boolean {
+    return this.#receiver.isInstalling;
+  }
   get outstanding(): number {
     return this.#log.outstanding;
   }

@@ -9,6 +9,7 @@ import type { Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
 import { invalid } from "../../base/invalid.ts";
 import type { Zxid } from "../../base/zxid.ts";
+import { ZXID_ZERO } from "../../base/zxid.ts";
 import { invariant } from "../../invariant.ts";
 import type { PacketStream } from "../../protocol/quorum-packets.ts";
 import { PacketType, readSnapEndDigest } from "../../protocol/quorum-packets.ts";
@@ -57,6 +58,8 @@ export class SyncReceiver {
   readonly #onFreed: () => void;
   /** The server's tree has been freed, and replaced by an empty one. */
   #isFreed = false;
+  /** The last durable txn when the tree was freed. */
+  #freedAt: Zxid = ZXID_ZERO;
 
   /** `onFreed` has to drop every reference to the host's earlier `state`. */
   constructor(host: RoleHost, link: LeaderLink, onFreed: () => void, done: Installed) {
@@ -74,6 +77,10 @@ export class SyncReceiver {
   /** The bytes on the connection are a snapshot, not packets. */
   get isLoading(): boolean {
     return this.#snapshot !== undefined;
+  }
+
+  get isInstalling(): boolean {
+    return this.#isFreed || this.#install !== undefined;
   }
 
   /** Changes while a snapshot arrives or is written. */
@@ -141,7 +148,7 @@ export class SyncReceiver {
     if (!this.#drop(cx)) return false;
     if (!this.#isFreed) return true;
     cx.facts.log("warn", "the leader's snapshot was not installed; loading the previous data from disk", {});
-    this.#install = installFromDisk(cx, this.#host, this.#onInstalled);
+    this.#install = installFromDisk(cx, this.#host, this.#freedAt, this.#onInstalled);
     return false;
   }
 
@@ -164,6 +171,7 @@ export class SyncReceiver {
     // A damaged history could not be read again.
     if (repair.isNeeded || bytes <= state.limits.staleTreeKeptBytes) return;
     state.limits.crossed?.("staleTreeKeptBytes");
+    this.#freedAt = this.#host.log.durableZxid;
     const standIn = emptyTree(config);
     standIn.lastProcessedZxid = state.tree.lastProcessedZxid;
     this.#host.replaceDatabase(cx, databaseOf(standIn, new Map()));

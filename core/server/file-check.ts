@@ -1,0 +1,237 @@
+/**
+ * Checks, while the server runs, that a restart would find its files. After a loss it suspends the server, which then
+ * neither acknowledges nor votes, and has the files written again from memory. If that is unsafe or fails, the server
+ * stays suspended, and each later check tries again. docs/internals/recovery.md has the safety argument.
+ */
+import type { Context, FileName, Inspection, Millis } from "../actor.ts";
+import { EXIT_DATA_DIRECTORY, EXIT_OK } from "../exit-codes.ts";
+import { invariant } from "../invariant.ts";
+import { FILE_CHECK_INTERVAL } from "../limits.ts";
+import type { DiskIo, DiskJob, RunningJob } from "../storage/disk-runner.ts";
+import { attempt, StorageError, verifyRunning } from "../storage/disk-runner.ts";
+import { displayName, snapshotFileName } from "../storage/files.ts";
+import type { Assessment, Change } from "../storage/lost-files/assessment.ts";
+import { assess, isHostFile } from "../storage/lost-files/assessment.ts";
+import type { Memory } from "../storage/lost-files/rewrite.ts";
+import { rewriteLost } from "../storage/lost-files/rewrite.ts";
+import type { TxnLog } from "../storage/txn-log.ts";
+import type { Audit } from "../verify.ts";
+import type { Obstacle } from "./file-waits.ts";
+import { describeChange, waitForFiles } from "./file-waits.ts";
+import type { ServerParts } from "./server-parts.ts";
+
+/** How often a suspended server is asked whether its own disk work has ended. */
+const REST_POLL: Millis = 2;
+/** A recursive removal may still be running, and take the new files too. */
+const ATTEMPTS = 5;
+const ATTEMPT_PAUSE: Millis = 100;
+/** Attempts that keep failing, as with a large tree on a full disk, take one part in this many of the time. */
+const RETRY_SHARE = 4;
+
+/** What the check needs of a single server or a member. */
+export interface CheckedServer {
+  /** Undefined while the server has no data in memory. */
+  log(): TxnLog | undefined;
+  isDamaged(): boolean;
+  /** The log passes no txn on any more. A member leaves its role or its election. */
+  onSuspended(cx: Context): void;
+  /** Undefined until the server's own disk work has ended. */
+  memory(cx: Context): Memory | undefined;
+  /** A check has ended. `hasResumed`: it has ended a suspension. */
+  onChecked(cx: Context, hasResumed: boolean): void;
+}
+
+class Conflict extends StorageError {}
+
+export class FileCheck {
+  isSuspended = false;
+  /** Why the last attempt to end the suspension has failed. */
+  obstacle: Obstacle | undefined;
+  /** The snapshots that the start could not load, and that have not been written again. */
+  skipped: readonly FileName[] = [];
+  readonly #parts: ServerParts;
+  readonly #server: CheckedServer;
+  #job: RunningJob | undefined;
+  /** Undefined until the first deadline. */
+  #dueAt: Millis | undefined;
+  #request: "none" | "due" | "running" = "none";
+  #isExiting = false;
+  /** The host forgets a removed file at `reclaim`, so it is kept here until all are written. */
+  readonly #lost = new Set<FileName>();
+  /** What has been logged since the files were last complete. */
+  readonly #logged = new Set<string>();
+
+  constructor(parts: ServerParts, server: CheckedServer) {
+    this.#parts = parts;
+    this.#server = server;
+  }
+
+  get isEnabled(): boolean {
+    return this.#parts.config.description.canInspect?.() === true;
+  }
+
+  /** A requested check has not ended, or the files are incomplete. */
+  get isPending(): boolean {
+    return this.#request !== "none" || this.isSuspended || this.#server.log()?.isSuspended === true;
+  }
+
+  /** Asks for a check that begins after this call. */
+  request(): void {
+    if (this.isEnabled) this.#request = "due";
+  }
+
+  /** The server stops, and acknowledges nothing more. Only the first call counts. */
+  requestLast(): void {
+    if (!this.#isExiting && this.#server.log() !== undefined) this.request();
+    this.#isExiting = true;
+  }
+
+  /** Halts, if the last check has ended. Otherwise returns false, and has to be called again after each check. */
+  exit(cx: Context): boolean {
+    this.requestLast();
+    if (this.#request !== "none" || (this.isPending && this.obstacle === undefined)) return false;
+    if (this.obstacle === undefined) cx.halt(EXIT_OK, "stopped");
+    else cx.halt(EXIT_DATA_DIRECTORY, `stopped with files that may lack acknowledged writes: ${this.obstacle.detail}`);
+    return true;
+  }
+
+  deadline(): Millis {
+    if (this.#job !== undefined) return this.#job.wakeAt;
+    if (!this.isEnabled || this.#server.log() === undefined) return Infinity;
+    return this.#request === "due" ? 0 : (this.#dueAt ?? 0);
+  }
+
+  onDeadline(cx: Context): void {
+    if (cx.now < this.deadline()) return;
+    if (this.#job !== undefined) return this.#job.onDeadline(cx);
+    this.#dueAt ??= cx.now + FILE_CHECK_INTERVAL;
+    if (this.#request === "due") this.#request = "running";
+    else if (cx.now < this.#dueAt) return;
+    const startedAt = cx.now;
+    this.#job = this.#parts.disk.run(cx, this.#check.bind(this), (then, error) => {
+      this.#onEnded(then, error instanceof StorageError ? error : undefined, then.now - startedAt);
+    });
+  }
+
+  *#check(io: DiskIo): DiskJob {
+    if (!this.isSuspended) {
+      const found = yield* attempt(this.#inspect(io));
+      const log = this.#server.log();
+      if (log === undefined) return;
+      if (!log.isSuspended) {
+        if (found instanceof StorageError) throw found;
+        if (!needsSuspension(found)) return yield* this.#tidy(io, found);
+      }
+      this.isSuspended = true;
+      log.suspend();
+      io.cx.facts.mark?.("filesLost");
+      this.#server.onSuspended(io.cx);
+    }
+    for (let left = ATTEMPTS; ; yield* io.sleep(ATTEMPT_PAUSE)) {
+      const error = yield* attempt(this.#repair(io));
+      if (!(error instanceof StorageError)) return;
+      if (error.code !== "missing" || --left === 0) throw error;
+    }
+  }
+
+  /** Has the host forget purged files, and write its own again. No txn depends on those. */
+  *#tidy(io: DiskIo, { files, losses }: Inspection & Assessment): DiskJob {
+    if (losses.length > 0 || files.some(({ state }) => state === "removed")) yield* io.must(io.cx.reclaim!());
+  }
+
+  *#repair(io: DiskIo): DiskJob {
+    let memory: Memory | undefined;
+    while ((memory = this.#server.memory(io.cx)) === undefined) yield* io.sleep(REST_POLL);
+    // A TRUNC or SNAP that could not be abandoned has begun another log.
+    const log = this.#server.log()!;
+    log.suspend();
+    const recheck = (): DiskJob<Assessment> => this.#inspectForWriting(io);
+    const { losses } = yield* recheck();
+    for (const { name } of losses) this.#lost.add(name as FileName);
+    if (log.missingFile !== undefined) {
+      this.#lost.add(log.missingFile);
+      this.#report(io.cx, { name: log.missingFile, state: "removed" });
+    }
+    yield* io.must(io.cx.reclaim!());
+    yield* rewriteLost(io, this.#parts.config, memory, this.#lost, recheck);
+    this.skipped = [];
+    const [again] = (yield* recheck()).losses;
+    if (again !== undefined) throw new StorageError(describeChange(again, this.#parts.config.description), "missing");
+  }
+
+  *#inspectForWriting(io: DiskIo): DiskJob<Assessment> {
+    const found = yield* this.#inspect(io);
+    const [conflict] = found.conflicts;
+    if (conflict !== undefined) throw new Conflict(describeChange(conflict, this.#parts.config.description));
+    return found;
+  }
+
+  *#inspect(io: DiskIo): DiskJob<Inspection & Assessment> {
+    const outcome = yield* io.must(io.cx.inspect!());
+    invariant(outcome.kind === "inspected", "an inspection completes with its findings");
+    const { config, stats } = this.#parts;
+    const written = stats.lastSnapshot && snapshotFileName(stats.lastSnapshot.zxid, config.snapshotCompression);
+    this.skipped = this.skipped.filter((file) => file !== written);
+    const found = assess(outcome, {
+      isMember: config.ensemble !== undefined,
+      isDamaged: this.#server.isDamaged(),
+      skipped: this.skipped,
+      endsLog: (zxid) => this.#server.log()?.endsFile(zxid) ?? true,
+    });
+    for (const change of [...found.losses, ...found.conflicts]) this.#report(io.cx, change);
+    return { ...outcome, ...found };
+  }
+
+  #report(cx: Context, change: Change): void {
+    const { config, stats } = this.#parts;
+    const text = describeChange(change, config.description);
+    if (!this.#isNew(text)) return;
+    stats.count("lost_files_count");
+    const file = displayName(change.name, config.description);
+    cx.facts.log("error", "another process has changed the files that a restart needs", { file, change: text });
+  }
+
+  #onEnded(cx: Context, error: StorageError | undefined, took: Millis): void {
+    const hasResumed = this.isSuspended && error === undefined;
+    this.#job = undefined;
+    if (this.#request === "running") this.#request = "none";
+    this.#dueAt = cx.now + Math.max(FILE_CHECK_INTERVAL, this.isSuspended && !hasResumed ? RETRY_SHARE * took : 0);
+    if (error === undefined) this.#onComplete(cx, took);
+    else if (this.isSuspended) {
+      this.obstacle = { isConflict: error instanceof Conflict, detail: error.message };
+      const { reason } = waitForFiles(this.obstacle, this.#parts.config.ensemble !== undefined);
+      if (this.#isNew(reason)) cx.facts.log("error", "the files cannot be repaired: taking no writes", { reason });
+    } else if (this.#isNew(error.message))
+      cx.facts.log("warn", "the check of the files has failed, and will be repeated", { failure: error.message });
+    this.#server.onChecked(cx, hasResumed);
+  }
+
+  #onComplete(cx: Context, milliseconds: Millis): void {
+    if (this.#logged.size > 0)
+      cx.facts.log("warn", "the files that a restart needs are complete again", { milliseconds });
+    this.#logged.clear();
+    if (this.isSuspended) {
+      this.isSuspended = false;
+      this.obstacle = undefined;
+      this.#lost.clear();
+      this.#server.log()!.resume(cx);
+      cx.facts.mark?.("filesRewritten");
+    }
+    cx.facts.mark?.("filesChecked");
+  }
+
+  #isNew(line: string): boolean {
+    return this.#logged.size < this.#logged.add(line).size;
+  }
+
+  verify(audit: Audit): void {
+    verifyRunning(audit, "the check of the files", this.#job);
+    if (this.isSuspended) audit.mayIterate();
+    audit.holds(this.isSuspended || (this.obstacle ?? this.#lost.size) === 0, "a server with lost files is suspended");
+    audit.holds(this.#request !== "running" || this.#job !== undefined, "a requested check is in progress");
+  }
+}
+
+function needsSuspension({ losses, conflicts }: Assessment): boolean {
+  return conflicts.length > 0 || losses.some(({ name }) => !isHostFile(name));
+}

@@ -1,0 +1,61 @@
+/** What a server says when another process has changed its files. file-check.ts decides; these rows only describe. */
+import { printable } from "../base/printable.ts";
+import type { ServerDescription } from "../config.ts";
+import { displayName } from "../storage/files.ts";
+import type { Change } from "../storage/lost-files/assessment.ts";
+import type { Waiting } from "./recovery/wait-messages.ts";
+import type { WaitRow } from "./recovery/waits.ts";
+
+/** Why lost files are not written again. */
+export interface Obstacle {
+  /** The directory may be another's now. Otherwise a write has failed. */
+  readonly isConflict: boolean;
+  readonly detail: string;
+}
+
+const STEPS = "Follow [the steps](repair.md#files-that-change-under-a-running-server) before you stop the server.";
+
+export const FILE_WAITS: Readonly<Record<"rewritingFiles" | "foreignFiles" | "filesUnwritable", WaitRow>> = {
+  rewritingFiles: {
+    kind: "progress",
+    says: "is writing its files again",
+    cause: "Another process has removed a file that a restart needs.",
+    wayOut: "Wait. Do not kill the server.",
+  },
+  foreignFiles: {
+    kind: "failure",
+    says: "writes nothing, because its files are no longer its own",
+    cause: "A file of the history was replaced, an unknown one has appeared, or a directory is on another device.",
+    wayOut: STEPS,
+  },
+  filesUnwritable: {
+    kind: "failure",
+    says: "has lost files, and cannot write them again",
+    cause: "Another process has removed a file that a restart needs, and the disk refuses the new one.",
+    wayOut: STEPS,
+  },
+};
+
+const CHANGES: Readonly<Record<Change["state"], string>> = {
+  removed: "was removed",
+  replaced: "was replaced",
+  unknown: "has appeared, and this server did not write it",
+  remounted: "is on another device than at the start",
+};
+
+export function describeChange({ name, state }: Change, description: ServerDescription): string {
+  return `${displayName(name, description)} ${CHANGES[state]}`;
+}
+
+/** Without an obstacle, the first attempt is still in progress. */
+export function waitForFiles(obstacle: Obstacle | undefined, isMember: boolean): Waiting {
+  const name = obstacle === undefined ? "rewritingFiles" : obstacle.isConflict ? "foreignFiles" : "filesUnwritable";
+  const { kind, says } = FILE_WAITS[name];
+  const command = "vivarium status zoo.cfg";
+  if (obstacle === undefined) return { name, kind, reason: `this server ${says}`, command };
+  const reason =
+    `this server ${says}: ${printable(obstacle.detail)}. ` +
+    `${isMember ? "Unless the other members serve, its" : "Its"} memory may have the only copy of some writes. ` +
+    `Before you stop it, follow "Files that change under a running server" in docs/repair.md`;
+  return { name, kind, reason, command };
+}

@@ -1,0 +1,96 @@
+/** Decides which changes by other processes matter to a restart, and whether the server may write its files again. */
+import type { DirectoryName, FileEntry, FileName, InspectedFile, Inspection } from "../../actor.ts";
+import type { Zxid } from "../../base/zxid.ts";
+import { EPOCH_FILES } from "../epochs.ts";
+import { baseNameOf, LINEAGE_FILE, logsIn, REWRITE_NOTE, snapshotsIn } from "../files.ts";
+import { marksIn } from "../history-marks.ts";
+import { isHistoryFile } from "./ledger.ts";
+
+export interface Needs {
+  /** A single server reads no epochs, and none of a member's other small files. */
+  readonly isMember: boolean;
+  /** The member waits for a repair, so its operator may well put files back. */
+  readonly isDamaged: boolean;
+  /** The snapshots that the start could not load. */
+  readonly skipped: readonly FileName[];
+  /** Whether no log has both this txn and a later one. */
+  readonly endsLog: (zxid: Zxid) => boolean;
+}
+
+export interface Change {
+  readonly name: FileName | DirectoryName;
+  readonly state: "removed" | "replaced" | "unknown" | "remounted";
+}
+
+export interface Assessment {
+  /** What has to be written again. */
+  readonly losses: readonly Change[];
+  /** Signs of an operator's restore, another server or an unmounted volume. While there is one, nothing is written. */
+  readonly conflicts: readonly Change[];
+}
+
+export function assess({ files, directories }: Inspection, needs: Needs): Assessment {
+  const own = files.filter(({ state }) => state !== "unknown");
+  const base = snapshotsIn(entriesFor(own)).find(({ file }) => !needs.skipped.includes(file));
+  const needed = neededFiles(own, base, needs);
+  const losses: Change[] = [];
+  const conflicts: Change[] = [];
+  /** Harmless alone, such as an old snapshot that was compressed. Beside a loss they may be part of a restore. */
+  const suspects: Change[] = [];
+  for (const { directory: name, state } of directories)
+    (state === "removed" ? losses : conflicts).push({ name, state });
+  for (const { file: name, state } of files) {
+    if (state === "intact") continue;
+    if (state === "unknown") {
+      const wouldBeRead = !needs.isDamaged && zxidOf(name) > (base?.zxid ?? -1);
+      if (holdsHistory(name) || isHostFile(name)) (wouldBeRead ? conflicts : suspects).push({ name, state });
+    } else if (state === "replaced" && holdsHistory(name))
+      (needed.has(name) ? conflicts : suspects).push({ name, state });
+    else if (needed.has(name)) losses.push({ name, state });
+  }
+  // Only the lock of another server makes it unsafe to take a lost lock again.
+  const isHistoryAffected = conflicts.length > 0 || losses.some(({ name }) => !isHostFile(name));
+  const relevant = suspects.filter(({ name }) => isHistoryAffected || (losses.length > 0 && isHostFile(name)));
+  return { losses, conflicts: [...conflicts, ...relevant] };
+}
+
+/** A file beside `version-2`, such as the lock. Only the host can write it. */
+export function isHostFile(name: string): boolean {
+  return name.split("/")[1] !== "version-2";
+}
+
+/** For the functions that read listings. */
+export function entriesFor(files: readonly Pick<InspectedFile, "file">[]): FileEntry[] {
+  return files.map(({ file }) => ({ name: baseNameOf(file), size: 0 }));
+}
+
+function neededFiles(
+  own: readonly InspectedFile[],
+  base: { readonly file: FileName; readonly zxid: Zxid } | undefined,
+  { isMember, endsLog }: Needs,
+): Set<FileName> {
+  const entries = entriesFor(own);
+  const marks = marksIn(entries).sort((a, b) => b.zxid - a.zxid);
+  const needed = new Set<FileName>();
+  for (const { file } of own) if (isHostFile(file) || (isMember && !isHistoryFile(file))) needed.add(file);
+  // The newest mark implies the others.
+  for (const { file } of marks) needed.delete(file);
+  for (const one of [marks[0], base]) if (one !== undefined) needed.add(one.file);
+  const logs = logsIn(entries);
+  for (const [i, { file, zxid }] of logs.entries()) {
+    const next = logs[i + 1]?.zxid ?? Infinity;
+    if (base === undefined || zxid > base.zxid || (next > base.zxid + 1 && !endsLog(base.zxid))) needed.add(file);
+  }
+  return needed;
+}
+
+/** Whether other contents would give a restart another history, or other promises. */
+function holdsHistory(file: FileName): boolean {
+  return isHistoryFile(file) || [...EPOCH_FILES, LINEAGE_FILE, REWRITE_NOTE].includes(file);
+}
+
+/** -1 unless it is a snapshot or a log. */
+function zxidOf(file: FileName): number {
+  const entries = entriesFor([{ file }]);
+  return [...snapshotsIn(entries), ...logsIn(entries)][0]?.zxid ?? -1;
+}

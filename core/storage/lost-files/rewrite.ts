@@ -1,0 +1,111 @@
+/**
+ * Writes again, from memory, what another process has removed. The remaining snapshots and logs stay as they are.
+ *
+ * The first durable step makes a start report the loss, and only the last step ends that: the note of a repair covers
+ * missing epochs, and a mark covers missing txns. So no crash in between lets a server start with less than it promised.
+ */
+import type { FileName, Millis } from "../../actor.ts";
+import type { SessionId } from "../../base/ids.ts";
+import type { Zxid } from "../../base/zxid.ts";
+import type { ServerConfig } from "../../config.ts";
+import { limitsOf } from "../../limits.ts";
+import type { DataTree } from "../../tree/data-tree.ts";
+import type { DiskIo, DiskJob } from "../disk-runner.ts";
+import { attempt } from "../disk-runner.ts";
+import { EPOCH_FILES } from "../epochs.ts";
+import { fileIn, LOG_DIRECTORY, logFileName, logsIn, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../files.ts";
+import { makeMark, markName, marksIn } from "../history-marks.ts";
+import { entriesOf, listHistory } from "../listing.ts";
+import type { LoggedTxn } from "../log-replay.ts";
+import { markRepaired, REPAIR_REQUESTED } from "../repair-files.ts";
+import { replaceFile, writeSmallFile } from "../small-file.ts";
+import { SnapshotWriter } from "../snapshot-writer.ts";
+import type { TxnLog } from "../txn-log.ts";
+import { encodeLog } from "../txn-log.ts";
+import { entriesFor } from "./assessment.ts";
+import { isHistoryFile } from "./ledger.ts";
+
+/** A start would read `log.ZXID.tmp` as a log. */
+const TEMPORARY_LOG: FileName = fileIn(LOG_DIRECTORY, "txns.tmp");
+
+/** What a server has in memory. None of it may change while it is written. */
+export interface Memory {
+  /** Undefined if the tree is not the member's history: it is damaged, or stops in the middle of a TRUNC or SNAP. */
+  readonly history: HistoryInMemory | undefined;
+  /** Writes those of a member's small files that are `lost`. */
+  readonly writeSmallFiles?: (io: DiskIo, lost: ReadonlySet<FileName>) => DiskJob;
+}
+
+interface HistoryInMemory {
+  readonly tree: DataTree;
+  readonly sessions: Iterable<readonly [SessionId, Millis]>;
+  /** The tree's last txn. */
+  readonly applied: Zxid;
+  readonly isFuzzy: boolean;
+  /** The logged txns after it. They stay out of the snapshot, because a leader may yet truncate them. */
+  readonly unapplied: readonly LoggedTxn[];
+  /** Suspended, and at rest. */
+  readonly log: TxnLog;
+}
+
+/** It may be repeated after any failure. `recheck` throws if nothing may be written any more. */
+export function* rewriteLost(
+  io: DiskIo,
+  config: ServerConfig,
+  { history, writeSmallFiles }: Memory,
+  lost: ReadonlySet<FileName>,
+  recheck: () => DiskJob<unknown>,
+): DiskJob {
+  const lacksEpoch = EPOCH_FILES.some((file) => lost.has(file));
+  if (lacksEpoch || (history === undefined && lost.size > 0)) yield* writeSmallFile(io, REWRITE_NOTE, REPAIR_REQUESTED);
+  if (history !== undefined && config.forceSync !== false) yield* replaceMarks(io, history.log.writtenZxid);
+  if (writeSmallFiles !== undefined) yield* writeSmallFiles(io, lost);
+  if (history === undefined) return;
+  if (lacksEpoch) yield* markRepaired(io);
+  if (![...lost].some(isHistoryFile)) return;
+  yield* writeTree(io, config, history, recheck);
+  yield* writeUnapplied(io, history, lost);
+}
+
+/** No existing log grows any more, so one mark says all. The mark of a removed log would stop every start. */
+function* replaceMarks(io: DiskIo, last: Zxid): DiskJob {
+  if (last <= 0) return;
+  const reached = markName("reached", last);
+  const marks = marksIn(entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY))));
+  yield* io.outcomes(makeMark(io.cx, reached), () => true);
+  yield* io.remove(marks.map(({ file }) => file).filter((file) => file !== reached));
+  yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
+}
+
+function* writeTree(
+  io: DiskIo,
+  config: ServerConfig,
+  { tree, sessions, applied, isFuzzy }: HistoryInMemory,
+  recheck: () => DiskJob<unknown>,
+): DiskJob {
+  const writer = new SnapshotWriter(tree, sessions, applied, config);
+  if (isFuzzy) writer.fuzzyEnd = "unknown";
+  yield* writer.writeTemporary(io, 0, limitsOf(config).snapshotNodesPerEvent);
+  // A large tree takes long enough for an operator to put files back.
+  const refusal = yield* attempt(recheck());
+  if (!(refusal instanceof Error)) return yield* writer.publish(io);
+  yield* writer.discard(io);
+  throw refusal;
+}
+
+/** Each lost log is replaced by one with its unapplied txns, so no txn is in two logs. */
+function* writeUnapplied(io: DiskIo, { unapplied, log }: HistoryInMemory, lost: ReadonlySet<FileName>): DiskJob {
+  const { logs: present } = yield* listHistory(io);
+  const gone = logsIn(entriesFor(Array.from(lost, (file) => ({ file }))));
+  const starts = [...new Set([...present, ...gone].map(({ zxid }) => zxid))].sort((a, b) => a - b);
+  for (const [i, start] of starts.entries()) {
+    const end = Math.min(starts[i + 1] ?? Infinity, log.writtenZxid + 1);
+    // A log can be there and incomplete, if its directory was moved away during a sync, and then back.
+    const from = present.some(({ zxid }) => zxid === start) ? Math.max(start, log.durableZxid + 1) : start;
+    const first = unapplied.findIndex(({ zxid }) => zxid >= from && zxid < end);
+    if (first < 0) continue;
+    const txns = unapplied.slice(first).filter(({ zxid }) => zxid < end);
+    yield* replaceFile(io, logFileName(txns[0]!.zxid), encodeLog(txns.map(({ payload }) => payload)), TEMPORARY_LOG);
+    yield* io.must(io.cx.syncDirectory(LOG_DIRECTORY));
+  }
+}
