@@ -18,12 +18,15 @@ import {
   syncDirectory,
   unusableDirectory,
 } from "./directories.ts";
+import type { HostFile } from "./host/inventory.ts";
 import { ExitCode, StartError } from "./start-error.ts";
 import { asStartError } from "./system-error.ts";
 
 export interface DataDirectories {
   readonly serverId: number | undefined;
   readonly warnings: readonly string[];
+  /** The locks, and a member's `myid`. */
+  readonly files: readonly HostFile[];
   release(): void;
 }
 
@@ -34,6 +37,7 @@ export const SEED_MARK = "seeding.unfinished";
 export function openDirectories(config: ServeConfig): DataDirectories {
   const warnings = newLogDirWarnings(config);
   const lockFiles: string[] = [];
+  const files: HostFile[] = [];
   const release = (): void => {
     for (const file of lockFiles.splice(0)) releaseDirectory(file);
   };
@@ -43,18 +47,39 @@ export function openDirectories(config: ServeConfig): DataDirectories {
     for (const key of ["dataDir", "dataLogDir"] as const) {
       if (key === "dataLogDir" && isSameDirectory(config.dataDir, config.dataLogDir)) break;
       prepareDirectory(config[key], config.where(key), config.createDirectories);
-      lockFiles.push(lock(config, key));
+      const i = lockFiles.push(lock(config, key)) - 1;
+      files.push({
+        volume: key === "dataDir" ? "data" : "log",
+        name: () => path.basename(lockFiles[i] ?? ""),
+        write() {
+          releaseDirectory(lockFiles[i]!);
+          lockFiles[i] = claimDirectory(config[key], config.where(key), "stop that server");
+        },
+      });
       warnings.push(...directorySyncWarnings(config, key));
     }
     // A seed may have begun and died before the locks were taken.
     checkSeedFinished(config);
     const serverId = readServerId(config.dataDir);
     checkServerId(serverId, config);
-    return { serverId, release, warnings };
+    if (config.ensemble !== undefined && serverId !== undefined) files.push(myidFile(config.dataDir, serverId));
+    return { serverId, files, release, warnings };
   } catch (error) {
     release();
     throw asStartError(error, "the data directories cannot be used", ExitCode.dataDirectory);
   }
+}
+
+/** Configuration management may write it again at any time, and no write here replaces that file. */
+function myidFile(dataDir: string, serverId: number): HostFile {
+  const file = path.join(dataDir, "myid");
+  const write = (): void => {
+    fs.writeFileSync(`${file}.tmp`, `${serverId}\n`, { flush: true });
+    if (isPresent(file)) fs.rmSync(`${file}.tmp`);
+    else fs.renameSync(`${file}.tmp`, file);
+    syncDirectory(dataDir);
+  };
+  return { volume: "data", name: () => "myid", write, mayBeReplaced: true };
 }
 
 /** Halfway through a seed the directories are empty, and the server would take them for a new database. */

@@ -27,6 +27,9 @@ export function unusableDirectory(directory: string, where: string, cause: unkno
   return Object.assign(error, { cause });
 }
 
+/** The name of a lock: its process's id and start time, and its directory's identity. */
+export const LOCK_FILE: RegExp = /^\.vivarium\.(\d+)\.(\d+)\.(\d+-\d+)\.lock$/;
+
 /** Creates one level at a time: Node's `recursive` loops forever where mkdir fails with ENOENT, as in /proc. */
 export function makeDirectories(directory: string): void {
   if (fs.statSync(directory, { throwIfNoEntry: false })?.isDirectory() === true) return;
@@ -126,7 +129,7 @@ export function claimDirectory(
     closeClaim(claim);
     openClaims.set(claim, fd);
     for (const name of fs.readdirSync(directory)) {
-      const match = /^\.vivarium\.(\d+)\.(\d+)\.(\d+-\d+)\.lock$/.exec(name);
+      const match = LOCK_FILE.exec(name);
       if (match === null || name === own) continue;
       const pid = Number(match[1]);
       if (match[3] === directoryId && isAlive(pid, Number(match[2]))) refuseUnlessStale(name, pid, fd);

@@ -20,6 +20,8 @@ import { drawSeed } from "./host/entropy.ts";
 import { refusedForDescriptors } from "./host/file-descriptors.ts";
 import { diskOn } from "./host/disk.ts";
 import { NetHost } from "./host/host.ts";
+import type { HostFile } from "./host/inventory.ts";
+import { Inventory } from "./host/inventory.ts";
 import type { TlsListener } from "./host/tcp.ts";
 import { droppedLines } from "./log-output.ts";
 import { MovingPorts } from "./moving-ports.ts";
@@ -75,15 +77,16 @@ export class Instance {
   }
 
   /** Resolves when the data is recovered. Rejects with {@link StartError}, with everything closed. */
-  async start(): Promise<void> {
+  async start(hostFiles: readonly HostFile[]): Promise<void> {
     const { config, facts } = this;
     const { server } = config;
     const { listeners, addresses } = this.#ports;
     const boot = new BootMarker(config.dataLogDir, config.forceSync, facts);
-    const hasTwo = hasTwoDirectories(config);
+    const { hasTwo, inventory } = readDirectories(config, [...hostFiles, boot.asHostFile()]);
     const description = {
       ...server.description,
       hasTwoDirectories: () => hasTwo,
+      canInspect: () => true,
       lostPower: () => boot.lostPower,
       failedHandshakes: () => host.failedHandshakes,
       pendingHandshakes: () => host.pendingHandshakes,
@@ -104,6 +107,7 @@ export class Instance {
     const recovered = new Promise<void>((resolve) => {
       onRecovered = () => {
         boot.set();
+        inventory.onRecovered();
         resolve();
       };
     });
@@ -125,6 +129,7 @@ export class Instance {
         confMode,
         forceSync: config.forceSync,
         directWrites: config.directWrites,
+        inventory,
       }),
       dialling: { ...this.#ports.dialling, outcomes: "logins" in actor ? actor.logins : undefined },
       bareSockets: config.bareSockets !== false,
@@ -160,10 +165,14 @@ export class Instance {
   }
 }
 
-/** Asked before recovery, where a failed system call would be an exception in the actor. */
-function hasTwoDirectories({ server, dataDir, dataLogDir }: ServeConfig): boolean {
+/** Called before recovery, where a failed system call would be an exception in the actor. */
+function readDirectories(
+  { server, dataDir, dataLogDir }: ServeConfig,
+  hostFiles: readonly HostFile[],
+): { hasTwo: boolean; inventory: Inventory } {
   try {
-    return server.description.hasTwoDirectories?.() === true;
+    const hasTwo = server.description.hasTwoDirectories?.() === true;
+    return { hasTwo, inventory: new Inventory({ data: dataDir, log: dataLogDir }, hostFiles) };
   } catch (error) {
     throw unusableDirectory(`${dataDir} or ${dataLogDir}`, "dataDir, dataLogDir", error);
   }

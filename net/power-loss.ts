@@ -11,6 +11,7 @@ import path from "node:path";
 import type { Facts } from "../core/actor.ts";
 import { BOOT_FILE, bootId, readBootId } from "./boot.ts";
 import { syncDirectory } from "./directories.ts";
+import type { HostFile } from "./host/inventory.ts";
 import { describeSystemError } from "./system-error.ts";
 
 export { BOOT_FILE };
@@ -66,6 +67,11 @@ export class BootMarker {
   /** Makes no system call unless the last {@link set} failed. */
   retry(): void {
     if (this.#hasFailed) this.set();
+  }
+
+  /** A failed write does not hold up the repair of other files: {@link retry} repeats it. */
+  asHostFile(): HostFile {
+    return { volume: "log", name: () => BOOT_FILE, write: () => this.set() };
   }
 
   /** After a clean stop. */

@@ -89,7 +89,7 @@ async function start(serve: ServeConfig, options: StartOptions): Promise<Running
   const instance = new Instance({ ...serve, server: { ...serve.server, serverId, audit } }, ports, facts);
   try {
     for (const warning of [...directories.warnings, ...(await volumeWarnings(serve))]) facts.log("warn", warning);
-    await instance.start();
+    await instance.start(directories.files);
   } catch (error) {
     audit?.serverEvent("serverStart", "failure");
     directories.release();

@@ -56,6 +56,7 @@ function wholeBlocks(bytes: number): number {
 
 export class DirectAppender {
   readonly #path: string;
+  readonly #keep: (fd: number) => boolean;
   /** The file is at least this long, and holds zeros behind what was appended. */
   padded = 0;
   #fd = -1;
@@ -68,8 +69,10 @@ export class DirectAppender {
   /** The bytes of the current series of small writes. No more zeros than that are written ahead. */
   #seriesBytes = 0;
 
-  constructor(path: string) {
+  /** `keep` gets each new descriptor, and closes it if it returns false. */
+  constructor(path: string, keep: (fd: number) => boolean) {
     this.#path = path;
+    this.#keep = keep;
   }
 
   /** Records that `bytes[0..length)` were written at `position`, directly or not. */
@@ -142,7 +145,7 @@ export class DirectAppender {
     fs.statfs(this.#path, (statError, stats) => {
       if (statError || !FILE_SYSTEMS.includes(stats.type)) return then();
       fs.open(this.#path, O_WRONLY | O_DSYNC | O_DIRECT, (error, fd) => {
-        if (!error) [this.#fd, this.#isUsable] = [fd, true];
+        if (!error && this.#keep(fd)) [this.#fd, this.#isUsable] = [fd, true];
         then();
       });
     });

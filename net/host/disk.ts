@@ -26,6 +26,7 @@ import {
   writeAll,
 } from "./disk-calls.ts";
 import { DirectAppender } from "./disk-direct.ts";
+import type { Inventory } from "./inventory.ts";
 
 export interface Volumes {
   /** The directory for file names that start with `data/` (dataDir). */
@@ -43,6 +44,8 @@ export interface Volumes {
   readonly forceSync?: boolean;
   /** If false, no write bypasses the page cache. */
   readonly directWrites?: boolean | undefined;
+  /** For an actor that inspects its files. */
+  readonly inventory?: Inventory | undefined;
 }
 
 /** One step in a file's queue. It must call `finish` exactly once, when it is done. */
@@ -151,7 +154,8 @@ export class Disk {
           if (stat.size >= length) return finish();
           fs.ftruncate(file.fd, length, (cutError) => {
             if (cutError) return this.#fail(file, cutError, finish);
-            if (this.#volumes.directWrites !== false) (file.direct ??= new DirectAppender(file.path)).padded = length;
+            if (this.#volumes.directWrites !== false)
+              (file.direct ??= new DirectAppender(file.path, (fd) => this.#keepIfSame(file, fd))).padded = length;
             finish();
           });
         });
@@ -203,7 +207,11 @@ export class Disk {
     const target = this.#file(to);
     this.#exclusively([source, target], (finish) => {
       this.#closeOnWindows(source, target);
+      const { inventory } = this.#volumes;
+      for (const name of [from, to]) inventory?.onChanging(name);
       moveFile(source.path, target.path, (error) => {
+        inventory?.onChanged(from, error ? "failed" : "removed");
+        inventory?.onChanged(to, error ? "failed" : "written");
         if (error) return finish(() => this.#failed(op, error));
         this.#forget(target);
         target.position = source.position;
@@ -216,8 +224,11 @@ export class Disk {
   remove(op: DiskOp, name: FileName): void {
     this.#run(name, (file, finish) => {
       this.#closeOnWindows(file);
+      this.#volumes.inventory?.onChanging(name);
       removeFile(file.path, (error) => {
-        if (error === undefined || error.code === "ENOENT") this.#forget(file);
+        const isGone = error === undefined || error.code === "ENOENT";
+        this.#volumes.inventory?.onChanged(name, isGone ? "removed" : "failed");
+        if (isGone) this.#forget(file);
         if (error) return this.#failed(op, error, finish);
         finish();
         this.#done(op, { kind: "removed" });
@@ -229,7 +240,9 @@ export class Disk {
     this.#run(name, (file, finish) => {
       this.#open(file, "write", (openError) => {
         if (openError !== undefined) return this.#failed(op, openError, finish);
+        this.#volumes.inventory?.onChanging(name);
         fs.ftruncate(file.fd, length, (error) => {
+          this.#volumes.inventory?.onChanged(name, "cut");
           if (error) return this.#failed(op, error, finish);
           file.direct?.close();
           file.direct = undefined;
@@ -240,6 +253,29 @@ export class Disk {
           this.#done(op, { kind: "truncated" });
         });
       });
+    });
+  }
+
+  inspect(op: DiskOp): void {
+    this.#volumes.inventory!.inspect().then(
+      (found) => this.#done(op, found),
+      (error: NodeJS.ErrnoException) => this.#failed(op, error),
+    );
+  }
+
+  /** The removed files are closed first, because the new ones may need their space. */
+  reclaim(op: DiskOp): void {
+    const inventory = this.#volumes.inventory!;
+    const removed = inventory.forgetRemoved().flatMap((name) => (this.#files.has(name) ? [this.#file(name)] : []));
+    this.#exclusively(removed, (finish) => {
+      for (const file of removed) this.#forget(file);
+      let report = (): void => this.#done(op, SYNCED);
+      try {
+        inventory.recreate();
+      } catch (error) {
+        report = () => this.#failed(op, error as NodeJS.ErrnoException);
+      }
+      setImmediate(finish, report);
     });
   }
 
@@ -352,6 +388,7 @@ export class Disk {
       file.position = 0;
       fs.writeSync(file.fd, bytes, 0, Math.min(length, FIRST_BYTES), 0);
     } catch {}
+    if (file.fd >= 0) this.#volumes.inventory?.onChanged(file.name, "written");
   }
 
   #write(file: OpenFile, bytes: Buffer, length: number, then: () => void): void {
@@ -452,7 +489,9 @@ export class Disk {
     const { O_RDWR, O_CREAT, O_RDONLY } = fs.constants;
     // If another process has removed a half-written file, a new one would begin with a gap.
     const creates = purpose === "append" && file.position <= 0;
+    if (creates) this.#volumes.inventory?.onChanging(file.name);
     fs.open(file.path, O_RDWR | (creates ? O_CREAT : 0), file.mode, (error, fd) => {
+      if (creates) this.#volumes.inventory?.onChanged(file.name, error ? "failed" : "written");
       if (error === null || purpose !== "read" || diskError(error) !== "denied") return opened(error, fd, false);
       fs.open(file.path, O_RDONLY, (readError, readFd) => opened(readError, readFd, true));
     });
@@ -462,9 +501,16 @@ export class Disk {
   #openDurable(file: OpenFile, then: () => void): void {
     if (file.syncFd >= 0) return then();
     fs.open(file.path, fs.constants.O_RDWR | fs.constants.O_DSYNC, (error, fd) => {
-      if (!error) file.syncFd = fd;
+      if (!error && this.#keepIfSame(file, fd)) file.syncFd = fd;
       then();
     });
+  }
+
+  /** A second descriptor is opened by name. Closes it if another process has given that name to another file. */
+  #keepIfSame(file: OpenFile, fd: number): boolean {
+    const isOther = this.#volumes.inventory?.areDifferent(file.name, file.fd, fd) === true;
+    if (isOther) closeFile(fd);
+    return !isOther;
   }
 
   /** The file stays open between its syncs, and the previous log does so no longer. */

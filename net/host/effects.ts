@@ -61,6 +61,12 @@ export class Effects implements EffectSink {
   truncate(op: DiskOp, file: FileName, length: number): void {
     this.#files().truncate(op, file, length);
   }
+  inspect(op: DiskOp): void {
+    this.#files().inspect(op);
+  }
+  reclaim(op: DiskOp): void {
+    this.#files().reclaim(op);
+  }
   halt(code: number, reason: string): void {
     this.#halt(code, reason);
   }

@@ -1,0 +1,222 @@
+/**
+ * Carries out `inspect` and `reclaim` on real directories. The disk reports each name that the actor creates, renames or
+ * removes. An inspection runs beside the actor's operations, so a name that changes meanwhile counts as intact until the next.
+ */
+import fs from "node:fs";
+import path from "node:path";
+import type { DirectoryName, FileName, InspectedFile, Inspection } from "../../core/actor.ts";
+import { fileIn, LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../core/storage/files.ts";
+import { FileLedger, isRecorded } from "../../core/storage/lost-files/ledger.ts";
+import { LOCK_FILE, makeDirectories } from "../directories.ts";
+import type { FileStat } from "./file-identity.ts";
+import { FileIdentities } from "./file-identity.ts";
+
+type Volume = "data" | "log";
+type State = InspectedFile["state"];
+
+/** A file beside `version-2` that the host keeps, such as the lock. */
+export interface HostFile {
+  readonly volume: Volume;
+  /** It may change when the file is written again. */
+  name(): string;
+  /** If it fails, it throws. Or it returns false, and its owner repeats it. */
+  write(): boolean | void;
+  readonly mayBeReplaced?: boolean;
+}
+
+/** `stat` is undefined until the file has been seen. */
+interface Seen {
+  stat: FileStat | undefined;
+}
+
+const DIRECTORIES: readonly DirectoryName[] = [SNAPSHOT_DIRECTORY, LOG_DIRECTORY];
+/** The log's writes share the thread pool, and must not queue behind many calls. */
+const CALLS_AT_ONCE = 16;
+
+export class Inventory {
+  readonly #volumes: Readonly<Record<Volume, string>>;
+  readonly #identities = { data: new FileIdentities(), log: new FileIdentities() };
+  readonly #ledger = new FileLedger<Seen>();
+  readonly #hostFiles: ReadonlyMap<HostFile, Seen>;
+  readonly #devices = new Map<DirectoryName, bigint>();
+  /** The names whose change is in progress, and those that have changed since the last inspection began. */
+  readonly #changing = new Set<FileName>();
+  #changed = new Set<FileName>();
+  #last: Inspection | undefined;
+
+  /** Call it before recovery, which may take long enough for a file that it has read to be removed. Throws. */
+  constructor(volumes: Readonly<Record<Volume, string>>, hostFiles: readonly HostFile[]) {
+    this.#volumes = volumes;
+    this.#hostFiles = new Map(hostFiles.map((file) => [file, { stat: this.#statNow(nameOf(file)) }]));
+    for (const directory of DIRECTORIES) {
+      this.#devices.set(directory, fs.statSync(this.#path(directory), { bigint: true }).dev);
+      for (const file of recordedIn(directory, fs.readdirSync(this.#path(directory))))
+        this.#ledger.set(file, { stat: undefined });
+    }
+  }
+
+  /** Identities are taken only now, because an overlay file system gives a file another one when it is first opened. */
+  onRecovered(): void {
+    // A directory that has changed shows whether its file system has times of birth.
+    for (const directory of DIRECTORIES) this.#statNow(directory);
+    for (const [file, seen] of this.#ledger.recent()) seen.stat ??= this.#statNow(file);
+    for (const [file, seen] of this.#hostFiles) seen.stat = this.#statNow(nameOf(file)) ?? seen.stat;
+  }
+
+  /** The actor begins to create, rename, cut or remove `file`. {@link onChanged} follows. */
+  onChanging(file: FileName): void {
+    if (!isRecorded(file)) return;
+    this.#changing.add(file);
+    this.#changed.add(file);
+  }
+
+  onChanged(file: FileName, result: "written" | "cut" | "removed" | "failed"): void {
+    if (!isRecorded(file)) return;
+    this.#changing.delete(file);
+    this.#changed.add(file);
+    if (result === "written") this.#ledger.set(file, { stat: this.#statNow(file) });
+    if (result === "removed") this.#ledger.delete(file);
+    const seen = result === "cut" ? this.#ledger.get(file) : undefined;
+    if (seen?.stat !== undefined) seen.stat = { ...seen.stat, size: 0n };
+  }
+
+  /** Whether a second descriptor, which was opened by name, is of another file than the first. */
+  areDifferent(file: FileName, first: number, second: number): boolean {
+    try {
+      const [one, other] = [first, second].map((fd) => fs.fstatSync(fd, { bigint: true }));
+      return this.#identitiesOf(file).isReplaced(one!, other!);
+    } catch {
+      return true;
+    }
+  }
+
+  /** One at a time. */
+  async inspect(): Promise<Inspection> {
+    this.#changed = new Set(this.#changing);
+    const recent = [...this.#ledger.recent()];
+    const states = new Map<FileName, State>();
+    for (let i = 0; i < recent.length; i += CALLS_AT_ONCE) {
+      const batch = recent.slice(i, i + CALLS_AT_ONCE);
+      await Promise.all(batch.map(async ([file, seen]) => states.set(file, await this.#stateOf(file, seen))));
+    }
+    // These come last, so that whatever explains a missing file is seen too.
+    const [listings, directories, hostFiles] = await Promise.all([
+      Promise.all(DIRECTORIES.map(async (directory) => recordedIn(directory, await this.#list(directory)))),
+      Promise.all(DIRECTORIES.map((directory) => this.#inspectDirectory(directory))),
+      this.#inspectHostFiles(),
+    ]);
+    const listed = new Set(listings.flat());
+    // It has come back between the two calls, and may be another file.
+    for (const [file, state] of states) if (state === "removed" && listed.has(file)) states.set(file, "replaced");
+    for (const file of this.#changed) {
+      listed.delete(file);
+      if (this.#ledger.has(file) || this.#changing.has(file)) states.set(file, "intact");
+      else states.delete(file);
+    }
+    const files = [...this.#ledger.compare(listed, states), ...hostFiles];
+    return (this.#last = { kind: "inspected", files, directories: directories.flat() });
+  }
+
+  /** Forgets the files that the last inspection missed, and returns their names. */
+  forgetRemoved(): FileName[] {
+    const removed = this.#last!.files.flatMap(({ file, state }) =>
+      state === "removed" && this.#ledger.has(file) && !this.#changed.has(file) ? [file] : [],
+    );
+    for (const file of removed) this.#ledger.delete(file);
+    return removed;
+  }
+
+  /** Makes the directories and the host's files that the last inspection missed. Throws. */
+  recreate(): void {
+    const { directories, files } = this.#last!;
+    for (const { directory } of directories) makeDirectories(this.#path(directory));
+    for (const [own, seen] of this.#hostFiles) {
+      if (!files.some(({ file, state }) => file === nameOf(own) && state !== "intact")) continue;
+      const isWritten = own.write();
+      seen.stat = this.#statNow(nameOf(own)) ?? (isWritten === false ? undefined : seen.stat);
+    }
+  }
+
+  async #stateOf(file: FileName, seen: Seen): Promise<State> {
+    const identities = this.#identitiesOf(file);
+    const before = seen.stat;
+    const now = await statOrNothing(this.#path(file));
+    if (now === undefined) return "removed";
+    identities.observe(now);
+    if (before !== undefined && identities.isReplaced(before, now)) {
+      // Without a pause between the two, a log is unlikely to change.
+      for (let i = 0; i < 3; i++) identities.observeTwice(this.#statNow(file) ?? now, this.#statNow(file) ?? now);
+      if (identities.isReplaced(before, now)) return "replaced";
+    }
+    if (!this.#changed.has(file)) seen.stat = now;
+    return "intact";
+  }
+
+  /** A directory that is gone would be made on the device of its nearest parent. */
+  async #inspectDirectory(directory: DirectoryName): Promise<Inspection["directories"]> {
+    const own = this.#path(directory);
+    for (let at = own; ; at = path.dirname(at)) {
+      const stat = await statOrNothing(at);
+      if (stat === undefined && at !== path.dirname(at)) continue;
+      if (stat?.dev !== this.#devices.get(directory)) return [{ directory, state: "remounted" }];
+      return at === own && stat!.isDirectory() ? [] : [{ directory, state: "removed" }];
+    }
+  }
+
+  /** A server in another container takes this one for dead, and exchanges the lock for its own. */
+  async #inspectHostFiles(): Promise<InspectedFile[]> {
+    const files = await Promise.all(
+      Array.from(this.#hostFiles, async ([own, seen]): Promise<InspectedFile> => {
+        const state = await this.#stateOf(nameOf(own), seen);
+        const isHarmless = seen.stat === undefined || (state === "replaced" && own.mayBeReplaced === true);
+        return { file: nameOf(own), state: isHarmless ? "intact" : state };
+      }),
+    );
+    if (files.every(({ state }) => state === "intact")) return files;
+    const own = Array.from(this.#hostFiles.keys(), (file) => file.name());
+    for (const volume of ["data", "log"] as DirectoryName[])
+      for (const name of await this.#list(volume))
+        if (LOCK_FILE.test(name) && !own.includes(name)) files.push({ file: fileIn(volume, name), state: "unknown" });
+    return files;
+  }
+
+  async #list(directory: DirectoryName): Promise<string[]> {
+    return (await fs.promises.readdir(this.#path(directory)).catch(unlessGone)) ?? [];
+  }
+
+  #statNow(file: FileName | DirectoryName): FileStat | undefined {
+    try {
+      const stat = fs.statSync(this.#path(file), { bigint: true });
+      this.#identitiesOf(file).observe(stat);
+      return stat;
+    } catch {
+      // The next inspection finds out why.
+      return undefined;
+    }
+  }
+
+  #identitiesOf(file: FileName | DirectoryName): FileIdentities {
+    return this.#identities[file.startsWith("log/") ? "log" : "data"];
+  }
+
+  #path(name: FileName | DirectoryName): string {
+    const [volume, ...rest] = name.split("/");
+    return path.resolve(this.#volumes[volume as Volume], ...rest);
+  }
+}
+
+function nameOf(file: HostFile): FileName {
+  return `${file.volume}/${file.name()}` as FileName;
+}
+
+function recordedIn(directory: DirectoryName, names: readonly string[]): FileName[] {
+  return names.map((name) => fileIn(directory, name)).filter(isRecorded);
+}
+
+function statOrNothing(file: string): Promise<fs.BigIntStats | undefined> {
+  return fs.promises.stat(file, { bigint: true }).catch(unlessGone);
+}
+
+function unlessGone(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== "ENOENT" && error.code !== "ENOTDIR") throw error;
+}
