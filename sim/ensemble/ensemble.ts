@@ -212,7 +212,12 @@ export class Ensemble {
     const lostPower = (): boolean => losesPower || this.#lostPower.has(name);
     return {
       ...this.#config,
-      description: { lostPower, hasTwoDirectories: () => !this.oneVolume, ...this.#config.description },
+      description: {
+        lostPower,
+        hasTwoDirectories: () => !this.oneVolume,
+        canInspect: () => disk.isShared,
+        ...this.#config.description,
+      },
       serverId: myid,
       ensemble: this.#config.reconfigEnabled ? configOnDisk(disk, myid, ensemble) : ensemble,
     };

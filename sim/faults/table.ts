@@ -22,6 +22,7 @@ import { type Partition, partition } from "./kinds/partition.ts";
 import { type Pause, pause } from "./kinds/pause.ts";
 import { type Refuse, refuse } from "./kinds/refuse.ts";
 import { type LoseFiles, loseFiles } from "./kinds/lose-files.ts";
+import { type RemoveFiles, removeFiles } from "./kinds/remove-files.ts";
 import { type Rot, rot } from "./kinds/rot.ts";
 import { type Slow, slow } from "./kinds/slow.ts";
 import { type SlowDisk, slowDisk } from "./kinds/slow-disk.ts";
@@ -57,6 +58,7 @@ export type Fault =
   | Partition
   | Pause
   | Refuse
+  | RemoveFiles
   | Rot
   | LoseFiles
   | Slow
@@ -81,7 +83,7 @@ const KINDS: { readonly [K in Fault["kind"]]: FaultKind<Extract<Fault, { kind: K
   crash, stop, pause, slowProcess, moveAddress, twin,
   partition, block, cut, refuse, slow, narrow, slowReader, garble,
   slowDisk, diskError, diskFull, rot, misdirect, lyingSync, loseFiles, loseDisk, oldDisk,
-  stepWall, drift, heal, cutFrame, late, lossy,
+  stepWall, drift, heal, cutFrame, late, lossy, removeFiles,
 };
 
 /** A {@link FaultKind}, with the names that its members had in earlier releases. */

@@ -88,6 +88,8 @@ export const DISK_VERBS: readonly DiskVerb[] = [
   "rename",
   "remove",
   "truncate",
+  "inspect",
+  "reclaim",
 ];
 const WRITE_STAGES = ["committed", "applied", "answered"] as const;
 const EVENTS = Object.keys(TRACED) as Traced[];

@@ -32,6 +32,16 @@ export class Directory {
     this.#changes = [];
   }
 
+  /** Removes a name durably, and makes no other change durable. */
+  erase(name: string): void {
+    this.names.delete(name);
+    this.#durable.delete(name);
+    this.#changes = this.#changes.flatMap((one): NameChange[] => {
+      if (one.kind === "rename") return [one.to === name ? { kind: "unlink", name: one.from } : one];
+      return one.name === name ? [] : [one];
+    });
+  }
+
   unsynced(path: string): string[] {
     return this.#changes.flatMap((one) => {
       if (one.kind === "rename") return `rename ${path}/${one.from} ${one.to}`;

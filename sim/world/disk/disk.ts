@@ -6,12 +6,14 @@
  */
 import type { DiskError, DiskOp, DiskOutcome, FileEntry } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
+import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../../core/storage/files.ts";
 import type { Survival } from "./file-image.ts";
 import { DiskFile, drawSurvival } from "./file-image.ts";
 import type { Move } from "./directory.ts";
 import { Directory } from "./directory.ts";
 import type { DiskFault, DiskVerb } from "./faults.ts";
 import { DiskFaults, keyOf } from "./faults.ts";
+import { Removals, serverNameOf } from "./removals.ts";
 import type { Agenda, Subject } from "../kernel/agenda.ts";
 import type { Micros } from "../../base/time.ts";
 import type { Range } from "../../base/random.ts";
@@ -125,6 +127,10 @@ export class Disk implements Subject {
   wasReplaced = false;
   /** Power was lost while an fsync had been reported as done but skipped. */
   lostSyncedData = false;
+  /** @internal Another process has used it. Only then do servers inspect their files, which would slow every idle run. */
+  isShared = false;
+  /** For the running process, on a shared disk. */
+  #removals: Removals | undefined;
 
   constructor(agenda: Agenda, profile: DiskProfile, prng: Prng, user: DiskUser, oneVolume = false) {
     this.#agenda = agenda;
@@ -135,6 +141,7 @@ export class Disk implements Subject {
   }
 
   submit(request: DiskRequest): void {
+    if (this.isShared) this.#share();
     const place = this.#entryOf(request.name);
     const other = request.otherName === "" ? place : this.#entryOf(request.otherName);
     // Operations without a completion go to the page cache.
@@ -227,6 +234,7 @@ export class Disk implements Subject {
   /** Drops the pending operations. With `survival`, power is lost too. */
   crash(survival: Survival | undefined, prng: Prng): void {
     this.#run++;
+    this.#removals = undefined;
     this.lostSyncedData ||= survival !== undefined && this.#skippedSyncs.size > 0;
     for (const place of this.#entries.values()) place.busyUntil = place.busyWithin = place.lateUntil = 0;
     this.#notifyUntil = this.namesAwaited = 0;
@@ -272,11 +280,35 @@ export class Disk implements Subject {
     this.#used += (bytes?.length ?? 0) - (this.file(name)?.filled ?? 0);
     directory.change({ kind: "unlink", name: place.name });
     if (bytes !== undefined) {
-      const file = this.#create(name);
+      const file = new DiskFile();
+      directory.change({ kind: "link", name: place.name, file });
       file.append(bytes);
       file.sync();
     }
     directory.sync();
+  }
+  /** @internal Another process removes these files, and perhaps both `version-2` directories. */
+  removeBesideProcess(paths: readonly string[], withDirectories = false): void {
+    const removals = this.#share();
+    const currentLog = this.newest("/log.");
+    for (const path of paths) {
+      const [file, { directory, name }] = [this.file(path)!, this.#entryOf(path)];
+      if (file === currentLog || !file.isSynced || path.endsWith(".tmp"))
+        removals.unlinked.set(serverNameOf(path), file);
+      this.#used -= file.filled;
+      this.#directory(directory).erase(name);
+    }
+    if (withDirectories) removals.directories.add(SNAPSHOT_DIRECTORY).add(LOG_DIRECTORY);
+  }
+  #share(): Removals {
+    this.isShared = true;
+    return (this.#removals ??= new Removals(
+      () => new Map(this.names().map((path) => [serverNameOf(path), this.file(path)!])),
+    ));
+  }
+  /** The file that the process reaches by this name. */
+  #opened(name: string): DiskFile | undefined {
+    return this.#removals?.unlinked.get(name) ?? this.file(name);
   }
   /** Among the files whose names contain `part`, the one with the highest numeric suffix. */
   newest(part: string): DiskFile | undefined {
@@ -303,7 +335,7 @@ export class Disk implements Subject {
       const at = Math.max(this.#notifyUntil, this.#agenda.now + drawFrom(this.#prng, this.#profile.notify));
       this.#notifyUntil = at;
       pending.outcome = outcome;
-      if (request.verb === "sync" && outcome.kind === "failed") pending.failed = this.file(request.name);
+      if (request.verb === "sync" && outcome.kind === "failed") pending.failed = this.#opened(request.name);
       this.#agenda.schedule(this.#delayed(request, at), this, NOTIFY, run, pending);
     }
     this.#user.diskDid(request, outcome);
@@ -338,7 +370,14 @@ export class Disk implements Subject {
         return this.#sync(request, number, error);
       case "syncDirectory":
         if (error !== undefined) return failed(error, request);
+        if (this.#removals?.directories.has(request.name)) return failed("missing", request);
         this.#directory(this.#pathOf(request.name)).sync();
+        return SYNCED;
+      case "inspect":
+        return error === undefined ? this.#share().inspect() : failed(error, request);
+      case "reclaim":
+        if (error !== undefined) return failed(error, request);
+        this.#share().reclaim();
         return SYNCED;
       case "list":
         return error === undefined ? this.#list(request) : failed(error, request);
@@ -368,7 +407,7 @@ export class Disk implements Subject {
 
   /** Failures are still reported; a false success shows only after a power loss. */
   #skipSync(request: DiskRequest, number: number): DiskOutcome {
-    const file = request.verb === "sync" ? this.file(request.name) : undefined;
+    const file = request.verb === "sync" ? this.#opened(request.name) : undefined;
     if (request.verb === "sync" && file === undefined) return failed("missing", request);
     const failure = file?.failureFor(number);
     if (failure !== undefined) return failed(failure, request);
@@ -392,7 +431,7 @@ export class Disk implements Subject {
   }
 
   #sync(request: DiskRequest, number: number, error: DiskError | undefined): DiskOutcome {
-    const file = this.file(request.name);
+    const file = this.#opened(request.name);
     if (file === undefined) return failed("missing", request);
     const failure = file.failureFor(number);
     // A failed append is reported here without syncing; earlier writes wait for the next sync.
@@ -427,11 +466,14 @@ export class Disk implements Subject {
       source.change({ kind: "unlink", name: from.name, move });
       target.change({ kind: "link", name: to.name, file, move });
     }
+    this.#removals?.onNamed(request.name, undefined);
+    this.#removals?.onNamed(request.otherName, file);
     return { kind: "renamed" };
   }
 
   #onFile(request: DiskRequest): DiskOutcome {
-    const file = this.file(request.name);
+    if (request.verb === "remove") this.#removals?.onNamed(request.name, undefined);
+    const file = this.#opened(request.name);
     if (file === undefined) return failed("missing", request);
     if (request.verb === "readAt") {
       const bytes = file.read(request.offset, request.length);
@@ -450,11 +492,17 @@ export class Disk implements Subject {
   }
 
   #create(name: string): DiskFile {
-    const existing = this.file(name);
+    const existing = this.#opened(name);
     if (existing !== undefined) return existing;
     const place = this.#entryOf(name);
     const file = new DiskFile();
+    if (this.#removals?.lacksDirectoryOf(name)) {
+      file.appendFailed(NO_BYTES, "missing");
+      this.#removals.unlinked.set(name, file);
+      return file;
+    }
     this.#directory(place.directory).change({ kind: "link", name: place.name, file });
+    this.#removals?.onNamed(name, file);
     return file;
   }
 

@@ -4,7 +4,17 @@ import type { Micros } from "../../base/time.ts";
 
 /** A kind of disk operation. */
 export type DiskVerb =
-  "append" | "reserve" | "sync" | "syncDirectory" | "readAt" | "list" | "rename" | "remove" | "truncate";
+  | "append"
+  | "reserve"
+  | "sync"
+  | "syncDirectory"
+  | "readAt"
+  | "list"
+  | "rename"
+  | "remove"
+  | "truncate"
+  | "inspect"
+  | "reclaim";
 
 export interface DiskFault {
   readonly verb: DiskVerb;

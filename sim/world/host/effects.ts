@@ -2,6 +2,7 @@
 import type { Address, ConnId, DirectoryName, DiskOp, FileName, Millis } from "../../../core/actor.ts";
 import { ByteArena } from "../../../core/base/arena.ts";
 import type { EffectSink } from "../../../core/outbox.ts";
+import { SNAPSHOT_DIRECTORY } from "../../../core/storage/files.ts";
 import type { Disk, DiskRequest } from "../disk/disk.ts";
 import type { DiskVerb } from "../disk/faults.ts";
 import { formatDiskRequest } from "../disk/format.ts";
@@ -119,6 +120,12 @@ export class Effects implements EffectSink {
   }
   truncate(op: DiskOp, file: FileName, length: number): void {
     this.#submit("truncate", op, file, "", 0, length);
+  }
+  inspect(op: DiskOp): void {
+    this.#submit("inspect", op, SNAPSHOT_DIRECTORY);
+  }
+  reclaim(op: DiskOp): void {
+    this.#submit("reclaim", op, SNAPSHOT_DIRECTORY);
   }
 
   halt(code: number, reason: string): void {

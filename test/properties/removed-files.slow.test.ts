@@ -1,0 +1,93 @@
+import fc from "fast-check";
+import { describe, expect, test } from "vitest";
+import { Prng } from "../../core/base/prng.ts";
+import { tryRecovery } from "../../sim/checkers/recovery-check/trial.ts";
+import { sized } from "../support/size.ts";
+import { BusyServers } from "./removed-files.ts";
+
+const RUNS = { numRuns: sized(40, 1000), seed: Number(process.env["CI_SEED"] ?? 1), endOnFailure: true };
+
+const settings = fc.record({
+  seed: fc.nat(),
+  oneVolume: fc.boolean(),
+  snapCount: fc.constantFrom(20, 150, 100_000),
+  txnLogSizeLimit: fc.constantFrom(0, 0, 2000),
+});
+/** Each file goes with a chance of so many eighths. With 9 the directories go too. */
+const removal = fc.record({
+  after: fc.nat(1200),
+  eighths: fc.constantFrom(1, 2, 4, 6, 8, 9, 9),
+  from: fc.oneof(fc.constant([0, 1, 2]), fc.subarray([0, 1, 2], { minLength: 1 })),
+});
+
+function strike(world, prng, { after, eighths, from }) {
+  world.pass(after);
+  for (const host of new Set(from.map((i) => world.hosts[i % world.hosts.length])))
+    world.remove(host, eighths > 8 ? undefined : () => prng.chance(eighths, 8));
+}
+
+describe.each([1, 3])("another process removes any files of %i running servers", (servers) => {
+  const removals = fc.array(removal, { minLength: 1, maxLength: 3 });
+
+  test("after the repair and a power loss, all start unaided with every acknowledged write", () => {
+    const property = fc.property(settings, removals, (given, all) => {
+      const [world, prng] = [new BusyServers({ ...given, servers }), new Prng(given.seed)];
+      for (const one of all) {
+        world.untilServing();
+        strike(world, prng, one);
+      }
+      world.pass(1100);
+      world.untilServing();
+      world.pass(prng.below(2) * 200);
+      // A single server only delays its replies.
+      if (servers === 1) expect(world.failed).toEqual([]);
+      world.expectRestart();
+    });
+    fc.assert(property, RUNS);
+  });
+
+  test("a stop at any moment exits with 0, and loses nothing", () => {
+    const property = fc.property(settings, removal, fc.nat(1300), (given, one, delay) => {
+      const world = new BusyServers({ ...given, servers });
+      strike(world, new Prng(given.seed), one);
+      world.pass(delay);
+      for (const host of world.hosts) host.requestStop();
+      world.until(() => world.hosts.every(({ running }) => !running));
+      for (const { exit } of world.hosts) expect(exit).toMatchObject({ kind: "halted", code: 0 });
+      world.expectRestart();
+    });
+    fc.assert(property, RUNS);
+  });
+
+  test("after a crash at any step of the repair, a server has all that it promised, or reports damage", () => {
+    const seen = { whole: 0, damaged: 0 };
+    const property = fc.property(settings, removal, (given, one) => {
+      const [world, prng] = [new BusyServers({ ...given, servers }), new Prng(given.seed)];
+      const durable = new Map();
+      const steps = new Map();
+      const onDiskOp = (name, { verb }) => {
+        if (!world.suspended.has(name)) return void steps.delete(name);
+        // Until its first step is durable, the disk is as the other process has left it.
+        if (verb === "reclaim") steps.set(name, "begun");
+        if (verb === "syncDirectory" && steps.has(name)) steps.set(name, "durable");
+        if (steps.get(name) !== "durable") return;
+        const { disk, actor } = world.ensemble.host(name);
+        const boot = (copy, lostPower) => world.boot(world.ensemble.configOf(name, copy, lostPower));
+        const original = { disk, oneVolume: given.oneVolume, isStandalone: servers === 1, boot };
+        const trial = tryRecovery(original, { power: prng.chance(1, 3) ? undefined : "mixed" }, prng);
+        expect([trial.hasThrown, trial.isStuck]).toEqual([false, false]);
+        seen[trial.zxid < 0 ? "damaged" : "whole"]++;
+        if (trial.zxid < 0) return expect(trial.complaint).toBeDefined();
+        expect(trial.complaint).toBeUndefined();
+        expect(trial.zxid).toBeGreaterThanOrEqual(durable.get(name) ?? 0);
+        for (const key of ["accepted", "current"]) expect(trial.server.epochs?.[key]).toBe(actor.epochs?.[key]);
+      };
+      world.ensemble.world.hear({ onDiskOp, onDurable: (name, zxid) => void durable.set(name, zxid) });
+      strike(world, prng, one);
+      world.pass(1100);
+      world.untilServing();
+    });
+    fc.assert(property, RUNS);
+    expect(Math.min(seen.whole, seen.damaged)).toBeGreaterThan(50);
+  });
+});
