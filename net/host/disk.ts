@@ -154,6 +154,7 @@ export class Disk {
           if (stat.size >= length) return finish();
           fs.ftruncate(file.fd, length, (cutError) => {
             if (cutError) return this.#fail(file, cutError, finish);
+            this.#volumes.inventory?.onChanged(name, length);
             if (this.#volumes.directWrites !== false)
               (file.direct ??= new DirectAppender(file.path, (fd) => this.#keepIfSame(file, fd))).padded = length;
             finish();
@@ -242,7 +243,7 @@ export class Disk {
         if (openError !== undefined) return this.#failed(op, openError, finish);
         this.#volumes.inventory?.onChanging(name);
         fs.ftruncate(file.fd, length, (error) => {
-          this.#volumes.inventory?.onChanged(name, "cut");
+          this.#volumes.inventory?.onChanged(name, error ? 0 : length);
           if (error) return this.#failed(op, error, finish);
           file.direct?.close();
           file.direct = undefined;

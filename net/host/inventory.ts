@@ -70,14 +70,15 @@ export class Inventory {
     this.#changed.add(file);
   }
 
-  onChanged(file: FileName, result: "written" | "cut" | "removed" | "failed"): void {
+  /** A number is the size that the file has at least, now that it is cut or padded. */
+  onChanged(file: FileName, result: "written" | "removed" | "failed" | number): void {
     if (!isRecorded(file)) return;
     this.#changing.delete(file);
     this.#changed.add(file);
     if (result === "written") this.#ledger.set(file, { stat: this.#statNow(file) });
     if (result === "removed") this.#ledger.delete(file);
-    const seen = result === "cut" ? this.#ledger.get(file) : undefined;
-    if (seen?.stat !== undefined) seen.stat = { ...seen.stat, size: 0n };
+    const seen = typeof result === "number" ? this.#ledger.get(file) : undefined;
+    if (seen?.stat !== undefined) seen.stat = { ...seen.stat, size: BigInt(result) };
   }
 
   /** Whether a second descriptor, which was opened by name, is of another file than the first. */

@@ -38,6 +38,8 @@ const PROBES = {
     fs.chmodSync(directory, 0o750);
     return (fs.statSync(directory).mode & 0o777) === 0o750;
   },
+  /** Windows keeps the name of an open file, and its directory. */
+  "removal of open files": () => process.platform !== "win32",
   /** `sh` and the POSIX utilities. */
   "a POSIX shell": () => process.platform !== "win32" && execFileSync("sh", ["-c", "echo yes"]).length > 0,
   /** Signals that a process can catch, SIGSTOP, and process groups. */

@@ -1,0 +1,245 @@
+/** Another process changes the files of real servers while they run. */
+import fs from "node:fs";
+import path from "node:path";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { connect } from "../../net/client.ts";
+import { has, testWith } from "../support/features.ts";
+import { ADMIN, eventually, leaderFirst, Site, startAll, startThree } from "./site.ts";
+
+const COMPLETE = "are complete again";
+const posix = testWith("removal of open files");
+
+/** The files of `version-2` that begin with `prefix`, the newest last. */
+function filesOf(site, prefix, volume = "data") {
+  const zxid = (name) => Number.parseInt(name.split(".")[1], 16);
+  const names = fs.readdirSync(site.path(`${volume}/version-2`)).filter((name) => name.startsWith(prefix));
+  return names.sort((a, b) => zxid(a) - zxid(b)).map((name) => site.path(`${volume}/version-2/${name}`));
+}
+const lockOf = (site) => site.path(`data/${fs.readdirSync(site.path("data")).find((name) => name.endsWith(".lock"))}`);
+const errorsOf = (site) => site.log.split("\n").filter((line) => line.startsWith("error"));
+const remove = (file) => fs.rmSync(file, { recursive: true, maxRetries: 5 });
+const logs = (site, text) => eventually(() => expect(site.log).toContain(text));
+const contentsOf = (site) => filesOf(site, "").map((file) => [file, fs.readFileSync(file, "hex")]);
+
+function replace(file) {
+  fs.copyFileSync(file, `${file}-copy`);
+  fs.renameSync(`${file}-copy`, file);
+}
+
+async function withNodes(count, ...lines) {
+  const site = await new Site("preAllocSize=16", ...lines).start();
+  await logs(site, "took a snapshot");
+  const zk = await site.connect();
+  for (let i = 0; i < count; i++) await zk.create(`/n${i}`);
+  return { site, zk };
+}
+
+async function countAfterStart(site) {
+  const zk = await (await site.start()).connect();
+  return (await zk.getChildren("/")).length - 1;
+}
+
+/** Changes what `stat` reports for the files of a site. */
+function distortStat(site, distort) {
+  const [statSync, stat] = [fs.statSync, fs.promises.stat];
+  const distorted = (file, found) =>
+    String(file).startsWith(site.root) && typeof found?.ino === "bigint" ? Object.assign(found, distort(found)) : found;
+  vi.spyOn(fs, "statSync").mockImplementation((file, options) => distorted(file, statSync(file, options)));
+  vi.spyOn(fs.promises, "stat").mockImplementation(async (file, options) => distorted(file, await stat(file, options)));
+  onTestFinished(() => void vi.restoreAllMocks());
+}
+
+describe("a single server", () => {
+  const targets = {
+    "its current log": (site) => filesOf(site, "log.", "log").at(-1),
+    "a log between the snapshot and the current one": (site) => filesOf(site, "log.", "log").at(-2),
+    "its newest snapshot": (site) => filesOf(site, "snapshot.").at(-1),
+    "its mark": (site) => filesOf(site, "newestLog.").at(-1),
+    "its lock": lockOf,
+    "version-2 of its logs": (site) => site.path("log/version-2"),
+    "its whole dataDir": (site) => site.path("data"),
+    ...(has("/proc") && { "its boot marker": (site) => site.path("log/.vivarium.boot") }),
+  };
+  posix.each(Object.entries(targets))("that loses %s says so, and then survives a kill", async (_, select) => {
+    const { site, zk } = await withNodes(30, "dataLogDir=./log", "txnLogSizeLimitInKb=1");
+    const file = select(site);
+    remove(file);
+    await logs(site, COMPLETE);
+    expect(errorsOf(site)[0]).toContain(file);
+    expect(await site.word("mntr")).toMatch(/zk_lost_files_count\t[1-9]/);
+    expect(fs.existsSync(lockOf(site))).toBe(true);
+    expect(fs.existsSync(site.path("log/.vivarium.boot"))).toBe(has("/proc"));
+    await zk.create("/later");
+    await zk.close();
+    await site.server.kill();
+    expect(await countAfterStart(site)).toBe(31);
+  });
+
+  posix("that is stopped right after a cleaner has emptied its directory saves its tree first", async () => {
+    const { site, zk } = await withNodes(10);
+    await zk.close();
+    filesOf(site, "").forEach(remove);
+    expect(await site.server.stop()).toMatchObject({ code: 0 });
+    expect(await countAfterStart(site)).toBe(10);
+  });
+
+  posix("whose next log cannot be created without its directory fails no write", async () => {
+    const { site, zk } = await withNodes(0, "snapCount=20");
+    remove(site.path("data/version-2"));
+    await Promise.all(Array.from({ length: 200 }, (_, i) => zk.create(`/n${i}`)));
+    await zk.close();
+    await site.server.kill();
+    expect(await countAfterStart(site)).toBe(200);
+  });
+
+  const conflicts = {
+    "its log is replaced": (site) => replace(filesOf(site, "log.")[0]),
+    "its log is cut in place": (site) => fs.truncateSync(filesOf(site, "log.")[0], 100),
+    "a later snapshot appears": (site) => site.write("data/version-2/snapshot.ffff", "other"),
+    "an older copy takes the place of its directory": (site) => {
+      fs.cpSync(site.path("data/version-2"), site.path("copy"), { recursive: true });
+      remove(site.path("data/version-2"));
+      fs.cpSync(site.path("copy"), site.path("data/version-2"), { recursive: true });
+    },
+    "a server in another container takes the lock": (site) =>
+      fs.renameSync(lockOf(site), site.path("data/.vivarium.1.1.1-1.lock")),
+    "its volume is unmounted": (site) => {
+      filesOf(site, "").forEach(remove);
+      distortStat(site, ({ dev }) => ({ dev: dev + 1n }));
+    },
+  };
+  posix.each(Object.entries(conflicts))("writes nothing, serves a backup and exits with 3 if %s", async (_, act) => {
+    const { site, zk } = await withNodes(5, ...ADMIN);
+    act(site);
+    const before = contentsOf(site);
+    await logs(site, "taking no writes");
+    await expect(zk.create("/refused")).rejects.toMatchObject({ code: "NOTREADONLY" });
+    expect(await (await site.connect()).getChildren("/")).toHaveLength(6);
+    expect(await (await site.http("status")).json()).toMatchObject({ waiting: { name: "foreignFiles" } });
+    expect(await site.word("mntr")).toContain("zk_files_incomplete\t1");
+    expect(await (await site.http("snapshot", { headers: { authorization: "ip" } })).text()).toContain("/n4");
+    expect(await site.server.stop()).toMatchObject({ code: 3 });
+    expect(contentsOf(site)).toEqual(before);
+  });
+
+  posix("writes no txn into a file that has taken the name of its log", async () => {
+    const { site, zk } = await withNodes(1, "preAllocSize=1024");
+    const [log] = filesOf(site, "log.");
+    replace(log);
+    const before = fs.readFileSync(log);
+    // A large write opens the log once more, for direct access.
+    await zk.create("/large", "x".repeat(100_000)).catch(() => {});
+    expect(fs.readFileSync(log).equals(before)).toBe(true);
+  });
+
+  posix("refuses writes while its files cannot be written, and takes them again afterwards", async () => {
+    const { site, zk } = await withNodes(5);
+    remove(site.path("data/version-2"));
+    site.write("data/version-2", "a file in the way");
+    await eventually(async () => expect(await site.word("srvr why")).toContain("filesUnwritable"));
+    await expect(zk.create("/refused")).rejects.toMatchObject({ code: "NOTREADONLY" });
+    remove(site.path("data/version-2"));
+    await logs(site, COMPLETE);
+    await zk.create("/later");
+    await zk.close();
+    await site.server.kill();
+    expect(await countAfterStart(site)).toBe(6);
+  });
+});
+
+describe("no alarm", () => {
+  const expectQuiet = async (site) => {
+    expect(await site.server.stop()).toMatchObject({ code: 0 });
+    expect(errorsOf(site)).toEqual([]);
+  };
+
+  test("for a purge of all but the newest snapshot and the later logs, a copy, or new times", async () => {
+    const { site, zk } = await withNodes(0, "snapCount=40");
+    let count = 0;
+    const snapshots = () => filesOf(site, "snapshot.").filter((file) => !file.endsWith(".tmp"));
+    while (snapshots().length < 5) await zk.create(`/n${count++}`);
+    await zk.create("/last");
+    await zk.close();
+    const [newest, ...older] = snapshots().toReversed();
+    const zxid = (file) => Number.parseInt(path.extname(file).slice(1), 16);
+    [
+      ...older,
+      ...filesOf(site, "log.")
+        .slice(0, -1)
+        .filter((log) => zxid(log) <= zxid(newest)),
+    ].forEach(remove);
+    site.write("data/version-2/snapshot.1.gz", "an old snapshot, compressed");
+    for (const file of [newest, ...filesOf(site, "log.")]) {
+      fs.copyFileSync(file, site.path(path.basename(file)));
+      fs.utimesSync(file, 1, 1);
+    }
+    await expectQuiet(site);
+    expect(await countAfterStart(site)).toBe(count + 1);
+  });
+
+  let serial = 0n;
+  test.each([
+    ["all 0", () => 0n],
+    ["different at each call", () => ++serial],
+  ])("if inode numbers are %s, and there are no times of birth", async (_, inode) => {
+    const site = new Site();
+    distortStat(site, (found) => ({ birthtimeNs: found.ctimeNs, ...(found.isFile() && { ino: inode() }) }));
+    const zk = await (await site.start()).connect();
+    for (let i = 0; i < 50; i++) await zk.create(`/n${i}`);
+    await zk.close();
+    await expectQuiet(site);
+  });
+
+  test("for a replaced myid", async () => {
+    const [site] = await startThree();
+    replace(site.path("data/myid"));
+    await expectQuiet(site);
+  });
+});
+
+describe("three members", () => {
+  posix.each(["data/version-2", "data"])("lose no write if every %s is removed under load", async (name) => {
+    const sites = await startThree("preAllocSize=64", "snapCount=500");
+    const zk = await connect(sites.map(({ server }) => `127.0.0.1:${server.clientPort}`).join());
+    onTestFinished(() => zk.close());
+    const acknowledged = [];
+    const end = new AbortController();
+    const writers = Array.from({ length: 8 }, async (_, writer) => {
+      for (let i = 0; !end.signal.aborted; i++)
+        await zk.create(`/n${writer}-${i}`, null, { signal: end.signal }).then(
+          (made) => acknowledged.push(made.slice(1)),
+          () => {},
+        );
+    });
+    onTestFinished(() => end.abort());
+    const more = (count = acknowledged.length + 100) => eventually(() => expect(acknowledged[count]).toBeDefined());
+    await more();
+    for (const site of sites) remove(site.path(name));
+    for (const site of sites) await logs(site, COMPLETE);
+    await more();
+    await Promise.all(sites.map(({ server }) => server.kill()));
+    end.abort();
+    await Promise.all(writers);
+    for (const site of sites) site.log = "";
+    for (const site of await startAll(sites)) {
+      const found = new Set(await (await site.connect()).getChildren("/"));
+      expect(acknowledged.filter((node) => !found.has(node))).toEqual([]);
+      expect(errorsOf(site)).toEqual([]);
+    }
+  });
+
+  posix(
+    "a leader with a replaced epoch file leaves its role, says why, and returns once that file is gone",
+    async () => {
+      const [leader, ...others] = await startThree();
+      const file = leader.path("data/version-2/acceptedEpoch");
+      replace(file);
+      await eventually(async () => expect(await leader.word("srvr why")).toContain(`${file} was replaced`));
+      expect(await leader.word("srvr")).toContain("not currently serving");
+      await leaderFirst(others);
+      expect(fs.readFileSync(file, "utf8")).toBe("1");
+      remove(file);
+      await leaderFirst([leader, ...others]);
+    },
+  );
+});
