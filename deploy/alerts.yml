@@ -44,6 +44,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not vote until it is repaired"
           runbook: docs/procedures.md#waits
+      - alert: ZooKeeperFilesLost
+        # A loss before the first scrape shows no increase.
+        expr: >
+          increase(lost_files_count{job="zookeeper"}[1h]) > 0
+          or (lost_files_count{job="zookeeper"} > 0 unless lost_files_count offset 1h)
+        labels: { severity: warning }
+        annotations:
+          summary: "Another process has changed files that {{ $labels.instance }} needs for a restart"
+          runbook: docs/repair.md#files-that-change-under-a-running-server
+      - alert: ZooKeeperFilesIncomplete
+        expr: files_incomplete{job="zookeeper"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} takes no writes, and may have data only in its memory; do not restart it yet"
+          runbook: docs/repair.md#files-that-change-under-a-running-server
       - alert: ZooKeeperHistorySetAside
         expr: histories_set_aside{job="zookeeper"} > 0
         labels: { severity: warning }

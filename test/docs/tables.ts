@@ -2,6 +2,7 @@
 import { METRICS } from "../../core/server/monitoring/metrics.ts";
 import { OTHERWISE, RULES } from "../../core/server/recovery/table.ts";
 import { RESOURCES } from "../../core/server/monitoring/resources.ts";
+import { FILE_WAITS } from "../../core/server/file-waits.ts";
 import { ROLE_WAITS } from "../../core/server/role-waits.ts";
 import { WAITS } from "../../core/server/recovery/waits.ts";
 import { CONFIG_KEY_GROUPS } from "../../net/config/keys.ts";
@@ -64,7 +65,7 @@ const PARTS: Readonly<Record<string, () => string>> = {
   waits: () =>
     table(
       ["Name", "The reason contains", "`kind`", "Cause", "Way out"],
-      Object.entries({ ...WAITS, ...ROLE_WAITS }).map(([name, { says, kind, cause, wayOut }]) => [
+      Object.entries({ ...FILE_WAITS, ...WAITS, ...ROLE_WAITS }).map(([name, { says, kind, cause, wayOut }]) => [
         code(name),
         code(says),
         code(kind),

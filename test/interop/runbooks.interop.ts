@@ -306,6 +306,23 @@ runbookTest(
   },
 );
 
+runbookTest(
+  "runbooks: a single server keeps the data in its memory after its files were replaced",
+  { steps: "repair.md: If the server cannot repair its files" },
+  async ({ steps }) => {
+    const site = await running(1);
+    const [only] = site.members;
+    const status = () => steps.run(site, only, "vivarium status zoo.cfg");
+    fs.writeFileSync(`${filesOf(only).FROM_DATA}/snapshot.ffff`, "another history");
+    await expect.poll(status, { timeout: 60_000 }).toContain("snapshot.ffff has appeared");
+    await steps.run(site, only, 0);
+    await expect.poll(status, { timeout: 60_000 }).not.toContain("Waiting");
+    await only.stop();
+    await site.serve(only);
+    await site.expectServed([only], { kept: 20 });
+  },
+);
+
 /** Puts a volume of 4 MiB at `directory`. Only .ci/full requires the right to mount. */
 function mountSmallVolume(directory: string): boolean {
   const asRoot = (...command: string[]): boolean =>
