@@ -9,9 +9,9 @@ import { invariant } from "../invariant.ts";
 import { FILE_CHECK_INTERVAL } from "../limits.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../storage/disk-runner.ts";
 import { attempt, StorageError, verifyRunning } from "../storage/disk-runner.ts";
-import { displayName, snapshotFileName } from "../storage/files.ts";
+import { displayName, logsIn, snapshotFileName } from "../storage/files.ts";
 import type { Assessment, Change } from "../storage/lost-files/assessment.ts";
-import { assess, isHostFile } from "../storage/lost-files/assessment.ts";
+import { assess, entriesFor, isHostFile } from "../storage/lost-files/assessment.ts";
 import type { Memory } from "../storage/lost-files/rewrite.ts";
 import { rewriteLost } from "../storage/lost-files/rewrite.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
@@ -19,6 +19,7 @@ import type { Audit } from "../verify.ts";
 import type { Obstacle } from "./file-waits.ts";
 import { describeChange, waitForFiles } from "./file-waits.ts";
 import type { ServerParts } from "./server-parts.ts";
+import { marksIn } from "../storage/history-marks.ts";
 
 /** How often a suspended server is asked whether its own disk work has ended. */
 const REST_POLL: Millis = 2;
@@ -154,6 +155,8 @@ export class FileCheck {
     }
     yield* io.must(io.cx.reclaim!());
     yield* rewriteLost(io, this.#parts.config, memory, this.#lost, recheck);
+    if (memory.history === undefined && !this.#server.isDamaged())
+      throw new StorageError("files were removed while the history was being replaced");
     this.skipped = [];
     const [again] = (yield* recheck()).losses;
     if (again !== undefined) throw new StorageError(describeChange(again, this.#parts.config.description), "missing");
@@ -176,7 +179,7 @@ export class FileCheck {
       isMember: config.ensemble !== undefined,
       isDamaged: this.#server.isDamaged(),
       skipped: this.skipped,
-      endsLog: (zxid) => this.#server.log()?.endsFile(zxid) ?? true,
+      endsLog: (zxid) => !lacksMarkedLog(outcome) && (this.#server.log()?.endsFile(zxid) ?? true),
     });
     for (const change of [...found.losses, ...found.conflicts]) this.#report(io.cx, change);
     return { ...outcome, ...found };
@@ -230,6 +233,13 @@ export class FileCheck {
     audit.holds(this.isSuspended || (this.obstacle ?? this.#lost.size) === 0, "a server with lost files is suspended");
     audit.holds(this.#request !== "running" || this.#job !== undefined, "a requested check is in progress");
   }
+}
+
+/** A start insists on a marked log or a later one, even if a snapshot has all its txns. */
+function lacksMarkedLog({ files }: Inspection): boolean {
+  const intact = entriesFor(files.filter(({ state }) => state === "intact"));
+  const newest = logsIn(intact).at(-1)?.zxid ?? -1;
+  return marksIn(intact).some(({ zxid, isOfLog }) => isOfLog && zxid > newest);
 }
 
 function needsSuspension({ losses, conflicts }: Assessment): boolean {

@@ -343,8 +343,9 @@ export class PeerLifecycle {
     }
     this.#enter({ kind: "leaving", since: cx.now, role, roleState });
     this.#parts.port.unserve(cx);
-    const wasInstalling = next.kind === "stop" && role.isInstalling;
     const unapplied = role.stop(cx);
+    // An installation that the stop could abandon has changed neither the tree nor the files.
+    const wasInstalling = next.kind === "stop" && role.isInstalling;
     const durableAtEnd = this.recovered.log.durableZxid;
     const { snapshots } = roleState;
     const settling: Settling = { kind: "settling", snapshots, wasInstalling, unapplied, durableAtEnd, next };

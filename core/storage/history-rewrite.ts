@@ -39,6 +39,7 @@ import { logSetAside, moveFiles, setAside, timeForAside } from "./set-aside.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 import type { CommonTxn, Cut, RewritePlan } from "./truncation.ts";
 import { planTail, planTruncation } from "./truncation.ts";
+import type { Spans } from "./lineage.ts";
 
 export function hasRewriteNote(snapshotDirectory: readonly FileEntry[]): boolean {
   return snapshotDirectory.some(({ name }) => name === baseNameOf(REWRITE_NOTE));
@@ -66,9 +67,10 @@ export function* truncateHistory(
   config: ServerConfig,
   zxid: Zxid,
   bugs: Bugs = NO_BUGS,
+  spans: Spans = [],
 ): DiskJob<{ readonly refused: string } | undefined> {
   function* prepare(): DiskJob<readonly [RewritePlan, Millis | undefined]> {
-    const plan = yield* planTruncation(io, config, zxid, bugs);
+    const plan = yield* planTruncation(io, config, zxid, bugs, spans);
     const time = bugs.otherHistoryDeleted ? undefined : yield* copyTails(io, plan.cuts);
     yield* writeNote(io, `truncate ${zxidHex(zxid)}${time === undefined ? "" : ` ${time}`}`);
     return [plan, time];

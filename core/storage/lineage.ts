@@ -5,7 +5,7 @@
  * docs/internals/recovery.md has the rules.
  */
 import type { Zxid } from "../base/zxid.ts";
-import { counterOf, epochOf, parseZxidHex, ZXID_COUNTER_MAX, zxidHex } from "../base/zxid.ts";
+import { counterOf, epochOf, parseZxidHex, ZXID_COUNTER_MAX, ZXID_ZERO, zxidHex } from "../base/zxid.ts";
 import { LOSS_EPOCH_JUMP } from "./epochs.ts";
 
 /** The txns of one leader, or of one run of a standalone server. Apache's servers and earlier releases record none. */
@@ -62,6 +62,13 @@ export function hasTxnsBetween(spans: Spans, last: Zxid, zxid: Zxid, initialCoun
   if (last === 0 && isInitialCounter(before, initialCounter)) return false;
   if (counterOf(zxid) !== 1 && counterOf(zxid) !== initialCounter + 1) return true;
   return counterOf(span.after) > 0 && span.after > lastTxnAt(spans, last);
+}
+
+/** The last txn that a history up to `zxid` must have; 0 if the lineage does not show one. */
+export function lastTxnUpTo(spans: Spans, zxid: Zxid, initialCounter: number): Zxid {
+  const last = lastTxnAt(spans, zxid);
+  const isTxn = counterOf(last) > 0 && (last === zxid || !isInitialCounter(counterOf(last), initialCounter));
+  return isTxn ? last : ZXID_ZERO;
 }
 
 /**

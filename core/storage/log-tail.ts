@@ -4,7 +4,8 @@
  *
  * The txns returned are contiguous and begin right after the zxid asked for. If that cannot be shown the job throws,
  * and the learner gets a snapshot: a log may be left from an earlier history (ZOOKEEPER-2846), or a file may be missing
- * (ZOOKEEPER-3231). Inside an epoch the zxids show a gap. Between epochs, a snapshot whose zxid is in no log shows one.
+ * (ZOOKEEPER-3231). Inside an epoch the zxids show a gap. Between epochs, a snapshot whose zxid is in no log shows one,
+ * and so does the lineage: another process may have removed that snapshot too.
  *
  * A first pass checks all logs before any txn is returned, because txns before a gap may never have been committed, and
  * a DIFF cannot turn into a SNAP. The txns after a SNAP need no such pass: this leader has logged them all.
@@ -36,6 +37,8 @@ export interface TailSizes {
 export class LogTail {
   /** Grows while a job reads, also through txns that it does not return. */
   chunksRead = 0;
+  /** Whether the lineage shows txns between these two. */
+  hasTxnsBetween: (last: Zxid, zxid: Zxid) => boolean = () => false;
   readonly #config: LogTailConfig;
   readonly #lengthMax: number;
   readonly #from: Zxid;
@@ -154,7 +157,7 @@ export class LogTail {
 
   #isNext(last: Zxid, zxid: Zxid): boolean {
     if (zxid === nextZxid(last)) return true;
-    if (epochOf(zxid) <= epochOf(last) || counterOf(zxid) !== 1) return false;
+    if (epochOf(zxid) <= epochOf(last) || counterOf(zxid) !== 1 || this.hasTxnsBetween(last, zxid)) return false;
     return !this.#snapshots.some((snapshot) => snapshot.zxid > last && snapshot.zxid < zxid);
   }
 }

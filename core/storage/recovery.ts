@@ -93,10 +93,16 @@ export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS,
   return recoveredFrom(io, history);
 }
 
-/** Reads the history again, after a running server has changed it. */
-export function* reload(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS): DiskJob<Recovered> {
+/** Reads the history again, after a running server has changed it. `check` may throw, before any mark is replaced. */
+export function* reload(
+  io: DiskIo,
+  config: ServerConfig,
+  bugs: Bugs = NO_BUGS,
+  check?: (history: History) => DiskJob,
+): DiskJob<Recovered> {
   const files = yield* cleanUp(io, config);
   const history = yield* readHistory(io, config, files, bugs);
+  if (check !== undefined) yield* check(history);
   yield* makeDurable(io, config, files.logs, history);
   yield* markReached(io, files.data, config.forceSync === false ? ZXID_ZERO : history.tree.lastProcessedZxid);
   return recoveredFrom(io, history);

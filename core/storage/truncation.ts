@@ -7,10 +7,11 @@
  *   so both its name and the last txn applied while it was written are checked.
  * - The files that will remain are checked first: a snapshot must load, and the logs must reach the zxid without a gap.
  * - Zxids cannot show a gap at the end of an epoch, but a newer snapshot named after a txn that the logs lack does. A
- *   crash during SNAP leaves such a gap, and so does Java's SNAP.
+ *   crash during SNAP leaves such a gap, and so does Java's SNAP. If another process has removed files, only the
+ *   lineage may show the gap.
  */
 import type { DiskError, FileName, Millis } from "../actor.ts";
-import { counterOf, epochOf, formatZxid, nextZxid } from "../base/zxid.ts";
+import { epochOf, formatZxid, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
@@ -26,6 +27,8 @@ import type { HistoryFiles } from "./listing.ts";
 import { listHistory } from "./listing.ts";
 import { loadSnapshot } from "./snapshot-loading.ts";
 import { TxnLogReader } from "./txn-log-reader.ts";
+import type { Spans } from "./lineage.ts";
+import { hasTxnsBetween, lastTxnUpTo } from "./lineage.ts";
 
 /** The snapshots and logs that leave the history, and the logs to shorten. */
 export interface RewritePlan extends HistoryFiles {
@@ -43,11 +46,17 @@ export interface Cut {
 }
 
 /** Only reads. Throws if the history up to `zxid` would not remain whole. */
-export function planTruncation(io: DiskIo, config: ServerConfig, zxid: Zxid, bugs: Bugs): DiskJob<RewritePlan> {
-  return explain(`the history cannot be truncated to ${formatZxid(zxid)}`, plan(io, config, zxid, bugs));
+export function planTruncation(
+  io: DiskIo,
+  config: ServerConfig,
+  zxid: Zxid,
+  bugs: Bugs,
+  spans: Spans = [],
+): DiskJob<RewritePlan> {
+  return explain(`the history cannot be truncated to ${formatZxid(zxid)}`, plan(io, config, zxid, bugs, spans));
 }
 
-function* plan(io: DiskIo, config: ServerConfig, zxid: Zxid, bugs: Bugs): DiskJob<RewritePlan> {
+function* plan(io: DiskIo, config: ServerConfig, zxid: Zxid, bugs: Bugs, spans: Spans): DiskJob<RewritePlan> {
   const { snapshots, logs } = yield* listHistory(io);
   const removed = snapshots.filter((snapshot) => snapshot.zxid > zxid);
   let readError: DiskError | undefined;
@@ -57,7 +66,8 @@ function* plan(io: DiskIo, config: ServerConfig, zxid: Zxid, bugs: Bugs): DiskJo
     if (loaded.kind !== "loaded") continue;
     // A snapshot that does not record its last txn may hold anything.
     if ((loaded.reader.writtenUntil ?? Infinity) > zxid) removed.push(snapshot);
-    else return { snapshots: removed, ...(yield* planLogs(io, config, snapshot, { snapshots, logs }, zxid, bugs)) };
+    else
+      return { snapshots: removed, ...(yield* planLogs(io, config, snapshot, { snapshots, logs }, zxid, bugs, spans)) };
   }
   throw new StorageError(`there is no snapshot from before ${formatZxid(zxid)} to restore`, readError);
 }
@@ -69,11 +79,13 @@ function* planLogs(
   { snapshots, logs }: HistoryFiles,
   zxid: Zxid,
   bugs: Bugs,
+  spans: Spans,
 ): DiskJob<Omit<RewritePlan, "snapshots">> {
   invariant(base.zxid <= zxid, "the remaining snapshot is not newer than the cut");
   const kept = logsFrom(logs, base.zxid).filter((log) => log.zxid <= zxid);
   const cuts: Cut[] = [];
   const unlogged = new Set(snapshots.map((newer) => newer.zxid).filter((name) => name > base.zxid && name <= zxid));
+  const initialCounter = config.ensemble?.initialCounter ?? 0;
   let last = base.zxid;
   let lastOffset = 0;
   let isLogged = false;
@@ -95,7 +107,10 @@ function* planLogs(
         const end = yield* explain(name, endOfEntries(io, file, reader));
         cuts.push({ file, length: bugs.truncateCutsTooMuch ? lastOffset : length, first: entry, end });
         break;
-      } else if (entry > last + 1 && epochOf(entry) === epochOf(last)) {
+      } else if (
+        entry > last + 1 &&
+        (epochOf(entry) === epochOf(last) || hasTxnsBetween(spans, last, entry, initialCounter))
+      ) {
         throw new StorageError(`in the log ${formatZxid(entry)} comes after ${formatZxid(last)}`);
       } else {
         unlogged.delete(entry);
@@ -106,7 +121,7 @@ function* planLogs(
     }
   }
   // No txn has the first zxid of an epoch: truncating to it keeps all earlier epochs.
-  if (last !== zxid && counterOf(zxid) !== 0) {
+  if (last < lastTxnUpTo(spans, zxid, initialCounter)) {
     throw new StorageError(`there is no ${formatZxid(zxid)} here to go back to, ${formatZxid(last)} is the last`);
   }
   const [missing] = unlogged;

@@ -7,7 +7,7 @@
 import type { Context, Millis, SyncMode } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
 import { KeyedMap } from "../base/keyed-map.ts";
-import { counterOf, formatZxid, packZxid, ZXID_COUNTER_MAX } from "../base/zxid.ts";
+import { formatZxid, packZxid, ZXID_COUNTER_MAX } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
@@ -16,7 +16,7 @@ import { attempt, explain, StorageError } from "../storage/disk-runner.ts";
 import { keepTail, replaceKeeping, resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
 import { restoredIdentity } from "../storage/identity.ts";
 import type { SharedLineage } from "../storage/lineage-file.ts";
-import { relate } from "../storage/lineage.ts";
+import { hasTxnsBetween, lastTxnUpTo, relate } from "../storage/lineage.ts";
 import { FUZZY_END_UNKNOWN } from "../storage/log-replay.ts";
 import { reload } from "../storage/recovery.ts";
 import type { Recovered } from "../storage/recovery.ts";
@@ -192,7 +192,7 @@ export function installTruncation(
     yield* adoptLineage(io, host, theirs);
     const cut = explain(
       `the transaction log cannot be cut after ${formatZxid(zxid)}`,
-      truncateHistory(io, config, zxid, bugs),
+      truncateHistory(io, config, zxid, bugs, host.lineage.spans),
     );
     if (bugs.truncateErrorIgnored) yield* attempt(cut);
     else {
@@ -200,10 +200,9 @@ export function installTruncation(
       if (refusal !== undefined) return refusal;
     }
     beforeReload(io.cx);
-    const recovered = yield* reload(io, config, bugs);
     // Like Java, a server with one of these bugs does not check where the truncation ended.
     const isUnchecked = bugs.truncateCutsTooMuch || bugs.truncateKeepsNext || bugs.truncateErrorIgnored;
-    if (!isUnchecked && counterOf(zxid) > 0) yield* checkReloaded(io, recovered, zxid);
+    const recovered = yield* isUnchecked ? reload(io, config, bugs) : reloadUpTo(io, host, zxid);
     host.replaceDatabase(io.cx, recovered);
     return { how: "trunc", zxid: isUnchecked ? recovered.lastZxid : zxid };
   });
@@ -212,10 +211,8 @@ export function installTruncation(
 
 /** Reads the unchanged history again, as a start does: its tree was freed for a snapshot that was not installed. */
 export function installFromDisk(cx: Context, host: RoleHost, durable: Zxid, done: Installed): Install {
-  const { config, bugs } = host.state;
   const job = run(cx, host, done, function* (io) {
-    const recovered = yield* reload(io, config, bugs);
-    yield* checkReloaded(io, recovered, durable);
+    const recovered = yield* reloadUpTo(io, host, durable);
     host.replaceDatabase(io.cx, recovered);
     return { how: "trunc", zxid: recovered.lastZxid };
   });
@@ -223,12 +220,18 @@ export function installFromDisk(cx: Context, host: RoleHost, durable: Zxid, done
 }
 
 /** If files were removed while the tree was not in memory, the server halts, and its next start asks for a repair. */
-function* checkReloaded(io: DiskIo, { lastZxid }: Recovered, expected: Zxid): DiskJob {
-  if (lastZxid >= expected) return;
-  yield* attempt(noteRepair(io, false));
-  throw new StorageError(
-    `transactions are missing: the files end with ${formatZxid(lastZxid)}, but this server had ${formatZxid(expected)}`,
-  );
+function reloadUpTo(io: DiskIo, { state, lineage, ensemble }: RoleHost, end: Zxid): DiskJob<Recovered> {
+  const initialCounter = ensemble.initialCounter ?? 0;
+  const expected = lastTxnUpTo(lineage.spans, end, initialCounter);
+  return reload(io, state.config, state.bugs, function* ({ tree, replay }) {
+    const gap = replay.jumps.find(({ last, zxid }) => hasTxnsBetween(lineage.spans, last, zxid, initialCounter));
+    if (gap === undefined && tree.lastProcessedZxid >= expected) return;
+    yield* attempt(noteRepair(io, false));
+    if (gap !== undefined) throw gap.report;
+    throw new StorageError(
+      `transactions are missing: the files end with ${formatZxid(tree.lastProcessedZxid)}, but this server had ${formatZxid(expected)}`,
+    );
+  });
 }
 
 /** A database that has no log behind it. */

@@ -29,6 +29,7 @@ import { planSync } from "./sync-plan.ts";
 import { invariant } from "../../invariant.ts";
 import type { Audit } from "../../verify.ts";
 import { verifyPayload } from "../committed-log.ts";
+import { hasTxnsBetween } from "../../storage/lineage.ts";
 
 /** Snapshot records written between two checks of the batch size. */
 const RECORDS_PER_STEP = 8;
@@ -172,6 +173,8 @@ export class CatchUp {
     // Falls back to SNAP after half of the learner's timeout, since the tree is in memory.
     if (!this.#announced) this.#turnAt = cx.now + Math.ceil((ensemble.initLimit * config.tickTime) / 2);
     const tail = new LogTail(config, from, this.#host.state.bugs, this.#host.state.limits.logChunkBytes);
+    tail.hasTxnsBetween = (last, zxid) =>
+      hasTxnsBetween(this.#host.lineage.spans, last, zxid, ensemble.initialCounter ?? 0);
     this.#tail = tail;
     this.#read(
       cx,
