@@ -281,6 +281,25 @@ export const DISKS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
+      name: "cleaner-empties-every-member",
+      about: "Every member's files are removed while it serves. Each writes them again, so a power loss takes nothing.",
+      clients: [
+        clientAt("server3", [
+          { at: 300, op: "create", path: "/a" },
+          { at: 3000, op: "getChildren", path: "/" },
+        ]),
+      ],
+      faults: [
+        faultAt(400, { kind: "removeFiles", host: "servers", files: "directories" }),
+        crashAt(2000, "servers", { power: "nothing", down: 100 }),
+      ],
+    }),
+    shows: ["removed files rewritten"],
+    never: ["repaired from a leader"],
+    told: ["client1 getChildren /: a, zookeeper"],
+  },
+  {
+    scenario: scenario({
       name: "late-first-start",
       about: "A member starts for the first time while another is down. No member knows it, so it votes at once.",
       clients: [

@@ -83,6 +83,10 @@ const TABLE = {
     "After SNAP or a restore the new snapshot is the only snapshot, and no older log is left.",
   ],
   F5: ["disk operations are ordered", "What a disk operation or a start relies on is durable before it."],
+  F8: [
+    "removed files are noticed",
+    "A server notices a removal within 10 s, neither acknowledges nor votes until its repair, and raises no false alarm.",
+  ],
   F6: [
     "files are written correctly",
     "Every file that a server writes has its format, and the values that the history gives it.",

@@ -3,9 +3,9 @@
  * early. A txn is durable when its log entry and the log's directory entry are synced, or a snapshot that contains it
  * is. Also checks that a zxid has the same content on all servers (I4).
  */
-import type { DiskOutcome } from "../../core/actor.ts";
+import type { DiskOutcome, FileName, ServerMark } from "../../core/actor.ts";
 import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
-import { LINEAGE_FILE, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../../core/storage/files.ts";
+import { baseNameOf, LINEAGE_FILE, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "../../core/storage/files.ts";
 import { intAt } from "../../core/storage/snapshot-body.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
@@ -21,6 +21,8 @@ import { FileState, newestSnapshot, recordIfDurable, Server } from "./disk/serve
 import { readFrame } from "./disk/snapshot-frame.ts";
 import type { ReportViolation } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
+import { RemovalWindows } from "./disk/removal-windows.ts";
+import type { Exit } from "../world/host/types.ts";
 
 const SHOWS_HISTORY = /^data\/version-2\/((log|snapshot|newestLog|reached)\.|rewriting$)/;
 
@@ -40,6 +42,7 @@ export class DiskTruth implements Checker {
   readonly conflicts: { readonly host: string; readonly zxid: number; readonly payload: Uint8Array }[] = [];
   /** Receives each txn that is appended to a log. */
   onAppended: ((host: string, zxid: number, payload: Uint8Array) => void) | undefined;
+  readonly removals: RemovalWindows = new RemovalWindows((host) => this.#namesOn(host));
   #newestLogged = 0;
   premises = 0; // The number of checks made.
 
@@ -91,6 +94,27 @@ export class DiskTruth implements Checker {
   }
   onFault(fault: Fault): void {
     if (traitsOf(fault).damagesDisk && "host" in fault) this.noteDamage(fault.host);
+    const removed = this.removals.onFault(fault);
+    if (fault.kind !== "removeFiles") return;
+    for (const name of removed) {
+      const state = this.#servers.of(fault.host).files.get(normalize(name));
+      if (state !== undefined) state.isRemoved = true;
+    }
+  }
+
+  onMark(host: string, mark: ServerMark): void {
+    if (!this.removals.onMark(host, mark)) return;
+    const present = new Set(this.#namesOn(host).map(normalize));
+    this.#forget(this.#servers.of(host), (_state, name) => !present.has(name));
+  }
+
+  #namesOn(host: string): string[] {
+    return Array.from(this.#filesOf(host), ([name]) => name);
+  }
+
+  #forget(server: Server, isGone: (state: FileState, name: string) => boolean): void {
+    for (const [name, state] of server.files) if (isGone(state, name)) server.files.delete(name);
+    server.snapshot = newestSnapshot(server);
   }
 
   noteDamage(host: string): void {
@@ -163,6 +187,7 @@ export class DiskTruth implements Checker {
   }
 
   onRecovered(host: string, zxid: number): void {
+    this.removals.onRecovered(host);
     const server = this.#servers.of(host);
     server.hasRefusedFiles =
       zxid < 0 && (server.currentEpoch > 0 || [...server.files.keys()].some((name) => SHOWS_HISTORY.test(name)));
@@ -171,6 +196,7 @@ export class DiskTruth implements Checker {
 
   onDiskOp(host: string, request: DiskRequest, outcome: DiskOutcome): void {
     const { verb } = request;
+    this.removals.onDiskOp(host, request, outcome);
     if (verb === "readAt" || verb === "list" || verb === "reserve") return;
     const server = this.#servers.of(host);
     const ok = outcome.kind !== "failed";
@@ -183,14 +209,21 @@ export class DiskTruth implements Checker {
     if (verb === "append") return this.#append(server, host, parsed, request.bytes!, ok);
     const state = server.files.get(parsed.name);
     if (state === undefined) return;
+    const isMissing = !ok && outcome.error === "missing" && this.removals.open.has(host);
     if (verb === "sync") {
-      if (!ok) state.syncFailed ||= !state.appendFailed;
+      if (!ok) state.syncFailed ||= !state.appendFailed && !isMissing;
       else if (!state.syncFailed) state.synced = state.size;
       server.mayBeDamaged ||= state.syncFailed;
       recordIfDurable(server, state);
       return;
     }
-    if (!ok) return;
+    if (!ok && !(isMissing && verb === "remove")) return;
+    // A TRUNC, SNAP or restore has made a history of the files that it found, and the snapshot that its note names.
+    if (parsed.name === REWRITE_NOTE && !state.text.startsWith("repair"))
+      this.#forget(
+        server,
+        (one) => one.isRemoved && !one.parsed.isText && !state.text.includes(baseNameOf(one.parsed.name as FileName)),
+      );
     if (verb === "truncate") {
       state.size = Math.min(state.size, request.length);
       state.synced = Math.min(state.synced, request.length);
@@ -209,6 +242,11 @@ export class DiskTruth implements Checker {
       state.isLinked = isThere && other.snapshot !== undefined;
       state.parsed = other;
       if (!other.isLog) state.entries = [];
+      else if (!parsed.isLog) this.#readRewrittenLog(host, state);
+      if (replaced?.isRemoved === true && !other.isText) {
+        server.files.set(`${other.name} removed`, replaced);
+        state.isLinked = false;
+      }
       server.files.set(other.name, state);
       server.isInRepair ||= this.#showsRepair(host);
       if (other.snapshot !== undefined) state.isComplete = this.#readSnapshot(host, other) || state.mayBeCorrupt;
@@ -219,8 +257,18 @@ export class DiskTruth implements Checker {
     } else if (parsed.snapshot !== undefined) server.snapshot = newestSnapshot(server);
   }
 
-  onExit(host: string, power: boolean): void {
+  onExit(host: string, power: boolean, exit?: Exit): void {
+    if (this.removals.onExit(host, exit) !== undefined) this.noteDamage(host);
     this.reread(host, power);
+  }
+
+  #readRewrittenLog(host: string, state: FileState): void {
+    for (const [path, bytes] of this.#filesOf(host, state.parsed.name)) {
+      if (normalize(path) !== state.parsed.name) continue;
+      state.size = 0;
+      this.#appendEntries(host, state, bytes);
+      state.size = bytes.length;
+    }
   }
 
   /** Rebuilds the state from the files on the disk. After a power loss all of them are durable. */
@@ -238,7 +286,7 @@ export class DiskTruth implements Checker {
       state.text = parsed.isText ? textOf(bytes) : "";
       state.isLinked ||= power;
       state.syncFailed &&= !power;
-      state.appendFailed = false;
+      state.appendFailed = state.isRemoved = false;
       if (parsed.snapshot !== undefined && (power || !state.isComplete))
         state.isComplete = this.#readSnapshot(host, parsed);
       files.set(parsed.name, state);

@@ -37,6 +37,7 @@ export class Fallbacks implements Observer {
 
   onRefused(host: string, what: Refusal, detail: string, zxid?: number): void {
     if (what === "order" || this.#garbled || this.#diskFailed.has(host) || this.#disks.mayBeDamaged(host)) return;
+    if (what !== "digest" && this.#disks.removals.open.has(host)) return;
     // A digest that differs during a replay is reported at its end, without a zxid.
     const node = what === "digest" ? this.#explainDigest(host, zxid === undefined) : "";
     const where = zxid === undefined ? "" : finding` at ${{ zxid }}`;

@@ -52,7 +52,7 @@ export class Files implements Observer {
     if (outcome.kind === "removed") this.#checkKeptRemoved(host, name);
     const match = outcome.kind === "removed" ? HISTORY_FILE.exec(name) : null;
     if (match === null || this.#world().host(host).disk.file(MARKER) !== undefined) return;
-    if (this.#disks.mayBeDamaged(host) || this.#unreadable.has(host)) return;
+    if (this.#disks.mayBeDamaged(host) || this.#unreadable.has(host) || this.#disks.removals.open.has(host)) return;
     if (match[1] === "log" && !this.#disks.hasDurableTxns(host, name)) return;
     if (this.#interval <= 0)
       return this.#report("F1", finding`${{ server: host }} removed ${name} although autopurge is off`);

@@ -12,7 +12,7 @@ import type { DiskTruth } from "./disk-truth.ts";
 import type { Fault } from "../faults/table.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
 import type { Electorate } from "../ensemble/electorate.ts";
-import type { RoleName } from "../../core/actor.ts";
+import type { RoleName, ServerMark } from "../../core/actor.ts";
 import type { ReportViolation } from "../base/finding.ts";
 import { finding } from "../base/finding.ts";
 
@@ -20,6 +20,8 @@ export class Repairs implements Checker {
   readonly name = "R1 R2";
   premises = 0; // The number of checks made.
   readonly waiting: Set<string> = new Set();
+  /** They have lost their epoch files to a removal, so their data counts as copied in. No file notes that wait. */
+  readonly withoutEpochs: Set<string> = new Set();
   /** Set it to have packets checked. They are decoded only during a repair. */
   network: Tappable | undefined;
   /** A server has run with another's id. */
@@ -52,16 +54,21 @@ export class Repairs implements Checker {
       disks.forgetLost(host);
       return this.#stopWaiting(host);
     }
+    // The note that covers lost epochs asks for a repair only if the process ends.
+    if (disks.removals.suspended.has(host)) return;
     this.premises++;
     // With a duplicate myid, a server with an empty disk has the id of a member that has already joined.
     if (!isStart && (this.#hasTwin || this.#rolledBack.has(host))) disks.noteDamage(host);
+    // A member that has lost its list of joined voters takes a new one for wiped.
+    if (!isStart && disks.removals.interrupted.size > 0 && disks.epochOf(host, "currentEpoch") <= 0)
+      disks.noteDamage(host);
     // A power loss can tear a log's tail, but cannot lose synced data. A repair that is noted was checked then.
     // Only a loss on some disk can make a second history, for which a server gives up its own.
     const wasNoted =
       (disks.hasGivenUpHistory(host) && (isStart || [...this.#known].some((one) => disks.mayBeDamaged(one)))) ||
       (isStart && disks.textOf(host, REWRITE_NOTE).includes("repair"));
     const isTorn = isStart && this.#lostPower.has(host) && disks.hasTornLog(host);
-    if (!disks.mayBeDamaged(host) && !wasNoted && !isTorn)
+    if (!disks.mayBeDamaged(host) && !wasNoted && !isTorn && !disks.removals.open.has(host))
       this.#report("R2", finding`${{ server: host }} reports damage, but no fault has touched its disk`);
     this.#disks.rememberHeld(host);
     this.waiting.add(host);
@@ -83,6 +90,11 @@ export class Repairs implements Checker {
 
   onDiskOp(host: string, { verb }: DiskRequest): void {
     if (verb === "rename" || verb === "syncDirectory") this.#update(host, false);
+  }
+
+  onMark(host: string, mark: ServerMark): void {
+    if (mark === "repairOfSeeded" && this.#disks.removals.interrupted.has(host)) this.withoutEpochs.add(host);
+    if (mark === "repairFinished") this.withoutEpochs.delete(host);
   }
 
   onRecovered(host: string, zxid: number): void {

@@ -37,6 +37,7 @@ const SURVIVALS: readonly Survival[] = ["nothing", "everything", "prefix", "suff
 /** The kinds of fault in a standalone scenario. The last two belong to its dead session. */
 const DRAWN_KINDS: readonly string[] = [
   "crash",
+  "removeFiles",
   "diskFull",
   "diskError",
   "pause",

@@ -25,6 +25,7 @@ import type { SearchOptions, Triggered } from "./search-seed.ts";
 import { SeedSearch } from "./search-seed.ts";
 import { isSurveySeed, PERIOD, surveyOf } from "./survey.ts";
 import { CONFORMANCE_NAMES } from "../scenario/probe-names.ts";
+import { withRemovals } from "./draw-removals.ts";
 
 /** The options of a campaign, which apply to all its scenarios. */
 export interface Choices extends Omit<DrawOptions, "servers"> {
@@ -59,6 +60,8 @@ const DEAD_SESSION_AT = 4;
 const PROCEDURE_EVERY = 7;
 /** These seeds end with a dense run of a standalone server. */
 const STANDALONE_DENSE_EVERY = 3;
+/** One seed in this many ends with a run in which files are removed. Where a seed is one run, that run has them. */
+const REMOVALS_ONE_IN = 8;
 const BUSY_EVERY = 19;
 /** One in this many of the remaining seeds has a random schedule. The others have small scenarios. */
 const RANDOM_ONE_IN = 2;
@@ -81,6 +84,7 @@ function generate(seed: number, choices: Choices): Partial<SearchOptions> & { sc
   const name = planner ? undefined : CONFORMANCE_NAMES[(seed % PERIOD) - LONE_PROBES_FROM];
   const probe = name && drawConformance(seed, name, options, choices.standalone === true);
   if (probe !== undefined) return { scenario: probe };
+  if (!planner && hasRemovals(seed, choices)) return { scenario: drawWithRemovals(seed, choices) };
   const events = planner ? EVENTS_PER_SEED : 0;
   const isDefault = hasDefaults(choices);
   if (choices.standalone ?? (isDefault && seed % STANDALONE_EVERY === STANDALONE_EVERY - 1))
@@ -94,6 +98,19 @@ function generate(seed: number, choices: Choices): Partial<SearchOptions> & { sc
   if (isUnconstrained && seed % BUSY_EVERY === 0) return { scenario: drawBusy(seed) };
   const small = planner && !prng.chance(1, RANDOM_ONE_IN) ? drawSmall(seed, options) : undefined;
   return { scenario: small ?? drawScenario(seed, options) };
+}
+
+function hasRemovals(seed: number, { only }: Choices): boolean {
+  return only?.includes("removeFiles") ?? new Prng(seed).fork("has removals").chance(1, REMOVALS_ONE_IN);
+}
+
+function drawWithRemovals(seed: number, choices: Choices): Scenario {
+  const prng = new Prng(seed).fork("removals");
+  const { servers, standalone = hasDefaults(choices) && prng.chance(1, 5), ...rest } = choices;
+  const options = { ...rest, ...drawServers(prng, servers) };
+  const drawEnsemble = (): Scenario =>
+    prng.chance(1, 2) ? drawDense(seed, 0, options).scenario : drawScenario(seed, options);
+  return withRemovals(standalone ? drawStandalone(seed, options) : drawEnsemble(), prng, choices.only);
 }
 
 function hasDefaults({ servers, only, config, ensemble }: Choices): boolean {
@@ -158,6 +175,8 @@ export function exploreSeed(
       const dense = drawStandaloneDense(seed);
       search.runDense({ ...dense, scenario: { ...dense.scenario, failFast: true } });
     }
+    if (choices.planner !== false && hasRemovals(seed, choices) && !search.hasFailed)
+      search.runAlone({ ...drawWithRemovals(seed, choices), failFast: true });
     const { reports, scenario, coverage, triggered } = search;
     const last = reports.at(-1)!;
     const violation =

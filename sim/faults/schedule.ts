@@ -22,7 +22,8 @@ export function drawFaults(
   only?: readonly string[],
   patterns: readonly Pattern[] = PATTERNS,
 ): ScheduledFault[] {
-  const isAllowed = (kind: string): boolean => only === undefined || only.includes(kind);
+  // Most schedules would crash a server before its check, so explore/draw-removals.ts places the removals.
+  const isAllowed = (kind: string): boolean => only?.includes(kind) ?? kind !== "removeFiles";
   const kinds = FAULT_KINDS.filter((kind) => kind.draw !== undefined && isAllowed(kind.kind));
   if (kinds.length === 0) return [];
   const singles = kinds.map(

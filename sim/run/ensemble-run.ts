@@ -129,6 +129,7 @@ export class EnsembleRun {
     this.#derived = new DerivedState(world, this.verdict.reportLatent, this.#reasons);
     this.checkers.deadSessions.watch(this.history);
     this.checkers.steps.listen(world.network);
+    if (scenario.faults.some(({ fault }) => fault.kind === "removeFiles")) this.checkers.removedFiles.watchVotes();
     this.checkers.repairs.network = world.network;
     options.attach?.(world, this.history, this.checkers.truth);
     this.clients = startClients(scenario, this.ensemble, this.history, report, this.admin);
@@ -141,6 +142,7 @@ export class EnsembleRun {
     this.premises.set(STEP_PREMISE, this.checkers.steps.premises);
     this.premises.set(RECOVERY_PREMISE, this.checkers.recoveries.premises);
     this.premises.set("whole state", this.checkers.states.premises);
+    this.premises.set("F8", this.checkers.removedFiles.premises);
     this.premises.set("S1", this.checkers.deadSessions.premises);
     this.premises.set("V1", this.#derived.auditAll());
     this.premises.set("L10", this.#reasons.premises);
@@ -212,8 +214,9 @@ export class EnsembleRun {
   #isBeyondRepair(): boolean {
     const { repairs, truth, commits } = this.checkers;
     if (this.operator.refusing.size > 0) return true;
-    if (![...repairs.waiting].some((host) => truth.mayBeDamaged(host))) return false;
-    const usable = this.ensemble.names.filter((host) => !repairs.waiting.has(host) && !this.faulty.includes(host));
+    const waiting = [...repairs.waiting, ...repairs.withoutEpochs];
+    if (!waiting.some((host) => truth.mayBeDamaged(host))) return false;
+    const usable = this.ensemble.names.filter((host) => !waiting.includes(host) && !this.faulty.includes(host));
     // A reconfiguration that is logged and not committed needs a quorum of its voters too.
     const pending = [...truth.payloads].flatMap(([zxid, txn]) => (zxid > commits.newest && votersIn(txn)) || []);
     return [this.checkers.voters.current, ...pending].some((voters) => !voters.isQuorum(new Set(usable)));

@@ -56,6 +56,7 @@ const TABLE = {
   },
   "snapshot given up": { label: "snapshot write failed", reportedAs: ["snapshotFailed"], standalone: true },
   "broken snapshot passed over": { label: "corrupt snapshot skipped", reportedAs: ["snapshotSkipped"] },
+  "removed files rewritten": { reportedAs: ["filesRewritten"], standalone: true },
   "session moved": {},
   "session expired": { reportedAs: ["sessionExpired", "localSessionExpired"], standalone: true },
   "request of a moved session refused": {},

@@ -79,6 +79,7 @@ export class Operator implements Observer {
     const wasAsked = this.#asked.delete(host.name);
     const failed = this.#failed.get(host.name);
     this.#failed.delete(host.name);
+    if (this.#disks.removals.interrupted.has(host.name)) this.#corrupted.add(host.name);
     if (exit.kind === "crashed" || (isProbed && exit.kind === "halted")) return;
     const asked = exit.kind === "halted" && exit.code === 0 && wasAsked;
     if (asked) return host.startLater(RESTARTED_AFTER);

@@ -25,6 +25,7 @@ import { RecoveryCheck } from "../checkers/recovery-check/recovery-check.ts";
 import { memberRecovery } from "../checkers/recovery-check/subjects.ts";
 import type { Verdict } from "./verdict.ts";
 import type { Observer } from "../faults/fact-listener.ts";
+import { RemovedFiles } from "../checkers/removed-files.ts";
 
 /** `ensemble` is read only once the run has begun. */
 interface Run {
@@ -39,6 +40,7 @@ export interface RunCheckers extends EnsembleCheckers {
   readonly steps: StepChecker;
   readonly recoveries: RecoveryCheck<PeerActor>;
   readonly files: Files;
+  readonly removedFiles: RemovedFiles;
   readonly states: WholeState;
   readonly health: Health;
   readonly snapshots: SnapshotPace;
@@ -99,6 +101,7 @@ export function runCheckers(
     fallbacks: new Fallbacks(truth, report, (host, isReplay) =>
       isReplay ? recoveries.explainDigest(host) : states.explainDigests(host),
     ),
+    removedFiles: new RemovedFiles(truth, world, report),
     voters,
     setAside: new SetAside(),
     epochs: new Epochs(),

@@ -47,6 +47,7 @@ import { afterDelays, diskRecordOf, EVENTS_MAX, serverOptionsOf } from "./shared
 import { DerivedState } from "../checkers/derived-state.ts";
 import { checkExpectations, expectationsEndOf } from "./expectations.ts";
 import { accountOf } from "./account.ts";
+import { NOTICED_WITHIN, RemovedFiles } from "../checkers/removed-files.ts";
 
 const SERVER = "server1";
 const WAIT_LIMIT: Millis = 10_000;
@@ -72,6 +73,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   const log = new StandaloneLog(SERVER, report);
   const disks: DiskTruth = diskRecordOf(scenario, () => world);
   const files: Files = new Files(scenario.config, () => world, disks, report);
+  const removedFiles: RemovedFiles = new RemovedFiles(disks, () => world, report);
   const admin = new Admin(() => world);
   admin.onBackup = (zxid) => log.onBackup(zxid);
   admin.onStored = (zxid, backup) => log.onStored(zxid, backup);
@@ -97,6 +99,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       log,
       disks,
       new Fallbacks(disks, report, recoveries.explainDigest),
+      removedFiles,
       marks,
       crossings,
       operator,
@@ -180,6 +183,9 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     const healedAt = world.now;
     ensemble.heal();
     ensemble.start(SERVER, ...clientsOf(scenario));
+    const isChecked = (): boolean => disks.removals.open.size === 0;
+    if (!isChecked() && run(afterDelays(world, NOTICED_WITHIN), isChecked) !== "when")
+      report("F8", finding`removed files are not written again`);
     expect("clients do not finish", settled, DONE_WITHIN + WAIT_LIMIT);
     awaitExpectations();
     if (verdict.isOver) return;
@@ -226,6 +232,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   premises
     .set(STEP_PREMISE, handshakes.premises)
     .set(RECOVERY_PREMISE, recoveries.premises)
+    .set("F8", removedFiles.premises)
     .set("V1", derived.auditAll());
   const uncheckedSteps = [
     handshakes.unchecked,

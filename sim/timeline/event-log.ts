@@ -205,6 +205,8 @@ export class EventLog implements Observer {
     if (mark === "historySetAside") this.#add(host, { kind: "repair", mark, text: "sets its history aside" });
     if (mark === "repairStarted")
       this.#add(host, { kind: "repair", mark, text: `is damaged and needs repair: ${damage}` });
+    if (mark === "filesLost") this.#add(host, { kind: "repair", mark, text: "notices that files are gone" });
+    if (mark === "filesRewritten") this.#add(host, { kind: "repair", mark, text: "has written its files again" });
     if (mark === "repairFinished") this.#add(host, { kind: "repair", mark, text: "is repaired" });
   }
   onLog(host: string, _level: string, message: string): void {

@@ -75,7 +75,9 @@ export class FileContents implements Observer {
     if (!(isLog || (verb === "rename" && name.endsWith(".tmp"))) || recoveries.isOff) return;
     this.#mayPresumeJoined ||= disks.mayBeDamaged(host);
     const { disk } = ensemble().host(host);
-    const file = disk.file(otherName || name)!;
+    const file = disk.file(otherName || name);
+    // An open log can be appended to after its removal, and none is created in a removed directory.
+    if (file === undefined) return;
     const wrong = isLog
       ? wrongInLog(name, bytes!, file.filled - bytes!.length)
       : this.#wrongIn(host, otherName, file.read(0, file.filled));

@@ -17,6 +17,8 @@ export class FileState {
   appendFailed = false;
   /** It existed when a fault damaged the disk. A server that had written it correctly cannot know. */
   mayBeCorrupt = false;
+  /** Another process has removed it. It counts until the server has checked its files. */
+  isRemoved = false;
   text = "";
   /** For a snapshot: its bytes are complete, and reach the zxid in its name. */
   isComplete = false;

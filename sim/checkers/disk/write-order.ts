@@ -57,7 +57,10 @@ function missingBefore(step: string, target: string, host: string, disk: Disk, d
   if (target !== "" && step.endsWith(".tmp") && disk.file(target)?.isSynced === false) return "its content";
   if (!disks.mayBeDamaged(host)) {
     if (OPENS_LOG.test(step) && disks.hasUnsyncedTxns(host)) return "the previous log";
-    if (/^append \S+\/(newestLog|reached)\./.test(step) && !disks.holds(host, zxidIn(step))) return "that txn";
+    // After a removal the mark comes first, so that a start reports the loss.
+    const isAhead = step.includes("/reached.") && disks.removals.suspended.has(host);
+    if (/^append \S+\/(newestLog|reached)\./.test(step) && !isAhead && !disks.holds(host, zxidIn(step)))
+      return "that txn";
   }
   const note = disks.textOf(host, REWRITE_NOTE);
   const rules = ORDER.filter((rule) => rule.step.test(step) && (rule.note?.test(note) ?? true));

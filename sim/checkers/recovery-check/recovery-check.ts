@@ -3,7 +3,7 @@
  * would leave it. This file decides when a refusal to start is right. What a server must recover is the `Subject`'s
  * business, because it differs between a member and a standalone server.
  */
-import type { Actor, DiskOutcome, SyncMode } from "../../../core/actor.ts";
+import type { Actor, DiskOutcome, ServerMark, SyncMode } from "../../../core/actor.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { DefaultMap } from "../../base/default-map.ts";
 import type { Ensemble } from "../../ensemble/ensemble.ts";
@@ -44,6 +44,8 @@ class Status {
   hadDiskError = false;
   /** The last txn that it has reported as durable or recovered. */
   reported = 0;
+  /** Files were removed, and no copy has been recovered since its check of them. */
+  hadRemoval = false;
 }
 
 /** Register it after the other checkers, whose records it reads. */
@@ -87,6 +89,17 @@ export class RecoveryCheck<Server extends Actor> implements Observer {
     status.mayBeTorn ||= power;
   }
 
+  /** The files have to be complete again after a check, so this is not left to the sampling. */
+  onMark(host: string, mark: ServerMark): void {
+    const status = this.#servers.of(host);
+    if (mark !== "filesChecked" || !status.hadRemoval || this.#disks.removals.open.has(host)) return;
+    status.hadRemoval = false;
+    if (this.isOff || (this.#subject.mayBeDamaged?.(host) ?? this.#disks.mayBeDamaged(host))) return;
+    this.premises++;
+    const trial = this.#try(host, { power: "nothing" }, new Prng(0));
+    this.#judge(host, status, trial, finding`a power loss right after the ${{ copiedAfter: "check of its files" }}`);
+  }
+
   /** An operator has replaced the server's files. */
   forget(host: string): void {
     this.#servers.delete(host);
@@ -98,6 +111,9 @@ export class RecoveryCheck<Server extends Actor> implements Observer {
     const status = this.#servers.of(host);
     status.isInRepair = !this.#subject.isStandalone(host) && this.#disks.isInRepair(host);
     status.hadDiskError ||= outcome.kind === "failed" && outcome.error !== "missing";
+    const window = this.#disks.removals.open.get(host);
+    status.hadRemoval ||= window !== undefined;
+    if (window !== undefined && window.stage !== "guarded") return;
     // Other checkers know what a fault may have done to the files.
     if (
       outcome.kind === "failed" ||
@@ -146,6 +162,7 @@ export class RecoveryCheck<Server extends Actor> implements Observer {
 
   #activityOf(host: string, { hasRecovered, isInRepair }: Status): Activity {
     const { disk, runs } = this.#ensemble().host(host);
+    if (this.#disks.removals.open.has(host)) return "rewriting";
     if (isInRepair || this.#subject.isReplacingHistory(host) || disk.file(REWRITE_NOTE) !== undefined)
       return "rewriting";
     return hasRecovered ? "running" : runs === 1 ? "first start" : "start";
@@ -166,7 +183,7 @@ export class RecoveryCheck<Server extends Actor> implements Observer {
     if (trial.hasExited || (zxid < 0 && complaint !== undefined)) {
       // A torn write can look like damage. Nothing durable is missing then.
       const mayBeTorn = (status.mayBeTorn && this.#disks.hasTornLog(host)) || trial.looksDamaged;
-      const isRight = status.isInRepair || lostFile !== undefined || mayBeTorn;
+      const isRight = status.isInRepair || lostFile !== undefined || mayBeTorn || this.#disks.removals.open.has(host);
       return isRight
         ? undefined
         : this.#report(trial.hasExited ? "L2" : "R2", finding`${would} refuse its files: ${complaint ?? ""}`);

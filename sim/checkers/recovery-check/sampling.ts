@@ -63,7 +63,7 @@ export class Sampling {
 
   /** The crash to try after this operation, if any, and the randomness for it. */
   sample(activity: Activity, { verb, name }: DiskRequest): { readonly crash: Crash; readonly prng: Prng } | undefined {
-    if (verb === "readAt" || verb === "list" || verb === "reserve") return undefined;
+    if (verb === "readAt" || verb === "list" || verb === "reserve" || verb === "inspect") return undefined;
     const file = this.#classes.of(name);
     if (verb === "append" && !file.endsWith("/log")) return undefined;
     const key = `${activity} ${verb} ${file}`;

@@ -88,6 +88,8 @@ export class EpochSteps {
   #onAdopting(server: Server): void {
     const steps = this.#steps;
     const epoch = steps.setup.disks.writtenEpochOf(server.name, "currentEpoch");
+    // A removed file is written again with the value that it had.
+    if (epoch === server.currentEpoch && steps.setup.disks.removals.suspended.has(server.name)) return;
     // A leader's write may end after its role. A server that accepts a loss writes an epoch that it had before.
     const isLate = server.link === undefined && epoch > server.currentEpoch;
     const term = server.term ?? (isLate ? steps.lastTerms.get(server.name) : undefined);

@@ -1,7 +1,8 @@
 /**
  * Tracks which waivers are in force; exceptions.ts says what each of them excuses. A fault waives nothing until its
- * damage can matter: a corrupt file is read or is there at an exit, a skipped sync meets a power loss, or a disk is
- * replaced. Lost commits (`durability`) are waived later still: when a quorum has counted such a server, and the
+ * damage can matter: a corrupt file is read or is there at an exit, a skipped sync meets a power loss, a disk is
+ * replaced, or a process ends before it has written removed files again.
+ * Lost commits (`durability`) are waived later still: when a quorum has counted such a server, and the
  * history has really forked or lost a commit.
  */
 import { waiversFor } from "../../scenario/bounds.ts";
@@ -22,6 +23,10 @@ import type { Observer } from "../../faults/fact-listener.ts";
 import type { Subjects } from "../../base/finding.ts";
 import type { InvariantId } from "../../base/invariants.ts";
 import type { Circumstances } from "./exceptions.ts";
+import type { DiskOutcome, ServerMark } from "../../../core/actor.ts";
+import { EPOCH_FILES } from "../../../core/storage/epochs.ts";
+import type { Exit } from "../../world/host/types.ts";
+import { RemovalWindows } from "../disk/removal-windows.ts";
 
 /** The ways in which a forked or shortened history first shows. A commit with too few copies is not one yet. */
 function showsLostHistory(invariant: InvariantId, { holders }: Subjects): boolean {
@@ -40,6 +45,7 @@ export class WaiverTracker implements Waivers, Observer {
   readonly #armed = new Set<Misdirect>();
   readonly #corrupt: { readonly fault: Rot | Misdirect; readonly file: DiskFile }[] = [];
   readonly #exposed = new Set<Fault>();
+  readonly #removals = new RemovalWindows((host) => this.#diskOf(host).names());
   readonly #loss = new DataLoss();
   /** Register all of them. */
   readonly observers: readonly Observer[] = [this, this.#loss];
@@ -99,12 +105,23 @@ export class WaiverTracker implements Waivers, Observer {
     if (entry !== undefined)
       this.#scenario = { ...this.#scenario, faults: [...this.#scenario.faults, { ...entry, fault }] };
     this.#injected.add(fault);
+    this.#removals.onFault(fault);
     if (fault.kind === "loseDisk") this.#wipes.wiped(fault.host);
     if (fault.kind === "misdirect") this.#armed.add(fault);
     if (fault.kind === "rot") this.#noteCorrupt(fault, this.#diskOf(fault.host).newest(fault.name));
   }
 
-  onDiskOp(host: string, { verb, name }: DiskRequest): void {
+  onRecovered(host: string): void {
+    this.#removals.onRecovered(host);
+  }
+
+  onMark(host: string, mark: ServerMark): void {
+    this.#removals.onMark(host, mark);
+  }
+
+  onDiskOp(host: string, request: DiskRequest, outcome: DiskOutcome): void {
+    const { verb, name } = request;
+    this.#removals.onDiskOp(host, request, outcome);
     if (verb === "readAt") this.#expose(host, name);
     if (verb !== "append" || this.#armed.size === 0) return;
     for (const fault of this.#armed) {
@@ -115,11 +132,22 @@ export class WaiverTracker implements Waivers, Observer {
     }
   }
 
-  onExit(host: string): void {
+  onExit(host: string, _power: boolean, exit: Exit): void {
+    this.#exposeRemovals(host, exit);
     if (this.#corrupt.length > 0) for (const name of this.#diskOf(host).names()) this.#expose(host, name);
     this.#wipes.check();
     const { wasReplaced, lostSyncedData } = this.#diskOf(host);
     if (wasReplaced || lostSyncedData) this.#loss.lost(host);
+  }
+
+  /** Once a start would notice the loss, it is damage that Zab tolerates, unless the member's promises are gone too. */
+  #exposeRemovals(host: string, exit: Exit): void {
+    const window = this.#removals.onExit(host, exit);
+    if (window === undefined) return;
+    const hasEpochs = EPOCH_FILES.every((file) => this.#diskOf(host).file(file) !== undefined);
+    if (window.stage === "guarded" && (hasEpochs || this.#scenario.standalone === true)) return;
+    for (const fault of window.faults) this.#exposed.add(fault);
+    this.#loss.lost(host);
   }
 
   #noteCorrupt(fault: Rot | Misdirect, file: DiskFile | undefined): void {
@@ -136,7 +164,7 @@ export class WaiverTracker implements Waivers, Observer {
 
   #tookEffect(fault: Fault): boolean {
     if (!this.#injected.has(fault)) return false;
-    if (fault.kind === "rot" || fault.kind === "misdirect") return this.#exposed.has(fault);
+    if (["rot", "misdirect", "removeFiles"].includes(fault.kind)) return this.#exposed.has(fault);
     if (fault.kind === "lyingSync") return this.#diskOf(fault.host).lostSyncedData;
     return fault.kind !== "oldDisk" || this.#diskOf(fault.host).wasReplaced;
   }

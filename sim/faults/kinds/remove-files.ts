@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import { exactly, oneOf, text } from "../../base/schema.ts";
 import { pick } from "../../base/random.ts";
-import type { Disk } from "../../world/disk/disk.ts";
+import type { Prng } from "../../../core/base/prng.ts";
 import { known } from "../effects.ts";
 import type { FaultKind } from "../fault-kind.ts";
 
@@ -49,26 +49,29 @@ export const removeFiles: FaultKind<RemoveFiles> = {
   about: "another process removes `files` of a running server",
   schema: exactly({ kind: v.literal("removeFiles"), host: text, files: oneOf(REMOVABLE) }),
   example: { kind: "removeFiles", host: "server1", files: "directories" },
-  traits: { targets: "servers", slows: "nothing", damagesDisk: true, restarts: false, isDeferred: true },
-  // Only if the process ends before it has written the files again.
+  traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },
+  // Only if the process ends before it has written the files again: see checkers/disk/removal-windows.ts.
   waives: () => ["uptime", "memory"],
-  inject(world, { host: name, files }) {
-    const host = world.host(name);
-    if (!host.running) return;
-    host.disk.removeBesideProcess(namesIn(host.disk, GROUPS[files]), files === "directories");
+  inject(world, fault) {
+    const host = world.host(fault.host);
+    if (!host.hasRecovered) return;
+    host.disk.removeBesideProcess(removedBy(fault, host.disk.names()), fault.files === "directories");
     // The server's checks begin now, so the host has to read its deadline again.
     host.run(() => {});
   },
-  effect: (world, { host }) => known(world.host(host).running, host),
-  withoutEffect: "the host was down",
+  effect: (world, { host }) => known(world.host(host).hasRecovered, host),
+  withoutEffect: "the host was down, or still starting",
   format: ({ host, files }) => `another process removes ${host}'s ${GROUPS[files].label}`,
-  draw: (prng, { servers }) => [
-    { fault: { kind: "removeFiles", host: pick(prng, servers), files: pick(prng, REMOVABLE) } },
-  ],
+  draw: (prng, { servers }) => [{ fault: drawRemoval(prng, pick(prng, servers)) }],
 };
 
-function namesIn(disk: Disk, { names, nth }: Group): string[] {
-  const all = disk.names().filter((path) => names.test(/^\w+\/version-2\/(.*)/.exec(path)?.[1] ?? ""));
+export function drawRemoval(prng: Prng, host: string): RemoveFiles {
+  return { kind: "removeFiles", host, files: pick(prng, REMOVABLE) };
+}
+
+export function removedBy({ files }: RemoveFiles, paths: readonly string[]): string[] {
+  const { names, nth } = GROUPS[files];
+  const all = paths.filter((path) => names.test(/^\w+\/version-2\/(.*)/.exec(path)?.[1] ?? ""));
   const zxidOf = (path: string): number => Number.parseInt(path.split(".")[1]!, 16);
   return nth === undefined ? all : all.sort((a, b) => zxidOf(b) - zxidOf(a)).slice(nth - 1, nth);
 }

@@ -5,11 +5,14 @@ import { clientsOf, DONE_WITHIN, serversOf } from "../../scenario/scenario.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 import { ROLE_CODES } from "../../faults/fact-listener.ts";
 import { finding } from "../../base/finding.ts";
+import { NOTICED_WITHIN } from "../../checkers/removed-files.ts";
+import { afterDelays } from "../shared.ts";
 
 /** All faults heal. One server leads, all follow, and the clients finish their steps. */
 export function recover(run: EnsembleRun): void {
   const { ensemble, scenario } = run;
   ensemble.heal();
+  awaitFileChecks(run);
   if (run.has("quorum")) recoverQuorum(run);
   ensemble.start(...serversOf(scenario), ...clientsOf(scenario));
   run.expect("L1", finding`no leader that all servers follow`, run.limitAfterDelays, () => ensemble.united());
@@ -18,6 +21,13 @@ export function recover(run: EnsembleRun): void {
   run.expect("L1", finding`clients do not finish`, run.limitAfterDelays + 4 * longest + DONE_WITHIN, () =>
     run.isServed(),
   );
+}
+
+/** A removal outlasts the healing, because a member leaves its role only when it notices. */
+function awaitFileChecks(run: EnsembleRun): void {
+  const { open } = run.checkers.truth.removals;
+  const limit = afterDelays(run.ensemble.world, NOTICED_WITHIN + run.recoveryLimit);
+  if (open.size > 0) run.expect("F8", finding`removed files are not written again`, limit, () => open.size === 0);
 }
 
 /** One voter stays down until the others have a leader, because its return could hide a livelock among them. */

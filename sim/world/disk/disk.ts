@@ -290,7 +290,7 @@ export class Disk implements Subject {
   /** @internal Another process removes these files, and perhaps both `version-2` directories. */
   removeBesideProcess(paths: readonly string[], withDirectories = false): void {
     const removals = this.#share();
-    const currentLog = this.newest("/log.");
+    const currentLog = this.newest(this.#pathOf(`${LOG_DIRECTORY}/log.`));
     for (const path of paths) {
       const [file, { directory, name }] = [this.file(path)!, this.#entryOf(path)];
       if (file === currentLog || !file.isSynced || path.endsWith(".tmp"))

@@ -114,6 +114,10 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   get running(): boolean {
     return this.#actor !== undefined;
   }
+  /** @internal Whether it runs a server that has read its files. */
+  get hasRecovered(): boolean {
+    return this.#facts.hasRecovered;
+  }
   get reachable(): boolean {
     return this.#actor !== undefined;
   }
@@ -453,6 +457,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     const power = survival !== undefined;
     this.#actor = undefined;
     this.#exit = exit;
+    this.#facts.hasRecovered = false;
     this.#pauseQueue.end();
     this.#wakeAt = Infinity;
     this.#effects.clear();

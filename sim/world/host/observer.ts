@@ -82,6 +82,7 @@ export function addObserver(all: Observers, observer: HostObserver): void {
 /** Passes what one host's actor reports to the observers. It allocates nothing, since every txn passes through it. */
 export class HostFacts implements Facts {
   txnsLogged = 0;
+  hasRecovered = false;
   readonly #host: string;
   readonly #all: Observers;
 
@@ -107,6 +108,7 @@ export class HostFacts implements Facts {
     for (const one of this.#all.onSessionClosed) one.onSessionClosed(this.#host, session);
   }
   recovered(zxid: number, digest: number): void {
+    this.hasRecovered = true;
     for (const one of this.#all.onRecovered) one.onRecovered(this.#host, zxid, digest);
   }
   role(role: RoleName, epoch: number): void {

@@ -34,6 +34,7 @@ const CASES = {
   misdirect: { idle: { name: "txnlog" } },
   lyingSync: { idle: { lasts: 1 } },
   loseFiles: {},
+  removeFiles: {},
   loseDisk: {},
   oldDisk: { fields: { age: 50 }, idle: { age: 5000 } },
   stepWall: { idle: { by: 0 } },

@@ -8,6 +8,22 @@ import { patch } from "../../support/ties/ties.ts";
 
 /** Runs in which a campaign found a bug of the server. */
 export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
+  // A leader whose old logs lack a whole epoch sends a SNAP.
+  "diff-from-logs-with-a-removed-epoch": {
+    bug: patch("A3", "core/storage/log-tail.js", "this.hasTxnsBetween(last, zxid)", "false"),
+  },
+  // A learner whose old logs lack a whole epoch refuses a TRUNC, and so keeps its tree.
+  "trunc-over-a-removed-epoch": { reaches: "tree asked for" },
+  // A start needs the marked log, although the new snapshot has all its txns.
+  "marked-log-is-removed-during-a-snap": {
+    bug: patch("R2", "core/server/file-check.js", "!lacksMarkedLog(outcome)", "true"),
+  },
+  // A member that cannot write its history again does not exit with 0.
+  "stop-after-a-removal-during-a-trunc": {
+    bug: patch("F8", "core/server/file-check.js", "memory.history === undefined", "false"),
+  },
+  // A member that can abandon its SNAP still has its history in memory.
+  "stop-after-a-removal-before-a-snap-is-stored": { reaches: "removed files rewritten" },
   // A follower without an election link to its leader still learns which voters have joined.
   "report-is-sent-on-a-half-open-link": {
     bug: patch("R4", "core/server/peer-events.js", "joined.isIncomplete", "false"),

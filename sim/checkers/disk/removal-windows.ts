@@ -1,0 +1,76 @@
+/**
+ * A window lasts from a removal of files until the server has completed a check that has seen it. Meanwhile its memory
+ * vouches for those files, so data is lost only if the process ends.
+ */
+import type { DiskOutcome, ServerMark } from "../../../core/actor.ts";
+import { SNAPSHOT_DIRECTORY } from "../../../core/storage/files.ts";
+import type { RemoveFiles } from "../../faults/kinds/remove-files.ts";
+import { removedBy } from "../../faults/kinds/remove-files.ts";
+import type { Fault } from "../../faults/table.ts";
+import type { DiskRequest } from "../../world/disk/disk.ts";
+import type { Exit } from "../../world/host/types.ts";
+
+export interface RemovalWindow {
+  readonly faults: readonly RemoveFiles[];
+  /** Since the last removal. `guarded`: the repair's first step is durable, so a start would notice the loss. */
+  stage: "unseen" | "inspected" | "reclaimed" | "guarded";
+  /** The server was stopping, so its last check may have come before the removal. */
+  readonly isLate: boolean;
+}
+
+/** Its owner passes the events on, and acts on the results. */
+export class RemovalWindows {
+  readonly open: Map<string, RemovalWindow> = new Map();
+  /** The servers between noticing a loss and repairing it. */
+  readonly suspended: Set<string> = new Set();
+  /** The servers whose process has ever ended in a window. */
+  readonly interrupted: Set<string> = new Set();
+  readonly #recovered = new Set<string>();
+  readonly #stopping = new Set<string>();
+  readonly #namesOf: (host: string) => readonly string[];
+
+  constructor(namesOf: (host: string) => readonly string[]) {
+    this.#namesOf = namesOf;
+  }
+
+  onRecovered(host: string): void {
+    this.#recovered.add(host);
+  }
+
+  /** Returns the files that the fault is about to remove. */
+  onFault(fault: Fault): readonly string[] {
+    if (fault.kind === "stop") this.#stopping.add(fault.host);
+    if (fault.kind !== "removeFiles" || !this.#recovered.has(fault.host)) return [];
+    const names = removedBy(fault, this.#namesOf(fault.host));
+    if (names.length === 0 && fault.files !== "directories") return [];
+    const faults = [...(this.open.get(fault.host)?.faults ?? []), fault];
+    this.open.set(fault.host, { faults, stage: "unseen", isLate: this.#stopping.has(fault.host) });
+    return names;
+  }
+
+  onDiskOp(host: string, { verb, name }: DiskRequest, outcome: DiskOutcome): void {
+    const window = this.open.get(host);
+    if (window === undefined || outcome.kind === "failed") return;
+    const { stage } = window;
+    if (stage === "unseen" && verb === "inspect") window.stage = "inspected";
+    if (stage === "inspected" && verb === "reclaim" && this.suspended.has(host)) window.stage = "reclaimed";
+    if (stage === "reclaimed" && verb === "syncDirectory" && name === SNAPSHOT_DIRECTORY) window.stage = "guarded";
+  }
+
+  /** Returns whether a window has closed. */
+  onMark(host: string, mark: ServerMark): boolean {
+    if (mark === "filesLost") this.suspended.add(host);
+    if (mark === "filesRewritten") this.suspended.delete(host);
+    return mark === "filesChecked" && this.open.get(host)?.stage !== "unseen" && this.open.delete(host);
+  }
+
+  /** Returns the window in which the process has ended, unless its exit code says that its files are complete. */
+  onExit(host: string, exit: Exit | undefined): RemovalWindow | undefined {
+    const window = this.open.get(host);
+    for (const table of [this.open, this.suspended, this.#recovered, this.#stopping]) table.delete(host);
+    const isClean = exit?.kind === "halted" && exit.code === 0;
+    if (window === undefined || (isClean && !(window.isLate && window.stage === "unseen"))) return undefined;
+    this.interrupted.add(host);
+    return window;
+  }
+}
