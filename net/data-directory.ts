@@ -74,10 +74,15 @@ export function openDirectories(config: ServeConfig): DataDirectories {
 function myidFile(dataDir: string, serverId: number): HostFile {
   const file = path.join(dataDir, "myid");
   const write = (): void => {
-    fs.writeFileSync(`${file}.tmp`, `${serverId}\n`, { flush: true });
-    if (isPresent(file)) fs.rmSync(`${file}.tmp`);
-    else fs.renameSync(`${file}.tmp`, file);
-    syncDirectory(dataDir);
+    try {
+      fs.writeFileSync(`${file}.tmp`, `${serverId}\n`, { flush: true });
+      if (!isPresent(file)) fs.renameSync(`${file}.tmp`, file);
+      syncDirectory(dataDir);
+    } catch (error) {
+      throw asStartError(error, `${file} cannot be written`, ExitCode.dataDirectory);
+    } finally {
+      fs.rmSync(`${file}.tmp`, { force: true });
+    }
   };
   return { volume: "data", name: () => "myid", write, mayBeReplaced: true };
 }

@@ -145,6 +145,18 @@ export function claimDirectory(
   }
 }
 
+/** Whether a process that seems alive has a claim. Only reads, and is false if that fails. */
+export function isLocked(directory: string): boolean {
+  try {
+    return fs.readdirSync(directory).some((name) => {
+      const [, pid, start, directoryId] = LOCK_FILE.exec(name) ?? [];
+      return pid !== undefined && directoryId === directoryIdOf(directory) && isAlive(Number(pid), Number(start));
+    });
+  } catch {
+    return false;
+  }
+}
+
 /** Takes over an existing file unless `check` throws. It is opened first, so that two threads see each other. */
 function openClaim(claim: string, check: (fd: number) => void): number {
   try {

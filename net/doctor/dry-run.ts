@@ -10,6 +10,11 @@ import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { ServeConfig } from "../config/file.ts";
 import type { Findings } from "../config/findings.ts";
 import { runReadOnly, startConfig } from "../data/read-only-host.ts";
+import { isLocked } from "../directories.ts";
+
+const LEAVE_RUNNING =
+  ". But a server is running on this directory, and its memory may have the only copy of the data. Before you stop " +
+  'it, run "vivarium status", and read "Files that change under a running server" in docs/repair.md';
 
 /** Returns the recovered tree, if there is one. */
 export function dryRunRecovery(config: ServeConfig, findings: Findings): DataTree | undefined {
@@ -17,7 +22,7 @@ export function dryRunRecovery(config: ServeConfig, findings: Findings): DataTre
   let finished = false;
   const fail = (reason: string): void => {
     finished = true;
-    findings.add("error", `${where}: ${reason}`);
+    findings.add("error", `${where}: ${reason}${isLocked(config.dataDir) ? LEAVE_RUNNING : ""}`);
   };
   const facts: Facts = {
     ...NO_FACTS,

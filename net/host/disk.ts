@@ -258,10 +258,12 @@ export class Disk {
   }
 
   inspect(op: DiskOp): void {
-    this.#volumes.inventory!.inspect().then(
-      (found) => this.#done(op, found),
-      (error: NodeJS.ErrnoException) => this.#failed(op, error),
-    );
+    this.#volumes
+      .inventory!.inspect((name) => this.#files.get(name)?.position ?? -1)
+      .then(
+        (found) => this.#done(op, found),
+        (error: NodeJS.ErrnoException) => this.#failed(op, error),
+      );
   }
 
   /** The removed files are closed first, because the new ones may need their space. */
@@ -487,12 +489,15 @@ export class Disk {
       file.readOnly = readOnly;
       located();
     };
-    const { O_RDWR, O_CREAT, O_RDONLY } = fs.constants;
+    const { O_RDWR, O_CREAT, O_EXCL, O_RDONLY } = fs.constants;
     // If another process has removed a half-written file, a new one would begin with a gap.
     const creates = purpose === "append" && file.position <= 0;
     if (creates) this.#volumes.inventory?.onChanging(file.name);
-    fs.open(file.path, O_RDWR | (creates ? O_CREAT : 0), file.mode, (error, fd) => {
+    const creation = this.#volumes.inventory?.isUnknown(file.name) === true ? O_CREAT | O_EXCL : O_CREAT;
+    fs.open(file.path, O_RDWR | (creates ? creation : 0), file.mode, (error, fd) => {
       if (creates) this.#volumes.inventory?.onChanged(file.name, error ? "failed" : "written");
+      // Another process has taken the name, so the actor's own file is missing.
+      if (error?.code === "EEXIST") error.code = "ENOENT";
       if (error === null || purpose !== "read" || diskError(error) !== "denied") return opened(error, fd, false);
       fs.open(file.path, O_RDONLY, (readError, readFd) => opened(readError, readFd, true));
     });

@@ -5,11 +5,14 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { DirectoryName, FileName, InspectedFile, Inspection } from "../../core/actor.ts";
+import { EPOCH_FILES } from "../../core/storage/epochs.ts";
 import { fileIn, LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "../../core/storage/files.ts";
-import { FileLedger, isRecorded } from "../../core/storage/lost-files/ledger.ts";
+import { FileLedger, isHistoryFile, isRecorded } from "../../core/storage/lost-files/ledger.ts";
 import { LOCK_FILE, makeDirectories } from "../directories.ts";
 import type { FileStat } from "./file-identity.ts";
 import { FileIdentities } from "./file-identity.ts";
+import type { Expected } from "./overwrites.ts";
+import { isOverwritten, textOf } from "./overwrites.ts";
 
 type Volume = "data" | "log";
 type State = InspectedFile["state"];
@@ -25,13 +28,19 @@ export interface HostFile {
 }
 
 /** `stat` is undefined until the file has been seen. */
-interface Seen {
+interface Seen extends Expected {
   stat: FileStat | undefined;
+  /** Its time of birth, or else its inode, is still that of the server's file. */
+  isOverwritten?: boolean;
 }
 
 const DIRECTORIES: readonly DirectoryName[] = [SNAPSHOT_DIRECTORY, LOG_DIRECTORY];
 /** The log's writes share the thread pool, and must not queue behind many calls. */
 const CALLS_AT_ONCE = 16;
+/** A copy of a directory takes a while, and may reach the log last. So many inspections look for its effects. */
+const PROBES = 10;
+/** Directories with more files are listed again only if their times have changed. */
+const ALWAYS_LISTED_MAX = 500;
 
 export class Inventory {
   readonly #volumes: Readonly<Record<Volume, string>>;
@@ -43,6 +52,9 @@ export class Inventory {
   readonly #changing = new Set<FileName>();
   #changed = new Set<FileName>();
   #last: Inspection | undefined;
+  #probesLeft = 0;
+  /** The directories' times before the last listing, if that was long and showed no difference. */
+  #listed: { readonly times: string; readonly isConfirmed: boolean } | undefined;
 
   /** Call it before recovery, which may take long enough for a file that it has read to be removed. Throws. */
   constructor(volumes: Readonly<Record<Volume, string>>, hostFiles: readonly HostFile[]) {
@@ -59,7 +71,7 @@ export class Inventory {
   onRecovered(): void {
     // A directory that has changed shows whether its file system has times of birth.
     for (const directory of DIRECTORIES) this.#statNow(directory);
-    for (const [file, seen] of this.#ledger.recent()) seen.stat ??= this.#statNow(file);
+    for (const [file, seen] of this.#ledger.recent()) if (seen.stat === undefined) this.#record(file);
     for (const [file, seen] of this.#hostFiles) seen.stat = this.#statNow(nameOf(file)) ?? seen.stat;
   }
 
@@ -75,10 +87,16 @@ export class Inventory {
     if (!isRecorded(file)) return;
     this.#changing.delete(file);
     this.#changed.add(file);
-    if (result === "written") this.#ledger.set(file, { stat: this.#statNow(file) });
+    if (result === "written") this.#record(file);
     if (result === "removed") this.#ledger.delete(file);
     const seen = typeof result === "number" ? this.#ledger.get(file) : undefined;
     if (seen?.stat !== undefined) seen.stat = { ...seen.stat, size: BigInt(result) };
+    if (seen !== undefined) seen.ends = seen.ends?.filter((end) => end <= Number(result));
+  }
+
+  /** Whether an existing file of this name would be another process's snapshot or log. */
+  isUnknown(file: FileName): boolean {
+    return isHistoryFile(file) && !this.#ledger.has(file);
   }
 
   /** Whether a second descriptor, which was opened by name, is of another file than the first. */
@@ -91,31 +109,34 @@ export class Inventory {
     }
   }
 
-  /** One at a time. */
-  async inspect(): Promise<Inspection> {
+  /** One at a time. `endOf` gives the offset after the actor's last write to a log, or -1. */
+  async inspect(endOf: (log: FileName) => number): Promise<Inspection> {
     this.#changed = new Set(this.#changing);
     const recent = [...this.#ledger.recent()];
     const states = new Map<FileName, State>();
     for (let i = 0; i < recent.length; i += CALLS_AT_ONCE) {
       const batch = recent.slice(i, i + CALLS_AT_ONCE);
-      await Promise.all(batch.map(async ([file, seen]) => states.set(file, await this.#stateOf(file, seen))));
+      await Promise.all(batch.map(async ([file, seen]) => states.set(file, await this.#stateOf(file, seen, endOf))));
     }
+    if (this.#probesLeft > 0) await this.#probe(recent, states);
     // These come last, so that whatever explains a missing file is seen too.
-    const [listings, directories, hostFiles] = await Promise.all([
-      Promise.all(DIRECTORIES.map(async (directory) => recordedIn(directory, await this.#list(directory)))),
+    const [listed, directories, hostFiles] = await Promise.all([
+      this.#listIfChanged([...states.values()].every((state) => state === "intact")),
       Promise.all(DIRECTORIES.map((directory) => this.#inspectDirectory(directory))),
       this.#inspectHostFiles(),
     ]);
-    const listed = new Set(listings.flat());
     // It has come back between the two calls, and may be another file.
-    for (const [file, state] of states) if (state === "removed" && listed.has(file)) states.set(file, "replaced");
+    for (const [file, state] of states) if (state === "removed" && listed?.has(file)) states.set(file, "replaced");
     for (const file of this.#changed) {
-      listed.delete(file);
+      listed?.delete(file);
       if (this.#ledger.has(file) || this.#changing.has(file)) states.set(file, "intact");
       else states.delete(file);
     }
-    const files = [...this.#ledger.compare(listed, states), ...hostFiles];
-    return (this.#last = { kind: "inspected", files, directories: directories.flat() });
+    const own = listed
+      ? this.#ledger.compare(listed, states)
+      : Array.from(states, ([file, state]) => ({ file, state }));
+    if (own.some(({ state }) => state !== "intact")) this.#listed = undefined;
+    return (this.#last = { kind: "inspected", files: [...own, ...hostFiles], directories: directories.flat() });
   }
 
   /** Forgets the files that the last inspection missed, and returns their names. */
@@ -138,19 +159,58 @@ export class Inventory {
     }
   }
 
-  async #stateOf(file: FileName, seen: Seen): Promise<State> {
+  #record(file: FileName): void {
+    const text = EPOCH_FILES.includes(file) ? textOf(this.#path(file)) : undefined;
+    this.#ledger.set(file, { stat: this.#statNow(file), text });
+  }
+
+  /** `endOf` is for the files of the ledger. */
+  async #stateOf(file: FileName, seen: Seen, endOf?: (log: FileName) => number): Promise<State> {
     const identities = this.#identitiesOf(file);
     const before = seen.stat;
     const now = await statOrNothing(this.#path(file));
     if (now === undefined) return "removed";
+    if (seen.isOverwritten === true) return "replaced";
     identities.observe(now);
     if (before !== undefined && identities.isReplaced(before, now)) {
       // Without a pause between the two, a log is unlikely to change.
       for (let i = 0; i < 3; i++) identities.observeTwice(this.#statNow(file) ?? now, this.#statNow(file) ?? now);
       if (identities.isReplaced(before, now)) return "replaced";
     }
-    if (!this.#changed.has(file)) seen.stat = now;
+    if (this.#changed.has(file)) return "intact";
+    seen.stat = now;
+    if (endOf === undefined) return "intact";
+    const [earlier = -1, end] = [seen.ends?.at(-1), file.startsWith("log/") ? endOf(file) : -1];
+    seen.ends = [earlier, end];
+    if (before !== undefined && now.ctimeNs !== before.ctimeNs && end === earlier) this.#probesLeft = PROBES;
     return "intact";
+  }
+
+  async #probe(recent: readonly (readonly [FileName, Seen])[], states: Map<FileName, State>): Promise<void> {
+    this.#probesLeft--;
+    for (const [file, seen] of recent) {
+      if (states.get(file) !== "intact" || !(await isOverwritten(this.#path(file), seen))) continue;
+      seen.isOverwritten = !this.#changed.has(file);
+      states.set(file, "replaced");
+    }
+  }
+
+  /** Undefined if nothing suggests a change, and a listing would be long or cannot get a descriptor. */
+  async #listIfChanged(isIntact: boolean): Promise<Set<FileName> | undefined> {
+    const stats = await Promise.all(DIRECTORIES.map((directory) => statOrNothing(this.#path(directory))));
+    const times = stats.map((stat) => stat?.ctimeNs).join();
+    // Two changes can get the same time, so it takes a second listing to confirm one.
+    const isConfirmed = times === this.#listed?.times;
+    if (isIntact && isConfirmed && this.#listed!.isConfirmed) return undefined;
+    try {
+      const listings = await Promise.all(DIRECTORIES.map(async (one) => recordedIn(one, await this.#list(one))));
+      const listed = new Set(listings.flat());
+      this.#listed = listed.size > ALWAYS_LISTED_MAX ? { times, isConfirmed } : undefined;
+      return listed;
+    } catch (error) {
+      if (isIntact && ["EMFILE", "ENFILE"].includes((error as NodeJS.ErrnoException).code!)) return undefined;
+      throw error;
+    }
   }
 
   /** A directory that is gone would be made on the device of its nearest parent. */

@@ -3,6 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { connect } from "../../net/client.ts";
+import { diagnose } from "../../net/doctor/doctor.ts";
 import { has, testWith } from "../support/features.ts";
 import { ADMIN, eventually, leaderFirst, Site, startAll, startThree } from "./site.ts";
 
@@ -95,6 +96,12 @@ describe("a single server", () => {
   const conflicts = {
     "its log is replaced": (site) => replace(filesOf(site, "log.")[0]),
     "its log is cut in place": (site) => fs.truncateSync(filesOf(site, "log.")[0], 100),
+    "an older copy is written over its files": (site) => {
+      for (const file of filesOf(site, "")) {
+        const bytes = fs.readFileSync(file);
+        fs.writeFileSync(file, path.basename(file).startsWith("log.") ? bytes.fill(0, 100) : bytes);
+      }
+    },
     "a later snapshot appears": (site) => site.write("data/version-2/snapshot.ffff", "other"),
     "an older copy takes the place of its directory": (site) => {
       fs.cpSync(site.path("data/version-2"), site.path("copy"), { recursive: true });
@@ -130,6 +137,14 @@ describe("a single server", () => {
     // A large write opens the log once more, for direct access.
     await zk.create("/large", "x".repeat(100_000)).catch(() => {});
     expect(fs.readFileSync(log).equals(before)).toBe(true);
+  });
+
+  test("does not append to another process's file with the name of its next log", async () => {
+    const site = await new Site().start();
+    const log = site.write("data/version-2/log.1", "from a backup");
+    await expect((await site.connect()).create("/refused")).rejects.toMatchObject({ code: "NOTREADONLY" });
+    expect(fs.readFileSync(log, "utf8")).toBe("from a backup");
+    expect(JSON.stringify(await diagnose(site.file, {}))).toContain("a server is running on this directory");
   });
 
   posix("refuses writes while its files cannot be written, and takes them again afterwards", async () => {
