@@ -8,7 +8,6 @@ import type { FileName, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
-import { limitsOf } from "../../limits.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import type { DiskIo, DiskJob } from "../disk-runner.ts";
 import { attempt } from "../disk-runner.ts";
@@ -85,7 +84,7 @@ function* writeTree(
 ): DiskJob {
   const writer = new SnapshotWriter(tree, sessions, applied, config);
   if (isFuzzy) writer.fuzzyEnd = "unknown";
-  yield* writer.writeTemporary(io, 0, limitsOf(config).snapshotNodesPerEvent);
+  yield* writer.writeTemporary(io, 0);
   // A large tree takes long enough for an operator to put files back.
   const refusal = yield* attempt(recheck());
   if (!(refusal instanceof Error)) return yield* writer.publish(io);
