@@ -83,13 +83,13 @@ const TABLE = {
     "After SNAP or a restore the new snapshot is the only snapshot, and no older log is left.",
   ],
   F5: ["disk operations are ordered", "What a disk operation or a start relies on is durable before it."],
-  F8: [
-    "removed files are noticed",
-    "A server notices a removal within 10 s, neither acknowledges nor votes until its repair, and raises no false alarm.",
-  ],
   F6: [
     "files are written correctly",
     "Every file that a server writes has its format, and the values that the history gives it.",
+  ],
+  F8: [
+    "removed files are noticed",
+    "A server notices a removal within 10 s, neither acknowledges nor votes until its repair, and raises no false alarm.",
   ],
   E1: ["closed sessions are cleaned up", "A closed session makes no more changes and leaves no ephemeral nodes."],
   E2: ["sessions expire on time", "A session expires when its client has been silent for the timeout, and not before."],
