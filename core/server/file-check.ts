@@ -28,6 +28,10 @@ const ATTEMPTS = 5;
 const ATTEMPT_PAUSE: Millis = 100;
 /** Attempts that keep failing, as with a large tree on a full disk, take one part in this many of the time. */
 const RETRY_SHARE = 4;
+/** After so many failed inspections in a row, the files count as lost. Before an exit, one is enough. */
+const FAILURES_MAX = 3;
+/** After so many checks without a loss, a file that no restart reads stops forbidding a repair. */
+const FAMILIAR_AFTER = 60;
 
 /** What the check needs of a single server or a member. */
 export interface CheckedServer {
@@ -57,6 +61,9 @@ export class FileCheck {
   #dueAt: Millis | undefined;
   #request: "none" | "due" | "running" = "none";
   #isExiting = false;
+  #failedInspections = 0;
+  /** How many checks in a row have seen each suspect, and no loss. */
+  #suspects = new Map<string, number>();
   /** The host forgets a removed file at `reclaim`, so it is kept here until all are written. */
   readonly #lost = new Set<FileName>();
   /** What has been logged since the files were last complete. */
@@ -92,7 +99,7 @@ export class FileCheck {
     this.requestLast();
     if (this.#request !== "none" || (this.isPending && this.obstacle === undefined)) return false;
     if (this.obstacle === undefined) cx.halt(EXIT_OK, "stopped");
-    else cx.halt(EXIT_DATA_DIRECTORY, `stopped with files that may lack acknowledged writes: ${this.obstacle.detail}`);
+    else cx.halt(EXIT_DATA_DIRECTORY, `the files may lack what a restart needs: ${this.obstacle.detail}`);
     return true;
   }
 
@@ -120,8 +127,14 @@ export class FileCheck {
       const log = this.#server.log();
       if (log === undefined) return;
       if (!log.isSuspended) {
-        if (found instanceof StorageError) throw found;
-        if (!needsSuspension(found)) return yield* this.#tidy(io, found);
+        this.#failedInspections = found instanceof StorageError ? this.#failedInspections + 1 : 0;
+        if (found instanceof StorageError) {
+          if (this.#failedInspections < FAILURES_MAX && !this.#isExiting) throw found;
+        } else if (!needsSuspension(found)) {
+          const error = yield* attempt(this.#tidy(io, found));
+          if (!(error instanceof StorageError)) return;
+          if (!this.#isExiting || found.losses.length === 0) throw error;
+        }
       }
       this.isSuspended = true;
       log.suspend();
@@ -136,7 +149,13 @@ export class FileCheck {
   }
 
   /** Has the host forget purged files, and write its own again. No txn depends on those. */
-  *#tidy(io: DiskIo, { files, losses }: Inspection & Assessment): DiskJob {
+  *#tidy(io: DiskIo, { files, losses, suspects }: Inspection & Assessment): DiskJob {
+    const [first, ...others] = suspects.filter(({ name }) => !this.#suspects.has(name));
+    this.#suspects = new Map(suspects.map(({ name }) => [name, (this.#suspects.get(name) ?? 0) + 1]));
+    if (first !== undefined) {
+      const fields = { file: displayName(first.name, this.#parts.config.description), others: others.length };
+      io.cx.facts.log("warn", "another process has written a file here, which a restart would not use", fields);
+    }
     if (losses.length > 0 || files.some(({ state }) => state === "removed")) yield* io.must(io.cx.reclaim!());
   }
 
@@ -179,6 +198,8 @@ export class FileCheck {
       isMember: config.ensemble !== undefined,
       isDamaged: this.#server.isDamaged(),
       skipped: this.skipped,
+      last: this.#server.log()?.appendedZxid ?? Infinity,
+      isFamiliar: (name) => (this.#suspects.get(name) ?? 0) >= FAMILIAR_AFTER,
       endsLog: (zxid) => !lacksMarkedLog(outcome) && (this.#server.log()?.endsFile(zxid) ?? true),
     });
     for (const change of [...found.losses, ...found.conflicts]) this.#report(io.cx, change);

@@ -30,15 +30,15 @@ export const FILE_WAITS: Readonly<Record<"rewritingFiles" | "foreignFiles" | "fi
   },
   filesUnwritable: {
     kind: "failure",
-    says: "has lost files, and cannot write them again",
-    cause: "Another process has removed a file that a restart needs, and the disk refuses the new one.",
+    says: "cannot read or repair its files",
+    cause: "The server cannot list its directories, or the disk refuses a file that replaces a removed one.",
     wayOut: STEPS,
   },
 };
 
 const CHANGES: Readonly<Record<Change["state"], string>> = {
   removed: "was removed",
-  replaced: "was replaced",
+  replaced: "was replaced or overwritten",
   unknown: "has appeared, and this server did not write it",
   remounted: "is on another device than at the start",
 };

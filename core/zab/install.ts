@@ -18,6 +18,7 @@ import { restoredIdentity } from "../storage/identity.ts";
 import type { SharedLineage } from "../storage/lineage-file.ts";
 import { hasTxnsBetween, lastTxnUpTo, relate } from "../storage/lineage.ts";
 import { FUZZY_END_UNKNOWN } from "../storage/log-replay.ts";
+import { isRemoval } from "../storage/lost-files/assessment.ts";
 import { reload } from "../storage/recovery.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import { noteRepair, setHistoryAside } from "../storage/repair-files.ts";
@@ -64,6 +65,8 @@ export interface ReceivedSnapshot {
   readonly keeping?: Keeping | undefined;
   /** The leader's epoch. */
   readonly epoch?: number;
+  /** The server's own tree has been freed for this one. */
+  readonly isTreeFreed?: boolean;
 }
 
 export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedSnapshot, done: Installed): Install {
@@ -76,6 +79,8 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
   if (!bugs.snapFuzzinessUnrecorded) writer.fuzzyEnd = fuzzyEnd;
   const fuzzyUntil = fuzzyEnd === "unknown" ? FUZZY_END_UNKNOWN : fuzzyEnd?.zxid;
   const isDescribed = keeping !== "aside" && keeping?.time === undefined;
+  const first = (step: DiskJob): DiskJob =>
+    received.isTreeFreed === true || isDamaged || isConfigDropped ? step : beforeChange(step);
   // No client is served meanwhile, so the snapshot's slices follow each other at once.
   function* replace(io: DiskIo): DiskJob {
     if (isDamaged) {
@@ -83,19 +88,19 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
       lineage.reset();
     }
     // If the leader's lineage describes the old history too, it comes first: a crash then leaves no txn without its span.
-    if (isDescribed) yield* adoptLineage(io, host, theirs);
+    if (isDescribed) yield* first(adoptLineage(io, host, theirs));
     // The note of a repair is written only when all files are kept.
     const isRedundant =
       keeping === undefined || (keeping !== "aside" && !repair.isNeeded && (yield* keepTail(io, config, keeping)));
+    yield* first(explain("the leader's snapshot", writer.writeTemporary(io, 0)));
     if (isRedundant) {
-      yield* explain("the leader's snapshot", writer.write(io, 0));
+      yield* explain("the leader's snapshot", writer.publish(io));
       if (!isDamaged) yield* resetHistory(io, writer.file);
     } else yield* replaceAndKeep(io, keeping === "aside" ? "aside" : "replaced");
     if (!isDescribed) lineage.reset();
     yield* adoptLineage(io, host, theirs);
   }
   function* replaceAndKeep(io: DiskIo, how: "aside" | "replaced"): DiskJob {
-    yield* explain("the leader's snapshot", writer.writeTemporary(io, 0));
     const replacing = replaceKeeping(io, config, writer.file, how, repair.isNeeded, theirs?.identity);
     yield* explain("the history cannot be kept", replacing);
     if (how === "aside") stats.count("histories_set_aside");
@@ -127,7 +132,7 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
 /** Writes the lineage before a DIFF, so that no txn is on disk without the record of its leader. */
 export function installLineage(cx: Context, host: RoleHost, done: Installed): Install {
   const job = run(cx, host, done, function* (io) {
-    yield* host.lineage.write(io);
+    yield* beforeChange(host.lineage.write(io));
     return { how: "diff", zxid: host.state.tree.lastProcessedZxid };
   });
   return { job, written: 0, abandon: () => (job.cancel(), true) };
@@ -189,7 +194,7 @@ export function installTruncation(
 ): Install {
   const { config, bugs } = host.state;
   const job = run(cx, host, done, function* (io) {
-    yield* adoptLineage(io, host, theirs);
+    yield* beforeChange(adoptLineage(io, host, theirs));
     const cut = explain(
       `the transaction log cannot be cut after ${formatZxid(zxid)}`,
       truncateHistory(io, config, zxid, bugs, host.lineage.spans),
@@ -240,10 +245,19 @@ export function databaseOf(tree: DataTree, sessions: Map<SessionId, Millis>): Re
   return { tree, sessions, lastZxid, committed: [], snapshot: undefined, txnsReplayed: 0, digestMismatches: 0 };
 }
 
+/** The tree in memory is still the server's history. */
+class FailureBeforeChange extends StorageError {}
+
+function* beforeChange(step: DiskJob): DiskJob {
+  const error = yield* attempt(step);
+  if (error instanceof StorageError) throw new FailureBeforeChange(error.message, error.code);
+}
+
 function run(cx: Context, host: RoleHost, done: Installed, job: (io: DiskIo) => DiskJob<InstallResult>): RunningJob {
   invariant(!host.log.syncing && !host.log.unsynced, "the log is idle while a history is replaced");
   return host.disk.run(cx, job, (then, result) => {
-    if (result instanceof StorageError) then.halt(EXIT_DATA_DIRECTORY, result.message);
+    if (result instanceof FailureBeforeChange && isRemoval(result, host.config)) host.leave(then, result.message);
+    else if (result instanceof StorageError) then.halt(EXIT_DATA_DIRECTORY, result.message);
     else done(then, result);
   });
 }

@@ -317,6 +317,7 @@ runbookTest(
     await expect.poll(status, { timeout: 60_000 }).toContain("snapshot.ffff has appeared");
     await steps.run(site, only, 0);
     await expect.poll(status, { timeout: 60_000 }).not.toContain("Waiting");
+    expect(await steps.run(site, only, "vivarium data verify zoo.cfg")).toContain("Recovery succeeds");
     await only.stop();
     await site.serve(only);
     await site.expectServed([only], { kept: 20 });

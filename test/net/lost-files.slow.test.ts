@@ -147,6 +147,18 @@ describe("a single server", () => {
     expect(JSON.stringify(await diagnose(site.file, {}))).toContain("a server is running on this directory");
   });
 
+  test.each(["at once", "after it has refused writes"])("that cannot list its files exits with 3, %s", async (when) => {
+    const { site, zk } = await withNodes(1);
+    const denied = Object.assign(new Error("EACCES: permission denied"), { code: "EACCES" });
+    const spy = vi.spyOn(fs.promises, "readdir").mockRejectedValue(denied);
+    onTestFinished(() => spy.mockRestore());
+    if (when !== "at once") {
+      await logs(site, "taking no writes");
+      await expect(zk.create("/refused")).rejects.toMatchObject({ code: "NOTREADONLY" });
+    }
+    expect(await site.server.stop()).toMatchObject({ code: 3, reason: expect.stringContaining("EACCES") });
+  });
+
   posix("refuses writes while its files cannot be written, and takes them again afterwards", async () => {
     const { site, zk } = await withNodes(5);
     remove(site.path("data/version-2"));

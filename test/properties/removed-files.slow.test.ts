@@ -91,3 +91,18 @@ describe.each([1, 3])("another process removes any files of %i running servers",
     expect(Math.min(seen.whole, seen.damaged)).toBeGreaterThan(50);
   });
 });
+
+test("a second removal, during the election that follows a leader's repair, halts no member", () => {
+  const property = fc.property(settings, fc.nat(200), (given, delay) => {
+    const world = new BusyServers({ ...given, servers: 3 });
+    world.remove(world.ensemble.host(world.ensemble.leader()));
+    // With all members at the same txn the next synchronization is a DIFF, which needs no old file.
+    world.isWriting = false;
+    world.until(() => world.suspended.size > 0);
+    strike(world, undefined, { after: delay, eighths: 9, from: [0, 1, 2] });
+    world.pass(1100);
+    world.untilServing();
+    world.expectRestart();
+  });
+  fc.assert(property, RUNS);
+});

@@ -1,8 +1,10 @@
 /** Decides which changes by other processes matter to a restart, and whether the server may write its files again. */
 import type { DirectoryName, FileEntry, FileName, InspectedFile, Inspection } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
+import type { ServerConfig } from "../../config.ts";
+import type { StorageError } from "../disk-runner.ts";
 import { EPOCH_FILES } from "../epochs.ts";
-import { baseNameOf, LINEAGE_FILE, logsIn, REWRITE_NOTE, snapshotsIn } from "../files.ts";
+import { baseNameOf, LINEAGE_FILE, logsFrom, logsIn, REWRITE_NOTE, snapshotsIn } from "../files.ts";
 import { marksIn } from "../history-marks.ts";
 import { isHistoryFile } from "./ledger.ts";
 
@@ -15,6 +17,10 @@ export interface Needs {
   readonly skipped: readonly FileName[];
   /** Whether no log has both this txn and a later one. */
   readonly endsLog: (zxid: Zxid) => boolean;
+  /** The last txn that the server has logged. */
+  readonly last: number;
+  /** Whether a suspect has been there for so long, without any loss, that it is no part of a restore. */
+  readonly isFamiliar: (name: string) => boolean;
 }
 
 export interface Change {
@@ -27,31 +33,40 @@ export interface Assessment {
   readonly losses: readonly Change[];
   /** Signs of an operator's restore, another server or an unmounted volume. While there is one, nothing is written. */
   readonly conflicts: readonly Change[];
+  /** Other files that no restart reads, such as an old snapshot that was compressed. Beside a loss they are conflicts. */
+  readonly suspects: readonly Change[];
 }
 
 export function assess({ files, directories }: Inspection, needs: Needs): Assessment {
   const own = files.filter(({ state }) => state !== "unknown");
   const base = snapshotsIn(entriesFor(own)).find(({ file }) => !needs.skipped.includes(file));
   const needed = neededFiles(own, base, needs);
+  const read = needs.isDamaged ? new Set<FileName>() : filesOfRestart(files, base?.zxid ?? -1, needs);
   const losses: Change[] = [];
   const conflicts: Change[] = [];
-  /** Harmless alone, such as an old snapshot that was compressed. Beside a loss they may be part of a restore. */
   const suspects: Change[] = [];
   for (const { directory: name, state } of directories)
     (state === "removed" ? losses : conflicts).push({ name, state });
   for (const { file: name, state } of files) {
     if (state === "intact") continue;
     if (state === "unknown") {
-      const wouldBeRead = !needs.isDamaged && zxidOf(name) > (base?.zxid ?? -1);
-      if (holdsHistory(name) || isHostFile(name)) (wouldBeRead ? conflicts : suspects).push({ name, state });
+      if (read.has(name)) conflicts.push({ name, state });
+      else if (holdsHistory(name) || isHostFile(name)) suspects.push({ name, state });
     } else if (state === "replaced" && holdsHistory(name))
       (needed.has(name) ? conflicts : suspects).push({ name, state });
     else if (needed.has(name)) losses.push({ name, state });
   }
   // Only the lock of another server makes it unsafe to take a lost lock again.
   const isHistoryAffected = conflicts.length > 0 || losses.some(({ name }) => !isHostFile(name));
-  const relevant = suspects.filter(({ name }) => isHistoryAffected || (losses.length > 0 && isHostFile(name)));
-  return { losses, conflicts: [...conflicts, ...relevant] };
+  const relevant = suspects.filter(({ name }) =>
+    isHostFile(name) ? losses.length > 0 : isHistoryAffected && !needs.isFamiliar(name),
+  );
+  return { losses, conflicts: [...conflicts, ...relevant], suspects };
+}
+
+/** Whether a write has failed for a cause that the next check repairs. A halt would discard the copy in memory. */
+export function isRemoval(error: StorageError | undefined, { description }: ServerConfig): boolean {
+  return error?.code === "missing" && description.canInspect?.() === true;
 }
 
 /** A file beside `version-2`, such as the lock. Only the host can write it. */
@@ -89,8 +104,13 @@ function holdsHistory(file: FileName): boolean {
   return isHistoryFile(file) || [...EPOCH_FILES, LINEAGE_FILE, REWRITE_NOTE].includes(file);
 }
 
-/** -1 unless it is a snapshot or a log. */
-function zxidOf(file: FileName): number {
-  const entries = entriesFor([{ file }]);
-  return [...snapshotsIn(entries), ...logsIn(entries)][0]?.zxid ?? -1;
+/** The files that would change or stop a restart from the snapshot `base`, if another process had written them. */
+function filesOfRestart(files: readonly InspectedFile[], base: number, { last }: Needs): Set<FileName> {
+  const entries = entriesFor(files.filter(({ state }) => state !== "removed"));
+  const read = [
+    ...snapshotsIn(entries).filter(({ zxid }) => zxid > base),
+    ...logsFrom(logsIn(entries), (base + 1) as Zxid),
+    ...marksIn(entries).filter(({ zxid }) => zxid > last),
+  ];
+  return new Set([REWRITE_NOTE, ...read.map(({ file }) => file)]);
 }

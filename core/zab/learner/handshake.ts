@@ -15,6 +15,7 @@ import {
   writeLearnerInfo,
   writePacket,
 } from "../../protocol/quorum-packets.ts";
+import { isRemoval } from "../../storage/lost-files/assessment.ts";
 import type { RoleHost } from "../role.ts";
 import { invariant } from "../../invariant.ts";
 
@@ -84,7 +85,7 @@ export function answerEpoch(
     return "answered";
   }
   epochs.setAccepted(cx, epoch, (then, ok) => {
-    if (!ok) return then.halt(EXIT_DATA_DIRECTORY, epochs.writeFailure);
+    if (!ok) return onEpochFailed(then, host);
     promised();
   });
   return "promising";
@@ -95,7 +96,13 @@ export function adoptEpoch(cx: Context, host: RoleHost, epoch: number, then: (cx
   invariant(host.epochs.accepted >= epoch, "a learner adopts only an epoch that it has accepted");
   if (host.epochs.current >= epoch) return then(cx);
   host.epochs.setCurrent(cx, epoch, (later, ok) => {
-    if (!ok) return later.halt(EXIT_DATA_DIRECTORY, host.epochs.writeFailure);
+    if (!ok) return onEpochFailed(later, host);
     then(later);
   });
+}
+
+function onEpochFailed(cx: Context, host: RoleHost): void {
+  const { diskError, writeFailure } = host.epochs;
+  if (isRemoval(diskError, host.config)) host.leave(cx, writeFailure);
+  else cx.halt(EXIT_DATA_DIRECTORY, writeFailure);
 }

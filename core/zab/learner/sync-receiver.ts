@@ -121,7 +121,15 @@ export class SyncReceiver {
     this.#snapshot = undefined;
     tree.lastProcessedZxid = snapshot.zxid;
     const sessions = bugs.sessionsNotSynced ? new Map<SessionId, Millis>() : reader.sessions;
-    const received = { tree, sessions, fuzzyEnd, epoch, theirs, keeping: snapshot.keeping(tree) };
+    const received = {
+      tree,
+      sessions,
+      fuzzyEnd,
+      epoch,
+      theirs,
+      keeping: snapshot.keeping(tree),
+      isTreeFreed: this.#isFreed,
+    };
     if (bugs.treeKeptAfterHalfSnap) this.#host.replaceDatabase(cx, databaseOf(tree, sessions));
     this.#begin(cx, () => installSnapshot(cx, this.#host, received, this.#onInstalled));
   }

@@ -11,7 +11,15 @@ function verdictOn(listing, needs = {}) {
   const files = listing
     .split(" ")
     .map((word) => ({ file: fileOf(word.replace(/^\W/, "")), state: STATES[word[0]] ?? "intact" }));
-  const all = { isMember: true, isDamaged: false, skipped: [], endsLog: () => false, ...needs };
+  const all = {
+    isMember: true,
+    isDamaged: false,
+    skipped: [],
+    endsLog: () => false,
+    last: 9,
+    isFamiliar: () => false,
+    ...needs,
+  };
   const { losses, conflicts } = assess({ kind: "inspected", files, directories: [] }, all);
   return conflicts.length > 0 ? "conflict" : losses.length > 0 ? "loss" : "harmless";
 }
@@ -32,7 +40,12 @@ test.each([
   ["~snapshot.5", "conflict"],
   ["~snapshot.0 +snapshot.1.gz snapshot.5", "harmless"],
   ["+snapshot.1 -snapshot.5", "conflict"],
+  ["+snapshot.1.gz -snapshot.5", "loss", { isFamiliar: () => true }],
   ["snapshot.5 +log.6", "conflict"],
+  ["+snapshot.0 +log.1 snapshot.5", "conflict"],
+  ["+log.1 snapshot.5 log.6", "harmless"],
+  ["snapshot.5 +newestLog.500", "conflict"],
+  ["snapshot.5 +newestLog.1", "harmless"],
   ["snapshot.5 +log.6", "harmless", { isDamaged: true }],
   ["+snapshot.1.gz snapshot.5 -lock", "loss"],
   ["snapshot.5 -lock +other.lock", "conflict"],
