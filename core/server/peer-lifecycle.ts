@@ -320,6 +320,7 @@ export class PeerLifecycle {
     const leader = role.describe().leader ?? this.#parts.myId;
     cx.facts.role(kind, epoch);
     cx.facts.log("info", kind, { epoch, leader, zxid: formatZxid(tree.lastProcessedZxid), sessions: sessions.size });
+    this.#isSnapshotDue ||= roleState.snapshots.wasDropped;
     if (this.#isSnapshotDue) roleState.snapshots.take(cx, this.recovered.committedLog.max);
     this.#isSnapshotDue = false;
     this.rejoin.joined.onServing(cx, leader);
@@ -380,6 +381,7 @@ export class PeerLifecycle {
     const { epochs, repair } = this.#parts;
     const { log } = this.recovered;
     if (snapshots?.abandon(cx) === false) return false;
+    this.#isSnapshotDue ||= snapshots?.wasDropped === true;
     // The next leader must hear of an epoch that is being accepted, or it could choose one that this server refuses.
     if (epochs.isWriting || repair.isFinishing) return false;
     if (next.kind === "stop" && this.#membership.isWriting) return false;

@@ -95,6 +95,7 @@ export class PeerRoleHost implements RoleHost {
   /** Does nothing during synchronisation, which may replace the database at any moment. */
   takeSnapshot(cx: Context, rolledAt?: Zxid): void {
     const { active } = this.#life;
+    if (active?.kind === "syncing" && rolledAt !== undefined) active.roleState.snapshots.wasDropped = true;
     if (active?.kind !== "serving") return;
     if (rolledAt === undefined) active.roleState.snapshots.take(cx, this.committedLog.max);
     else active.roleState.snapshots.takeAt(cx, rolledAt);

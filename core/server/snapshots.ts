@@ -25,6 +25,11 @@ export class Snapshots {
   #purgeAt: Millis;
   /** The last txn of a log that was rolled for a snapshot, until it is applied. */
   #dueZxid: Zxid | undefined;
+  /**
+   * A snapshot came due during synchronization, or was abandoned. A member makes up for it when it next begins to
+   * serve. Otherwise a series of short roles could drop every snapshot, and no log would ever be purged.
+   */
+  wasDropped = false;
 
   constructor(state: ServerState, disk: DiskRunner, now: Millis) {
     this.#state = state;
@@ -55,6 +60,7 @@ export class Snapshots {
   /** `zxid` is the last txn applied. It differs from the tree's zxid on a leader that has just begun its epoch. */
   take(cx: Context, zxid: Zxid = this.#state.tree.lastProcessedZxid): void {
     if (this.#current !== undefined) return;
+    this.wasDropped = false;
     const { tree, sessions, config, limits, bugs, stats } = this.#state;
     const startedAt = cx.now;
     const writer = new SnapshotWriter(tree, sessions.committed(), zxid, config, bugs);
@@ -79,9 +85,11 @@ export class Snapshots {
    * which a TRUNC or SNAP must not race with: ask again after the next disk operation.
    */
   abandon(cx: Context): boolean {
+    this.wasDropped ||= this.#dueZxid !== undefined;
     this.#dueZxid = undefined;
     if (this.#purging !== undefined) this.#purging.isAbandoned = true;
     if (this.#purging !== undefined || this.#current?.writer.isFinishing) return false;
+    this.wasDropped ||= this.#current !== undefined;
     this.#current?.job.cancel();
     this.#current?.writer.abandon(cx);
     this.#current = undefined;
@@ -120,6 +128,7 @@ export class Snapshots {
     verifyRunning(audit, "a snapshot", this.#current?.job);
     const applied = this.#state.tree.lastProcessedZxid;
     audit.holds((this.#dueZxid ?? Infinity) > applied, "a snapshot waits only for a txn that is not applied");
+    audit.holds(!this.wasDropped || this.#dueZxid === undefined, "a dropped snapshot is made up for before the next");
     if (this.#current !== undefined) audit.mayIterate();
     audit.holds(this.#purging === undefined || audit.diskOperations > 0, "a purge waits for the disk");
   }

@@ -292,9 +292,10 @@ export class StandaloneActor implements Actor, PortServer, LogSink {
   /** Writes wait for the first attempt at a repair. If that fails, they are refused until a later one succeeds. */
   #onFilesChecked(cx: Context, hasResumed: boolean): void {
     if (!hasResumed && this.#files.obstacle === undefined) return;
-    const { log, logAndSync } = this.#serving!;
+    const { log, logAndSync, role } = this.#serving!;
     if (hasResumed) {
       logAndSync.onResumed(cx);
+      if (role.snapshots.wasDropped) role.snapshots.take(cx);
       this.#onWritable(cx);
     } else {
       log.dropHeld();
