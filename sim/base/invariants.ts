@@ -87,6 +87,10 @@ const TABLE = {
     "files are written correctly",
     "Every file that a server writes has its format, and the values that the history gives it.",
   ],
+  F7: [
+    "snapshots need no earlier log",
+    "A periodic snapshot and the logs that begin after its zxid recover the whole tree.",
+  ],
   F8: [
     "removed files are noticed",
     "A server notices a removal within 10 s, neither acknowledges nor votes until its repair, and raises no false alarm.",

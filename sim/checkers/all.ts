@@ -12,6 +12,7 @@ import { LogCorruption } from "./log-corruption.ts";
 import type { FilesOf } from "./disk-truth.ts";
 import { DiskTruth } from "./disk-truth.ts";
 import { OneLeader } from "./one-leader.ts";
+import { PeriodicSnapshots } from "./periodic-snapshots.ts";
 import { CrashRecovery } from "./recovery.ts";
 import { Repairs } from "./repairs.ts";
 import { Following } from "./following.ts";
@@ -43,8 +44,19 @@ export function ensembleCheckers(
   const repairs = new Repairs(report, truth, electorate);
   const recovery = new CrashRecovery(report, agreement, (host) => truth.isInRepair(host));
   const corruption = new LogCorruption(report, truth, filesOf);
+  const periodic = new PeriodicSnapshots(report, truth);
   // In dependency order: a checker observes an event before the checkers that query it.
-  const all: readonly Checker[] = [truth, leaders, agreement, commits, repairs, following, recovery, corruption];
+  const all: readonly Checker[] = [
+    truth,
+    leaders,
+    agreement,
+    commits,
+    repairs,
+    following,
+    recovery,
+    corruption,
+    periodic,
+  ];
   const restores: Observer = {
     onDiskOp(host, request) {
       const restored = restoreNotedBy(request);

@@ -129,6 +129,16 @@ export class DiskTruth implements Checker {
     }
     return false;
   }
+  /** The name of a log that has txns both up to `zxid` and after it. With `only`, no other file is considered. */
+  logAcross(host: string, zxid: number, only?: string): string | undefined {
+    const { files } = this.#servers.of(host);
+    for (const name of only === undefined ? files.keys() : [this.#names.of(only).name]) {
+      const entries = files.get(name)?.entries ?? [];
+      if (entries.length > 0 && entries[0]!.zxid <= zxid && zxid < entries.at(-1)!.zxid)
+        return name.slice(name.lastIndexOf("/") + 1);
+    }
+    return undefined;
+  }
   hasDurableTxns(host: string, file: string): boolean {
     const state = this.#servers.of(host).files.get(normalize(file));
     return state !== undefined && state.isLinked && state.entries.some(({ end }) => end <= state.synced);

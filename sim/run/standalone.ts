@@ -34,6 +34,7 @@ import { FileContents } from "../checkers/disk/file-contents.ts";
 import { writeOrder } from "../checkers/disk/write-order.ts";
 import { Fallbacks } from "../checkers/fallbacks.ts";
 import { Files } from "../checkers/files.ts";
+import { PeriodicSnapshots } from "../checkers/periodic-snapshots.ts";
 import { WaiverTracker } from "../checkers/waivers/tracker.ts";
 import { checkBusyWaiting } from "../checkers/busy-waiting.ts";
 import type { CreateProbes, ProbeRunner } from "./probe-runner.ts";
@@ -73,6 +74,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   const log = new StandaloneLog(SERVER, report);
   const disks: DiskTruth = diskRecordOf(scenario, () => world);
   const files: Files = new Files(scenario.config, () => world, disks, report);
+  const periodic = new PeriodicSnapshots(report, disks);
   const removedFiles: RemovedFiles = new RemovedFiles(disks, () => world, report);
   const admin = new Admin(() => world);
   admin.onBackup = (zxid) => log.onBackup(zxid);
@@ -98,6 +100,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
       files,
       log,
       disks,
+      periodic,
       new Fallbacks(disks, report, recoveries.explainDigest),
       removedFiles,
       marks,
@@ -232,6 +235,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   premises
     .set(STEP_PREMISE, handshakes.premises)
     .set(RECOVERY_PREMISE, recoveries.premises)
+    .set(periodic.name, periodic.premises)
     .set("F8", removedFiles.premises)
     .set("V1", derived.auditAll());
   const uncheckedSteps = [
