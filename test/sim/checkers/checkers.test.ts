@@ -22,9 +22,16 @@ function history(): EventScript {
 
 test("a correct history has no violation, and exercises every checker", () => {
   const script = history().crash("a").fact("a", "recovered", z(1, 2), z(1, 2));
+  script.snapshot("b", "data/version-2/snapshot.200000001", new Uint8Array(0));
   expect(script.violations).toEqual([]);
   const { all, repairs } = script.checkers;
   for (const checker of all.filter((one) => one !== repairs)) expect(checker.premises, checker.name).toBeGreaterThan(0);
+});
+
+test("reports a log that continues after a periodic snapshot, but not after one that begins a role (F7)", () => {
+  const at = (zxid: string) => history().snapshot("b", `data/version-2/snapshot.${zxid}`, new Uint8Array(0));
+  expect(at("200000001").broadcast("b", z(2, 2), ["c"]).violations[0]).toMatch(/^F7: b .* at 2:1, but log\.1 holds/);
+  expect(at("100000002").broadcast("b", z(2, 2), ["c"]).violations).toEqual([]);
 });
 
 test("reports an epoch that is established twice, by any server (I2)", () => {
