@@ -42,7 +42,7 @@ test.each([
   [
     "F6 .*its digest",
     around(SnapshotWriter, "write", (write, writer, ...args) => {
-      writer.fuzzyEnd = { zxid: writer.zxid && writer.zxid + 1, high: 1, low: 1 };
+      writer.fuzzyEnd = { zxid: writer.zxid, high: 1, low: 1 };
       return write(...args);
     }),
   ],
