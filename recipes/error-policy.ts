@@ -33,6 +33,27 @@ export function callSafely(onError: ErrorHandler | undefined, call: () => unknow
   catching(call, onError ?? ((error) => Promise.reject(error as Error)));
 }
 
+/** Calls a callback that was given the recipe's `signal`. Throws or rejects as it does, unless that abort is the cause. */
+export function exceptAbort(signal: AbortSignal, call: () => unknown): unknown {
+  const rethrow = (error: unknown): void => {
+    if (!signal.aborted || !isCausedBy(error, signal.reason)) throw error;
+  };
+  try {
+    const result = call() as Partial<PromiseLike<unknown>> | undefined;
+    return typeof result?.then === "function" ? Promise.resolve(result).catch(rethrow) : result;
+  } catch (error) {
+    return rethrow(error);
+  }
+}
+
+/** `fetch` rejects with the reason, and Node's modules with an AbortError whose cause it is. Some libraries drop the cause. */
+function isCausedBy(error: unknown, reason: unknown, depth = 8): boolean {
+  const { name, code, cause } = (error ?? {}) as { name?: unknown; code?: unknown; cause?: unknown };
+  if (error === reason) return true;
+  if (cause === undefined) return name === "AbortError" || code === "ERR_CANCELED";
+  return depth > 0 && isCausedBy(cause, reason, depth - 1);
+}
+
 /** Reports an error that is dealt with elsewhere, so a handler that rethrows it does not end the process. */
 export function giveNotice(onError: ErrorHandler, error: unknown): void {
   catching(

@@ -5,7 +5,7 @@ import type { AcquireOptions } from "./require.ts";
 import { callbackOf, lenientSignalOf, signalOf } from "./require.ts";
 import type { Sessions } from "./sessions.ts";
 import { Signal, unlessAborted } from "./waiting.ts";
-import { callSafely, policyOf } from "./error-policy.ts";
+import { callSafely, exceptAbort, policyOf } from "./error-policy.ts";
 import type { PolicyOptions } from "./error-policy.ts";
 import { warnOfUnknownOptions } from "../core/client/options.ts";
 
@@ -13,7 +13,8 @@ import { warnOfUnknownOptions } from "../core/client/options.ts";
 export interface LatchOptions extends CandidateOptions {
   /**
    * Called with each term as it begins; `term.signal` aborts if leadership is lost. If it throws or rejects, `onError`
-   * receives the error and the term goes on. To resign, call `term.release()`.
+   * receives the error and the term goes on. To resign, call `term.release()`. A rejection that the abort of
+   * `term.signal` has caused is no error.
    */
   readonly onElected?: ((term: Lock) => void) | undefined;
 }
@@ -83,8 +84,9 @@ export class LeaderLatch implements AsyncDisposable {
       this.#elected.notify();
       this.#elected = new Signal();
       // Without a handler, a throw ends the latch.
-      if (onError === undefined) onElected?.(term);
-      else callSafely(onError, () => onElected?.(term));
+      const notify = (): unknown => exceptAbort(term.signal, () => onElected?.(term));
+      if (onError === undefined) notify();
+      else callSafely(onError, notify);
       await term.ended({ signal }).catch(() => {});
       if (term.signal.aborted) await new Promise((resolve) => setTimeout(resolve, RELEASE_DELAY));
     };

@@ -74,7 +74,9 @@ export const BACKGROUND = {
     let term, running;
     const run = () =>
       (running ??= election
-        .run((each) => (term = each).ended({ signal: stop.signal }), { signal: stop.signal })
+        .run((each) => (term = each).ended({ signal: stop.signal }).then(() => each.signal.throwIfAborted()), {
+          signal: stop.signal,
+        })
         .catch((error) => {
           running = undefined;
           // A server's refusal ends the run visibly, and the next use starts another.

@@ -1,10 +1,11 @@
 /** With `onError`, each error goes there, no call hangs, and each recipe works again after the faults. */
+import timers from "node:timers/promises";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { OPEN_ACL_UNSAFE, READ_ACL_UNSAFE, ZooKeeperError } from "../../core/client/index.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { open } from "../../net/client.ts";
-import { Sessions } from "../../recipes/index.ts";
+import { LeaderLatch, Sessions } from "../../recipes/index.ts";
 import { forAll } from "../../testing/fast-check.ts";
 import { simulate } from "../../testing/index.ts";
 import { sized } from "../support/size.ts";
@@ -35,6 +36,16 @@ const openThat = (behave) => async (run) => {
   expect(calls, "attempts to open a session").toBeLessThan(10);
 };
 
+const onAbort = (errorOf) => (signal) =>
+  new Promise((_, reject) => signal.addEventListener("abort", () => reject(errorOf(signal.reason))));
+/** The ways in which work ends when its signal aborts. */
+const FOLLOWERS = {
+  "Node's timer": (signal) => timers.setTimeout(1e9, undefined, { signal, ref: false }),
+  "the reason": onAbort((reason) => reason),
+  "an error with that cause": onAbort((cause) => new Error("the job has failed", { cause })),
+  "an AbortError without a cause": onAbort(() => new DOMException("aborted", "AbortError")),
+};
+
 const EVENTS = {
   "a callback throws": callbackThat(throws),
   "a callback rejects": callbackThat(rejects),
@@ -47,6 +58,12 @@ const EVENTS = {
   async "the session expires in an outage"({ world }) {
     world.partition([["ann"], world.servers], 5000);
     await world.sleep(5000);
+  },
+  async "a callback follows the signal of a term that is lost"(run) {
+    run.callback = (given) => given?.signal && FOLLOWERS["Node's timer"](given.signal);
+    await run.use();
+    run.callback = undefined;
+    await EVENTS["the session expires in an outage"](run);
   },
   async "onError rejects with an outage"(run) {
     run.onError = (error) => (error.code === "CONNECTIONLOSS" ? rejects(error) : undefined);
@@ -100,13 +117,14 @@ function check(world, name, events, { isAwaited, connectTimeout }) {
         await Promise.all([used, world.until(() => isDone, 40_000)]);
       },
     };
-    const { recipe, use } = BACKGROUND[name]({ sessions, onError, until, callback: () => run.callback?.() });
+    const { recipe, use } = BACKGROUND[name]({ sessions, onError, until, callback: (given) => run.callback?.(given) });
     await run.use();
     for (const event of events) {
       await EVENTS[event](run);
       await run.use();
     }
     expect(reported.filter((error) => thrown.includes(error))).toEqual(thrown);
+    expect(reported.filter(({ name: kind }) => kind === "AbortError" || kind === "LostError")).toEqual([]);
     await recipe.close();
     await sessions.close();
   });
@@ -130,3 +148,24 @@ test.each(RECIPES)("%s works again after any events, however Sessions connects",
     (world, events, how) => check(world, name, events, how),
   ),
 );
+
+const loseTerm = (follow) =>
+  simulate({ ...OPTIONS, runs: 1, shrinkFor: 0 }, (world) => {
+    world.process("ann", async ({ connect }) => {
+      await using sessions = new Sessions((carried) => connect({ sessionTimeout: 2000, ...carried }));
+      await using latch = new LeaderLatch(sessions, "/app", { onElected: ({ signal }) => follow(signal) });
+      const first = await latch.elected();
+      await EVENTS["the session expires in an outage"]({ world });
+      expect((await latch.elected()).token).toBeGreaterThan(first.token);
+    });
+  });
+
+test.each(Object.keys(FOLLOWERS))("without onError, a latch leads again after onElected ends with %s", (how) =>
+  loseTerm(FOLLOWERS[how]),
+);
+
+test("another error of onElected after a lost term is still unhandled", async () => {
+  await expect(loseTerm(onAbort(() => new Error("a mistake in the cleanup")))).rejects.toThrow(
+    "a mistake in the cleanup",
+  );
+});
