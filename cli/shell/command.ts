@@ -31,7 +31,7 @@ interface ShellOptions {
 
 const HELP = `
 Options, as zkCli has them (one dash or two):
-  -server host:port[,...][/chroot]   where to connect (localhost:2181)
+  -server host:port[,...][/chroot]   where to connect (localhost:2181), or dns-srv://NAME[/chroot]
   -timeout ms                        the session's timeout (30000, or 30s)
   -r                                 allow read-only servers
   -waitforconnection                 wait for a connection before running commands

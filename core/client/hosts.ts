@@ -19,20 +19,26 @@ const ATTEMPTS_PER_RECORD = 3;
 
 /**
  * Parses `host[:port][,…][/chroot]`, with IPv6 addresses in brackets. A name such as `_zookeeper._tcp.example.com`
- * without a port is an SRV record: it gets port 0, and is listed three times. Throws `BADARGUMENTS`.
+ * without a port is an SRV record: it gets port 0, and is listed three times. So is the name in Apache's
+ * `dns-srv://NAME[/chroot]`. Throws `BADARGUMENTS`.
  */
 export function parseConnectString(text: string): ConnectString {
   if (typeof text !== "string") throw badArguments("hosts must be a string, such as host:port,host:port/chroot");
-  if (text.includes("://")) throw badArguments(`"${text}" is a URL; write host:port,host:port/chroot`);
-  const slash = text.indexOf("/");
-  const list = slash < 0 ? text : text.slice(0, slash);
-  const chroot = slash < 0 ? "/" : text.slice(slash);
+  const rest = text.replace(/^\s*dns-srv:\/\//i, "");
+  if (rest.includes("://"))
+    throw badArguments(`"${text}" is a URL; write host:port,host:port/chroot or dns-srv://NAME/chroot`);
+  const slash = rest.indexOf("/");
+  const list = slash < 0 ? rest : rest.slice(0, slash);
+  const chroot = slash < 0 ? "/" : rest.slice(slash);
+  const isSrv = rest !== text;
+  if (isSrv && !/^[\w.-]+\s*$/.test(list))
+    throw badArguments(`dns-srv:// takes one name without a port, not "${list}"`);
   const problem = pathFault(chroot);
   if (problem !== undefined) throw badArguments(`chroot: ${problem}`, chroot);
   const servers: Address[] = [];
   for (const part of list.split(",")) {
     const server = part.trim();
-    if (isRecord(server)) for (let i = 0; i < ATTEMPTS_PER_RECORD; i++) servers.push(`${server}:0` as Address);
+    if (isSrv || isRecord(server)) for (let i = 0; i < ATTEMPTS_PER_RECORD; i++) servers.push(`${server}:0` as Address);
     else if (server !== "") servers.push(parseServer(server));
   }
   if (servers.length === 0) throw badArguments(`no server in "${text}"`);
