@@ -14,6 +14,7 @@ import type { Zxid } from "../base/zxid.ts";
 import type { Reader } from "../jute/reader.ts";
 import { Code } from "../protocol/codes.ts";
 import { readConnectResponse } from "../protocol/headers.ts";
+import type { Addresses } from "./addresses.ts";
 import { Backoff } from "./backoff.ts";
 import type { Failure } from "./backoff.ts";
 import { IGNORED } from "./calls.ts";
@@ -135,6 +136,10 @@ export class Client implements Actor {
     return this.#role.kind === "connected" ? this.#role.server : undefined;
   }
 
+  /** @internal For the host, which resolves names. */
+  get addresses(): Addresses {
+    return this.#hosts.addresses;
+  }
   /** @internal */
   get refusedHandshakes(): number {
     return this.#refusedHandshakes;
@@ -276,7 +281,7 @@ export class Client implements Actor {
     if (!this.#isCurrent(conn)) return;
     if (this.#role.kind === "handshaking") this.#refusedHandshakes++;
     const why = LOSS_CAUSES[cause] ?? "the server closed the connection";
-    const failure = cause === "refused" || cause === "unreachable" ? "down" : "rejected";
+    const failure = cause === "refused" || cause === "unreachable" || cause === "local" ? "down" : "rejected";
     this.#onConnectionLost(cx, detail === undefined ? why : `${why}: ${detail}`, failure);
   }
 
@@ -389,7 +394,7 @@ export class Client implements Actor {
     });
     const { saslMechanism } = this.#config;
     if (saslMechanism === undefined) return this.#onSessionReady(cx, role, response.readOnly);
-    this.#login = new Login(saslMechanism(role.server), response.readOnly);
+    this.#login = new Login(saslMechanism(this.#hosts.located), response.readOnly);
     this.#continueLogin(cx, role);
   }
 
@@ -429,6 +434,7 @@ export class Client implements Actor {
     if (role.kind === "connected") cx.facts.log("warn", "connection lost", { server: role.server, why });
     if (this.#closing !== undefined) return this.#endClosed(cx);
     this.#disconnect(cx, failure !== "other");
+    if (role.kind === "connected") this.addresses.onLost();
     const attempted = role.kind !== "connected" && "server" in role ? role.server : undefined;
     // An attempt without delay may come before an election has ended. It must not use up the patience of waiting
     // calls, nor the turn of a server that is up.
@@ -446,8 +452,8 @@ export class Client implements Actor {
 
   #moveTo(cx: Context, server: Address): void {
     if (this.#role.kind !== "connected") return;
-    this.#hosts.prefer(server);
-    // Subject to the backoff: the name may resolve to several servers, some without a quorum.
+    this.#hosts.prefer(server, "probed");
+    // Subject to the backoff: a load balancer may lead to several servers, some without a quorum.
     this.#onConnectionLost(cx, "another server has a quorum");
   }
 
@@ -506,4 +512,5 @@ const LOSS_CAUSES: Readonly<Record<string, string>> = {
   refused: "the server refused the connection",
   unreachable: "the server cannot be reached",
   reset: "the connection was reset",
+  local: "the client cannot connect",
 };

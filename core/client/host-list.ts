@@ -9,23 +9,28 @@
 import type { Address } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
 import { invariant } from "../invariant.ts";
+import { Addresses } from "./addresses.ts";
 import type { Failure } from "./backoff.ts";
 
 /** While attempts alternate, this many share the third of the session timeout that a silent connection leaves. */
 const SHORT_ATTEMPTS = 4;
 
 export class HostList {
+  readonly addresses: Addresses;
   readonly #prng: Prng;
   /** Never empty. In both lists the next server is the first. */
   #known: Address[] = [];
   #listed: Address[] = [];
   #isListedNext = false;
   #wasListed = false;
+  /** Why the next server is preferred, if it is. */
+  #preference: "rejected" | "probed" | undefined;
   /** Since the last connection. */
   #attempts = 0;
 
   constructor(servers: readonly Address[], prng: Prng) {
     this.#prng = prng;
+    this.addresses = new Addresses(prng.fork("addresses"));
     this.replace(servers);
   }
 
@@ -72,7 +77,18 @@ export class HostList {
     this.#attempts++;
     this.#wasListed = this.#isListedNext;
     this.#isListedNext = !this.#wasListed && this.#listed.length > 0;
-    return rotate(this.#wasListed ? this.#listed : this.#known, 1).at(-1)!;
+    const servers = this.#wasListed ? this.#listed : this.#known;
+    const passed = this.#preference === undefined ? this.addresses.indexOfNext(servers) : 0;
+    const server = rotate(servers, passed + 1).at(-1)!;
+    this.addresses.begin(server, this.#preference === "probed");
+    this.#preference = undefined;
+    return server;
+  }
+
+  /** The server of the current attempt. For an SRV record that is its target. */
+  get located(): Address {
+    const [server, target] = this.addresses.path;
+    return server!.endsWith(":0") ? (target ?? server!) : server!;
   }
 
   /** `server` has accepted the session. */
@@ -81,6 +97,7 @@ export class HostList {
     if (at >= 0) this.#known.push(...this.#listed.splice(at, 1));
     this.#isListedNext = false;
     this.#attempts = 0;
+    this.addresses.onConnected();
   }
 
   /** Passes over `server` if it is the next known one. */
@@ -88,8 +105,9 @@ export class HostList {
     if (this.#known[0] === server) rotate(this.#known, 1);
   }
 
-  /** Makes `server` the next one. */
-  prefer(server: Address): void {
+  /** Makes `server` the next one. After a probe, the next attempt also takes the address that has answered. */
+  prefer(server: Address, why: "rejected" | "probed" = "rejected"): void {
+    this.#preference = why;
     this.#isListedNext = this.#listed.includes(server);
     const servers = this.#isListedNext ? this.#listed : this.#known;
     rotate(servers, servers.lastIndexOf(server));
