@@ -6,8 +6,10 @@ import type { Facts } from "../core/actor.ts";
 import { NO_FACTS } from "../core/actor.ts";
 import { warnOfUnknownOptions, warnOnce } from "../core/base/warnings.ts";
 import type { OptionNames } from "../core/base/warnings.ts";
+import type { Client } from "../core/client/client.ts";
 import { DEFAULT_CLIENT_CONFIG } from "../core/client/config.ts";
 import { rethrowToCaller } from "../core/client/delivery.ts";
+import { isSuccessor } from "../core/client/opener.ts";
 import { CLIENT_OPTIONS } from "../core/client/options.ts";
 import { badArguments } from "../core/client/errors.ts";
 import type { ClientOptions } from "../core/client/options.ts";
@@ -16,6 +18,7 @@ import { DigestService, initiateDigest } from "../core/protocol/digest-md5.ts";
 import { clientDialling } from "./client-dialling.ts";
 import type { ClientDiallingOptions } from "./client-dialling.ts";
 import { DEFAULT_TIMEOUT, NODE_HOOKS, withReplayOption } from "./client-hooks.ts";
+import { tlsOptionsFrom } from "./client-tls.ts";
 import { drawSeed } from "./host/entropy.ts";
 import { NetHost } from "./host/host.ts";
 import { logTo } from "./plain-logger.ts";
@@ -71,12 +74,14 @@ export function open(hosts: string, options?: ConnectOptions): ZooKeeper;
 export function open(hosts: string, options: ConnectOptions = {}): ZooKeeper {
   warnOfUnknownOptions("The ZooKeeper client", options, OPTIONS);
   const { tls, lookup, resolveSrv, sasl: _sasl, kerberos: _kerberos, logger, facts, ...portable } = options;
+  // For the application, a client that replaces an expired session only reconnects.
+  const secure = tls ? tlsOptionsFrom(tls, typeof tls === "function" && isSuccessor(options)) : undefined;
   const seed = drawSeed();
   const log = logTo(logger, facts);
   return new ZooKeeper(hosts, { ...withReplayOption(portable), saslMechanism: mechanismOf(options) }, seed, (actor) => {
     if (options.sessionTimeout === undefined) DEFAULT_TIMEOUT.publish(DEFAULT_CLIENT_CONFIG.sessionTimeout);
     const resolved = new Map<string, string>();
-    const dialling = clientDialling({ tls, lookup, resolveSrv }, seed, resolved);
+    const dialling = clientDialling({ tls: secure, lookup, resolveSrv }, (actor as Client).addresses, resolved);
     const host = new NetHost(actor, { facts: log && { ...NO_FACTS, log }, dialling, wallClock: false });
     host.start();
     void host.halted.then(({ code, reason }) => {

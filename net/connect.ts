@@ -10,7 +10,8 @@
  */
 export { connect, open } from "./client.ts";
 export type { ConnectOptions } from "./client.ts";
-export type { ClientDiallingOptions, ClientTlsOptions } from "./client-dialling.ts";
+export type { ClientDiallingOptions } from "./client-dialling.ts";
+export type { ClientTlsOptions } from "./client-tls.ts";
 export type { RequestMessage, StateMessage } from "./client-hooks.ts";
 export type { PlainLogger } from "./plain-logger.ts";
 export * from "../core/client/index.ts";

@@ -183,10 +183,13 @@ export class Sessions<Bytes extends Uint8Array = Uint8Array> implements AsyncDis
     return undefined;
   }
 
-  readonly #opener = (zk: ZooKeeper, attempts?: Attempts): boolean => {
-    this.#adopt(zk, attempts);
-    return this.#last !== undefined;
-  };
+  readonly #opener = Object.assign(
+    (zk: ZooKeeper, attempts?: Attempts): boolean => {
+      this.#adopt(zk, attempts);
+      return this.#last !== undefined;
+    },
+    { hasHadSession: (): boolean => this.#last !== undefined },
+  );
 
   #adopt(zk: ZooKeeper, attempts?: Attempts): void {
     if (zk === this.#newest) return;

@@ -11,8 +11,11 @@ export interface Attempts {
   forgetZxid(): void;
 }
 
-/** Returns whether the client replaces an earlier session. */
-type Opener<Client> = (zk: Client, attempts: Attempts) => boolean;
+/** Both return whether the client replaces an earlier session. */
+interface Opener<Client> {
+  (zk: Client, attempts: Attempts): boolean;
+  readonly hasHadSession?: () => boolean;
+}
 
 /** The key of an {@link Opener} among a client's options. A symbol, so that it replaces no option of the application. */
 export const OPENER: unique symbol = Symbol.for("vivarium.opener");
@@ -30,8 +33,17 @@ export function withOpener<Client, T>(opener: Opener<Client>, open: () => T): T 
   }
 }
 
+/** As {@link notifyOpener}'s result, before the client exists. */
+export function isSuccessor(options: object): boolean {
+  return openerOf(options)?.hasHadSession?.() === true;
+}
+
+function openerOf(options: object): Opener<object> | undefined {
+  return (Reflect.get(options, OPENER) ?? current) as Opener<object> | undefined;
+}
+
 export function notifyOpener(zk: object, options: object, attempts: Attempts): boolean {
-  const opener = (Reflect.get(options, OPENER) ?? current) as Opener<object> | undefined;
+  const opener = openerOf(options);
   current = undefined;
   return opener?.(zk, attempts) === true;
 }

@@ -15,7 +15,8 @@ import { systemProperties, withoutPrefix } from "./system-properties.ts";
 import type { Environment } from "./system-properties.ts";
 import { flag, integer } from "./values.ts";
 import { ON_SOCKET } from "../client-dialling.ts";
-import type { ClientTlsOptions, SocketObserver } from "../client-dialling.ts";
+import type { SocketObserver } from "../client-dialling.ts";
+import type { ClientTlsOptions } from "../client-tls.ts";
 
 type Lookup<T> = (key: string) => T;
 

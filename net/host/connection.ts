@@ -300,6 +300,8 @@ export class Link implements BareReader {
 
   #causeOf(error: NodeJS.ErrnoException): CloseCause {
     if (!this.#connecting) return "reset";
+    // The client's own options have kept it from dialling.
+    if (error.code === "BADARGUMENTS") return "local";
     return error.code === "ECONNREFUSED" ? "refused" : "unreachable";
   }
 }

@@ -97,3 +97,10 @@ test.each([
   const { port } = await serve(site, { KRB5_CONFIG: site.write("krb5.conf", config) });
   expect(await idOf(port, "bob")).toContain(id);
 });
+
+test("a client that finds its server through an SRV record logs in to that host's principal", async () => {
+  const { server } = await new Site(...JAAS).start();
+  const resolveSrv = async () => [{ name: "127.0.0.1", port: server.clientPort, priority: 0, weight: 1 }];
+  await using zk = await connect("dns-srv://_zookeeper._tcp.example.test", { ...as("bob"), resolveSrv });
+  expect(await zk.whoAmI()).toContainEqual({ scheme: "sasl", user: "bob@EXAMPLE.TEST" });
+});

@@ -4,6 +4,8 @@ import fs from "node:fs";
 import type { LookupFunction } from "node:net";
 import tls from "node:tls";
 import { expect, test } from "vitest";
+import { Prng } from "../../../core/base/prng.ts";
+import { Addresses } from "../../../core/client/addresses.ts";
 import { clientDialling } from "../../../net/client-dialling.ts";
 import { quorumTls } from "../../../net/tls/quorum.ts";
 import { serverName } from "../../../net/tls/server-name.ts";
@@ -36,7 +38,8 @@ test.each([
 ])("a client with an SRV record and the options %j sends %s", async (options, sent) => {
   const dial = (port: number): tls.TLSSocket => {
     const resolveSrv = async () => [{ name: "zk2.example", port, priority: 0, weight: 0 }];
-    const { tls: dialler } = clientDialling({ tls: { rejectUnauthorized: false, ...options }, lookup, resolveSrv }, 1);
+    const secure = () => ({ rejectUnauthorized: false, ...options });
+    const { tls: dialler } = clientDialling({ tls: secure, lookup, resolveSrv }, new Addresses(new Prng(1)));
     return dialler!.connect("_zk._tcp.example", 0);
   };
   expect(await nameFrom(dial)).toBe(sent);
