@@ -74,12 +74,12 @@ export function open(hosts: string, options?: ConnectOptions): ZooKeeper;
 export function open(hosts: string, options: ConnectOptions = {}): ZooKeeper {
   warnOfUnknownOptions("The ZooKeeper client", options, OPTIONS);
   const { tls, lookup, resolveSrv, sasl: _sasl, kerberos: _kerberos, logger, facts, ...portable } = options;
-  // For the application, a client that replaces an expired session only reconnects.
-  const secure = tls ? tlsOptionsFrom(tls, typeof tls === "function" && isSuccessor(options)) : undefined;
   const seed = drawSeed();
   const log = logTo(logger, facts);
   return new ZooKeeper(hosts, { ...withReplayOption(portable), saslMechanism: mechanismOf(options) }, seed, (actor) => {
     if (options.sessionTimeout === undefined) DEFAULT_TIMEOUT.publish(DEFAULT_CLIENT_CONFIG.sessionTimeout);
+    // For the application, a client that replaces an expired session only reconnects.
+    const secure = tls ? tlsOptionsFrom(tls, typeof tls === "function" && isSuccessor(options)) : undefined;
     const resolved = new Map<string, string>();
     const dialling = clientDialling({ tls: secure, lookup, resolveSrv }, (actor as Client).addresses, resolved);
     const host = new NetHost(actor, { facts: log && { ...NO_FACTS, log }, dialling, wallClock: false });

@@ -45,21 +45,32 @@ export function orderCandidates<T extends Candidate>(
 ): T[] {
   const last = attempts.reached.at(-1);
   const distinct = new Map(answer.map((one) => [one.key, one]));
-  const ranked = [...distinct.keys()].sort().map((key) => {
-    const one = distinct.get(key)!;
+  const sorted = [...distinct.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+  const ranked = shuffleByWeight(sorted, random).map((one) => {
+    const { key } = one;
     const ranks = [
       failedAt(attempts, key),
       failedAt(attempts, key, 0),
       one.priority ?? 0,
       Number(last !== undefined && last.startsWith("[") !== key.startsWith("[")),
       attempts.tried.get(key) ?? 0,
-      // The least of exponential variates is each one with a probability in proportion to its rate.
-      -Math.log(random()) / (one.weight || WEIGHT_MIN),
     ];
     return { one, ranks };
   });
   ranked.sort((a, b) => a.ranks.map((rank, i) => rank - b.ranks[i]!).find(Boolean) ?? 0);
   return ranked.map(({ one }) => one);
+}
+
+/** The draw of RFC 2782: each place goes to one of the remaining entries, with a chance in proportion to its weight. */
+function shuffleByWeight<T extends Candidate>(entries: readonly T[], random: () => number): T[] {
+  const remaining = [...entries];
+  const weightOf = ({ weight }: T): number => weight || WEIGHT_MIN;
+  return entries.flatMap(() => {
+    let point = random() * remaining.reduce((sum, one) => sum + weightOf(one), 0);
+    // If rounding leaves a remainder, -1 takes the last entry.
+    const index = remaining.findIndex((one) => (point -= weightOf(one)) < 0);
+    return remaining.splice(index, 1);
+  });
 }
 
 /** The oldest failure among the addresses behind `key`, or 0 if one of them has not failed. */

@@ -58,7 +58,7 @@ test.each([
   onTestFinished(() => warn.mockRestore());
   const { site } = await secureSite("ssl.clientAuth=none");
   await site.connect({ tls });
-  expect(warn.mock.calls.join()).toContain(warning);
+  expect(warn.mock.calls.map(([message]) => String(message)).join()).toContain(warning);
 });
 
 test("an encrypted key works with its passphrase, also at an SRV target that is an address", async () => {
