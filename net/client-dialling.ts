@@ -8,6 +8,7 @@ import net from "node:net";
 import type { LookupFunction, Socket } from "node:net";
 import tls from "node:tls";
 import type { Addresses } from "../core/client/addresses.ts";
+import { withoutAliases } from "../core/client/addresses.ts";
 import type { ClientTlsOptions } from "./client-tls.ts";
 import type { Dialling } from "./host/tcp.ts";
 import { joinAddress } from "./host/tcp.ts";
@@ -25,7 +26,10 @@ export interface ClientDiallingOptions {
   readonly tls?: ClientTlsOptions | boolean | (() => ClientTlsOptions) | undefined;
   /** Resolves a server's name at each attempt. Default: `dns.lookup`. */
   readonly lookup?: LookupFunction | undefined;
-  /** Resolves an SRV record. If it fails or finds no server, its last answer is used. Default: `dns.promises.resolveSrv`. */
+  /**
+   * Resolves an SRV record. If it fails, finds no server or takes over 500 ms, its last answer is used.
+   * Default: `dns.promises.resolveSrv`.
+   */
   readonly resolveSrv?: ((name: string) => Promise<readonly dns.SrvRecord[]>) | undefined;
 }
 
@@ -37,6 +41,11 @@ export interface SocketObserver {
 
 type SocketOptions = Parameters<NonNullable<Dialling["open"]>>[2];
 
+/** Milliseconds after which an attempt uses an SRV record's last answer. A later answer serves the next attempt. */
+const SRV_WAIT = 500;
+
+const withoutDot = (name: string): string => name.replace(/\.$/, "");
+
 /** `resolved` gets an address of each name that is looked up. */
 export function clientDialling(
   options: Omit<ClientDiallingOptions, "tls"> & { readonly tls?: (() => ClientTlsOptions) | undefined },
@@ -47,7 +56,7 @@ export function clientDialling(
   const resolveSrv = options.resolveSrv ?? ((name) => dns.promises.resolveSrv(name));
   const lastRecords = new Map<string, readonly dns.SrvRecord[]>();
 
-  /** Node tries the addresses in this order, until one takes the connection. */
+  /** Node tries the addresses that it gets until one takes the connection, and alternates between their families. */
   const lookupFor =
     (port: number, { path } = addresses): LookupFunction =>
     (name, how, done) =>
@@ -59,23 +68,25 @@ export function clientDialling(
         if (answer.length === 0 || path !== addresses.path) return done(new Error(`${name} has no address`), []);
         const ordered = addresses.choose(answer.map((one) => ({ ...one, key: joinAddress(one.address, port) })));
         resolved?.set(name, ordered[0]!.address);
-        if (how.all === true) done(null, ordered);
+        if (how.all === true) done(null, withoutAliases(ordered, addresses.reached));
         else done(null, ordered[0]!.address, ordered[0]!.family);
       });
   const tracked = <T extends Socket>(socket: T, { path } = addresses): T =>
     socket.on("connectionAttempt", (ip: string, port: number) => {
       if (path === addresses.path) addresses.fallBack(joinAddress(ip, port));
     });
+  const refresh = async (name: string): Promise<void> => {
+    // The target "." says that there is no such service.
+    const usable = (await resolveSrv(name)).filter((one) => withoutDot(one.name) !== "" && one.port > 0);
+    if (usable.length === 0) throw new Error(`${name} has no SRV record`);
+    lastRecords.set(name, usable);
+  };
   const recordsOf = async (name: string): Promise<readonly dns.SrvRecord[]> => {
-    try {
-      // The target "." says that there is no such service.
-      const records = (await resolveSrv(name)).map((one) => ({ ...one, name: one.name.replace(/\.$/, "") }));
-      const usable = records.filter((one) => one.name !== "" && one.port > 0);
-      if (usable.length === 0) throw new Error(`${name} has no SRV record`);
-      lastRecords.set(name, usable);
-    } catch (error) {
-      if (!lastRecords.has(name)) throw error;
-    }
+    await new Promise((proceed, fail) => {
+      const isKnown = lastRecords.has(name);
+      if (isKnown) setTimeout(proceed, SRV_WAIT).unref();
+      refresh(name).then(proceed, isKnown ? proceed : fail);
+    });
     return lastRecords.get(name)!;
   };
   const connectByRecord = (socket: Socket, name: string, onLocated?: (host: string) => void): Socket => {
@@ -83,9 +94,12 @@ export function clientDialling(
     recordsOf(name)
       .then((records) => {
         if (socket.destroyed || path !== addresses.path) return;
-        const targets = records.map((one) => ({ ...one, key: joinAddress(one.name.toLowerCase(), one.port) }));
+        const targets = records.map((one) => ({
+          ...one,
+          key: joinAddress(withoutDot(one.name).toLowerCase(), one.port),
+        }));
         const { name: host, port } = addresses.choose(targets)[0]!;
-        onLocated?.(host);
+        onLocated?.(withoutDot(host));
         tracked(socket).connect({ host, port, lookup: lookupFor(port) });
       })
       .catch((error: Error) => socket.destroy(error));

@@ -18,7 +18,7 @@ const TLS_NAMES = `ca cert key pfx passphrase crl servername checkServerIdentity
   autoSelectFamily autoSelectFamilyAttemptTimeout blockList path socket`;
 const TLS_OPTIONS = Object.fromEntries(TLS_NAMES.split(/\s+/).map((name) => [name, true]));
 
-const NO_PEM = "holds no PEM text; pass a file's contents, not its name";
+const NO_PEM = "holds no PEM text; pass the contents of a PEM file, not its name";
 const MISMATCH = "tls.key does not belong to the first certificate in tls.cert";
 
 /**
@@ -32,10 +32,15 @@ export function tlsOptionsFrom(source: TlsSource, isLazy: boolean): () => Client
 
 function read(source: TlsSource): ClientTlsOptions {
   const given = typeof source === "function" ? blaming("the function tls has thrown", source) : source;
+  if (given instanceof Promise) given.catch(() => {});
   if (typeof source === "function" && (typeof given !== "object" || given === null || "then" in given))
     throw badArguments("the function tls must return an object of options, and cannot be async");
   warnOfUnknownOptions<object>("tls", given === true ? {} : given, TLS_OPTIONS);
   const options = { ...(given as ClientTlsOptions) };
+  // Node would let undefined replace its default.
+  options.checkServerIdentity ??= tls.checkServerIdentity;
+  for (const name of ["passphrase", "servername"] as const)
+    if (options[name] && typeof options[name] !== "string") throw badArguments(`tls.${name} must be a string`);
   return { ...options, secureContext: options.secureContext ?? contextOf(options) };
 }
 
@@ -44,10 +49,11 @@ function contextOf(options: ClientTlsOptions): tls.SecureContext {
   const { ca, cert, key, pfx, passphrase } = options;
   for (const name of ["key", "cert", "crl"] as const)
     if (listOf(options[name]).some(lacksPem)) throw badArguments(`tls.${name} ${NO_PEM}`);
-  if (listOf(ca).some(lacksPem)) {
+  if (listOf(ca).some(lacksCertificate)) {
+    const flaw = listOf(ca).some(lacksPem) ? NO_PEM : "holds no readable certificate";
     const verifies = options.rejectUnauthorized ?? process.env["NODE_TLS_REJECT_UNAUTHORIZED"] !== "0";
-    if (verifies && !pfx && listOf(ca).every(lacksPem)) throw badArguments(`tls.ca ${NO_PEM}`);
-    warnOnce(`An entry of tls.ca ${NO_PEM}.`);
+    if (verifies && !pfx && listOf(ca).every(lacksCertificate)) throw badArguments(`tls.ca ${flaw}`);
+    warnOnce(`An entry of tls.ca ${flaw}.`);
   }
   if (typeof pfx === "string" && pfx) throw badArguments("tls.pfx must be a Buffer with a file's contents");
   const locked = `is unusable, or tls.passphrase is ${passphrase ? "wrong" : "missing"}`;
@@ -79,6 +85,15 @@ function listOf(value: unknown): unknown[] {
 
 function isText(value: unknown): value is string | Buffer {
   return (typeof value === "string" && value !== "") || Buffer.isBuffer(value);
+}
+
+function lacksCertificate(value: unknown): boolean {
+  try {
+    if (isText(value)) void new X509Certificate(value);
+    return lacksPem(value);
+  } catch {
+    return true;
+  }
 }
 
 function lacksPem(value: unknown): boolean {

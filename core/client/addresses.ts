@@ -43,7 +43,6 @@ export function orderCandidates<T extends Candidate>(
   attempts: Attempts,
   random: () => number,
 ): T[] {
-  const last = attempts.reached.at(-1);
   const distinct = new Map(answer.map((one) => [one.key, one]));
   const sorted = [...distinct.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   const ranked = shuffleByWeight(sorted, random).map((one) => {
@@ -52,13 +51,26 @@ export function orderCandidates<T extends Candidate>(
       failedAt(attempts, key),
       failedAt(attempts, key, 0),
       one.priority ?? 0,
-      Number(last !== undefined && last.startsWith("[") !== key.startsWith("[")),
+      Number(changesFamily(attempts.reached, key)),
       attempts.tried.get(key) ?? 0,
     ];
     return { one, ranks };
   });
   ranked.sort((a, b) => a.ranks.map((rank, i) => rank - b.ranks[i]!).find(Boolean) ?? 0);
   return ranked.map(({ one }) => one);
+}
+
+/**
+ * For a host that alternates between families within an attempt. If several addresses of the last connection's family
+ * are next, it gets only those, because an address of the other family may be the server that has failed.
+ */
+export function withoutAliases<T extends Candidate>(ordered: T[], reached: readonly Address[]): T[] {
+  const end = ordered.findIndex(({ key }) => changesFamily(reached, key));
+  return end > 1 ? ordered.slice(0, end) : ordered;
+}
+
+function changesFamily(reached: readonly Address[], key: Address): boolean {
+  return reached.at(-1)?.startsWith("[") === !key.startsWith("[");
 }
 
 /** The draw of RFC 2782: each place goes to one of the remaining entries, with a chance in proportion to its weight. */

@@ -166,42 +166,69 @@ test("the client tries the servers and ports of an SRV record in turn", async ()
 test("dns-srv:// names an SRV record and a chroot, also in updateServerList", async () => {
   await (await client(`127.0.0.1:${port}`)).create("/srv/marker", null, { recursive: true });
   const resolveSrv = vi.fn(async () => [{ name: "zk1.example.", port, priority: 0, weight: 0 }]);
-  const zk = await client("dns-srv://first.example/srv", { resolveSrv, lookup: names("127.0.0.1").lookup });
+  const { lookup, asked } = names("127.0.0.1");
+  const zk = await client("dns-srv://first.example/srv", { resolveSrv, lookup });
+  expect(asked).toEqual(["zk1.example."]);
   await zk.updateServerList("dns-srv://second.example/srv");
   expect(await zk.getChildren("/", { retry: true })).toEqual(["marker"]);
   expect(resolveSrv.mock.calls).toEqual([["first.example"], ["second.example"]]);
 });
 
-test.each(["a name", "an SRV record", "an SRV record whose look-up fails from now on"])(
-  "clients of %s spread over its servers, and none returns to the one that it has lost",
-  async (kind) => {
-    const accepted: net.Socket[][] = [[], [], []];
-    const relay = (own) => (near) => {
-      own.push(near);
-      const far = net.connect(port, "127.0.0.1").on("error", () => {});
-      near
-        .pipe(far)
-        .pipe(near)
-        .on("close", () => far.destroy());
-    };
-    const ports = await Promise.all(accepted.map((own) => otherServer(relay(own))));
-    const addresses = ["127.0.0.7", "127.0.0.8", "127.0.0.9"];
-    forward(Object.fromEntries(addresses.map((address, i) => [address, ports[i]!])));
-    let answer = () => addresses;
-    const options = {
-      lookup: (...args) => names(...answer()).lookup(...args),
-      resolveSrv: async () => answer().map((name) => ({ name, port, priority: 0, weight: 1 })),
-      connectTimeout: 30_000,
-    };
-    const hosts = kind === "a name" ? `zk.example:${port}` : "_zk._tcp.example";
-    const clients = await Promise.all(Array.from({ length: 45 }, () => client(hosts, options)));
-    expect(accepted.map(({ length }) => length > 0)).toEqual([true, true, true]);
-    answer = () => (kind.includes("fails") ? [] : addresses.toSorted(() => Math.random() - 0.5));
-    for (const socket of accepted[0]!.splice(0)) socket.destroy();
-    await Promise.all(clients.map((zk) => zk.exists("/", { retry: true })));
-    expect(accepted[0]).toEqual([]);
-  },
-);
+test.each([
+  "a name",
+  "an SRV record",
+  "an SRV record whose look-up fails from now on",
+  "an SRV record whose look-up hangs",
+])("clients of %s spread over its servers, and none returns to the one that it has lost", async (kind) => {
+  const accepted: net.Socket[][] = [[], [], []];
+  const relay = (own) => (near) => {
+    own.push(near);
+    const far = net.connect(port, "127.0.0.1").on("error", () => {});
+    near
+      .pipe(far)
+      .pipe(near)
+      .on("close", () => far.destroy());
+  };
+  const ports = await Promise.all(accepted.map((own) => otherServer(relay(own))));
+  const addresses = ["127.0.0.7", "127.0.0.8", "127.0.0.9"];
+  forward(Object.fromEntries(addresses.map((address, i) => [address, ports[i]!])));
+  let answer = () => addresses;
+  let isHanging = false;
+  const options = {
+    lookup: (...args) => names(...answer()).lookup(...args),
+    resolveSrv: async () =>
+      isHanging ? new Promise(() => {}) : answer().map((name) => ({ name, port, priority: 0, weight: 1 })),
+    connectTimeout: 30_000,
+  };
+  const hosts = kind === "a name" ? `zk.example:${port}` : "_zk._tcp.example";
+  const clients = await Promise.all(Array.from({ length: 45 }, () => client(hosts, options)));
+  expect(accepted.map(({ length }) => length > 0)).toEqual([true, true, true]);
+  isHanging = kind.includes("hangs");
+  answer = () => (kind.includes("fails") ? [] : addresses.toSorted(() => Math.random() - 0.5));
+  for (const socket of accepted[0]!.splice(0)) socket.destroy();
+  await Promise.all(clients.map((zk) => zk.exists("/", { retry: true })));
+  expect(accepted[0]).toEqual([]);
+});
+
+test("after a refusal, a client stays with its family: an address of the other may be the lost server", async () => {
+  const accepted = [];
+  const lost = await otherServer((near) => {
+    accepted.push(near);
+    const far = net.connect(port, "127.0.0.1").on("error", () => {});
+    near
+      .pipe(far)
+      .pipe(near)
+      .on("close", () => far.destroy());
+  });
+  forward({ "127.0.0.8": port, "127.0.0.9": CLOSED });
+  let answer = ["127.0.0.1"];
+  const lookup = (...args) => names(...answer).lookup(...args);
+  const clients = await Promise.all(Array.from({ length: 16 }, () => client(`zk.example:${lost}`, { lookup })));
+  answer = ["127.0.0.1", "::ffff:127.0.0.1", "127.0.0.8", "127.0.0.9"];
+  for (const socket of accepted.splice(0)) socket.destroy();
+  await Promise.all(clients.map((zk) => zk.exists("/", { retry: true })));
+  expect(accepted).toHaveLength(0);
+});
 
 test("the client connects to an IPv6 address that is written in brackets", async () => {
   const probe = await startServer({ clientPort: 0, clientPortAddress: "::1", dataDir: path.join(directory, "six") });

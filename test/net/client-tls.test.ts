@@ -37,6 +37,13 @@ test.each([
   ["tls.key is unusable", { ...as(ann), key: ann.pem }],
   ["does not belong", { ...as(ann), key: keyOf(bob) }],
   ["does not belong", { ...as(ann), key: keyOf({ keys: generateKeyPairSync("ed25519") }) }],
+  ...[root.pem.replaceAll("\n", "\\n"), root.pem.slice(0, 200), keyOf(root)].map((ca) => [
+    "tls.ca holds no readable",
+    { ca },
+  ]),
+  ["tls.passphrase must be a string", { ...encrypted, passphrase: 987_654 }],
+  ["tls.servername must be a string", { servername: 5 }],
+  ["cannot be async", async () => unreadable()],
   ["tls is unusable", { minVersion: "TLSv9" }],
   ["has thrown: ENOENT", unreadable],
   ["cannot be async", async () => as(ann)],
