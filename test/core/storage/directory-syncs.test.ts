@@ -18,6 +18,7 @@ import { DiskRunner } from "../../../core/storage/disk-runner.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { finishRewrite, replaceKeeping, resetHistory, truncateHistory } from "../../../core/storage/history-rewrite.ts";
 import { resolveLeftoverRestore } from "../../../core/storage/leftover-restore.ts";
+import { rewriteLost } from "../../../core/storage/lost-files/rewrite.ts";
 import { purge } from "../../../core/storage/purge.ts";
 import { recover } from "../../../core/storage/recovery.ts";
 import { markRepaired, setHistoryAside } from "../../../core/storage/repair-files.ts";
@@ -76,6 +77,18 @@ function* repair(io: DiskIo): DiskJob {
   yield* markRepaired(io);
 }
 
+/** Memory has two applied txns, and one that is only logged. */
+function rewrite(io: DiskIo): DiskJob {
+  // `runJob` has no timers.
+  io.sleep = function* () {};
+  const { tree, sessions, lastZxid: applied } = recovered(new SimStorage(history()));
+  const unapplied = [{ zxid: 3, payload: new Uint8Array(32) }] as never;
+  const memory = {
+    history: { tree, sessions, applied, isFuzzy: false, unapplied, log: new TxnLog(config, 3 as Zxid) },
+  };
+  return rewriteLost(io, config, memory, new Set([LOG, "data/version-2/currentEpoch" as FileName]), function* () {});
+}
+
 const JOBS: Record<string, readonly [Files, (disk: SimStorage) => void]> = {
   "first start": [plus("data/initialize", "", NONE), start],
   start: [history(), start],
@@ -97,6 +110,7 @@ const JOBS: Record<string, readonly [Files, (disk: SimStorage) => void]> = {
   "interrupted restore": [plus(REWRITE_NOTE, "restore snapshot.2"), finish],
   "restore of an earlier release": [plus("data/restore.100000001"), job((io) => resolveLeftoverRestore(io, config))],
   repair: [plus(REWRITE_NOTE, "repair requested"), job(repair)],
+  "removed files": [NONE, job(rewrite)],
   salvage: [plus(SNAPSHOT, "x", NONE), job((io) => salvage(io, () => recover(io, config), 1))],
   "request to accept a loss": [
     plus("data/accept-loss"),
