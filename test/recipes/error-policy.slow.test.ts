@@ -41,6 +41,9 @@ const onAbort = (errorOf) => (signal) =>
 /** The ways in which work ends when its signal aborts. */
 const FOLLOWERS = {
   "Node's timer": (signal) => timers.setTimeout(1e9, undefined, { signal, ref: false }),
+  async "a pending call"(signal, sessions) {
+    for (const zk = await sessions.current(); ;) await zk.exists("/", { signal });
+  },
   "the reason": onAbort((reason) => reason),
   "an error with that cause": onAbort((cause) => new Error("the job has failed", { cause })),
   "an AbortError without a cause": onAbort(() => new DOMException("aborted", "AbortError")),
@@ -149,13 +152,15 @@ test.each(RECIPES)("%s works again after any events, however Sessions connects",
   ),
 );
 
-const loseTerm = (follow) =>
+const loseTerm = (follow, event = EVENTS["the session expires in an outage"]) =>
   simulate({ ...OPTIONS, runs: 1, shrinkFor: 0 }, (world) => {
     world.process("ann", async ({ connect }) => {
       await using sessions = new Sessions((carried) => connect({ sessionTimeout: 2000, ...carried }));
-      await using latch = new LeaderLatch(sessions, "/app", { onElected: ({ signal }) => follow(signal) });
+      let terms = 0;
+      const onElected = ({ signal }) => terms++ === 0 && follow(signal, sessions);
+      await using latch = new LeaderLatch(sessions, "/app", { onElected });
       const first = await latch.elected();
-      await EVENTS["the session expires in an outage"]({ world });
+      await event({ world, sessions });
       expect((await latch.elected()).token).toBeGreaterThan(first.token);
     });
   });
@@ -163,6 +168,13 @@ const loseTerm = (follow) =>
 test.each(Object.keys(FOLLOWERS))("without onError, a latch leads again after onElected ends with %s", (how) =>
   loseTerm(FOLLOWERS[how]),
 );
+
+test("without onError, a latch leads again if a call of onElected fails together with the term", () =>
+  loseTerm(FOLLOWERS["a pending call"], async ({ world, sessions }) => {
+    await world.sleep(100);
+    await (await sessions.current()).close();
+    await world.sleep(1000);
+  }));
 
 test("another error of onElected after a lost term is still unhandled", async () => {
   await expect(loseTerm(onAbort(() => new Error("a mistake in the cleanup")))).rejects.toThrow(
