@@ -49,8 +49,7 @@ export function exceptAbort(signal: AbortSignal, call: () => unknown): unknown {
 /** `fetch` rejects with the reason, and Node's modules with an AbortError whose cause it is. Some libraries drop the cause. */
 function isCausedBy(error: unknown, reason: unknown, depth = 8): boolean {
   const { name, code, cause } = (error ?? {}) as { name?: unknown; code?: unknown; cause?: unknown };
-  // The event that has aborted the signal may have failed a call first.
-  if (error === reason || isZooKeeperError(error, "CONNECTIONLOSS", "SESSIONEXPIRED")) return true;
+  if (error === reason) return true;
   if (cause === undefined) return name === "AbortError" || code === "ERR_CANCELED";
   return depth > 0 && isCausedBy(cause, reason, depth - 1);
 }
