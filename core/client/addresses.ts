@@ -38,11 +38,7 @@ const REMEMBERED_MAX = 4096;
  * 4. What was tried longest ago, or never.
  * 5. Chance, in proportion to the SRV weights.
  */
-export function orderCandidates<T extends Candidate>(
-  answer: readonly T[],
-  attempts: Attempts,
-  random: () => number,
-): T[] {
+function orderCandidates<T extends Candidate>(answer: readonly T[], attempts: Attempts, random: () => number): T[] {
   const distinct = new Map(answer.map((one) => [one.key, one]));
   const sorted = [...distinct.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   const ranked = shuffleByWeight(sorted, random).map((one) => {
