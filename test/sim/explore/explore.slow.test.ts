@@ -1,5 +1,6 @@
 /** Drawn scenarios: the core keeps its promises in them, and a core with a bug put back does not. */
 import { expect, test } from "vitest";
+import { Prng } from "../../../core/base/prng.ts";
 import type { MutantName } from "../../../core/mutants.ts";
 import type { ScheduledFault } from "../../../sim/index.ts";
 import {
@@ -10,14 +11,16 @@ import {
   scenario,
   formatFault,
 } from "../../../sim/index.ts";
+import { withRemovals } from "../../../sim/explore/draw-removals.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
 
 const SEEDS = 25;
 
 test("random fault schedules violate no invariant", () => {
   const premises = new Map<string, number>();
-  for (let seed = 1; seed <= SEEDS; seed++) {
-    const scenario = drawScenario(seed);
+  for (let seed = 1; seed <= SEEDS + 3; seed++) {
+    // `drawScenario` removes no files.
+    const scenario = seed > SEEDS ? withRemovals(drawScenario(seed), new Prng(seed), undefined) : drawScenario(seed);
     const report = runScenario(scenario);
     const { violation } = report;
     if (violation !== undefined) {
