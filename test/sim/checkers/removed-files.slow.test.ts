@@ -45,7 +45,10 @@ test("the checkers find bugs in the check and the repair of removed files", { ti
   const trials = {
     "late check": [removing("logs"), patch("F8", CHECK, "cx.now + FILE_CHECK_INTERVAL", "cx.now + 11000")],
     "false alarm": [removing("logs"), patch("F8", CHECK, "!needsSuspension(found)", "false")],
-    "no check before the exit": [removing("logs", [STOP]), patch("F8", CHECK, "!this.#isExiting", "false")],
+    "no check before the exit": [
+      removing("logs", [STOP]),
+      patch("F8", CHECK, "«!this.#isExiting» && this.#server.log()", "false"),
+    ],
     "replies while suspended": [
       removing("logs", [SLOW], SINGLE),
       patch("F8", "core/pipeline/log-and-sync.js", "if («this.#log.isSuspended»)", "false"),
