@@ -62,6 +62,7 @@ const FILES: Record<string, Record<string, Source>> = {
   "zoo.cfg": { dynamicConfigFile: by("LoadConfig", "spec/storage"), order: ORDER },
   "zoo.cfg.bak accept-loss.answer": { content: { reason: "Only an operator reads it." } },
   "truncated damaged": { content: KEPT, order: ORDER, removal: by("F1", "checkers/files") },
+  txns: { content: { reason: "It is the temporary name of a log that is written again. No start reads it." } },
   probe: { content: { reason: "It only takes up space, and is removed." } },
 };
 
