@@ -46,6 +46,8 @@ const POSIX_ONLY = process.platform === "win32" ? ["test/real/{chaos,control}/**
 export default defineConfig({
   test: {
     testTimeout: 30_000,
+    // Hooks copy and remove whole directories, while other tests keep the disk busy with syncs.
+    hookTimeout: 120_000,
     pool: "threads",
     reporters: ["default", new LongTests(), ...(process.env["GITHUB_ACTIONS"] ? ["github-actions"] : [])],
     // Vitest leaves one to itself, which is half of a machine with two. The projects would inherit this in place of the flag.
