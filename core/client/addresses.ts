@@ -112,6 +112,11 @@ export class Addresses implements Attempts {
     return failures.indexOf(Math.min(...failures));
   }
 
+  /** Whether `server` is a name whose last answer leads to the address of the last connection next. */
+  leadsBack(server: Address): boolean {
+    return this.answers.has(server) && failedAt(this, server) === this.tried.get(this.reached.at(-1)!);
+  }
+
   /** An attempt begins. `isRepeat`: it goes where the previous one went, which was a successful probe. */
   begin(server: Address, isRepeat = false): void {
     this.#repeated = isRepeat ? this.path : [];

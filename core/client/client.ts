@@ -434,7 +434,7 @@ export class Client implements Actor {
     if (role.kind === "connected") cx.facts.log("warn", "connection lost", { server: role.server, why });
     if (this.#closing !== undefined) return this.#endClosed(cx);
     this.#disconnect(cx, failure !== "other");
-    if (role.kind === "connected") this.addresses.onLost();
+    this.#hosts.onFailed(failure, role.kind === "connected");
     const attempted = role.kind !== "connected" && "server" in role ? role.server : undefined;
     // An attempt without delay may come before an election has ended. It must not use up the patience of waiting
     // calls, nor the turn of a server that is up.

@@ -5,6 +5,10 @@
  * ensemble's configuration may be unreachable from here, while the known servers may be gone for good. So attempts
  * begin with a known server, and alternate between the two kinds. If the only known server is the one just lost, it is
  * tried again first, after the usual delay.
+ *
+ * While a hung leader is replaced, the other servers refuse its clients, which then return to it. A whole attempt there
+ * would outlast the session. So the first two returns are short. That applies only to names that the host resolves:
+ * the simulator resolves none, and its saved runs depend on the time of each attempt.
  */
 import type { Address } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
@@ -14,6 +18,7 @@ import type { Failure } from "./backoff.ts";
 
 /** While attempts alternate, this many share the third of the session timeout that a silent connection leaves. */
 const SHORT_ATTEMPTS = 4;
+const SHORT_RETURNS = 2;
 
 export class HostList {
   readonly addresses: Addresses;
@@ -27,6 +32,10 @@ export class HostList {
   #preference: "rejected" | "probed" | undefined;
   /** Since the last connection. */
   #attempts = 0;
+  /** `silent`: the client has given up its last connection. `rejected`: a server has also refused it since. */
+  #loss: "closed" | "silent" | "rejected" = "closed";
+  #returns = 0;
+  #isReturn = false;
 
   constructor(servers: readonly Address[], prng: Prng) {
     this.#prng = prng;
@@ -60,11 +69,13 @@ export class HostList {
   /** How many attempts like the current one must fit in the session timeout. */
   get attemptsPerTimeout(): number {
     if (this.#isShort) return 3 * SHORT_ATTEMPTS;
-    return this.#known.length + (this.#wasListed ? this.#listed.length : 0);
+    const servers = this.#known.length + (this.#wasListed ? this.#listed.length : 0);
+    return Math.max(servers, this.#isReturn ? (3 * SHORT_ATTEMPTS) / this.#returns : 0);
   }
 
-  /** Whether the next attempt is a short one without a delay: after a timeout, or for a member after a known server was down. */
+  /** Whether the next attempt has no delay: after a short one has timed out, or for a member after a known server was down. */
   isUrgentAfter(failure: Failure): boolean {
+    if (this.#isReturn && failure === "other") return true;
     if (!this.#isShort || this.#attempts === 0 || this.#attempts >= SHORT_ATTEMPTS) return false;
     return failure === "other" || (failure === "down" && this.#isListedNext);
   }
@@ -80,6 +91,8 @@ export class HostList {
     const servers = this.#wasListed ? this.#listed : this.#known;
     const passed = this.#preference === undefined ? this.addresses.indexOfNext(servers) : 0;
     const server = rotate(servers, passed + 1).at(-1)!;
+    this.#isReturn = this.#loss === "rejected" && this.#returns < SHORT_RETURNS && this.addresses.leadsBack(server);
+    if (this.#isReturn) this.#returns++;
     this.addresses.begin(server, this.#preference === "probed");
     this.#preference = undefined;
     return server;
@@ -96,8 +109,17 @@ export class HostList {
     const at = this.#listed.indexOf(server);
     if (at >= 0) this.#known.push(...this.#listed.splice(at, 1));
     this.#isListedNext = false;
-    this.#attempts = 0;
+    this.#isReturn = false;
+    this.#attempts = this.#returns = 0;
     this.addresses.onConnected();
+  }
+
+  /** The connection or an attempt has failed. */
+  onFailed(failure: Failure, wasConnected: boolean): void {
+    if (wasConnected) {
+      this.#loss = failure === "other" ? "silent" : "closed";
+      this.addresses.onLost();
+    } else if (this.#loss === "silent" && failure === "rejected") this.#loss = "rejected";
   }
 
   /** Passes over `server` if it is the next known one. */
