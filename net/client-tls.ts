@@ -57,11 +57,16 @@ function contextOf(options: ClientTlsOptions): tls.SecureContext {
   }
   if (typeof pfx === "string" && pfx) throw badArguments("tls.pfx must be a Buffer with a file's contents");
   const locked = `is unusable, or tls.passphrase is ${passphrase ? "wrong" : "missing"}`;
-  const leaf = isText(cert) && blaming("tls.cert is unusable", () => new X509Certificate(cert));
-  const secret =
-    isText(key) && blaming(`tls.key ${locked}`, () => createPrivateKey({ key, passphrase: passphrase ?? "" }));
-  if (leaf && secret && !leaf.checkPrivateKey(secret)) throw badArguments(MISMATCH);
-  if (leaf && Date.parse(leaf.validTo) < Date.now()) warnOnce(`tls.cert has expired on ${leaf.validTo}.`);
+  const leaves = listOf(cert).map((one) => blaming("tls.cert is unusable", () => new X509Certificate(one as Buffer)));
+  const secrets = (listOf(key) as Partial<tls.KeyObject>[]).map((one) =>
+    blaming(`tls.key ${locked}`, () =>
+      createPrivateKey({ key: one.pem ?? (one as Buffer), passphrase: one.passphrase ?? passphrase ?? "" }),
+    ),
+  );
+  const matches = leaves.flatMap((leaf) => secrets.map((secret) => leaf.checkPrivateKey(secret)));
+  if (matches.length > 0 && !matches.includes(true)) throw badArguments(MISMATCH);
+  for (const { validTo } of leaves)
+    if (Date.parse(validTo) < Date.now()) warnOnce(`tls.cert has expired on ${validTo}.`);
   if (!cert !== !key && !pfx && !options.privateKeyEngine)
     warnOnce("tls.cert and tls.key have no effect without each other.");
   return blaming(pfx ? `tls.pfx ${locked}` : "tls is unusable", () =>

@@ -13,6 +13,7 @@ const [ann, bob] = ["ann", "bob"].map((name) => issue(name, root));
 const keyOf = ({ keys }, more = {}) => keys.privateKey.export({ type: "pkcs8", format: "pem", ...more });
 const as = (user) => ({ ca: root.pem, cert: user.pem, key: keyOf(user) });
 const encrypted = { ...as(ann), key: keyOf(ann, { cipher: "aes-128-cbc", passphrase: "secret" }) };
+const otherType = keyOf({ keys: generateKeyPairSync("ed25519") });
 const unreadable = () => fs.readFileSync(certificate("absent.pem"));
 
 async function secureSite(...lines) {
@@ -36,7 +37,9 @@ test.each([
   ["tls.cert is unusable", { ...as(ann), cert: ann.pem.slice(0, 200) }],
   ["tls.key is unusable", { ...as(ann), key: ann.pem }],
   ["does not belong", { ...as(ann), key: keyOf(bob) }],
-  ["does not belong", { ...as(ann), key: keyOf({ keys: generateKeyPairSync("ed25519") }) }],
+  ...[otherType, [otherType], [{ pem: otherType }]].map((key) => ["does not belong", { ...as(ann), key }]),
+  ["does not belong", { cert: [ann.pem], key: otherType }],
+  ["tls.passphrase is missing", { ...encrypted, key: [{ pem: encrypted.key }] }],
   ...[root.pem.replaceAll("\n", "\\n"), root.pem.slice(0, 200), keyOf(root)].map((ca) => [
     "tls.ca holds no readable",
     { ca },
@@ -54,6 +57,13 @@ test.each([
   expect(error).toMatchObject({ code: "BADARGUMENTS", message: expect.stringContaining(cause) });
   expect(error.message).not.toMatch(/secret|BEGIN/);
   expect(lookup).not.toHaveBeenCalled();
+});
+
+test("keys and certificates may be arrays, and a key may have its own passphrase", async () => {
+  const { site } = await secureSite();
+  const key = [otherType, { pem: encrypted.key, passphrase: "secret" }];
+  const zk = await site.connect({ tls: { ca: root.pem, cert: [ann.pem], key } });
+  expect(await zk.whoAmI()).toContainEqual({ scheme: "x509", user: "CN=ann" });
 });
 
 test.each([
