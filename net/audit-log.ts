@@ -62,6 +62,8 @@ export function openAuditFile(file: string, where: string): void {
   try {
     makeDirectories(path.dirname(file));
     append(file, "");
+    // Windows opens a directory too.
+    if (fs.statSync(file).isDirectory()) throw new Error(`${file} is a directory`);
   } catch (error) {
     // A named pipe that has no reader yet.
     if ((error as NodeJS.ErrnoException).code === "ENXIO" && fs.statSync(file).isFIFO()) return;

@@ -12,11 +12,11 @@ const test = testWith("file modes");
 /** The image's /conf is open to all users. */
 function trusted(directory: string, env: (file: string) => Variables = () => ({}), mounted?: { mode: number }) {
   const site = new Site();
-  const file = site.write("conf/zoo.cfg", directory);
+  const file = fs.realpathSync(site.write("conf/zoo.cfg", directory));
   fs.chmodSync(site.path("conf"), 0o777);
   fs.chmodSync(file, mounted?.mode ?? 0o644);
   const mounts = new Mounts({
-    root: site.root,
+    root: fs.realpathSync(site.root),
     mounts: mounted ? `1 1 8:1 /zoo.cfg ${file.replaceAll(" ", String.raw`\040`)} rw` : "",
   });
   return trustedDirectories([directory], file, env(file), mounts);

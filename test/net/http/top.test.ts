@@ -1,19 +1,13 @@
-import { once } from "node:events";
-import http from "node:http";
 import net from "node:net";
 import { text } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import { formatSession } from "../../../core/base/ids.ts";
+import { httpGet } from "../loopback.ts";
 import { ADMIN, Site } from "../site.ts";
 
 const start = (): Promise<Site> => new Site(...ADMIN, "forceSync=no").start();
 
-/** Not `fetch`, which asks for TCP keep-alive, which Wine 8 lacks. */
-async function top({ server }: Site, query: string): Promise<{ status: number | undefined; body: string }> {
-  const request = http.get(`http://127.0.0.1:${server.adminPort}/commands/top?${query}`, { agent: false });
-  const [response] = (await once(request, "response")) as [http.IncomingMessage];
-  return { status: response.statusCode, body: await text(response) };
-}
+const top = ({ server }: Site, query: string) => httpGet(server.adminPort, `/commands/top?${query}`);
 
 test("top: lists the largest subtrees and the busiest sessions, and no data", async () => {
   const site = await start();

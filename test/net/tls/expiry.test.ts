@@ -1,6 +1,7 @@
 /** What a running server and the doctor say about certificates that expire, and about others that a peer would refuse. */
 import { expect, test } from "vitest";
 import { diagnose } from "../../../net/doctor/doctor.ts";
+import { httpGet } from "../loopback.ts";
 import { ADMIN, eventually, PROMETHEUS, Site, threeSites } from "../site.ts";
 import { issue, keyStoreOf, pemOf } from "./issue.ts";
 
@@ -48,7 +49,7 @@ test.each(CASES)("%s port: a server announces that its %s expires in an hour", a
   await eventually(() =>
     expect(site.log).toMatch(new RegExp(`warn a certificate expires.*Store.location.*CN=${name}`)),
   );
-  const metrics = async () => (await fetch(`http://127.0.0.1:${site.server.metricsPort}/metrics`)).text();
+  const metrics = async () => (await httpGet(site.server.metricsPort, "/metrics")).body;
   expect(await metrics()).toMatch(/^certificates_expiring 1$.*^certificate_expiry_seconds 3\d{3}$/ms);
   withChain(site);
   expect(await metrics()).toMatch(/^certificates_expiring 0$/m);
@@ -105,7 +106,7 @@ test.each([
 ])("with %s in the trust store, %i certificates count as expiring", async (_, count, issuer, trusted) => {
   const site = withStores(PORTS.client(), [issue("a", issuer)], trusted);
   await site.add(...PROMETHEUS).start();
-  const metrics = await (await fetch(`http://127.0.0.1:${site.server.metricsPort}/metrics`)).text();
+  const { body: metrics } = await httpGet(site.server.metricsPort, "/metrics");
   expect(metrics).toContain(`\ncertificates_expiring ${count}\n`);
   expect(metrics.includes("\ncertificate_expiry_seconds -")).toBe(count > 0);
 });
