@@ -145,7 +145,7 @@ export interface Context {
   remove(file: FileName): DiskOp;
   /** Cuts a file to `length` bytes. */
   truncate(file: FileName, length: number): DiskOp;
-  /** @internal Compares the files with those that the actor has found and written. It reads no data, and delays no write. */
+  /** @internal Compares the files with those that the actor has found and written. It delays no write. */
   inspect?(): DiskOp;
   /** @internal Of what the last inspection missed, makes the directories and the host's files again, and forgets the rest. */
   reclaim?(): DiskOp;

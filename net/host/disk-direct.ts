@@ -9,7 +9,7 @@
 import fs from "node:fs";
 import { diskError } from "./disk-calls.ts";
 
-const BLOCK = 4096;
+export const BLOCK = 4096;
 /** For a larger write, writing its blocks twice costs more than the journal does. */
 const SMALL_BYTES_MAX = 16 * 1024;
 /** A shorter series of small writes stays cached, since a cached write after a direct one must read its block. */

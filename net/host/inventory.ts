@@ -12,7 +12,7 @@ import { LOCK_FILE, makeDirectories } from "../directories.ts";
 import type { FileStat } from "./file-identity.ts";
 import { FileIdentities } from "./file-identity.ts";
 import type { Expected } from "./overwrites.ts";
-import { isOverwritten, textOf } from "./overwrites.ts";
+import { isOverwritten, textOf, withEnd } from "./overwrites.ts";
 
 type Volume = "data" | "log";
 type State = InspectedFile["state"];
@@ -53,7 +53,9 @@ export class Inventory {
   #changed = new Set<FileName>();
   #last: Inspection | undefined;
   #probesLeft = 0;
-  /** The directories' times before the last listing, if that was long and showed no difference. */
+  /** As of the last listing. */
+  #unknown: readonly InspectedFile[] = [];
+  /** The directories' times before the last listing, if that was long and showed no loss. */
   #listed: { readonly times: string; readonly isConfirmed: boolean } | undefined;
 
   /** Call it before recovery, which may take long enough for a file that it has read to be removed. Throws. */
@@ -118,7 +120,7 @@ export class Inventory {
       const batch = recent.slice(i, i + CALLS_AT_ONCE);
       await Promise.all(batch.map(async ([file, seen]) => states.set(file, await this.#stateOf(file, seen, endOf))));
     }
-    if (this.#probesLeft > 0) await this.#probe(recent, states);
+    await this.#probe(recent, states);
     // These come last, so that whatever explains a missing file is seen too.
     const [listed, directories, hostFiles] = await Promise.all([
       this.#listIfChanged([...states.values()].every((state) => state === "intact")),
@@ -134,8 +136,9 @@ export class Inventory {
     }
     const own = listed
       ? this.#ledger.compare(listed, states)
-      : Array.from(states, ([file, state]) => ({ file, state }));
-    if (own.some(({ state }) => state !== "intact")) this.#listed = undefined;
+      : [...Array.from(states, ([file, state]) => ({ file, state })), ...this.#unknown];
+    this.#unknown = own.filter(({ state }) => state === "unknown");
+    if (own.some(({ state }) => state === "removed" || state === "replaced")) this.#listed = undefined;
     return (this.#last = { kind: "inspected", files: [...own, ...hostFiles], directories: directories.flat() });
   }
 
@@ -181,14 +184,16 @@ export class Inventory {
     seen.stat = now;
     if (endOf === undefined) return "intact";
     const [earlier = -1, end] = [seen.ends?.at(-1), file.startsWith("log/") ? endOf(file) : -1];
-    seen.ends = [earlier, end];
+    seen.ends = withEnd(seen.ends ?? [], end);
     if (before !== undefined && now.ctimeNs !== before.ctimeNs && end === earlier) this.#probesLeft = PROBES;
     return "intact";
   }
 
+  /** Reads from the logs that have grown, and from all files after a change that no write explains. */
   async #probe(recent: readonly (readonly [FileName, Seen])[], states: Map<FileName, State>): Promise<void> {
-    this.#probesLeft--;
-    for (const [file, seen] of recent) {
+    const due = recent.filter(([, { ends }]) => this.#probesLeft > 0 || ends?.at(-1) !== ends?.at(-2));
+    if (this.#probesLeft > 0) this.#probesLeft--;
+    for (const [file, seen] of due) {
       if (states.get(file) !== "intact" || !(await isOverwritten(this.#path(file), seen))) continue;
       seen.isOverwritten = !this.#changed.has(file);
       states.set(file, "replaced");
@@ -234,10 +239,11 @@ export class Inventory {
       }),
     );
     if (files.every(({ state }) => state === "intact")) return files;
-    const own = Array.from(this.#hostFiles.keys(), (file) => file.name());
+    const own = Array.from(this.#hostFiles.keys(), (file) => holderOf(file.name()));
     for (const volume of ["data", "log"] as DirectoryName[])
       for (const name of await this.#list(volume))
-        if (LOCK_FILE.test(name) && !own.includes(name)) files.push({ file: fileIn(volume, name), state: "unknown" });
+        if (LOCK_FILE.test(name) && !own.includes(holderOf(name)))
+          files.push({ file: fileIn(volume, name), state: "unknown" });
     return files;
   }
 
@@ -268,6 +274,11 @@ export class Inventory {
 
 function nameOf(file: HostFile): FileName {
   return `${file.volume}/${file.name()}` as FileName;
+}
+
+/** The process of a lock. A directory that was moved away and back has an earlier lock of this server. */
+function holderOf(lock: string): string | undefined {
+  return LOCK_FILE.exec(lock)?.slice(1, 3).join();
 }
 
 function recordedIn(directory: DirectoryName, names: readonly string[]): FileName[] {

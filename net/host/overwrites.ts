@@ -1,15 +1,22 @@
 /**
  * `cp` over an existing file keeps its identity, and a padded log keeps its size too. To `stat`, that looks like `touch`
- * or `chmod`. So after such a change, and only then, a few bytes are read that an older copy would not have.
+ * or `chmod`, or like the server's own write. So after a change, a few bytes are read that an older copy would not have.
  */
 import fs from "node:fs";
 import { ENTRY_END, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
+import { BLOCK } from "./disk-direct.ts";
 
 export interface Expected {
   /** For a log: offsets at which the server has ended a write. */
   ends?: readonly number[] | undefined;
   /** For an epoch file. */
   text?: string | undefined;
+}
+
+/** The last two ends, and one in an earlier block: a direct write fills its whole first block again. */
+export function withEnd(ends: readonly number[], end: number): number[] {
+  const last = ends.at(-1) ?? -1;
+  return [ends.findLast((one) => one <= last - (last % BLOCK)) ?? -1, last, end];
 }
 
 /** False if the file cannot be read. */
