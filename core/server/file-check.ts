@@ -12,6 +12,7 @@ import { attempt, StorageError, verifyRunning } from "../storage/disk-runner.ts"
 import { displayName, logsIn, snapshotFileName } from "../storage/files.ts";
 import type { Assessment, Change } from "../storage/lost-files/assessment.ts";
 import { assess, entriesFor, isHostFile } from "../storage/lost-files/assessment.ts";
+import { CompressedFiles } from "../storage/lost-files/compressed.ts";
 import type { Memory } from "../storage/lost-files/rewrite.ts";
 import { rewriteLost } from "../storage/lost-files/rewrite.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
@@ -64,6 +65,9 @@ export class FileCheck {
   #failedInspections = 0;
   /** How many checks in a row have seen each suspect, and no loss. */
   #suspects = new Map<string, number>();
+  readonly #compressed = new CompressedFiles();
+  /** What has been logged of a compressed log. It stops a start, but no write is in danger. */
+  #blocksStart: string | undefined;
   /** The host forgets a removed file at `reclaim`, so it is kept here until all are written. */
   readonly #lost = new Set<FileName>();
   /** What has been logged since the files were last complete. */
@@ -98,8 +102,10 @@ export class FileCheck {
   exit(cx: Context): boolean {
     this.requestLast();
     if (this.#request !== "none" || (this.isPending && this.obstacle === undefined)) return false;
-    if (this.obstacle === undefined) cx.halt(EXIT_OK, "stopped");
-    else cx.halt(EXIT_DATA_DIRECTORY, `the files may lack what a restart needs: ${this.obstacle.detail}`);
+    const failure = this.obstacle
+      ? `the files may lack what a restart needs: ${this.obstacle.detail}`
+      : this.#blocksStart;
+    cx.halt(failure === undefined ? EXIT_OK : EXIT_DATA_DIRECTORY, failure ?? "stopped");
     return true;
   }
 
@@ -194,13 +200,14 @@ export class FileCheck {
     const { config, stats } = this.#parts;
     const written = stats.lastSnapshot && snapshotFileName(stats.lastSnapshot.zxid, config.snapshotCompression);
     this.skipped = this.skipped.filter((file) => file !== written);
-    const found = assess(outcome, {
+    const others = { ...outcome, files: this.#compressed.separate(outcome.files, this.skipped) };
+    const found = assess(others, {
       isMember: config.ensemble !== undefined,
       isDamaged: this.#server.isDamaged(),
       skipped: this.skipped,
       last: this.#server.log()?.appendedZxid ?? Infinity,
       isFamiliar: (name) => (this.#suspects.get(name) ?? 0) >= FAMILIAR_AFTER,
-      endsLog: (zxid) => !lacksMarkedLog(outcome) && (this.#server.log()?.endsFile(zxid) ?? true),
+      endsLog: (zxid) => !lacksMarkedLog(others) && (this.#server.log()?.endsFile(zxid) ?? true),
     });
     for (const change of [...found.losses, ...found.conflicts]) this.#report(io.cx, change);
     return { ...outcome, ...found };
@@ -219,7 +226,8 @@ export class FileCheck {
     const hasResumed = this.isSuspended && error === undefined;
     this.#job = undefined;
     if (this.#request === "running") this.#request = "none";
-    this.#dueAt = cx.now + Math.max(FILE_CHECK_INTERVAL, this.isSuspended && !hasResumed ? RETRY_SHARE * took : 0);
+    const keepsFailing = this.isSuspended && error !== undefined && error.code !== "missing";
+    this.#dueAt = cx.now + Math.max(FILE_CHECK_INTERVAL, keepsFailing ? RETRY_SHARE * took : 0);
     if (error === undefined) this.#onComplete(cx, took);
     else if (this.isSuspended) {
       this.obstacle = { isConflict: error instanceof Conflict, detail: error.message };
@@ -231,7 +239,9 @@ export class FileCheck {
   }
 
   #onComplete(cx: Context, milliseconds: Millis): void {
-    if (this.#logged.size > 0)
+    const wasIncomplete = this.#logged.size > 0 || this.#blocksStart !== undefined;
+    this.#reportCompressed(cx);
+    if (wasIncomplete && this.#blocksStart === undefined)
       cx.facts.log("warn", "the files that a restart needs are complete again", { milliseconds });
     this.#logged.clear();
     if (this.isSuspended) {
@@ -242,6 +252,17 @@ export class FileCheck {
       cx.facts.mark?.("filesRewritten");
     }
     cx.facts.mark?.("filesChecked");
+  }
+
+  /** Only while the other files are complete is it safe to advise a move. */
+  #reportCompressed(cx: Context): void {
+    const before = this.#blocksStart;
+    const log = this.#server.isDamaged() ? undefined : this.#compressed.blockingLog;
+    const file = log && displayName(log, this.#parts.config.description);
+    this.#blocksStart = file && `${file} would stop a start, which does not need it: move it out of its directory`;
+    if (file === undefined || this.#blocksStart === before) return;
+    this.#parts.stats.count("lost_files_count");
+    cx.facts.log("error", "another process has compressed a log", { file, reason: this.#blocksStart });
   }
 
   #isNew(line: string): boolean {

@@ -24,7 +24,7 @@ import { hasChangeAfter } from "../tree/data-age.ts";
 import { DAMAGED_AT, DamageError, GapBetweenLogs } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
-import { SNAPSHOT_DIRECTORY, displayName, largerThanAllowed } from "./files.ts";
+import { SNAPSHOT_DIRECTORY, displayName, isCompressedLog, largerThanAllowed } from "./files.ts";
 import type { LogFile, SnapshotFile } from "./files.ts";
 import { progressLog } from "./progress.ts";
 import type { SnapshotDigest } from "./snapshot-reader.ts";
@@ -362,8 +362,13 @@ export class LogReplay {
   }
 
   #damageAt(damage: string, offset: number): DamageError {
+    const { file } = this.#log;
+    if (offset === 0 && isCompressedLog(file)) {
+      const advice = `${this.#name()} is compressed. Decompress it, or else a repair has to give it up`;
+      return new DamageError(advice, { kind: "files", files: [file] }, this.#lastZxid);
+    }
     const message = `${this.#name()} ${DAMAGED_AT} ${offset}: ${damage}`;
-    return new DamageError(message, { kind: "cut", file: this.#log.file, offset }, this.#lastZxid);
+    return new DamageError(message, { kind: "cut", file, offset }, this.#lastZxid);
   }
 
   /** Warns of txns that may be missing from a database that can still be served. */

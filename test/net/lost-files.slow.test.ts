@@ -1,10 +1,12 @@
 /** Another process changes the files of real servers while they run. */
 import fs from "node:fs";
 import path from "node:path";
+import { gzipSync } from "node:zlib";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { connect } from "../../net/client.ts";
 import { diagnose } from "../../net/doctor/doctor.ts";
 import { has, testWith } from "../support/features.ts";
+import { runVivarium } from "../support/launch.ts";
 import { ADMIN, eventually, leaderFirst, Site, startAll, startThree } from "./site.ts";
 
 const COMPLETE = "are complete again";
@@ -25,6 +27,11 @@ const contentsOf = (site) => filesOf(site, "").map((file) => [file, fs.readFileS
 function replace(file) {
   fs.copyFileSync(file, `${file}-copy`);
   fs.renameSync(`${file}-copy`, file);
+}
+
+function compress(file, keeps = false) {
+  fs.writeFileSync(`${file}.gz`, gzipSync(fs.readFileSync(file)));
+  if (!keeps) remove(file);
 }
 
 async function withNodes(count, ...lines) {
@@ -127,6 +134,49 @@ describe("a single server", () => {
     expect(await (await site.http("snapshot", { headers: { authorization: "ip" } })).text()).toContain("/n4");
     expect(await site.server.stop()).toMatchObject({ code: 3 });
     expect(contentsOf(site)).toEqual(before);
+  });
+
+  test("exits with 3 if an older copy is written over its log right after a write", async () => {
+    const { site, zk } = await withNodes(5);
+    const [log] = filesOf(site, "log.");
+    const older = fs.readFileSync(log);
+    await zk.create("/later");
+    await zk.close();
+    fs.writeFileSync(log, older);
+    expect(await site.server.stop()).toMatchObject({ code: 3, reason: expect.stringContaining(log) });
+  });
+
+  posix("goes on if its newest snapshot is compressed, or a compressed copy of its log is made", async () => {
+    const { site, zk } = await withNodes(5);
+    compress(filesOf(site, "log.")[0], true);
+    compress(filesOf(site, "snapshot.")[0]);
+    await logs(site, COMPLETE);
+    await zk.close();
+    expect(await site.server.stop()).toMatchObject({ code: 0 });
+    expect(await countAfterStart(site)).toBe(5);
+  });
+
+  posix.each(["before", "after"])("names a compressed log, which is moved away %s the stop", async (when) => {
+    const { site, zk } = await withNodes(5);
+    await zk.close();
+    const [log] = filesOf(site, "log.");
+    compress(log);
+    await logs(site, "move it out of its directory");
+    expect(site.log).not.toContain(COMPLETE);
+    if (when === "before") remove(`${log}.gz`);
+    expect(await site.server.stop()).toMatchObject({ code: when === "before" ? 0 : 3 });
+    if (when === "after") {
+      await expect(site.start()).rejects.toThrow(`${log}.gz is compressed`);
+      expect(runVivarium(["data", "repair", site.file, "--yes"]).stdout).toContain(`set ${log}.gz aside`);
+    }
+    expect(await countAfterStart(site)).toBe(5);
+  });
+
+  posix("does not take its own lock of an earlier directory for another server's", async () => {
+    const { site } = await withNodes(1);
+    fs.renameSync(lockOf(site), lockOf(site).replace(/\d+\.lock$/, "1.lock"));
+    await logs(site, COMPLETE);
+    expect(await site.server.stop()).toMatchObject({ code: 0 });
   });
 
   posix("writes no txn into a file that has taken the name of its log", async () => {

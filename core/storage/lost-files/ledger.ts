@@ -3,8 +3,10 @@
  * differs from the record is therefore the work of another process. Both hosts answer `inspect` from it.
  */
 import type { FileName, InspectedFile } from "../../actor.ts";
+import { isCompressedLog } from "../files.ts";
 
 const HISTORY_FILE = /^(?:log\/version-2\/log\.([0-9a-f]+)|data\/version-2\/snapshot\.([0-9a-f]+)(?:\.gz|\.snappy)?)$/;
+const ZXID_IN_NAME = /\/(?:log\.([0-9a-f]+)|snapshot\.([0-9a-f]+))/;
 const SMALL_FILE =
   /^data\/version-2\/((accepted|current)Epoch|lineage|(joined|own)Members|rewriting|(newestLog|reached)\.[0-9a-f]+)$/;
 
@@ -17,7 +19,7 @@ export function isHistoryFile(file: string): boolean {
 
 /** Whether a start may read it. Each such file has one name, even if dataDir and dataLogDir are the same directory. */
 export function isRecorded(file: string): file is FileName {
-  return isHistoryFile(file) || SMALL_FILE.test(file);
+  return isHistoryFile(file) || SMALL_FILE.test(file) || (file.startsWith("log/") && isCompressedLog(file));
 }
 
 interface Entry<Identity> {
@@ -31,7 +33,7 @@ export class FileLedger<Identity> {
   readonly #entries = new Map<FileName, Entry<Identity>>();
 
   set(file: FileName, identity: Identity): void {
-    const [, log, snapshot] = HISTORY_FILE.exec(file) ?? [];
+    const [, log, snapshot] = ZXID_IN_NAME.exec(file) ?? [];
     this.#entries.set(file, { identity, log: parseHex(log), snapshot: parseHex(snapshot) });
   }
 
