@@ -39,6 +39,13 @@ export class ElectionBackoff {
     else if (!this.#ledLast) this.#failedAttempts.set(leader, this.failedAttempts(leader) + 1);
   }
 
+  /** The cause of the failures is gone. */
+  reset(): void {
+    this.#failedRoles = 0;
+    this.hasFailedToLead = false;
+    this.#failedAttempts.clear();
+  }
+
   get failedRoles(): number {
     return this.#failedRoles;
   }

@@ -90,7 +90,10 @@ export class PeerLifecycle {
       isDamaged: () => parts.repair.isNeeded,
       onSuspended: (cx) => this.#onFilesLost(cx),
       memory: (cx) => this.#memory(cx),
-      onChecked: (cx) => this.phase.kind === "settling" && this.#settle(cx, this.phase),
+      onChecked: (cx, hasResumed) => {
+        if (hasResumed) this.backoff.reset();
+        if (this.phase.kind === "settling") this.#settle(cx, this.phase);
+      },
     });
   }
 

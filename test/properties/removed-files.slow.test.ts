@@ -106,3 +106,15 @@ test("a second removal, during the election that follows a leader's repair, halt
   });
   fc.assert(property, RUNS);
 });
+
+test("three seconds after a series of removals that has made roles fail, no member waits", () => {
+  const pauses = fc.array(fc.integer({ min: 60, max: 260 }), { minLength: 15, maxLength: 15 });
+  const property = fc.property(settings, pauses, (given, all) => {
+    const world = new BusyServers({ ...given, servers: 3 });
+    world.isWriting = false;
+    for (const after of all) strike(world, undefined, { after, eighths: 9, from: [0, 1, 2] });
+    world.pass(3000);
+    expect(world.hosts.filter((host) => world.statusOf(host)?.waiting).map(({ name }) => name)).toEqual([]);
+  });
+  fc.assert(property, RUNS);
+});
