@@ -14,7 +14,7 @@ import { DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, StorageError } from "./disk-runner.ts";
 import { emptyTree } from "./empty-tree.ts";
-import { displayName, logsFrom, withoutCompressedCopies } from "./files.ts";
+import { displayName, logsFrom } from "./files.ts";
 import type { SnapshotFile } from "./files.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { FUZZY_END_UNKNOWN, LogReplay } from "./log-replay.ts";
@@ -59,7 +59,7 @@ export function* readHistory(
     sessions,
     from,
     fuzzyUntil: loaded?.reader.hasNoSections ? FUZZY_END_UNKNOWN : (loaded?.reader.writtenUntil ?? ZXID_ZERO),
-    logs: withoutCompressedCopies(logsFrom(logs, from)),
+    logs: logsFrom(logs, from),
     digest: loaded?.reader.digest,
     // Without a snapshot the logs may begin in the middle of the history.
     refuseEntries: loaded === undefined && !config.snapshotTrustEmpty,

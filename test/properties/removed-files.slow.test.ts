@@ -118,3 +118,20 @@ test("three seconds after a series of removals that has made roles fail, no memb
   });
   fc.assert(property, RUNS);
 });
+
+test.each(["gz", "bak"])("after the repair, no member needs the logs that were renamed to *.%s", (suffix) => {
+  const property = fc.property(settings, fc.nat(1200), (given, delay) => {
+    const world = new BusyServers({ ...given, servers: 3 });
+    world.pass(delay);
+    for (const host of world.hosts) {
+      const logs = host.disk.names().filter((name) => name.includes("/log."));
+      world.remove(host, (name) => logs.includes(name));
+      for (const name of logs) host.disk.put(`${name}.${suffix}`, new Uint8Array(32).fill(1));
+    }
+    world.pass(1100);
+    world.untilServing();
+    for (const host of world.hosts) world.remove(host, (name) => name.endsWith(suffix));
+    world.expectRestart();
+  });
+  fc.assert(property, { ...RUNS, numRuns: sized(15, 300) });
+});

@@ -94,7 +94,8 @@ function* writeTree(
 
 /** Each lost log is replaced by one with its unapplied txns, so no txn is in two logs. */
 function* writeUnapplied(io: DiskIo, { unapplied, log }: HistoryInMemory, lost: ReadonlySet<FileName>): DiskJob {
-  const { logs: present } = yield* listHistory(io);
+  // A renamed or compressed copy belongs to another process.
+  const present = (yield* listHistory(io)).logs.filter(({ file }) => isHistoryFile(file));
   const gone = logsIn(entriesFor(Array.from(lost, (file) => ({ file }))));
   const starts = [...new Set([...present, ...gone].map(({ zxid }) => zxid))].sort((a, b) => a - b);
   for (const [i, start] of starts.entries()) {
