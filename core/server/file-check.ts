@@ -259,7 +259,8 @@ export class FileCheck {
     const before = this.#blocksStart;
     const log = this.#server.isDamaged() ? undefined : this.#compressed.blockingLog;
     const file = log && displayName(log, this.#parts.config.description);
-    this.#blocksStart = file && `${file} would stop a start, which does not need it: move it out of its directory`;
+    this.#blocksStart =
+      file && `${file} would stop a start. No compressed log is needed: move them out of that directory`;
     if (file === undefined || this.#blocksStart === before) return;
     this.#parts.stats.count("lost_files_count");
     cx.facts.log("error", "another process has compressed a log", { file, reason: this.#blocksStart });

@@ -109,17 +109,11 @@ export function logsFrom(logs: readonly LogFile[], zxid: Zxid): LogFile[] {
   return logs.slice(first);
 }
 
-const COMPRESSED_LOG = /(^|\/)log\.[0-9a-f]+\.(gz|bz2|xz|zst|lz4|zip)$/;
+const COMPRESSED_LOG = /(^|\/)log\.[0-9a-f]+\.([^/]*\.)?(t?gz|bz2|xz|zstd?|lz(4|ma|o)?|br|7z|zip|Z|snappy)$/;
 
 /** No server writes such a file or can read it, though its name counts as that of a log. */
 export function isCompressedLog(file: string): boolean {
   return COMPRESSED_LOG.test(file);
-}
-
-/** Leaves out the compressed logs whose originals are there too. */
-export function withoutCompressedCopies(logs: readonly LogFile[]): LogFile[] {
-  const names = new Set(logs.map(({ file }) => file));
-  return logs.filter(({ file, zxid }) => !isCompressedLog(file) || !names.has(logFileName(zxid)));
 }
 
 /** The end of a message about an intact record that was written under a larger jute.maxbuffer. */

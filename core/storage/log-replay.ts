@@ -364,7 +364,7 @@ export class LogReplay {
   #damageAt(damage: string, offset: number): DamageError {
     const { file } = this.#log;
     if (offset === 0 && isCompressedLog(file)) {
-      const advice = `${this.#name()} is compressed. Decompress it, or else a repair has to give it up`;
+      const advice = `${this.#name()} is compressed, and a repair would give it up. If its original is missing or incomplete, decompress it while the server is stopped`;
       return new DamageError(advice, { kind: "files", files: [file] }, this.#lastZxid);
     }
     const message = `${this.#name()} ${DAMAGED_AT} ${offset}: ${damage}`;

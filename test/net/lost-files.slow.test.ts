@@ -29,9 +29,9 @@ function replace(file) {
   fs.renameSync(`${file}-copy`, file);
 }
 
-function compress(file, keeps = false) {
-  fs.writeFileSync(`${file}.gz`, gzipSync(fs.readFileSync(file)));
-  if (!keeps) remove(file);
+function compress(file, suffix = "gz") {
+  fs.writeFileSync(`${file}.${suffix}`, gzipSync(fs.readFileSync(file)));
+  remove(file);
 }
 
 async function withNodes(count, ...lines) {
@@ -146,9 +146,8 @@ describe("a single server", () => {
     expect(await site.server.stop()).toMatchObject({ code: 3, reason: expect.stringContaining(log) });
   });
 
-  posix("goes on if its newest snapshot is compressed, or a compressed copy of its log is made", async () => {
+  posix("goes on if its newest snapshot is compressed", async () => {
     const { site, zk } = await withNodes(5);
-    compress(filesOf(site, "log.")[0], true);
     compress(filesOf(site, "snapshot.")[0]);
     await logs(site, COMPLETE);
     await zk.close();
@@ -160,16 +159,27 @@ describe("a single server", () => {
     const { site, zk } = await withNodes(5);
     await zk.close();
     const [log] = filesOf(site, "log.");
-    compress(log);
-    await logs(site, "move it out of its directory");
+    compress(log, "1.gz");
+    await logs(site, "move them out of that directory");
     expect(site.log).not.toContain(COMPLETE);
-    if (when === "before") remove(`${log}.gz`);
+    if (when === "before") remove(`${log}.1.gz`);
     expect(await site.server.stop()).toMatchObject({ code: when === "before" ? 0 : 3 });
     if (when === "after") {
-      await expect(site.start()).rejects.toThrow(`${log}.gz is compressed`);
-      expect(runVivarium(["data", "repair", site.file, "--yes"]).stdout).toContain(`set ${log}.gz aside`);
+      await expect(site.start()).rejects.toThrow(`${log}.1.gz is compressed`);
+      expect(runVivarium(["data", "repair", site.file, "--yes"]).stdout).toContain(`set ${log}.1.gz aside`);
     }
     expect(await countAfterStart(site)).toBe(5);
+  });
+
+  test("does not start from a log that is only partly decompressed", async () => {
+    const { site, zk } = await withNodes(10);
+    await zk.close();
+    await site.server.stop();
+    const [log] = filesOf(site, "log.");
+    const part = fs.readFileSync(log).subarray(0, 300);
+    compress(log);
+    fs.writeFileSync(log, part);
+    await expect(site.start()).rejects.toThrow("is compressed");
   });
 
   posix("does not take its own lock of an earlier directory for another server's", async () => {

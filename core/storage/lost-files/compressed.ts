@@ -4,7 +4,7 @@
  */
 import type { FileName, InspectedFile } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
-import { isCompressedLog, logsFrom, logsIn, snapshotsIn, withoutCompressedCopies } from "../files.ts";
+import { isCompressedLog, logsFrom, logsIn, snapshotsIn } from "../files.ts";
 import { entriesFor } from "./assessment.ts";
 
 export class CompressedFiles {
@@ -21,7 +21,7 @@ export class CompressedFiles {
 
     const present = entriesFor(files.filter(({ file, state }) => state !== "removed" && !skipped.includes(file)));
     const read = logsFrom(logsIn(present), ((snapshotsIn(present)[0]?.zxid ?? -1) + 1) as Zxid);
-    this.blockingLog = withoutCompressedCopies(read).find(({ file }) => isCompressedLog(file))?.file;
+    this.blockingLog = read.find(({ file }) => isCompressedLog(file))?.file;
     return files.filter(({ file }) => !isCompressedLog(file) && !this.#snapshots.has(file));
   }
 }
