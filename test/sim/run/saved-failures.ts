@@ -16,7 +16,7 @@ export const FOUND_BUGS: Readonly<Record<string, Tie>> = {
   "trunc-over-a-removed-epoch": { reaches: "tree asked for" },
   // A start needs the marked log, although the new snapshot has all its txns.
   "marked-log-is-removed-during-a-snap": {
-    bug: patch("R2", "core/server/file-check.js", "!lacksMarkedLog(outcome)", "true"),
+    bug: patch("R2", "core/server/file-check.js", "!lacksMarkedLog(others)", "true"),
   },
   // A member that cannot write its history again does not exit with 0.
   "stop-after-a-removal-during-a-trunc": {
