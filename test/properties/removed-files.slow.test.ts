@@ -115,6 +115,7 @@ test("three seconds after a series of removals that has made roles fail, no memb
     for (const after of all) strike(world, undefined, { after, eighths: 9, from: [0, 1, 2] });
     world.pass(3000);
     expect(world.hosts.filter((host) => world.statusOf(host)?.waiting).map(({ name }) => name)).toEqual([]);
+    expect([...world.hosts.flatMap(({ exit }) => exit ?? []), ...world.problems]).toEqual([]);
   });
   fc.assert(property, RUNS);
 });
