@@ -18,6 +18,7 @@ import type { Failure } from "./backoff.ts";
 
 /** While attempts alternate, this many share the third of the session timeout that a silent connection leaves. */
 const SHORT_ATTEMPTS = 4;
+/** They take a twelfth and a sixth of the session timeout. Later ones are whole, since the server may only be slow. */
 const SHORT_RETURNS = 2;
 
 export class HostList {
@@ -34,6 +35,7 @@ export class HostList {
   #attempts = 0;
   /** `silent`: the client has given up its last connection. `rejected`: a server has also refused it since. */
   #loss: "closed" | "silent" | "rejected" = "closed";
+  /** The short returns since the last connection, and whether the current attempt is one. */
   #returns = 0;
   #isReturn = false;
 
