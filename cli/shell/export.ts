@@ -3,9 +3,9 @@ import { isZooKeeperError } from "../../core/client/errors.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { ZOOKEEPER_PATH } from "../../core/tree/paths.ts";
 import { plural } from "../../sim/base/text.ts";
-import { isMasked } from "../export/acls.ts";
-import { childPath, counterOf, fullPath, NODES_IN_FLIGHT } from "../export/live.ts";
-import { whyUnusable, writeExport } from "../export/write.ts";
+import { isMasked } from "../undo/acls.ts";
+import { childPath, counterOf, fullPath, NODES_IN_FLIGHT } from "../undo/live.ts";
+import { whyUnusable, writeExport } from "../undo/write.ts";
 import type { Command, CommandContext, Result } from "./types.ts";
 import { CommandError } from "./types.ts";
 

@@ -1,17 +1,17 @@
 /** The shell's `import`: previews what an export would add to the ensemble, and then adds it. */
 import { requirePath } from "../../core/client/paths.ts";
 import { plural } from "../../sim/base/text.ts";
-import { Importer } from "../export/apply.ts";
-import { choicesOf } from "../export/choices.ts";
-import { Journal } from "../export/journal.ts";
-import { fullPath, groupBy } from "../export/live.ts";
-import { Outcome } from "../export/outcome.ts";
-import type { Plan } from "../export/plan.ts";
-import { planImport } from "../export/planning.ts";
-import { namesOf, Preview } from "../export/preview.ts";
-import { openQuestions } from "../export/questions.ts";
-import type { Export } from "../export/read.ts";
-import { readExport } from "../export/read.ts";
+import { Importer } from "../undo/apply.ts";
+import { choicesOf } from "../undo/choices.ts";
+import { Journal } from "../undo/journal.ts";
+import { fullPath, groupBy } from "../undo/live.ts";
+import { Outcome } from "../undo/outcome.ts";
+import type { Plan } from "../undo/plan.ts";
+import { planImport } from "../undo/planning.ts";
+import { namesOf, Preview } from "../undo/preview.ts";
+import { openQuestions } from "../undo/questions.ts";
+import type { Export } from "../undo/read.ts";
+import { readExport } from "../undo/read.ts";
 import type { Arguments } from "./parse.ts";
 import type { Command, CommandContext, Result } from "./types.ts";
 import { CommandError } from "./types.ts";

@@ -1,6 +1,6 @@
 /** Turns the shell's input into commands: decodes its lines, and joins those of a quoted word. */
 import { isUtf8 } from "node:buffer";
-import { LINE_LENGTH_MAX, MORE_MEMORY } from "../export/memory.ts";
+import { LINE_LENGTH_MAX, MORE_MEMORY } from "../undo/memory.ts";
 import { isComment, openQuoteOf } from "./parse.ts";
 import { CommandError } from "./types.ts";
 
