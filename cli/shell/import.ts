@@ -1,15 +1,15 @@
 /** The shell's `import`: previews what an export would add to the ensemble, and then adds it. */
 import { requirePath } from "../../core/client/paths.ts";
 import { plural } from "../../sim/base/text.ts";
-import { Importer } from "../undo/apply.ts";
+import { applyPlan } from "../undo/apply.ts";
 import { choicesOf } from "../undo/choices.ts";
 import { Journal } from "../undo/journal.ts";
-import { fullPath, groupBy } from "../undo/live.ts";
+import { groupBy } from "../undo/live.ts";
 import { Outcome } from "../undo/outcome.ts";
-import type { Plan } from "../undo/plan.ts";
+import { fullPath, namesOf } from "../undo/paths.ts";
+import { Plan } from "../undo/plan.ts";
 import { planImport } from "../undo/planning.ts";
-import { namesOf, Preview } from "../undo/preview.ts";
-import { openQuestions } from "../undo/questions.ts";
+import { Preview } from "../undo/preview.ts";
 import type { Export } from "../undo/read.ts";
 import { readExport } from "../undo/read.ts";
 import type { Arguments } from "./parse.ts";
@@ -55,9 +55,10 @@ async function importFile(context: CommandContext, call: Arguments): Promise<Res
   // Without -renumber, a script may import the same file many times to bring deleted nodes back.
   const journal = new Journal(context, file, choices.displaced === "renumber");
   await journal.load();
-  const session = { zk: context.zk, signal: context.signal, journal };
-  const plan = await planImport(session, exported, destination, choices);
-  const preview = new Preview(plan, chroot, journal.hasEarlierImport);
+  const [plan, outcome] = [new Plan({ ...choices, source: exported.source }), new Outcome()];
+  const run = { zk: context.zk, signal: context.signal, journal, plan, outcome };
+  await planImport(run, exported, destination);
+  const preview = new Preview(run);
   const lacksCounters = exported.nodes.some(({ counter, czxid }) => counter === undefined || czxid === undefined);
   if (lists && context.print !== undefined) for (const line of preview.list()) context.print(line);
   const json = {
@@ -72,12 +73,12 @@ async function importFile(context: CommandContext, call: Arguments): Promise<Res
     lines.push(
       "Warning: this export lacks sequence counters or czxids, as those of 0.5.0 do. So -counters goes only past the numbers in its names, and displaced nodes are not recognized. If you can, export again.",
     );
-  if (plan.consumed.size > 0)
+  if (plan.of("consumed skip").length > 0)
     lines.push(
       `The earlier import is recorded in ${journal.file.name}. If the application must get all of those deleted nodes again, remove that file.`,
     );
   context.inform(lines.join("\n"));
-  const questions = openQuestions(plan, chroot);
+  const questions = preview.questions();
   if (questions.length > 0) {
     const note = [...questions, `Nothing was changed.${lists ? "" : " To see the whole plan, add -list."}`].join("\n");
     return { note, json: { ...json, imported: false }, failed: true };
@@ -89,14 +90,14 @@ async function importFile(context: CommandContext, call: Arguments): Promise<Res
   }
 
   if (hasWork && choices.creates) openJournal(context, plan, journal);
-  const outcome = new Outcome();
   try {
     // Without work, this only collects what stays undone.
-    await new Importer(session, plan, outcome).run();
+    await applyPlan(run);
     const isPreview = !hasWork && !call.flags.has("y");
     if (outcome.failed.length === 0 && choices.creates && !isPreview) journal.finish();
   } catch (error) {
-    const acls = plan.guarded.size + plan.unfinished.length > 0 ? ", and to give the nodes their final ACLs" : "";
+    const acls =
+      plan.guarded.size + plan.of("unfinished finish").length > 0 ? ", and to give the nodes their final ACLs" : "";
     context.inform(
       `The import has stopped after ${plural(outcome.created, "node")}. Repeat it to go on${acls}. Use this same file, and keep the application stopped until then if you can.`,
     );
@@ -124,7 +125,8 @@ async function importFile(context: CommandContext, call: Arguments): Promise<Res
 }
 
 function openJournal(context: CommandContext, plan: Plan, { file }: Journal): void {
-  const isNeeded = file.hasWaiting || plan.displaced.length > 0 || plan.missing.some((node) => plan.isSequential(node));
+  const isNeeded =
+    file.hasWaiting || plan.of("displaced renumber", "missing create").some((node) => plan.isSequential(node));
   const obstacle = isNeeded ? file.open() : undefined;
   if (obstacle === undefined) return;
   const problem = `the import cannot keep its journal in ${file.name} (${obstacle})`;

@@ -1,16 +1,38 @@
 /** No request sets a sequence counter or a version, so an import advances them by ordinary writes, from their live values. */
 import { isZooKeeperError } from "../../core/client/errors.ts";
 import type { Session } from "./live.ts";
-import { ATTEMPTS, BATCH_BYTES, BATCH_NODES, childPath, counterOf, inWindow } from "./live.ts";
+import { ATTEMPTS, BATCH_BYTES, BATCH_NODES, groupBy, inWindow, readCounter } from "./live.ts";
+import type { Import } from "./outcome.ts";
+import { attemptEach } from "./outcome.ts";
+import { childPath } from "./paths.ts";
 
 /** Created and deleted in one txn, to advance the counter of its parent. */
 const SCRATCH = "vivarium-import-counter";
 
-export async function advanceCounter({ zk, signal }: Session, path: string, wanted: number): Promise<void> {
+/** The plan no longer applies to the paths in `taken`. */
+export async function advanceAll(run: Import, kind: "counter" | "version", taken: ReadonlySet<string>): Promise<void> {
+  const { plan, outcome } = run;
+  const failed = new Set(outcome.failed.map(({ path }) => path));
+  const all = plan.of(`${kind} advance`).filter(({ path }) => !taken.has(path));
+  // A counter with many batches fills the window by itself.
+  const turns = groupBy(all, ({ path, wanted, next }) => kind === "counter" && wanted - next > BATCH_NODES && path);
+  for (const turn of turns.values())
+    await attemptEach(run, kind, turn, async ({ path, wanted }) => {
+      try {
+        await (kind === "counter" ? advanceCounter : advanceVersion)(run, path, wanted);
+        outcome.advanced[`${kind}s`]++;
+      } catch (error) {
+        if (!isZooKeeperError(error, "NONODE")) throw error;
+        if (!failed.has(path)) outcome.overtaken.add(path);
+      }
+    });
+}
+
+async function advanceCounter({ zk, signal }: Session, path: string, wanted: number): Promise<void> {
   const scratch = childPath(path, SCRATCH);
   const step = [{ type: "create", path: scratch } as const, { type: "delete", path: scratch } as const];
   await withBatchSize(2 * scratch.length, async (most) => {
-    const steps = wanted - counterOf((await zk.getACL(path, { signal })).stat);
+    const steps = wanted - (await readCounter({ zk, signal }, path));
     function* sizes(): Generator<number> {
       for (let left = steps; left > 0; left -= most) yield Math.min(left, most);
     }
@@ -22,7 +44,7 @@ export async function advanceCounter({ zk, signal }: Session, path: string, want
  * Writes the live data again, on condition of its version. A batch waits for the one before it: if that one failed,
  * the writes of a client could lead to just the version that the next one expects.
  */
-export async function advanceVersion({ zk, signal }: Session, path: string, wanted: number): Promise<void> {
+async function advanceVersion({ zk, signal }: Session, path: string, wanted: number): Promise<void> {
   await withBatchSize(path.length, async (most) => {
     for (let conflicts = 1; ; conflicts++) {
       const { data, stat } = await zk.getData(path, { signal });

@@ -1,11 +1,13 @@
 /** What the operator has asked an import to do about each kind of conflict. */
 import type { Arguments } from "../shell/parse.ts";
 import { numberOf, UsageError } from "../shell/parse.ts";
+import type { Export } from "./read.ts";
 
 const STEPS_MAX = 10_000_000;
 const SKIPPABLE = ["missing", "displaced", "newer", "doubtful", "over-limit"];
 
 export interface Choices {
+  readonly source: Export["source"];
   readonly creates: boolean;
   readonly data: boolean;
   readonly acls: boolean;
@@ -23,7 +25,7 @@ export interface Choices {
   readonly skipsOverLimit: boolean;
 }
 
-export function choicesOf({ flags, values }: Arguments): Choices {
+export function choicesOf({ flags, values }: Arguments): Omit<Choices, "source"> {
   const skipped = values.get("skip")?.split(",") ?? [];
   const unknown = skipped.find((kind) => !SKIPPABLE.includes(kind));
   if (unknown !== undefined) throw new UsageError(`-skip ${unknown}: expected any of ${SKIPPABLE.join(",")}`);

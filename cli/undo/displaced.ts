@@ -5,58 +5,32 @@
  * is created with a provisional ACL. It either still has that, or has an ACL version above 0.
  */
 import { createHash } from "node:crypto";
+import { isConnectionLost, isZooKeeperError } from "../../core/client/errors.ts";
+import type { CreateOptions } from "../../core/client/operations.ts";
+import { Perms } from "../../core/protocol/data.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { parentPath } from "../../core/tree/paths.ts";
-import { isSameAcl, UNFINISHED } from "./acls.ts";
-import type { Existing, Session } from "./live.ts";
-import { childPath, groupBy, inspect, isSameData, NODES_IN_FLIGHT, unlessDenied } from "./live.ts";
-
-const DIGITS = 10;
-
-/** NaN if the path does not end with ten digits. */
-export function sequenceOf(path: string): number {
-  // Most names end otherwise, and this is called for each node.
-  const first = path.charCodeAt(path.length - DIGITS);
-  if (!(first >= 0x30 && first <= 0x39)) return NaN;
-  const suffix = path.slice(-DIGITS);
-  return /^\d{10}$/.test(suffix) ? Number(suffix) : NaN;
-}
-
-export function prefixOf(path: string): string {
-  return path.slice(0, -DIGITS);
-}
-
-/** `counter` is the recorded one of its parent. */
-export function isSequential({ path, mode, czxid }: ExportedNode, counter: number | undefined): boolean {
-  return counter !== undefined && czxid !== undefined && mode !== "container" && sequenceOf(path) < counter;
-}
-
-/** For a sequential node. Undefined if this client may not read enough to tell. */
-export function isDisplaced(node: ExportedNode, { data, stat }: Existing): boolean | undefined {
-  if (stat?.czxid === node.czxid) return false;
-  return data === undefined ? undefined : !isSameData(data, node.data);
-}
+import { isOpenToAll, isSameAcl, UNFINISHED } from "./acls.ts";
+import type { Existing } from "./live.ts";
+import { groupBy, identityOf, inspect, inWindow, NODES_IN_FLIGHT, readCounter, unless } from "./live.ts";
+import type { Import } from "./outcome.ts";
+import { attemptEach } from "./outcome.ts";
+import { childPath, prefixOf, sequenceOf } from "./paths.ts";
+import type { Reason } from "./table.ts";
+import { DOUBTFUL, UNREADABLE } from "./table.ts";
 
 export function mayBeCopy({ stat, acl }: Existing): boolean {
   return stat?.aversion !== 0 || isSameAcl(acl?.slice(-1) ?? [], [UNFINISHED]);
 }
 
-export function bySequence(a: { readonly path: string }, b: { readonly path: string }): number {
-  return sequenceOf(a.path) - sequenceOf(b.path);
-}
-
 /**
- * Adds the copies of `siblings` to `copies`, by their exported paths. Of nodes with equal data, the earlier ones get a
+ * Adds the copies of `siblings` to the plan and the journal. Of nodes with equal data, the earlier ones get a
  * copy first. Returns false if this client may not read every node that could be a copy.
  */
-export async function findCopies(
-  session: Session,
-  siblings: readonly ExportedNode[],
-  counter: number,
-  copies: Map<string, string>,
-): Promise<boolean> {
+export async function findCopies(run: Import, siblings: readonly ExportedNode[]): Promise<boolean> {
   const parent = parentPath(siblings[0]!.path);
-  const names = await session.zk.getChildren(parent, { signal: session.signal, retry: true }).catch(unlessDenied);
+  const [{ copies }, counter] = [run.plan, run.plan.recorded.get(parent)!];
+  const names = await run.zk.getChildren(parent, { signal: run.signal, retry: true }).catch(unless("NOAUTH"));
   if (names === undefined) return false;
   const known = new Set(copies.values());
   const prefixes = new Set(siblings.map(({ path }) => prefixOf(path)));
@@ -69,11 +43,11 @@ export async function findCopies(
   let isComplete = true;
   for (let at = 0; at < newer.length; at += NODES_IN_FLIGHT) {
     const some = newer.slice(at, at + NODES_IN_FLIGHT);
-    for (const [i, live] of (await Promise.all(some.map((path) => inspect(session, path)))).entries()) {
+    for (const [i, live] of (await Promise.all(some.map((path) => inspect(run, path)))).entries()) {
       if (live === undefined || !mayBeCopy(live)) continue;
       if (live.data === undefined) isComplete = false;
       const node = live.data === undefined ? undefined : waiting.get(keyOf(some[i]!, live.data))?.pop();
-      if (node !== undefined) copies.set(node.path, some[i]!);
+      if (node !== undefined) recordCopy(run, node, some[i]!);
     }
   }
   return isComplete;
@@ -83,7 +57,47 @@ function keyOf(path: string, data: Uint8Array | null): string {
   return `${data === null ? "" : createHash("sha256").update(data).digest("base64")} ${prefixOf(path)}`;
 }
 
-/** `nodes` begins with the root of the subtree, which moves to `path`. */
-export function movedTo(path: string, nodes: readonly ExportedNode[]): ExportedNode[] {
-  return nodes.map((node) => ({ ...node, path: path + node.path.slice(nodes[0]!.path.length) }));
+function recordCopy({ plan, journal }: Import, node: ExportedNode, copy: string): void {
+  plan.copies.set(node.path, copy);
+  journal.markBack([node], copy);
+}
+
+const lost = (message: string): Reason => ({ code: "DISPLACED", message });
+
+/** A sequential create must not be repeated blindly, so after a lost connection this looks for the copies first. */
+export async function renumber(run: Import, parent: string, siblings: readonly ExportedNode[]): Promise<void> {
+  const { zk, signal, journal, plan, outcome } = run;
+  const identity = siblings.some(({ acl }) => !isOpenToAll(acl, Perms.ALL)) ? await identityOf(run) : undefined;
+  const doubtful = new Set<string>();
+  const left = (): ExportedNode[] => siblings.filter(({ path }) => !plan.copies.has(path) && !doubtful.has(path));
+  let reason = lost("they get new numbers only once the counter of their parent is restored");
+  let isRepeated = false;
+  await attemptEach(run, "parent", [{ path: parent }], async () => {
+    if ((await readCounter(run, parent)) < plan.recorded.get(parent)!) return;
+    if (isRepeated && left().length > 0) {
+      if (!(await findCopies(run, left()))) return void (reason = UNREADABLE);
+      await journal.readParent(parent);
+      for (const { path } of journal.judge(parent, left(), () => true).doubtful) doubtful.add(path);
+    }
+    await journal.begin(parent);
+    isRepeated = true;
+    reason = lost("the connection was lost. Repeat the import");
+    const nodes = journal.sending(left(), (node) => [node], true);
+    await inWindow(nodes, async (node) => {
+      const { path, data, ttl } = node;
+      const own = isOpenToAll(node.acl, Perms.ALL) ? [] : [{ ...identity!, perms: Perms.ALL }];
+      const acl = [...node.acl, ...own, UNFINISHED];
+      const kind: CreateOptions =
+        ttl === undefined ? { mode: "persistent_sequential" } : { mode: "persistent_sequential_with_ttl", ttl };
+      try {
+        recordCopy(run, node, await zk.create(prefixOf(path), data, { ...kind, acl, signal }));
+      } catch (error) {
+        if (!isZooKeeperError(error) || isConnectionLost(error) || zk.over) throw error;
+        if (!error.outcomeUnknown) journal.markUnsent([node]);
+        reason = lost(`no copy could be created: ${error.message}`);
+      }
+    });
+  });
+  for (const { path } of left()) outcome.fail("node", path, reason);
+  for (const path of doubtful) outcome.fail("node", path, DOUBTFUL);
 }

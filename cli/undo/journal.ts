@@ -14,14 +14,11 @@ import { parentPath } from "../../core/tree/paths.ts";
 import { CommandError } from "../shell/types.ts";
 import { JournalFile } from "./journal-file.ts";
 import type { Session } from "./live.ts";
-import { counterOf, fullPath, groupBy } from "./live.ts";
+import { counterOf, groupBy } from "./live.ts";
+import { fullPath } from "./paths.ts";
 
 /** More would save syncs, and leave more creates without a known outcome after an interruption. */
 const TXNS_PER_SYNC = 16;
-
-export interface ImportSession extends Session {
-  readonly journal: Journal;
-}
 
 /** A parent's counts before a series of creates. `creates` then grows with each of those that is known to be back. */
 interface Counts {

@@ -1,7 +1,11 @@
 /** Reads the nodes of a running ensemble, and bounds the requests that are in flight. */
+import type { CodeName } from "../../core/client/errors.ts";
 import { isZooKeeperError } from "../../core/client/errors.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import type { Acl, Stat } from "../../core/protocol/data.ts";
+import type { ExportedNode } from "../../core/storage/past/nodes.ts";
+import { CommandError } from "../shell/types.ts";
+import { grantsMore, isProvisional, isSameAcl } from "./acls.ts";
 
 /** Each reply may have a megabyte. */
 export const NODES_IN_FLIGHT = 200;
@@ -22,6 +26,10 @@ export function counterOf({ cversion, numChildren }: Stat): number {
   return ((cversion + numChildren) >>> 0) / 2;
 }
 
+export async function readCounter({ zk, signal }: Session, path: string): Promise<number> {
+  return counterOf((await zk.getACL(path, { signal })).stat);
+}
+
 export interface Existing {
   /** Each is undefined if this client may not read it. */
   readonly data: Uint8Array | null | undefined;
@@ -30,36 +38,66 @@ export interface Existing {
 }
 
 /** Undefined if there is no such node. */
-export async function inspect({ zk, signal }: Session, path: string): Promise<Existing | undefined> {
-  const options = { signal, retry: true };
-  try {
-    const [content, access] = await Promise.all([
-      zk.getData(path, options).catch(unlessDenied),
-      zk.getACL(path, options).catch(unlessDenied),
-    ]);
-    return { data: content?.data, acl: access?.acl, stat: content?.stat ?? access?.stat };
-  } catch (error) {
-    if (isZooKeeperError(error, "NONODE")) return undefined;
-    throw error;
-  }
+export function inspect({ zk, signal }: Session, path: string): Promise<Existing | undefined> {
+  const [options, ifDenied] = [{ signal, retry: true }, unless("NOAUTH")];
+  return Promise.all([zk.getData(path, options).catch(ifDenied), zk.getACL(path, options).catch(ifDenied)]).then(
+    ([content, access]) => ({ data: content?.data, acl: access?.acl, stat: content?.stat ?? access?.stat }),
+    unless("NONODE"),
+  );
 }
 
-export function unlessDenied(error: unknown): undefined {
-  if (!isZooKeeperError(error, "NOAUTH")) throw error;
-  return undefined;
+/** How an existing node compares with the exported one. A field is undefined if this client may not read it. */
+export interface Live {
+  readonly version: number | undefined;
+  readonly aversion: number | undefined;
+  readonly counter: number | undefined;
+  readonly hasOtherData: boolean | undefined;
+  readonly hasOtherAcl: boolean | undefined;
+  readonly hasNarrowerAcl: boolean | undefined;
+  /** It has the exported czxid. */
+  readonly isOriginal: boolean;
+  readonly isEphemeral: boolean;
+  /** An interrupted import has left it with a provisional ACL. */
+  readonly isUnfinished: boolean;
+}
+
+export async function compare(session: Session, node: ExportedNode): Promise<Live | undefined> {
+  const existing = await inspect(session, node.path);
+  if (existing === undefined) return undefined;
+  const { data, acl, stat } = existing;
+  const isUnfinished = acl !== undefined && stat?.aversion === 0 && isProvisional(acl, node.acl);
+  return {
+    version: stat?.version,
+    aversion: stat?.aversion,
+    counter: stat && counterOf(stat),
+    hasOtherData: data === undefined ? (isUnfinished ? false : undefined) : !isSameData(data, node.data),
+    hasOtherAcl: acl && !isUnfinished && !isSameAcl(acl, node.acl),
+    hasNarrowerAcl: acl && grantsMore(node.acl, acl),
+    isOriginal: stat !== undefined && stat.czxid === node.czxid,
+    isEphemeral: stat !== undefined && stat.ephemeralOwner !== 0n,
+    isUnfinished,
+  };
+}
+
+/** The scheme `auth` stands for the identities that this client has proved. Without any, it has only its address. */
+export async function identityOf({ zk, signal }: Session): Promise<Omit<Acl, "perms">> {
+  const proved = { scheme: "auth", id: "" };
+  if (zk.addedAuth().some(({ scheme }) => scheme === "digest")) return proved;
+  const identities = (await zk.whoAmI({ signal, retry: true }).catch(unless("UNIMPLEMENTED"))) ?? [];
+  if (identities.some(({ scheme }) => scheme !== "ip")) return proved;
+  if (identities[0] !== undefined) return { scheme: "ip", id: identities[0].user };
+  throw new CommandError("The export has nodes with restricted ACLs. Authenticate with addauth first");
+}
+
+/** For `catch`: rethrows every other error. */
+export function unless(...codes: readonly CodeName[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!isZooKeeperError(error, ...codes)) throw error;
+  };
 }
 
 export function isSameData(a: Uint8Array | null, b: Uint8Array | null): boolean {
   return a === null || b === null ? a === b : Buffer.compare(a, b) === 0;
-}
-
-/** The path on the server. A client without a chroot has the chroot "/". */
-export function fullPath(chroot: string, path: string): string {
-  return chroot === "/" ? path : path === "/" ? chroot : chroot + path;
-}
-
-export function childPath(parent: string, name: string): string {
-  return parent === "/" ? `/${name}` : `${parent}/${name}`;
 }
 
 export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, Item[]> {
@@ -73,7 +111,11 @@ export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) =>
 }
 
 /** Begins `act` for the items in order, with a limited number under way. The first error ends it. */
-export async function inWindow<Item>(items: Iterable<Item>, act: (item: Item) => Promise<unknown>): Promise<void> {
+export async function inWindow<Item>(
+  items: Iterable<Item>,
+  act: (item: Item) => Promise<unknown>,
+  most: number = IN_FLIGHT,
+): Promise<void> {
   const iterator = items[Symbol.iterator]();
   const errors: unknown[] = [];
   const work = async (): Promise<void> => {
@@ -83,6 +125,6 @@ export async function inWindow<Item>(items: Iterable<Item>, act: (item: Item) =>
       errors.push(error);
     }
   };
-  await Promise.all(Array.from({ length: IN_FLIGHT }, work));
+  await Promise.all(Array.from({ length: most }, work));
   if (errors.length > 0) throw errors[0];
 }

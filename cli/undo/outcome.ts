@@ -1,11 +1,15 @@
 /** What an import has done, and where it has failed. */
 import { isConnectionLost, isZooKeeperError } from "../../core/client/errors.ts";
+import type { Journal } from "./journal.ts";
 import type { Session } from "./live.ts";
 import { ATTEMPTS, inWindow } from "./live.ts";
+import type { Plan } from "./plan.ts";
+import type { Reason } from "./table.ts";
 
-interface Reason {
-  readonly code: string;
-  readonly message: string;
+export interface Import extends Session {
+  readonly journal: Journal;
+  readonly plan: Plan;
+  readonly outcome: Outcome;
 }
 
 export class Outcome {
@@ -27,19 +31,9 @@ export class Outcome {
   }
 }
 
-export const UNREADABLE: Reason = {
-  code: "UNREADABLE",
-  message: "this client may not read enough to compare them. Log in with addauth, and repeat the import",
-};
-export const DOUBTFUL: Reason = {
-  code: "DOUBTFUL",
-  message: "they may have been created, and consumed by a client. Repeat the import to see the choices",
-};
-
 /** Acts on the items in order, and repeats those that have lost their connection. */
 export async function attemptEach<Item extends { readonly path: string }>(
-  { zk, signal }: Session,
-  outcome: Outcome,
+  { zk, signal, outcome }: Import,
   kind: string,
   items: Iterable<Item>,
   act: (item: Item) => Promise<unknown>,

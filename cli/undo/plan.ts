@@ -1,115 +1,81 @@
-/** What an import has to do, by kind of conflict. */
+/** The nodes of an import, by their rows in the table. All paths are those of the destination. */
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { parentPath } from "../../core/tree/paths.ts";
 import type { Choices } from "./choices.ts";
-import { isSequential, sequenceOf } from "./displaced.ts";
+import type { Recalled } from "./decide.ts";
+import { decide } from "./decide.ts";
+import type { Live } from "./live.ts";
+import { sequenceOf } from "./paths.ts";
+import type { Row } from "./table.ts";
 
-/** How an existing node compares with the exported one. A field is undefined if this client may not read it. */
-export interface Compared {
-  readonly node: ExportedNode;
-  readonly version: number | undefined;
-  readonly aversion: number | undefined;
-  readonly counter: number | undefined;
-  readonly hasOtherData: boolean | undefined;
-  readonly hasOtherAcl: boolean | undefined;
-  readonly hasNarrowerAcl: boolean | undefined;
-  readonly isDisplaced: boolean | undefined;
-  /** It has the exported czxid. */
-  readonly isOriginal: boolean;
-  readonly isEphemeral: boolean;
-  readonly isUnfinished: boolean;
-}
+/** A sequence counter or a version that is lower than it was. `next` is its value once the missing nodes are created. */
+export type Advance = { readonly path: string; readonly wanted: number; readonly next: number };
+type Item<Of extends Row> = Of extends `newer ${string}` | "counter skip guessed"
+  ? { readonly path: string }
+  : Of extends `${"counter" | "version"} ${string}`
+    ? Advance
+    : ExportedNode;
 
-/** Has only the nodes that exist. */
-export type Found = Map<ExportedNode, Compared>;
+export const stepsOf = (item: Item<Row>): number => ("wanted" in item ? item.wanted - item.next : 0);
 
-/** A sequence counter or a version that is lower than it was. */
-export interface Advance {
-  readonly path: string;
-  readonly wanted: number;
-  /** Its value once the missing nodes are created. */
-  readonly next: number;
-}
-
-export interface Displaced {
-  readonly path: string;
-  /** The node and its descendants, parents first. */
-  readonly nodes: ExportedNode[];
-}
-
-/** All paths are those of the destination. */
 export class Plan {
   readonly choices: Choices;
-  /** Parents first. */
-  readonly missing: ExportedNode[] = [];
-  readonly differing: Compared[] = [];
-  readonly displaced: Displaced[] = [];
+  /** Has only the nodes that exist. */
+  readonly live: Map<ExportedNode, Live> = new Map();
+  /** For a row that holds for a subtree: its nodes, parents first, by the path of its root. */
+  readonly subtrees: Map<string, ExportedNode[]> = new Map();
   /** The new paths of the displaced nodes that are back, by their exported paths. */
   readonly copies: Map<string, string> = new Map();
-  /** Sequential nodes that were back, and that a client has deleted since. */
-  readonly consumed: Set<string> = new Set();
-  /** Those of which that is not known. */
-  readonly doubtful: Set<string> = new Set();
-  /** They exist, and this client may not read their data. */
-  readonly unreadable: Compared[] = [];
-  /** This client may not read enough of them to do what was asked. */
-  readonly unchecked: Set<string> = new Set();
-  /** Nodes that an interrupted import has left with a provisional ACL. */
-  readonly unfinished: ExportedNode[] = [];
   /** The missing nodes that will get a provisional ACL. */
   readonly guarded: Set<ExportedNode> = new Set();
   /** The exported counter of each node that has children in the export. */
   readonly recorded: Map<string, number | undefined> = new Map();
-  readonly counters: Advance[] = [];
-  readonly versions: Advance[] = [];
-  /** Parents without a recorded counter, with a child whose number is over the limit. That is most likely a time. */
-  readonly farNames: string[] = [];
-  /** Parents that were created again, and have had children since. Their counter has begun at 0. */
-  readonly restarted: string[] = [];
-  /** For `newer`: the exported counters of the parents that were created again, and the numbered nodes that stay. */
-  readonly recreated: Map<string, number> = new Map();
+  /** To find newer nodes: the parents that were created again, and the numbered nodes that keep their names. */
+  readonly recreated: Set<ExportedNode> = new Set();
   readonly restored: Set<string> = new Set();
-  /** Live nodes whose numbers were given out before the export too. */
-  readonly newer: string[] = [];
-  /** Missing nodes whose numbers a recreated parent has given out again. A reader's newer position may be past them. */
-  readonly passed: Set<string> = new Set();
-  /** Sequential nodes with the exported data and another czxid. Each is restored already, or is a newer node. */
-  readonly ambiguous: string[] = [];
-  readonly ephemeral: string[] = [];
-  readonly reserved: string[] = [];
   same = 0;
-  readonly #isOfDeletes: boolean;
+  readonly #items = new Map<Row, Item<Row>[]>();
 
-  constructor(choices: Choices, isOfDeletes: boolean) {
+  constructor(choices: Choices) {
     this.choices = choices;
-    this.#isOfDeletes = isOfDeletes;
   }
 
-  isSequential(node: ExportedNode): boolean {
-    return sequenceOf(node.path) >= 0 && isSequential(node, this.recorded.get(parentPath(node.path)));
+  /** Within a row, parents come first. */
+  of<Of extends Row>(...rows: readonly Of[]): Item<Of>[] {
+    return ([] as Item<Of>[]).concat(...rows.map((row) => (this.#items.get(row) ?? []) as Item<Of>[]));
   }
 
-  get looksForNewer(): boolean {
-    return this.choices.newer === "append" || this.choices.newer === "fail";
+  add<Of extends Row>(row: Of, item: Item<Of>): void {
+    (this.#items.get(row) ?? this.#items.set(row, []).get(row)!).push(item);
   }
 
-  /** An ephemeral node belongs to a running client. */
-  replacesData({ hasOtherData, isEphemeral, version }: Compared): boolean {
-    return this.choices.data && hasOtherData !== false && !isEphemeral && version !== undefined;
+  decide(node: ExportedNode, recalled: Recalled = {}, isReserved: boolean = false): Row[] {
+    const exported = { node, isSequential: this.isSequential(node), isReserved };
+    return decide(exported, this.live.get(node), recalled, this.choices);
   }
 
-  /** The ACL of a parent that has survived a deletion is no part of that mistake, and may have been narrowed since. */
-  replacesAcl({ hasOtherAcl, isEphemeral, isOriginal }: Compared): boolean {
-    const { acls, overwrites } = this.choices;
-    return acls && hasOtherAcl === true && !isEphemeral && (overwrites || !(isOriginal && this.#isOfDeletes));
+  isSequential({ path, mode, czxid }: ExportedNode): boolean | undefined {
+    if (Number.isNaN(sequenceOf(path)) || mode === "container") return false;
+    const counter = this.recorded.get(parentPath(path));
+    return counter === undefined || czxid === undefined ? undefined : sequenceOf(path) < counter;
   }
 
-  isOverLimit({ wanted, next }: Advance): boolean {
-    return wanted - next > this.choices.limit;
+  /** Puts the subtrees for whose roots `isRoot` holds into `subtrees`, and returns the other nodes. */
+  splitOff(nodes: readonly ExportedNode[], isRoot: (node: ExportedNode) => boolean): ExportedNode[] {
+    const within = new Map<string, ExportedNode[]>();
+    return nodes.filter((node) => {
+      let subtree = within.size === 0 ? undefined : within.get(parentPath(node.path));
+      if (subtree === undefined && !isRoot(node)) return true;
+      if (subtree === undefined) this.subtrees.set(node.path, (subtree = []));
+      subtree.push(node);
+      within.set(node.path, subtree);
+      return false;
+    });
   }
 
-  /** Those that the import carries out. */
-  advances(kind: "counters" | "versions"): Advance[] {
-    return this.choices[kind] ? this[kind].filter((one) => !this.isOverLimit(one)) : [];
+  /** The subtree of a displaced node, at the path of its copy. */
+  copyOf({ path }: ExportedNode): ExportedNode[] {
+    const copy = this.copies.get(path)!;
+    return this.subtrees.get(path)!.map((node) => ({ ...node, path: copy + node.path.slice(path.length) }));
   }
 }

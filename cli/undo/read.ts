@@ -32,8 +32,8 @@ export interface Export {
   /** The number of nodes that it had when it was written. */
   readonly written: number;
   readonly isInexact: boolean;
-  /** It has the nodes that a session deleted, and their parents. */
-  readonly isOfDeletes: boolean;
+  /** It has a whole subtree, or what one session has changed. */
+  readonly source: "subtree" | "deletes";
 }
 
 /** Throws a {@link CommandError} that names the line. `weight` is the memory for a node, relative to a plain import. */
@@ -43,7 +43,13 @@ export async function readExport(file: string, weight: number): Promise<Export> 
   const { root, head, nodes, written } = reader;
   if (root === undefined) throw new CommandError(`${file} is empty`);
   if (written === undefined) throw new CommandError(`${file} is cut short: it lacks its last line, of the type "end"`);
-  return { root, nodes, written, isInexact: Boolean(head["inexact"]), isOfDeletes: "deletedBy" in head };
+  return {
+    root,
+    nodes,
+    written,
+    isInexact: Boolean(head["inexact"]),
+    source: "deletedBy" in head ? "deletes" : "subtree",
+  };
 }
 
 class ExportReader {
