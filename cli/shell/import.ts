@@ -5,6 +5,7 @@ import { applyPlan } from "../undo/apply.ts";
 import { choicesOf } from "../undo/choices.ts";
 import { Journal } from "../undo/journal.ts";
 import { groupBy } from "../undo/live.ts";
+import type { Import } from "../undo/outcome.ts";
 import { Outcome } from "../undo/outcome.ts";
 import { fullPath, namesOf } from "../undo/paths.ts";
 import { Plan } from "../undo/plan.ts";
@@ -12,12 +13,14 @@ import { planImport } from "../undo/planning.ts";
 import { Preview } from "../undo/preview.ts";
 import type { Export } from "../undo/read.ts";
 import { readExport } from "../undo/read.ts";
+import type { Row } from "../undo/table.ts";
+import { KEPT } from "../undo/table.ts";
 import type { Arguments } from "./parse.ts";
 import type { Command, CommandContext, Result } from "./types.ts";
 import { CommandError } from "./types.ts";
 
-/** For each cause. The JSON result has all. */
-const FAILURES_NAMED = 100;
+/** In the last lines, for each cause. */
+const NAMED = 100;
 
 export const IMPORT: Command = {
   name: "import",
@@ -97,7 +100,9 @@ async function importFile(context: CommandContext, call: Arguments): Promise<Res
     if (outcome.failed.length === 0 && choices.creates && !isPreview) journal.finish();
   } catch (error) {
     const acls =
-      plan.guarded.size + plan.of("unfinished finish").length > 0 ? ", and to give the nodes their final ACLs" : "";
+      plan.guarded.size + plan.of("unfinished finish", "acl replace").length > 0
+        ? ", and to give the nodes their final ACLs"
+        : "";
     context.inform(
       `The import has stopped after ${plural(outcome.created, "node")}. Repeat it to go on${acls}. Use this same file, and keep the application stopped until then if you can.`,
     );
@@ -108,7 +113,11 @@ async function importFile(context: CommandContext, call: Arguments): Promise<Res
   const { created, overwritten, overtaken, renumbered, advanced, failed } = outcome;
   const idle = failed.length === 0 ? "There is nothing to import." : "Nothing was changed.";
   return {
-    note: [...(hasWork ? describeWrites(outcome, chroot) : [idle]), ...describeFailures(outcome, chroot)].join("\n"),
+    note: [
+      ...(hasWork ? describeWrites(outcome, chroot) : [idle]),
+      ...describeKept(run),
+      ...describeFailures(outcome, chroot),
+    ].join("\n"),
     json: {
       ...json,
       imported: true,
@@ -142,18 +151,11 @@ function headline(file: string, { nodes, written }: Export, destination: string)
   return `${file} has ${plural(nodes.length, "node")} for ${destination}${edited}.`;
 }
 
-function describeWrites(
-  { created, overwritten, overtaken, renumbered, appended, advanced }: Outcome,
-  chroot: string,
-): string[] {
+function describeWrites({ created, overwritten, renumbered, appended, advanced }: Outcome, chroot: string): string[] {
   const lines = [
     `Created ${plural(created, "node")}${overwritten.size === 0 ? "" : `, and overwrote ${overwritten.size}`}.`,
   ];
   const copies = renumbered.map(({ to }) => to);
-  if (overtaken.size > 0)
-    lines.push(
-      `Kept ${plural(overtaken.size, "node")} that had changed since the preview: ${namesOf(chroot, [...overtaken])}`,
-    );
   if (copies.length > 0)
     lines.push(`Renumbered ${plural(copies.length, "displaced node")}, as ${namesOf(chroot, copies)}`);
   if (appended > 0) lines.push(`Moved ${plural(appended, "newer node")} behind the restored ones.`);
@@ -162,12 +164,27 @@ function describeWrites(
   return lines;
 }
 
+function describeKept({ zk, plan, outcome }: Import): string[] {
+  const overtaken =
+    "that had changed since the preview. A new preview shows how, and whether -data or -acls replaces that";
+  const groups = Object.entries(KEPT).map(([row, why]) => ({
+    why,
+    paths: plan.of(row as Row).map(({ path }) => path),
+  }));
+  return [{ why: overtaken, paths: [...outcome.overtaken] }, ...groups]
+    .filter(({ paths }) => paths.length > 0)
+    .map(({ why, paths }) => {
+      const more = paths.length > NAMED ? " A preview with -list names them all." : "";
+      return `Kept ${plural(paths.length, "node")} (${namesOf(zk.chroot, paths, NAMED)}) ${why}.${more}`;
+    });
+}
+
 function describeFailures({ failed, messages }: Outcome, chroot: string): string[] {
   return Array.from(
     groupBy(failed, ({ kind, error }) => `${kind} ${error}`),
     ([cause, same]) => {
-      const more = same.length > FAILURES_NAMED ? " With --json, the shell names them all." : "";
-      return `FAILED for ${plural(same.length, same[0]!.kind)}: ${namesOf(chroot, same, FAILURES_NAMED)} (${messages.get(cause)!})${more}`;
+      const more = same.length > NAMED ? " With --json, the shell names them all." : "";
+      return `FAILED for ${plural(same.length, same[0]!.kind)}: ${namesOf(chroot, same, NAMED)} (${messages.get(cause)!})${more}`;
     },
   );
 }

@@ -40,10 +40,10 @@ export function isOpenToAll(acl: readonly Acl[], needed: number): boolean {
   return acl.some(({ scheme, id, perms }) => scheme === "world" && id === "anyone" && (perms & needed) === needed);
 }
 
-/** `exported` gives an identity a permission that `live` gives neither to it nor to everyone. */
-export function grantsMore(exported: readonly Acl[], live: readonly Acl[]): boolean {
-  return exported.some(({ scheme, id, perms }) => {
-    const own = live.filter((entry) => entry.scheme === "world" || (entry.scheme === scheme && entry.id === id));
-    return own.reduce((left, entry) => left & ~entry.perms, perms) !== 0;
+/** `acl` gives an identity one of the permissions `among`, which `other` gives neither to it nor to everyone. */
+export function grantsMore(acl: readonly Acl[], other: readonly Acl[], among: number): boolean {
+  return acl.some(({ scheme, id, perms }) => {
+    const own = other.filter((entry) => entry.scheme === "world" || (entry.scheme === scheme && entry.id === id));
+    return own.reduce((left, entry) => left & ~entry.perms, perms & among) !== 0;
   });
 }

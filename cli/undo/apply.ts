@@ -22,12 +22,13 @@ export async function applyPlan(run: Import): Promise<void> {
     return taken.has(node.path);
   });
   for (const path of taken) plan.restored.delete(path);
-  const denied = await replaceData(run);
+  const writeDenied = await replaceData(run);
   await advanceAll(run, "counter", taken);
   await bringBackDisplaced(run);
   if (looksForNewer(plan.choices)) await settleNewer(run, taken);
   await advanceAll(run, "version", taken);
-  await replaceAcls(run, denied);
+  await replaceAcls(run);
+  await writeDenied();
   for (const row of ALL_ROWS) {
     const steps = plan.of(row).reduce((most, one) => Math.max(most, stepsOf(one)), 0);
     const reason = failureOf(row, steps);

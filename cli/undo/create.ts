@@ -94,10 +94,21 @@ export class Creator {
         if (isTaken === undefined) return this.#run.outcome.fail("node", node.path, UNREADABLE);
         if (isTaken) return void this.#taken.add(node.path);
         journal.markBack([node]);
-      }
+      } else if (this.#run.plan.choices.source === "deletes" && (await this.#decideAgain(node))) return;
       if (this.#unsure.has(node)) this.#run.outcome.created++;
       else this.#run.outcome.overtaken.add(node.path);
     }
+  }
+
+  /** A client has created the node since the preview. False if the plan gains nothing, or only what needs a preview. */
+  async #decideAgain(node: ExportedNode): Promise<boolean> {
+    const [{ plan }, live] = [this.#run, await compare(this.#run, node)];
+    if (live === undefined || live.isUnfinished) return false;
+    plan.live.set(node, live);
+    const rows = plan.decide(node);
+    if (rows.includes("data replace") || (live.hasNarrowerAcl && !live.isBlank)) return false;
+    for (const row of rows) plan.add(row, node);
+    return rows.length > 0;
   }
 
   /** Returns the sequential nodes that must not be sent again, because their create has or may have taken effect. */

@@ -52,18 +52,28 @@ function decideExisting(exported: Exported, live: Live, isTaken: boolean | undef
   if (hasOtherData === undefined && data && !hasOtherAcl) return ["unreadable fail"];
 
   const rows: Row[] = [];
-  const needsChildren = looksForNewer(choices) && Boolean(node.counter) && !isOriginal;
-  if (hasOtherData === undefined) rows.push(needsChildren ? "unreadable fail" : "unreadable keep");
   const isRecreatedAlike = hasOtherData === false && !isOriginal && !live.isUnfinished;
   if (isSequential && isRecreatedAlike && displaced === "renumber") rows.push("ambiguous keep");
-  if (hasOtherData ?? data)
-    rows.push(
-      isEphemeral ? "data keep ephemeral" : isTaken ? "displaced replace" : data ? "data replace" : "data keep",
-    );
+  const replaces = isTaken ? "displaced replace" : "data replace";
+  const isEmptied = isPlaceholder(exported, live, choices);
+  // Data must not come back into a node that more clients may read than before.
+  const fills = isEmptied && (acls || data || !hasOtherAcl || !live.hasMoreReaders);
+  if (isEmptied) rows.push(fills ? "data replace placeholder" : "data keep placeholder");
+  else if (hasOtherData ?? data) rows.push(isEphemeral ? "data keep ephemeral" : data ? replaces : "data keep");
+  const needsChildren = looksForNewer(choices) && Boolean(node.counter) && !isOriginal;
+  if (hasOtherData === undefined)
+    rows.push(needsChildren ? "unreadable fail" : fills || data ? "unreadable keep until acl" : "unreadable keep");
   // The ACL of a parent that has survived a deletion is no part of that mistake, and may have been narrowed since.
   const isExempt = isEphemeral || (isOriginal && source === "deletes" && !overwrites);
   if (hasOtherAcl) rows.push(isExempt ? "acl keep exempt" : acls ? "acl replace" : "acl keep");
   return rows;
+}
+
+/** A recipe has made sure that its path exists. That is no write, so the node counts as missing. */
+function isPlaceholder({ node, isSequential }: Exported, live: Live, { source, creates }: Choices): boolean {
+  const isRecreated = source === "deletes" && node.czxid !== undefined && !live.isOriginal && isSequential === false;
+  const lacksData = live.isBlank && (live.hasOtherData ?? Boolean(node.data?.length));
+  return creates && isRecreated && lacksData && !live.isEphemeral;
 }
 
 /** For a counter or version that is `steps` behind. That depends on the decisions for the node's children. */

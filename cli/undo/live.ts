@@ -3,6 +3,7 @@ import type { CodeName } from "../../core/client/errors.ts";
 import { isZooKeeperError } from "../../core/client/errors.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import type { Acl, Stat } from "../../core/protocol/data.ts";
+import { Perms } from "../../core/protocol/data.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { CommandError } from "../shell/types.ts";
 import { grantsMore, isProvisional, isSameAcl } from "./acls.ts";
@@ -54,12 +55,17 @@ export interface Live {
   readonly hasOtherData: boolean | undefined;
   readonly hasOtherAcl: boolean | undefined;
   readonly hasNarrowerAcl: boolean | undefined;
+  readonly hasMoreReaders: boolean | undefined;
+  readonly isBlank: boolean;
   /** It has the exported czxid. */
   readonly isOriginal: boolean;
   readonly isEphemeral: boolean;
   /** An interrupted import has left it with a provisional ACL. */
   readonly isUnfinished: boolean;
 }
+
+/** It was created without data, and has never been written. */
+export const isBlank = ({ version, dataLength }: Stat): boolean => version === 0 && dataLength === 0;
 
 export async function compare(session: Session, node: ExportedNode): Promise<Live | undefined> {
   const existing = await inspect(session, node.path);
@@ -72,7 +78,9 @@ export async function compare(session: Session, node: ExportedNode): Promise<Liv
     counter: stat && counterOf(stat),
     hasOtherData: data === undefined ? (isUnfinished ? false : undefined) : !isSameData(data, node.data),
     hasOtherAcl: acl && !isUnfinished && !isSameAcl(acl, node.acl),
-    hasNarrowerAcl: acl && grantsMore(node.acl, acl),
+    hasNarrowerAcl: acl && grantsMore(node.acl, acl, Perms.ALL),
+    hasMoreReaders: acl && grantsMore(acl, node.acl, Perms.READ),
+    isBlank: stat !== undefined && isBlank(stat),
     isOriginal: stat !== undefined && stat.czxid === node.czxid,
     isEphemeral: stat !== undefined && stat.ephemeralOwner !== 0n,
     isUnfinished,

@@ -5,6 +5,7 @@ import type { Session } from "./live.ts";
 import { ATTEMPTS, inWindow } from "./live.ts";
 import type { Plan } from "./plan.ts";
 import type { Reason } from "./table.ts";
+import { LOG_IN } from "./table.ts";
 
 export interface Import extends Session {
   readonly journal: Journal;
@@ -27,7 +28,8 @@ export class Outcome {
 
   fail(kind: string, path: string, { code, message }: Reason): void {
     this.failed.push({ path, error: code, kind });
-    if (!this.messages.has(`${kind} ${code}`)) this.messages.set(`${kind} ${code}`, message);
+    const advice = code === "NOAUTH" ? `. ${LOG_IN}` : "";
+    if (!this.messages.has(`${kind} ${code}`)) this.messages.set(`${kind} ${code}`, message + advice);
   }
 }
 

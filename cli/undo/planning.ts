@@ -101,7 +101,7 @@ async function addNewer(run: Import, inPlace: readonly ExportedNode[]): Promise<
 function addAdvances(plan: Plan, nodes: readonly ExportedNode[]): void {
   const { creates, counters, versions } = plan.choices;
   const byParent = groupBy(nodes, ({ path }) => (path === "/" ? "" : parentPath(path)));
-  const kept = new Set(plan.of("data keep"));
+  const kept = new Set(plan.of("data keep", "data keep placeholder"));
   const add = (kind: "counter" | "version", { path, counter }: ExportedNode, wanted: number, next: number): void => {
     if (wanted <= next) return;
     const row = decideAdvance(kind, wanted - next, kind === "counter" && counter === undefined, plan.choices);

@@ -1,26 +1,32 @@
 /** Writes the data and ACLs of nodes that exist. Each write is on condition of the version from the preview. */
 import { isZooKeeperError } from "../../core/client/errors.ts";
+import { Perms } from "../../core/protocol/data.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
-import { isProvisional } from "./acls.ts";
-import { isSameData, unless } from "./live.ts";
+import { isProvisional, UNFINISHED } from "./acls.ts";
+import { identityOf, isBlank, isSameData, unless } from "./live.ts";
 import type { Import } from "./outcome.ts";
 import { attemptEach } from "./outcome.ts";
 
-/** Returns the nodes whose present ACL forbids that, and is about to be replaced. */
-export async function replaceData(run: Import): Promise<ExportedNode[]> {
-  const withAcl = new Set(run.plan.of("acl replace"));
+type Write = (node: ExportedNode) => Promise<unknown>;
+
+/** The result repeats the writes that an ACL has forbidden, once that ACL is replaced. */
+export async function replaceData(run: Import): Promise<() => Promise<void>> {
+  const { plan } = run;
+  const [withAcl, placeholders] = [new Set(plan.of("acl replace")), new Set(plan.of("data replace placeholder"))];
+  const write: Write = (node) => (placeholders.has(node) ? fill(run, node) : setData(run, node));
   const denied: ExportedNode[] = [];
-  await replace(run, run.plan.of("data replace", "displaced replace"), (node) =>
-    setData(run, node).catch((error: unknown) => {
+  await replace(run, [...placeholders, ...plan.of("data replace", "displaced replace")], async (node) => {
+    if (placeholders.has(node) && withAcl.has(node) && plan.live.get(node)!.hasMoreReaders) await restrict(run, node);
+    return write(node).catch((error: unknown) => {
       if (!isZooKeeperError(error, "NOAUTH") || !withAcl.has(node)) throw error;
       denied.push(node);
-    }),
-  );
-  return denied;
+    });
+  });
+  return () => replace(run, denied, write);
 }
 
-/** Also ends the provisional ACLs, and then writes the data that was `denied`. */
-export async function replaceAcls(run: Import, denied: readonly ExportedNode[]): Promise<void> {
+/** Also ends the provisional ACLs. */
+export async function replaceAcls(run: Import): Promise<void> {
   const { zk, signal, plan } = run;
   await attemptEach(run, "node", [...plan.of("unfinished finish"), ...plan.guarded], async ({ path, acl }) => {
     // The node was not created, which has been reported, or it has its final ACL.
@@ -31,7 +37,6 @@ export async function replaceAcls(run: Import, denied: readonly ExportedNode[]):
   await replace(run, plan.of("acl replace"), (node) =>
     zk.setACL(node.path, node.acl, { version: plan.live.get(node)!.aversion, signal }),
   );
-  await replace(run, denied, (node) => setData(run, node));
 }
 
 async function setData({ zk, signal, plan }: Import, node: ExportedNode): Promise<void> {
@@ -40,15 +45,31 @@ async function setData({ zk, signal, plan }: Import, node: ExportedNode): Promis
     await zk.setData(node.path, node.data, { version, signal });
 }
 
-type Write = (node: ExportedNode) => Promise<unknown>;
+/** The exported ACL comes before the data, and still admits this client. */
+async function restrict(run: Import, node: ExportedNode): Promise<void> {
+  const [{ zk, signal, plan }, live] = [run, run.plan.live.get(node)!];
+  const provisional = [...node.acl, { ...(await identityOf(run)), perms: Perms.ALL }, UNFINISHED];
+  const { acl, stat } = await zk.getACL(node.path, { signal });
+  const options = { version: live.aversion, signal };
+  const { aversion } = isProvisional(acl, node.acl) ? stat : await zk.setACL(node.path, provisional, options);
+  plan.live.set(node, { ...live, aversion });
+}
+
+/** Reads the node again, because one that was created with data since the preview has version 0 too. */
+async function fill({ zk, signal, plan }: Import, node: ExportedNode): Promise<"kept" | undefined> {
+  const { data, stat } = await zk.getData(node.path, { signal });
+  const write = (): Promise<unknown> => zk.setData(node.path, node.data, { version: 0, signal });
+  if (isSameData(data, node.data) || (isBlank(stat) && (await write().catch(unless("BADVERSION"))))) return undefined;
+  plan.add("data keep", node);
+  return "kept";
+}
 
 async function replace(run: Import, nodes: readonly ExportedNode[], write: Write): Promise<void> {
   const { overwritten, overtaken } = run.outcome;
   await attemptEach(run, "node", nodes, async (node) => {
     if (overtaken.has(node.path)) return;
     try {
-      await write(node);
-      overwritten.add(node.path);
+      if ((await write(node)) !== "kept") overwritten.add(node.path);
     } catch (error) {
       if (isZooKeeperError(error, "BADVERSION", "NONODE")) return void overtaken.add(node.path);
       overwritten.delete(node.path);

@@ -8,7 +8,9 @@ export const ROWS = {
   "missing create": "missing, and will be created",
   "missing skip": "missing, and will be left out",
   "data replace": "with other data, which will be OVERWRITTEN",
+  "data replace placeholder": "created again without data, and will get the exported data",
   "data keep": "with other data, which will be kept (-data replaces it)",
+  "data keep placeholder": "created again without data and with a wider ACL, and will stay so (-acls restores both)",
   "data keep ephemeral": "with other data, which will be kept (they are ephemeral)",
   "acl replace": "with another ACL, which will be REPLACED",
   "acl keep": "with another ACL, which will be kept (-acls replaces it)",
@@ -39,6 +41,7 @@ export const ROWS = {
   "recreated keep": "",
   "unfinished finish": "left by an interrupted import, and will get their final ACL",
   "unreadable keep": "whose data this client may not read",
+  "unreadable keep until acl": "whose data this client may not read before their ACL is back",
   "unreadable fail": "for which the import will FAIL, because this client may not read enough to compare them",
   "ephemeral skip": "ephemeral, which only their clients can create again",
   "reserved skip": "in /zookeeper, and will be left out",
@@ -58,9 +61,11 @@ export interface Reason {
   readonly message: string;
 }
 
+export const LOG_IN =
+  "The import needs a login with ADMIN and the other permissions on these nodes, or the super user: see docs/security.md#acls-and-the-super-user. Log in with addauth, and repeat the import";
 export const UNREADABLE: Reason = {
   code: "UNREADABLE",
-  message: "this client may not read enough to compare them. Log in with addauth, and repeat the import",
+  message: `NOAUTH: this client may not read enough to compare them. ${LOG_IN}`,
 };
 export const DOUBTFUL: Reason = {
   code: "DOUBTFUL",
@@ -76,6 +81,15 @@ export function failureOf(row: Row, steps: number): Reason | undefined {
   const message = `over the limit. Repeat the import with -limit ${steps}, or accept that with -skip over-limit`;
   return row === "counter fail" || row === "version fail" ? { code: "OVERLIMIT", message } : undefined;
 }
+
+/** They are no failure, but the application may not be as before, so the last lines name them. */
+export const KEPT: Readonly<Partial<Record<Row, string>>> = {
+  "data keep": "whose data differs from the export. To overwrite that newer data, import with only -data -skip missing",
+  "data keep placeholder":
+    "without the exported data, because more clients may read them now. Add -acls to restore both",
+  "data keep ephemeral": "whose data differs from the export. They are ephemeral, so no flag replaces it",
+  "unreadable keep": "whose data this client could not compare. Log in with addauth to do so",
+};
 
 /** Only the operator can decide these. Until a flag does, the import changes nothing, and exits with 1. */
 export const QUESTIONS: readonly { rows: Row[]; about: string; advice: string[] }[] = [

@@ -10,8 +10,10 @@ export function* warningsOf({ zk, plan, journal }: Import, hasWork: boolean, adv
   const names = (items: Parameters<typeof namesOf>[1]): string => namesOf(zk.chroot, items);
   if (plan.of("missing create").length > 0)
     yield `The created nodes get new ${choices.versions ? "" : "versions, "}zxids and times.`;
-  if (guarded.size > 0)
-    yield `Until the import ends, ${plural(guarded.size, "restricted node")} will also admit this client's identity, or its IP address if it has none.`;
+  const filled = choices.acls ? plan.of("data replace placeholder") : [];
+  const restricted = guarded.size + filled.filter((node) => live.get(node)!.hasMoreReaders).length;
+  if (restricted > 0)
+    yield `Until the import ends, ${plural(restricted, "restricted node")} will also admit this client's identity, or its IP address if it has none.`;
   if (advanceWrites > 0) yield `Advancing takes ${plural(advanceWrites, "write")}.`;
   const behind = plan.of("counter keep");
   if (behind[0] !== undefined)
