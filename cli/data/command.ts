@@ -106,14 +106,22 @@ export function register(command: Command): void {
         "before",
       ]),
     )
-    .option("--since <zxid or time>", "with --deleted-by: leave out earlier deletes")
-    .option("--until <zxid or time>", "with --deleted-by: leave out later deletes")
+    .addOption(
+      new Option("--acls-set-by <session>", "each ACL that this session replaced").conflicts([
+        "at",
+        "before",
+        "deletedBy",
+      ]),
+    )
+    .option("--since <zxid or time>", "with a session: leave out its earlier changes")
+    .option("--until <zxid or time>", "with a session: leave out its later changes")
     .option("--kept <name>", 'read this set of "vivarium data kept" instead of the current files')
     .addOption(
       new Option("--inexact", "export the newest state even if the files do not prove it, and mark it so").conflicts([
         "at",
         "before",
         "deletedBy",
+        "aclsSetBy",
       ]),
     )
     .option("-o, --out <file>", "write a new file instead of standard output")

@@ -7,13 +7,14 @@ import { parentOf } from "../../core/client/paths.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import type { Change } from "../../core/storage/past/changes.ts";
 import type { Moment } from "../../core/storage/past/files.ts";
+import { isAtOrBelow, ZOOKEEPER_PATH } from "../../core/tree/paths.ts";
 
-export interface SessionDeletes {
+export interface SessionChanges {
   readonly session: SessionId;
   readonly first: Moment;
   last: Moment;
   count: number;
-  /** The root of the most unusual subtree that the session has removed. */
+  /** The root of the most unusual subtree that the session has changed. */
   top: string;
 }
 
@@ -28,16 +29,16 @@ interface Removed {
 const SESSIONS_SHOWN = 3;
 
 export class Deletions {
-  readonly #sessions = new Map<SessionId, SessionDeletes & { readonly byParent: Map<string, Removed> }>();
+  readonly #sessions = new Map<SessionId, SessionChanges & { readonly byParent: Map<string, Removed> }>();
 
   get sessions(): number {
     return this.#sessions.size;
   }
 
-  /** Ignores ephemeral nodes, such as those of locks, because no import brings them back. */
+  /** Ignores ephemeral nodes, such as those of locks, and quotas, because no import brings them back. */
   add(change: Change): void {
     const { txn, session, deletesEphemeral } = change;
-    if (txn.type !== OpCode.delete || deletesEphemeral) return;
+    if (txn.type !== OpCode.delete || deletesEphemeral || isAtOrBelow(txn.path, ZOOKEEPER_PATH)) return;
     const { path } = txn;
     if (!this.#sessions.has(session))
       this.#sessions.set(session, { session, first: change, last: change, count: 0, top: path, byParent: new Map() });
@@ -57,7 +58,7 @@ export class Deletions {
   }
 
   /** The most unusual come first. Those with the most deletes follow, since a `deleteall` can fail before its root. */
-  notable(): SessionDeletes[] {
+  notable(): SessionChanges[] {
     const subtreesUnder = new Map<string, number>();
     for (const { byParent } of this.#sessions.values())
       for (const [parent, { subtrees }] of byParent)
@@ -70,7 +71,7 @@ export class Deletions {
       }
       return { ...deletes, weight };
     });
-    const best = (key: "weight" | "count"): SessionDeletes[] =>
+    const best = (key: "weight" | "count"): SessionChanges[] =>
       ranked.toSorted((a, b) => b[key] - a[key] || b.last.zxid - a.last.zxid).slice(0, SESSIONS_SHOWN);
     return [...new Set([...best("weight"), ...best("count")])];
   }

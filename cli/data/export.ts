@@ -2,8 +2,9 @@
 import { formatSession } from "../../core/base/ids.ts";
 import { shellQuote } from "../../core/base/printable.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import type { Deletion } from "../../core/storage/past/deleted.ts";
-import { deletedBy, firstDelete } from "../../core/storage/past/deleted.ts";
+import { OpCode } from "../../core/protocol/op-codes.ts";
+import type { Scope } from "../../core/storage/past/by-session.ts";
+import { aclsSetBy, deletedBy, firstChange } from "../../core/storage/past/by-session.ts";
 import type { PastFiles, Target } from "../../core/storage/past/files.ts";
 import { follows, loggedFrom } from "../../core/storage/past/files.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
@@ -24,13 +25,37 @@ import * as past from "./past.ts";
 import { formatMoment, note } from "./past.ts";
 import { hex } from "./records.ts";
 
-/** An upper estimate of the heap that a deleted node takes, without its path. */
+/** An upper estimate of the heap that a node of a session takes, without its path. */
 const NODE_BYTES = 330;
+
+/** By the name of the option, which is also the field of the export's head. */
+const MISTAKES = {
+  deletedBy: {
+    flag: "--deleted-by",
+    type: OpCode.delete,
+    find: deletedBy,
+    txn: "delete",
+    changed: "deleted",
+    again: "again after a client had created it anew",
+    contents: ", with their parents. Each is as it was when it was deleted",
+  },
+  aclsSetBy: {
+    flag: "--acls-set-by",
+    type: OpCode.setACL,
+    find: aclsSetBy,
+    txn: "setAcl",
+    changed: "changed",
+    again: "a second time",
+    contents: ". Each has its ACL from just before that, and no data",
+  },
+} as const;
+type Mistake = keyof typeof MISTAKES;
 
 export interface ExportOptions extends LogDirOption {
   readonly at?: string;
   readonly before?: string;
   readonly deletedBy?: string;
+  readonly aclsSetBy?: string;
   readonly since?: string;
   readonly until?: string;
   readonly kept?: string;
@@ -48,13 +73,15 @@ interface Found {
 /** False if the export is refused. */
 export async function exportSubtree(source: string, given: string, options: ExportOptions): Promise<boolean> {
   const root = past.pathArgument(given);
-  if (isAtOrBelow(root, ZOOKEEPER_PATH))
+  const mistake: Mistake = options.aclsSetBy === undefined ? "deletedBy" : "aclsSetBy";
+  const id = options[mistake];
+  if (isAtOrBelow(root, ZOOKEEPER_PATH) && mistake !== "aclsSetBy")
     refuse(`${ZOOKEEPER_PATH} cannot be exported, because its nodes also change without a transaction`);
-  if ((options.since ?? options.until) !== undefined && options.deletedBy === undefined)
-    refuse("--since and --until go with --deleted-by");
+  if ((options.since ?? options.until) !== undefined && id === undefined)
+    refuse("--since and --until go with --deleted-by or --acls-set-by");
   const unusable = options.out === undefined ? undefined : whyUnusable(options.out);
   if (unusable !== undefined) refuse(unusable);
-  const session = options.deletedBy === undefined ? undefined : past.sessionArgument("--deleted-by", options.deletedBy);
+  const session = id === undefined ? undefined : past.sessionArgument(MISTAKES[mistake].flag, id);
   const at = await past.targetArgument("--at", options.at);
   const before = await past.targetArgument("--before", options.before);
   const since = await past.targetArgument("--since", options.since);
@@ -65,7 +92,7 @@ export async function exportSubtree(source: string, given: string, options: Expo
   let found =
     session === undefined
       ? await findSubtree(files, root, findTree(files, at, before))
-      : await findDeleted(files, { root, session, since, until });
+      : await findReplaced(files, mistake, { root, session, since, until });
   if (options.inexact) found ??= await findInexact(files, root);
   if (found === undefined) {
     await explainRefusal(files, session !== undefined);
@@ -78,20 +105,26 @@ export async function exportSubtree(source: string, given: string, options: Expo
   else {
     const count = await writeExport(options.out, found.head, [found.nodes]);
     await note(`Exported ${plural(count, "node")} ${found.what}.`);
-    await adviseImport(options);
+    await adviseImport(id === undefined ? undefined : mistake, options.out);
     return true;
   }
   return false;
 }
 
-async function adviseImport({ out, deletedBy: session }: ExportOptions): Promise<void> {
+/** A state does not show what the mistake was, so no one command is right for it. */
+async function adviseImport(mistake: Mistake | undefined, out: string | undefined): Promise<void> {
+  if (mistake === undefined)
+    return note(
+      "  An import of this state also brings back what clients have deleted since, such as consumed jobs. To undo only one session's deletes or ACLs, see docs/undo.md.",
+    );
   const file = out === undefined ? "FILE" : shellQuote(out.startsWith("-") ? `./${out}` : out);
-  await note(
-    `  To bring back deleted nodes: vivarium shell import -counters -renumber ${session === undefined ? "" : "-acls "}${file}`,
-  );
-  await note(
-    "  If the application uses versions as epochs, add -versions. Unless the server is localhost:2181, put -server HOST:PORT before import.",
-  );
+  if (mistake === "aclsSetBy") await note(`  To restore these ACLs: vivarium shell import -acls ${file}`);
+  else {
+    await note(`  To bring back deleted nodes: vivarium shell import -counters -renumber -acls ${file}`);
+    await note("  If the application uses versions as epochs, add -versions.");
+  }
+  await note("  Unless the server is localhost:2181, put -server HOST:PORT before import.");
+  await note("  If the nodes need a login, see docs/undo.md#log-in.");
 }
 
 async function findInexact(files: PastFiles, root: string): Promise<Found | string> {
@@ -141,33 +174,34 @@ function isFollowed(files: PastFiles, zxid: Zxid): boolean {
   return false;
 }
 
-async function findDeleted(files: PastFiles, deletion: Deletion): Promise<Found | string | undefined> {
-  const { root, since, until } = deletion;
-  const name = formatSession(deletion.session);
-  const first = firstDelete(files, deletion);
+async function findReplaced(files: PastFiles, mistake: Mistake, scope: Scope): Promise<Found | string | undefined> {
+  const { root, since, until } = scope;
+  const { type, find, txn, changed, again, contents } = MISTAKES[mistake];
+  const name = formatSession(scope.session);
+  const first = firstChange(files, type, scope);
   if (first === undefined)
-    return `the logs have no delete of the session ${name} at or below ${root}${(since ?? until) === undefined ? "" : " in that range"}`;
+    return `the logs have no ${txn} of the session ${name} at or below ${root}${(since ?? until) === undefined ? "" : " in that range"}`;
   if (first.mayLackEarlier)
-    return `the logs do not reach back far enough to show all deletes of that session. The files of another member, or a backup, may have the earlier nodes. For only the nodes from ${formatMoment(first)} on, pass --since ${hex(first.zxid)}`;
+    return `the logs do not reach back far enough to show every ${txn} of that session. The files of another member, or a backup, may have the earlier nodes. For only the nodes from ${formatMoment(first)} on, pass --since ${hex(first.zxid)}`;
   const state = treeBefore(files, first.zxid);
   let heapBytes = 0;
   const reserve = (path: string): void => {
     heapBytes += NODE_BYTES + 2 * path.length;
     if (heapBytes > NODES_BYTES_MAX)
-      refuse(`the heap is too small for all deleted nodes. Export the subtrees one by one, or ${MORE_MEMORY}`);
+      refuse(`the heap is too small for all ${changed} nodes. Export the subtrees one by one, or ${MORE_MEMORY}`);
   };
-  const { nodes, repeated } = (state && deletedBy(files, state, deletion, reserve)) ?? {};
+  const { nodes, repeated } = (state && find(files, state, scope, reserve)) ?? {};
   if (nodes === undefined || repeated === undefined) return undefined;
   const [[path, zxid] = []] = repeated;
   if (zxid !== undefined)
     await note(
-      `The session deleted ${plural(repeated.size, "path")} again after a client had created it anew, such as ${path} at ${hex(zxid)}. The export has the first state of each. For a later state, pass --since ${hex(zxid)}.`,
+      `The session ${changed} ${plural(repeated.size, "path")} ${again}, such as ${path} at ${hex(zxid)}. The export has the first state of each. For a later state, pass --since ${hex(zxid)}.`,
     );
-  const what = `that the session ${name} deleted from ${formatMoment(first)} on, with their parents. Each is as it was when it was deleted`;
-  return { head: { path: root, deletedBy: name }, nodes, what };
+  const what = `that the session ${name} ${changed} from ${formatMoment(first)} on${contents}`;
+  return { head: { path: root, [mistake]: name }, nodes, what };
 }
 
-async function explainRefusal(files: PastFiles, isOfDeletes: boolean): Promise<void> {
+async function explainRefusal(files: PastFiles, isOfSession: boolean): Promise<void> {
   const ranges = reachOf(files);
   await note("Nothing is exported, because these files do not prove that state.");
   for (const { first, last } of ranges) {
@@ -181,8 +215,8 @@ async function explainRefusal(files: PastFiles, isOfDeletes: boolean): Promise<v
   else if (files.logs.length === 0) await note("A backup holds one state. To export that, leave out the zxid or time.");
   else {
     await note(
-      isOfDeletes
-        ? "With --deleted-by, one range must begin before --since, and reach to --until or to the end of the logs."
+      isOfSession
+        ? "For a session's changes, one range must begin before --since, and reach to --until or to the end of the logs."
         : "A zxid must be that of a transaction, and a time must lie between two. For the newest state, give neither.",
     );
     await note("The files of another member, or a backup, may cover more.");

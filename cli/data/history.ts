@@ -1,4 +1,5 @@
 /** `vivarium data history`: every change at or below a path, from a server's logs. */
+import fs from "node:fs";
 import { formatSession } from "../../core/base/ids.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import type { Change, Stretch } from "../../core/storage/past/changes.ts";
@@ -6,6 +7,7 @@ import { changesBelow, isDelete } from "../../core/storage/past/changes.ts";
 import { compareWith } from "../../core/storage/past/files.ts";
 import { plural } from "../../sim/base/text.ts";
 import { aclJson, dataJson } from "../shell/format.ts";
+import { AclChanges } from "./acl-changes.ts";
 import type { LogDirOption } from "./arguments.ts";
 import { refuse } from "./arguments.ts";
 import { Deletions } from "./deletions.ts";
@@ -30,34 +32,48 @@ export async function history(source: string, given: string, options: HistoryOpt
   const files = openPast(source, options, () => (isIntact = false));
   const stretches: Stretch[] = [];
   const deletions = new Deletions();
+  const aclChanges = new AclChanges();
   let count = 0;
   for (const change of changesBelow(files, root)) {
     if (change.kind === "stretch") stretches.push(change);
     else if (compareWith(change, since) >= 0 && compareWith(change, until) <= 0) {
       count++;
       deletions.add(change);
+      aclChanges.add(change);
       const record = recordOf(change, options.data === true);
       await say(options.json ? JSON.stringify(record) : recordLine(record));
     }
   }
   await note(`${plural(count, "change")} at or below ${root}.`);
   await describeStretches(stretches);
-  const shown = deletions.notable();
+  const command = commandFor("export", source, root, options);
+  await offerExports(deletions, { did: "deleted", command: `${command} --deleted-by`, stem: "deleted" });
+  await offerExports(aclChanges, { did: "set the ACL of", command: `${command} --acls-set-by`, stem: "acls" });
+  return isIntact;
+}
+
+async function offerExports(
+  changes: Deletions | AclChanges,
+  { did, command, stem }: Record<"did" | "command" | "stem", string>,
+): Promise<void> {
+  // An export replaces no file, and that of an earlier mistake may still be here.
+  let file = `${stem}.jsonl`;
+  for (let n = 2; fs.existsSync(file); n++) file = `${stem}-${n}.jsonl`;
+  const shown = changes.notable();
   for (const { session: id, first, last, count, top } of shown) {
     const session = formatSession(id);
     await note(
-      `The session ${session} deleted ${plural(count, "node")}, among them ${top}, from ${formatMoment(first)} on.`,
+      `The session ${session} ${did} ${plural(count, "node")}, among them ${top}, from ${formatMoment(first)} on.`,
     );
     await note(
-      `  To export them: ${commandFor("export", source, root, options)} --deleted-by ${session} --since ${hex(first.zxid)} --until ${hex(last.zxid)} --out deleted.jsonl`,
+      `  If that was the mistake: ${command} ${session} --since ${hex(first.zxid)} --until ${hex(last.zxid)} --out ${file}`,
     );
   }
-  const others = deletions.sessions - shown.length;
+  const others = changes.sessions - shown.length;
   if (others > 0)
     await note(
-      `${plural(others, "other session")} deleted nodes too. Name a deeper path or a shorter time to see them.`,
+      `${plural(others, "other session")} ${did} nodes too. Name a deeper path or a shorter time to see them.`,
     );
-  return isIntact;
 }
 
 /** Data and ACLs may hold secrets, so they are shown only on request. */

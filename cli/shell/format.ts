@@ -95,7 +95,7 @@ export function parseAcl(text: string, warn: (message: string) => void): Acl[] {
   return acl;
 }
 
-function parsePerms(letters: string, warn: (message: string) => void): number {
+export function parsePerms(letters: string, warn: (message: string) => void): number {
   let perms = 0;
   for (const letter of letters) {
     const known = PERM_LETTERS.find(([, each]) => each === letter);

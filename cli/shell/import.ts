@@ -2,7 +2,7 @@
 import { requirePath } from "../../core/client/paths.ts";
 import { plural } from "../../sim/base/text.ts";
 import { applyPlan } from "../undo/apply.ts";
-import { choicesOf } from "../undo/choices.ts";
+import { choicesFor, choicesOf } from "../undo/choices.ts";
 import { Journal } from "../undo/journal.ts";
 import { groupBy } from "../undo/live.ts";
 import type { Import } from "../undo/outcome.ts";
@@ -47,22 +47,25 @@ export const IMPORT: Command = {
 async function importFile(context: CommandContext, call: Arguments): Promise<Result> {
   const [file, path] = call.words as [string, string?];
   const { chroot } = context.zk;
-  const choices = choicesOf(call);
+  const renumbers = choicesOf(call).displaced === "renumber";
   if (path !== undefined) requirePath(path);
   const lists = call.flags.has("list");
   // A JSON result is built in memory, and a node that gets another path is copied.
   const ofResult = context.print === undefined ? (lists ? 2 : 0.5) : 0;
-  const ofCopies = (path === undefined ? 0 : 0.5) + (choices.displaced === "renumber" ? 1.5 : 0);
+  const ofCopies = (path === undefined ? 0 : 0.5) + (renumbers ? 1.5 : 0);
   const exported = await readExport(file, 1 + ofResult + ofCopies);
+  const choices = choicesFor(exported.source, call);
   const destination = path ?? exported.root;
   // Without -renumber, a script may import the same file many times to bring deleted nodes back.
-  const journal = new Journal(context, file, choices.displaced === "renumber");
+  const journal = new Journal(context, file, renumbers);
   await journal.load();
-  const [plan, outcome] = [new Plan({ ...choices, source: exported.source }), new Outcome()];
+  const [plan, outcome] = [new Plan(choices), new Outcome()];
   const run = { zk: context.zk, signal: context.signal, journal, plan, outcome };
   await planImport(run, exported, destination);
   const preview = new Preview(run);
-  const lacksCounters = exported.nodes.some(({ counter, czxid }) => counter === undefined || czxid === undefined);
+  const lacksCounters =
+    choices.source !== "acls" &&
+    exported.nodes.some(({ counter, czxid }) => counter === undefined || czxid === undefined);
   if (lists && context.print !== undefined) for (const line of preview.list()) context.print(line);
   const json = {
     ...preview.json(),
@@ -114,7 +117,7 @@ async function importFile(context: CommandContext, call: Arguments): Promise<Res
   const idle = failed.length === 0 ? "There is nothing to import." : "Nothing was changed.";
   return {
     note: [
-      ...(hasWork ? describeWrites(outcome, chroot) : [idle]),
+      ...(hasWork ? describeWrites(run) : [idle]),
       ...describeKept(run),
       ...describeFailures(outcome, chroot),
     ].join("\n"),
@@ -151,7 +154,9 @@ function headline(file: string, { nodes, written }: Export, destination: string)
   return `${file} has ${plural(nodes.length, "node")} for ${destination}${edited}.`;
 }
 
-function describeWrites({ created, overwritten, renumbered, appended, advanced }: Outcome, chroot: string): string[] {
+function describeWrites({ zk: { chroot }, plan, outcome }: Import): string[] {
+  const { created, overwritten, renumbered, appended, advanced } = outcome;
+  if (plan.choices.source === "acls") return [`Restored the ACL of ${plural(overwritten.size, "node")}.`];
   const lines = [
     `Created ${plural(created, "node")}${overwritten.size === 0 ? "" : `, and overwrote ${overwritten.size}`}.`,
   ];
@@ -165,8 +170,7 @@ function describeWrites({ created, overwritten, renumbered, appended, advanced }
 }
 
 function describeKept({ zk, plan, outcome }: Import): string[] {
-  const overtaken =
-    "that had changed since the preview. A new preview shows how, and whether -data or -acls replaces that";
+  const overtaken = "that had changed since the preview. A new preview shows how, and any flag that would replace them";
   const groups = Object.entries(KEPT).map(([row, why]) => ({
     why,
     paths: plan.of(row as Row).map(({ path }) => path),
@@ -175,7 +179,7 @@ function describeKept({ zk, plan, outcome }: Import): string[] {
     .filter(({ paths }) => paths.length > 0)
     .map(({ why, paths }) => {
       const more = paths.length > NAMED ? " A preview with -list names them all." : "";
-      return `Kept ${plural(paths.length, "node")} (${namesOf(zk.chroot, paths, NAMED)}) ${why}.${more}`;
+      return `${plan.choices.source === "acls" ? "Skipped" : "Kept"} ${plural(paths.length, "node")} (${namesOf(zk.chroot, paths, NAMED)}) ${why}.${more}`;
     });
 }
 

@@ -50,3 +50,12 @@ export function choicesOf({ flags, values }: Arguments): Omit<Choices, "source">
   const [data, acls] = [overwrites || flags.has("data"), overwrites || flags.has("acls")];
   return { creates, data, acls, overwrites, counters, versions, displaced, newer, doubtful, limit, skipsOverLimit };
 }
+
+/** An export of ACLs can only restore those. */
+export function choicesFor(source: Export["source"], call: Arguments): Choices {
+  if (source !== "acls") return { ...choicesOf(call), source };
+  const given = [...call.flags, ...Array.from(call.values, (pair) => pair.join(" "))];
+  const useless = given.find((flag) => !["y", "list", "acls", "skip missing"].includes(flag));
+  if (useless) throw new UsageError(`-${useless} does not go with an export of --acls-set-by, which has only ACLs`);
+  return { ...choicesOf(call), source, creates: false, acls: true };
+}

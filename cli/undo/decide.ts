@@ -24,6 +24,7 @@ export interface Recalled {
 export function decide(exported: Exported, live: Live | undefined, recalled: Recalled, choices: Choices): Row[] {
   const { state, isPassed, mayHaveCopy } = recalled;
   const { creates, displaced, doubtful, newer } = choices;
+  if (choices.source === "acls") return decideAcl(live);
   if (exported.isReserved) return ["reserved skip"];
   if (exported.node.mode === "ephemeral") return ["ephemeral skip"];
   if (state === "consumed") return ["consumed skip"];
@@ -39,6 +40,16 @@ export function decide(exported: Exported, live: Live | undefined, recalled: Rec
   if (live === undefined) return [...rows, creates ? "missing create" : "missing skip"];
   if (live.isUnfinished) rows.push("unfinished finish");
   return [...rows, ...decideExisting(exported, live, isTaken, choices)];
+}
+
+function decideAcl(live: Live | undefined): Row[] {
+  if (live === undefined) return ["missing skip deleted"];
+  if (live.hasOtherAcl === undefined)
+    return [live.hasWrongAcl === false ? "unreadable keep changed" : "unreadable fail"];
+  if (!live.isOriginal) return ["recreated keep acl"];
+  // This comes first, because without ADMIN two digests of one user look the same.
+  if (live.hasWrongAcl) return ["acl replace"];
+  return live.hasOtherAcl ? ["acl keep changed"] : [];
 }
 
 function decideExisting(exported: Exported, live: Live, isTaken: boolean | undefined, choices: Choices): Row[] {

@@ -9,7 +9,9 @@ import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { aclJson } from "../shell/format.ts";
 
 /** Version 2 adds `counter` and `czxid`, which a reader of version 1 refuses. */
-export const EXPORT_VERSION = 2;
+const NODES_VERSION = 2;
+/** Only for an export of ACLs, whose nodes an earlier reader would create. */
+export const ACLS_VERSION = 3;
 
 export interface ExportHead {
   /** The root of the subtree. */
@@ -17,8 +19,9 @@ export interface ExportHead {
   /** The txn after which the subtree was so. Absent if the nodes are not all of one moment. */
   readonly zxid?: string | undefined;
   readonly time?: string | undefined;
-  /** The session whose deletes the export undoes. */
+  /** The session whose deletes, or whose ACLs, the export undoes. */
   readonly deletedBy?: string | undefined;
+  readonly aclsSetBy?: string | undefined;
   /** The files did not prove this state. It may lack writes, or have a part of a multi. */
   readonly inexact?: true | undefined;
 }
@@ -42,13 +45,18 @@ function quote(text: string): string {
 }
 
 export function headLine(head: ExportHead): string {
-  return `${asciiJson({ type: "export", version: EXPORT_VERSION, ...head })}\n`;
+  return `${asciiJson({ type: "export", version: head.aclsSetBy ? ACLS_VERSION : NODES_VERSION, ...head })}\n`;
 }
 
-export function nodeLine({ path, data, acl, mode, ttl, version, counter, czxid }: ExportedNode): string {
-  if (!aclTexts.has(acl)) aclTexts.set(acl, asciiJson(aclJson(acl)));
+export function nodeLine({ path, data, acl, mode, ttl, version, counter, czxid, setTo }: ExportedNode): string {
+  if (setTo !== undefined)
+    return `{"type":"node","path":${quote(path)},"acl":${aclText(acl)},"setTo":${aclText(setTo)},"czxid":"${formatZxid(czxid!)}"}\n`;
   const kind = mode === "persistent" ? "" : `,"mode":"${mode}"${ttl === undefined ? "" : `,"ttl":${ttl}`}`;
-  return `{"type":"node","path":${quote(path)},"data":${dataFields(data)},"acl":${aclTexts.get(acl)!}${kind},"version":${version},"counter":${counter!},"czxid":"${formatZxid(czxid!)}"}\n`;
+  return `{"type":"node","path":${quote(path)},"data":${dataFields(data)},"acl":${aclText(acl)}${kind},"version":${version},"counter":${counter!},"czxid":"${formatZxid(czxid!)}"}\n`;
+}
+
+function aclText(acl: readonly Acl[]): string {
+  return aclTexts.get(acl) ?? aclTexts.set(acl, asciiJson(aclJson(acl))).get(acl)!;
 }
 
 function dataFields(data: Uint8Array | null): string {

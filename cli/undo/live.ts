@@ -39,9 +39,10 @@ export interface Existing {
 }
 
 /** Undefined if there is no such node. */
-export function inspect({ zk, signal }: Session, path: string): Promise<Existing | undefined> {
+export function inspect({ zk, signal }: Session, path: string, withData = true): Promise<Existing | undefined> {
   const [options, ifDenied] = [{ signal, retry: true }, unless("NOAUTH")];
-  return Promise.all([zk.getData(path, options).catch(ifDenied), zk.getACL(path, options).catch(ifDenied)]).then(
+  const reading = withData ? zk.getData(path, options).catch(ifDenied) : undefined;
+  return Promise.all([reading, zk.getACL(path, options).catch(ifDenied)]).then(
     ([content, access]) => ({ data: content?.data, acl: access?.acl, stat: content?.stat ?? access?.stat }),
     unless("NONODE"),
   );
@@ -56,6 +57,8 @@ export interface Live {
   readonly hasOtherAcl: boolean | undefined;
   readonly hasNarrowerAcl: boolean | undefined;
   readonly hasMoreReaders: boolean | undefined;
+  /** It has the ACL `setTo`, as far as this client may see, and that is not the exported one. */
+  readonly hasWrongAcl: boolean | undefined;
   readonly isBlank: boolean;
   /** It has the exported czxid. */
   readonly isOriginal: boolean;
@@ -68,7 +71,8 @@ export interface Live {
 export const isBlank = ({ version, dataLength }: Stat): boolean => version === 0 && dataLength === 0;
 
 export async function compare(session: Session, node: ExportedNode): Promise<Live | undefined> {
-  const existing = await inspect(session, node.path);
+  const { path, setTo } = node;
+  const existing = await inspect(session, path, setTo === undefined);
   if (existing === undefined) return undefined;
   const { data, acl, stat } = existing;
   const isUnfinished = acl !== undefined && stat?.aversion === 0 && isProvisional(acl, node.acl);
@@ -80,6 +84,7 @@ export async function compare(session: Session, node: ExportedNode): Promise<Liv
     hasOtherAcl: acl && !isUnfinished && !isSameAcl(acl, node.acl),
     hasNarrowerAcl: acl && grantsMore(node.acl, acl, Perms.ALL),
     hasMoreReaders: acl && grantsMore(acl, node.acl, Perms.READ),
+    hasWrongAcl: acl && setTo && isSameAcl(acl, setTo) && !isSameAcl(setTo, node.acl),
     isBlank: stat !== undefined && isBlank(stat),
     isOriginal: stat !== undefined && stat.czxid === node.czxid,
     isEphemeral: stat !== undefined && stat.ephemeralOwner !== 0n,

@@ -19,7 +19,8 @@ export async function planImport(run: Import, { root, nodes }: Export, destinati
   const { zk, signal, plan } = run;
   await zk.sync("/", { signal, retry: true });
   const parent = parentPath(destination);
-  if ((await zk.exists(parent, { signal, retry: true }).catch(unless("NOAUTH"))) === null)
+  const needsParent = plan.choices.source !== "acls";
+  if (needsParent && (await zk.exists(parent, { signal, retry: true }).catch(unless("NOAUTH"))) === null)
     throw new CommandError(
       `${fullPath(zk.chroot, parent)} does not exist. Create it first, or export from a higher path`,
     );
@@ -42,6 +43,7 @@ export async function addSubtrees(run: Import, subtrees: readonly ExportedNode[]
   const { plan } = run;
   const nodes = recordParents(plan, subtrees);
   await compareAll(run, nodes);
+  if (plan.choices.source === "acls") ruleOutWrongAcls(plan);
   const recalled = await recallEarlier(run, nodes);
   if (areCopies) for (const [root] of subtrees) if (!plan.live.has(root!)) recalled.set(root!, { state: "consumed" });
   const renumbered: ExportedNode[] = [];
@@ -52,6 +54,7 @@ export async function addSubtrees(run: Import, subtrees: readonly ExportedNode[]
     if (rows.every((row) => row === "ambiguous keep" || row === "doubtful create")) plan.same++;
     return rows.some((row) => OF_SUBTREE.includes(row));
   });
+  if (plan.choices.source === "acls") return;
   addAdvances(plan, inPlace);
   if (looksForNewer(plan.choices)) await addNewer(run, inPlace);
   const copies = renumbered.map((root) => plan.copyOf(root));
@@ -83,6 +86,15 @@ async function compareAll(run: Import, nodes: readonly ExportedNode[]): Promise<
     else if (run.plan.recorded.has(node.path)) absent.add(node.path);
   };
   await inWindow(nodes, ask, NODES_IN_FLIGHT);
+}
+
+/** A node that denies this client cannot have an ACL that admits it to another node, or that admits everyone. */
+function ruleOutWrongAcls({ live }: Plan): void {
+  const admitting = new Set<ExportedNode["setTo"]>();
+  for (const [{ setTo }, { hasWrongAcl }] of live)
+    if (hasWrongAcl || isOpenToAll(setTo!, Perms.READ)) admitting.add(setTo);
+  for (const [node, one] of live)
+    if (one.hasOtherAcl === undefined && admitting.has(node.setTo)) live.set(node, { ...one, hasWrongAcl: false });
 }
 
 async function addNewer(run: Import, inPlace: readonly ExportedNode[]): Promise<void> {

@@ -1,12 +1,12 @@
 /** Reads and validates a whole export, so that an import does not begin with a file that turns out to be wrong. */
 import { requirePath } from "../../core/client/paths.ts";
 import type { Acl } from "../../core/protocol/data.ts";
-import { Perms } from "../../core/protocol/data.ts";
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
 import { isAtOrBelow, parentPath } from "../../core/tree/paths.ts";
+import { parsePerms } from "../shell/format.ts";
 import { hasUndecoded } from "../shell/script.ts";
 import { CommandError } from "../shell/types.ts";
-import { EXPORT_VERSION } from "./format.ts";
+import { ACLS_VERSION } from "./format.ts";
 import { MORE_MEMORY, NODES_BYTES_MAX } from "./memory.ts";
 import { readRecords } from "./records.ts";
 
@@ -15,13 +15,7 @@ const ITEM_BYTES = 550;
 const CHARACTER_BYTES = 4;
 const MODES: readonly unknown[] = ["persistent", "ephemeral", "container", "ttl"];
 const FIELDS = new Set(["type", "path", "data", "encoding", "acl", "mode", "ttl", "version", "counter", "czxid"]);
-const BITS: Readonly<Record<string, number>> = {
-  c: Perms.CREATE,
-  d: Perms.DELETE,
-  r: Perms.READ,
-  w: Perms.WRITE,
-  a: Perms.ADMIN,
-};
+const ACL_FIELDS = new Set(["type", "path", "acl", "setTo", "czxid"]);
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -33,7 +27,7 @@ export interface Export {
   readonly written: number;
   readonly isInexact: boolean;
   /** It has a whole subtree, or what one session has changed. */
-  readonly source: "subtree" | "deletes";
+  readonly source: "subtree" | "deletes" | "acls";
 }
 
 /** Throws a {@link CommandError} that names the line. `weight` is the memory for a node, relative to a plain import. */
@@ -43,14 +37,11 @@ export async function readExport(file: string, weight: number): Promise<Export> 
   const { root, head, nodes, written } = reader;
   if (root === undefined) throw new CommandError(`${file} is empty`);
   if (written === undefined) throw new CommandError(`${file} is cut short: it lacks its last line, of the type "end"`);
-  return {
-    root,
-    nodes,
-    written,
-    isInexact: Boolean(head["inexact"]),
-    source: "deletedBy" in head ? "deletes" : "subtree",
-  };
+  return { root, nodes, written, isInexact: Boolean(head["inexact"]), source: sourceOf(head) };
 }
+
+const sourceOf = (head: Fields): Export["source"] =>
+  "aclsSetBy" in head ? "acls" : "deletedBy" in head ? "deletes" : "subtree";
 
 class ExportReader {
   root: string | undefined;
@@ -90,12 +81,15 @@ class ExportReader {
 
   #nodeOf(fields: Fields, root: string): ExportedNode {
     const { path, data, encoding, acl, mode = "persistent", ttl, version = 0, counter, czxid } = fields;
-    for (const name in fields) if (!FIELDS.has(name)) throw new Error(`a node has no field ${JSON.stringify(name)}`);
+    const isOfAcls = sourceOf(this.head) === "acls";
+    const known = isOfAcls ? ACL_FIELDS : FIELDS;
+    for (const name in fields) if (!known.has(name)) throw new Error(`a node has no field ${JSON.stringify(name)}`);
     if (typeof path !== "string") throw new Error("a node needs a path");
     requirePath(path);
     if (!isAtOrBelow(path, root)) throw new Error(`${path} is not in the exported subtree, ${root}`);
     if (this.#paths.has(path)) throw new Error(`${path} comes twice`);
-    if (path !== root && !this.#paths.has(parentPath(path))) throw new Error(`${path} does not come after its parent`);
+    if (!isOfAcls && path !== root && !this.#paths.has(parentPath(path)))
+      throw new Error(`${path} does not come after its parent`);
     this.#paths.add(path);
     if (!MODES.includes(mode)) throw new Error(`mode: expected one of ${MODES.join(", ")}`);
     if (mode === "ttl" ? !(Number.isSafeInteger(ttl) && Number(ttl) > 0) : ttl !== undefined)
@@ -103,13 +97,14 @@ class ExportReader {
     if (!Number.isInteger(version)) throw new Error("version: expected a whole number");
     if (counter !== undefined && counter !== Number(counter) >>> 0)
       throw new Error("counter: expected a whole number of 32 bits, from 0 on");
-    if (czxid !== undefined && !(typeof czxid === "string" && /^0x[\da-f]{1,16}$/i.test(czxid)))
+    if ((isOfAcls || czxid !== undefined) && !(typeof czxid === "string" && /^0x[\da-f]{1,16}$/i.test(czxid)))
       throw new Error('czxid: expected a zxid such as "0x1f"');
     this.#reserve(path);
     const node = {
       path,
-      data: dataOf(data, encoding),
-      acl: this.#aclOf(acl),
+      data: isOfAcls ? null : dataOf(data, encoding),
+      acl: this.#aclOf(acl, "acl"),
+      setTo: isOfAcls ? this.#aclOf(fields["setTo"], "setTo") : undefined,
       mode,
       ttl,
       version,
@@ -127,12 +122,12 @@ class ExportReader {
       );
   }
 
-  #aclOf(entries: unknown): readonly Acl[] {
+  #aclOf(entries: unknown, field: string): readonly Acl[] {
     const last = this.#last;
     if (last !== undefined && isSameList(entries, last.entries)) return last.acl;
     const key = JSON.stringify(entries);
     if (!this.#acls.has(key)) {
-      if (!Array.isArray(entries) || entries.length === 0) throw new Error("acl: expected a list of entries");
+      if (!Array.isArray(entries) || entries.length === 0) throw new Error(`${field}: expected a list of entries`);
       this.#reserve(key);
       this.#acls.set(key, entries.map(aclEntryOf));
     }
@@ -154,7 +149,7 @@ function rootOf({ type, version, path }: Fields): string {
     throw new Error('this is not the head of an export. Make one with "vivarium data export", or the shell\'s export');
   if (typeof version !== "number") throw new Error("version: expected a number");
   if (!Number.isInteger(version) || version < 1) throw new Error("version: expected a whole number, from 1 on");
-  if (version > EXPORT_VERSION) throw new Error(`an export of version ${version} needs a newer Vivarium`);
+  if (version > ACLS_VERSION) throw new Error(`an export of version ${version} needs a newer Vivarium`);
   requirePath(path);
   return path;
 }
@@ -174,5 +169,5 @@ function aclEntryOf(entry: unknown): Acl {
   const { scheme, id, perms } = Object(entry) as Fields;
   if (typeof scheme !== "string" || typeof id !== "string" || typeof perms !== "string" || !/^[cdrwa]*$/.test(perms))
     throw new Error('acl: expected entries such as {"scheme":"world","id":"anyone","perms":"cdrwa"}');
-  return { scheme, id, perms: perms.split("").reduce((bits, letter) => bits | BITS[letter]!, 0) };
+  return { scheme, id, perms: parsePerms(perms, () => {}) };
 }

@@ -7,6 +7,7 @@
 export const ROWS = {
   "missing create": "missing, and will be created",
   "missing skip": "missing, and will be left out",
+  "missing skip deleted": "deleted since, and will stay so",
   "data replace": "with other data, which will be OVERWRITTEN",
   "data replace placeholder": "created again without data, and will get the exported data",
   "data keep": "with other data, which will be kept (-data replaces it)",
@@ -15,6 +16,7 @@ export const ROWS = {
   "acl replace": "with another ACL, which will be REPLACED",
   "acl keep": "with another ACL, which will be kept (-acls replaces it)",
   "acl keep exempt": "with another ACL, which will be kept (they are ephemeral, or were never deleted)",
+  "acl keep changed": "given a third ACL since, which will be kept",
   "displaced replace": "displaced by newer nodes, which will be OVERWRITTEN (-counters -renumber keeps both)",
   "displaced renumber": "displaced by newer nodes with the same names, and will come back under new numbers",
   "displaced skip": "displaced by newer nodes with the same names, and will be left out",
@@ -39,9 +41,11 @@ export const ROWS = {
   "version fail": "with a version that is over the -limit, for which the import will FAIL",
   "counter skip guessed": "with a child's number that is over the -limit, so that the sequence counter stays behind",
   "recreated keep": "",
+  "recreated keep acl": "created again since, and will keep their ACL",
   "unfinished finish": "left by an interrupted import, and will get their final ACL",
   "unreadable keep": "whose data this client may not read",
   "unreadable keep until acl": "whose data this client may not read before their ACL is back",
+  "unreadable keep changed": "no longer with the ACL that the session set, and will keep their present one",
   "unreadable fail": "for which the import will FAIL, because this client may not read enough to compare them",
   "ephemeral skip": "ephemeral, which only their clients can create again",
   "reserved skip": "in /zookeeper, and will be left out",
@@ -89,6 +93,10 @@ export const KEPT: Readonly<Partial<Record<Row, string>>> = {
     "without the exported data, because more clients may read them now. Add -acls to restore both",
   "data keep ephemeral": "whose data differs from the export. They are ephemeral, so no flag replaces it",
   "unreadable keep": "whose data this client could not compare. Log in with addauth to do so",
+  "missing skip deleted": "that had been deleted since",
+  "recreated keep acl": "that had been created again since",
+  "acl keep changed": "with a third ACL. If that was a mistake too, undo it first, and then repeat this import",
+  "unreadable keep changed": "with an ACL that this client may not read, and that is not the one that the session set",
 };
 
 /** Only the operator can decide these. Until a flag does, the import changes nothing, and exits with 1. */

@@ -34,6 +34,8 @@ export function* warningsOf({ zk, plan, journal }: Import, hasWork: boolean, adv
   if (reordered.length > 0)
     yield `Warning: the ORDER of the exported children of ${names(reordered)} will change. Those that get new numbers come after later ones that keep theirs.`;
 
+  if (choices.acls && !choices.creates && choices.source === "subtree")
+    yield "Warning: ephemeral nodes, and those that are newer than the export, keep their ACLs. An export of --acls-set-by has them too.";
   const opened = plan.of("acl replace").filter((node) => live.get(node)!.hasNarrowerAcl && !live.get(node)!.isOriginal);
   if (opened.length > 0)
     yield `Warning: ${plural(opened.length, "node")} that a client has created again will get a WIDER ACL than now (${names(opened)}).`;

@@ -146,7 +146,7 @@ export class AclCache {
   }
 }
 
-function isSameAcl(a: readonly Acl[], b: readonly Acl[]): boolean {
+export function isSameAcl(a: readonly Acl[], b: readonly Acl[]): boolean {
   if (a === b) return true;
   if (a.length !== b.length) return false;
   for (let i = 0; i < a.length; i++) {

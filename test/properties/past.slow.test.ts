@@ -10,7 +10,7 @@ import { parseSpans } from "../../core/storage/lineage.ts";
 import { changesBelow } from "../../core/storage/past/changes.ts";
 import type { PastFiles } from "../../core/storage/past/files.ts";
 import { load, loggedFrom } from "../../core/storage/past/files.ts";
-import { deletedBy } from "../../core/storage/past/deleted.ts";
+import { deletedBy } from "../../core/storage/past/by-session.ts";
 import { subtreeOf } from "../../core/storage/past/nodes.ts";
 import { reachOf } from "../../core/storage/past/reach.ts";
 import { treeAt, treeAtTime, treeBefore } from "../../core/storage/past/tree-at.ts";

@@ -18,6 +18,8 @@ export interface ExportedNode {
   /** The number of its next sequential child. Exports of 0.5.0 lack this and `czxid`. */
   readonly counter: number | undefined;
   readonly czxid: Zxid | undefined;
+  /** In an export of ACLs: the one with which a session has replaced `acl`. */
+  readonly setTo?: readonly Acl[] | undefined;
 }
 
 const MODES = ["persistent", "ephemeral", "container", "ttl"] as const;

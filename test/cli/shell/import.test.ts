@@ -121,7 +121,7 @@ const good = linesOf(node("/a"), node("/a/b"));
 test.each([
   ["that is cut short", good.slice(0, -1), "is cut short"],
   ["without a head", good.slice(1), "line 1: this is not the head"],
-  ["of a later version", [good[0]!.replace(":1", ":3")], "needs a newer Vivarium"],
+  ["of a later version", [good[0]!.replace(":1", ":4")], "needs a newer Vivarium"],
   ["with half a line", [good[0], good[1]!.slice(0, 30)], "line 2: it is not one complete JSON object"],
   ["with a second export", [...good, ...good], "line 5: there is more behind the end"],
   ["with a node outside its root", linesOf(node("/a"), node("/ab")), "/ab is not in the exported subtree"],
