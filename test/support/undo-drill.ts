@@ -1,10 +1,20 @@
 /** The three commands of docs/undo.md, after a `deleteall` under load. */
 import path from "node:path";
 import { expect } from "vitest";
+import { formatSession } from "../../core/base/ids.ts";
 import { connect } from "../../net/client.ts";
 import { runVivarium } from "./launch.ts";
 
 const NODES = 3000;
+
+/** Runs the history, and the export that it prints for `session`. Returns the words of the import which that prints. */
+export function printedImport(source: string, root: string, session: bigint, cwd: string): string[] {
+  const history = runVivarium(["data", "history", source, root], { cwd }).stderr;
+  const flags = new RegExp(`--\\S+ ${formatSession(session)} .*`).exec(history)![0].split(" ");
+  const advice = runVivarium(["data", "export", source, root, ...flags], { cwd }).stderr;
+  const words = /vivarium shell (import .*)/.exec(advice)![1]!.split(" ");
+  return words.with(-1, path.join(cwd, words.at(-1)!));
+}
 
 /** `source` is the zoo.cfg of a running server at `hosts`, and `directory` takes the export. */
 export async function undoDrill(hosts: string, source: string, directory: string): Promise<void> {
