@@ -16,6 +16,7 @@ import { MODES } from "../../torture/modes.ts";
 import { EXPLAINED, NOT_SENT } from "../campaigns/differential/explained.ts";
 import { COMMANDS } from "./commands.ts";
 import { fieldsOf } from "./fields.ts";
+import { importRows } from "./import-table.ts";
 
 export const PAGES = [
   "docs/commands.md",
@@ -27,6 +28,7 @@ export const PAGES = [
   "docs/procedures.md",
   "docs/scenarios.md",
   "docs/torture.md",
+  "docs/undo.md",
 ];
 
 const NOT_IN_APACHE = " (not in Apache)";
@@ -57,6 +59,7 @@ const PARTS: Readonly<Record<string, () => string>> = {
       "</details>",
     ].join("\n\n");
   },
+  import: () => table(["The node", "Kind", "Action", "Other actions"], importRows()),
   decisions: () =>
     table(
       ["If", "Then"],

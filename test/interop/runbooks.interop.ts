@@ -416,7 +416,7 @@ runbookTest(
     acl: "undo.md: Undo a wrong ACL",
     history: "undo.md: The history of a path",
     subtree: "undo.md: A subtree as it was",
-    login: "undo.md: Import",
+    login: "undo.md: Log in",
   },
   async ({ deleted, acl, history, subtree, login }) => {
     const site = await running(1);
@@ -449,13 +449,11 @@ runbookTest(
 
     await withClient(member, (zk) => zk.setACL("/app", [{ scheme: "world", id: "anyone", perms: 25 }]));
     await withClient(member, (zk) => zk.delete("/app/n-0000000001"));
-    const variables = { SERVERS, FIRST: /setAcl path=\/app zxid=(\S+)/.exec(await changes())![1] };
+    const [, zxid, session] = /setAcl path=\/app zxid=(\S+) .*session=(\S+)/.exec(await changes())!;
+    const variables = { SERVERS, SESSION: session, FIRST: zxid, LAST: zxid };
     expect(await acl.run(site, member, 0, { variables, code: 1 })).toContain("1 with another ACL");
-    await confirm(acl.take(0));
+    await login.run(site, member, 0, { variables: { SERVERS, LOGIN: "app:secret" } });
     expect(await exported()).not.toMatch(/"dra"|"second"/);
-    const piped = `printf '%s\\n' "addauth digest $LOGIN" "import -y $FILE" | vivarium shell -server "$SERVERS"`;
-    await login.run(site, member, piped, { variables: { SERVERS, LOGIN: "app:secret", FILE: "before.jsonl" } });
-    expect(await exported()).toContain('"second"');
   },
 );
 
