@@ -13,6 +13,7 @@ import { reachOf } from "../../core/storage/past/reach.ts";
 import type { PastTree } from "../../core/storage/past/replay.ts";
 import { newestTree, treeAt, treeAtTime, treeBefore, unprovenTree } from "../../core/storage/past/tree-at.ts";
 import { pathsWithoutAcl } from "../../core/storage/missing-acls.ts";
+import { isSameAcl } from "../../core/tree/acl-cache.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { isAtOrBelow, ZOOKEEPER_PATH } from "../../core/tree/paths.ts";
 import { plural } from "../../sim/base/text.ts";
@@ -45,7 +46,7 @@ const MISTAKES = {
     find: aclsSetBy,
     txn: "setAcl",
     changed: "changed",
-    again: "a second time",
+    again: "again with another ACL",
     contents: ". Each has its ACL from just before that, and no data",
   },
 } as const;
@@ -192,10 +193,12 @@ async function findReplaced(files: PastFiles, mistake: Mistake, scope: Scope): P
   };
   const { nodes, repeated } = (state && find(files, state, scope, reserve)) ?? {};
   if (nodes === undefined || repeated === undefined) return undefined;
+  if (nodes.length > 0 && nodes.every(({ acl, setTo }) => setTo !== undefined && isSameAcl(acl, setTo)))
+    return `the session ${name} left each ACL as it had been. An earlier session may have made the mistake`;
   const [[path, zxid] = []] = repeated;
   if (zxid !== undefined)
     await note(
-      `The session ${changed} ${plural(repeated.size, "path")} ${again}, such as ${path} at ${hex(zxid)}. The export has the first state of each. For a later state, pass --since ${hex(zxid)}.`,
+      `The session ${changed} ${plural(repeated.size, "path")} ${again}, such as ${path}, from ${hex(zxid)} on. The export has the FIRST state of each. If the mistake began only then, do not import this export, but make one with --since ${hex(zxid)}.`,
     );
   const what = `that the session ${name} ${changed} from ${formatMoment(first)} on${contents}`;
   return { head: { path: root, [mistake]: name }, nodes, what };

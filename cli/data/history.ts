@@ -47,14 +47,14 @@ export async function history(source: string, given: string, options: HistoryOpt
   await note(`${plural(count, "change")} at or below ${root}.`);
   await describeStretches(stretches);
   const command = commandFor("export", source, root, options);
-  await offerExports(deletions, { did: "deleted", command: `${command} --deleted-by`, stem: "deleted" });
-  await offerExports(aclChanges, { did: "set the ACL of", command: `${command} --acls-set-by`, stem: "acls" });
+  await offerExports(deletions, { did: "deleted", noun: "node", command: `${command} --deleted-by`, stem: "deleted" });
+  await offerExports(aclChanges, { did: "set", noun: "ACL", command: `${command} --acls-set-by`, stem: "acls" });
   return isIntact;
 }
 
 async function offerExports(
   changes: Deletions | AclChanges,
-  { did, command, stem }: Record<"did" | "command" | "stem", string>,
+  { did, noun, command, stem }: Record<"did" | "noun" | "command" | "stem", string>,
 ): Promise<void> {
   // An export replaces no file, and that of an earlier mistake may still be here.
   let file = `${stem}.jsonl`;
@@ -63,7 +63,7 @@ async function offerExports(
   for (const { session: id, first, last, count, top } of shown) {
     const session = formatSession(id);
     await note(
-      `The session ${session} ${did} ${plural(count, "node")}, among them ${top}, from ${formatMoment(first)} on.`,
+      `The session ${session} ${did} ${plural(count, noun)}, among them ${noun === "ACL" ? "that of " : ""}${top}, from ${formatMoment(first)} on.`,
     );
     await note(
       `  If that was the mistake: ${command} ${session} --since ${hex(first.zxid)} --until ${hex(last.zxid)} --out ${file}`,
@@ -72,7 +72,7 @@ async function offerExports(
   const others = changes.sessions - shown.length;
   if (others > 0)
     await note(
-      `${plural(others, "other session")} ${did} nodes too. Name a deeper path or a shorter time to see them.`,
+      `${plural(others, "other session")} ${did} ${noun}s too. Name a deeper path or a shorter time to see them.`,
     );
 }
 

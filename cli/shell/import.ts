@@ -170,9 +170,11 @@ function describeWrites({ zk: { chroot }, plan, outcome }: Import): string[] {
 }
 
 function describeKept({ zk, plan, outcome }: Import): string[] {
-  const overtaken = "that had changed since the preview. A new preview shows how, and any flag that would replace them";
+  const overtaken = "that had changed since the preview. A new preview shows the choices";
+  // The advice must not lead to exported data in a node that more clients may read than before.
+  const isWider = plan.of("acl keep").some((node) => plan.live.get(node)!.hasMoreReaders);
   const groups = Object.entries(KEPT).map(([row, why]) => ({
-    why,
+    why: row === "data keep" && isWider ? `${why} -acls` : why,
     paths: plan.of(row as Row).map(({ path }) => path),
   }));
   return [{ why: overtaken, paths: [...outcome.overtaken] }, ...groups]

@@ -1,5 +1,6 @@
 /** Decides what an import does about one node. It reads nothing but its arguments. */
 import type { ExportedNode } from "../../core/storage/past/nodes.ts";
+import { isSameAcl } from "./acls.ts";
 import type { Choices } from "./choices.ts";
 import type { Live } from "./live.ts";
 import type { Row } from "./table.ts";
@@ -24,7 +25,7 @@ export interface Recalled {
 export function decide(exported: Exported, live: Live | undefined, recalled: Recalled, choices: Choices): Row[] {
   const { state, isPassed, mayHaveCopy } = recalled;
   const { creates, displaced, doubtful, newer } = choices;
-  if (choices.source === "acls") return decideAcl(live);
+  if (choices.source === "acls") return decideAcl(exported.node, live);
   if (exported.isReserved) return ["reserved skip"];
   if (exported.node.mode === "ephemeral") return ["ephemeral skip"];
   if (state === "consumed") return ["consumed skip"];
@@ -42,14 +43,14 @@ export function decide(exported: Exported, live: Live | undefined, recalled: Rec
   return [...rows, ...decideExisting(exported, live, isTaken, choices)];
 }
 
-function decideAcl(live: Live | undefined): Row[] {
+function decideAcl({ acl, setTo }: ExportedNode, live: Live | undefined): Row[] {
   if (live === undefined) return ["missing skip deleted"];
   if (live.hasOtherAcl === undefined)
     return [live.hasWrongAcl === false ? "unreadable keep changed" : "unreadable fail"];
   if (!live.isOriginal) return ["recreated keep acl"];
   // This comes first, because without ADMIN two digests of one user look the same.
   if (live.hasWrongAcl) return ["acl replace"];
-  return live.hasOtherAcl ? ["acl keep changed"] : [];
+  return live.hasOtherAcl ? ["acl keep changed"] : isSameAcl(acl, setTo!) ? ["acl keep unchanged"] : [];
 }
 
 function decideExisting(exported: Exported, live: Live, isTaken: boolean | undefined, choices: Choices): Row[] {
@@ -66,16 +67,18 @@ function decideExisting(exported: Exported, live: Live, isTaken: boolean | undef
   const isRecreatedAlike = hasOtherData === false && !isOriginal && !live.isUnfinished;
   if (isSequential && isRecreatedAlike && displaced === "renumber") rows.push("ambiguous keep");
   const replaces = isTaken ? "displaced replace" : "data replace";
+  const isSurvivor = isOriginal && source === "deletes";
+  const keeps = isSurvivor ? "data keep survivor" : "data keep";
   const isEmptied = isPlaceholder(exported, live, choices);
   // Data must not come back into a node that more clients may read than before.
   const fills = isEmptied && (acls || data || !hasOtherAcl || !live.hasMoreReaders);
   if (isEmptied) rows.push(fills ? "data replace placeholder" : "data keep placeholder");
-  else if (hasOtherData ?? data) rows.push(isEphemeral ? "data keep ephemeral" : data ? replaces : "data keep");
+  else if (hasOtherData ?? data) rows.push(isEphemeral ? "data keep ephemeral" : data ? replaces : keeps);
   const needsChildren = looksForNewer(choices) && Boolean(node.counter) && !isOriginal;
   if (hasOtherData === undefined)
     rows.push(needsChildren ? "unreadable fail" : fills || data ? "unreadable keep until acl" : "unreadable keep");
   // The ACL of a parent that has survived a deletion is no part of that mistake, and may have been narrowed since.
-  const isExempt = isEphemeral || (isOriginal && source === "deletes" && !overwrites);
+  const isExempt = isEphemeral || (isSurvivor && !overwrites);
   if (hasOtherAcl) rows.push(isExempt ? "acl keep exempt" : acls ? "acl replace" : "acl keep");
   return rows;
 }

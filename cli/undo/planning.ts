@@ -9,7 +9,7 @@ import { recallEarlier } from "./earlier.ts";
 import { compare, groupBy, inWindow, NODES_IN_FLIGHT, unless } from "./live.ts";
 import { findNewer } from "./newer.ts";
 import type { Import } from "./outcome.ts";
-import { fullPath, sequenceOf } from "./paths.ts";
+import { fullPath, namesOf, sequenceOf } from "./paths.ts";
 import { Plan } from "./plan.ts";
 import type { Export } from "./read.ts";
 import { OF_SUBTREE } from "./table.ts";
@@ -36,6 +36,11 @@ export async function planImport(run: Import, { root, nodes }: Export, destinati
     else wanted.push(node);
   }
   await addSubtrees(run, [wanted], false);
+  const gone = plan.of("missing skip deleted", "recreated keep acl");
+  if (gone.length > 0 && gone.length === wanted.length)
+    throw new CommandError(
+      `Nothing was changed, because this ensemble has none of the exported nodes (${namesOf(zk.chroot, gone)}). Check that -server names the right ensemble, without a chroot. If it does, they have all been deleted or created again since`,
+    );
 }
 
 /** Each subtree begins with its root. With `areCopies`, a root that is missing has been consumed. */
@@ -113,7 +118,9 @@ async function addNewer(run: Import, inPlace: readonly ExportedNode[]): Promise<
 function addAdvances(plan: Plan, nodes: readonly ExportedNode[]): void {
   const { creates, counters, versions } = plan.choices;
   const byParent = groupBy(nodes, ({ path }) => (path === "/" ? "" : parentPath(path)));
-  const kept = new Set(plan.of("data keep", "data keep placeholder"));
+  const kept = new Set(plan.of("data keep", "data keep survivor"));
+  // With a higher version, they would no longer be placeholders for the import that fills them.
+  const unfilled = new Set(plan.of("data keep placeholder"));
   const add = (kind: "counter" | "version", { path, counter }: ExportedNode, wanted: number, next: number): void => {
     if (wanted <= next) return;
     const row = decideAdvance(kind, wanted - next, kind === "counter" && counter === undefined, plan.choices);
@@ -128,7 +135,7 @@ function addAdvances(plan: Plan, nodes: readonly ExportedNode[]): void {
     if (live?.isOriginal === false && Boolean(counter) && live.counter! > present) plan.add("recreated keep", node);
     add("counter", node, counter ?? guessCounter(children), (live?.counter ?? 0) + created);
     // With other data at the exported version, a conditional write from before the mistake would succeed.
-    if (versions && version !== 0 && live?.isEphemeral !== true)
+    if (versions && version !== 0 && live?.isEphemeral !== true && !unfilled.has(node))
       add("version", node, (version >>> 0) + Number(kept.has(node)), (live?.version ?? 0) >>> 0);
     const needed =
       (created > 0 || (counters && Boolean(counter)) ? Perms.CREATE | Perms.DELETE : 0) |

@@ -12,11 +12,13 @@ export const ROWS = {
   "data replace placeholder": "created again without data, and will get the exported data",
   "data keep": "with other data, which will be kept (-data replaces it)",
   "data keep placeholder": "created again without data and with a wider ACL, and will stay so (-acls restores both)",
+  "data keep survivor": "never deleted, and with other data, which will be kept",
   "data keep ephemeral": "with other data, which will be kept (they are ephemeral)",
   "acl replace": "with another ACL, which will be REPLACED",
   "acl keep": "with another ACL, which will be kept (-acls replaces it)",
   "acl keep exempt": "with another ACL, which will be kept (they are ephemeral, or were never deleted)",
   "acl keep changed": "given a third ACL since, which will be kept",
+  "acl keep unchanged": "with the ACL that the session set, which they had before too",
   "displaced replace": "displaced by newer nodes, which will be OVERWRITTEN (-counters -renumber keeps both)",
   "displaced renumber": "displaced by newer nodes with the same names, and will come back under new numbers",
   "displaced skip": "displaced by newer nodes with the same names, and will be left out",
@@ -88,12 +90,15 @@ export function failureOf(row: Row, steps: number): Reason | undefined {
 
 /** They are no failure, but the application may not be as before, so the last lines name them. */
 export const KEPT: Readonly<Partial<Record<Row, string>>> = {
-  "data keep": "whose data differs from the export. To overwrite that newer data, import with only -data -skip missing",
+  "data keep":
+    "whose data differs from the export. To overwrite all data that is named here, import with only -data -skip missing",
   "data keep placeholder":
     "without the exported data, because more clients may read them now. Add -acls to restore both",
+  "data keep survivor": "whose data differs from the export. They were never deleted, but -data would overwrite them",
   "data keep ephemeral": "whose data differs from the export. They are ephemeral, so no flag replaces it",
   "unreadable keep": "whose data this client could not compare. Log in with addauth to do so",
   "missing skip deleted": "that had been deleted since",
+  "acl keep unchanged": "whose ACL the session did not change. If an earlier session had set it wrongly, undo that too",
   "recreated keep acl": "that had been created again since",
   "acl keep changed": "with a third ACL. If that was a mistake too, undo it first, and then repeat this import",
   "unreadable keep changed": "with an ACL that this client may not read, and that is not the one that the session set",

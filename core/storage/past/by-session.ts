@@ -131,19 +131,19 @@ export function aclsSetBy(
   const { tree } = past;
   const own = new Map<string, ExportedNode>();
   const repeated = new Map<string, Zxid>();
-  /** The nodes of one command share one array. */
-  let setTo: ExportedNode["acl"] = [];
+  /** A series of txns with one ACL counts as one command, which has begun at `began`. */
+  let [setTo, began]: [ExportedNode["acl"], Zxid] = [[], past.zxid];
   const isComplete = replay(files, past, until, ({ header, txn }) => {
     if (txn.type !== OpCode.setACL || header.clientId !== session || !isInScope(txn, root)) return;
     const { path } = txn;
     const node = tree.find(path);
     if (node === NO_NODE) return;
-    if (!isSameAcl(txn.acl, setTo)) setTo = txn.acl;
+    if (!isSameAcl(txn.acl, setTo)) [setTo, began] = [txn.acl, header.zxid];
     const [earlier, now] = [own.get(path), nodeOf(tree, node, path)];
     if (earlier === undefined) onNode?.(path);
     // If another session has replaced the node or its ACL in between, that later state is the one to restore.
     const goesOn = earlier !== undefined && earlier.czxid === now.czxid && isSameAcl(earlier.setTo!, now.acl);
-    if (goesOn && !repeated.has(path) && !isSameAcl(setTo, now.acl)) repeated.set(path, header.zxid);
+    if (goesOn && !repeated.has(path) && !isSameAcl(setTo, now.acl)) repeated.set(path, began);
     own.set(path, { ...(goesOn ? earlier : now), data: null, setTo });
   });
   return isComplete ? { nodes: [...own.values()].sort(byPath), repeated } : undefined;

@@ -21,9 +21,11 @@ const NODES = [
     recalled,
     isSequential: true,
   })),
-  ...[{}, { mode: "ephemeral" }, { czxid: undefined }, { data: null, version: 0, counter: 0 }].map((fields) => ({
-    node: { ...NODE, ...fields },
-  })),
+  ...[{}, { mode: "ephemeral" }, { czxid: undefined }, { setTo: [] }, { data: null, version: 0, counter: 0 }].map(
+    (fields) => ({
+      node: { ...NODE, ...fields },
+    }),
+  ),
   { isSequential: undefined },
   { isReserved: true },
 ].map((one) => ({ node: NODE, isSequential: false, isReserved: false, recalled: {}, ...one }));

@@ -2,7 +2,16 @@
 import { IMPORT } from "../../../cli/shell/import.ts";
 import { choicesFor } from "../../../cli/undo/choices.ts";
 
-export const NODE = { path: "/a", data: Uint8Array.of(1), mode: "persistent", version: 1, counter: 1, czxid: 1 };
+export const NODE = {
+  path: "/a",
+  data: Uint8Array.of(1),
+  mode: "persistent",
+  version: 1,
+  counter: 1,
+  acl: [],
+  setTo: [{}],
+  czxid: 1,
+};
 export const RECREATED = { version: 1, aversion: 0, hasOtherData: false, hasOtherAcl: false, isOriginal: false };
 
 /** Undefined if the import refuses these flags. An item is a flag, or "skip" and one kind. */

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import fs from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { formatSession } from "../../../core/base/ids.ts";
 import { connect } from "../../../net/index.ts";
 import { runVivarium } from "../../support/launch.ts";
 import { printedImport } from "../../support/undo-drill.ts";
@@ -110,6 +111,26 @@ test("the history names the session with the most ACLs first, and the export of 
   });
 });
 
+test("a setAcl -R that was repeated points to the earlier session, and a chroot fails the import", async () => {
+  const { zk, operator, run, printed, hosts } = await site();
+  await zk.create("/app/b", "", { acl });
+  await zk.setACL("/app", world(31));
+  for (const path of ["/app", "/app/b"]) await operator.setACL(path, world(31));
+  const words = [...printed(), "-y"];
+  expect((await run(...words)).text).toMatch(/\(\/app\) .*earlier session.*$/);
+  await run("connect", `${hosts}/app`);
+  expect(await run(...words)).toEqual({ code: 1, text: expect.stringContaining("without a chroot") });
+});
+
+test("after a right ACL and a wrong one in one session, the advised --since exports the whole mistake", async () => {
+  const { zk, operator, directory } = await site();
+  await operator.setACL(await zk.create("/app/b"), acl);
+  for (const path of ["/app", "/app/b"]) await operator.setACL(path, world(17));
+  const words = ["data", "export", directory, "/app", "--acls-set-by", formatSession(operator.session.id)];
+  const since = /--since \w+/.exec(runVivarium(words).stderr)[0].split(" ");
+  expect(runVivarium([...words, ...since]).stdout.match(/"digest"/g)).toHaveLength(2);
+});
+
 async function lostCounter() {
   const bench = await site();
   await bench.zk.create("/app/counter", "5000", { acl });
@@ -160,4 +181,12 @@ test.each(["before", "after"])("a counter that is written %s the preview is kept
   const [, flags] = /\(\/app\/counter\).* with only (.*)\.$/.exec(result.text);
   await run("import", "-y", ...flags.split(" "), words.at(-1));
   expect(await text("/app/counter")).toBe("5000");
+});
+
+test("the advice for kept data discloses none", async () => {
+  const { run, ensurePath, words, text, aclOf } = await lostCounter();
+  await ensurePath("1");
+  const [, flags] = / with only (.*)\./.exec((await run("import", "-y", words.at(-1))).text);
+  await run("import", "-y", ...flags.split(" "), words.at(-1));
+  expect([await text("/app/counter"), await aclOf("/app/counter")]).toEqual(["5000", acl]);
 });
