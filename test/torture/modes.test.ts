@@ -18,3 +18,20 @@ test("failure mode 25 reaches a verdict for a client that rejects calls at once 
   expect(failure?.violation).toMatchObject({ property: mode.breaks, what: expect.stringContaining("calls so far") });
   expect(await torture(mode, mode.careful(failFast)!, { first: 1, count: 1 })).toBe(undefined);
 });
+
+test("failure mode 23 fails a client that limits a reply to 1 MiB", async () => {
+  const limited: Adapter = {
+    ...VIVARIUM,
+    async connect(environment, options) {
+      const session = await VIVARIUM.connect(environment, options);
+      const children = async (path: string) => {
+        const names = await session.children(path);
+        return names.join("").length > 2 ** 20 ? new Promise<never>(() => {}) : names;
+      };
+      return { ...session, children };
+    },
+  };
+  const mode = MODES.find(({ number }) => number === 23)!;
+  const failure = await torture(mode, mode.careful(limited)!, { first: 1, count: 1 });
+  expect(failure?.violation.property).toBe(mode.breaks);
+});

@@ -6,9 +6,9 @@ import { LIVENESS } from "../../testing/violation.ts";
 import { NAIVE_LIBRARY } from "../naive-library.ts";
 import type { ReadOnlyClient } from "../naive-library.ts";
 
-/** Together the names exceed the naive client's limit for one reply. */
+/** Together the names exceed 1 MiB, which is the usual limit for one reply (jute.maxbuffer). */
 const CHILDREN = 120;
-const NAME = "long-".repeat(400);
+const NAME = "long-".repeat(1800);
 
 export const oversizedReply: Mode = mode({
   number: 23,
