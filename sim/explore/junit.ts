@@ -3,6 +3,8 @@
 export interface TestCase {
   readonly name: string;
   readonly seconds?: number;
+  /** Why the test has no result. */
+  readonly skipped?: string;
   readonly problem?: {
     /** The test could not be carried out, as opposed to a failure. */
     readonly isError?: boolean;
@@ -21,7 +23,8 @@ export function formatJunit(
 ): string {
   const problems = cases.flatMap(({ problem }) => problem ?? []);
   const errors = problems.filter(({ isError }) => isError).length;
-  const counts = `tests="${cases.length}" failures="${problems.length - errors}"${errors > 0 ? ` errors="${errors}"` : ""}`;
+  const skipped = cases.filter((one) => one.skipped !== undefined).length;
+  const counts = `tests="${cases.length}" failures="${problems.length - errors}" errors="${errors}"${skipped > 0 ? ` skipped="${skipped}"` : ""}`;
   const listed = Object.entries(properties).map(
     ([name, value]) => `<property name="${name}" value="${escaped(value)}"/>`,
   );
@@ -37,14 +40,17 @@ export function formatJunit(
   ].join("\n");
 }
 
-function formatCase(command: string, { name, seconds, problem }: TestCase): string[] {
+function formatCase(command: string, { name, seconds, skipped, problem }: TestCase): string[] {
   const start = `    <testcase classname="${command}" name="${escaped(name)}"${seconds === undefined ? "" : ` time="${seconds}"`}`;
+  if (skipped !== undefined) return [`${start}>`, `      <skipped message="${escaped(skipped)}"/>`, `    </testcase>`];
   if (problem === undefined) return [`${start}/>`];
   const { isError, type, message, text } = problem;
+  // Some CI servers show only the body, and the output of a test that could not run does not say why.
+  const body = isError && !text.includes(message) ? `${text}\n${message}`.trimStart() : text;
   const tag = isError ? "error" : "failure";
   return [
     `${start}>`,
-    `      <${tag} type="${escaped(type)}" message="${escaped(message)}">${escaped(text)}</${tag}>`,
+    `      <${tag} type="${escaped(type)}" message="${escaped(message)}">${escaped(body)}</${tag}>`,
     `    </testcase>`,
   ];
 }

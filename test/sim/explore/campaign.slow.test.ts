@@ -203,7 +203,7 @@ test("failures that differ only in host numbers and zxids are grouped as one kin
     "violated: C7 (write replies are accurate) in 2 seeds: 1, 2; C7 (write replies are accurate) in seed 3",
   );
   const xml = writeJunit(report);
-  expect(xml).toContain('<testsuite name="vivarium explore" tests="3" failures="2" time="1">');
+  expect(xml).toContain('<testsuite name="vivarium explore" tests="3" failures="2" errors="0" time="1">');
   expect(xml).toContain('message="client3\'s &quot;setData&quot; &lt;b&gt; &amp; more"');
 });
 
